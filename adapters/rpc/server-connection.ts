@@ -2,7 +2,7 @@
 import { errorMessage } from '../errors.js';
 import { closeCode, closeReason, pulse } from '../network/websocket/connection.js';
 import type { FairLimit } from '../network/websocket/fair-limit.js';
-import { addressOf } from '../network/websocket/fair-limit.js';
+import { clientOf } from '../network/websocket/fair-limit.js';
 import type { Identity } from './identity.js';
 import { decodeIdentity } from './identity.js';
 import type { RpcRequest, Failure, Protocol, Received, Typed } from './protocol.js';
@@ -48,7 +48,7 @@ export class ServerConnection<Request, Answer extends Typed> {
   /** Bytes of answers that were dropped since the buffer was last empty. */
   private droppedBytes = 0;
   private readonly disconnected = new AbortController();
-  private readonly address: string;
+  private readonly client: string;
 
   constructor(
     private readonly socket: WebSocket,
@@ -58,7 +58,7 @@ export class ServerConnection<Request, Answer extends Typed> {
     private readonly usage: Usage,
     private readonly who: Identity,
   ) {
-    this.address = addressOf(request.socket);
+    this.client = clientOf(who, request.socket);
     const { pingMs = 10_000 } = options;
     const heartbeat = pulse(socket, request.socket, {
       pingMs,
@@ -92,58 +92,57 @@ export class ServerConnection<Request, Answer extends Typed> {
   private onRequest({ asked, bytes }: Received<Request>): void {
     const { id, request } = asked;
     const fault = this.options.protocol.validate(request);
-    if (fault !== null) this.send(id, { type: 'refused', reason: 'tooLarge', text: fault });
-    else if (this.isFull(bytes)) this.refuse(id);
-    else void this.handle(asked, bytes);
-  }
-
-  private isFull(bytes: number): boolean {
+    if (fault !== null) return this.send(id, { type: 'refused', reason: 'tooLarge', text: fault });
+    const who = this.senderOf(asked);
+    const client = who === this.who ? this.client : clientOf(who, this.request.socket);
     const { requests, requestBytes } = this.usage;
-    return !requests.allows(this.address) || !requestBytes.allows(this.address, bytes);
+    if (!requests.allows(client) || !requestBytes.take(client, bytes)) return this.refuse(id, who);
+    requests.add(client, 1);
+    const onAnswer = (answer: Answer | Failure | null): void => {
+      requests.add(client, -1);
+      requestBytes.add(client, -bytes);
+      if (answer === null) return;
+      const isRefused = this.options.protocol.isRead(request) && this.isOverAnswerLimit();
+      this.send(id, isRefused ? overloaded('unread answers') : answer);
+    };
+    try {
+      this.answerTo(asked, who).then(onAnswer, (error: unknown) => onAnswer(failed(error)));
+    } catch (error) {
+      onAnswer(failed(error));
+    }
   }
 
-  private refuse(id: number): void {
+  /** Only a node may forward requests, and state for whom. Throws a DecodeError. */
+  private senderOf({ client }: RpcRequest<Request>): Identity {
+    return this.who.role === 'node' && client !== undefined ? decodeIdentity(client) : this.who;
+  }
+
+  private refuse(id: number, who: Identity): void {
     const { socket } = this;
     this.send(id, overloaded('requests'));
-    if (socket.isPaused) return;
+    // The connection of a forwarding node also has the requests of other clients.
+    if (socket.isPaused || who !== this.who) return;
     socket.pause();
     timer(pauseMs)
       .pipe(takeUntil(fromEvent(socket, 'close')))
       .subscribe(() => socket.resume());
   }
 
-  private async handle(asked: RpcRequest<Request>, bytes: number): Promise<void> {
-    const { id, request } = asked;
-    const { address, usage } = this;
-    usage.requests.add(address, 1);
-    usage.requestBytes.add(address, bytes);
-    const answer = await this.answerTo(asked).catch(failed);
-    usage.requests.add(address, -1);
-    usage.requestBytes.add(address, -bytes);
-    if (answer === null) return;
-    const isRefused = this.isOverAnswerLimit() && this.options.protocol.isRead(request);
-    this.send(id, isRefused ? overloaded('unread answers') : answer);
-  }
-
   /** Null: all answers of a stream were sent. */
-  private async answerTo({
-    id,
-    request,
-    forwarded,
-    client,
-  }: RpcRequest<Request>): Promise<Answer | Failure | null> {
-    // Only a node may forward requests, and state for whom.
-    const isNode = this.who.role === 'node';
-    const who = isNode && client !== undefined ? decodeIdentity(client) : this.who;
+  private answerTo(
+    { id, request, forwarded }: RpcRequest<Request>,
+    who: Identity,
+  ): Promise<Answer | Failure | null> {
     const { answer, watch } = this.options;
     const stream = watch?.(request, this.disconnected.signal, who) ?? null;
-    return stream === null ? answer(request, isNode && forwarded, who) : this.sendAll(id, stream);
+    if (stream !== null) return this.sendAll(id, stream);
+    return answer(request, forwarded && this.who.role === 'node', who);
   }
 
   private async sendAll(id: number, stream: AsyncIterable<Answer>): Promise<Failure | null> {
-    const { socket, address, usage } = this;
+    const { socket, client, usage } = this;
     if (this.isOverAnswerLimit()) return overloaded('unread answers');
-    if (!usage.watches.take(address)) return overloaded('watches');
+    if (!usage.watches.take(client)) return overloaded('watches');
     try {
       for await (const answer of stream) {
         this.send(id, answer);
@@ -154,13 +153,13 @@ export class ServerConnection<Request, Answer extends Typed> {
       }
       return null;
     } finally {
-      usage.watches.add(address, -1);
+      usage.watches.add(client, -1);
     }
   }
 
-  /** Whether this address has its share of the unread answers of all clients. */
+  /** Whether this client has its share of the unread answers of all clients. */
   private isOverAnswerLimit(): boolean {
-    return !this.usage.answerBytes.allows(this.address, 0);
+    return !this.usage.answerBytes.allows(this.client, 0);
   }
 
   /** A stream pauses until its client has read enough. */
@@ -181,7 +180,7 @@ export class ServerConnection<Request, Answer extends Typed> {
   }
 
   private send(id: number, answer: Answer | Failure): void {
-    const { socket, address, usage, limits } = this;
+    const { socket, client, usage, limits } = this;
     if (socket.readyState !== socket.OPEN) return;
     let frame = this.frameOf(id, answer);
     if (this.unreadBytes === 0) {
@@ -195,10 +194,10 @@ export class ServerConnection<Request, Answer extends Typed> {
     this.cork();
     const bytes = frame.length + answerOverheadBytes;
     this.unreadBytes += bytes;
-    usage.answerBytes.add(address, bytes);
+    usage.answerBytes.add(client, bytes);
     socket.send(frame, () => {
       this.unreadBytes -= bytes;
-      usage.answerBytes.add(address, -bytes);
+      usage.answerBytes.add(client, -bytes);
     });
   }
 
@@ -243,13 +242,13 @@ function overloaded(what: string): Failure {
   return { type: 'refused', reason: 'overloaded', text };
 }
 
-/** Limits for the clients of a node. One address can take half of each: see `FairLimit`. */
+/** Limits for the clients of a node. One client can take half of each: see `FairLimit`. */
 export interface RpcServerLimits {
   /** Open connections. Beyond the limit, new ones are refused. Default 8,192. */
   readonly clients: number;
   /** Pending requests of all clients. Beyond the limit, new ones are refused. Default 65,536. */
   readonly requests: number;
-  /** Bytes of these requests. Default 128 MiB. */
+  /** Bytes of these requests. Default 64 MiB, as in the queue of the state machine. */
   readonly requestBytes: number;
   /**
    * Bytes of buffered answers of all clients, with their overhead. Beyond the limit, reads are
@@ -303,7 +302,7 @@ export interface RpcServerOptions<Request, Answer extends Typed> {
 export const defaultLimits: RpcServerLimits = Object.freeze({
   clients: 8192,
   requests: 65_536,
-  requestBytes: 128 << 20,
+  requestBytes: 64 << 20,
   answerBytes: 128 << 20,
   unreadBytes: 64 << 20,
   watches: 2048,

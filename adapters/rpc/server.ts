@@ -29,7 +29,7 @@ export function rpcServer<Request, Answer extends Typed>(
     identify(request) === null ? `401 Unauthorized: ${unidentified}` : refusalOf(request, options);
   return acceptSockets(server, {
     ...{ path: clientPath, maxPayload: options.protocol.maxFrameBytes },
-    ...{ maxSockets: limits.clients, refuse },
+    ...{ maxSockets: limits.clients, identify, refuse },
   }).pipe(
     tap(({ socket, request }) => {
       const who = identify(request);

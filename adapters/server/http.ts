@@ -3,11 +3,10 @@
  * The limits keep clients from ending the node, blocking its event loop, or filling its memory.
  */
 import type { IncomingMessage, RequestListener, Server, ServerResponse } from 'node:http';
-import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { firstValueFrom, fromEvent, Observable, race, timer } from 'rxjs';
 import { errorMessage } from '../errors.js';
-import { addressOf, FairLimit, isSpare, refusalDelayMs } from '../network/websocket/fair-limit.js';
+import { clientOf, FairLimit, isSpare, refusalDelayMs } from '../network/websocket/fair-limit.js';
 import type { NodeStatus } from '../replica/protocol.js';
 import type { Identity } from '../rpc/identity.js';
 import { anonymous, unidentified } from '../rpc/identity.js';
@@ -50,7 +49,7 @@ export interface RouteRequest extends Pick<Target, 'query'> {
   readonly body: Uint8Array;
 }
 
-/** Limits for all clients. One address can take half of each: see `FairLimit`. */
+/** Limits for all clients. One client can take half of each: see `FairLimit`. */
 export interface HttpLimits {
   /**
    * Requests that the application handles at the same time. A request counts when its body has
@@ -140,17 +139,19 @@ class HttpHandler {
       socket.destroy();
       return;
     }
-    const address = addressOf(socket);
+    const { identify = () => anonymous() } = this.options;
+    const who = identify(request);
+    const client = clientOf(who ?? anonymous(), socket);
     let reserved = 0;
     let isClosed = false;
     const reserve: Reserve = (bytes) => {
-      if (isClosed || !this.bytes.take(address, bytes)) return false;
+      if (isClosed || !this.bytes.take(client, bytes)) return false;
       reserved += bytes;
       return true;
     };
     this.countRequest(socket, 1);
     const release = (): void => {
-      this.bytes.add(address, -reserved);
+      this.bytes.add(client, -reserved);
       reserved = 0;
     };
     response.on('close', () => {
@@ -160,7 +161,7 @@ class HttpHandler {
     });
     request.on('error', () => undefined);
     response.on('error', () => undefined);
-    const reply = await this.replyTo(request, response, reserve).catch((error: unknown) =>
+    const reply = await this.replyTo(request, response, who, reserve).catch((error: unknown) =>
       errorReply(500, 'failed', errorMessage(error)),
     );
     if (reply?.status === overloadedStatus && !isClosed) {
@@ -201,6 +202,7 @@ class HttpHandler {
   private async replyTo(
     request: IncomingMessage,
     response: ServerResponse,
+    who: Identity | null,
     reserve: Reserve,
   ): Promise<Reply | null> {
     const { method = '', headers, url = '' } = request;
@@ -216,7 +218,6 @@ class HttpHandler {
     }
     const login = options.login?.(request, target) ?? null;
     if (login !== null) return login;
-    const who = (options.identify ?? (() => anonymous()))(request);
     // Supervisors and load balancers have no certificate.
     if (who === null && !healthPaths.includes(path)) {
       return errorReply(401, 'unidentified', unidentified, { 'www-authenticate': 'Bearer' });
@@ -252,7 +253,7 @@ class HttpHandler {
       const body = await bodyOf(request, response, route.maxBodyBytes, reserve);
       if ('status' in body) return body;
       const asked = { who, method, rest: path.slice(route.path.length), query, headers, body };
-      return this.handle(route, asked, request.socket, reserve);
+      return this.handle(route, asked, clientOf(who, request.socket), reserve);
     }
     if (query.size > 0) return malformed(`${path} supports no query`);
     this.unreadiness ??= options.unreadiness().finally(() => (this.unreadiness = null));
@@ -263,12 +264,11 @@ class HttpHandler {
   private async handle(
     route: Route,
     request: RouteRequest,
-    socket: Socket,
+    client: string,
     reserve: Reserve,
   ): Promise<Reply> {
-    const address = addressOf(socket);
-    if (!this.requests.take(address)) return overloaded('too many requests at once');
-    const reply = await route.handle(request).finally(() => this.requests.add(address, -1));
+    if (!this.requests.take(client)) return overloaded('too many requests at once');
+    const reply = await route.handle(request).finally(() => this.requests.add(client, -1));
     const length = reply.body?.length ?? 0;
     // "Overloaded" means that nothing was done, so it must not replace "done" or "unknown".
     const isKept = reply.status === unknownStatus || length === 0 || reserve(length);

@@ -1,4 +1,5 @@
 /** Clients can't end a node, block it, or fill its memory. */
+import { once } from 'node:events';
 import type { Server } from 'node:http';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -20,6 +21,8 @@ import { maxKeyBytes } from '../../adapters/key-value/commands.js';
 import type { StoreConnection } from '../store-connection.js';
 import type { ConnectOptions } from '../../adapters/rpc/node-connection.js';
 import { connect } from '../store-connection.js';
+import type { Identity } from '../../adapters/rpc/identity.js';
+import { encodeIdentity } from '../../adapters/rpc/identity.js';
 import { ConnectionLost } from '../../adapters/errors.js';
 
 const key = new Uint8Array(Buffer.from('color'));
@@ -279,7 +282,7 @@ describe('a limit', () => {
   it('on clients refuses new ones until one has disconnected', async () => {
     await open({ limits: { clients: 1 } });
     const first = await connectClient();
-    await expect(connectClient()).rejects.toThrow('too many connections of this address');
+    await expect(connectClient()).rejects.toThrow('too many connections of this client');
     first.close();
     await expect
       .poll(() =>
@@ -434,6 +437,52 @@ describe('a limit', () => {
     expect(await client.ask({ type: 'command', command })).toEqual(done);
     // Answers that were read no longer count.
     expect((await client.ask(get)).type).toBe('value');
+  });
+});
+
+describe('a limit with certificates', () => {
+  const identity = (name: string): Identity => ({ name, role: 'node', prefixes: [], address: '' });
+
+  /** Each connection seems to come from another address. Requests are never answered. */
+  async function openForNames(limits: { clients?: number; requests?: number }) {
+    const admitted: string[] = [];
+    await open({
+      limits,
+      identify: ({ headers }) => identity(headers.from ?? ''),
+      answer: (_, __, { name }) => new Promise(() => admitted.push(name)),
+    });
+    server.on('connection', (socket) => {
+      Object.defineProperty(socket, 'remoteAddress', { value: `192.0.2.${sockets.length}` });
+    });
+    return admitted;
+  }
+
+  async function connectAs(name: string): Promise<WebSocket> {
+    const options = { headers: { from: name } };
+    const socket = new WebSocket(`ws://${address}/client`, protocol.name, options);
+    sockets.push(socket);
+    await once(socket, 'open');
+    return socket;
+  }
+
+  it('on connections counts a name, from any address', async () => {
+    await openForNames({ clients: 2 });
+    await connectAs('greedy');
+    await expect(connectAs('greedy')).rejects.toThrow('503');
+    await connectAs('other');
+  });
+
+  it('on requests counts a name, from any address and through other nodes', async () => {
+    const admitted = await openForNames({ requests: 4 });
+    const send = (socket: WebSocket, name?: string): void => {
+      const sender = name === undefined ? {} : { client: encodeIdentity(identity(name)) };
+      socket.send(encodeRequest({ id: 1, forwarded: false, request: get, ...sender }));
+    };
+    for (let count = 0; count < 3; count += 1) send(await connectAs('greedy'));
+    const node = await connectAs('n2');
+    send(node, 'greedy');
+    send(node, 'other');
+    await expect.poll(() => admitted).toEqual(['greedy', 'greedy', 'other']);
   });
 });
 

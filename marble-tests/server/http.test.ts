@@ -646,3 +646,23 @@ describe('an invalid request', () => {
     expect((await ask('GET', '/kv/k')).status).toBe(204);
   });
 });
+
+describe('clients with tokens behind one proxy', () => {
+  it('each have their own share of the requests', async () => {
+    await open(() => new Promise(() => undefined), {
+      limits: { requests: 2 },
+      identify: ({ headers: { from: name = '' } }) => ({
+        name,
+        role: 'read',
+        prefixes: [],
+        address: '',
+      }),
+    });
+    const askAs = (from: string) => ask('GET', '/kv/a', { headers: { from } }).catch(() => null);
+    void askAs('greedy');
+    await expect.poll(() => received.length).toBe(1);
+    expect(await askAs('greedy')).toMatchObject({ status: 429 });
+    void askAs('other');
+    await expect.poll(() => received.length).toBe(2);
+  });
+});

@@ -4,8 +4,9 @@ import type { Server } from 'node:http';
 import type { Socket } from 'node:net';
 
 /**
- * An address can take as much as it leaves to others: alone it gets half of the limit, the next one
- * half of the rest, and so on. Half is enough for a proxy, or for many clients on one machine.
+ * A client can take as much as it leaves to others: alone it gets half of the limit, the next one
+ * half of the rest, and so on. Half is enough for a proxy, or for many programs on one machine.
+ * See `clientOf` for what counts as one client.
  */
 export class FairLimit {
   private total = 0;
@@ -13,27 +14,38 @@ export class FairLimit {
 
   constructor(private readonly max: number) {}
 
-  /** Whether the address may take `amount`. One that has nothing may take all that is left. */
-  allows(address: string, amount = 1): boolean {
+  /** Whether the client may take `amount`. One that has nothing may take all that is left. */
+  allows(client: string, amount = 1): boolean {
     const left = this.max - this.total - amount;
-    const own = this.amounts.get(address) ?? 0;
+    const own = this.amounts.get(client) ?? 0;
     return left >= (own === 0 ? 0 : own + amount);
   }
 
-  /** Returns false, and adds nothing, if the address may not take `amount`. */
-  take(address: string, amount = 1): boolean {
-    if (!this.allows(address, amount)) return false;
-    this.add(address, amount);
+  /** Returns false, and adds nothing, if the client may not take `amount`. */
+  take(client: string, amount = 1): boolean {
+    if (!this.allows(client, amount)) return false;
+    this.add(client, amount);
     return true;
   }
 
   /** Adds also beyond the limit. A negative amount is given back. */
-  add(address: string, amount: number): void {
-    const own = (this.amounts.get(address) ?? 0) + amount;
+  add(client: string, amount: number): void {
+    const own = (this.amounts.get(client) ?? 0) + amount;
     this.total += amount;
-    if (own === 0) this.amounts.delete(address);
-    else this.amounts.set(address, own);
+    if (own === 0) this.amounts.delete(client);
+    else this.amounts.set(client, own);
   }
+}
+
+/**
+ * What counts as one client of a `FairLimit`: the name in its certificate or token, from any
+ * address. On a node without certificates, where all are anonymous, its address.
+ */
+export function clientOf(
+  who: { readonly name: string },
+  socket: Pick<Socket, 'remoteAddress'>,
+): string {
+  return who.name === 'anonymous' ? addressOf(socket) : who.name;
 }
 
 /**

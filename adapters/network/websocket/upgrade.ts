@@ -5,7 +5,7 @@ import { Observable } from 'rxjs';
 import type { WebSocket } from 'ws';
 import { WebSocketServer } from 'ws';
 import { closeCode, peerPath } from './connection.js';
-import { addressOf, FairLimit, isSpare, useSpare, refusalDelayMs } from './fair-limit.js';
+import { addressOf, clientOf, FairLimit, isSpare, useSpare, refusalDelayMs } from './fair-limit.js';
 
 export interface AcceptedSocket {
   readonly socket: WebSocket;
@@ -17,8 +17,10 @@ export interface AcceptOptions {
   readonly path: string;
   /** A longer message closes its connection, in bytes. */
   readonly maxPayload: number;
-  /** The most open connections. One address can have half of them. Default: no limit. */
+  /** The most open connections. One client can have half of them. Default: no limit. */
   readonly maxSockets?: number;
+  /** Who opens the connection, for that limit. Default: clients differ by their addresses. */
+  readonly identify?: ((request: IncomingMessage) => { readonly name: string } | null) | undefined;
   /** Refuses a connection: `403 Forbidden: why`. Null accepts it. */
   readonly refuse?: (request: IncomingMessage) => string | null;
 }
@@ -39,7 +41,7 @@ const routers = new WeakMap<Server, Router>();
  */
 export function acceptSockets(
   server: Server,
-  { path, maxPayload, maxSockets = Infinity, refuse = () => null }: AcceptOptions,
+  { path, maxPayload, maxSockets = Infinity, identify, refuse = () => null }: AcceptOptions,
 ): Observable<AcceptedSocket> {
   return new Observable((subscriber) => {
     const sockets = new WebSocketServer({ noServer: true, perMessageDeflate: false, maxPayload });
@@ -48,9 +50,10 @@ export function acceptSockets(
       const refusal = refuse(request);
       if (refusal !== null) return reject(stream, refusal);
       if (path === peerPath) useSpare(request.socket);
-      const address = addressOf(request.socket);
-      if (isSpare(request.socket) || !limit.take(address)) return rejectLater(stream);
-      stream.on('close', () => limit.add(address, -1));
+      const who = identify?.(request);
+      const client = who ? clientOf(who, request.socket) : addressOf(request.socket);
+      if (isSpare(request.socket) || !limit.take(client)) return rejectLater(stream);
+      stream.on('close', () => limit.add(client, -1));
       sockets.handleUpgrade(request, stream, head, (socket) => {
         socket.on('error', () => undefined);
         subscriber.next({ socket, request });
@@ -117,7 +120,7 @@ function ignoreUpgrade(
 
 /** Rejects a client at a limit. */
 function rejectLater(stream: Duplex): void {
-  const text = 'too many connections of this address; use another node';
+  const text = 'too many connections of this client; use another node';
   const timer = setTimeout(
     () => reject(stream, `503 Service Unavailable: ${text}`),
     refusalDelayMs,

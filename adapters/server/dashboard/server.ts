@@ -20,7 +20,7 @@ import { maxRequestBytes, parseDashboardRequest } from './requests.js';
 
 /** Limits for dashboard pages. */
 export interface DashboardLimits {
-  /** Open pages. Beyond the limit, new ones are refused. One address can have half. Default 64. */
+  /** Open pages. Beyond the limit, new ones are refused. One client can have half. Default 64. */
   readonly pages: number;
   /** Pending requests of one page. Beyond the limit, new ones are refused. Default 256. */
   readonly requests: number;
@@ -58,6 +58,7 @@ export function dashboardServer(
   const socket$ = acceptSockets(server, {
     ...{ path: dashboardPath, maxPayload: maxRequestBytes },
     ...{ maxSockets: limits.pages, refuse: (request) => refusalOf(request, options) },
+    identify: options.identify,
   });
   return socket$.pipe(
     tap(({ socket, request }) => {
