@@ -2,7 +2,14 @@
 import { writeFileSync } from 'node:fs';
 import { Command, Option } from 'commander';
 import { chart } from './chart.js';
-import { clusterPart, readsPart } from './cluster/part.js';
+import {
+  clusterPart,
+  dispatchPart,
+  nodesPart,
+  readsPart,
+  recordPart,
+  valuesPart,
+} from './cluster/part.js';
 import { corePart } from './core/part.js';
 import { growthPart } from './growth/part.js';
 import { describeMachine, machineFacts } from './machine.js';
@@ -22,12 +29,13 @@ interface Options {
   readonly json: boolean;
   readonly peers: boolean;
   readonly rounds?: number;
+  readonly states?: readonly string[];
   readonly svg?: string;
 }
 
 export const parts: readonly Part[] = [
-  ...[corePart, operatorPart, clusterPart, readsPart],
-  ...[growthPart, startPart, sizePart],
+  ...[corePart, operatorPart, clusterPart, readsPart, valuesPart, nodesPart],
+  ...[dispatchPart, recordPart, growthPart, startPart, sizePart],
 ];
 
 /** Throws an Error for an unknown name. */
@@ -48,6 +56,7 @@ export function command(): Command {
     .option('--json', 'print the results as JSON', false)
     .option('--peers', 'also measure noraft and etcd, if installed', false)
     .addOption(new Option('--rounds <number>', 'the number of measured rounds').argParser(roundsOf))
+    .option('--states <states...>', 'for the part size: keys and bytes of a value, as in 5000x1000')
     .option('--svg <file>', 'write a chart to this file')
     .addHelpText('after', `\nParts:\n${listed}`)
     .action(async (names: string[], options: Options) => run(partsNamed(names), options));
@@ -68,8 +77,9 @@ async function run(chosen: readonly Part[], options: Options): Promise<void> {
     const measured = await part.run({
       effort: effortOf(options),
       peers: options.peers,
+      states: options.states,
       progress: (text) => reporter.progress(part.name, text),
-      note: (text) => notes.push(text),
+      note: (text) => notes.includes(text) || notes.push(text),
     });
     reporter.clear();
     rows.push(...measured);

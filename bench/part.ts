@@ -6,6 +6,8 @@ export interface Context {
   readonly effort: Effort;
   /** Whether to measure noraft and etcd, too. */
   readonly peers: boolean;
+  /** The states that the part `size` measures, as `KEYSxBYTES`. Default: all. */
+  readonly states?: readonly string[] | undefined;
   /** Reports the progress. */
   readonly progress: (text: string) => void;
   /** Adds a note to the results, such as a peer that is not installed. */

@@ -1,4 +1,4 @@
-/** A cluster of three nodes to measure under load. */
+/** A cluster to measure under load. */
 import type { Load, Measured } from './load.js';
 import type { NodeProcess } from './node-process.js';
 
@@ -7,4 +7,15 @@ export interface ClusterContender {
   readonly processes: readonly NodeProcess[];
   load(load: Load): Promise<Measured>;
   stop(): void;
+}
+
+/** A cluster that also elects leaders, takes snapshots, and replaces nodes. */
+export interface RaftContender extends ClusterContender {
+  /** The data of each node. */
+  readonly folders: readonly string[];
+  term(): Promise<number>;
+  /** Resolves when the leader has taken a snapshot. Null: the program decides when to take one. */
+  readonly snapshot: (() => Promise<void>) | null;
+  /** Kills a follower and starts it. Resolves with the milliseconds until it has caught up. */
+  restart(disk: 'kept' | 'empty'): Promise<number>;
 }

@@ -1,94 +1,122 @@
 /**
- * Clients that each have one request in flight, and send the next one after its answer. They run in
- * the process of the benchmark, and share a few connections, as the requests of an application
- * server do.
+ * The clients of a cluster. They run in the process of the benchmark, and share a few connections,
+ * as the requests of an application server do.
  */
-import type { Connection } from '../../adapters/rpc/node-connection.js';
-import { keyValueProtocol } from '../../adapters/key-value/protocol.js';
+import { setTimeout } from 'node:timers/promises';
+import { valueCodec } from '../../adapters/codec/values.js';
+import { encodeCommand } from '../../adapters/key-value/commands.js';
+import type { NodeRequest } from '../../adapters/replica/protocol.js';
+import { nodeProtocol } from '../../adapters/replica/protocol.js';
 import { connect } from '../../adapters/rpc/node-connection.js';
-import type { Request, StoreAnswer } from '../../adapters/key-value/protocol.js';
+import { isFailure } from '../../adapters/rpc/protocol.js';
 import { quantile } from '../statistics.js';
 
-export type Work = 'put' | 'get';
+/**
+ * `put`, `get`, `dispatch`: each client sends its next request after the answer to the last one.
+ * `fill`: the same with puts, until each key has a value. `paced`: 300 puts a second, also while
+ * earlier ones have no answer.
+ */
+export type Work = 'put' | 'get' | 'dispatch' | 'fill' | 'paced';
 
 export interface Load {
   readonly work: Work;
   readonly clients: number;
   readonly seconds: number;
+  /** The number of different keys, as with `--key-space-size` of etcd's benchmark. */
+  readonly keys: number;
+  readonly valueBytes: number;
 }
+
+export const smallValues = { keys: 10_000, valueBytes: 128 };
 
 export interface Measured {
   readonly perSecond: number;
   readonly p50Ms: number;
   readonly p99Ms: number;
+  readonly longestMs: number;
 }
 
-/** The number of different keys, as with `--key-space-size` of etcd's benchmark. */
-export const keys = 10_000;
-
-export const keyBytes = 8;
-export const valueBytes = 128;
+const keyBytes = 8;
+const pacedPerSecond = 300;
 
 /** More clients share these connections. */
-export const maxConnections = 8;
+const maxConnections = 8;
 
 /** The first part of the time is not measured, because compilers warm up. */
-export const warmUpShare = 0.2;
+const warmUpShare = 0.2;
+
+/** Sends one request of a client. */
+type Ask = (client: number, key: number) => Promise<void>;
 
 /** Rejects if a request fails. */
 export async function runLoad(address: string, load: Load): Promise<Measured> {
   const connections = await Promise.all(
     Array.from({ length: Math.min(load.clients, maxConnections) }, () =>
-      connect(address, keyValueProtocol),
+      connect(address, nodeProtocol()),
     ),
   );
+  const value = new Uint8Array(load.valueBytes).fill(1);
+  const ask: Ask = async (client, key) => {
+    const connection = connections[client % connections.length];
+    const answer = await connection?.ask(requestOf(load.work, key, value));
+    if (answer && isFailure(answer)) throw new Error(`a request failed: ${answer.text}`);
+  };
   try {
-    const begin = performance.now();
-    const from = begin + load.seconds * 1000 * warmUpShare;
-    const until = begin + load.seconds * 1000;
-    const latencies: number[] = [];
-    const clients = Array.from({ length: load.clients }, (_, at) => {
-      const connection = connections[at % connections.length] as Connection<Request, StoreAnswer>;
-      return client(connection, load.work, { from, until, latencies });
-    });
-    await Promise.all(clients);
-    return summarize(latencies, until - from);
+    return await (load.work === 'paced' ? runPaced(ask, load) : runClients(ask, load));
   } finally {
     for (const connection of connections) connection.close();
   }
 }
 
-interface Period {
-  readonly from: number;
-  readonly until: number;
-  /** The latencies of requests within the period, in milliseconds. */
-  readonly latencies: number[];
-}
-
-async function client(
-  connection: Connection<Request, StoreAnswer>,
-  work: Work,
-  period: Period,
-): Promise<void> {
-  for (;;) {
-    const sentAt = performance.now();
-    if (sentAt >= period.until) return;
-    const answer = await connection.ask(requestOf(work));
-    if (!['done', 'value', 'missing'].includes(answer.type)) {
-      throw new Error(`a request ended with ${JSON.stringify(answer)}`);
+async function runClients(ask: Ask, { work, clients, seconds, keys }: Load): Promise<Measured> {
+  const begin = performance.now();
+  const from = begin + seconds * 1000 * warmUpShare;
+  const latencies: number[] = [];
+  let sent = 0;
+  const runClient = async (_: unknown, client: number): Promise<void> => {
+    for (;;) {
+      const sentAt = performance.now();
+      if (work === 'fill' ? sent >= keys : sentAt >= begin + seconds * 1000) return;
+      sent += 1;
+      await ask(client, work === 'fill' ? sent - 1 : randomKey(keys));
+      if (sentAt >= from) latencies.push(performance.now() - sentAt);
     }
-    const answeredAt = performance.now();
-    if (sentAt >= period.from && answeredAt < period.until)
-      period.latencies.push(answeredAt - sentAt);
-  }
+  };
+  await Promise.all(Array.from({ length: clients }, runClient));
+  return summarize(latencies, performance.now() - from);
 }
 
-function requestOf(work: Work): Request {
+/** Each put counts from the moment when it was due, so that a pause counts for all puts in it. */
+async function runPaced(ask: Ask, { seconds, keys }: Load): Promise<Measured> {
+  const begin = performance.now();
+  const latencies: Promise<number>[] = [];
+  while (latencies.length < seconds * pacedPerSecond) {
+    const due = begin + (latencies.length * 1000) / pacedPerSecond;
+    while (performance.now() < due) await setTimeout(due - performance.now());
+    const latency = ask(0, randomKey(keys)).then(() => performance.now() - due);
+    // `Promise.all` reports the error.
+    latency.catch(() => undefined);
+    latencies.push(latency);
+  }
+  return summarize(await Promise.all(latencies), performance.now() - begin);
+}
+
+function randomKey(keys: number): number {
+  return Math.floor(Math.random() * keys);
+}
+
+const commands = valueCodec();
+
+function requestOf(work: Work, number: number, value: Uint8Array): NodeRequest {
+  if (work === 'dispatch') {
+    const command = commands.encode({ key: `${number}`, value: 'x'.repeat(value.length) });
+    return { type: 'dispatch', requestId: null, command };
+  }
   const key = Buffer.alloc(keyBytes);
-  key.writeUInt32BE(Math.floor(Math.random() * keys), keyBytes - 4);
-  if (work === 'get') return { type: 'get', key, stale: false };
-  const value = Buffer.alloc(valueBytes, 1);
-  return { type: 'command', command: { type: 'put', key, value, condition: null } };
+  key.writeUInt32BE(number, keyBytes - 4);
+  if (work === 'get') return { type: 'query', query: key, stale: false };
+  const command = encodeCommand({ type: 'put', key, value, condition: null });
+  return { type: 'dispatch', requestId: null, command };
 }
 
 export function summarize(latencies: readonly number[], ms: number): Measured {
@@ -96,5 +124,6 @@ export function summarize(latencies: readonly number[], ms: number): Measured {
     perSecond: (latencies.length / ms) * 1000,
     p50Ms: quantile(latencies, 0.5),
     p99Ms: quantile(latencies, 0.99),
+    longestMs: quantile(latencies, 1),
   };
 }

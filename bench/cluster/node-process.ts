@@ -87,3 +87,15 @@ export async function eventually<T>(ask: () => Promise<T | null>, timeoutMs = 12
     await new Promise((resolve) => setTimeout(resolve, 20));
   }
 }
+
+/** Resolves when a node has applied what the leader had committed a moment before. */
+export async function catchUp(
+  committed: () => Promise<number>,
+  applied: () => Promise<number>,
+): Promise<void> {
+  await eventually(async () => {
+    const target = await committed();
+    await new Promise((resolve) => setTimeout(resolve, 100));
+    return (await applied()) >= target ? true : null;
+  }, 300_000);
+}

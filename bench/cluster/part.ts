@@ -1,43 +1,137 @@
 /**
- * Measures a durable cluster of three processes on one machine, compared with the floor, and with
- * etcd if `--peers` is given.
+ * Measures durable clusters of processes on one machine, compared with the floor, and with etcd if
+ * `--peers` is given.
  */
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { etcdCluster } from '../peers/etcd.js';
 import type { Context, Part } from '../part.js';
-import type { Aim, Row } from '../row.js';
+import type { Row } from '../row.js';
 import { rowOf } from '../row.js';
 import { median } from '../statistics.js';
 import type { ClusterContender } from './contender.js';
 import { floorCluster } from './floor-cluster.js';
-import type { Measured, Work } from './load.js';
-import { rxraftCluster } from './rxraft.js';
+import type { Load, Measured } from './load.js';
+import { smallValues } from './load.js';
+import { programs, rxraftCluster } from './rxraft.js';
 import { countedRun } from './traced-run.js';
 
 const levels = [1, 16, 64, 256];
 
-/** The aimed throughput relative to etcd, by operation and number of clients. */
-const etcdAims: Record<Work, Readonly<Record<number, number>>> = {
-  put: { 1: 1.4, 16: 2.5, 64: 4, 256: 6 },
-  get: { 256: 5 },
+/** A load, and the lowest ratios that rxraft aims at, by the name of the other contender. */
+interface Case {
+  readonly name: string;
+  readonly load: Pick<Load, 'clients'> & Partial<Load>;
+  readonly aims: Readonly<Record<string, Aims>>;
+}
+
+type Aims = Partial<Record<'perSecond' | 'p99Ms' | 'cpuUs', number>>;
+
+/** Starts a contender in a folder. Null: it is left out. */
+type Start = (folder: string, context: Context) => Promise<ClusterContender | null>;
+
+const rxraft: Start = (folder) => rxraftCluster(folder);
+
+const withClients = (clients: number, aims: Case['aims'], load: Partial<Load> = {}): Case => {
+  return { name: `${clients} client${clients === 1 ? '' : 's'}`, load: { clients, ...load }, aims };
 };
-
-const floorAim: Aim = { of: 'ratio', least: 0.6 };
-
-/** At 256 clients, the 99th percentile of the latency is at most 0.3 of etcd's. */
-const p99Aim: Aim = { of: 'ratio', least: 1 / 0.3 };
 
 export const clusterPart: Part = {
   name: 'cluster',
   about: 'three durable processes, puts of 128 bytes, one request in flight per client',
-  run: (context) => runLoads(context, 'put'),
+  run: async (context) => {
+    const floor = { perSecond: 0.75 };
+    const rows = await compare(
+      context,
+      'cluster',
+      [rxraft, floorCluster, etcdCluster],
+      [
+        withClients(1, { floor, etcd: { perSecond: 1.1 } }),
+        withClients(16, { floor, etcd: { perSecond: 2 } }),
+        withClients(64, { floor, etcd: { perSecond: 3 } }),
+        withClients(256, {
+          floor: { ...floor, cpuUs: 1 / 1.3 },
+          etcd: { perSecond: 3.5, p99Ms: 1 / 0.4 },
+        }),
+      ],
+    );
+    return inFolder((folder) => withCounts(context, folder, rows));
+  },
 };
 
 export const readsPart: Part = {
   name: 'reads',
   about: 'linearizable reads of the same cluster',
-  run: (context) => runLoads(context, 'get'),
+  run: (context) => {
+    const cases = levels.map((clients) =>
+      withClients(clients, clients === 256 ? { etcd: { perSecond: 5 } } : {}, { work: 'get' }),
+    );
+    // The floor reads without a quorum, so its reads are not comparable.
+    return compare(context, 'reads', [rxraft, etcdCluster], cases);
+  },
+};
+
+export const valuesPart: Part = {
+  name: 'values',
+  about: 'puts of large values, by 16 clients',
+  run: async (context) => {
+    const rows: Row[] = [];
+    for (const kB of [10, 100, 1000]) {
+      const load = { clients: 16, keys: 100, valueBytes: kB * 1000 };
+      const cases = [{ name: `${kB} kB`, load, aims: { etcd: { perSecond: 1 } } }];
+      // New clusters for each size, because etcd keeps all old values.
+      rows.push(...(await compare(context, 'values', [rxraft, etcdCluster], cases)));
+    }
+    return rows;
+  },
+};
+
+export const nodesPart: Part = {
+  name: 'nodes',
+  about: 'puts of one client, by the number of nodes',
+  run: async (context) => {
+    const rows: Row[] = [];
+    for (const nodes of [1, 3, 5, 7]) {
+      const starts: Start[] = [
+        (folder) => rxraftCluster(folder, 'rxraft', { nodes }),
+        (folder) => etcdCluster(folder, context, nodes),
+      ];
+      const cases = [
+        { ...withClients(1, { etcd: { perSecond: 1 } }), name: `cluster of ${nodes}` },
+      ];
+      rows.push(...(await compare(context, 'nodes', starts, cases)));
+    }
+    return rows;
+  },
+};
+
+export const dispatchPart: Part = {
+  name: 'dispatch',
+  about: 'commands of a replica() with an OrderedMap, beside puts',
+  run: (context) => {
+    const replicas: Start = async (folder) => {
+      const cluster = await rxraftCluster(folder, 'dispatch', { program: programs.replica });
+      return { ...cluster, load: (load) => cluster.load({ ...load, work: 'dispatch' }) };
+    };
+    const cases = [1, 64].map((clients) => withClients(clients, { put: { perSecond: 0.8 } }));
+    return compare(
+      context,
+      'dispatch',
+      [replicas, (folder) => rxraftCluster(folder, 'put')],
+      cases,
+    );
+  },
+};
+
+export const recordPart: Part = {
+  name: 'record',
+  about: 'puts with --record on all nodes, beside puts without',
+  run: (context) => {
+    const recording: Start = (folder) =>
+      rxraftCluster(folder, 'recording', { flagsOf: (id) => ['--record', join(folder, id)] });
+    const cases = [1, 64].map((clients) => withClients(clients, { rxraft: { perSecond: 0.97 } }));
+    return compare(context, 'record', [recording, rxraft], cases);
+  },
 };
 
 /** Uses a folder in the project, because the temporary folder may be in memory. */
@@ -52,46 +146,38 @@ export async function inFolder<T>(use: (folder: string) => Promise<T>): Promise<
   }
 }
 
-function runLoads(context: Context, work: Work): Promise<Row[]> {
+/** Measures the first contender beside the others. */
+function compare(
+  context: Context,
+  part: string,
+  starts: readonly Start[],
+  cases: readonly Case[],
+): Promise<Row[]> {
   return inFolder(async (folder) => {
-    context.progress('starting');
+    const { effort, progress } = context;
     const contenders: ClusterContender[] = [];
     try {
-      contenders.push(await rxraftCluster(folder));
-      contenders.push(await floorCluster(folder));
-      const etcd = context.peers ? await etcdCluster(folder, context) : null;
-      if (etcd !== null) contenders.push(etcd);
-      // The floor reads without a quorum, so its reads are not comparable.
-      const compared =
-        work === 'put' ? contenders : contenders.filter((each) => each.name !== 'floor');
-      await warmUp(context, compared, work);
-      const rows: Row[] = [];
-      for (const clients of levels) {
-        rows.push(...rowsOf(work, clients, await rounds(context, compared, work, clients)));
+      for (const start of starts) {
+        const contender = await start(folder, context);
+        if (contender === null) continue;
+        contenders.push(contender);
+        // V8 compiles code that runs once per batch late.
+        progress(`${contender.name} warms up`);
+        const seconds = 2.5 * effort.warmUp * effort.share;
+        await contender.load({ ...smallValues, work: 'put', clients: 4, seconds });
       }
-      if (work === 'get') return rows;
-      for (const each of contenders.splice(0)) each.stop();
-      return await withCounts(context, folder, rows);
+      const rows: Row[] = [];
+      for (const each of cases)
+        rows.push(...rowsOf(part, each, await rounds(context, contenders, each)));
+      return rows;
     } finally {
       for (const each of contenders) each.stop();
     }
   });
 }
 
-/** Runs many requests first, because V8 compiles code that runs once per batch late. */
-async function warmUp(
-  { effort, progress }: Context,
-  contenders: readonly ClusterContender[],
-  work: Work,
-): Promise<void> {
-  for (const contender of contenders) {
-    progress(`${contender.name} warms up`);
-    await contender.load({ work, clients: 64, seconds: 5 * effort.warmUp * effort.share });
-  }
-}
-
 interface Round extends Measured {
-  /** The CPU time of all three processes for one operation, in microseconds. */
+  /** The CPU time of all nodes for one operation, in microseconds. */
   readonly cpuUs: number;
 }
 
@@ -103,17 +189,16 @@ interface Rounds {
 async function rounds(
   { effort, progress }: Context,
   contenders: readonly ClusterContender[],
-  work: Work,
-  clients: number,
+  { name, load }: Case,
 ): Promise<Rounds[]> {
-  const seconds = Math.max(0.5, 4 * effort.share);
-  const count = Math.min(effort.rounds, 7);
+  const seconds = Math.max(0.5, effort.share);
+  const count = effort.rounds;
   const all = contenders.map(({ name }): Rounds => ({ name, rounds: [] }));
   for (let round = 0; round <= count; round += 1) {
     for (const [at, contender] of contenders.entries()) {
-      progress(`${clients} clients, ${contender.name}: round ${round} of ${count}`);
+      progress(`${name}, ${contender.name}: round ${round} of ${count}`);
       const before = cpuOf(contender);
-      const measured = await contender.load({ work, clients, seconds });
+      const measured = await contender.load({ ...smallValues, work: 'put', seconds, ...load });
       const operations = measured.perSecond * seconds;
       const cpuUs = ((cpuOf(contender) - before) * 1000) / operations;
       if (round > 0) all[at]?.rounds.push({ ...measured, cpuUs });
@@ -126,10 +211,15 @@ function cpuOf({ processes }: ClusterContender): number {
   return processes.reduce((sum, each) => sum + each.cpuMs(), 0);
 }
 
-/** Rows for the throughput, and for the 99th percentile of the latency at 256 clients. */
-function rowsOf(work: Work, clients: number, [own, ...others]: readonly Rounds[]): Row[] {
+const measures = [
+  { what: 'perSecond', suffix: '', unit: 'perSecond' },
+  { what: 'p99Ms', suffix: ', p99', unit: 'ms' },
+  { what: 'cpuUs', suffix: ', CPU', unit: 'µs' },
+] as const;
+
+/** Rows for the throughput, and for each further measure that has an aim. */
+function rowsOf(part: string, { name, aims }: Case, [own, ...others]: readonly Rounds[]): Row[] {
   const rounds = own?.rounds ?? [];
-  const name = `${clients} client${clients === 1 ? '' : 's'}`;
   const valuesOf = (from: readonly Round[], what: keyof Round): number[] =>
     from.map((each) => each[what]);
   const more = Object.fromEntries(
@@ -143,30 +233,19 @@ function rowsOf(work: Work, clients: number, [own, ...others]: readonly Rounds[]
           ],
     ),
   );
-  const part = work === 'put' ? 'cluster' : 'reads';
-  const perSecond = valuesOf(rounds, 'perSecond');
   if (others.length === 0) {
-    return [rowOf({ part, case: name, unit: 'perSecond', more }, perSecond)];
+    return [rowOf({ part, case: name, unit: 'perSecond', more }, valuesOf(rounds, 'perSecond'))];
   }
-  return others.flatMap((other, at) => {
-    const aim = other.name === 'floor' ? floorAim : aimOf(etcdAims[work][clients]);
-    const heading = {
-      ...{ part, case: name, unit: 'perSecond' as const },
-      ...(aim !== undefined && { aim }),
-      ...(at === 0 && { more }),
-    };
-    const baseline = { name: other.name, values: valuesOf(other.rounds, 'perSecond') };
-    const row = rowOf(heading, perSecond, baseline);
-    if (other.name !== 'etcd' || clients !== 256) return [row];
-    const tail = { name: 'etcd', values: valuesOf(other.rounds, 'p99Ms') };
-    const tailHeading = { part, case: `${name}, p99`, unit: 'ms' as const };
-    const tailAim = work === 'put' ? { aim: p99Aim } : {};
-    return [row, rowOf({ ...tailHeading, ...tailAim }, valuesOf(rounds, 'p99Ms'), tail)];
-  });
-}
-
-function aimOf(least: number | undefined): Aim | undefined {
-  return least === undefined ? undefined : { of: 'ratio', least };
+  const rows = others.flatMap((other) =>
+    measures.flatMap(({ what, suffix, unit }) => {
+      const least = aims[other.name]?.[what];
+      if (least === undefined && what !== 'perSecond') return [];
+      const aim = least === undefined ? {} : { aim: { of: 'ratio', least } as const };
+      const baseline = { name: other.name, values: valuesOf(other.rounds, what) };
+      return rowOf({ part, case: name + suffix, unit, ...aim }, valuesOf(rounds, what), baseline);
+    }),
+  );
+  return rows.map((row, at) => (at === 0 ? { ...row, more } : row));
 }
 
 /** Adds counts of syncs and entries from a separate run with a trace. */

@@ -1,16 +1,31 @@
 /** Starts key-value nodes of this project, each with its own process and folder. */
-import { mkdirSync } from 'node:fs';
+import { mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { keyValueProtocol } from '../../adapters/key-value/protocol.js';
 import { connect } from '../../adapters/rpc/node-connection.js';
-import type { ClusterContender } from './contender.js';
+import type { RaftContender } from './contender.js';
 import type { Load, Measured } from './load.js';
 import { runLoad } from './load.js';
 import type { NodeProcess } from './node-process.js';
-import { eventually, freeAddresses, nodeProcess } from './node-process.js';
+import { catchUp, eventually, freeAddresses, nodeProcess } from './node-process.js';
 
-const program = fileURLToPath(new URL('../../adapters/cli/main.js', import.meta.url));
+const pathOf = (file: string): string => fileURLToPath(new URL(file, import.meta.url));
+
+/** The arguments of Node that start a node. */
+export const programs = {
+  keyValue: [pathOf('../../adapters/cli/main.js'), 'node'],
+  replica: [pathOf('replica-node.js')],
+};
+
+export interface ClusterOptions {
+  /** Default 3. */
+  readonly nodes?: number;
+  /** Default: the key-value store. */
+  readonly program?: readonly string[];
+  /** Returns further options of a node. */
+  readonly flagsOf?: (id: string) => readonly string[];
+}
 
 export interface RxraftNode {
   readonly id: string;
@@ -18,31 +33,34 @@ export interface RxraftNode {
   readonly process: NodeProcess;
 }
 
-/** Starts one node. `flags` are further options of `rxraft node`. */
 export function startNode(
   id: string,
   members: ReadonlyMap<string, string>,
   folder: string,
-  flags: readonly string[] = [],
+  { program = programs.keyValue, flagsOf = () => [] }: ClusterOptions = {},
 ): RxraftNode {
   const address = members.get(id) ?? '';
   const peers = [...members].map(([peer, at]) => `${peer}=${at}`).join(',');
   const data = join(folder, id);
-  const identity = ['node', '--id', id, '--data', data, '--listen', address];
+  const identity = ['--id', id, '--data', data, '--listen', address];
   const others = members.size === 1 ? ['--alone'] : ['--peers', peers];
-  const process_ = nodeProcess(process.execPath, [program, ...identity, ...others, ...flags]);
+  const process_ = nodeProcess(process.execPath, [
+    ...program,
+    ...identity,
+    ...others,
+    ...flagsOf(id),
+  ]);
   return { id, address, process: process_ };
 }
 
-/** Starts three nodes. `flagsOf` returns further options. */
-export async function startThree(
+export async function startNodes(
   folder: string,
-  flagsOf: (id: string) => readonly string[] = () => [],
-): Promise<readonly RxraftNode[]> {
+  options: ClusterOptions = {},
+): Promise<RxraftNode[]> {
   mkdirSync(folder, { recursive: true });
-  const addresses = await freeAddresses(3);
+  const addresses = await freeAddresses(options.nodes ?? 3);
   const members = new Map(addresses.map((address, at) => [`n${at + 1}`, address]));
-  return [...members.keys()].map((id) => startNode(id, members, folder, flagsOf(id)));
+  return [...members.keys()].map((id) => startNode(id, members, folder, options));
 }
 
 /** Waits for a leader. */
@@ -57,30 +75,66 @@ export async function leaderOf(nodes: readonly RxraftNode[]): Promise<RxraftNode
 }
 
 export async function statusOf(address: string) {
-  const connection = await connect(address, keyValueProtocol, { connectTimeoutMs: 500 });
-  try {
-    const answer = await connection.ask({ type: 'status' });
-    return answer.type === 'status' ? answer.status : null;
-  } finally {
-    connection.close();
-  }
+  const answer = await askOnce(address, 'status');
+  return answer.type === 'status' ? answer.status : null;
 }
 
-export async function rxraftCluster(folder: string): Promise<ClusterContender> {
-  const nodes = await startThree(join(folder, 'rxraft'));
+async function askOnce(address: string, type: 'status' | 'snapshot') {
+  const connection = await connect(address, keyValueProtocol);
+  return connection.ask({ type }).finally(() => connection.close());
+}
+
+export async function rxraftCluster(
+  parent: string,
+  name = 'rxraft',
+  options: ClusterOptions = {},
+): Promise<RaftContender> {
+  const folder = join(parent, name);
+  const nodes = await startNodes(folder, options);
   const stop = (): void => nodes.forEach((node) => node.process.kill());
   try {
     await leaderOf(nodes);
     return {
-      name: 'rxraft',
-      processes: nodes.map((node) => node.process),
+      name,
+      get processes() {
+        return nodes.map((node) => node.process);
+      },
+      folders: nodes.map(({ id }) => join(folder, id)),
       load: (load) => loadWithRetries(nodes, load),
+      term: async () => (await statusOf((await leaderOf(nodes)).address))?.term ?? NaN,
+      snapshot: async () => {
+        const answer = await askOnce((await leaderOf(nodes)).address, 'snapshot');
+        if (answer.type !== 'snapshot') throw new Error(`no snapshot: ${JSON.stringify(answer)}`);
+      },
+      restart: (disk) => restartFollower(nodes, folder, disk, options),
       stop,
     };
   } catch (error) {
     stop();
     throw error;
   }
+}
+
+async function restartFollower(
+  nodes: RxraftNode[],
+  folder: string,
+  disk: 'kept' | 'empty',
+  options: ClusterOptions,
+): Promise<number> {
+  const leader = await leaderOf(nodes);
+  const at = nodes.findIndex((node) => node !== leader);
+  const { id, address, process } = nodes[at] as RxraftNode;
+  process.kill();
+  await process.ended;
+  if (disk === 'empty') rmSync(join(folder, id), { recursive: true });
+  const begin = performance.now();
+  const members = new Map(nodes.map((each) => [each.id, each.address]));
+  nodes[at] = startNode(id, members, folder, options);
+  await catchUp(
+    async () => (await statusOf(leader.address))?.commit ?? NaN,
+    async () => (await statusOf(address))?.applied ?? NaN,
+  );
+  return performance.now() - begin;
 }
 
 /** Repeats the load if it fails, because the leader may change on a busy machine. */
@@ -90,7 +144,8 @@ async function loadWithRetries(nodes: readonly RxraftNode[], load: Load): Promis
     try {
       return await runLoad(leader.address, load);
     } catch (error) {
-      if (attempt === maxAttempts) throw error;
+      // A repetition would hide the pause that a paced load is to find.
+      if (attempt === maxAttempts || load.work === 'paced') throw error;
     }
   }
 }

@@ -5,8 +5,8 @@
 import { createReadStream } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-import { runLoad } from './load.js';
-import { leaderOf, startThree } from './rxraft.js';
+import { runLoad, smallValues } from './load.js';
+import { leaderOf, startNodes } from './rxraft.js';
 
 export interface Counts {
   /** Operations for each sync of the leader's disk. */
@@ -24,10 +24,17 @@ export async function countedRun(
 ): Promise<Counts> {
   const data = join(folder, `traced-${clients}`);
   const traceOf = (id: string): string => join(data, `${id}.trace`);
-  const nodes = await startThree(data, (id) => ['--trace', traceOf(id), '--trace-limit', '1024']);
+  const nodes = await startNodes(data, {
+    flagsOf: (id) => ['--trace', traceOf(id), '--trace-limit', '1024'],
+  });
   try {
     const leader = await leaderOf(nodes);
-    const { perSecond } = await runLoad(leader.address, { work: 'put', clients, seconds });
+    const { perSecond } = await runLoad(leader.address, {
+      ...smallValues,
+      work: 'put',
+      clients,
+      seconds,
+    });
     return countsOf(await linesOf(traceOf(leader.id)), perSecond * seconds);
   } finally {
     for (const node of nodes) node.process.kill();

@@ -1,24 +1,26 @@
 /**
- * Starts a cluster of three etcd servers, and measures it with etcd's own client. Needs etcd and
+ * Starts a cluster of etcd servers, and measures it with etcd's own client. Needs etcd and
  * Go.
  */
 import { spawnSync } from 'node:child_process';
-import { mkdirSync } from 'node:fs';
+import { mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import type { ClusterContender } from '../cluster/contender.js';
-import { eventually, freeAddresses, nodeProcess } from '../cluster/node-process.js';
+import type { RaftContender } from '../cluster/contender.js';
+import { catchUp, eventually, freeAddresses, nodeProcess } from '../cluster/node-process.js';
 import { lineProcess } from '../line-process.js';
 import type { Context } from '../part.js';
 
 /** The sources, relative to `dist/bench/peers`. */
 const sources = fileURLToPath(new URL('../../../bench/peers/etcd/', import.meta.url));
 
-/** Null if etcd or Go is missing. A note then says what to install. */
+/** Null without `--peers`, or if etcd or Go is missing. A note then says what to install. */
 export async function etcdCluster(
   folder: string,
-  { progress, note }: Pick<Context, 'progress' | 'note'>,
-): Promise<ClusterContender | null> {
+  { peers, progress, note }: Context,
+  count = 3,
+): Promise<RaftContender | null> {
+  if (!peers) return null;
   if (spawnSync('etcd', ['--version']).status !== 0) {
     note('etcd is left out: install it (on Debian: apt-get install etcd-server).');
     return null;
@@ -37,57 +39,110 @@ export async function etcdCluster(
     note('etcd is left out: Go could not build its client. See the error above.');
     return null;
   }
-  return startEtcd(join(folder, 'etcd'), program);
+  return startEtcd(join(folder, 'etcd'), program, count);
 }
 
-async function startEtcd(folder: string, program: string): Promise<ClusterContender> {
+interface Member {
+  readonly name: string;
+  readonly folder: string;
+  /** URLs. */
+  readonly client: string;
+  readonly peer: string;
+}
+
+async function startEtcd(folder: string, program: string, count: number): Promise<RaftContender> {
   mkdirSync(folder, { recursive: true });
-  const addresses = await freeAddresses(6);
-  const nodes = ['e1', 'e2', 'e3'].map((name, at) => ({
-    name,
+  const addresses = await freeAddresses(2 * count);
+  const members = Array.from({ length: count }, (_, at): Member => ({
+    name: `e${at}`,
+    folder: join(folder, `e${at}`),
     client: `http://${addresses[at]}`,
-    peer: `http://${addresses[at + 3]}`,
+    peer: `http://${addresses[at + count]}`,
   }));
-  const cluster = nodes.map(({ name, peer }) => `${name}=${peer}`).join(',');
-  const processes = nodes.map(({ name, client, peer }) =>
-    nodeProcess('etcd', [
-      ...['--name', name, '--data-dir', join(folder, name), '--log-level', 'error'],
-      ...['--listen-client-urls', client, '--advertise-client-urls', client],
-      ...['--listen-peer-urls', peer, '--initial-advertise-peer-urls', peer],
-      ...['--initial-cluster', cluster, '--initial-cluster-state', 'new'],
-    ]),
-  );
+  const processes = members.map((member) => startMember(member, members, 'new'));
   const stop = (): void => processes.forEach((each) => each.kill());
-  try {
-    const leader = await eventually(async () => {
-      const lead = await Promise.all(nodes.map(({ client }) => leads(client)));
-      return nodes[lead.indexOf(true)] ?? null;
-    });
-    const client = lineProcess(program, [leader.client.replace('http://', '')]);
-    return {
-      name: 'etcd',
-      processes,
-      load: async ({ work, clients, seconds }) => {
-        const answer = await client.ask(`${work} ${clients} ${seconds}`);
-        const [perSecond = NaN, p50Ms = NaN, p99Ms = NaN] = answer;
-        return { perSecond, p50Ms, p99Ms };
-      },
-      stop: () => {
-        client.stop();
-        stop();
-      },
-    };
-  } catch (error) {
+  const leader = await leaderOf(members).catch((error: unknown) => {
     stop();
     throw error;
-  }
+  });
+  const client = lineProcess(program, [leader.client.replace('http://', '')]);
+  return {
+    name: 'etcd',
+    processes,
+    folders: members.map((member) => member.folder),
+    load: async ({ work, clients, seconds, keys, valueBytes }) => {
+      const answer = await client.ask([work, clients, seconds, keys, valueBytes].join(' '));
+      const [perSecond = NaN, p50Ms = NaN, p99Ms = NaN, longestMs = NaN] = answer;
+      return { perSecond, p50Ms, p99Ms, longestMs };
+    },
+    term: async () => Number((await statusOf(leader)).raftTerm),
+    snapshot: null,
+    restart: async (disk) => {
+      const at = members.findIndex((member) => member !== leader);
+      const member = members[at] as Member;
+      const { member_id: ID } = (await statusOf(member)).header;
+      processes[at]?.kill();
+      await processes[at]?.ended;
+      if (disk === 'empty') {
+        // In etcd, a node without its disk has to become a new member.
+        rmSync(member.folder, { recursive: true });
+        await eventually(() => post(leader, 'cluster/member/remove', { ID }));
+        await eventually(() => post(leader, 'cluster/member/add', { peerURLs: [member.peer] }));
+      }
+      const begin = performance.now();
+      processes[at] = startMember(member, members, 'existing');
+      await catchUp(
+        async () => Number((await statusOf(leader)).raftIndex),
+        async () => Number((await statusOf(member)).raftAppliedIndex),
+      );
+      return performance.now() - begin;
+    },
+    stop: () => {
+      client.stop();
+      stop();
+    },
+  };
 }
 
-async function leads(url: string): Promise<boolean> {
-  const response = await fetch(`${url}/v3/maintenance/status`, { method: 'POST', body: '{}' });
-  const { header, leader } = (await response.json()) as {
-    readonly header: { readonly member_id: string };
-    readonly leader?: string;
-  };
-  return leader === header.member_id;
+function startMember(
+  { name, folder, client, peer }: Member,
+  all: readonly Member[],
+  state: string,
+) {
+  const cluster = all.map((each) => `${each.name}=${each.peer}`).join(',');
+  return nodeProcess('etcd', [
+    ...['--name', name, '--data-dir', folder, '--log-level', 'error'],
+    ...['--listen-client-urls', client, '--advertise-client-urls', client],
+    ...['--listen-peer-urls', peer, '--initial-advertise-peer-urls', peer],
+    ...['--initial-cluster', cluster, '--initial-cluster-state', state],
+    ...['--quota-backend-bytes', String(8e9)],
+  ]);
+}
+
+function leaderOf(members: readonly Member[]): Promise<Member> {
+  return eventually(async () => {
+    const all = await Promise.all(members.map(statusOf));
+    return members[all.findIndex(({ header, leader }) => leader === header.member_id)] ?? null;
+  });
+}
+
+interface Status {
+  readonly header: { readonly member_id: string };
+  readonly leader?: string;
+  readonly raftTerm: string;
+  readonly raftIndex: string;
+  readonly raftAppliedIndex: string;
+}
+
+function statusOf(member: Member): Promise<Status> {
+  return post(member, 'maintenance/status', {}) as Promise<Status>;
+}
+
+async function post({ client }: Member, path: string, body: object): Promise<unknown> {
+  const response = await fetch(`${client}/v3/${path}`, {
+    method: 'POST',
+    body: JSON.stringify(body),
+  });
+  if (!response.ok) throw new Error(`etcd refused ${path}: ${await response.text()}`);
+  return response.json();
 }

@@ -1,160 +1,143 @@
 /**
  * Writes while snapshots are taken, by the size of the state. Then a restart, and the catch-up of a
- * node with an empty disk.
+ * node with an empty disk, both while the writes go on.
  */
-import { readFileSync, rmSync } from 'node:fs';
+import { readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Request } from '../../adapters/key-value/protocol.js';
-import { keyValueProtocol } from '../../adapters/key-value/protocol.js';
-import { nodeProtocol } from '../../adapters/replica/protocol.js';
-import { connect } from '../../adapters/rpc/node-connection.js';
+import { errorMessage } from '../../adapters/errors.js';
+import type { RaftContender } from '../cluster/contender.js';
+import type { Load } from '../cluster/load.js';
 import { eventually } from '../cluster/node-process.js';
 import { inFolder } from '../cluster/part.js';
-import type { RxraftNode } from '../cluster/rxraft.js';
-import { leaderOf, startNode, startThree, statusOf } from '../cluster/rxraft.js';
+import { programs, rxraftCluster } from '../cluster/rxraft.js';
 import type { Context, Part } from '../part.js';
+import { etcdCluster } from '../peers/etcd.js';
 import type { Row } from '../row.js';
-import { quantile } from '../statistics.js';
 
-const valueBytes = 1000;
-const writesPerSecond = 300;
+/** The number of keys, and the bytes of each value. */
+const allStates = [
+  '10000x1000',
+  '100000x1000',
+  '500000x1000',
+  '2000000x1000',
+  '100x100000',
+  '20000x100000',
+  '1000000x16',
+];
+
+type State = Pick<Load, 'keys' | 'valueBytes'>;
+
 const secondsOfWrites = 20;
+
+const startRxraft = (folder: string): Promise<RaftContender> =>
+  rxraftCluster(folder, 'rxraft', {
+    program: ['--import', new URL('pause-probe.js', import.meta.url).href, ...programs.keyValue],
+    flagsOf: () => ['--max-state', '4000'],
+  });
 
 export const sizePart: Part = {
   name: 'size',
-  about: 'writes while snapshots are taken, restart and catch-up, by the size of the state',
+  about: 'p99 of 300 puts a second while snapshots are taken, by the size of the state',
   run: async (context) => {
-    const sizes = context.effort.share < 1 ? [1] : [10, 100, 400];
+    const { states = context.effort.share < 1 ? ['1000x1000'] : allStates } = context;
     const rows: Row[] = [];
-    for (const megabytes of sizes) {
-      rows.push(...(await inFolder((folder) => measure(folder, megabytes, context))));
+    for (const state of states.map(parseState)) {
+      for (const start of [startRxraft, etcdCluster]) {
+        await inFolder(async (folder) => {
+          const cluster = await start(folder, context);
+          if (cluster === null) return;
+          const name = `${cluster.name}, ${(state.keys * state.valueBytes) / 1e6} MB in ${state.keys} keys`;
+          try {
+            rows.push(await measure(name, cluster, state, context));
+          } catch (error) {
+            context.note(`${name} failed: ${errorMessage(error)}`);
+          }
+          cluster.stop();
+          await Promise.allSettled(cluster.processes.map(({ ended }) => ended));
+        });
+      }
     }
     return rows;
   },
 };
 
+function parseState(text: string): State {
+  const [keys = 0, valueBytes = 0] = text.split('x').map(Number);
+  if (keys > 0 && valueBytes > 0) return { keys, valueBytes };
+  throw new Error(`--states ${text}: write the keys and the bytes of a value, as in 5000x1000`);
+}
+
 async function measure(
-  folder: string,
-  megabytes: number,
+  name: string,
+  cluster: RaftContender,
+  state: State,
   { progress, effort }: Context,
-): Promise<Row[]> {
-  const nodes = [...(await startThree(folder))];
-  try {
-    const leader = await leaderOf(nodes);
-    progress(`${megabytes} MB: writing the state`);
-    await fill(leader.address, (megabytes * 1e6) / valueBytes);
-    const before = await statusOf(leader.address);
-    progress(`${megabytes} MB: writes while snapshots are taken`);
-    const { times, snapshots } = await writesDuringSnapshots(
-      leader.address,
-      secondsOfWrites * Math.max(effort.share, 0.1),
-    );
-    const after = await statusOf(leader.address);
-    const memory = Math.max(...nodes.map(({ process }) => memoryMB(process.pid)));
-    const name = `${megabytes} MB`;
-    const writes: Row = {
-      ...{ part: 'size', case: `${name}: a write, p99`, unit: 'ms', value: quantile(times, 0.99) },
-      more: {
-        'p50 in ms': quantile(times, 0.5),
-        'longest in ms': Math.max(...times),
-        snapshots,
-        'new terms': (after?.term ?? 0) - (before?.term ?? 0),
-        'memory of a node in MB': memory,
-      },
-    };
-    const follower = nodes.findIndex((node) => node !== leader);
-    progress(`${megabytes} MB: restart`);
-    const restart = await restarted(folder, nodes, follower, false);
-    progress(`${megabytes} MB: catch-up`);
-    const catchUp = await restarted(folder, nodes, follower, true);
-    return [
-      writes,
-      { part: 'size', case: `${name}: restart of a node`, unit: 'ms', value: restart },
-      { part: 'size', case: `${name}: catch-up of an empty node`, unit: 'ms', value: catchUp },
-    ];
-  } finally {
-    for (const node of nodes) node.process.kill();
-    await Promise.all(nodes.map((node) => node.process.ended));
-  }
-}
-
-const put = (key: number): Request => {
-  const value = Buffer.alloc(valueBytes, key & 0xff);
+): Promise<Row> {
+  const { snapshot } = cluster;
+  const term = await cluster.term();
+  progress(`${name}: writing the state`);
+  const clients = state.valueBytes > 10_000 ? 16 : 256;
+  await cluster.load({ ...state, work: 'fill', clients, seconds: 0 });
+  // The same writes for all states, so that only the state differs. They replace few of its values.
+  const keys = Math.ceil(state.keys / 100);
+  const write = (seconds: number) =>
+    cluster.load({ work: 'paced', clients: 1, seconds, keys, valueBytes: 1000 });
+  await write(5 * effort.share);
+  progress(`${name}: writes while snapshots are taken`);
+  if (snapshot) await longestPauseMs(cluster);
+  const writing = write(secondsOfWrites * effort.share);
+  const [{ p50Ms, p99Ms, longestMs }, snapshots] = snapshot
+    ? await repeatDuring(writing, snapshot)
+    : [await writing, 0];
+  const more = {
+    'p50 ms': p50Ms,
+    'longest ms': longestMs,
+    ...(snapshot && { snapshots, 'pause ms': await longestPauseMs(cluster) }),
+    'memory MB': Math.max(...cluster.processes.map(({ pid }) => memoryMB(pid))),
+    'disk MB': Math.max(...cluster.folders.map(diskMB)),
+  };
+  progress(`${name}: restart and catch-up`);
+  const [restartMs] = await repeatDuring(cluster.restart('kept'), () => write(1));
+  const [catchUpMs] = await repeatDuring(cluster.restart('empty'), () => write(1));
+  const elections = (await cluster.term()) - term;
   return {
-    type: 'command',
-    command: { type: 'put', key: Buffer.from(`key ${key}`), value, condition: null },
+    ...{ part: 'size', case: name, unit: 'ms', value: p99Ms },
+    more: { ...more, 'restart s': restartMs / 1000, 'catch-up s': catchUpMs / 1000, elections },
   };
-};
-
-async function fill(address: string, keys: number): Promise<void> {
-  const connection = await connect(address, keyValueProtocol);
-  let next = 0;
-  const write = async (): Promise<void> => {
-    while (next < keys) {
-      const answer = await connection.ask(put((next += 1)));
-      if (answer.type !== 'done') throw new Error(`a write was ${answer.type}`);
-    }
-  };
-  await Promise.all(Array.from({ length: 256 }, write)).finally(() => connection.close());
 }
 
-/** Each write counts from the moment when it was due, so that a pause counts for all in it. */
-async function writesDuringSnapshots(
-  address: string,
-  seconds: number,
-): Promise<{ readonly times: readonly number[]; readonly snapshots: number }> {
-  const writer = await connect(address, keyValueProtocol);
-  const operator = await connect(address, nodeProtocol());
-  const begin = performance.now();
-  const isOver = (): boolean => performance.now() - begin > seconds * 1000;
-  let snapshots = 0;
-  const takeSnapshots = async (): Promise<void> => {
-    while (!isOver()) {
-      if ((await operator.ask({ type: 'snapshot' })).type === 'snapshotTaken') snapshots += 1;
-    }
+/** Repeats the step until the work is done. Resolves with its result, and the number of steps. */
+function repeatDuring<T>(work: Promise<T>, step: () => Promise<unknown>): Promise<[T, number]> {
+  let isDone = false;
+  const repeat = async (): Promise<number> => {
+    let steps = 0;
+    for (; !isDone; steps += 1) await step();
+    return steps;
   };
-  const taking = takeSnapshots();
-  const times: Promise<number>[] = [];
-  while (!isOver()) {
-    const due = begin + (times.length * 1000) / writesPerSecond;
-    const restMs = due - performance.now();
-    if (restMs > 1) await new Promise((resolve) => setTimeout(resolve, restMs));
-    times.push(writer.ask(put(times.length)).then(() => performance.now() - due));
-  }
-  const all = await Promise.all(times);
-  await taking;
-  writer.close();
-  operator.close();
-  return { times: all, snapshots };
+  return Promise.all([work.finally(() => (isDone = true)), repeat()]);
 }
 
-/** Until the node has applied what the others have. */
-async function restarted(
-  folder: string,
-  nodes: RxraftNode[],
-  at: number,
-  isEmpty: boolean,
-): Promise<number> {
-  const node = nodes[at] as RxraftNode;
-  const other = nodes[(at + 1) % nodes.length] as RxraftNode;
-  node.process.kill();
-  await node.process.ended;
-  if (isEmpty) rmSync(join(folder, node.id), { recursive: true });
-  const target = (await statusOf(other.address))?.commit ?? 0;
-  const begin = performance.now();
-  nodes[at] = startNode(node.id, new Map(nodes.map(({ id, address }) => [id, address])), folder);
-  await eventually(async () => {
-    const status = await statusOf(node.address);
-    return status !== null && status.applied >= target ? true : null;
-  }, 600_000);
-  return performance.now() - begin;
+/** Of all nodes, since the last call: see `pause-probe.ts`. */
+async function longestPauseMs({ processes, folders }: RaftContender): Promise<number> {
+  const files = folders.map((folder) => `${folder}.pause`);
+  for (const file of files) rmSync(file, { force: true });
+  for (const { pid } of processes) process.kill(pid, 'SIGUSR2');
+  const texts = files.map((file) => eventually(async () => readFileSync(file, 'utf8') || null));
+  return Math.max(...(await Promise.all(texts)).map(Number));
+}
+
+function diskMB(folder: string): number {
+  const blocks = readdirSync(folder, { recursive: true, encoding: 'utf8' })
+    .map((name) => statSync(join(folder, name), { throwIfNoEntry: false })?.blocks ?? 0)
+    .reduce((sum, each) => sum + each, 0);
+  return (blocks * 512) / 1e6;
 }
 
 /** NaN where the system does not tell. */
 function memoryMB(pid: number): number {
   try {
     const [, kB] = /VmRSS:\s*(\d+)/.exec(readFileSync(`/proc/${pid}/status`, 'utf8')) ?? [];
-    return Number(kB) / 1000;
+    return (Number(kB) * 1024) / 1e6;
   } catch {
     return NaN;
   }

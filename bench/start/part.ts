@@ -6,7 +6,7 @@ import type { Request } from '../../adapters/key-value/protocol.js';
 import { freeAddresses, eventually } from '../cluster/node-process.js';
 import { inFolder } from '../cluster/part.js';
 import type { RxraftNode } from '../cluster/rxraft.js';
-import { leaderOf, startNode, startThree, statusOf } from '../cluster/rxraft.js';
+import { leaderOf, startNode, startNodes, statusOf } from '../cluster/rxraft.js';
 import type { Context, Part } from '../part.js';
 import type { Row } from '../row.js';
 import { rowOf } from '../row.js';
@@ -33,7 +33,7 @@ async function startUp(folder: string, { effort, progress }: Context): Promise<R
     progress(`start-up: round ${round} of ${rounds}`);
     const begin = performance.now();
     const flags = ['--cluster', 'bench', '--snapshot-every', String(10 * longLog)];
-    const node = startNode('n1', members, folder, flags);
+    const node = startNode('n1', members, folder, { flagsOf: () => flags });
     await eventually(async () => {
       const status = await statusOf(address);
       return status !== null && status.applied >= entries ? true : null;
@@ -51,7 +51,7 @@ async function failover(folder: string, { effort, progress }: Context): Promise<
   const rounds = Math.min(effort.rounds, 7);
   for (let round = 1; round <= rounds; round += 1) {
     progress(`failover: round ${round} of ${rounds}`);
-    const nodes = await startThree(join(folder, `failover-${round}`));
+    const nodes = await startNodes(join(folder, `failover-${round}`));
     try {
       const leader = await leaderOf(nodes);
       await writeTo(leader);

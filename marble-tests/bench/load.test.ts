@@ -7,7 +7,12 @@ import { countsOf } from '../../bench/cluster/traced-run.js';
 describe('a load', () => {
   it('is summarized by throughput, median and 99th percentile', () => {
     const latencies = Array.from({ length: 101 }, (_, at) => at);
-    expect(summarize(latencies, 2000)).toEqual({ perSecond: 50.5, p50Ms: 50, p99Ms: 99 });
+    expect(summarize(latencies, 2000)).toEqual({
+      perSecond: 50.5,
+      p50Ms: 50,
+      p99Ms: 99,
+      longestMs: 100,
+    });
   });
 
   it('without answers is an error', () => {

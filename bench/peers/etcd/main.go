@@ -1,6 +1,6 @@
 // Runs the load of bench/cluster/load.ts on an etcd cluster, with etcd's own client. For each line
-// `<put|get> <clients> <seconds>` of the standard input, it prints one line `<operations per
-// second> <p50 in ms> <p99 in ms>`. The first argument is the leader's address.
+// `<work> <clients> <seconds> <keys> <bytes of a value>` of the standard input, it prints one line
+// `<operations per second> <p50> <p99> <longest>`, in ms. The first argument is the leader's address.
 package main
 
 import (
@@ -12,6 +12,7 @@ import (
 	"os"
 	"sort"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -19,9 +20,8 @@ import (
 
 // As in load.ts.
 const (
-	keys              = 10_000
 	keyBytes          = 8
-	valueBytes        = 128
+	pacedPerSecond    = 300
 	connectionsAtMost = 8
 	warmUpShare       = 0.2
 )
@@ -32,9 +32,9 @@ func main() {
 	lines := bufio.NewScanner(os.Stdin)
 	for lines.Scan() {
 		var work string
-		var count int
+		var count, keys, valueBytes int
 		var seconds float64
-		if _, err := fmt.Sscan(lines.Text(), &work, &count, &seconds); err != nil {
+		if _, err := fmt.Sscan(lines.Text(), &work, &count, &seconds, &keys, &valueBytes); err != nil {
 			panic(err)
 		}
 		for len(connections) < min(count, connectionsAtMost) {
@@ -47,37 +47,51 @@ func main() {
 			}
 			connections = append(connections, connection)
 		}
-		measure(connections[:min(count, connectionsAtMost)], count, work, seconds)
+		measure(connections[:min(count, connectionsAtMost)], count, work, seconds, keys, string(make([]byte, valueBytes)))
 	}
 }
 
-// Each client has one request in flight. They share the connections.
-func measure(connections []*clientv3.Client, count int, work string, seconds float64) {
+// The clients share the connections.
+func measure(connections []*clientv3.Client, count int, work string, seconds float64, keys int, value string) {
 	begin := time.Now()
 	from := begin.Add(time.Duration(seconds * warmUpShare * float64(time.Second)))
 	until := begin.Add(time.Duration(seconds * float64(time.Second)))
+	if work == "paced" {
+		// Each put has a client of its own, which waits until the put is due.
+		count, from = int(seconds*pacedPerSecond), begin
+	}
 	all := make([][]time.Duration, count)
+	var sent atomic.Int64
 	var group sync.WaitGroup
 	for at := range count {
 		client := connections[at%len(connections)]
 		group.Add(1)
 		go func() {
 			defer group.Done()
-			chance := rand.New(rand.NewSource(int64(at)))
+			if work == "paced" {
+				due := begin.Add(time.Duration(at) * time.Second / pacedPerSecond)
+				time.Sleep(time.Until(due))
+				ask(client, work, rand.Intn(keys), value)
+				all[at] = append(all[at], time.Since(due))
+				return
+			}
 			for {
-				asked := time.Now()
-				if !asked.Before(until) {
+				asked, key := time.Now(), rand.Intn(keys)
+				if work == "fill" {
+					key = int(sent.Add(1)) - 1
+				}
+				if key >= keys || (work != "fill" && !asked.Before(until)) {
 					return
 				}
-				ask(client, work, chance)
-				answered := time.Now()
-				if !asked.Before(from) && answered.Before(until) {
-					all[at] = append(all[at], answered.Sub(asked))
+				ask(client, work, key, value)
+				if !asked.Before(from) {
+					all[at] = append(all[at], time.Since(asked))
 				}
 			}
 		}()
 	}
 	group.Wait()
+	elapsed := time.Since(from)
 	var latencies []time.Duration
 	for _, each := range all {
 		latencies = append(latencies, each...)
@@ -90,19 +104,19 @@ func measure(connections []*clientv3.Client, count int, work string, seconds flo
 		place := int(share * float64(len(latencies)-1))
 		return float64(latencies[place].Nanoseconds()) / 1e6
 	}
-	perSecond := float64(len(latencies)) / until.Sub(from).Seconds()
-	fmt.Printf("%.1f %.4f %.4f\n", perSecond, quantile(0.5), quantile(0.99))
+	perSecond := float64(len(latencies)) / elapsed.Seconds()
+	fmt.Printf("%.1f %.4f %.4f %.4f\n", perSecond, quantile(0.5), quantile(0.99), quantile(1))
 }
 
-func ask(client *clientv3.Client, work string, chance *rand.Rand) {
+func ask(client *clientv3.Client, work string, number int, value string) {
 	key := make([]byte, keyBytes)
-	binary.BigEndian.PutUint32(key[keyBytes-4:], uint32(chance.Intn(keys)))
+	binary.BigEndian.PutUint32(key[keyBytes-4:], uint32(number))
 	var err error
 	if work == "get" {
 		// Linearizable by default.
 		_, err = client.Get(context.Background(), string(key))
 	} else {
-		_, err = client.Put(context.Background(), string(key), string(make([]byte, valueBytes)))
+		_, err = client.Put(context.Background(), string(key), value)
 	}
 	if err != nil {
 		panic(err)
