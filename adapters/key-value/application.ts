@@ -2,7 +2,7 @@
  * The key-value store as a replicated application (§2): keys and values are bytes.
  *
  * The map is changed in place, because a copy for each command would cost in proportion to the
- * store. So all bytes that enter or leave it are copied, and a value is never changed.
+ * store. So all bytes that enter or leave it are copied.
  */
 import type { Application, Applied, NodeView, Pieces } from '../replica/application.js';
 import type { Command } from './commands.js';
@@ -14,7 +14,7 @@ import { decodeWatch, encodeValue, encodeWatchAnswer, results } from './protocol
 import { watchKeys } from './watch.js';
 
 /** Beside the bytes of the key and the value. */
-const bytesPerKey = 150;
+const bytesPerKey = 32;
 
 const applied = Object.fromEntries(
   results.map((result, code) => [
@@ -24,7 +24,6 @@ const applied = Object.fromEntries(
 ) as Record<Result, Applied>;
 
 export class KeyValueApplication implements Application {
-  /** By the latin1 text of their keys, one character for each byte. */
   values = new SnapshotMap();
 
   /** `maxBytes`: the limit of the state. */
@@ -52,17 +51,16 @@ export class KeyValueApplication implements Application {
   }
 
   change(command: Command): Result {
-    const name = nameOf(command.key);
-    const current = this.values.get(name);
-    if (!holds(command, current)) return 'conflict';
-    if (command.type === 'delete') return this.values.delete(name) ? 'done' : 'missing';
-    // A view would keep the whole log entry in memory for as long as this value.
-    this.values.set(name, copyOf(command.value));
+    const { key, condition } = command;
+    if (condition !== null && !holds(condition, this.get(key))) return 'conflict';
+    if (command.type === 'delete') return this.values.delete(key) ? 'done' : 'missing';
+    this.values.set(key, command.value);
     return 'done';
   }
 
+  /** The value is valid until the next change. */
   get(key: Uint8Array): Uint8Array | undefined {
-    return this.values.get(nameOf(key));
+    return this.values.get(key);
   }
 
   /** The value of a key. */
@@ -99,22 +97,7 @@ export class KeyValueApplication implements Application {
 }
 
 /** Without a condition, deleting nothing is `missing`; with one it is a conflict. */
-function holds({ condition }: Command, current: Uint8Array | undefined): boolean {
-  if (condition === null) return true;
+function holds(condition: 'absent' | Uint8Array, current: Uint8Array | undefined): boolean {
   if (condition === 'absent') return current === undefined;
   return current !== undefined && Buffer.compare(current, condition) === 0;
-}
-
-export function nameOf(key: Uint8Array): string {
-  return bufferOf(key).toString('latin1');
-}
-
-/** The same bytes, with the methods of a Buffer. */
-function bufferOf(bytes: Uint8Array): Buffer {
-  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
-}
-
-/** V8 keeps a small array that is copied this way on the heap, without a buffer of its own. */
-function copyOf(value: Uint8Array): Uint8Array {
-  return new Uint8Array(value);
 }

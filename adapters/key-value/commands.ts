@@ -46,7 +46,7 @@ export function encodeCommand(command: Command): Uint8Array {
 
 /** The command, whose bytes alias these. Throws a DecodeError. */
 export function decodeCommand(bytes: Uint8Array): Command {
-  const [kind] = bytes;
+  const kind = bytes[0];
   const code = readLength(bytes, 5);
   const expectedAt = headBytes + readLength(bytes, 1);
   const valueAt = expectedAt + (code < mustBeAbsent ? code : 0);
@@ -79,16 +79,18 @@ function validateValue(name: string, value: Uint8Array): string | null {
   return `${name} has ${value.length} bytes, and the limit is ${maxValueBytes}`;
 }
 
-function writeLength(bytes: Uint8Array, at: number, length: number): void {
+/** Four bytes, the highest first. */
+export function writeLength(bytes: Uint8Array, at: number, length: number): void {
   bytes[at] = length >>> 24;
   bytes[at + 1] = length >>> 16;
   bytes[at + 2] = length >>> 8;
   bytes[at + 3] = length;
 }
 
-function readLength(bytes: Uint8Array, at: number): number {
-  const [a = 0, b = 0, c = 0, d = 0] = bytes.subarray(at, at + 4);
-  return ((a << 24) | (b << 16) | (c << 8) | d) >>> 0;
+export function readLength(bytes: Uint8Array, at: number): number {
+  let length = 0;
+  for (let each = at; each < at + 4; each += 1) length = length * 256 + (bytes[each] ?? 0);
+  return length;
 }
 
 function invalid(): DecodeError {

@@ -1,120 +1,256 @@
 /**
- * The keys and values of the store. A snapshot is taken in steps while they change: it remembers
- * the old values of the keys that change before it comes to them.
+ * The keys and values of the store: a hash table outside of the JavaScript heap. A snapshot is
+ * taken in steps while they change: it keeps the old records of keys that it has not read yet.
  */
+import { randomInt } from 'node:crypto';
+import { keyOf, recordHeadBytes, sizeClassOf, Slab, valueOf } from './slabs.js';
 
-/** A key, as the latin1 text of its bytes, and its value. */
-export type Entry = readonly [name: string, value: Uint8Array];
-
-type Shard = Map<string, Uint8Array>;
-
-/**
- * V8 copies a whole map when it grows, which takes 0.2 s for a million keys, and refuses more than
- * 16 million. So the keys are spread over many small maps.
- */
-const shardCount = 1024;
+/** The table has many small shards, so that it grows, and is read, in short steps. */
+const shardBits = 12;
+export const shardCount = 1 << shardBits;
+const lowBits = shardCount - 1;
 
 export class SnapshotMap {
   size = 0;
   /** The bytes of all keys and values. */
   bytes = 0;
-  private readonly shards: readonly Shard[] = Array.from({ length: shardCount }, () => new Map());
-  /** Weak: nothing ends an iterator that is dropped before its first step. */
-  private readonly snapshots = new Set<WeakRef<Snapshot>>();
+  private readonly shards = new Array<Shard | undefined>(shardCount);
+  /** By size class. */
+  private readonly slabs: Slab[] = [];
+  /** Weak: nothing releases a snapshot whose reader is dropped before its first step. */
+  private readonly snapshots = new Set<WeakRef<FrozenMap>>();
 
-  get(name: string): Uint8Array | undefined {
-    return (this.shards[shardOf(name)] as Shard).get(name);
+  /** `hashOf` returns 32 bits. */
+  constructor(private readonly hashOf = randomHash()) {}
+
+  /** The value is valid until the next change of the map. */
+  get(key: Uint8Array): Uint8Array | undefined {
+    const hash = this.hashOf(key);
+    const shard = this.shardOf(hash);
+    const record = shard.record(shard.find(hash, key));
+    return record && valueOf(record);
   }
 
-  /** The value must not change afterwards. */
-  set(name: string, value: Uint8Array): void {
-    const index = shardOf(name);
-    const shard = this.shards[index] as Shard;
-    const before = shard.get(name);
-    this.remember(index, name, before);
-    shard.set(name, value);
-    if (before === undefined) this.size += 1;
-    this.bytes += value.length - (before?.length ?? -name.length);
+  /** Copies the key and the value. */
+  set(key: Uint8Array, value: Uint8Array): void {
+    const hash = this.hashOf(key);
+    const shard = this.shardOf(hash);
+    const slot = shard.find(hash, key);
+    this.beforeChange(hash, key, slot);
+    const sizeClass = sizeClassOf(recordHeadBytes + key.length + value.length);
+    const slab = (this.slabs[sizeClass] ??= new Slab(sizeClass));
+    if (shard.slab(slot) === slab) {
+      this.bytes += value.length - slab.valueBytes(shard.number(slot));
+      return slab.write(shard.number(slot), key, value);
+    }
+    const number = slab.push(key, value);
+    this.remove(shard, slot, key);
+    shard.add((hash & ~lowBits) | sizeClass, number);
+    this.size += 1;
+    this.bytes += key.length + value.length;
   }
 
   /** Returns whether the key was there. */
-  delete(name: string): boolean {
-    const index = shardOf(name);
-    const shard = this.shards[index] as Shard;
-    const before = shard.get(name);
-    if (before === undefined) return false;
-    this.remember(index, name, before);
-    shard.delete(name);
-    this.size -= 1;
-    this.bytes -= name.length + before.length;
+  delete(key: Uint8Array): boolean {
+    const hash = this.hashOf(key);
+    const shard = this.shardOf(hash);
+    const slot = shard.find(hash, key);
+    if (shard.slab(slot) === undefined) return false;
+    this.beforeChange(hash, key, slot);
+    this.remove(shard, slot, key);
     return true;
   }
 
-  /**
-   * All entries as they are now, in many short lists, each made when it is taken. To stop earlier,
-   * call `return()`, as `for … of` does.
-   */
-  freeze(): IterableIterator<readonly Entry[]> {
-    const snapshot = new Snapshot(this.shards);
+  /** The map as it is now. Copies nothing. */
+  freeze(): FrozenMap {
+    const snapshot = new FrozenMap((index) => this.shards[index]?.records() ?? []);
     this.snapshots.add(new WeakRef(snapshot));
     return snapshot;
   }
 
-  private remember(index: number, name: string, before: Uint8Array | undefined): void {
+  private shardOf(hash: number): Shard {
+    return (this.shards[hash & lowBits] ??= new Shard(this.slabs));
+  }
+
+  private remove(shard: Shard, slot: number, key: Uint8Array): void {
+    const slab = shard.slab(slot);
+    if (slab === undefined) return;
+    const number = shard.number(slot);
+    this.size -= 1;
+    this.bytes -= key.length + slab.valueBytes(number);
+    // The slab moves its last record into the gap.
+    const moved = keyOf(slab.record(slab.count - 1));
+    const hash = this.hashOf(moved);
+    const other = this.shardOf(hash);
+    other.renumber(other.find(hash, moved), number);
+    slab.remove(number);
+    shard.remove(slot);
+  }
+
+  private beforeChange(hash: number, key: Uint8Array, slot: number): void {
+    if (this.snapshots.size === 0) return;
+    let copy: Uint8Array | undefined;
+    const copyRecord = () => (copy ??= this.shardOf(hash).record(slot)?.slice());
     for (const each of this.snapshots) {
       const snapshot = each.deref();
-      if (snapshot === undefined || snapshot.isOver) this.snapshots.delete(each);
-      else snapshot.remember(index, name, before);
+      if (snapshot === undefined || snapshot.isReleased) this.snapshots.delete(each);
+      else snapshot.beforeChange(hash & lowBits, key, copyRecord);
     }
   }
 }
 
-class Snapshot implements IterableIterator<readonly Entry[]> {
-  /** The next shard. */
-  private at = 0;
-  /** What changed in the shards from there on; undefined: the key was not there. */
-  private readonly changed: (Map<string, Uint8Array | undefined> | undefined)[] = [];
+/** A map as it was at one moment. */
+export class FrozenMap {
+  /** The shards before this one are released. */
+  private start = 0;
+  /** The old records of changed keys, by shard. Undefined: the key was not there. */
+  private readonly changed = new Map<number, Map<string, Uint8Array | undefined>>();
 
-  constructor(private readonly shards: readonly Shard[]) {}
+  constructor(private readonly currentRecords: (shard: number) => Uint8Array[]) {}
 
-  get isOver(): boolean {
-    return this.at >= this.shards.length;
+  get isReleased(): boolean {
+    return this.start === shardCount;
   }
 
-  remember(index: number, name: string, before: Uint8Array | undefined): void {
-    if (index < this.at) return;
-    const changed = (this.changed[index] ??= new Map());
-    if (!changed.has(name)) changed.set(name, before);
+  /** The records of a shard that is not released. They are valid until the map changes. */
+  records(shard: number): Uint8Array[] {
+    const current = this.currentRecords(shard);
+    const changed = this.changed.get(shard);
+    if (changed === undefined) return current;
+    const unchanged = current.filter((record) => !changed.has(textOf(keyOf(record))));
+    return unchanged.concat([...changed.values()].filter((record) => record !== undefined));
   }
 
-  next(): IteratorResult<readonly Entry[], undefined> {
-    const shard = this.shards[this.at];
-    if (shard === undefined) return this.return();
-    const changed = this.changed[this.at];
-    const entries: Entry[] = [];
-    for (const entry of shard) if (!changed?.has(entry[0])) entries.push(entry);
-    for (const [name, value] of changed ?? []) if (value !== undefined) entries.push([name, value]);
-    this.changed[this.at] = undefined;
-    this.at += 1;
-    return { done: false, value: entries };
+  /** Yields the records of each shard, and releases it. */
+  *drain(): Generator<Uint8Array[], void> {
+    try {
+      while (!this.isReleased) {
+        const records = this.records(this.start);
+        this.changed.delete(this.start);
+        this.start += 1;
+        yield records;
+      }
+    } finally {
+      this.release();
+    }
   }
 
-  return(): { readonly done: true; readonly value: undefined } {
-    this.at = this.shards.length;
-    return { done: true, value: undefined };
+  /** Stops keeping old records. */
+  release(): void {
+    this.start = shardCount;
+    this.changed.clear();
   }
 
-  [Symbol.iterator](): this {
-    return this;
+  beforeChange(shard: number, key: Uint8Array, copyRecord: () => Uint8Array | undefined): void {
+    if (shard < this.start) return;
+    const changed = this.changed.get(shard) ?? new Map<string, Uint8Array | undefined>();
+    const name = textOf(key);
+    if (!changed.has(name)) this.changed.set(shard, changed.set(name, copyRecord()));
   }
 }
 
-/** From up to 32 characters: FNV-1a. */
-function shardOf(name: string): number {
-  const step = 1 + (name.length >>> 5);
-  let hash = 0x811c9dc5;
-  for (let at = name.length - 1; at >= 0; at -= step) {
-    hash = Math.imul(hash ^ name.charCodeAt(at), 0x01000193);
+/**
+ * A hash table with linear probing. A slot is two integers: a tag, and the number of a record in
+ * its slab. The tag is the hash of the key, with the size class in the bits that chose the shard.
+ * An empty slot has the tag 0.
+ */
+class Shard {
+  private slots = new Int32Array(8);
+  private count = 0;
+
+  constructor(private readonly slabs: readonly Slab[]) {}
+
+  /** The slot of the key, or an empty one. */
+  find(hash: number, key: Uint8Array): number {
+    for (let slot = this.firstSlot(hash); ; slot = this.wrap(slot + 2)) {
+      const tag = this.tag(slot);
+      if (tag === 0) return slot;
+      const isSameHash = tag >>> shardBits === hash >>> shardBits;
+      if (isSameHash && this.slab(slot)?.hasKey(this.number(slot), key)) return slot;
+    }
   }
-  return (hash ^ (hash >>> 15)) & (shardCount - 1);
+
+  /** Undefined for an empty slot. */
+  slab(slot: number): Slab | undefined {
+    return this.slabs[this.tag(slot) & lowBits];
+  }
+
+  number(slot: number): number {
+    return this.slots[slot + 1] as number;
+  }
+
+  renumber(slot: number, number: number): void {
+    this.slots[slot + 1] = number;
+  }
+
+  record(slot: number): Uint8Array | undefined {
+    return this.slab(slot)?.record(this.number(slot));
+  }
+
+  records(): Uint8Array[] {
+    const records: Uint8Array[] = [];
+    for (let slot = 0; slot < this.slots.length; slot += 2) {
+      const record = this.record(slot);
+      if (record !== undefined) records.push(record);
+    }
+    return records;
+  }
+
+  add(tag: number, number: number): void {
+    this.place(tag, number);
+    this.count += 1;
+    const old = this.slots;
+    if (2 * this.count <= 0.75 * old.length) return;
+    this.slots = new Int32Array(2 * old.length);
+    for (let slot = 0; slot < old.length; slot += 2) {
+      if (old[slot] !== 0) this.place(old[slot] as number, old[slot + 1] as number);
+    }
+  }
+
+  /** Places the following keys again, because a search ends at the first empty slot. */
+  remove(slot: number): void {
+    this.count -= 1;
+    this.slots[slot] = 0;
+    for (let next = this.wrap(slot + 2); this.tag(next) !== 0; next = this.wrap(next + 2)) {
+      const tag = this.tag(next);
+      this.slots[next] = 0;
+      this.place(tag, this.number(next));
+    }
+  }
+
+  private place(tag: number, number: number): void {
+    let slot = this.firstSlot(tag);
+    while (this.tag(slot) !== 0) slot = this.wrap(slot + 2);
+    this.slots[slot] = tag;
+    this.renumber(slot, number);
+  }
+
+  private tag(slot: number): number {
+    return this.slots[slot] as number;
+  }
+
+  private firstSlot(hash: number): number {
+    return this.wrap(2 * (hash >>> shardBits));
+  }
+
+  private wrap(slot: number): number {
+    return slot & (this.slots.length - 1);
+  }
+}
+
+/** Its factor is random, so that clients can't prepare keys that collide. */
+function randomHash(): (key: Uint8Array) => number {
+  const factor = randomInt(2 ** 32) | 1;
+  const mix = (hash: number): number => Math.imul(hash ^ (hash >>> 15), 0x2c1b3c6d);
+  return (key) => {
+    let hash = factor;
+    for (let at = 0; at < key.length; at += 1)
+      hash = mix(Math.imul(hash ^ (key[at] as number), factor));
+    return hash ^ (hash >>> 16);
+  };
+}
+
+/** One character for each byte. */
+function textOf(key: Uint8Array): string {
+  return Buffer.from(key).toString('latin1');
 }

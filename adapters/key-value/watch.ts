@@ -3,7 +3,9 @@ import type { LogIndex } from '../../lib/position.js';
 import type { NodeView } from '../replica/application.js';
 import type { CommandBatch } from '../replica/recent-commands.js';
 import { decodeCommand } from './commands.js';
-import type { Entry, SnapshotMap } from './snapshot-map.js';
+import { keyOf, valueOf } from './slabs.js';
+import type { FrozenMap, SnapshotMap } from './snapshot-map.js';
+import { shardCount } from './snapshot-map.js';
 import type { KeyChange, WatchAnswer, WatchRequest } from './protocol.js';
 
 /** The approximate size of an answer, in bytes of keys and values. */
@@ -24,7 +26,8 @@ const maxIdleAnswers = 2;
 /** All keys and values at an index. */
 interface View {
   readonly index: LogIndex;
-  readonly entries: Promise<readonly Entry[]>;
+  readonly frozen: FrozenMap;
+  readers: number;
 }
 
 /** The newest view of each store, while it is in use: clients that begin together share it. */
@@ -54,9 +57,7 @@ export async function* watchKeys(
   yield { type: 'watching', index: after };
   while (!signal.aborted) {
     if (after < recent.startIndex) {
-      const view = viewOf(store(), node, request);
-      after = sentIndex = view.index;
-      yield* currentValues(view, request);
+      after = sentIndex = yield* currentValues(store(), node, request);
       sentAt = performance.now();
       continue;
     }
@@ -107,58 +108,57 @@ function isWatched(key: Uint8Array, { key: watched, isPrefix }: WatchRequest): b
   return Buffer.compare(key.subarray(0, watched.length), watched) === 0;
 }
 
-function viewOf(
+/** Yields the watched values as they are now, or were a moment ago. Returns their index. */
+async function* currentValues(
   store: SnapshotMap,
   { recent, appliedIndex: index }: NodeView,
   request: WatchRequest,
-): View {
+): AsyncGenerator<WatchAnswer, LogIndex> {
   if (!request.isPrefix) {
-    const value = store.get(nameOf(request));
-    const entries = value === undefined ? [] : [[nameOf(request), value] as const];
-    return { index, entries: Promise.resolve(entries) };
+    const { key } = request;
+    const value = store.get(key)?.slice();
+    yield { type: 'current', index, isLast: true, values: value ? [{ key, value }] : [] };
+    return index;
   }
-  const last = views.get(store)?.deref();
-  if (last !== undefined && last.index >= recent.startIndex) return last;
-  const view = { index, entries: entriesOf(store.freeze()) };
-  views.set(store, new WeakRef(view));
-  return view;
-}
-
-async function entriesOf(lists: Iterable<readonly Entry[]>): Promise<readonly Entry[]> {
-  const entries: Entry[] = [];
-  let turns = 0;
-  for (const list of lists) {
-    for (const entry of list) entries.push(entry);
-    if (entries.length < (turns + 1) * keysPerTurn) continue;
-    turns += 1;
-    await new Promise(setImmediate);
+  let view = views.get(store)?.deref();
+  if (view === undefined || view.readers === 0 || view.index < recent.startIndex) {
+    view = { index, frozen: store.freeze(), readers: 0 };
+    views.set(store, new WeakRef(view));
   }
-  return entries;
+  view.readers += 1;
+  try {
+    yield* piecesOf(view, request);
+    return view.index;
+  } finally {
+    view.readers -= 1;
+    if (view.readers === 0) view.frozen.release();
+  }
 }
 
 /** The values of a view in pieces, with a turn of the event loop after each. */
-async function* currentValues(
-  { index, entries }: View,
+async function* piecesOf(
+  { index, frozen }: View,
   request: WatchRequest,
 ): AsyncGenerator<WatchAnswer> {
-  const prefix = nameOf(request);
   let piece: KeyChange[] = [];
   let bytes = 0;
-  for (const [at, [name, value]] of (await entries).entries()) {
-    if (at % keysPerTurn === keysPerTurn - 1) await new Promise(setImmediate);
-    if (!name.startsWith(prefix)) continue;
-    const key = new Uint8Array(Buffer.from(name, 'latin1'));
-    piece.push({ key, value });
-    bytes += pairBytes + key.length + value.length;
-    if (bytes < answerBytes) continue;
-    yield { type: 'current', index, isLast: false, values: piece };
-    piece = [];
-    bytes = 0;
+  let compared = 0;
+  for (let shard = 0; shard < shardCount; shard += 1) {
+    const records = frozen.records(shard);
+    const watched = records.filter((record) => isWatched(keyOf(record), request));
+    for (const copy of watched.map((record) => record.slice())) {
+      piece.push({ key: keyOf(copy), value: valueOf(copy) });
+      bytes += pairBytes + copy.length;
+      if (bytes < answerBytes) continue;
+      yield { type: 'current', index, isLast: false, values: piece };
+      piece = [];
+      bytes = 0;
+      await new Promise(setImmediate);
+    }
+    compared += records.length;
+    if (compared < keysPerTurn) continue;
+    compared = 0;
     await new Promise(setImmediate);
   }
   yield { type: 'current', index, isLast: true, values: piece };
-}
-
-function nameOf({ key }: WatchRequest): string {
-  return Buffer.from(key).toString('latin1');
 }

@@ -8,7 +8,7 @@ import type { Bytes } from './core.js';
 import { entries } from './core.js';
 
 const store = new KeyValueApplication();
-store.values.set('k', Uint8Array.of(118, 118));
+store.values.set(Buffer.from('k'), Uint8Array.of(118, 118));
 const at = (term: number, index: number) => ({ term, index });
 const calls = [
   { ...entries, length: 0, terms: [], configs: [], commands: null, prevPosition: at(3, 7) },

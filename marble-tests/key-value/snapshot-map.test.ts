@@ -1,119 +1,95 @@
 /** Snapshots that are taken while the store changes, against copies of a Map. */
-import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { DecodeError } from '../../adapters/codec/values.js';
-import type { Entry } from '../../adapters/key-value/snapshot-map.js';
-import { SnapshotMap } from '../../adapters/key-value/snapshot-map.js';
+import { keyOf, valueOf } from '../../adapters/key-value/slabs.js';
+import { shardCount, SnapshotMap } from '../../adapters/key-value/snapshot-map.js';
 import { readSnapshot, snapshotPieces } from '../../adapters/key-value/snapshot-pieces.js';
+import { randomOf } from '../../adapters/testing/storage-model.js';
 import { memoryInUse } from '../memory.js';
 
 const mebibyte = 1 << 20;
 
-type Model = Map<string, Uint8Array>;
+const bytes = (text: string): Uint8Array => Buffer.from(text, 'latin1');
+const textOf = (each?: Uint8Array) => each && Buffer.from(each).toString('latin1');
 
-interface Real {
-  readonly store: SnapshotMap;
-  readonly snapshots: {
-    readonly iterator: IterableIterator<readonly Entry[]>;
-    readonly expected: Model;
-    readonly seen: Entry[];
-  }[];
-}
-
-const sorted = (entries: Iterable<Entry>): Entry[] =>
-  [...entries].sort(([a], [b]) => (a < b ? -1 : 1));
-
-/** Few keys, so that commands meet; they lie in different shards. */
-const names = fc.constantFrom(...['', 'a', 'b', 'c', 'd', '\xff\x00', '__proto__', 'x'.repeat(99)]);
-
-class Put implements fc.Command<Model, Real> {
-  constructor(
-    private readonly name: string,
-    private readonly value: Uint8Array,
-  ) {}
-  check = () => true;
-  run(model: Model, { store }: Real): void {
-    model.set(this.name, this.value);
-    store.set(this.name, this.value);
-    expect(store.get(this.name)).toBe(this.value);
-  }
-  toString = () => `put ${JSON.stringify(this.name)} ${this.value.join()}`;
-}
-
-class Delete implements fc.Command<Model, Real> {
-  constructor(private readonly name: string) {}
-  check = () => true;
-  run(model: Model, { store }: Real): void {
-    expect(store.delete(this.name)).toBe(model.delete(this.name));
-    expect(store.get(this.name)).toBeUndefined();
-  }
-  toString = () => `delete ${JSON.stringify(this.name)}`;
-}
-
-class Freeze implements fc.Command<Model, Real> {
-  check = () => true;
-  run(model: Model, { store, snapshots }: Real): void {
-    snapshots.push({ iterator: store.freeze(), expected: new Map(model), seen: [] });
-    let bytes = 0;
-    for (const [name, value] of model) bytes += name.length + value.length;
-    expect([store.size, store.bytes]).toEqual([model.size, bytes]);
-  }
-  toString = () => 'freeze';
-}
-
-class Take implements fc.Command<Model, Real> {
-  constructor(
-    private readonly which: number,
-    private readonly steps: number,
-  ) {}
-  check = () => true;
-  run(_: Model, { snapshots }: Real): void {
-    const snapshot = snapshots[this.which % snapshots.length];
-    for (let left = this.steps; left > 0; left -= 1) {
-      const step = snapshot?.iterator.next();
-      if (step === undefined || step.done === true) return;
-      snapshot?.seen.push(...step.value);
+/** Reads a snapshot in steps. */
+function reader(store: SnapshotMap, model: ReadonlyMap<string, string>) {
+  const shards = store.freeze().drain();
+  const seen: string[] = [];
+  const read = (steps: number): void => {
+    for (let left = steps; left > 0; left -= 1) {
+      for (const record of shards.next().value ?? [])
+        seen.push(`${textOf(keyOf(record))},${textOf(valueOf(record))}`);
     }
-  }
-  toString = () => `take ${this.steps} of ${this.which}`;
+  };
+  return { read, seen, expected: [...model].map(String) };
 }
 
-describe('a snapshot of the map', () => {
-  it('has the entries as they were, each once, while they change and others are taken', () => {
-    const commands = fc.commands(
-      [
-        fc.tuple(names, fc.uint8Array({ maxLength: 3 })).map((each) => new Put(...each)),
-        names.map((name) => new Delete(name)),
-        fc.constant(new Freeze()),
-        fc.tuple(fc.nat(3), fc.integer({ min: 1, max: 1024 })).map((each) => new Take(...each)),
-      ],
-      { maxCommands: 60, size: 'max' },
-    );
-    fc.assert(
-      fc.property(commands, (list) => {
-        const real: Real = { store: new SnapshotMap(), snapshots: [] };
-        fc.modelRun(() => ({ model: new Map(), real }), list);
-        for (const { iterator, expected, seen } of real.snapshots) {
-          for (const entries of iterator) seen.push(...entries);
-          expect(sorted(seen)).toEqual(sorted(expected));
-        }
-      }),
-      { seed: 12, numRuns: 100 },
-    );
+describe('the map', () => {
+  it.each<[string, ((key: Uint8Array) => number) | undefined]>([
+    ['random', undefined],
+    ['all the same', () => -1],
+    [
+      'of two shards, and often the same',
+      (key) => (key.at(-1) ?? 0) * 3 * shardCount + (key.length % 2) * 2000,
+    ],
+  ])('and its snapshots have the same entries as a Map, with hashes that are %s', (_, hashOf) => {
+    const random = randomOf(12);
+    const below = (end: number): number => Math.floor(random() * end);
+    const store = new SnapshotMap(hashOf);
+    const model = new Map<string, string>();
+    const readers = [reader(store, model)];
+    for (let step = 0; step < 3000; step += 1) {
+      const name = `${below(150) || ''}`;
+      expect(textOf(store.get(bytes(name)))).toBe(model.get(name));
+      if (below(3) === 0) {
+        expect(store.delete(bytes(name))).toBe(model.delete(name));
+      } else {
+        const value = ''.padEnd(below(10) === 0 ? 70_000 : below(20), `${step}\xff`);
+        model.set(name, value);
+        store.set(bytes(name), bytes(value));
+      }
+      if (below(200) === 0) readers.push(reader(store, model));
+      readers[below(readers.length)]?.read(below(100));
+    }
+    expect([store.size, store.bytes]).toEqual([model.size, [...model].flat().join('').length]);
+    for (const { read, seen, expected } of readers) {
+      read(shardCount);
+      expect(seen.sort()).toEqual(expected.sort());
+    }
   });
 
+  it('keeps values of each length apart', () => {
+    const store = new SnapshotMap();
+    const values = Array.from({ length: 2100 }, (_, length) => ''.padEnd(length, `${length}`));
+    for (const value of [...values, ...values]) store.set(bytes(`${value.length}`), bytes(value));
+    expect(values.map(({ length }) => textOf(store.get(bytes(`${length}`))))).toEqual(values);
+  });
+
+  it('takes little more memory than its bytes, and returns it', async () => {
+    const before = await memoryInUse();
+    const store = new SnapshotMap();
+    const value = new Uint8Array(200);
+    for (let key = 0; key < 100_000; key += 1) store.set(bytes(`${key}`), value);
+    expect((await memoryInUse()) - before).toBeLessThan((1.5 * store.bytes) / mebibyte);
+    for (let key = 0; key < 100_000; key += 1) store.delete(bytes(`${key}`));
+    expect((await memoryInUse()) - before).toBeLessThan(10 + store.size);
+  });
+});
+
+describe('a snapshot of the map', () => {
   const steps = (iterator: IterableIterator<unknown>, count: number) => {
     for (let left = count; left > 0; left -= 1) iterator.next();
     return iterator;
   };
   it.each<[string, (store: SnapshotMap) => unknown]>([
     ['dropped before it began', (store) => typeof snapshotPieces(store)],
-    ['ended early', (store) => store.freeze().return?.()],
-    ['taken to its last part', (store) => steps(store.freeze(), 1023)],
+    ['ended early', (store) => steps(store.freeze().drain(), 1).return?.()],
+    ['taken to its last part', (store) => steps(store.freeze().drain(), shardCount - 1)],
   ])('that was %s keeps no old value in memory', async (_, take) => {
     const store = new SnapshotMap();
     const fill = () => {
-      for (let key = 0; key < 50; key += 1) store.set(`${key}`, new Uint8Array(mebibyte));
+      for (let key = 0; key < 50; key += 1) store.set(bytes(`${key}`), new Uint8Array(mebibyte));
     };
     fill();
     const before = await memoryInUse();
@@ -131,20 +107,21 @@ async function* stored(pieces: Iterable<Uint8Array>): AsyncGenerator<Uint8Array>
 describe('the pieces of a snapshot', () => {
   it('give back all entries, and are small', async () => {
     const store = new SnapshotMap();
-    for (let key = 0; key < 20_000; key += 1) store.set(`key ${key}`, Uint8Array.of(key, key >> 8));
-    store.set('\xff\x00', new Uint8Array(mebibyte));
+    for (let key = 0; key < 20_000; key += 1)
+      store.set(bytes(`key ${key}`), Uint8Array.of(key, key >> 8));
+    store.set(bytes('\xff\x00'), new Uint8Array(mebibyte));
     const pieces = [...snapshotPieces(store)];
     expect(pieces.filter(({ length }) => length > 300 << 10)).toHaveLength(1);
     expect(pieces.length).toBeGreaterThan(4);
     const copy = await readSnapshot(stored(pieces));
     expect([copy.size, copy.bytes]).toEqual([store.size, store.bytes]);
-    expect(copy.get('key 4711')).toEqual(Uint8Array.of(4711, 4711 >> 8));
-    expect(copy.get('\xff\x00')).toHaveLength(mebibyte);
+    expect(copy.get(bytes('key 4711'))).toEqual(Uint8Array.of(4711, 4711 >> 8));
+    expect(copy.get(bytes('\xff\x00'))).toHaveLength(mebibyte);
   });
 
   it('are refused with a DecodeError when they are damaged', async () => {
     const store = new SnapshotMap();
-    for (const name of ['a', 'b']) store.set(name, Uint8Array.of(1, 2, 3));
+    for (const name of ['a', 'b']) store.set(bytes(name), Uint8Array.of(1, 2, 3));
     const [piece = new Uint8Array()] = snapshotPieces(store);
     const read = (...pieces: Uint8Array[]) => readSnapshot(stored(pieces));
     await expect(read(piece, piece)).rejects.toThrow(DecodeError);

@@ -21,7 +21,7 @@ class Store {
     const [key, value] = [bytes(name), bytes(text)];
     this.offset = index === this.appliedIndex ? this.offset + 1 : 0;
     this.appliedIndex = index;
-    this.values.set(Buffer.from(name).toString('latin1'), value);
+    this.values.set(bytes(name), value);
     const command = encodeCommand({ type: 'put', key, value, condition: null });
     this.recent.add({ term: 1, index, offset: this.offset }, command);
     this.recent.notify();
@@ -99,8 +99,8 @@ describe('a watch', () => {
       store.put('d');
       await watch.next();
       expect(await next(watch)).toBe('current 10 a,b,c,d!');
-      expect(store.appliedIndex === 10 || (await next(watch)) === 'changes 11 d').toBe(true);
     }
+    for (const watch of watches.slice(1)) expect(await next(watch)).toBe('changes 11 d');
     expect(looks).toBe(1);
     const one = store.watch('d', false, 1);
     await one.next();
@@ -114,9 +114,24 @@ describe('a watch', () => {
     expect(looks).toBe(2);
   });
 
+  it('does not use the values of a watch that has read them all', async () => {
+    const store = new Store();
+    store.reset(9);
+    for (const [key, expected] of [
+      ['a', 'current 9 !'],
+      ['b', 'current 10 a!'],
+    ] as const) {
+      const watch = store.watch('', true, 1);
+      await watch.next();
+      expect(await next(watch)).toBe(expected);
+      store.put(key);
+      await watch.next();
+    }
+  });
+
   it('limits the number of values in an answer', async () => {
     const store = new Store();
-    for (let i = 0; i < 5000; i += 1) store.values.set(`k${i}`, bytes(''));
+    for (let i = 0; i < 5000; i += 1) store.values.set(bytes(`k${i}`), bytes(''));
     store.reset(9);
     const watch = store.watch('', true, 1);
     await watch.next();
@@ -220,16 +235,17 @@ describe('a watch', () => {
     store.reset();
     const watch = store.watch('', true, 1);
     await next(watch);
-    expect(await next(watch)).toBe('current 5 k0,k1');
+    const first = await next(watch);
     store.put('k9');
-    expect(await next(watch)).toBe('current 5 k2,k3');
-    expect(await next(watch)).toBe('current 5 k4!');
+    const all = [first, await next(watch), await next(watch)].join(' ');
+    expect(all).toMatch(/^current 5 k.,k. current 5 k.,k. current 5 k.!$/);
+    expect(all.match(/k./g)?.sort().join()).toBe('k0,k1,k2,k3,k4');
     expect(await next(watch)).toBe('changes 6 k9');
   });
 
   it('yields to the event loop after each piece', async () => {
     const store = new Store();
-    for (let i = 0; i < 40_000; i += 1) store.values.set(`k${i}`, bytes(''));
+    for (let i = 0; i < 40_000; i += 1) store.values.set(bytes(`k${i}`), bytes(''));
     store.reset(9);
     const watch = store.watch('', true, 1);
     await watch.next();

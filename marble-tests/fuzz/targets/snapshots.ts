@@ -22,7 +22,8 @@ const values = wholes.map((each) => new Unpackr({ useRecords: false }).unpack(ea
 const states = await Promise.all(
   [0, 1, 40].map((keys) => {
     const application = new KeyValueApplication();
-    for (let at = 0; at < keys; at += 1) application.values.set(`key ${at}`, new Uint8Array(at));
+    for (let at = 0; at < keys; at += 1)
+      application.values.set(Buffer.from(`key ${at}`), new Uint8Array(at));
     const state = new ReplicatedState(application);
     if (keys > 0) state.addresses.set('a', 'h:1');
     return inlined(state.snapshot());
