@@ -11,20 +11,25 @@ import { DecodeError, pack, unpackList } from './message-pack.js';
 import type { Codec } from './values.js';
 
 export function packEntries<C>(entries: LogEntries<C>, commands: Codec<C>): Uint8Array {
+  return pack(fieldsOfEntries(entries, commands));
+}
+
+/** What `packEntries` packs. Throws a RangeError for invalid entries. */
+export function fieldsOfEntries<C>(entries: LogEntries<C>, commands: Codec<C>): readonly unknown[] {
   const fault = validateEntries(entries);
   if (fault !== null) throw new RangeError(`the entries can't be packed: ${fault}`);
   const { prevPosition, length, terms, configs } = entries;
   const column = entries.commands?.map((command) =>
     command === undefined ? null : commands.encode(command),
   );
-  return pack([
+  return [
     prevPosition.term,
     prevPosition.index,
     length,
     terms.flatMap((run) => [run.index, run.term]),
     configs.flatMap(({ index, config }) => [index, ...listsOf(config)]),
     column ?? null,
-  ]);
+  ];
 }
 
 /** Throws a DecodeError if the bytes are not a valid range of a log. */

@@ -37,6 +37,16 @@ export function pack(value: unknown): Uint8Array {
   }
 }
 
+/**
+ * The same, but the next call of either function overwrites the bytes. Use it for bytes that are
+ * copied at once: each 64 MiB of new buffers cost a full garbage collection.
+ */
+export function packTemporary(value: unknown): Uint8Array {
+  const bytes = pack(value);
+  viewing.position -= bytes.length;
+  return bytes;
+}
+
 export interface Limits {
   /** The deepest nesting of lists and maps. */
   readonly depth: number;

@@ -11,8 +11,8 @@ import type { LogEntries } from '../../lib/entries.js';
 import { lastIndex, termAt, truncate } from '../../lib/entries.js';
 import type { Message } from '../../lib/message.js';
 import type { LogIndex, NodeId, Term } from '../../lib/position.js';
-import { fieldsOf, naturalOf, packEntries, positionOf, unpackEntries } from './entries.js';
-import { DecodeError, pack, unpackList } from './message-pack.js';
+import { fieldsOf, fieldsOfEntries, naturalOf, positionOf, unpackEntries } from './entries.js';
+import { DecodeError, pack, packTemporary, unpackList } from './message-pack.js';
 import type { Codec } from './values.js';
 
 const kindOf = {
@@ -40,9 +40,11 @@ const noEntries = new Uint8Array(0);
 export function messageCodec<C>(commands: Codec<C>): Codec<Message<C>> {
   return {
     encode(message) {
-      const entries =
-        message.type === 'appendEntriesCall' ? packEntries(message.entries, commands) : noEntries;
       const header = pack(headerOf(message));
+      const entries =
+        message.type === 'appendEntriesCall'
+          ? packTemporary(fieldsOfEntries(message.entries, commands))
+          : noEntries;
       const bytes = new Uint8Array(2 + header.length + entries.length);
       bytes[0] = header.length >>> 8;
       bytes[1] = header.length & 0xff;
@@ -96,54 +98,56 @@ function messageOf<C>(
   commands: Codec<C>,
 ): Message<C> {
   const [kind, sender, senderTerm, ...own] = fields;
-  const common = { from: nodeIdOf(sender), term: naturalOf(senderTerm) };
+  const from = nodeIdOf(sender);
+  const term = naturalOf(senderTerm);
   if (kind !== kindOf.appendEntriesCall && rest.length > 0) {
     throw new DecodeError(`${rest.length} bytes after the message`);
   }
   switch (kind) {
     case kindOf.preVoteCall: {
-      const [round, term, index] = fieldsOf(own, 3);
-      const lastPosition = positionOf(term, index);
-      return { type: 'preVoteCall', ...common, round: naturalOf(round), lastPosition };
+      const [round, indexTerm, index] = fieldsOf(own, 3);
+      const lastPosition = positionOf(indexTerm, index);
+      return { type: 'preVoteCall', from, term, round: naturalOf(round), lastPosition };
     }
     case kindOf.preVoteReply: {
       const [round] = fieldsOf(own, 1);
-      return { type: 'preVoteReply', ...common, round: naturalOf(round) };
+      return { type: 'preVoteReply', from, term, round: naturalOf(round) };
     }
     case kindOf.requestVoteCall: {
-      const [transfer, term, index] = fieldsOf(own, 3);
+      const [transfer, indexTerm, index] = fieldsOf(own, 3);
       const isTransfer = booleanOf(transfer);
-      const lastPosition = positionOf(term, index);
-      return { type: 'requestVoteCall', ...common, isTransfer, lastPosition };
+      const lastPosition = positionOf(indexTerm, index);
+      return { type: 'requestVoteCall', from, term, isTransfer, lastPosition };
     }
     case kindOf.requestVoteReply: {
       const [voteGranted] = fieldsOf(own, 1);
-      return { type: 'requestVoteReply', ...common, voteGranted: booleanOf(voteGranted) };
+      return { type: 'requestVoteReply', from, term, voteGranted: booleanOf(voteGranted) };
     }
     case kindOf.appendEntriesCall: {
       const [round, commitIndex] = fieldsOf(own, 2).map(naturalOf) as [number, number];
       const entries = unpackEntries(rest, commands);
-      return { type: 'appendEntriesCall', ...common, round, commitIndex, entries };
+      return { type: 'appendEntriesCall', from, term, round, commitIndex, entries };
     }
     case kindOf.appendEntriesReply: {
-      const [round, generation, priority, refused, term, index] = fieldsOf(own, 6);
+      const [round, generation, priority, refused, indexTerm, index] = fieldsOf(own, 6);
       return {
         type: 'appendEntriesReply',
-        ...common,
+        from,
+        term,
         round: naturalOf(round),
         generation: naturalOf(generation),
         priority: naturalOf(priority),
         refused: booleanOf(refused),
-        lastPosition: positionOf(term, index),
+        lastPosition: positionOf(indexTerm, index),
       };
     }
     case kindOf.removalNotice: {
-      const [term, index] = fieldsOf(own, 2);
-      return { type: 'removalNotice', ...common, position: positionOf(term, index) };
+      const [indexTerm, index] = fieldsOf(own, 2);
+      return { type: 'removalNotice', from, term, position: positionOf(indexTerm, index) };
     }
     case kindOf.timeoutNow:
       fieldsOf(own, 0);
-      return { type: 'timeoutNow', ...common };
+      return { type: 'timeoutNow', from, term };
     default:
       throw new DecodeError('a message of an unknown kind');
   }

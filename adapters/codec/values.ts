@@ -2,7 +2,7 @@
  * Codecs for commands and snapshots, and the plain values that every wire and disk can hold.
  * Decoding throws only a DecodeError, whatever the bytes.
  */
-import { DecodeError, maxBigIntBytes, pack, unpack } from './message-pack.js';
+import { DecodeError, maxBigIntBytes, packTemporary, unpack } from './message-pack.js';
 
 export { DecodeError } from './message-pack.js';
 
@@ -17,7 +17,7 @@ export interface Codec<T> {
 /** For values that are bytes already. */
 export const byteCodec: Codec<Uint8Array> = {
   encode: (value) => value,
-  decode: (bytes) => Uint8Array.from(bytes),
+  decode: (bytes) => new Uint8Array(bytes),
 };
 
 const utf8 = new TextEncoder();
@@ -39,22 +39,6 @@ export const textCodec: Codec<string> = {
   },
 };
 
-/**
- * For bytes that must be readable: `decode` calls `read`, which throws if they are not. Malformed
- * bytes from a peer are refused before they are written: read from the disk, they would end the
- * node.
- */
-export function checked(read: (bytes: Uint8Array) => unknown): Codec<Uint8Array> {
-  return {
-    encode: (bytes) => bytes,
-    decode: (bytes) => {
-      const copy = byteCodec.decode(bytes);
-      read(copy);
-      return copy;
-    },
-  };
-}
-
 export interface ValueCodecOptions {
   /** The deepest nesting of arrays and objects. Default 64. */
   readonly depth?: number;
@@ -75,7 +59,7 @@ export function valueCodec<T>(options: ValueCodecOptions = {}): Codec<T> {
     encode(value) {
       const fault = validateValue(value, depth);
       if (fault !== null) throw refusal(fault);
-      const packed = Uint8Array.from(pack(value));
+      const packed = new Uint8Array(packTemporary(value));
       if (packed.length > limit) throw new TypeError(tooLarge);
       return packed;
     },

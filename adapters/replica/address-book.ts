@@ -108,8 +108,10 @@ export class AddressBook {
 
   /** Where this node connects to another one. Undefined: unknown. */
   dialAddressOf(id: NodeId): string | undefined {
-    const all = this.addressesOf(id);
     const next = this.next.get(id);
+    // The usual case, for each message.
+    if (next !== undefined && next === this.given.get(id)) return next;
+    const all = this.addressesOf(id);
     return next !== undefined && all.includes(next) ? next : all[0];
   }
 

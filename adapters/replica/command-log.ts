@@ -4,7 +4,8 @@
  */
 import { validateNodeId } from '../../lib/cluster-config.js';
 import type { NodeId } from '../../lib/position.js';
-import { DecodeError, pack, unpackList } from '../codec/message-pack.js';
+import { DecodeError, packTemporary, unpackList } from '../codec/message-pack.js';
+import type { Codec } from '../codec/values.js';
 import { partsOfAddress } from '../rpc/address.js';
 
 /** A text that the caller has chosen, or an id of `RequestIds`. */
@@ -64,7 +65,7 @@ export function sizeOfItem(item: LogItem): number {
 }
 
 /** `[version, requestId, command, id, address, null, switch, null, null, …]`: a pair for each. */
-export function packBatch(items: readonly LogItem[]): Uint8Array {
+export function packBatch(items: readonly LogItem[], pool?: BytePool): Uint8Array {
   const plain = items.some(isAddress) ? addressesVersion : commandsVersion;
   const fields: unknown[] = [
     items.some((item) => isSwitch(item) || isCheck(item)) ? switchesVersion : plain,
@@ -75,7 +76,45 @@ export function packBatch(items: readonly LogItem[]): Uint8Array {
     else if (isCheck(item)) fields.push(null, null);
     else fields.push(item.requestId, item.command);
   }
-  return new Uint8Array(pack(fields));
+  const bytes = packTemporary(fields);
+  return pool?.copy(bytes) ?? new Uint8Array(bytes);
+}
+
+const maxPooledBytes = 8 << 10;
+
+/**
+ * Lets short byte arrays share buffers, because each buffer costs time in each garbage collection.
+ * For arrays that are dropped in about the order in which they were made, and are never cloned.
+ */
+export class BytePool {
+  private buffer = new Uint8Array();
+  private used = 0;
+
+  copy(bytes: Uint8Array): Uint8Array {
+    if (bytes.length > maxPooledBytes) return new Uint8Array(bytes);
+    if (this.used + bytes.length > this.buffer.length) {
+      this.buffer = new Uint8Array(8 * maxPooledBytes);
+      this.used = 0;
+    }
+    this.buffer.set(bytes, this.used);
+    return this.buffer.subarray(this.used, (this.used += bytes.length));
+  }
+}
+
+/**
+ * For batches in frames of other nodes, which they may alias. Refuses an invalid batch before it
+ * is stored, where it would end the node at every start.
+ */
+export function batchCodec(pool: BytePool): Codec<Uint8Array> {
+  return {
+    encode: (batch) => batch,
+    decode: (batch) => {
+      unpackBatch(batch);
+      // A part would keep its whole frame in memory.
+      const isWholeFrame = batch.length > Math.max(maxPooledBytes, 0.9 * batch.buffer.byteLength);
+      return isWholeFrame ? batch : pool.copy(batch);
+    },
+  };
 }
 
 /**
@@ -146,6 +185,10 @@ export function validateRequestId(id: unknown): string | null {
 /** Three numbers of eight bytes. */
 const numberedIdBytes = 24;
 
+/** Converts all ids: a DataView for each would cost more than the rest of a command. */
+const idBytes = new Uint8Array(numberedIdBytes);
+const idNumbers = new DataView(idBytes.buffer);
+
 /**
  * Numbers the commands of one client, so that each can be repeated and is applied once (thesis
  * §6.3). An id also says which answers the client no longer needs.
@@ -153,7 +196,7 @@ const numberedIdBytes = 24;
 export class RequestIds {
   private readonly client = randomInteger();
   private last = 0;
-  /** In ascending order. */
+  private answered = 0;
   private readonly pending = new Set<number>();
 
   /** Calls `send` with a new id. It may repeat the command until its promise settles. */
@@ -170,10 +213,11 @@ export class RequestIds {
   next(): { readonly requestId: Uint8Array; readonly end: () => void } {
     const number = (this.last += 1);
     this.pending.add(number);
-    const [lowest = number] = this.pending;
-    const id = new DataView(new ArrayBuffer(numberedIdBytes));
-    [this.client, number, lowest - 1].forEach((each, at) => id.setFloat64(8 * at, each));
-    return { requestId: new Uint8Array(id.buffer), end: () => this.pending.delete(number) };
+    while (!this.pending.has(this.answered + 1)) this.answered += 1;
+    idNumbers.setFloat64(0, this.client);
+    idNumbers.setFloat64(8, number);
+    idNumbers.setFloat64(16, this.answered);
+    return { requestId: idBytes.slice(), end: () => this.pending.delete(number) };
   }
 }
 
@@ -181,9 +225,11 @@ export class RequestIds {
 function isNumbered(id: Uint8Array): boolean {
   if (id.length !== numberedIdBytes) return false;
   const { client, number, answered } = numberOf(id);
-  return [client, number, answered].every(
-    (each) => Number.isSafeInteger(each) && Number(each) >= 0,
-  );
+  return isCount(client) && isCount(number) && isCount(answered);
+}
+
+export function isCount(value: unknown): value is number {
+  return Number.isSafeInteger(value) && (value as number) >= 0;
 }
 
 /** From 0 to below 2^52. */
@@ -201,6 +247,10 @@ export function numberOf(id: RequestId): {
 } {
   // A text is the only command of its client.
   if (typeof id === 'string') return { client: id, number: 1, answered: 0 };
-  const view = new DataView(id.buffer, id.byteOffset, id.length);
-  return { client: view.getFloat64(0), number: view.getFloat64(8), answered: view.getFloat64(16) };
+  idBytes.set(id);
+  return {
+    client: idNumbers.getFloat64(0),
+    number: idNumbers.getFloat64(8),
+    answered: idNumbers.getFloat64(16),
+  };
 }

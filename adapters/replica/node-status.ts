@@ -146,7 +146,8 @@ export class StatusTracker {
   }
 
   private set(change: Partial<ReplicaStatus>): void {
-    this.current = { ...this.current, ...change };
-    this.status$.next({ ...this.status$.value, ...change });
+    const isRunning = this.status$.value === this.current;
+    this.current = Object.assign({ ...this.current }, change);
+    this.status$.next(isRunning ? this.current : { ...this.status$.value, ...change });
   }
 }

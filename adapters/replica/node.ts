@@ -271,7 +271,7 @@ export class ReplicaNode<S = Bytes> {
     return stateMachine<ReplicatedState, LogItem, Bytes, Bytes, S>({
       reducer: (state, item, at) => ({ state, result: state.apply(item, at) }),
       initialState: this.replicated,
-      pack: packBatch,
+      pack: (items) => packBatch(items, this.options.pool),
       unpack: unpackBatch,
       save: () => this.saved.save(),
       load: (snapshot) => this.saved.load(snapshot).then(() => this.replicated),

@@ -11,6 +11,7 @@ import type { VersionedReducer } from '../state-machine/versions.js';
 import type { Store } from '../storage/store.js';
 import type { AddressBookOptions } from './address-book.js';
 import type { Application, ReplicaCodecs } from './application.js';
+import type { BytePool } from './command-log.js';
 import type { ReplicaStatus } from './node-status.js';
 import type { NodeAnswer, NodeRequest, NodeStatus } from './protocol.js';
 
@@ -167,6 +168,8 @@ export interface ReplicaStore<S> extends Store<Bytes, S> {
 export interface NodeOptions<S = Bytes> {
   readonly id: NodeId;
   readonly application: Application;
+  /** For the bytes of log entries. Default: each has its own buffer. */
+  readonly pool?: BytePool;
   /**
    * The voters of a new cluster, the same on each of them: see `raft`. `[]` on a node that will be
    * added to an existing cluster.

@@ -215,7 +215,10 @@ function startOf([id, ...fields]: readonly unknown[]): NodeStart {
 function requestOf([kind, ...fields]: readonly unknown[]): NodeRequest {
   const [first, second] = fields;
   const { length } = fields;
-  if (kind === 1 && length === 2) return { type: 'dispatch', ...commandOf(first, second) };
+  if (kind === 1 && length === 2) {
+    const { requestId, command } = commandOf(first, second);
+    return { type: 'dispatch', requestId, command };
+  }
   if (kind === 2 && length === 0) return { type: 'readIndex' };
   if (kind === 3 && length === 1 && (first === null || isIndex(first))) {
     return { type: 'watch', after: first };

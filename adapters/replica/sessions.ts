@@ -6,7 +6,7 @@
 import { DecodeError, pack, unpackList } from '../codec/message-pack.js';
 import { OutcomeUnknown } from '../errors.js';
 import type { RequestId } from './command-log.js';
-import { numberOf } from './command-log.js';
+import { isCount, numberOf } from './command-log.js';
 
 /** Limits of the table. They must be the same on all nodes. */
 export const rememberedClients = 10_000;
@@ -57,14 +57,16 @@ export class SessionTable {
       this.sessions.set(client, session);
       this.newest = client;
     }
-    session.answers.set(number, { ...answer, result: truncate(answer.result) });
+    session.answers.set(number, { digest: answer.digest, result: truncate(answer.result) });
     this.bytes += sizeOf(answer);
-    if (answered > session.answered) session.answered = answered;
-    for (const [each, old] of session.answers) {
-      if (each > session.answered) break;
-      this.forget(session, each, old);
+    if (answered > session.answered) {
+      session.answered = answered;
+      for (const [each, old] of session.answers) {
+        if (each > answered) break;
+        this.forget(session, each, old);
+      }
     }
-    this.shorten();
+    if (this.isFull()) this.shorten();
   }
 
   /**
@@ -102,14 +104,16 @@ export class SessionTable {
     }
   }
 
+  private isFull(): boolean {
+    return this.sessions.size > rememberedClients || this.bytes > rememberedBytes;
+  }
+
   /** Removes the clients that have sent nothing for longest, but never the newest answer. */
   private shorten(): void {
-    const isFull = (): boolean =>
-      this.sessions.size > rememberedClients || this.bytes > rememberedBytes;
     for (const [client, session] of this.sessions) {
-      if (!isFull()) return;
+      if (!this.isFull()) return;
       for (const [number, answer] of session.answers) {
-        if (!isFull() || (client === this.newest && session.answers.size === 1)) return;
+        if (!this.isFull() || (client === this.newest && session.answers.size === 1)) return;
         session.answered = Math.max(session.answered, number);
         this.forget(session, number, answer);
       }
@@ -149,10 +153,6 @@ function* packed(sessions: readonly Kept[]): Generator<Uint8Array> {
     }
   }
   if (fields.length > 0) yield pack(fields);
-}
-
-function isCount(value: unknown): value is number {
-  return Number.isSafeInteger(value) && (value as number) >= 0;
 }
 
 function sizeOf({ result }: Answer): number {

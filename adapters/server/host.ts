@@ -9,14 +9,14 @@ import { firstValueFrom, map, merge, race, timer } from 'rxjs';
 import type { Action, Role } from '../../lib/action.js';
 import { ConfigError } from '../../lib/config.js';
 import type { LogIndex, NodeId, Term } from '../../lib/position.js';
-import { byteCodec, checked } from '../codec/values.js';
+import { byteCodec } from '../codec/values.js';
 import { initialVotersOf, maxNameLength } from '../network/network.js';
 import type { NetworkEvent } from '../network/network.js';
 import { limitConnections } from '../network/websocket/fair-limit.js';
 import { acceptPeers, websocketNetwork } from '../network/websocket/websocket-network.js';
 import type { UnreachablePeer } from '../replica/address-book.js';
 import type { Application } from '../replica/application.js';
-import { unpackBatch } from '../replica/command-log.js';
+import { batchCodec, BytePool } from '../replica/command-log.js';
 import type { NodeOptions, ReplicaStore } from '../replica/options.js';
 import { ReplicaNode } from '../replica/node.js';
 import type { NodeAnswer, NodeRequest, NodeStatus } from '../replica/protocol.js';
@@ -120,6 +120,7 @@ export class HostedNode {
   readonly node: ReplicaNode<SnapshotFile>;
   private readonly diskCheck: DiskCheck;
   private readonly security: Security;
+  private readonly pool = new BytePool();
   private cluster: string;
   private initialVoters: readonly NodeId[] | undefined;
   /** Nodes that know others: those in the options, and members that have found this node. */
@@ -168,6 +169,7 @@ export class HostedNode {
     this.node = new ReplicaNode({
       ...options,
       application,
+      pool: this.pool,
       store: () => this.open(),
       network: (action$) => this.network()(action$),
       connect: forward,
@@ -269,7 +271,8 @@ export class HostedNode {
   private async openStore(): Promise<DiskStore<Bytes>> {
     const { id, folder, listen: address, initialVoters, addressOf, onEvent } = this.options;
     const { cluster } = this;
-    const store = await diskStore({ folder, cluster, node: id, commands: byteCodec });
+    const commands = { ...byteCodec, decode: (batch: Bytes) => this.pool.copy(batch) };
+    const store = await diskStore({ folder, cluster, node: id, commands });
     const { recovered, snapshots } = store;
     this.initialVoters = initialVotersOf({ ...recovered, initialVoters });
     const missing =
@@ -369,8 +372,7 @@ export class HostedNode {
       sockets: acceptPeers(server, { isPeer }),
       address: this.node.addresses.own,
       peers: (peer) => this.addressOf(peer),
-      // Decode commands before they are stored: invalid ones would end the node at every start.
-      commands: checked(unpackBatch),
+      commands: batchCodec(this.pool),
       snapshots: checkedSnapshots(snapshots),
       onEvent: (event) => {
         this.node.addresses.onEvent(event);

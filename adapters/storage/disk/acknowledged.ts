@@ -77,8 +77,8 @@ export class Acknowledged {
   }
 
   /** Writes the numbers soon. */
-  note(noted: Partial<Noted>): void {
-    this.noted = { ...this.noted, ...noted };
+  note({ number = this.noted.number, commitIndex = this.noted.commitIndex }: Partial<Noted>): void {
+    this.noted = { number, commitIndex };
     this.timer ??= setTimeout(() => {
       this.timer = null;
       this.writing = this.write().catch(ignore);

@@ -10,7 +10,7 @@ import { fileMode, segmentPath, storeErrorOf, syncFolder, writeWhole } from './f
 import type { Block, Head, SnapshotFile } from './log-blocks.js';
 import { blockCost, packBlock, slicesOf } from './log-blocks.js';
 import type { LogContent } from './log-content.js';
-import { sealRecord } from './log-record.js';
+import { RecordBuilder } from './log-record.js';
 import type { LogEnd } from './log-recovery.js';
 import type { SnapshotFiles } from './snapshot-files.js';
 
@@ -43,7 +43,8 @@ export class DiskLog<C> {
     const { content, writer } = this.options;
     content.apply({ type: 'head', head });
     if (writer.isFull) await this.rotate();
-    await writer.append(this.headBlocks(), true);
+    this.addHead();
+    await writer.append(true);
   }
 
   /** Resolves when all actions survive a power loss. Rejects with a StoreError. */
@@ -51,15 +52,11 @@ export class DiskLog<C> {
     const { folder, writer, content } = this.options;
     const before = content.snapshot;
     try {
-      let blocks: Uint8Array[] = [];
       if (writer.isFull) {
         await this.rotate();
-        blocks = this.headBlocks();
+        this.addHead();
       }
-      for (const { isLast } of this.encode(actions, blocks)) {
-        await writer.append(blocks, isLast);
-        blocks.length = 0;
-      }
+      for (const { isLast } of this.encode(actions)) await writer.append(isLast);
     } catch (error) {
       throw storeErrorOf(folder, error);
     }
@@ -85,15 +82,16 @@ export class DiskLog<C> {
   }
 
   /** All that a reader has to know of the segments before. */
-  private headBlocks(): Uint8Array[] {
+  private addHead(): void {
     const { head, snapshot, last } = this.options.content;
-    const blocks = head ? packBlock({ type: 'head', head: { ...head, last } }) : [];
-    return snapshot ? [...blocks, ...packBlock({ type: 'snapshot', snapshot })] : blocks;
+    const { record } = this.options.writer;
+    if (head) record.add(packBlock({ type: 'head', head: { ...head, last } }));
+    if (snapshot) record.add(packBlock({ type: 'snapshot', snapshot }));
   }
 
-  /** Adds to the blocks, and yields whenever they have to be written. */
-  private *encode(actions: Actions<C>, blocks: Uint8Array[]): Generator<{ isLast: boolean }> {
-    const { folder, content } = this.options;
+  /** Adds to the next record, and yields whenever it has to be written. */
+  private *encode(actions: Actions<C>): Generator<{ isLast: boolean }> {
+    const { folder, content, writer } = this.options;
     let bytes = 0;
     try {
       for (const block of this.blocksOf(actions)) {
@@ -103,7 +101,7 @@ export class DiskLog<C> {
         }
         content.apply(block);
         const [prefix, body] = packBlock(block);
-        blocks.push(prefix, body);
+        writer.record.add([prefix, body]);
         bytes += blockCost + body.length;
       }
     } catch (cause) {
@@ -144,6 +142,9 @@ const synchronous = process.platform === 'linux' ? constants.O_DSYNC : 0;
 
 /** Appends records to the newest segment, and begins the next one when it is full. */
 export class LogWriter {
+  /** What `append` writes next. */
+  readonly record = new RecordBuilder();
+
   private constructor(
     private readonly folder: string,
     private readonly segmentBytes: number,
@@ -195,13 +196,13 @@ export class LogWriter {
   }
 
   /** Resolves when the record survives a power loss. */
-  async append(blocks: readonly Uint8Array[], isLast: boolean): Promise<void> {
+  async append(isLast: boolean): Promise<void> {
     const { file, end } = this;
     if (file === null) throw new Error('no segment was begun');
-    const { bytes, link } = sealRecord(end.salt, end, blocks, isLast);
+    const { bytes, number, checksum } = this.record.seal(end.salt, end, isLast);
     await writeWhole(file, bytes, end.position);
     if (synchronous === 0) await file.datasync();
-    this.end = { ...end, ...link, position: end.position + bytes.length };
+    this.end = { ...end, number, checksum, position: end.position + bytes.length };
   }
 
   async close(): Promise<void> {

@@ -18,7 +18,13 @@ import type { LogEntries } from '../../../lib/entries.js';
 import { termAt } from '../../../lib/entries.js';
 import type { LogPosition, NodeGeneration } from '../../../lib/position.js';
 import type { Snapshot } from '../../../lib/snapshot.js';
-import { packEntries, packSnapshot, unpackEntries, unpackSnapshot } from '../../codec/entries.js';
+import {
+  fieldsOfEntries,
+  packSnapshot,
+  unpackEntries,
+  unpackSnapshot,
+} from '../../codec/entries.js';
+import { packTemporary } from '../../codec/message-pack.js';
 import type { Codec } from '../../codec/values.js';
 import { byteCodec, DecodeError, valueCodec } from '../../codec/values.js';
 import type { Identity } from '../records.js';
@@ -50,7 +56,7 @@ export type Block<C> =
 const types = ['head', 'entries', 'snapshot', 'foreignSnapshot'] as const;
 const prefixBytes = 5;
 
-/** The commands are encoded already. */
+/** The commands are encoded already. Copy the bytes at once: see `packTemporary`. */
 export function packBlock(block: Block<Uint8Array>): [Uint8Array, Uint8Array] {
   const body = bodyOf(block);
   const prefix = Buffer.allocUnsafe(prefixBytes);
@@ -64,7 +70,7 @@ function bodyOf(block: Block<Uint8Array>): Uint8Array {
     case 'head':
       return heads.encode(block.head);
     case 'entries':
-      return packEntries(block.entries, byteCodec);
+      return packTemporary(fieldsOfEntries(block.entries, byteCodec));
     default:
       return packSnapshot(block.snapshot, snapshotFiles);
   }

@@ -47,29 +47,35 @@ function markOf(salt: number | null): Buffer {
   return mark;
 }
 
-/** The bytes of the record after `before`. */
-export function sealRecord(
-  salt: number,
-  before: Link,
-  blocks: readonly Uint8Array[],
-  isLast: boolean,
-): { readonly bytes: Buffer; readonly link: Link } {
-  const length = blocks.reduce((sum, block) => sum + block.length, 0);
-  const bytes = Buffer.allocUnsafe(headerBytes + length);
-  const number = before.number + 1;
-  bytes.set(markOf(salt));
-  bytes.writeUIntBE(number, 8, 6);
-  bytes.writeUInt16BE(isLast ? 256 : 0, 14);
-  bytes.writeUInt32BE(length, 16);
-  bytes.writeUInt32BE(before.checksum, 20);
-  let at = headerBytes;
-  for (const block of blocks) {
-    bytes.set(block, at);
-    at += block.length;
+/** Builds one record after the other, in the same buffer. */
+export class RecordBuilder {
+  private buffer = Buffer.concat([markOf(null)], headerBytes);
+  private length = headerBytes;
+
+  /** Copies the parts to the end of the body. */
+  add(parts: readonly Uint8Array[]): void {
+    for (const part of parts) {
+      const end = this.length + part.length;
+      if (end > this.buffer.length) this.buffer = Buffer.concat([this.buffer], 2 * end);
+      this.buffer.set(part, this.length);
+      this.length = end;
+    }
   }
-  const checksum = checksumOf(bytes);
-  bytes.writeUInt32BE(checksum, checksumOffset);
-  return { bytes, link: { number, checksum } };
+
+  /** Completes the record after `before`. Its bytes are valid until the next one is built. */
+  seal(salt: number, before: Link, isLast: boolean): Link & { readonly bytes: Buffer } {
+    const bytes = this.buffer.subarray(0, this.length);
+    this.length = headerBytes;
+    const number = before.number + 1;
+    bytes.writeUInt32BE(salt, 4);
+    bytes.writeUIntBE(number, 8, 6);
+    bytes.writeUInt16BE(isLast ? 256 : 0, 14);
+    bytes.writeUInt32BE(bytes.length - headerBytes, 16);
+    bytes.writeUInt32BE(before.checksum, 20);
+    const checksum = checksumOf(bytes);
+    bytes.writeUInt32BE(checksum, checksumOffset);
+    return { bytes, number, checksum };
+  }
 }
 
 function checksumOf(record: Buffer): number {

@@ -3,7 +3,7 @@ import { mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { readAcknowledged } from '../../../adapters/storage/disk/acknowledged.js';
-import { sealRecord } from '../../../adapters/storage/disk/log-record.js';
+import { RecordBuilder } from '../../../adapters/storage/disk/log-record.js';
 import { recoverLog } from '../../../adapters/storage/disk/log-recovery.js';
 import { StoreError } from '../../../adapters/storage/store.js';
 import { Run } from '../../../adapters/testing/storage-acceptance.js';
@@ -115,7 +115,7 @@ describe('the log', () => {
   });
 
   it('is opened after a torn write, also if a client has put a record into its value', async () => {
-    const { bytes: record } = sealRecord(1, { number: 1e9, checksum: 0 }, [], true);
+    const { bytes: record } = new RecordBuilder().seal(1, { number: 1e9, checksum: 0 }, true);
     const command = Buffer.concat([record, Buffer.alloc(5000, 1)]);
     const entries = entriesOf<Uint8Array>(origin, [
       { type: 'term', term: 1 },
