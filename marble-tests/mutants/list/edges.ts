@@ -105,7 +105,7 @@ export const edges: readonly Mutant[] = [
     name: 'a decoded message shares memory with the received bytes',
     trap: 'I12',
     file: 'adapters/codec/values.ts',
-    before: 'decode: (bytes) => Uint8Array.from(bytes),',
+    before: 'decode: (bytes) => new Uint8Array(bytes),',
     after: 'decode: (bytes) => bytes,',
     test: {
       file: 'codec/values.test.ts',
