@@ -1,4 +1,5 @@
 /** Runs a node as a process: signals stop it, and it reports events as lines or IPC messages. */
+import { setFlagsFromString } from 'node:v8';
 import { fromEvent, merge, ReplaySubject, take } from 'rxjs';
 import type { KeyValueEvent, KeyValueNodeOptions } from '../key-value/node.js';
 import { runNode } from '../key-value/node.js';
@@ -22,6 +23,9 @@ export async function nodeProcess(options: KeyValueNodeOptions): Promise<void> {
   const forceExit = signal$.subscribe(() => {
     setTimeout(() => process.exit(process.exitCode ?? 0), stopMs).unref();
   });
+  // The data is outside of the heap, so the heap is small. By default, V8 would collect all garbage
+  // after each few megabytes of new buffers: a third of the CPU time with large values.
+  if (!('bun' in process.versions)) setFlagsFromString('--heap-growing-percent=400');
   try {
     await runNode(options, stop$, reporter(options));
   } finally {
