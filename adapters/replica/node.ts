@@ -7,11 +7,13 @@ import {
   asyncScheduler,
   catchError,
   defer,
+  delay,
   delayWhen,
   EMPTY,
   endWith,
   filter,
   finalize,
+  identity,
   ignoreElements,
   lastValueFrom,
   map,
@@ -235,7 +237,10 @@ export class ReplicaNode<S = Bytes> {
 
   /** Completes when another node leads, or if none takes over in time. */
   private handOver(): Observable<unknown> {
-    const transferred$ = defer(() => this.stateMachine.transferLeadership(null));
+    const { followAfterHandOverMs: followMs = 0 } = this.options;
+    const transferred$ = defer(() => this.stateMachine.transferLeadership(null)).pipe(
+      followMs > 0 ? delay(followMs, this.scheduler) : identity,
+    );
     return race(transferred$, timer(handOverTimeoutMs, this.scheduler)).pipe(
       catchError(() => EMPTY),
     );
@@ -358,7 +363,10 @@ export class ReplicaNode<S = Bytes> {
       takeUntil(this.checks.run$),
       finalize(() => recorder?.flush()),
     );
-    return lastValueFrom(end$, { defaultValue: undefined });
+    const ended = lastValueFrom(end$, { defaultValue: undefined });
+    // The operator keeps its configuration, which would keep these entries after a snapshot.
+    config.entries = null;
+    return ended;
   }
 
   private ask(request: NodeRequest, receiver: Receiver<NodeAnswer>): void {

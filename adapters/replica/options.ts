@@ -170,6 +170,8 @@ export interface NodeOptions<S = Bytes> {
   readonly application: Application;
   /** For the bytes of log entries. Default: each has its own buffer. */
   readonly pool?: BytePool;
+  /** A leader that stops follows the next one for this long, as a part of its quorum. Default 0. */
+  readonly followAfterHandOverMs?: number;
   /**
    * The voters of a new cluster, the same on each of them: see `raft`. `[]` on a node that will be
    * added to an existing cluster.

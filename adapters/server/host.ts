@@ -5,7 +5,7 @@
 import type { IncomingMessage, RequestListener, Server } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Subscription } from 'rxjs';
-import { firstValueFrom, map, merge, race, timer } from 'rxjs';
+import { firstValueFrom, map, merge, race, take, timer } from 'rxjs';
 import type { Action, Role } from '../../lib/action.js';
 import { ConfigError } from '../../lib/config.js';
 import type { LogIndex, NodeId, Term } from '../../lib/position.js';
@@ -116,6 +116,9 @@ const maxContacts = 100;
 /** After a stop, the connections that are still open are closed after this time. */
 const closeTimeoutMs = 300;
 
+/** Enough for the new leader to connect to the other nodes, which takes some round trips. */
+const followAfterHandOverMs = 150;
+
 export class HostedNode {
   readonly node: ReplicaNode<SnapshotFile>;
   private readonly diskCheck: DiskCheck;
@@ -170,6 +173,7 @@ export class HostedNode {
       ...options,
       application,
       pool: this.pool,
+      followAfterHandOverMs,
       store: () => this.open(),
       network: (action$) => this.network()(action$),
       connect: forward,
@@ -263,6 +267,9 @@ export class HostedNode {
     const store = await this.diskCheck.open();
     if (store === null) return null;
     const { recovered } = store;
+    // By then the core has the entries. The store would keep them in memory after a snapshot.
+    const applied$ = this.node.tracker.applied$.pipe(take(1));
+    applied$.subscribe(() => Object.assign(recovered, { entries: null }));
     this.startIndex = recovered.snapshot?.position.index ?? 0;
     this.feed = new DashboardFeed({ recovered, status: () => this.node.status() });
     return store;

@@ -144,8 +144,8 @@ async function loadWithRetries(nodes: readonly RxraftNode[], load: Load): Promis
     try {
       return await runLoad(leader.address, load);
     } catch (error) {
-      // A repetition would hide the pause that a paced load is to find.
-      if (attempt === maxAttempts || load.work === 'paced') throw error;
+      // A repetition would hide the pause that the part `size` is to find.
+      if (attempt === maxAttempts || ['fill', 'paced'].includes(load.work)) throw error;
     }
   }
 }

@@ -46,7 +46,8 @@ export const sizePart: Part = {
         await inFolder(async (folder) => {
           const cluster = await start(folder, context);
           if (cluster === null) return;
-          const name = `${cluster.name}, ${(state.keys * state.valueBytes) / 1e6} MB in ${state.keys} keys`;
+          const megabytes = (state.keys * state.valueBytes) / 1e6;
+          const name = `${cluster.name}, ${megabytes} MB in ${state.keys} keys`;
           try {
             rows.push(await measure(name, cluster, state, context));
           } catch (error) {

@@ -1,9 +1,12 @@
 /** Measures how long a node takes to start with a long log, and how long a failover takes. */
 import { join } from 'node:path';
+import { setTimeout } from 'node:timers/promises';
+import { WebSocket } from 'ws';
+import { keyValueClient } from '../../adapters/key-value/client.js';
 import { keyValueProtocol } from '../../adapters/key-value/protocol.js';
 import { connect } from '../../adapters/rpc/node-connection.js';
 import type { Request } from '../../adapters/key-value/protocol.js';
-import { freeAddresses, eventually } from '../cluster/node-process.js';
+import { catchUp, freeAddresses, eventually } from '../cluster/node-process.js';
 import { inFolder } from '../cluster/part.js';
 import type { RxraftNode } from '../cluster/rxraft.js';
 import { leaderOf, startNode, startNodes, statusOf } from '../cluster/rxraft.js';
@@ -16,9 +19,13 @@ const longLog = 1_000_000;
 
 export const startPart: Part = {
   name: 'start',
-  about: 'start with a long log, and failover: from kill -9 of the leader to the next write',
+  about: 'start with a long log, failover after kill -9 of the leader, and a rolling restart',
   run: (context) =>
-    inFolder(async (folder) => [await startUp(folder, context), await failover(folder, context)]),
+    inFolder(async (folder) => [
+      await startUp(folder, context),
+      await failover(folder, context),
+      await rollingRestart(folder, context),
+    ]),
 };
 
 async function startUp(folder: string, { effort, progress }: Context): Promise<Row> {
@@ -66,6 +73,54 @@ async function failover(folder: string, { effort, progress }: Context): Promise<
     }
   }
   return rowOf({ part: 'start', case: 'failover after kill -9 of the leader', unit: 'ms' }, times);
+}
+
+/** Restarts each node with SIGTERM, while four clients write 50 times a second. */
+export async function rollingRestart(parent: string, { effort, progress }: Context): Promise<Row> {
+  const folder = join(parent, 'rolling');
+  const nodes = await startNodes(folder);
+  const members = new Map(nodes.map(({ id, address }) => [id, address]));
+  const store = keyValueClient([...members.values()], { webSocket: WebSocket });
+  let [longestMs, failed, isOver] = [0, 0, false];
+  const write = async (key: string): Promise<void> => {
+    while (!isOver) {
+      const begin = performance.now();
+      await store.put(key, 'value').catch(() => (failed += 1));
+      longestMs = Math.max(longestMs, performance.now() - begin);
+      await setTimeout(20);
+    }
+  };
+  try {
+    await leaderOf(nodes);
+    for (const key of 'abcd') void write(key);
+    await setTimeout(1000);
+    const times: number[] = [];
+    while (times.length < effort.rounds) {
+      progress(`rolling restart: round ${times.length + 1} of ${effort.rounds}`);
+      longestMs = 0;
+      for (const [at, node] of nodes.entries()) {
+        process.kill(node.process.pid, 'SIGTERM');
+        await node.process.ended;
+        nodes[at] = startNode(node.id, members, folder);
+        const leader = await leaderOf(nodes);
+        await catchUp(
+          async () => (await statusOf(leader.address))?.commit ?? NaN,
+          async () => (await statusOf(node.address))?.applied ?? NaN,
+        );
+      }
+      times.push(longestMs);
+    }
+    const more = { 'longest of all rounds, ms': Math.max(...times), 'failed writes': failed };
+    const aim = { of: 'value', most: 50 } as const;
+    return rowOf(
+      { part: 'start', case: 'longest write of a rolling restart', unit: 'ms', aim, more },
+      times,
+    );
+  } finally {
+    isOver = true;
+    store.close();
+    for (const node of nodes) node.process.kill();
+  }
 }
 
 const request: Request = {

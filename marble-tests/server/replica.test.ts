@@ -15,6 +15,7 @@ import type { NetworkEvent } from '../../adapters/network/websocket/websocket-ne
 import { nodeProtocol } from '../../adapters/replica/protocol.js';
 import { connect } from '../../adapters/rpc/node-connection.js';
 import { freeAddresses } from '../free-addresses.js';
+import { memoryInUse } from '../memory.js';
 
 type Counter = Replica<number, number, number>;
 type Options = ReplicaOptions<number, number, number>;
@@ -339,4 +340,25 @@ it('leaves nothing behind when it is stopped while it writes a large snapshot', 
   expect(await partNames()).toEqual([]);
   await sleep(100);
   expect(await partNames()).toEqual([]);
+});
+
+it('a snapshot frees the log that a node has read at its start', async () => {
+  const { a = '' } = nodes;
+  const open = (bytes: number) =>
+    replica({
+      ...{ id: 'a', nodes: { a }, folder, initialState: 0, snapshotEvery: { bytes } },
+      reducer: (count: number, _: Uint8Array) => ({ state: count + 1, result: null }),
+    });
+  const first = open(Infinity);
+  for (let count = 0; count < 80; count += 1) await first.dispatch(new Uint8Array(1 << 20));
+  await first.stop();
+  const before = await memoryInUse();
+  const second = open(80 << 20);
+  try {
+    expect(await second.read((count) => count)).toBe(80);
+    // The last 16 MiB stay for slow followers.
+    await expect.poll(memoryInUse, { timeout: 10_000 }).toBeLessThan(before + 50);
+  } finally {
+    await Promise.all([first.stop(), second.stop()]);
+  }
 });
