@@ -35,7 +35,7 @@ const slowOptions = {
 
 /** The tests that also run in a browser. */
 const inPages = [
-  ...['lib/!(house|compile-errors)', 'determinism/*'],
+  ...['lib/*', 'determinism/*'],
   ...['codec/*', 'clock/!(traps-elections|traps-runtime)', 'state-machine/*'],
   ...['storage/{group-commit,indexed-db-store,memory-store}', 'trace/trace-adapter'],
   ...['network/{channel-network,memory-network}', 'rpc/request-manager'],
@@ -83,9 +83,7 @@ const withoutEffect =
         ...['server', 'state-machine', 'storage'],
         ...['testing', 'trace', 'linearizability'].map((folder) => `marble-tests/${folder}/**`),
         ...['mutants', 'bench'].map((folder) => `marble-tests/${folder}/**`),
-        ...['lib/house', 'lib/compile-errors', 'docs', 'marbles', 'bundles'].map(
-          (file) => `marble-tests/${file}.test.ts`,
-        ),
+        ...['docs', 'marbles', 'bundles'].map((file) => `marble-tests/${file}.test.ts`),
       ];
 
 function suiteOf(mode: string) {

@@ -81,3 +81,10 @@ it('connects three nodes by rxjs/webSocket and a relay', async () => {
   await vi.waitFor(() => expect(server.clients.size).toBe(0), 5000);
   server.close();
 });
+
+it('the programs of docs/TESTING.md compile', () => {
+  const page = new Snippets('docs/TESTING.md', 'testing');
+  const errors = page.compileErrors();
+  page.remove();
+  expect(errors).toEqual([]);
+});

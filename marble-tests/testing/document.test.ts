@@ -1,4 +1,4 @@
-/** Compiles the programs of docs/TESTING.md, and runs their tests as tests of this file. */
+/** Runs the tests in docs/TESTING.md as tests of this file. The package suite compiles them. */
 import { afterAll, beforeEach, describe, expect, it } from 'vitest';
 import { Snippets } from '../snippets.js';
 
@@ -6,9 +6,8 @@ const page = new Snippets('docs/TESTING.md', 'testing');
 
 afterAll(() => page.remove());
 
-it('the programs compile', { timeout: 120_000 }, () => {
+it('has seven programs', () => {
   expect(page.programs).toHaveLength(7);
-  expect(page.compileErrors()).toEqual([]);
 });
 
 describe.each(page.programs.map((text, at) => ({ at, text })))(

@@ -1,7 +1,7 @@
 /** Checks the list of planted bugs. `npm run simulate -- --mutants` checks that each is found. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import ts from 'typescript';
+import { transform } from 'esbuild';
 import { describe, expect, it } from 'vitest';
 import { mutants } from '../mutants/mutants.js';
 import { planted, root } from '../mutants/workshop.js';
@@ -13,11 +13,10 @@ describe('the planted bugs', () => {
     expect(new Set(mutants.map(({ name }) => name)).size).toBe(mutants.length);
   });
 
-  it.each(mutants)('$name: occurs once in the source, and has valid syntax', (mutant) => {
+  it.each(mutants)('$name: occurs once in the source, and has valid syntax', async (mutant) => {
     const text = planted(mutant);
     expect(text).not.toBe(read(mutant.file));
-    const { diagnostics } = ts.transpileModule(text, { reportDiagnostics: true });
-    expect(diagnostics).toEqual([]);
+    await transform(text, { loader: 'ts' });
   });
 
   it('are rejected if their text is missing or occurs twice', () => {

@@ -1,8 +1,8 @@
 /** Changes each field of each line of a trace. The model must reject nearly all changes. */
 import { describe, expect, it } from 'vitest';
 import { Random } from '../../adapters/testing/simulation/faults.js';
-import type { Line } from './line.js';
-import { broken, replaced, runs } from './tampering.js';
+import type { Line } from '../trace/line.js';
+import { broken, replaced, runs } from '../trace/tampering.js';
 
 /** The paths to all numbers, texts and flags of a line. */
 function leavesOf(value: unknown, path: readonly string[] = []): (readonly string[])[] {

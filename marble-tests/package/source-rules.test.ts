@@ -157,7 +157,7 @@ describe('the compiler', { timeout: 60_000 }, () => {
       config: unknown;
     };
     const { options } = ts.parseJsonConfigFileContent(json, ts.sys, dirname(path));
-    const probe = join(dirname(path), 'house-probe.ts');
+    const probe = join(dirname(path), 'probe.ts');
     const host = ts.createCompilerHost(options);
     const real = ts.createCompilerHost(options);
     host.getSourceFile = (name, ...rest) =>
