@@ -23,6 +23,7 @@ import {
   clusterName,
   nodeOptions,
   originsOf,
+  integerFrom,
   positiveInteger,
   startMembers,
 } from './node-options.js';
@@ -154,7 +155,9 @@ function addServerCommands(program: Command): void {
     .option('--alone', 'start a new cluster of one node')
     .option('--discover <domain>', 'start a cluster of the hosts NAME-0, NAME-1, … of this domain')
     .option('--expect <nodes>', 'how many hosts start the cluster of --discover', positiveInteger)
+    .option('--priority <number>', 'the node with the highest one leads (1)', integerFrom(0))
     .option('--record <file>', 'keep the newest events of the node, for replay and the lab')
+    .option('--record-values', 'also record keys and values')
     .option('--trace <file>', 'write every protocol event to this file, as lines of JSON')
     .option('--trace-limit <MiB>', 'keep the newest part of the trace (256)', positiveInteger)
     .option('--allow-host <name,…>', 'names of proxies and services that lead to this node')

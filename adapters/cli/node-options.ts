@@ -32,6 +32,7 @@ interface TraceFlags {
   /** In MiB. */
   readonly traceLimit?: number;
   readonly record?: string;
+  readonly recordValues?: true;
 }
 
 /** The options of the command `node`. */
@@ -52,6 +53,7 @@ export interface NodeFlags extends TraceFlags {
   readonly expect?: number;
   readonly cluster?: string;
   readonly snapshotEvery?: number;
+  readonly priority?: number;
   readonly maxState?: number;
   readonly insecure?: true;
   readonly certs?: string;
@@ -65,7 +67,7 @@ export interface NodeFlags extends TraceFlags {
 export function nodeOptions(given: NodeFlags, host = hostname()): KeyValueNodeOptions {
   refuse('--listen', validateAddress(given.listen));
   const flags = discovered(given, host);
-  const { id, listen, maxState, snapshotEvery } = flags;
+  const { id, listen, maxState, priority, snapshotEvery } = flags;
   refuse('--id', validateNodeId(id));
   const { audit, certs, tokens } = flags;
   if (flags.insecure !== true && certs === undefined && !isLoopback(parseAddress(listen))) {
@@ -94,6 +96,7 @@ export function nodeOptions(given: NodeFlags, host = hostname()): KeyValueNodeOp
     ...{ ...options, ...access },
     ...(contacts.length > 0 ? { contacts } : {}),
     ...(snapshotEvery === undefined ? {} : { snapshotEvery }),
+    ...(priority === undefined ? {} : { priority }),
     ...(maxState === undefined ? {} : { maxStateBytes: maxState * 1e6 }),
     ...(certs === undefined ? {} : { certs: resolve(certs) }),
     ...(tokens === undefined ? {} : { tokens: resolve(tokens) }),
@@ -158,10 +161,16 @@ function listOf(
 /** More than an hour of a node that has little to do. */
 const recordingBytes = 64 << 20;
 
-function recordOf({ record }: TraceFlags): Pick<KeyValueNodeOptions, 'record'> {
-  if (record === undefined) return {};
-  if (record === '') throw new UsageError('--record: give the file to write the recording to');
-  return { record: { path: resolve(record), limitBytes: recordingBytes } };
+function recordOf({
+  record,
+  recordValues,
+}: TraceFlags): Pick<KeyValueNodeOptions, 'record' | 'recordValues'> {
+  if (record === undefined && recordValues === undefined) return {};
+  if (!record) throw new UsageError('--record: give the file to write the recording to');
+  return {
+    record: { path: resolve(record), limitBytes: recordingBytes },
+    ...(recordValues && { recordValues }),
+  };
 }
 
 function traceOf({ trace: path, traceLimit }: TraceFlags): Pick<KeyValueNodeOptions, 'trace'> {
@@ -203,10 +212,14 @@ export function peersOf(text: string): Members {
 }
 
 /** Parses an option. Throws the InvalidArgumentError that commander prints. */
-export function positiveInteger(text: string): number {
-  const number = Number(text);
-  if (/^\d+$/.test(text) && number >= 1 && Number.isSafeInteger(number)) return number;
-  throw new InvalidArgumentError('It must be a whole number of at least 1.');
+export const positiveInteger = integerFrom(1);
+
+export function integerFrom(least: number): (text: string) => number {
+  return (text) => {
+    const number = Number(text);
+    if (/^\d+$/.test(text) && number >= least && Number.isSafeInteger(number)) return number;
+    throw new InvalidArgumentError(`It must be a whole number of at least ${least}.`);
+  };
 }
 
 function refuse(option: string, error: string | null): void {

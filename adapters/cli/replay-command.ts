@@ -59,6 +59,7 @@ export function describeTurn(turn: ReplayedTurn): string {
     head,
     ...inputs.map((input) => `    got   ${textOfInput(input)}`),
     ...(actions.length > 0 ? [`    did   ${summaryOf(actions)}`] : []),
+    ...(recorded.values ?? []).map((value) => `    wrote ${value}`),
     ...(error === null ? [] : [`    ended ${error}`]),
     ...(isDifferent ? [`    recorded  ${recorded.did ?? recorded.error ?? ''}`] : []),
   ].join('\n');

@@ -78,6 +78,13 @@ export class KeyValueApplication implements Application {
     for await (const answer of answers) yield encodeWatchAnswer(answer);
   }
 
+  describe(bytes: Uint8Array): string {
+    const command = decodeCommand(bytes);
+    const parts = command.type === 'put' ? [command.key, command.value] : [command.key];
+    const texts = parts.map((part) => JSON.stringify(Buffer.from(part).toString()));
+    return [command.type, ...texts].join(' ');
+  }
+
   validate(bytes: Uint8Array): string | null {
     return validateCommand(decodeCommand(bytes));
   }

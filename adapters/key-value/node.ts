@@ -5,7 +5,7 @@ import type { NodeId } from '../../lib/position.js';
 import type { PageAnswer, PageRequest } from '../server/dashboard/requests.js';
 import type { Identity } from '../rpc/identity.js';
 import type { NodeRequest } from '../replica/protocol.js';
-import type { HostEvent } from '../server/host.js';
+import type { HostEvent, HostOptions } from '../server/host.js';
 import { HostedNode } from '../server/host.js';
 import type { SecurityOptions } from '../server/security/security.js';
 import { printable } from '../server/text.js';
@@ -17,7 +17,8 @@ import { keyRoute } from './http.js';
 import type { Answer, Request } from './protocol.js';
 import { refuseKeys, toNodeRequest, toStoreAnswer, toStoreRequest } from './protocol.js';
 
-export interface KeyValueNodeOptions extends SecurityOptions {
+export interface KeyValueNodeOptions
+  extends SecurityOptions, Pick<HostOptions, 'priority' | 'recordValues'> {
   readonly id: NodeId;
   /** The same on all nodes of a cluster. Null: the name that the folder or a contact has. */
   readonly cluster: string | null;

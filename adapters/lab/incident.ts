@@ -37,7 +37,8 @@ export function incidentOf(
   for (const { at, node, recorded, isStart } of replay(recordings)) {
     if (at > to) break;
     const list = turns.get(node);
-    if (list !== undefined && recorded !== null) list.push(recorded);
+    // Links and tests are shared, so they have no values.
+    if (list !== undefined && recorded !== null) list.push({ ...recorded, values: undefined });
     // The node has its state after this turn.
     else if (at >= begin) {
       begins.set(node, node.lineAt(at, isStart));

@@ -12,6 +12,7 @@ import type { CommandPosition } from '../state-machine/options.js';
 import { PurityWarning } from '../state-machine/purity.js';
 import type { VersionedReducer } from '../state-machine/versions.js';
 import { VersionedState } from '../state-machine/versions.js';
+import { unpackBatch } from './command-log.js';
 import type { RecentCommands } from './recent-commands.js';
 
 /** The pieces of a snapshot, in their order. */
@@ -53,6 +54,8 @@ export interface Application {
   query?(query: Uint8Array): Uint8Array;
   /** Answers a client again and again, until the signal ends it. */
   subscribe?(query: Uint8Array, node: NodeView, signal: AbortSignal): AsyncIterable<Uint8Array>;
+  /** A command as text, for recordings. Throws a DecodeError. */
+  describe?(command: Uint8Array): string;
   /** Says what is wrong with a command that comes from a client, or null. */
   validate?(command: Uint8Array): string | null;
   /**
@@ -72,6 +75,22 @@ export interface Application {
   readonly keys?: number;
   /** The bytes of the state, for the status of the node. */
   readonly bytes?: number;
+}
+
+/** A recording has only the size of a longer command. */
+const maxDescribedBytes = 4096;
+
+/** The commands of a log entry as texts. */
+export function describeBatch(application: Application, batch: Uint8Array): string[] {
+  const commands = unpackBatch(batch).flatMap((item) => ('command' in item ? [item.command] : []));
+  return commands.map((command) => {
+    const size = `${command.length} bytes`;
+    try {
+      return command.length > maxDescribedBytes ? size : (application.describe?.(command) ?? size);
+    } catch {
+      return `${size} that can't be decoded`;
+    }
+  });
 }
 
 /** Bytes for what is replicated. The default of each is `valueCodec()`, for plain values. */
@@ -133,6 +152,12 @@ export class ReducerApplication<State, Command, Result> implements Application {
     const result = this.encoded(outcome.result);
     this.versions.state = freezeState(outcome.state);
     return { result, isChanged: outcome.state !== before };
+  }
+
+  describe(bytes: Uint8Array): string {
+    const withoutBigInts = (_: string, value: unknown): unknown =>
+      typeof value === 'bigint' ? String(value) : value;
+    return JSON.stringify(this.codecs.commands.decode(bytes) ?? null, withoutBigInts);
   }
 
   refuseFull(bytes: Uint8Array): string | null {

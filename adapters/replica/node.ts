@@ -27,7 +27,7 @@ import {
   timer,
 } from 'rxjs';
 import { uniqueNodes, validateNodeId } from '../../lib/cluster-config.js';
-import { ConfigError } from '../../lib/config.js';
+import { ConfigError, priorityOf } from '../../lib/config.js';
 import { loop } from '../../lib/loop.js';
 import type { LogIndex } from '../../lib/position.js';
 import { raft } from '../../lib/raft.js';
@@ -48,6 +48,7 @@ import { stateMachine } from '../state-machine/state-machine.js';
 import { Recorder } from '../trace/recorder.js';
 import { traced } from '../trace/trace.js';
 import { AddressBook } from './address-book.js';
+import { describeBatch } from './application.js';
 import { switchVersions } from './version-switch.js';
 import type { LogItem } from './command-log.js';
 import { packBatch, sizeOfItem, unpackBatch } from './command-log.js';
@@ -83,6 +84,7 @@ export class ReplicaNode<S = Bytes> {
   private readonly checks: StateChecks;
   private readonly admission: AdmissionLimit;
   private readonly timeoutMs: number;
+  private readonly priority: number;
   /** Emits when the node is asked to stop. */
   readonly stop$ = new ReplaySubject<void>(1);
   /** Resolves when the node has stopped; rejects with the error that ended it. */
@@ -99,6 +101,7 @@ export class ReplicaNode<S = Bytes> {
     if (!(timeoutMs >= 0 && timeoutMs <= maxDelayMs)) {
       throw new ConfigError('timeoutMs', `${timeoutMs} is not from 0 to ${maxDelayMs}`);
     }
+    this.priority = priorityOf({ id, priority: options.priority ?? 1 });
     this.timeoutMs = timeoutMs;
     const { scheduler = turnScheduler } = options;
     this.scheduler = scheduler ?? asyncScheduler;
@@ -316,7 +319,7 @@ export class ReplicaNode<S = Bytes> {
 
   private async runLoop(store: ReplicaStore<S>): Promise<unknown> {
     const { id, initialVoters, network, scheduler = turnScheduler } = this.options;
-    const { onAction, onInput, trace, record: write } = this.options;
+    const { onAction, onInput, trace, record: write, recordValues, application } = this.options;
     const { recovered } = store;
     this.saved.store = store.snapshots;
     this.addresses.readLog(recovered.entries);
@@ -325,8 +328,11 @@ export class ReplicaNode<S = Bytes> {
     this.tracker.applied$.subscribe((index) => store.noteCommitted?.(index));
     const sizeOf = (batch: Bytes): number => batch.length;
     const voters = initialVoters.length > 0 ? { initialVoters } : {};
-    const config = { ...recovered, id, ...voters, sizeOf };
-    const recorder = write && new Recorder({ write, delayMs: recordingDelayMs });
+    const config = { ...recovered, id, ...voters, sizeOf, priority: this.priority };
+    const valuesOf = (batch: Bytes): string[] => describeBatch(application, batch);
+    const recorder =
+      write &&
+      new Recorder({ write, delayMs: recordingDelayMs, ...(recordValues && { valuesOf }) });
     const core = raft<Bytes, S>(config, scheduler ?? undefined, recorder?.create);
     const observed = traced(
       scheduler === null ? core : batchCommitNotifications(core, scheduler),

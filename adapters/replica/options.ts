@@ -154,6 +154,13 @@ export interface ReducerOptions<State, Command, Result> extends VersionedReducer
    * it throws, the recording ends.
    */
   readonly record?: (line: string) => void;
+  /** The recording also has each command of up to 4 KiB, which may be secret. Default false. */
+  readonly recordValues?: boolean;
+  /**
+   * A leader hands over to a voter of a higher priority (thesis §3.10). A node of priority 0 leads
+   * only while no other node can. An integer from 0. Default 1.
+   */
+  readonly priority?: number;
 }
 
 /** The part of the status that a node does not know by itself. */
@@ -212,6 +219,8 @@ export interface NodeOptions<S = Bytes> {
   readonly timeoutMs?: number | undefined;
   readonly trace?: ((line: string) => void) | null | undefined;
   readonly record?: ((line: string) => void) | undefined;
+  readonly recordValues?: boolean | undefined;
+  readonly priority?: number | undefined;
   /** Observes all actions, and the inputs of network and disk, in their order. */
   readonly onAction?: (action: Action<Bytes, S>) => void;
   readonly onInput?: (input: Input<Bytes, S>) => void;

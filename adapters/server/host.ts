@@ -52,7 +52,8 @@ type Bytes = Uint8Array;
 
 export interface HostOptions
   extends
-    Pick<NodeOptions, 'id' | 'snapshotEvery' | 'limits' | 'timeoutMs' | 'trace' | 'record'>,
+    Pick<NodeOptions, 'id' | 'snapshotEvery' | 'limits' | 'timeoutMs' | 'priority'>,
+    Pick<NodeOptions, 'trace' | 'record' | 'recordValues'>,
     SecurityOptions {
   /** The same on all nodes of a cluster. Null: read the name from the folder, or ask a contact. */
   readonly cluster: string | null;

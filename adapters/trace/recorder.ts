@@ -1,6 +1,7 @@
 /**
  * Records the inputs of a Raft core, and a short text of its actions. `replay` runs the core again
- * from them. The recording has the sizes of commands, not their contents, and no snapshot data.
+ * from them. The recording has the sizes of commands, their contents only with `valuesOf`, and
+ * no snapshot data.
  *
  * # The format, version 1
  *
@@ -11,6 +12,7 @@
  * | `at`     | the time in milliseconds since 1970                                   |
  * | `inputs` | what the core has got since the turn before: each is an `Input`       |
  * | `did`    | the actions that followed, as `summaryOf` has them                    |
+ * | `values` | the commands that the turn has added to the log, if they are recorded |
  * | `error`  | the message of the error that has ended the node, instead of `did`    |
  *
  * The first line of a run, and one after some megabytes, is the whole state of the core. It has
@@ -41,6 +43,8 @@ export interface RecorderOptions {
    * there on, so a file that was cut has lost up to this. Default 4 Mi.
    */
   readonly stateEvery?: number;
+  /** Returns texts for the command of a log entry. Default: contents are not recorded. */
+  valuesOf?(command: unknown): readonly string[];
 }
 
 export const recordingVersion = 1;
@@ -52,7 +56,15 @@ export interface RecordedTurn {
   readonly at: number;
   readonly inputs: readonly RecordedInput[];
   readonly did?: string;
+  readonly values?: readonly string[] | undefined;
   readonly error?: string;
+}
+
+/** A turn that is not written yet. Inputs and actions never change. */
+interface Turn {
+  readonly at: number;
+  readonly inputs: readonly Input[];
+  readonly outcome: readonly Action[] | Error;
 }
 
 /**
@@ -64,7 +76,8 @@ export interface RecordedTurn {
 export class Recorder {
   /** Whether the whole state must be written again. */
   isStateDue = false;
-  private turns: RecordedTurn[] = [];
+  private turns: Turn[] = [];
+  private sizeOf: (command: unknown) => number = () => 0;
   private node = '';
   private characters = 0;
   private isOver = false;
@@ -75,16 +88,11 @@ export class Recorder {
   /** The parameter `create` of `raft`. */
   readonly create = <C, S>(config: RaftConfig<C, S>): Node<C, S> => new RecordedNode(config, this);
 
-  /** `outcome`: the summary of the actions, or the error that the core has thrown. */
-  add(inputs: RecordedTurn['inputs'], outcome: string | Error): void {
+  /** `outcome`: the actions, or the error that the core has thrown. */
+  add(inputs: Turn['inputs'], outcome: Turn['outcome']): void {
     if (this.isOver) return;
     const { now = Date.now, delayMs = 0 } = this.options;
-    const at = now();
-    this.turns.push(
-      typeof outcome === 'string'
-        ? { at, inputs, did: outcome }
-        : { at, inputs, error: outcome.message },
-    );
+    this.turns.push({ at: now(), inputs, outcome });
     if (delayMs === 0) this.flush();
     else this.timer ??= setTimeout(this.flush, delayMs);
   }
@@ -93,8 +101,9 @@ export class Recorder {
   addState<C, S>(state: State<C, S>, sizeOf: (command: C) => number, isStart: boolean): void {
     this.flush();
     const { now = Date.now } = this.options;
-    this.write(lineOfState(state, sizeOf, { at: now(), isStart }));
+    this.write(() => lineOfState(state, sizeOf, { at: now(), isStart }));
     this.node = state.id;
+    this.sizeOf = sizeOf as typeof this.sizeOf;
     this.isStateDue = false;
     this.characters = 0;
   }
@@ -104,16 +113,32 @@ export class Recorder {
     if (this.timer !== null) clearTimeout(this.timer);
     this.timer = null;
     if (this.turns.length === 0) return;
-    const line = JSON.stringify({ turns: this.turns, node: this.node });
-    this.turns = [];
-    this.characters += line.length;
+    const turns = this.turns.splice(0);
+    this.write(() =>
+      JSON.stringify({ turns: turns.map((turn) => this.convert(turn)), node: this.node }),
+    );
     this.isStateDue = this.characters > (this.options.stateEvery ?? 4 << 20);
-    this.write(line);
   };
 
-  private write(line: string): void {
+  /** Converting many turns together takes less time than converting each at once. */
+  private convert({ at, inputs: given, outcome }: Turn): RecordedTurn {
+    const inputs = given.map((input) => withoutValues(input, this.sizeOf));
+    if (outcome instanceof Error) return { at, inputs, error: outcome.message };
+    const turn = { at, inputs, did: summaryOf(outcome) };
+    if (this.options.valuesOf === undefined) return turn;
+    const values = outcome
+      .flatMap((action) => (action.type === 'persist' ? (action.entries?.commands ?? []) : []))
+      .flatMap((command) =>
+        command === undefined ? [] : (this.options.valuesOf?.(command) ?? []),
+      );
+    return values.length === 0 ? turn : { ...turn, values };
+  }
+
+  private write(makeLine: () => string): void {
     if (this.isOver) return;
     try {
+      const line = makeLine();
+      this.characters += line.length;
       this.options.write(line);
     } catch {
       this.isOver = true;
@@ -123,7 +148,7 @@ export class Recorder {
 
 class RecordedNode<C, S> extends Node<C, S> {
   private readonly sizeOf: (command: C) => number;
-  private inputs: RecordedInput[] = [];
+  private inputs: Input<C, S>[] = [];
   private isStart = true;
 
   constructor(
@@ -136,7 +161,7 @@ class RecordedNode<C, S> extends Node<C, S> {
 
   override handle(input: Input<C, S>): void {
     if (this.isStart) this.recordState();
-    this.inputs.push(withoutValues(input, this.sizeOf));
+    this.inputs.push(input);
     this.attempt(() => super.handle(input));
   }
 
@@ -145,7 +170,7 @@ class RecordedNode<C, S> extends Node<C, S> {
     const actions = this.attempt(() => super.take());
     const { inputs } = this;
     this.inputs = [];
-    this.recorder.add(inputs, summaryOf(actions));
+    this.recorder.add(inputs, actions);
     if (this.recorder.isStateDue) this.recordState();
     return actions;
   }

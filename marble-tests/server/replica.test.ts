@@ -14,6 +14,8 @@ import { ChangeRefused, CommandFailed, replica } from '../../adapters/server/rep
 import type { NetworkEvent } from '../../adapters/network/websocket/websocket-network.js';
 import { nodeProtocol } from '../../adapters/replica/protocol.js';
 import { connect } from '../../adapters/rpc/node-connection.js';
+import { describeTurn } from '../../adapters/cli/replay-command.js';
+import { replay } from '../../adapters/trace/replay.js';
 import { freeAddresses } from '../free-addresses.js';
 import { memoryInUse } from '../memory.js';
 
@@ -361,4 +363,26 @@ it('a snapshot frees the log that a node has read at its start', async () => {
   } finally {
     await Promise.all([first.stop(), second.stop()]);
   }
+});
+
+it('the node of the highest priority takes over', async () => {
+  const [a, , c] = [start('a'), start('b'), start('c', { priority: 0 })] as const;
+  await a.dispatch(1);
+  await c.stop();
+  await a.dispatch(1);
+  expect(await role(start('c', { priority: 2 }), true)).toBe(true);
+  expect(() => start('c', { priority: -1 })).toThrow(ConfigError);
+});
+
+it.each([true, false])('a recording has the commands only on request: %s', async (recordValues) => {
+  const lines: string[] = [];
+  const node = start('a', {
+    initialVoters: ['a'],
+    recordValues,
+    record: (line) => lines.push(line),
+  });
+  await node.dispatch(4711);
+  await node.stop();
+  const text = [...replay([lines.join('\n')])].map(describeTurn).join('\n');
+  expect(text.includes('wrote 4711')).toBe(recordValues);
 });
