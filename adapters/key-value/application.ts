@@ -27,7 +27,10 @@ export class KeyValueApplication implements Application {
   values = new SnapshotMap();
 
   /** `maxBytes`: the limit of the state. */
-  constructor(private readonly maxBytes = Infinity) {}
+  constructor(
+    private readonly maxBytes = Infinity,
+    readonly warn: (text: string) => void = () => undefined,
+  ) {}
 
   get keys(): number {
     return this.values.size;
@@ -36,6 +39,13 @@ export class KeyValueApplication implements Application {
   /** An estimate of the memory that the keys and values take. */
   get bytes(): number {
     return this.values.bytes + this.values.size * bytesPerKey;
+  }
+
+  get notice(): string | undefined {
+    const percent = Math.floor((100 * this.bytes) / this.maxBytes);
+    if (percent < 80) return undefined;
+    const limit = Math.round(this.maxBytes / 1e6);
+    return `uses ${percent} % of its ${limit} MB: delete keys, or raise --max-state`;
   }
 
   refuseFull(bytes: Uint8Array): string | null {

@@ -5,7 +5,8 @@ import type { NodeId } from '../../lib/position.js';
 import type { PageAnswer, PageRequest } from '../server/dashboard/requests.js';
 import type { Identity } from '../rpc/identity.js';
 import type { NodeRequest } from '../replica/protocol.js';
-import type { HostEvent, HostOptions } from '../server/host.js';
+import type { HostEvent } from '../server/events.js';
+import type { HostOptions } from '../server/host.js';
 import { HostedNode } from '../server/host.js';
 import type { SecurityOptions } from '../server/security/security.js';
 import { printable } from '../server/text.js';
@@ -51,6 +52,7 @@ export type KeyValueEvent =
   | HostEvent
   /** The cluster has removed this node. It stops. */
   | { readonly type: 'removed' }
+  | { readonly type: 'warning'; readonly text: string }
   /** The trace can't be written any more. The node goes on. */
   | { readonly type: 'traceEnded'; readonly path: string; readonly cause: string };
 
@@ -86,7 +88,10 @@ export async function runNode(
         onEvent(event);
       },
     },
-    new KeyValueApplication(options.maxStateBytes ?? getHeapStatistics().heap_size_limit / 2),
+    new KeyValueApplication(
+      options.maxStateBytes ?? getHeapStatistics().heap_size_limit / 2,
+      (text) => onEvent({ type: 'warning', text }),
+    ),
   );
   const { node } = host;
   const stop = (): void => void node.stop().catch(() => undefined);

@@ -75,6 +75,8 @@ export interface Application {
   readonly keys?: number;
   /** The bytes of the state, for the status of the node. */
   readonly bytes?: number;
+  /** Says that the state is nearly full: see `NodeStatus`. */
+  readonly notice?: string | undefined;
 }
 
 /** A recording has only the size of a longer command. */
@@ -139,6 +141,11 @@ export class ReducerApplication<State, Command, Result> implements Application {
   /** As the newest version of the reducer has it. */
   get state(): State {
     return this.versions.migrated();
+  }
+
+  get notice(): string | undefined {
+    if (this.memory?.isNearlyFull() !== true) return undefined;
+    return 'has a nearly full heap: shrink the state, or raise --max-old-space-size';
   }
 
   apply(bytes: Uint8Array, at: CommandPosition): Applied {

@@ -164,7 +164,10 @@ export interface ReducerOptions<State, Command, Result> extends VersionedReducer
 }
 
 /** The part of the status that a node does not know by itself. */
-export type NodeIdentity = Pick<NodeStatus, 'cluster' | 'address' | 'pid' | 'paused' | 'writeMs'>;
+export type NodeIdentity = Pick<
+  NodeStatus,
+  'cluster' | 'address' | 'pid' | 'paused' | 'writeMs' | 'notice'
+>;
 
 /** The log, and the snapshots to which it refers. */
 export interface ReplicaStore<S> extends Store<Bytes, S> {

@@ -108,6 +108,7 @@ const nodeStatus = v.object({
   applied: count,
   keys: v.optional(count),
   bytes: v.optional(count),
+  notice: v.optional(v.string()),
   reducer: v.optional(v.object({ version: count, newest: count, fault: v.optional(v.string()) })),
   state: v.optional(v.object({ index: count, checksum: count })),
   members: v.record(v.string(), v.string()),
@@ -124,7 +125,7 @@ const nodeStatus = v.object({
  * and why the leader can't activate that; undefined where there is only version 1. `state`: the
  * checksum of its state at the last check. `paused`: the part of the last 5 to 10 seconds in which
  * the process stood still, from 0 to 1. `writeMs`: the mean time of a write to the disk in these
- * seconds.
+ * seconds. `notice`: what needs attention, as a sentence that follows the id of the node.
  */
 export type NodeStatus = v.InferOutput<typeof nodeStatus>;
 

@@ -6,15 +6,13 @@ import type { IncomingMessage, RequestListener, Server } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Subscription } from 'rxjs';
 import { firstValueFrom, map, merge, race, take, timer } from 'rxjs';
-import type { Action, Role } from '../../lib/action.js';
+import type { Action } from '../../lib/action.js';
 import { ConfigError } from '../../lib/config.js';
-import type { LogIndex, NodeId, Term } from '../../lib/position.js';
+import type { LogIndex, NodeId } from '../../lib/position.js';
 import { byteCodec } from '../codec/values.js';
 import { initialVotersOf, maxNameLength } from '../network/network.js';
-import type { NetworkEvent } from '../network/network.js';
 import { limitConnections } from '../network/websocket/fair-limit.js';
 import { acceptPeers, websocketNetwork } from '../network/websocket/websocket-network.js';
-import type { UnreachablePeer } from '../replica/address-book.js';
 import type { Application } from '../replica/application.js';
 import { batchCodec, BytePool } from '../replica/command-log.js';
 import type { NodeOptions, ReplicaStore } from '../replica/options.js';
@@ -33,8 +31,9 @@ import { refusePage } from './access.js';
 import { DashboardFeed } from './dashboard/feed.js';
 import type { PageAnswer, PageRequest } from './dashboard/requests.js';
 import { dashboardServer, framesOf } from './dashboard/server.js';
-import type { DiskEvent } from './disk-check.js';
 import { DiskCheck, withHint } from './disk-check.js';
+import type { HostEvent } from './events.js';
+import { describeEvent } from './events.js';
 import type { Route } from './http.js';
 import { serveHttp } from './http.js';
 import { askNode, askStatus, findCluster } from './join.js';
@@ -45,7 +44,7 @@ import { unreadinessOf } from './monitoring/readiness.js';
 import { verdictOf } from './monitoring/verdict.js';
 import type { Describe } from './security/audit.js';
 import type { Authorize } from './security/rights.js';
-import type { SecurityEvent, SecurityOptions } from './security/security.js';
+import type { SecurityOptions } from './security/security.js';
 import { Security } from './security/security.js';
 
 type Bytes = Uint8Array;
@@ -89,25 +88,6 @@ export interface HostOptions
   readonly onEvent?: (event: HostEvent) => void;
 }
 
-/** Events that an operator should see. */
-export type HostEvent =
-  | { readonly type: 'listening'; readonly address: string }
-  /** No contact has answered yet. The node keeps trying. */
-  | { readonly type: 'contactsUnreachable'; readonly contacts: readonly string[] }
-  /** Another node could not be reached for some seconds. This one keeps trying. */
-  | ({ readonly type: 'peerUnreachable' } & UnreachablePeer)
-  | {
-      readonly type: 'roleChanged';
-      readonly role: Role;
-      readonly currentTerm: Term;
-      readonly leaderId: NodeId | null;
-    }
-  /** The node was far behind, and received the leader's snapshot instead of log entries. */
-  | { readonly type: 'snapshotInstalled'; readonly index: LogIndex }
-  | DiskEvent
-  | SecurityEvent
-  | { readonly type: 'network'; readonly event: NetworkEvent };
-
 /** Members that need longer count as unreachable: many probes wait only a second for a reply. */
 const verdictTimeoutMs = 800;
 
@@ -136,6 +116,8 @@ export class HostedNode {
   private readonly metrics: NodeMetrics;
   /** The verdict in progress, which concurrent requests share. */
   private verdict: Promise<string> | null = null;
+  /** Why the node does not take part yet. Null: it does. */
+  private waiting: string | null = 'is starting';
   private startIndex: LogIndex = 0;
   private snapshots: SnapshotStore<SnapshotFile> | null = null;
 
@@ -166,6 +148,12 @@ export class HostedNode {
       onAnswered: (elapsedMs, isFailed) => this.feed?.onAnswered(elapsedMs, isFailed),
       meter: options.meter,
     }));
+    const notice = (): string | undefined => {
+      const { snapshotFault: fault } = this.node.tracker.current;
+      return (
+        this.waiting ?? (fault === null ? application.notice : `can't take snapshots: ${fault}`)
+      );
+    };
     const forward = (leader: NodeId) => {
       const options = { cluster: this.cluster, forwarded: true, tls: tls?.dial(leader) };
       return connect(this.addressOf(leader) ?? '', nodeProtocol(), options);
@@ -182,6 +170,9 @@ export class HostedNode {
         ...{ address, pid: process.pid },
         get cluster() {
           return cluster();
+        },
+        get notice() {
+          return notice();
         },
         get paused() {
           return metrics.pausedPart;
@@ -218,7 +209,10 @@ export class HostedNode {
       applied$: tracker.applied$,
       ask: (each, request, timeoutMs) =>
         askNode(each, request, timeoutMs, this.cluster, tls?.dial()),
-      onEvent: (event) => options.onEvent?.(event),
+      onEvent: (event) => {
+        if (event.type === 'waitingForNodes') this.waiting = describeEvent(event, 'its folder');
+        onEvent?.(event);
+      },
     });
   }
 
@@ -267,6 +261,7 @@ export class HostedNode {
     this.cluster = cluster;
     const store = await this.diskCheck.open();
     if (store === null) return null;
+    this.waiting = null;
     const { recovered } = store;
     // By then the core has the entries. The store would keep them in memory after a snapshot.
     const applied$ = this.node.tracker.applied$.pipe(take(1));

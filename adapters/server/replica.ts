@@ -10,9 +10,11 @@ import type { NodeRequest } from '../replica/protocol.js';
 import { isLoopback } from '../rpc/address.js';
 import type { Identity } from '../rpc/identity.js';
 import { validateAllowedHost, validateAllowedOrigin } from './access.js';
-import type { HostEvent } from './host.js';
+import type { HostEvent } from './events.js';
+import { describeEvent, warningEvents } from './events.js';
 import { HostedNode } from './host.js';
 import { parseAddress, validateAddress, validateNodeAddress } from './listen.js';
+import { stripControlChars } from './text.js';
 import { isHeapNearlyFull } from './monitoring/heap.js';
 import type { Meter } from './monitoring/open-telemetry.js';
 import type { Authorize } from './security/rights.js';
@@ -39,8 +41,9 @@ export type { PreviousReducer, VersionedReducer } from '../state-machine/version
 export type { CommandPosition, Reducer } from '../state-machine/options.js';
 export { StoreError } from '../storage/store.js';
 export type { StoreFault } from '../storage/store.js';
-export type { HostEvent } from './host.js';
+export type { HostEvent } from './events.js';
 export { ListenError } from './listen.js';
+import { stripControlChars } from './text.js';
 export type { Meter } from './monitoring/open-telemetry.js';
 export type { AccessRole, Identity } from '../rpc/identity.js';
 
@@ -117,7 +120,10 @@ export interface ReplicaOptions<State, Command, Result>
    * node. Default: none.
    */
   readonly meter?: Meter;
-  /** Receives events for operators, such as new leaders and lost connections. */
+  /**
+   * Receives events for operators, such as new leaders and lost connections. Default: `onWarning`
+   * gets those that need attention, such as a certificate that expires soon.
+   */
   readonly onEvent?: (event: HostEvent) => void;
 }
 
@@ -149,8 +155,14 @@ export function replica<State, Command, Result>(
   const { application, codecs } = reducerApplication(options, {
     ...{ isNearlyFull: isHeapNearlyFull, shrinksState },
   });
+  const warn = (event: HostEvent): void => {
+    if (!warningEvents.includes(event.type)) return;
+    application.warn(
+      stripControlChars(`${options.id} ${describeEvent(event, options.folder) ?? ''}`),
+    );
+  };
   const hostOptions = {
-    ...{ ...options, cluster, listen },
+    ...{ ...options, cluster, listen, onEvent: options.onEvent ?? warn },
     authorize: authorizer(options.authorize, (bytes) => codecs.commands.decode(bytes)),
     initialVoters: options.initialVoters ?? Object.keys(nodes),
   };

@@ -93,6 +93,7 @@ it('refuses puts beyond its limit, and accepts deletes', () => {
   expect(put('x'.repeat(990))).toContain('--max-state');
   store.change({ type: 'put', key: bytes('b'), value: new Uint8Array(990), condition: null });
   expect(put('x')).toContain('the store is full');
+  expect(store.notice).toMatch(/^uses 102 % .* --max-state$/);
   const removal = encodeCommand({ type: 'delete', key: bytes('b'), condition: null });
   expect(store.refuseFull(removal)).toBeNull();
 });

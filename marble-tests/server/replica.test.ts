@@ -7,7 +7,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { filter, firstValueFrom } from 'rxjs';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { WebSocket } from 'ws';
-import type { HostEvent } from '../../adapters/server/host.js';
+import type { HostEvent } from '../../adapters/server/events.js';
 import type { Replica, ReplicaOptions } from '../../adapters/server/replica.js';
 import { ConfigError } from '../../lib/config.js';
 import { ChangeRefused, CommandFailed, replica } from '../../adapters/server/replica.js';
@@ -385,4 +385,12 @@ it.each([true, false])('a recording has the commands only on request: %s', async
   await node.stop();
   const text = [...replay([lines.join('\n')])].map(describeTurn).join('\n');
   expect(text.includes('wrote 4711')).toBe(recordValues);
+});
+
+it('a node that waits for others says so in a warning, and in its verdict', async () => {
+  const warning = await new Promise((onWarning) => start('a', { onWarning }));
+  const text = 'a waits for b and c: a new cluster begins when all its nodes run';
+  expect(warning).toBe(text);
+  const response = await fetch(`http://${nodes['a'] ?? ''}/status`);
+  expect(await response.json()).toMatchObject({ verdict: `No cluster yet: ${text}.` });
 });

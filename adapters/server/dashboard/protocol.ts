@@ -38,6 +38,7 @@ export interface StatusFrame {
   /** See `NodeStatus`. */
   readonly paused?: number | undefined;
   readonly writeMs?: number | undefined;
+  readonly notice?: string | undefined;
   readonly log: LogTail;
   /** The progress of the followers. Empty unless this node leads. */
   readonly peers: readonly PeerProgress[];

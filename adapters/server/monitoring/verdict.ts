@@ -16,6 +16,7 @@ export interface NodeReport {
   readonly nonVoters: readonly NodeId[];
   readonly paused?: number | undefined;
   readonly writeMs?: number | undefined;
+  readonly notice?: string | undefined;
 }
 
 /** A node is slow if it is paused for a greater part of the time. */
@@ -31,7 +32,13 @@ const maxNamed = 5;
 export function verdictOf(reports: readonly NodeReport[]): string {
   if (reports.length === 0) return 'No node answers: start the nodes, or check their addresses.';
   const newest = newestOf(reports);
+  // One is enough: all nodes have the same state, or wait for the same nodes.
+  const notices = reports
+    .flatMap(({ id, notice }) => (notice ? [`${id} ${notice}.`] : []))
+    .sort()
+    .slice(0, 1);
   if (newest === null) {
+    if (notices.length > 0) return `No cluster yet: ${notices.join()}`;
     return `No cluster yet: add ${named(reports.map(({ id }) => id))} with rxraft add.`;
   }
   const { voters, nonVoters } = newest;
@@ -58,9 +65,8 @@ export function verdictOf(reports: readonly NodeReport[]): string {
     if (problem !== null) problems.set(id, `${id} ${problem}.`);
   }
   const spare = voters.filter((id) => !problems.has(id)).length - needed;
-  if (problems.size > 0) {
-    return [...[...problems.values()].slice(0, maxNamed), outlook(spare)].join(' ');
-  }
+  const sentences = new Set([...[...problems.values()].slice(0, maxNamed), ...notices]);
+  if (sentences.size > 0) return [...sentences, outlook(spare)].join(' ');
   return spare > 0
     ? `Healthy: survives the loss of ${counted(spare, 'more node')}.`
     : 'Works, but the loss of 1 node stops it: run at least 3 nodes.';
@@ -81,6 +87,8 @@ function problemOf(id: NodeId, report: NodeReport | undefined, leader: NodeId): 
   if (writeMs > maxWriteMs) {
     return `is slow: its disk needs ${Number(writeMs.toPrecision(2))} ms for a write`;
   }
+  // It has not taken part yet.
+  if (report.term === 0 && report.notice !== undefined) return report.notice;
   return report.leader === leader ? null : `does not follow ${leader}: check the network`;
 }
 

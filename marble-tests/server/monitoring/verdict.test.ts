@@ -63,6 +63,12 @@ describe('the verdict on a cluster', () => {
       cluster(3, { n1: { writeMs: 100, paused: 0.3 } }),
     ],
 
+    [`n1 is full. ${works2}`, cluster(3, { n1: { notice: 'is full' }, n2: { notice: 'is full' } })],
+    [
+      `n2 is starting. ${works1}`,
+      cluster(3, { n2: { term: 0, leader: null, notice: 'is starting' } }),
+    ],
+
     ['No node answers: start the nodes, or check their addresses.', []],
     [
       'No quorum: 1 of 3 nodes answers, 2 are needed. Start n2 or n3.',

@@ -20,7 +20,7 @@ import type { Connection } from '../../../adapters/rpc/node-connection.js';
 import { connect } from '../../../adapters/rpc/node-connection.js';
 import type { Failure } from '../../../adapters/rpc/protocol.js';
 import { Certificates } from '../../../adapters/server/security/certificates.js';
-import type { HostEvent } from '../../../adapters/server/host.js';
+import type { HostEvent } from '../../../adapters/server/events.js';
 import type { Replica, ReplicaOptions } from '../../../adapters/server/replica.js';
 import { replica } from '../../../adapters/server/replica.js';
 import { freeAddresses } from '../../free-addresses.js';

@@ -1,0 +1,123 @@
+/** What a node reports to its operator, and the sentences for it. */
+import type { Role } from '../../lib/action.js';
+import type { LogIndex, NodeId, Term } from '../../lib/position.js';
+import type { NetworkEvent } from '../network/network.js';
+import { protocolVersion } from '../network/websocket/handshake.js';
+import type { UnreachablePeer } from '../replica/address-book.js';
+import type { DiskEvent } from './disk-check.js';
+import type { SecurityEvent } from './security/security.js';
+
+/** Events that an operator should see. */
+export type HostEvent =
+  | { readonly type: 'listening'; readonly address: string }
+  /** No contact has answered yet. The node keeps trying. */
+  | { readonly type: 'contactsUnreachable'; readonly contacts: readonly string[] }
+  /** Another node could not be reached for some seconds. This one keeps trying. */
+  | ({ readonly type: 'peerUnreachable' } & UnreachablePeer)
+  | {
+      readonly type: 'roleChanged';
+      readonly role: Role;
+      readonly currentTerm: Term;
+      readonly leaderId: NodeId | null;
+    }
+  /** The node was far behind, and received the leader's snapshot instead of log entries. */
+  | { readonly type: 'snapshotInstalled'; readonly index: LogIndex }
+  | DiskEvent
+  | SecurityEvent
+  | { readonly type: 'network'; readonly event: NetworkEvent };
+
+/** The events after which an operator has something to do or to check. */
+export const warningEvents: readonly HostEvent['type'][] = [
+  'contactsUnreachable',
+  'peerUnreachable',
+  'waitingForNodes',
+  'diskReplaced',
+  'certificateExpires',
+  'certsRefused',
+  'auditEnded',
+];
+
+/** The line to print for an event, without the id of the node. Null: print nothing. */
+export function describeEvent(event: HostEvent, folder: string): string | null {
+  switch (event.type) {
+    case 'listening':
+      return `listens on ${event.address}: process ${process.pid}, data in ${folder}`;
+    case 'contactsUnreachable':
+      return `can't reach a member at ${event.contacts.join(', ')} yet, and keeps trying`;
+    case 'peerUnreachable': {
+      const addresses = event.addresses.join(' or ');
+      return `can't reach ${event.id} at ${addresses}, and keeps trying: ${event.cause}`;
+    }
+    case 'roleChanged':
+      if (event.role === 'leader') return `leads in term ${event.currentTerm}`;
+      if (event.leaderId === null) return null;
+      return `follows ${event.leaderId} in term ${event.currentTerm}`;
+    case 'snapshotInstalled':
+      return `was far behind and installed the leader's snapshot up to entry ${event.index}`;
+    case 'auditEnded':
+      return `stopped the audit log: can't write ${event.path} (${event.cause})`;
+    case 'certificateExpires': {
+      const date = event.until.toISOString().slice(0, 10);
+      return `needs a new certificate before ${date}: see rxraft certs`;
+    }
+    case 'certsRefused':
+      return `keeps its old certificates and tokens: ${event.cause}`;
+    case 'waitingForNodes':
+      return event.missing.length > 0
+        ? `waits for ${event.missing.join(' and ')}: a new cluster begins when all its nodes run`
+        : `waits for the leader of the other nodes: ${folder} lacks data that they have`;
+    case 'diskReplaced':
+      return (
+        `gets its data from the other nodes up to entry ${event.index}, because ${folder} ` +
+        (event.wasEmpty ? 'was empty' : 'is an older copy')
+      );
+    case 'diskCaughtUp':
+      return `has all data up to entry ${event.index}`;
+    case 'network':
+      return lineOfNetwork(event.event);
+  }
+}
+
+function lineOfNetwork(event: NetworkEvent): string | null {
+  switch (event.type) {
+    case 'refused': {
+      const peer = event.from === null ? 'a peer' : `the node ${JSON.stringify(event.from)}`;
+      const text = event.reason === 'sender' ? unknownPeer : reasonText(event.reason);
+      return `rejected the connection of ${peer}: ${text}`;
+    }
+    case 'disconnected': {
+      const { to, address, cause } = event;
+      const [, reason] = /^refused.*?(\w+)$/.exec(cause) ?? [];
+      if (reason === undefined) return null;
+      if (reason === 'receiver') return `can't reach ${to}: another node is at ${address}`;
+      const text = reason === 'sender' ? unknownToPeer : reasonText(reason);
+      return `was rejected by ${to}: ${text}`;
+    }
+    case 'unsent':
+      if (event.reason !== 'tooLarge') return null;
+      return `can't send an entry to ${event.to}: it is longer than maxFrameBytes of the network`;
+    case 'transferFailed':
+      return `could not send its snapshot to ${event.to}: ${event.cause}`;
+    default:
+      return null;
+  }
+}
+
+const unknownPeer =
+  'it is not a known member. If the membership changed while this node was down, restart this ' +
+  'node with --join and the address of a member';
+
+const unknownToPeer =
+  'this node is not a known member. See rxraft status: if the node was removed while it was ' +
+  'down, it is no longer needed';
+
+function reasonText(reason: string): string {
+  if (reason === 'certificate') {
+    return 'its certificate is not for this id. Start each node with its own --certs';
+  }
+  if (reason === 'version') {
+    return `this node speaks protocol ${protocolVersion}, and the other can't. Upgrade the older`;
+  }
+  if (reason !== 'initialVoters') return reason;
+  return 'its initial members differ. Start all nodes of a new cluster with the same --peers';
+}
