@@ -16,7 +16,7 @@ import { getHeapStatistics } from 'node:v8';
 import { KeyValueApplication } from './application.js';
 import { keyRoute } from './http.js';
 import type { Answer, Request } from './protocol.js';
-import { refuseKeys, toNodeRequest, toStoreAnswer, toStoreRequest } from './protocol.js';
+import { refuseKeys, results, toNodeRequest, toStoreAnswer, toStoreRequest } from './protocol.js';
 
 export interface KeyValueNodeOptions
   extends SecurityOptions, Pick<HostOptions, 'priority' | 'recordValues'> {
@@ -79,7 +79,8 @@ export async function runNode(
       initialVoters: contacts.length > 0 ? [] : Object.keys(nodes),
       snapshotEvery: { entries, bytes: 64 << 20 },
       ...{ trace: trace?.write, record: record?.write },
-      ...{ authorize: refuseKeys, describe },
+      authorize: refuseKeys,
+      describe: { request: describe, result: ([code = 0]) => results[code] ?? 'unknown' },
       route: (hosted) => keyRoute((request, who) => ask(hosted, request, who)),
       onPageRequest: answerPage,
       onEvent: (event) => {

@@ -2,7 +2,7 @@
  * Runs a node with its log in a folder, and one HTTP server for peers, clients, the dashboard and
  * health checks.
  */
-import type { IncomingMessage, RequestListener, Server } from 'node:http';
+import type { IncomingMessage, Server } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Subscription } from 'rxjs';
 import { firstValueFrom, map, merge, race, take, timer } from 'rxjs';
@@ -34,7 +34,7 @@ import { dashboardServer, framesOf } from './dashboard/server.js';
 import { DiskCheck, withHint } from './disk-check.js';
 import type { HostEvent } from './events.js';
 import { describeEvent } from './events.js';
-import type { Route } from './http.js';
+import type { OnRequest, Route } from './http.js';
 import { serveHttp } from './http.js';
 import { askNode, askStatus, findCluster } from './join.js';
 import { listen, parseAddress } from './listen.js';
@@ -82,7 +82,7 @@ export interface HostOptions
   readonly onPageRequest?:
     ((request: PageRequest, node: HostedNode, who: Identity) => Promise<PageAnswer>) | undefined;
   /** Handles HTTP requests for all other paths. */
-  readonly onRequest?: RequestListener | undefined;
+  readonly onRequest?: OnRequest | undefined;
   /** Gets the metrics of this node. */
   readonly meter?: Meter | undefined;
   readonly onEvent?: (event: HostEvent) => void;
@@ -345,7 +345,9 @@ export class HostedNode {
         watch: (request, signal, who) => {
           const answers = node.watch(request, signal);
           // `answer` refuses it.
-          return answers !== null && this.security.refuse(who, request) !== null ? null : answers;
+          if (answers === null || this.security.refuse(who, request) !== null) return null;
+          this.security.record(who, request, Promise.resolve(null));
+          return answers;
         },
       }),
       dashboardServer(server, {

@@ -2,7 +2,7 @@
  * Serves health checks, `/status`, `/metrics`, the dashboard, and the routes of the application.
  * The limits keep clients from ending the node, blocking its event loop, or filling its memory.
  */
-import type { IncomingMessage, RequestListener, Server, ServerResponse } from 'node:http';
+import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import type { Duplex } from 'node:stream';
 import { firstValueFrom, fromEvent, Observable, race, timer } from 'rxjs';
 import { errorMessage } from '../errors.js';
@@ -49,6 +49,9 @@ export interface RouteRequest extends Pick<Target, 'query'> {
   readonly body: Uint8Array;
 }
 
+/** Handles a request of this client. */
+export type OnRequest = (request: IncomingMessage, response: ServerResponse, who: Identity) => void;
+
 /** Limits for all clients. One client can take half of each: see `FairLimit`. */
 export interface HttpLimits {
   /**
@@ -78,7 +81,7 @@ export interface HttpOptions extends AccessRules {
   readonly unreadiness: () => Promise<string | null>;
   readonly route?: Route | undefined;
   /** Handles all other paths. The dashboard is then at `/dashboard/` only. */
-  readonly onRequest?: RequestListener | undefined;
+  readonly onRequest?: OnRequest | undefined;
   readonly limits?: Partial<HttpLimits>;
 }
 
@@ -222,8 +225,11 @@ class HttpHandler {
     if (who === null && !healthPaths.includes(path)) {
       return errorReply(401, 'unidentified', unidentified, { 'www-authenticate': 'Bearer' });
     }
-    if (!this.isOwn(path) && options.onRequest !== undefined) {
-      options.onRequest(request, response);
+    if (!this.isOwn(path) && options.onRequest !== undefined && who !== null) {
+      if (who.role === 'read' && !reads.includes(method)) {
+        return errorReply(403, 'forbidden', `${who.name} has the role read: ${method} needs write`);
+      }
+      options.onRequest(request, response, who);
       return null;
     }
     if (headers.expect !== undefined && headers.expect.toLowerCase() !== '100-continue') {

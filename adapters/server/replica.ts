@@ -1,5 +1,4 @@
 /** A replicated reducer on Node, with a disk and a port. */
-import type { RequestListener } from 'node:http';
 import { validateNodeId } from '../../lib/cluster-config.js';
 import { ConfigError } from '../../lib/config.js';
 import type { NodeId } from '../../lib/position.js';
@@ -13,6 +12,7 @@ import { validateAllowedHost, validateAllowedOrigin } from './access.js';
 import type { HostEvent } from './events.js';
 import { describeEvent, warningEvents } from './events.js';
 import { HostedNode } from './host.js';
+import type { OnRequest } from './http.js';
 import { parseAddress, validateAddress, validateNodeAddress } from './listen.js';
 import { stripControlChars } from './text.js';
 import { isHeapNearlyFull } from './monitoring/heap.js';
@@ -94,9 +94,12 @@ export interface ReplicaOptions<State, Command, Result>
   /**
    * Handles HTTP requests, except for `/livez`, `/readyz`, `/health`, `/ready`, `/status`,
    * `/metrics` and `/dashboard/`. With `certs`, only those of clients that have a certificate or a
-   * token. Default: the dashboard is also at `/`.
+   * token, and of the role `read` only GET and HEAD. `authorize` and the audit log don't see these
+   * requests: check `who`, the third parameter. Default: the dashboard is also at `/`.
    */
-  readonly onRequest?: RequestListener;
+  readonly onRequest?: OnRequest;
+  /** Names a command in the audit log. Leave out its values. Default: `dispatch`. */
+  readonly auditName?: (command: Command) => string;
   /**
    * Allows an address that other machines can reach without `certs`: they can read and change all
    * data. Default false.
@@ -164,6 +167,12 @@ export function replica<State, Command, Result>(
   const hostOptions = {
     ...{ ...options, cluster, listen, onEvent: options.onEvent ?? warn },
     authorize: authorizer(options.authorize, (bytes) => codecs.commands.decode(bytes)),
+    describe: {
+      request: (request: NodeRequest) =>
+        request.type === 'dispatch' && options.auditName
+          ? options.auditName(codecs.commands.decode(request.command))
+          : request.type,
+    },
     initialVoters: options.initialVoters ?? Object.keys(nodes),
   };
   const host = new HostedNode(hostOptions, application);

@@ -55,6 +55,9 @@ it('the commands of the manual start a cluster in which each client has its righ
   expect(await run(argumentsOf(put))).toMatchObject({ code: 0, stderr: '' });
   expect((await run(argumentsOf(status))).stdout.toString()).toMatch(/^Healthy: /);
 
+  await run(['put', 'shop/1', 'shut', '--if', 'other']);
+  await run(['backup', 'today.backup']);
+
   const web = { RXRAFT_CERTS: join(folder, 'certs/web') };
   expect((await run(['get', 'shop/1'], web)).stdout.toString()).toBe('open');
   expect((await run(['put', 'color', 'blue'], web)).stderr).toContain('only keys that begin with');
@@ -82,6 +85,8 @@ it('the commands of the manual start a cluster in which each client has its righ
   const said = lines.map((line) => JSON.parse(line) as Record<'who' | 'what' | 'outcome', string>);
   expect(said.map(({ who, what, outcome }) => `${who}: ${what}: ${outcome}`).sort()).toEqual([
     'backup: put shop/1: forbidden',
+    'operator: backup: begun',
+    'operator: put shop/1: conflict',
     'operator: put shop/1: done',
     'web: put color: forbidden',
   ]);

@@ -666,3 +666,12 @@ describe('clients with tokens behind one proxy', () => {
     await expect.poll(() => received.length).toBe(2);
   });
 });
+
+it('the handler of a program gets the client, and only reads of the role read', async () => {
+  await open(undefined, {
+    identify: () => ({ name: 'web', role: 'read', prefixes: [], address: '' }),
+    onRequest: (_, response, { name }) => response.end(name),
+  });
+  expect(String((await ask('GET', '/orders')).body)).toBe('web');
+  expect(await ask('POST', '/orders')).toMatchObject({ status: 403, reason: 'forbidden' });
+});

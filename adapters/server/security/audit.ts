@@ -11,8 +11,13 @@ import { isFailure } from '../../rpc/protocol.js';
 import type { TraceFile } from '../../trace/file.js';
 import { traceFile } from '../../trace/file.js';
 
-/** Says what a command or query is about, such as `put color`, without values. */
-export type Describe = (request: NodeRequest) => string;
+/** The words of an application for the audit log. They must not contain values. */
+export interface Describe {
+  /** What a command or query is about, such as `put color`. */
+  readonly request: (request: NodeRequest) => string;
+  /** The outcome of a command, such as `conflict`. Default: `done`. */
+  readonly result?: (result: Uint8Array) => string;
+}
 
 export interface AuditOptions {
   /** Lines are appended. The newest 256 MiB are kept, half of them in `<path>.1`. */
@@ -21,9 +26,9 @@ export interface AuditOptions {
   readonly onEnded: (cause: Error) => void;
 }
 
-/** The requests that change something. */
+/** The requests that change something, or copy all data. */
 const changes: readonly NodeRequest['type'][] = [
-  ...(['dispatch', 'add', 'remove', 'changeVoters', 'transfer', 'snapshot'] as const),
+  ...(['dispatch', 'add', 'remove', 'changeVoters', 'transfer', 'snapshot', 'backup'] as const),
 ];
 
 /** The longest description. Clients choose the names of nodes and keys. */
@@ -47,8 +52,8 @@ export class AuditLog {
     }
   }
 
-  record(who: Identity, request: NodeRequest, answer: NodeAnswer | Failure): void {
-    const outcome = outcomeOf(answer);
+  record(who: Identity, request: NodeRequest, answer: NodeAnswer | Failure | null): void {
+    const outcome = answer === null ? 'begun' : outcomeOf(answer, this.options.describe);
     if (!changes.includes(request.type) && outcome !== 'forbidden') return;
     const { name, role, address: from } = who;
     if (outcome === 'forbidden' && !this.mayLogRefusal(name)) return;
@@ -95,7 +100,7 @@ export class AuditLog {
 
   private describeSafely(request: NodeRequest): string {
     try {
-      return this.options.describe?.(request) ?? request.type;
+      return this.options.describe?.request(request) ?? request.type;
     } catch {
       // The bytes of the client are not a valid request.
       return request.type;
@@ -104,7 +109,8 @@ export class AuditLog {
 }
 
 /** `done`, `unknown`, or why it was refused. */
-function outcomeOf(answer: NodeAnswer | Failure): string {
+function outcomeOf(answer: NodeAnswer | Failure, describe?: Describe): string {
+  if (answer.type === 'result') return describe?.result?.(answer.result) ?? 'done';
   if (!isFailure(answer)) return answer.type === 'changeRefused' ? answer.reason : 'done';
   return answer.type === 'refused' ? answer.reason : 'unknown';
 }

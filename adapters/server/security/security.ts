@@ -125,8 +125,8 @@ export class Security {
     return text === null ? null : { type: 'refused', reason: 'forbidden', text };
   }
 
-  /** Writes the request of a client to the audit log, when it has been answered. */
-  record(who: Identity, request: NodeRequest, answer: Promise<NodeAnswer | Failure>): void {
+  /** Writes a request to the audit log, when it has been answered. Null: its answers begin. */
+  record(who: Identity, request: NodeRequest, answer: Promise<NodeAnswer | Failure | null>): void {
     const { audit } = this;
     if (audit !== undefined) void answer.then((each) => audit.record(who, request, each));
   }

@@ -287,12 +287,12 @@ describe('a client', () => {
 
   it('can not pass a request off as forwarded, or speak for a node that starts', async () => {
     const audit = join(folder, 'audit');
-    await alone({ audit });
+    await alone({ audit, auditName: (by) => `add a ${typeof by}` });
     const forwarded = { tls: tlsOf('writer'), forwarded: true };
     const client = await connect(nodes['a'] ?? '', nodeProtocol(), forwarded);
     open.push(client);
     expect(outcome(await client.ask(add))).toBe('result');
-    expect(await readFile(audit, 'utf8')).toContain('"what":"dispatch"');
+    expect(await readFile(audit, 'utf8')).toContain('"what":"add a number"');
     const own = { run: 1, generation: 99, term: 1, lastIndex: 1, address: nodes['b'] ?? '' };
     const peer = await dial(tlsOf('b'));
     expect(outcome(await peer.ask({ type: 'start', id: 'c', ...own }))).toBe('forbidden');
