@@ -21,6 +21,10 @@ import { maxNameLength } from '../network.js';
 import { peerPath } from './connection.js';
 import type { LinkSettings } from './options.js';
 
+/**
+ * A hello has the newest version of its sender, and the welcome the version that both nodes use:
+ * the lower one. So later versions must keep the fields of the hello, and may only add to its end.
+ */
 export const protocolVersion = 2;
 
 /** Each connection has one use, so that a long snapshot never delays a heartbeat. */
@@ -45,9 +49,9 @@ const nodeId = v.pipe(
   v.check((id) => validateNodeId(id) === null),
 );
 const versioned = v.looseTuple([v.literal(name), v.number()]);
-const helloSchema = v.strictTuple([
+const helloSchema = v.looseTuple([
   v.literal(name),
-  v.literal(protocolVersion),
+  v.pipe(v.number(), v.integer()),
   text,
   nodeId,
   nodeId,
@@ -88,7 +92,7 @@ export function encodeHello(hello: Hello): string {
 
 export function decodeHello(frame: Uint8Array, isBinary: boolean): Hello | HandshakeFault {
   const json = decodeControlFrame(frame, isBinary);
-  if (isOtherVersion(json)) return 'version';
+  if (versionOf(json) < protocolVersion) return 'version';
   const parsed = v.safeParse(helloSchema, json);
   if (!parsed.success) return 'malformed';
   const [, , cluster, from, to, use, token, voters] = parsed.output;
@@ -132,7 +136,7 @@ export function validateWelcome(
   const json = decodeControlFrame(frame, isBinary);
   const rejection = v.safeParse(rejectionSchema, json);
   if (rejection.success) return rejection.output[1];
-  if (isOtherVersion(json)) return 'version';
+  if (versionOf(json) !== protocolVersion) return 'version';
   const parsed = v.safeParse(welcomeSchema, json);
   if (!parsed.success) return 'malformed';
   const [, , cluster, id] = parsed.output;
@@ -140,9 +144,10 @@ export function validateWelcome(
   return id === hello.to ? null : 'receiver';
 }
 
-function isOtherVersion(json: unknown): boolean {
+/** A frame without a version counts as one of this version, and is then malformed. */
+function versionOf(json: unknown): number {
   const parsed = v.safeParse(versioned, json);
-  return parsed.success && parsed.output[1] !== protocolVersion;
+  return parsed.success ? parsed.output[1] : protocolVersion;
 }
 
 /** The JSON value of a text frame, or undefined if it is not valid. */
