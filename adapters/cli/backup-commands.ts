@@ -168,7 +168,8 @@ Then start each other node on an empty folder, and add it:
   rxraft node --id ID --data FOLDER --listen HOST:PORT --join HOST:PORT
   rxraft add ID HOST:PORT
 
-In a program of your own, give replica() the options cluster: '${cluster}' and initialVoters: [].
+In a program of your own, give replica() the option cluster: '${cluster}',
+and on the other nodes also initialVoters: [].
 `;
 }
 

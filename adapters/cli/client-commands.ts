@@ -63,10 +63,26 @@ export function client(program: Command, name: string, description: string): Com
     .option('--timeout <seconds>', 'time limit of the request', parseNumber(0.1, 'seconds'), 10);
 }
 
+const quorum = 'a leader and a majority of the nodes';
+
+/** What a slow request waits for, if not for a quorum. */
+const awaited: Partial<Record<Request['type'], string>> = {
+  add: 'the new node to catch up',
+  snapshot: 'the snapshot to be on disk',
+  transfer: 'another node to take over',
+};
+
 /** Sends a request, prints the answer, and sets the exit code. */
 export async function ask(requested: Request, flags: ClientFlags): Promise<void> {
   const options = { nodes: flags.nodes, timeoutMs: flags.timeout * 1000, tls: tlsOf(flags) };
+  const waiting = setTimeout(() => {
+    if (process.stderr.isTTY)
+      process.stderr.write(
+        `Waiting up to ${flags.timeout} s for ${awaited[requested.type] ?? quorum}.\n`,
+      );
+  }, 500);
   const { exitCode, value, text } = outcomeOf(requested, await request(requested, options));
+  clearTimeout(waiting);
   if (value !== null) process.stdout.write(value);
   if (value !== null && process.stdout.isTTY) process.stdout.write('\n');
   if (text !== null) process.stderr.write(`${text}\n`);

@@ -60,10 +60,9 @@ function portNumber(text: string): number {
   throw new InvalidArgumentError('It must be a port from 0 to 65535; 0 takes any free port.');
 }
 
-function serverCommand(program: Command, name: string, description: string): Command {
-  return program
-    .command(name)
-    .description(description)
+/** The options that `start` and `node` share. They are rare, so the help has them last. */
+function addServerOptions(command: Command): void {
+  command
     .option('--cluster <name>', 'name of the cluster, the same on all nodes (default: their ids)')
     .option(
       '--snapshot-every <entries>',
@@ -116,7 +115,9 @@ function addClientCommands(program: Command): void {
 }
 
 function addServerCommands(program: Command): void {
-  serverCommand(program, 'start', 'Run a cluster on this machine, one process per node.')
+  const startCommand = program
+    .command('start')
+    .description('Run a cluster on this machine, one process per node.')
     .option('--data <folder>', 'folder for the data of all nodes', './data')
     .option('--ports <port,…>', 'ports of the nodes; one node per port', defaultPorts)
     .option('--page <port>', 'port of the dashboard (7100, or any free port)', portNumber)
@@ -145,7 +146,9 @@ function addServerCommands(program: Command): void {
       });
       process.exit();
     });
-  serverCommand(program, 'node', 'Run one node of a cluster across several machines.')
+  const nodeCommand = program
+    .command('node')
+    .description('Run one node of a cluster across several machines.')
     .option('--id <id>', 'id of the node; it can never change')
     .requiredOption('--data <folder>', 'folder for the data of this node only')
     .requiredOption('--listen <host:port>', 'address for clients and other nodes')
@@ -165,10 +168,21 @@ function addServerCommands(program: Command): void {
     .option('--tokens <file>', 'also accept clients with these tokens')
     .option('--audit <file>', 'write who has changed what to this file')
     .option('--insecure', 'allow other machines to connect without certificates')
+    .option(
+      '--snapshot-interval <s>',
+      'also take a snapshot after this many seconds',
+      positiveInteger,
+    )
+    .option(
+      '--snapshot-rate <MiB/s>',
+      'limit for sending a snapshot to a node (64)',
+      positiveInteger,
+    )
     .action(async (flags: Parameters<typeof nodeOptions>[0]) => {
       await nodeProcess(nodeOptions(flags));
       process.exit();
     });
+  [startCommand, nodeCommand].forEach(addServerOptions);
 }
 
 const examples = `
@@ -181,7 +195,7 @@ Examples:
   $ rxraft status
   $ rxraft add n4 127.0.0.1:7104        add a node; first start it with --join
   $ rxraft remove n2
-  $ rxraft certs ./certs --peers …      make certificates, to run it across hosts
+  $ rxraft certs ./certs --peers …      make certificates for several hosts
   $ rxraft watch --prefix user/         print changes until Ctrl-C
   $ rxraft backup today.backup          see also verify, restore and recover
   $ rxraft simulate                     test clusters in virtual time

@@ -53,6 +53,8 @@ export interface NodeFlags extends TraceFlags {
   readonly expect?: number;
   readonly cluster?: string;
   readonly snapshotEvery?: number;
+  readonly snapshotInterval?: number;
+  readonly snapshotRate?: number;
   readonly priority?: number;
   readonly maxState?: number;
   readonly insecure?: true;
@@ -67,7 +69,7 @@ export interface NodeFlags extends TraceFlags {
 export function nodeOptions(given: NodeFlags, host = hostname()): KeyValueNodeOptions {
   refuse('--listen', validateAddress(given.listen));
   const flags = discovered(given, host);
-  const { id, listen, maxState, priority, snapshotEvery } = flags;
+  const { id, listen, maxState, priority, snapshotEvery, snapshotInterval, snapshotRate } = flags;
   refuse('--id', validateNodeId(id));
   const { audit, certs, tokens } = flags;
   if (flags.insecure !== true && certs === undefined && !isLoopback(parseAddress(listen))) {
@@ -96,6 +98,8 @@ export function nodeOptions(given: NodeFlags, host = hostname()): KeyValueNodeOp
     ...{ ...options, ...access },
     ...(contacts.length > 0 ? { contacts } : {}),
     ...(snapshotEvery === undefined ? {} : { snapshotEvery }),
+    ...(snapshotInterval === undefined ? {} : { snapshotIntervalMs: snapshotInterval * 1000 }),
+    ...(snapshotRate === undefined ? {} : { maxSnapshotBytesPerSecond: snapshotRate * 2 ** 20 }),
     ...(priority === undefined ? {} : { priority }),
     ...(maxState === undefined ? {} : { maxStateBytes: maxState * 1e6 }),
     ...(certs === undefined ? {} : { certs: resolve(certs) }),

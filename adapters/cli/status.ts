@@ -4,7 +4,7 @@ import type { NodeId } from '../../lib/position.js';
 import type { DialTls } from '../network/websocket/options.js';
 import { askStatus } from '../server/join.js';
 import type { NodeStatus } from '../key-value/protocol.js';
-import { stripControlChars, table } from '../server/text.js';
+import { paintFor, stripControlChars, table } from '../server/text.js';
 import { newestOf, verdictOf } from '../server/monitoring/verdict.js';
 import type { ClientFlags } from './client-commands.js';
 import { tlsOf } from './client-commands.js';
@@ -55,7 +55,9 @@ export async function status(flags: StatusFlags): Promise<void> {
   const isScreen = watch === true && stdout.isTTY;
   const report$ = defer(() => clusterReport(nodes, Math.min(timeout * 1000, 1500), tls)).pipe(
     tap((report) => {
-      const text = json ? `${JSON.stringify(report)}\n` : formatReport(report, stdout.columns);
+      const text = json
+        ? `${JSON.stringify(report)}\n`
+        : formatReport(report, stdout.columns, paintFor(stdout));
       stdout.write(isScreen ? onScreen(text) : text);
       process.exitCode = report.leader === null ? exitCodes.refused : exitCodes.done;
     }),
@@ -118,7 +120,11 @@ export async function clusterReport(
 }
 
 /** The columns that do not fit into `width` are left out, from the right. */
-export function formatReport({ verdict, nodes }: ClusterReport, width = 80): string {
+export function formatReport(
+  { verdict, nodes }: ClusterReport,
+  width = 80,
+  paint = paintFor({}),
+): string {
   const head = ['node', 'address', 'process', 'role', 'term', 'commit', 'applied', 'keys', 'size'];
   const rows = nodes.map((node) =>
     node.reachable
@@ -138,7 +144,12 @@ export function formatReport({ verdict, nodes }: ClusterReport, width = 80): str
   const fitting = tables.find(isNarrow) ?? tables.at(-1) ?? '';
   const versions = versionLines(nodes).map((line) => wrapped(stripControlChars(line), width));
   const below = versions.length === 0 ? '' : `\n${versions.join('\n')}\n`;
-  return `${wrapped(stripControlChars(verdict), width)}\n\n${fitting}\n${below}`;
+  const color = verdict.startsWith('Healthy')
+    ? paint.green
+    : verdict.startsWith('No ')
+      ? paint.red
+      : paint.bold;
+  return `${color(wrapped(stripControlChars(verdict), width))}\n\n${fitting}\n${below}`;
 }
 
 /** Breaks a text into lines, between words. */

@@ -19,7 +19,9 @@ import type { Answer, Request } from './protocol.js';
 import { refuseKeys, results, toNodeRequest, toStoreAnswer, toStoreRequest } from './protocol.js';
 
 export interface KeyValueNodeOptions
-  extends SecurityOptions, Pick<HostOptions, 'priority' | 'recordValues'> {
+  extends
+    SecurityOptions,
+    Pick<HostOptions, 'priority' | 'recordValues' | 'maxSnapshotBytesPerSecond'> {
   readonly id: NodeId;
   /** The same on all nodes of a cluster. Null: the name that the folder or a contact has. */
   readonly cluster: string | null;
@@ -33,6 +35,8 @@ export interface KeyValueNodeOptions
   readonly contacts?: readonly string[];
   /** Takes a snapshot after this many log entries. Default 10,000. */
   readonly snapshotEvery?: number;
+  /** Also takes one with the first write after this time. Default: never. */
+  readonly snapshotIntervalMs?: number;
   /**
    * The most bytes that keys and values may take in memory. Further puts are refused, deletes are
    * not. Default: half of the memory that this process may use for JavaScript.
@@ -77,7 +81,7 @@ export async function runNode(
     {
       ...options,
       initialVoters: contacts.length > 0 ? [] : Object.keys(nodes),
-      snapshotEvery: { entries, bytes: 64 << 20 },
+      snapshotEvery: { entries, bytes: 64 << 20, ms: options.snapshotIntervalMs ?? Infinity },
       ...{ trace: trace?.write, record: record?.write },
       authorize: refuseKeys,
       describe: { request: describe, result: ([code = 0]) => results[code] ?? 'unknown' },

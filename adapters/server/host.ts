@@ -83,6 +83,8 @@ export interface HostOptions
     ((request: PageRequest, node: HostedNode, who: Identity) => Promise<PageAnswer>) | undefined;
   /** Handles HTTP requests for all other paths. */
   readonly onRequest?: OnRequest | undefined;
+  /** The limit for sending a snapshot to another node. Default 64 MiB. */
+  readonly maxSnapshotBytesPerSecond?: number;
   /** Gets the metrics of this node. */
   readonly meter?: Meter | undefined;
   readonly onEvent?: (event: HostEvent) => void;
@@ -367,13 +369,14 @@ export class HostedNode {
   }
 
   private network(): ReturnType<typeof websocketNetwork<Bytes, SnapshotFile>> {
-    const { id, onEvent } = this.options;
+    const { id, maxSnapshotBytesPerSecond, onEvent } = this.options;
     const { cluster, initialVoters, server, snapshots } = this;
     if (server === null || snapshots === null) throw new Error('the node has no store');
     const isPeer = (request: IncomingMessage): boolean =>
       this.security.identify(request)?.role === 'node';
     return websocketNetwork<Bytes, SnapshotFile>({
       ...{ cluster, id, initialVoters, tls: this.security.tls },
+      ...(maxSnapshotBytesPerSecond !== undefined && { maxSnapshotBytesPerSecond }),
       sockets: acceptPeers(server, { isPeer }),
       address: this.node.addresses.own,
       peers: (peer) => this.addressOf(peer),

@@ -117,6 +117,8 @@ export interface ReplicaOptions<State, Command, Result>
    * it accepts only such commands, and refuses others with a StateFull. Default: none is accepted.
    */
   readonly shrinksState?: (command: Command) => boolean;
+  /** The limit for sending a snapshot to another node. Default 64 MiB. */
+  readonly maxSnapshotBytesPerSecond?: number;
   /**
    * A meter of OpenTelemetry, such as `metrics.getMeter('rxraft')`. It gets all that `/metrics`
    * has, except for the metrics of the process. Some exporters repeat the last values of a stopped
