@@ -16,4 +16,5 @@ interval(1000)
   .pipe(exhaustMap(() => counter.dispatch({ add: 1 }).catch((error) => error.message)))
   .subscribe((result) => console.log(`I added one: ${result}`)); // I added one: 42
 
-process.once('SIGINT', () => counter.stop().then(() => process.exit()));
+const stop = () => counter.stop().then(() => process.exit());
+process.once('SIGINT', stop).once('SIGTERM', stop);

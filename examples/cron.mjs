@@ -14,4 +14,5 @@ runOnce(node, 'report', second$, report).subscribe((line) => console.log(line));
 whileLeader(node, async ({ term }) => `${place.id} leads in term ${term}`) // a leads in term 3
   .subscribe((line) => console.log(line));
 
-process.once('SIGINT', () => node.stop().then(() => process.exit()));
+const stop = () => node.stop().then(() => process.exit());
+process.once('SIGINT', stop).once('SIGTERM', stop);

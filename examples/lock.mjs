@@ -17,4 +17,5 @@ whileLocked(node, 'printer', print)
   .pipe(repeat({ delay: 100 }))
   .subscribe();
 
-process.once('SIGINT', () => node.stop().then(() => process.exit()));
+const stop = () => node.stop().then(() => process.exit());
+process.once('SIGINT', stop).once('SIGTERM', stop);

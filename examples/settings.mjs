@@ -19,4 +19,5 @@ const raise = async () => {
 // Fails when another process changed it meanwhile, or without a leader. The next try comes soon.
 timer(1000, 2000).subscribe(() => raise().catch(({ message }) => console.log(message)));
 
-process.once('SIGINT', () => node.stop().then(() => process.exit()));
+const stop = () => node.stop().then(() => process.exit());
+process.once('SIGINT', stop).once('SIGTERM', stop);
