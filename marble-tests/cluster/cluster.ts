@@ -55,6 +55,8 @@ export interface ProcessResult {
 }
 
 export interface RunOptions {
+  /** Default: the built `rxraft`. */
+  readonly program?: string;
   readonly folder?: string;
   readonly input?: Uint8Array;
   /** The limit for each file, in blocks of 512 or 1,024 bytes. It simulates a full disk. */
@@ -72,7 +74,7 @@ export class Run {
   output = '';
 
   constructor(args: readonly string[], options: RunOptions = {}) {
-    const command = [process.execPath, program, ...args];
+    const command = [process.execPath, options.program ?? program, ...args];
     const { fileBlocks = 'unlimited', openFiles } = options;
     const files = openFiles === undefined ? '' : `ulimit -n ${openFiles} && `;
     const limits = `${files}ulimit -f ${fileBlocks} && exec "$0" "$@"`;

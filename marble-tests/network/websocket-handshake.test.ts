@@ -28,6 +28,13 @@ describe('a handshake', () => {
     expect(a.events).toEqual([{ type: 'accepted', from: 'b' }]);
   });
 
+  it('of a newer version is answered with the version of this node', async () => {
+    const { servers } = await open();
+    const client = new Client(servers, ['rxraft', 3, ...hello.slice(2), 'a new field']);
+    await until(() => client.received.length > 0, 'the welcome');
+    expect(client.received).toEqual(['["rxraft",2,"ours","a"]']);
+  });
+
   it('tells the peer where others reach the node, which may have moved', async () => {
     const { a, b } = await pair({ address: 'db-1:7101' });
     await a.reaches('b', b, 'a');
@@ -42,12 +49,11 @@ describe('a handshake', () => {
       'receiver',
       'b',
     ],
-    ['of another version', ['rxraft', 1, 'whatever'], 'version', null],
+    ['of an older version', ['rxraft', 1, 'whatever'], 'version', null],
     ['from the node itself', ['rxraft', 2, 'ours', 'a', 'a', 'messages', '', ''], 'sender', 'a'],
     ['from an unknown node', ['rxraft', 2, 'ours', 'z', 'a', 'messages', '', ''], 'sender', 'z'],
     ['for an unknown use', ['rxraft', 2, 'ours', 'b', 'a', 'gossip', ''], 'malformed', null],
     ['with a bad id', ['rxraft', 2, 'ours', '', 'a', 'messages', '', ''], 'malformed', null],
-    ['with an additional field', [...hello, 1], 'malformed', null],
     ['of another protocol', { cluster: 'ours', from: 'b', to: 'a' }, 'malformed', null],
     ['that is too long', JSON.stringify(hello) + ' '.repeat(4096), 'malformed', null],
     ['with a long field', [...hello.slice(0, 7), 'x'.repeat(257)], 'malformed', null],
