@@ -101,7 +101,7 @@ export class ReplicaNode<S = Bytes> {
     if (!(timeoutMs >= 0 && timeoutMs <= maxDelayMs)) {
       throw new ConfigError('timeoutMs', `${timeoutMs} is not from 0 to ${maxDelayMs}`);
     }
-    this.priority = priorityOf({ id, priority: options.priority ?? 1 });
+    this.priority = priorityOf({ priority: options.priority ?? 1 });
     this.timeoutMs = timeoutMs;
     const { scheduler = turnScheduler } = options;
     this.scheduler = scheduler ?? asyncScheduler;

@@ -43,7 +43,6 @@ export { StoreError } from '../storage/store.js';
 export type { StoreFault } from '../storage/store.js';
 export type { HostEvent } from './events.js';
 export { ListenError } from './listen.js';
-import { stripControlChars } from './text.js';
 export type { Meter } from './monitoring/open-telemetry.js';
 export type { AccessRole, Identity } from '../rpc/identity.js';
 

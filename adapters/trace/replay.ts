@@ -8,6 +8,7 @@ import { Node } from '../../lib/node.js';
 import type { Message } from '../../lib/message.js';
 import type { LogPosition, NodeId } from '../../lib/position.js';
 import { State } from '../../lib/state.js';
+import { clockOffsets } from './clock-offsets.js';
 import type { RecordedInput, RecordedTurn } from './recorder.js';
 import { lineOfState, recordingVersion, summaryOf, textOfMessage } from './recorder.js';
 import { Trace } from './trace.js';
@@ -73,7 +74,14 @@ export function* replay(texts: readonly string[]): Generator<ReplayedTurn> {
   // A node can have two files, in any order.
   const files = texts.map((text) => [...linesOf(text)]);
   const lines = files.sort(([a], [b]) => (a?.at ?? 0) - (b?.at ?? 0)).flat();
-  for (const { id, at, line } of lines.sort((a, b) => a.at - b.at)) {
+  const offsets = clockOffsets(
+    lines.flatMap(({ id, line }) => ('recording' in line ? [] : [{ id, turn: line }])),
+  );
+  const aligned = lines.map(({ id, at, line }) => {
+    const offset = offsets.get(id) ?? 0;
+    return { id, at: at + offset, line: { ...line, at: line.at + offset } };
+  });
+  for (const { id, at, line } of aligned.sort((a, b) => a.at - b.at)) {
     const none = { isStart: false, inputs: [], actions: [], error: null, isDifferent: false };
     const known = nodes.get(id);
     if ('recording' in line) {

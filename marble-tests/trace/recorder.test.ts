@@ -11,6 +11,7 @@ import { replayNodes } from './replay.js';
 async function recordings(
   seed: number,
   faults: readonly FaultKind[] = faultKinds,
+  clockOf: (id: string) => number = () => 0,
 ): Promise<string[]> {
   const texts = new Map<string, string>();
   await simulate({
@@ -20,7 +21,11 @@ async function recordings(
       const write = (line: string): void => {
         texts.set(id, `${texts.get(id) ?? ''}${line}\n`);
       };
-      return raft(config, turn, new Recorder({ write, now: () => 0, stateEvery: 2000 }).create);
+      return raft(
+        config,
+        turn,
+        new Recorder({ write, now: () => clockOf(id), stateEvery: 2000 }).create,
+      );
     },
   });
   return [...texts.values()];
@@ -60,4 +65,22 @@ it('a recording ends when it can not be written, and the node goes on', () => {
   node.timeOut();
   expect(node.take()).not.toEqual([]);
   expect(lines).toBe(1);
+});
+
+it('are aligned by their messages if a clock is a minute ahead', async () => {
+  const timesOf = async (aheadMs: number): Promise<number[]> => {
+    let now = 0;
+    let first: string | undefined;
+    const texts = await recordings(
+      3,
+      [],
+      (id) => (now += 1) + (id === (first ??= id) ? aheadMs : 0),
+    );
+    return [...replay(texts)].map(({ at }) => at - aheadMs);
+  };
+  const [exact, aligned] = [await timesOf(0), await timesOf(60_000)];
+  expect(exact.slice(0, 3)).toEqual([1, 2, 3]);
+  expect(Math.max(...aligned.map((at, turn) => Math.abs(at - (exact[turn] ?? 0))))).toBeLessThan(
+    10,
+  );
 });
