@@ -50,7 +50,7 @@ const importsOfLib = (packages) => [
 
 /**
  * The rooms of `adapters/`, from the top to the bottom. Imports go down this list only. `testing`
- * may import any of them, and only `cli` imports it.
+ * and `lab` may import any of them, and only `cli` imports these two.
  */
 const rooms = [
   ['cli'],
@@ -60,14 +60,14 @@ const rooms = [
   ['rpc', 'trace'],
   ['state-machine', 'storage', 'network'],
   ['clock'],
-  ['codec'],
+  ['codec', 'views'],
 ];
 
 /** For each room, the rooms that it must not import. */
 const importsGoDown = rooms.flatMap((level, depth) =>
   level.map((room) => {
     const above = [...rooms.slice(0, depth).flat(), ...level.filter((each) => each !== room)];
-    const names = room === 'cli' ? above : [...above, 'testing'];
+    const names = room === 'cli' ? above : [...above, 'testing', 'lab'];
     return {
       files: [`adapters/${room}/**/*.ts`],
       rules: {

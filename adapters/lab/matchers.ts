@@ -9,8 +9,9 @@ import { checkHistory, describeFailure } from '../testing/linearizability/checke
 import type { Operation } from '../testing/linearizability/history.js';
 import { marbles } from './as-test.js';
 import { linkTo } from './link.js';
-import type { ClientRequest, LogCell, NodeView, Run } from './run/history.js';
-import { latest } from './run/history.js';
+import type { LogCell, NodeView } from '../views/history.js';
+import type { ClientRequest, Run } from './run/history.js';
+import { latest } from '../views/history.js';
 
 /** For TypeScript: `declare module 'vitest' { interface Matchers<T> extends LabMatchers {} }`. */
 export interface LabMatchers {

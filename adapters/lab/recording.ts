@@ -9,8 +9,10 @@ import type {
 } from '../../lib/index.js';
 import { entriesOf, isVoter } from '../../lib/index.js';
 import { isRecording, traceOfRecordings } from '../trace/replay.js';
+import { summaryOf } from '../views/message-kinds.js';
 import { Checks } from './run/checks.js';
-import type { LogCell, NodeView, Run, RunEvent, SentMessage } from './run/history.js';
+import type { LogCell, NodeView, RunEvent } from '../views/history.js';
+import type { Run, SentMessage } from './run/history.js';
 import type { Sentence } from './run/sentences.js';
 import { sentences } from './run/sentences.js';
 
@@ -96,7 +98,7 @@ export function recordedRun(texts: readonly string[], before: Run | null = null)
     plan: { seed: 0, nodes: nodes.length, until, steps: [], broken: [] },
     views: new Map([...records].map(([id, { views }]) => [id, views])),
     events: events.sort((a, b) => a.at - b.at),
-    violations: events.flatMap(({ mark, text }) => (mark === 'violation' && text ? [text] : [])),
+    violations: events.flatMap(({ mark, text }) => (mark === 'violation' ? [text] : [])),
     ...{ timers: new Map(), requests: [], confirmed: [] },
   };
 }
@@ -279,13 +281,14 @@ function messagesOf(lines: readonly TraceLine[], recordedAt: number): SentMessag
     if (!line.event.startsWith('send') || line.at < recordedAt) return [];
     const [from, sentAt, key] = [line.node, line.at - recordedAt, keyOf(line)];
     const message = messageOf(line);
+    const summary = summaryOf(message);
     const to = [line.to ?? []].flat().filter((id) => {
       return begun.has(id) && line.at + lostMs <= (ends.get(id) ?? 0);
     });
     return to.map((id): SentMessage => {
       const arrival = arrivals.get(`${id} ${key}`)?.shift();
       const arrivesAt = Math.max(sentAt + 0.1, arrival ?? sentAt + lostMs);
-      return { from, to: id, sentAt, arrivesAt, isLost: arrival === undefined, message };
+      return { from, to: id, sentAt, arrivesAt, isLost: arrival === undefined, message, summary };
     });
   });
 }

@@ -10,11 +10,11 @@ const rgb = (color) => {
   paint.fillRect(0, 0, 1, 1);
   return [...paint.getImageData(0, 0, 1, 1).data];
 };
-return [...document.querySelectorAll('main *')].flatMap((each) => {
+return [...document.querySelectorAll('header *, main *')].flatMap((each) => {
   const texts = [...each.childNodes].filter((child) => child.nodeType === 3);
   const own = texts.map((child) => child.data);
   const isDrawn = each instanceof SVGElement;
-  const isHidden = each.disabled || each.matches('title, .tip, .help p');
+  const isHidden = each.disabled || each.matches('title');
   if (own.join('').trim() === '' || isHidden) return [];
   const style = getComputedStyle(each);
   const light = (text) => {
@@ -22,10 +22,9 @@ return [...document.querySelectorAll('main *')].flatMap((each) => {
       .map((part) => (part <= 0.03928 ? part / 12.92 : ((part + 0.055) / 1.055) ** 2.4));
     return 0.2126 * r + 0.7152 * g + 0.0722 * b;
   };
-  const drawing = isDrawn ? each.closest('.marble, .node, .pill') : null;
-  const use = drawing?.querySelector('use, path, rect, .body');
-  const isOnMarble = use && !each.matches('.count');
-  let behind = isOnMarble ? getComputedStyle(use).fill : null;
+  const drawing = isDrawn ? each.closest('.message, .node, .pill') : null;
+  const shape = drawing?.querySelector('path, rect, .body');
+  let behind = shape ? getComputedStyle(shape).fill : null;
   for (let at = each; behind === null; at = at.parentElement) {
     const color = at === null ? 'rgb(255, 255, 255)' : getComputedStyle(at).backgroundColor;
     if (rgb(color)[3] !== 0) behind = color;

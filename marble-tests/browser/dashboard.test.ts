@@ -62,7 +62,7 @@ async function putDone(page: Page): Promise<void> {
   await expect
     .poll(
       async () => {
-        await page.getByRole('button', { name: 'Put' }).click();
+        await page.getByRole('button', { name: 'Put', exact: true }).click();
         await page.locator('.answers li:not(.pending)').first().waitFor();
         return newest.textContent();
       },
@@ -102,11 +102,11 @@ describe('the dashboard', () => {
     await leaderOf(page);
     await page.getByRole('textbox', { name: 'Key' }).fill('fruit');
     await page.getByRole('textbox', { name: 'Value' }).fill('pear <b>&');
-    await page.getByRole('button', { name: 'Put' }).click();
+    await page.getByRole('button', { name: 'Put', exact: true }).click();
     const answers = page.locator('.answers li');
     await waitForText(answers.first(), /put fruit.*done: stored on a majority/);
-    await page.locator('.diagram .marble.append').first().waitFor({ state: 'attached' });
-    await page.locator('.diagram .own').waitFor({ state: 'attached' });
+    await page.locator('.diagram .message.append').first().waitFor({ state: 'attached' });
+    await page.locator('.diagram .ownWrite').waitFor({ state: 'attached' });
     await page.getByRole('button', { name: 'Get' }).click();
     await waitForText(answers.first(), /get fruit.*pear <b>&/);
     const { stdout } = await cluster.client(['get', 'fruit']);
@@ -127,10 +127,10 @@ describe('the dashboard', () => {
       new RegExp(`(?!${first})n\\d leads in term \\d+ · 2 of 3 nodes`),
     );
     await waitForText(rowOf(page, first), /killed/);
-    await page.locator('.diagram .marble.voteCall').first().waitFor({ state: 'attached' });
-    await page.locator('.diagram .marble.voteGranted').first().waitFor({ state: 'attached' });
-    await waitForText(page.locator('.story'), /n\d leads term \d+\..*does not respond\./s);
-    await page.locator('.period.unreachable').first().waitFor({ state: 'attached' });
+    await page.locator('.diagram .message.voteCall').first().waitFor({ state: 'attached' });
+    await page.locator('.diagram .message.voteGranted').first().waitFor({ state: 'attached' });
+    await waitForText(page.locator('.story'), /does not respond\./);
+    await page.locator('.life.silent').first().waitFor({ state: 'attached' });
     await putDone(page);
     await rowOf(page, first)
       .getByRole('button', { name: `Start ${first}` })
@@ -162,7 +162,7 @@ describe('the dashboard', () => {
     await rowOf(page, leader)
       .getByRole('button', { name: `Kill ${leader}` })
       .waitFor();
-    await expect.poll(() => page.locator('.marble').count()).toBeGreaterThan(0);
+    await expect.poll(() => page.locator('.life').count()).toBeGreaterThan(0);
   });
 
   it('is served by every node, without buttons to kill nodes', async () => {
@@ -171,6 +171,7 @@ describe('the dashboard', () => {
       await waitForText(headline(page), /leads in term \d+/);
       await putDone(page);
       expect(await page.getByRole('button', { name: /Kill/ }).count()).toBe(0);
+      await page.close();
     }
   });
 
@@ -207,10 +208,10 @@ describe('a node that does not respond', () => {
     await whileSuspended([pid], async () => {
       await waitForText(row, /no response\s*for \d+ s/);
       await waitForText(headline(page), /leads in term \d+ · 2 of 3 nodes respond/);
-      expect(await row.locator('.number').allTextContents()).toEqual(['commit–', 'applied–']);
-      expect(await row.locator('.cell.committed, .cell.uncommitted').count()).toBe(0);
-      await waitForText(page.locator('.lane.unreachable'), new RegExp(`${id}\\s*no response`));
-      await page.locator('.period.unreachable').first().waitFor({ state: 'attached' });
+      expect(await row.locator('.number').allTextContents()).toEqual(['–', '–']);
+      await page.getByRole('img', { name: `${id} is silent` }).waitFor();
+      await waitForText(page.locator('.logs .silent'), new RegExp(id));
+      await page.locator('.life.silent').first().waitFor({ state: 'attached' });
       // After its idle timeout the page connects again.
       page.on('websocket', (socket) => (isReconnecting ||= new URL(socket.url()).host === address));
       await expect.poll(() => isReconnecting).toBe(true);
@@ -219,7 +220,7 @@ describe('a node that does not respond', () => {
     });
     await leaderOf(page);
     await waitForText(row, /follower/);
-    await page.locator('.lane.unreachable').waitFor({ state: 'detached' });
+    await page.locator('.node.silent').waitFor({ state: 'detached' });
   });
 
   it('is not shown as leader any more, although it does not know its successor', async () => {
@@ -243,7 +244,7 @@ describe('a node that does not respond', () => {
     const pids = followers.map(({ pid }) => pid);
     await whileSuspended(pids, async () => {
       await waitForText(headline(page), /No quorum: 1 of 3 nodes answers.* 1 of 3 nodes respond/);
-      await page.getByRole('button', { name: 'Put' }).click();
+      await page.getByRole('button', { name: 'Put', exact: true }).click();
       await waitForText(
         page.locator('.answers li').first(),
         /not done|unknown whether it was done/,
@@ -277,7 +278,7 @@ describe('a node that does not respond', () => {
 
 /** Texts in the table that are cut off. */
 const clipped =
-  '[...document.querySelectorAll(".row:not(.titles) > span:not(.log), .cell")]' +
+  '[...document.querySelectorAll(".row > *, .cell")]' +
   '.filter((each) => each.scrollWidth > each.clientWidth).map((each) => each.textContent)';
 
 describe('the layout', () => {
@@ -285,15 +286,15 @@ describe('the layout', () => {
     for (const width of [320, 390, 768, 1061, 1280]) {
       const page = await open(address, { viewport: { width, height: 700 } });
       await leaderOf(page);
-      await page.locator('.marble').first().waitFor({ state: 'attached' });
+      await page.locator('.life').first().waitFor({ state: 'attached' });
       const [inner, scroll] = await page.evaluate<[number, number]>(
         'new Promise((done) => requestAnimationFrame(() => ' +
           'done([innerWidth, document.documentElement.scrollWidth])))',
       );
       expect(scroll, `${width}`).toBeLessThanOrEqual(inner);
       expect(await page.evaluate(clipped), `${width}`).toEqual([]);
-      const log = page.locator('[data-node] .log').first();
-      expect(await log.locator('.cell').count(), `${width}`).toBeGreaterThanOrEqual(8);
+      expect(await page.locator('.logs thead th').count(), `${width}`).toBeGreaterThan(3);
+      await page.close();
     }
   });
 
@@ -303,18 +304,18 @@ describe('the layout', () => {
     await rowOf(page, leader)
       .getByRole('button', { name: `Kill ${leader}` })
       .waitFor();
+    // An election would add buttons.
+    await page.getByRole('button', { name: 'Pause' }).click();
     const all = await page.evaluate<string[]>(
-      '[...document.querySelectorAll("button, input, summary, [tabindex]")]' +
+      '[...document.querySelectorAll("button, input, a, [tabindex]")]' +
         '.filter((each) => each.type !== "radio" || each.checked)' +
         '.map((each, at) => (each.id ||= "control-" + at))',
     );
     const reached = new Set<string>();
-    /** The outline of the focused control; radio buttons have it around their label. */
     const outline =
-      '(({ type, nextElementSibling: label }) => { const style = getComputedStyle(' +
-      'type === "radio" ? label : document.activeElement);' +
-      'return [style.outlineStyle, style.outlineWidth].join(" "); })(document.activeElement)';
-    for (let each = 0; each < all.length + 3; each += 1) {
+      '(({ outlineStyle, outlineWidth }) => outlineStyle + " " + outlineWidth)' +
+      '(getComputedStyle(document.activeElement))';
+    for (let each = 0; each < all.length + 5; each += 1) {
       await page.keyboard.press('Tab');
       const id = await page.evaluate<string>('document.activeElement.id');
       reached.add(id);
@@ -324,36 +325,23 @@ describe('the layout', () => {
     expect(all.length).toBeGreaterThan(20);
   });
 
-  it('describes a message selected by keyboard or pointer', async () => {
+  it('moves by keyboard or pointer, and describes the last message', async () => {
     const page = await open();
     await leaderOf(page);
-    const diagram = page.locator('.diagram');
-    expect(await diagram.locator('.marble.routine').count()).toBe(0);
-    for (const name of ['still leads', 'has it']) {
-      await page.getByRole('button', { name, exact: true }).click();
-    }
-    await page.locator('.marble').nth(40).waitFor({ state: 'attached' });
-    await diagram.focus();
-    await page.keyboard.press('ArrowLeft');
-    await waitForText(page.locator('.tip.shown'), /n\d → /);
-    expect(await page.locator('.tip').textContent()).toMatch(/\n[\d:.]+ by the clock of n\d/);
-    expect(await page.locator('.pause').getAttribute('aria-pressed')).toBe('true');
-    const first = await page.locator('.tip').textContent();
-    await page.keyboard.press('ArrowLeft');
-    await expect.poll(() => page.locator('.tip').textContent()).not.toBe(first);
-    await page.keyboard.press('ArrowUp');
-    await page.keyboard.press('ArrowUp');
-    await page.keyboard.press('ArrowDown');
-    await waitForText(page.locator('.tip.shown'), /n2 → /);
-    await page.keyboard.press('Escape');
-    expect(await page.locator('.tip.shown').count()).toBe(0);
-    const middle = Math.floor((await page.locator('.marble').count()) / 2);
-    // The marbles move, so the browser would wait for one that stands still.
-    const hovered = async (): Promise<string> => {
-      await page.locator('.marble').nth(middle).hover({ force: true });
-      return (await page.locator('.tip.shown').allTextContents()).join();
-    };
-    await expect.poll(hovered).toMatch(/term \d+/);
+    const routine = page.locator('.way.faint');
+    expect(await routine.count()).toBe(0);
+    await page.getByRole('button', { name: 'still leads' }).click();
+    await routine.first().waitFor({ state: 'attached' });
+    const time = page.getByRole('slider', { name: 'Time' });
+    await time.press('Home');
+    await time.press('ArrowUp');
+    const text = /Last message: n\d: .*term \d+.* → n\d/;
+    expect(await time.getAttribute('aria-valuetext')).toMatch(text);
+    const first = await time.getAttribute('aria-valuenow');
+    await page.locator('.diagram').click({ position: { x: 60, y: 60 } });
+    expect(await time.getAttribute('aria-valuenow')).not.toBe(first);
+    await time.press('End');
+    await waitForText(page.locator('.caption'), text);
   });
 
   it('is paused as a whole, and can go back', async () => {
@@ -364,11 +352,11 @@ describe('the layout', () => {
     const paused = await commit.textContent();
     await putDone(page);
     expect(await commit.textContent()).toBe(paused);
-    const lastTime = (): Promise<string | null> => page.locator('.time').last().textContent();
-    const end = await lastTime();
-    await page.getByRole('slider', { name: 'Go back' }).fill('-30');
-    expect(await lastTime()).not.toBe(end);
-    await page.getByRole('button', { name: 'Continue' }).click();
+    await page.getByRole('slider', { name: 'Seconds before the end' }).press('Home');
+    await waitForText(headline(page), /not open yet.*Paused/s);
+    expect(await commit.textContent()).toBe('–');
+    await page.getByRole('button', { name: 'Play' }).click();
+    await leaderOf(page);
     await expect.poll(() => commit.textContent()).not.toBe(paused);
   });
 
@@ -406,10 +394,11 @@ describe('the layout', () => {
       await rowOf(page, leader)
         .getByRole('button', { name: `Kill ${leader}` })
         .waitFor();
-      await page.locator('.marble').first().waitFor({ state: 'attached' });
+      await page.locator('.life').first().waitFor({ state: 'attached' });
       await page.getByRole('button', { name: 'asks for a vote', exact: true }).click();
       await putDone(page);
       expect(await page.evaluate(faint), colorScheme).toEqual([]);
+      await page.close();
     }
   });
 });

@@ -92,10 +92,11 @@ describe('the past', () => {
     await expect.poll(() => page.url()).toContain('450c135-24');
   });
 
-  it('changes by keyboard, too', async () => {
-    const page = await open(cut);
+  it('changes by keyboard, and a pill keeps the focus when it passes another', async () => {
+    const page = await open(cut.replace('880w', '555w'));
     await button(page, /^x = 7/).press('ArrowRight');
-    await button(page, /^x = 7, at 560 ms/).press('Delete');
+    await button(page, /^x = 7, at 560 ms/).waitFor();
+    await page.keyboard.press('Delete');
     await expect.poll(() => page.url()).not.toContain('w2=7');
   });
 });
@@ -154,8 +155,8 @@ describe('the files of a real cluster', () => {
     await page.locator('.story').getByText(`${leader} leads term 1`).waitFor();
     await page.getByRole('slider', { name: 'Time' }).press('End');
     await expect.poll(() => headline(page).textContent()).toMatch(/^\s*\w leads term\s+1\s*$/);
-    await button(page, new RegExp(`^${leader} leads`)).click();
-    await page.getByText('This has happened on a real cluster.').waitFor();
+    await page.getByRole('img', { name: `${leader} leads in term 1` }).waitFor();
+    expect(await button(page, /^Kill/).count()).toBe(0);
     expect(await button(page, 'Copy link').count()).toBe(0);
   });
 

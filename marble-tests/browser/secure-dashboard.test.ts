@@ -40,7 +40,7 @@ it('shows all nodes by way of one, with the rights of the link', async () => {
   await page.goto(link);
   await page.locator('#headline', { hasText: /Healthy.* 3 of 3 nodes respond/ }).waitFor();
   expect(new Set(sockets)).toEqual(new Set([new URL(link).host]));
-  await page.getByRole('button', { name: 'Put' }).click();
+  await page.getByRole('button', { name: 'Put', exact: true }).click();
   await page.locator('.answers li', { hasText: 'guest has the role read' }).first().waitFor();
   await context.close();
 });

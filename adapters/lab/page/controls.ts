@@ -1,7 +1,7 @@
 /** What a user can do to the cluster, at the moment that is shown. */
 import type { TemplateResult } from 'lit/html.js';
 import { html } from 'lit/html.js';
-import { latest } from '../run/history.js';
+import { leadersAt } from '../../views/history.js';
 import type { Operation } from '../run/plan.js';
 import { limits, nodesOf } from '../run/plan.js';
 import type { Model } from './model.js';
@@ -81,9 +81,5 @@ function fieldOf({ target }: Event, name: string): string {
 
 /** The leader with the highest term, or the first node. */
 function leaderOf({ run, at }: Model): string {
-  const leaders = run.nodes
-    .map((id) => ({ id, view: latest(run.views.get(id) ?? [], at) }))
-    .filter(({ view }) => view?.state === 'up' && view.role === 'leader')
-    .sort((a, b) => (b.view?.term ?? 0) - (a.view?.term ?? 0));
-  return leaders[0]?.id ?? run.nodes[0] ?? 'n1';
+  return leadersAt(run, at)[0]?.id ?? run.nodes[0] ?? 'n1';
 }

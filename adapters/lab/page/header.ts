@@ -1,6 +1,7 @@
 /** The head of the page: the course, and ways to take a run away. */
 import type { TemplateResult } from 'lit/html.js';
 import { html, nothing } from 'lit/html.js';
+import { logo } from '../../views/time.js';
 import type { Run } from '../run/history.js';
 import { scenes } from '../scenes.js';
 import type { Model } from './model.js';
@@ -12,12 +13,6 @@ export interface Sharing {
   /** Shows files of real nodes. */
   openRecordings(files: readonly File[]): void;
 }
-
-const logo = html`<svg width="26" height="26" viewBox="0 0 26 26" aria-hidden="true">
-  <path d="M2 13h22" />
-  <circle class="t1" cx="8" cy="13" r="5" />
-  <circle class="t2" cx="19" cy="13" r="3.4" />
-</svg>`;
 
 /** In the list of scenes. */
 function otherRun({ recordedAt }: Run): TemplateResult {

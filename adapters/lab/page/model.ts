@@ -9,19 +9,17 @@ import { run } from '../run/run.js';
 import { textOfMessage } from '../../trace/recorder.js';
 import type { MessageChange } from '../../trace/replay.js';
 import { isRecording } from '../../trace/replay.js';
+import { Player } from '../../views/player.js';
 import { recordedRun } from '../recording.js';
 import { scenes } from '../scenes.js';
 
 /** How long a run goes on after the last thing that a user does. */
 const consequencesMs = 700;
 
-export class Model {
+export class Model extends Player {
   run: Run;
-  at: number;
+  readonly begin = 0;
   scene: number;
-  isPlaying = false;
-  /** The diagram is this power of two times as wide as the page. */
-  zoom = 0;
   /** The run before the last change, to show what is different. */
   before: Run | null = null;
   /** The step that is being edited. */
@@ -34,10 +32,8 @@ export class Model {
   /** A sentence for the user, such as "Copied". */
   notice = '';
 
-  constructor(
-    link: string,
-    private readonly onChange: () => void,
-  ) {
+  constructor(link: string, onChange: () => void) {
+    super(onChange);
     const place = placeOf(link) ?? placeOfScene(1);
     if (link.length > 1 && placeOf(link) === null && !isIncident(link)) {
       this.notice =
@@ -46,6 +42,10 @@ export class Model {
     this.run = run(place.plan);
     this.at = place.at;
     this.scene = place.scene;
+  }
+
+  get end(): number {
+    return this.plan.until;
   }
 
   get plan(): Plan {
@@ -68,7 +68,7 @@ export class Model {
     this.at = at;
     this.scene = scene;
     this.before = this.selected = null;
-    this.zoom = 0;
+    this.spanMs = Infinity;
     this.isPlaying = false;
     this.notice = '';
     this.onChange();
@@ -101,12 +101,8 @@ export class Model {
 
   /** Plays on. At the end it stops. */
   advance(ms: number): void {
-    this.moveTo(this.at + ms);
-    if (this.at >= this.plan.until) this.isPlaying = false;
-  }
-
-  moveTo(at: number): void {
-    this.at = Math.max(0, Math.min(this.plan.until, at));
+    this.at = Math.min(this.end, this.at + ms);
+    this.isPlaying = this.at < this.end;
     this.onChange();
   }
 
@@ -127,14 +123,14 @@ export class Model {
   /** Shows what a real cluster would have done if this message had arrived, or had been lost. */
   changeMessage({ from, to, sentAt, isLost, message }: SentMessage): void {
     if (message.type === 'snapshot') return;
-    const { run, at, zoom } = this;
+    const { run, at, spanMs } = this;
     const change: MessageChange = {
       ...{ change: isLost ? 'arrives' : 'lost', from, to, message: textOfMessage(message) },
       at: (run.recordedAt ?? 0) + sentAt,
     };
     const recordings = [...this.recordings, JSON.stringify(change)];
     this.show(recordedRun(recordings, run), at, 0, recordings);
-    [this.before, this.zoom] = [run, zoom];
+    [this.before, this.spanMs] = [run, spanMs];
   }
 
   /** Does something at the moment that is shown. */
@@ -160,10 +156,9 @@ export class Model {
   }
 
   /** Starts or pauses. At the end it starts again. */
-  play(): void {
+  override play(): void {
     if (!this.isPlaying && this.at >= this.plan.until) this.at = 0;
-    this.isPlaying = !this.isPlaying;
-    this.onChange();
+    super.play();
   }
 
   /** Shows no differences any more. */
@@ -172,25 +167,9 @@ export class Model {
     this.onChange();
   }
 
-  setZoom(zoom: number): void {
-    this.zoom = zoom;
-    this.onChange();
-  }
-
   undo(): void {
     const { at, scene, before, recordings } = this;
     if (before !== null) this.show(before, at, scene, recordings.slice(0, -1));
-  }
-
-  /** The next event with a sentence, or the one before. */
-  step(direction: 1 | -1): void {
-    const times = this.run.events.filter(({ text }) => text !== null).map(({ at }) => at);
-    const next =
-      direction === 1
-        ? times.find((time) => time > this.at)
-        : times.findLast((time) => time < Math.floor(this.at * 1000) / 1000);
-    this.isPlaying = false;
-    this.moveTo(next ?? (direction === 1 ? this.plan.until : 0));
   }
 }
 

@@ -1,16 +1,10 @@
 /** What the user did, as pills above the diagram. Dragging one changes the past. */
 import type { TemplateResult } from 'lit/html.js';
-import { html, svg } from 'lit/html.js';
+import { html, nothing, svg } from 'lit/html.js';
+import type { Scale } from '../../views/time.js';
 import type { Operation, Plan, Step, StepType } from '../run/plan.js';
 import { limits } from '../run/plan.js';
 import type { Model } from './model.js';
-
-export interface Scale {
-  /** Pixels of a moment. */
-  of(time: number): number;
-  /** The moment at these pixels. */
-  at(pixels: number): number;
-}
 
 const rowHeight = 24;
 const pillHeight = 20;
@@ -60,13 +54,10 @@ function pillsOf({ steps }: Plan, x: Scale): Pill[] {
   });
 }
 
-export function pillsHeight(plan: Plan, x: Scale): number {
-  return rowHeight * Math.max(1, ...pillsOf(plan, x).map(({ row }) => row + 1)) + 8;
-}
-
-export function pillsView(model: Model, x: Scale): TemplateResult[] {
-  const bottom = pillsHeight(model.plan, x) + 4;
-  return pillsOf(model.plan, x).map(({ step, label, width, row }) => {
+export function pillsView(model: Model, x: Scale): { height: number; content: unknown } {
+  const pills = pillsOf(model.plan, x);
+  const height = rowHeight * Math.max(1, ...pills.map(({ row }) => row + 1)) + 8;
+  const content = pills.map(({ step, label, width, row }) => {
     const tone = step.type === 'heal' ? 'mends' : harmful.has(step.type) ? 'harms' : '';
     const isSelected = model.selected === step;
     const top = 4 + row * rowHeight;
@@ -75,11 +66,12 @@ export function pillsView(model: Model, x: Scale): TemplateResult[] {
       aria-label="${label}, at ${step.at} ms. Arrow keys move it, Delete removes it."
       @pointerdown=${(event: PointerEvent) => drag(model, step, x, event)}
       @keydown=${(event: KeyboardEvent) => onKey(model, step, event)}>
-      <line y1=${pillHeight} y2=${bottom - top} />
+      <line y1=${pillHeight} y2=${height + 4 - top} />
       <rect x=${-width / 2} width=${width} height=${pillHeight} rx=${pillHeight / 2} />
       <text y="14">${label}</text>
     </g>`;
   });
+  return { height, content };
 }
 
 /** Follows the pointer until it is released, wherever that is. */
@@ -121,8 +113,32 @@ function within({ plan }: Model, at: number): number {
   return Math.round(Math.max(0, Math.min(plan.until, at)));
 }
 
+/** Edits the selected pill, undoes a change, and shows whether a rule is violated. */
+export function toolsView(model: Model): TemplateResult {
+  const { run, before } = model;
+  const broken = run.violations.length > 0;
+  const isRecorded = run.recordedAt !== null;
+  const advice = isRecorded ? '' : 'Drag what you did, and the history after it changes.';
+  return html`${model.selected === null ? nothing : pillEditor(model, model.selected)}
+    ${
+      before === null
+        ? html`<span class="hint">Drag the time. ${advice}</span>`
+        : html`<span class="changed">The history has changed.</span>
+            <button @click=${() => model.undo()}>Undo</button>
+            <button @click=${() => model.keep()}>Keep</button>`
+    }
+    <p class="checks ${broken ? 'broken' : ''}" role="status">
+      ${
+        broken
+          ? html`<b>✕ ${run.violations[0]}</b>`
+          : html`<span>one leader in each term</span>
+              <span>${isRecorded ? 'equal copies' : 'nothing committed is lost'}</span>`
+      }
+    </p>`;
+}
+
 /** The selected pill: its time and value as fields, for fingers and exact numbers. */
-export function pillEditor(model: Model, step: Step): TemplateResult {
+function pillEditor(model: Model, step: Step): TemplateResult {
   const setTime = (event: Event): void => {
     const at = within(model, Number((event.target as HTMLInputElement).value));
     model.replace(step, { ...step, at });

@@ -4,10 +4,10 @@
  */
 import type { TemplateResult } from 'lit/html.js';
 import { html, nothing } from 'lit/html.js';
+import { kinds } from '../../views/message-kinds.js';
+import { kindIcon } from '../../views/time.js';
 import type { Rule } from '../run/plan.js';
-import { isFaint, kindOf, shapes } from './message-kinds.js';
 import type { Model } from './model.js';
-import { termClass } from './parts.js';
 
 interface RuleText {
   readonly name: string;
@@ -102,7 +102,7 @@ const listed = { all: 7, before: 3 };
 export function messagesView(model: Model): TemplateResult {
   const { run, at } = model;
   const all = run.messages.filter(
-    ({ message }) => message.type !== 'snapshot' && !isFaint(message),
+    ({ summary: { kind } }) => kind !== 'snapshot' && !kinds[kind].isRoutine,
   );
   const before = all.filter(({ sentAt }) => sentAt < at).length;
   const first = Math.max(0, before - listed.before);
@@ -112,13 +112,10 @@ export function messagesView(model: Model): TemplateResult {
     <p>Lose a message, or deliver a lost one, and see what changes.</p>
     <ol>
       ${messages.map((each) => {
-        const { from, to, isLost, message } = each;
-        const { shape, name } = kindOf(message);
+        const { from, to, isLost, summary } = each;
         return html`<li>
-          <svg class="message ${shape} ${termClass(message.term)}" viewBox="-9 -9 18 18">
-            <path d=${shapes[shape]} />
-          </svg>
-          <span>${from} → ${to}: ${name}</span>
+          ${kindIcon(summary.kind, summary.term)}
+          <span>${from} → ${to}: ${kinds[summary.kind].name}</span>
           <button @click=${() => model.changeMessage(each)}>
             ${isLost ? 'Deliver it' : 'Lose it'}
           </button>

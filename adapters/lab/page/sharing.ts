@@ -32,7 +32,7 @@ export function sharing(model: Model, search: Search): Sharing {
       );
     },
     copyPicture: () => {
-      const picture = pictureOf(document.querySelector<SVGSVGElement>('.time svg'));
+      const picture = pictureOf(document.querySelector<SVGSVGElement>('.diagram'));
       const copied = navigator.clipboard.write([new ClipboardItem({ 'image/png': picture })]);
       copied.then(
         () => notify('The picture is copied.'),
@@ -98,7 +98,6 @@ async function pictureOf(source: SVGSVGElement | null): Promise<Blob> {
   style.textContent = styles.map(({ cssText }) => cssText).join('\n');
   copy.prepend(style);
   copy.setAttribute('xmlns', 'http://www.w3.org/2000/svg');
-  copy.classList.add('time');
   const isDark = matchMedia('(prefers-color-scheme: dark)').matches;
   copy.style.colorScheme = isDark ? 'dark' : 'light';
   const image = new Image();

@@ -57,10 +57,9 @@ export class Clients {
     this.world.time.after(retryMs, () => this.ask(request, next));
   }
 
-  onAccepted(node: LabNode, id: number, position: LogPosition): void {
+  onAccepted(id: number, position: LogPosition): void {
     const pending = this.pending.get(id);
     if (pending !== undefined) pending.position = position;
-    this.world.tell(node, sentences.append());
   }
 
   onRefused(node: LabNode, id: number, leaderId: string | null): void {

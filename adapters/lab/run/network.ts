@@ -1,6 +1,7 @@
 /** The network of the lab: each message takes 9 to 18 ms, and a cut link loses it. */
 import type { Message, Snapshot } from '../../../lib/index.js';
 import type { VirtualTime } from '../../testing/simulation/node-time.js';
+import { summaryOf } from '../../views/message-kinds.js';
 import type { SentMessage } from './history.js';
 import type { LabInput, LabNode } from './node.js';
 import { linkOf } from './plan.js';
@@ -64,7 +65,9 @@ export class LabNetwork {
       if (!sent.isLost) node?.handle(input);
     });
     const isLost = this.cut.has(link);
-    const sent = { from, to, sentAt: now, arrivesAt: job.at, isLost, message };
+    const summary = summaryOf(message);
+    const value = message.type === 'appendEntriesCall' ? message.entries.commands?.[0] : undefined;
+    const sent = { from, to, sentAt: now, arrivesAt: job.at, isLost, message, summary, value };
     this.messages.push(sent);
     return arrivesAt - now;
   }

@@ -11,7 +11,7 @@ import type {
 import { contains, isVoter, Node, positionedEntries } from '../../../lib/index.js';
 import { MemoryDisk } from '../../storage/memory-store.js';
 import type { Job, VirtualTime } from '../../testing/simulation/node-time.js';
-import type { LogCell, NodeView, TimerStart } from './history.js';
+import type { LogCell, NodeView, TimerStart } from '../../views/history.js';
 import type { Rule } from './plan.js';
 import { RuleBreakingNode } from './rules.js';
 

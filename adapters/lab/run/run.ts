@@ -8,7 +8,8 @@ import { Random } from '../../testing/simulation/faults.js';
 import { VirtualTime } from '../../testing/simulation/node-time.js';
 import { Checks } from './checks.js';
 import { Clients } from './clients.js';
-import type { Run, RunEvent, SentMessage } from './history.js';
+import type { RunEvent } from '../../views/history.js';
+import type { Run } from './history.js';
 import { changeMembers, leaderOf } from './members.js';
 import { LabNetwork } from './network.js';
 import type { LabAction, LabStateMachine } from './node.js';
@@ -143,7 +144,6 @@ class Cluster implements World {
     const { clients, network } = this;
     switch (action.type) {
       case 'sendMessage':
-        if (isVote(action.message)) this.tell(node, sentences.vote());
         network.send(node.id, action.to, action.message);
         return;
       case 'broadcastMessage':
@@ -156,7 +156,7 @@ class Cluster implements World {
         this.onRole(node, action);
         return;
       case 'accepted':
-        clients.onAccepted(node, action.proposal, action.firstPosition);
+        clients.onAccepted(action.proposal, action.firstPosition);
         return;
       case 'rejected':
         clients.onRefused(node, action.proposal, action.leaderId);
@@ -200,10 +200,10 @@ class Cluster implements World {
   /** The nodes whose votes have reached a candidate. */
   private votersFor(id: string, term: number): string[] {
     const votes = this.network.messages.filter(
-      ({ to, isLost, arrivesAt, message }) =>
+      ({ to, isLost, arrivesAt, summary }) =>
         to === id &&
-        isVote(message) &&
-        message.term === term &&
+        summary.kind === 'voteGranted' &&
+        summary.term === term &&
         !isLost &&
         arrivesAt <= this.time.now,
     );
@@ -217,8 +217,4 @@ class Cluster implements World {
     else if (nonVoters.length > 0) this.tell(node, sentences.learner(node.id, nonVoters));
     else this.tell(node, sentences.members(node.id, voters));
   }
-}
-
-function isVote(message: SentMessage['message']): boolean {
-  return message.type === 'requestVoteReply' && message.voteGranted;
 }

@@ -1,10 +1,10 @@
 /** What happens, in sentences, each with the section of the Raft paper that says so. */
-import type { Mark, RunEvent } from './history.js';
+import type { Mark, RunEvent } from '../../views/history.js';
 import type { Operation, StepType } from './plan.js';
 
 export type Sentence = Pick<RunEvent, 'mark' | 'text' | 'section'>;
 
-const sentence = (mark: Mark, text: string | null, section: string | null = null): Sentence => ({
+const sentence = (mark: Mark, text: string, section: string | null = null): Sentence => ({
   mark,
   text,
   section,
@@ -45,7 +45,6 @@ export const sentences = {
         `It asks all for their votes in term ${term}.`,
       '§5.2',
     ),
-  vote: () => sentence('vote', null),
   leader: (id: string, term: number, votes: readonly string[], voters: number) =>
     sentence(
       'leader',
@@ -64,7 +63,6 @@ export const sentences = {
   removed: (id: string) =>
     sentence('follower', `${id} is no member any more, and stops leading.`, '§6'),
 
-  append: () => sentence('append', null),
   committed: (value: string, holders: readonly string[], voters: number) =>
     sentence(
       'committed',
@@ -115,7 +113,7 @@ export const sentences = {
     ),
   traceEnds: (id: string) => sentence('follower', `The trace of ${id} ends here.`),
   slowWrite: (id: string, ms: number) =>
-    sentence('append', `The disk of ${id} has taken ${Math.round(ms)} ms for a write.`),
+    sentence('slowDisk', `The disk of ${id} has taken ${Math.round(ms)} ms for a write.`),
 
   violation: (text: string) => sentence('violation', text),
 } as const;

@@ -26,8 +26,9 @@ import type { Recovered } from '../../../lib/config.js';
 import type { Input } from '../../../lib/input.js';
 import type { Message } from '../../../lib/message.js';
 import type { LogIndex, NodeId } from '../../../lib/position.js';
+import { summaryOf } from '../../views/message-kinds.js';
 import type { NodeStatus } from '../../replica/protocol.js';
-import { LoadMeter, noLoad, RecentLog, MessageGroups, summaryOf, Progress } from './summaries.js';
+import { LoadMeter, noLoad, RecentLog, MessageGroups, Progress } from './summaries.js';
 import type { EventsFrame, DashboardEvent, Load, StatusFrame } from './protocol.js';
 
 export interface DashboardFeedOptions {

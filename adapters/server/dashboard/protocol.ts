@@ -10,6 +10,7 @@
 import type { Role } from '../../../lib/action.js';
 import type { ClusterConfig } from '../../../lib/cluster-config.js';
 import type { LogIndex, LogPosition, NodeId, Term } from '../../../lib/position.js';
+import type { MessageKind } from '../../views/message-kinds.js';
 
 export const dashboardPath = '/live';
 
@@ -120,20 +121,6 @@ export interface MessagesSeen {
   /** The last index that the last message contains or acknowledges. */
   readonly index: LogIndex;
 }
-
-export type MessageKind =
-  | 'preVoteCall'
-  | 'preVoteGranted'
-  | 'voteCall'
-  | 'voteGranted'
-  | 'voteDenied'
-  | 'append'
-  | 'heartbeat'
-  | 'acknowledged'
-  | 'refused'
-  | 'snapshot'
-  | 'removal'
-  | 'timeoutNow';
 
 /** The answer to the request with this id. */
 export interface AnswerFrame {

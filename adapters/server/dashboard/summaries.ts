@@ -6,28 +6,14 @@ import type { StorageAction } from '../../../lib/action.js';
 import type { Recovered } from '../../../lib/config.js';
 import type { LogEntries } from '../../../lib/entries.js';
 import { entryAt, lastIndex, lastPosition, termAt } from '../../../lib/entries.js';
-import type { AppendEntriesCall, AppendEntriesReply, Message } from '../../../lib/message.js';
+import type { AppendEntriesCall, AppendEntriesReply } from '../../../lib/message.js';
 import type { LogIndex, LogPosition, NodeGeneration, NodeId, Term } from '../../../lib/position.js';
 import { origin } from '../../../lib/position.js';
-import type {
-  Load,
-  LogCell,
-  LogTail,
-  MessageKind,
-  MessagesSeen,
-  PeerProgress,
-} from './protocol.js';
+import type { MessageSummary } from '../../views/message-kinds.js';
+import type { Load, LogCell, LogTail, MessagesSeen, PeerProgress } from './protocol.js';
 
 /** Maximum number of groups per frame; more are only counted. */
 const maxGroups = 128;
-
-interface MessageSummary {
-  readonly kind: MessageKind;
-  readonly term: Term;
-  readonly round: number;
-  readonly entries: number;
-  readonly index: number;
-}
 
 type Group = { -readonly [K in keyof MessagesSeen]: MessagesSeen[K] };
 
@@ -40,7 +26,7 @@ export class MessageGroups {
     type: 'sent' | 'received',
     at: number,
     peers: readonly NodeId[],
-    summary: MessageSummary,
+    summary: MessageSummary & { readonly round: number },
   ): void {
     const { kind, term, round, entries, index } = summary;
     const key = `${type} ${kind} ${term} ${peers.join()}`;
@@ -64,40 +50,6 @@ export class MessageGroups {
     this.groups.clear();
     this.omitted = 0;
     return { events, omitted };
-  }
-}
-
-export function summaryOf(message: Message): MessageSummary {
-  const { term } = message;
-  switch (message.type) {
-    case 'preVoteCall': {
-      const { lastPosition, round } = message;
-      return { kind: 'preVoteCall', term, round, entries: 0, index: lastPosition.index };
-    }
-    case 'preVoteReply':
-      return { kind: 'preVoteGranted', term, round: message.round, entries: 0, index: 0 };
-    case 'requestVoteCall': {
-      const { index } = message.lastPosition;
-      return { kind: 'voteCall', term, round: 0, entries: 0, index };
-    }
-    case 'requestVoteReply': {
-      const kind = message.voteGranted ? 'voteGranted' : 'voteDenied';
-      return { kind, term, round: 0, entries: 0, index: 0 };
-    }
-    case 'appendEntriesCall': {
-      const { entries, round } = message;
-      const kind = entries.length > 0 ? 'append' : 'heartbeat';
-      return { kind, term, round, entries: entries.length, index: lastIndex(entries) };
-    }
-    case 'appendEntriesReply': {
-      const kind = message.refused ? 'refused' : 'acknowledged';
-      const { index } = message.lastPosition;
-      return { kind, term, round: message.round, entries: 0, index };
-    }
-    case 'removalNotice':
-      return { kind: 'removal', term, round: 0, entries: 0, index: message.position.index };
-    case 'timeoutNow':
-      return { kind: 'timeoutNow', term, round: 0, entries: 0, index: 0 };
   }
 }
 

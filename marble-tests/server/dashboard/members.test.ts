@@ -170,7 +170,7 @@ describe('connections', () => {
     socketOf('b').open();
     socketOf('b').receive({ ...status('b', 'follower', two), at: 10 });
     expect(line.offsetMs - before).toBeGreaterThan(8000);
-    expect(line.periods.map(({ role }) => role)).toEqual(['follower', 'unreachable', 'follower']);
+    expect(line.views.slice(-3).map(({ state }) => state)).toEqual(['up', 'silent', 'up']);
   });
 });
 

@@ -1,7 +1,13 @@
 /** Reports of nodes with different clocks on one time axis. */
 import { describe, expect, it } from 'vitest';
-import type { DashboardEvent, MessagesSeen } from '../../../adapters/server/dashboard/protocol.js';
-import { Timeline } from '../../../adapters/server/dashboard/page/timeline.js';
+import type {
+  DashboardEvent,
+  MessagesSeen,
+  StatusFrame,
+} from '../../../adapters/server/dashboard/protocol.js';
+import { maxAgeMs, Timeline } from '../../../adapters/server/dashboard/page/timeline.js';
+import { noLoad } from '../../../adapters/server/dashboard/summaries.js';
+import { noCluster } from '../../../lib/cluster-config.js';
 
 const call: Omit<MessagesSeen, 'type' | 'at' | 'peers'> = {
   ...{ kind: 'append', term: 2, count: 1, rounds: [5, 5], entries: 1, index: 9 },
@@ -12,6 +18,17 @@ const sent = (at: number, peers: string[], some: Partial<MessagesSeen> = {}): Da
 const received = (at: number, from: string, some: Partial<MessagesSeen> = {}): DashboardEvent => ({
   ...{ ...call, type: 'received', at, peers: [from], ...some },
 });
+
+const status = (at: number): StatusFrame => ({
+  ...{ type: 'status', at, node: 'a', cluster: '', pid: 1, role: 'follower', term: 1, leader: 'b' },
+  ...{ commit: 0, applied: 0, members: {}, config: noCluster, peers: [], load: noLoad },
+  log: { last: { term: 0, index: 0 }, snapshot: 0, entries: [] },
+});
+
+const sentTimes = (lines: Timeline): number[] =>
+  lines.history([]).messages.map(({ sentAt }) => sentAt);
+const arrivals = (lines: Timeline): (number | null)[] =>
+  lines.history([]).messages.map(({ isLost, arrivesAt }) => (isLost ? null : arrivesAt));
 
 /** Two nodes whose clocks are 990 and 1,990 ms ahead of the page. */
 function timeline(): Timeline {
@@ -26,26 +43,29 @@ describe('a message', () => {
     const lines = timeline();
     lines.onEvents('a', [sent(1_100, ['b', 'c'])]);
     lines.onEvents('b', [received(2_103, 'a')]);
-    expect(lines.marbles).toHaveLength(1);
-    expect(lines.marbles[0]).toMatchObject({ node: 'a', at: 110, nodeAt: 1_100 });
-    expect([...(lines.marbles[0]?.arrivals ?? [])]).toEqual([
-      ['b', 113],
-      ['c', null],
-    ]);
+    expect(sentTimes(lines)).toEqual([110, 110]);
+    expect(arrivals(lines)).toEqual([113, null]);
+  });
+
+  it('is sorted in when it is reported late', () => {
+    const lines = timeline();
+    lines.onEvents('a', [sent(1_100, ['b'])]);
+    lines.onEvents('b', [sent(2_050, ['a'])]);
+    expect(sentTimes(lines)).toEqual([60, 110]);
   });
 
   it('is linked also when the receiver reports first', () => {
     const lines = timeline();
     lines.onEvents('b', [received(2_103, 'a')]);
     lines.onEvents('a', [sent(1_100, ['b'])]);
-    expect(lines.marbles[0]?.arrivals.get('b')).toBe(113);
+    expect(arrivals(lines)[0]).toBe(113);
   });
 
   it('never arrives before it is sent', () => {
     const lines = timeline();
     lines.onEvents('a', [sent(1_100, ['b'])]);
     lines.onEvents('b', [received(2_095, 'a')]);
-    expect(lines.marbles[0]?.arrivals.get('b')).toBe(110);
+    expect(arrivals(lines)[0]).toBe(110);
   });
 
   it.each([
@@ -57,14 +77,14 @@ describe('a message', () => {
     const lines = timeline();
     lines.onEvents('a', [sent(1_100, ['b'])]);
     lines.onEvents('b', [received(2_103, 'a', some)]);
-    expect(lines.marbles[0]?.arrivals.get('b')).toBe(null);
+    expect(arrivals(lines)[0]).toBe(null);
   });
 
   it('that stands for several is linked to receipts of overlapping rounds', () => {
     const lines = timeline();
     lines.onEvents('a', [sent(1_100, ['b'], { rounds: [5, 9], count: 5 })]);
     lines.onEvents('b', [received(2_104, 'a', { rounds: [8, 12], count: 5 })]);
-    expect(lines.marbles[0]?.arrivals.get('b')).not.toBe(null);
+    expect(arrivals(lines)[0]).not.toBe(null);
   });
 });
 
@@ -73,53 +93,55 @@ describe('the clock of a node', () => {
     const lines = timeline();
     lines.onClock('a', 1_500, 700);
     lines.onClock('a', 1_600, 605);
-    lines.onEvents('a', [{ type: 'commit', at: 1_700, index: 3 }]);
-    expect(lines.line('a').commits).toEqual([{ at: 705, index: 3 }]);
+    lines.onEvents('a', [sent(1_700, ['b'])]);
+    expect(sentTimes(lines)).toEqual([705]);
   });
 
   it('is measured again after a disconnection', () => {
     const lines = timeline();
     lines.onDisconnected('a', 500);
     lines.onClock('a', 0, 600);
-    lines.onEvents('a', [{ type: 'commit', at: 50, index: 3 }]);
-    expect(lines.line('a').commits).toEqual([{ at: 650, index: 3 }]);
+    lines.onEvents('a', [sent(50, ['b'])]);
+    expect(sentTimes(lines)).toEqual([650]);
   });
 });
 
 describe('a node', () => {
-  it('has a period for each role and term, and one while it is unreachable', () => {
+  it('has a view for each report, and a sentence for each change', () => {
     const lines = timeline();
-    lines.onRole('a', 10, 'follower', 1);
-    lines.onRole('a', 20, 'follower', 1);
+    lines.onStatus('a', status(1_000));
     lines.onEvents('a', [{ type: 'role', at: 1_030, role: 'leader', term: 2, leader: 'a' }]);
     lines.onDisconnected('a', 60);
     lines.onDisconnected('a', 70);
-    expect(lines.line('a').periods).toEqual([
-      { at: 10, role: 'follower', term: 1 },
-      { at: 40, role: 'leader', term: 2 },
-      { at: 60, role: 'unreachable', term: 2 },
+    const { views, events } = lines.history(['a']);
+    expect(views.get('a')).toMatchObject([
+      { at: 10, role: 'follower', term: 1, status: { leader: 'b' } },
+      { at: 40, role: 'leader', term: 2, status: { leader: 'a' } },
+      { at: 60, state: 'silent', term: 2, status: null },
     ]);
+    expect(events.map(({ text }) => text)).toEqual(['a leads term 2.', 'a does not respond.']);
   });
 });
 
 describe('old data', () => {
-  it('is removed, except for the current role', () => {
+  it('is removed, except for the current view, and for a paused page', () => {
     const lines = timeline();
-    lines.onRole('a', 10, 'follower', 1);
-    lines.onRole('a', 20, 'leader', 2);
-    lines.onEvents('a', [sent(1_100, ['b']), { type: 'commit', at: 1_100, index: 3 }]);
-    lines.prune(100_000);
-    expect(lines.marbles).toEqual([]);
-    expect(lines.line('a').commits).toEqual([]);
-    expect(lines.line('a').periods).toEqual([{ at: 20, role: 'leader', term: 2 }]);
+    lines.onStatus('a', status(1_000));
+    lines.onStatus('a', status(1_010));
+    lines.onEvents('a', [sent(1_100, ['b'])]);
+    const paused = lines.history(['a']);
+    lines.prune(maxAgeMs + 1000);
+    expect(sentTimes(lines)).toEqual([]);
+    expect(lines.line('a').views).toMatchObject([{ at: 20 }]);
+    expect([paused.messages.length, paused.views.get('a')?.length]).toEqual([1, 2]);
   });
 
   it('is removed earlier when there are too many messages', () => {
     const lines = timeline();
-    const many = Array.from({ length: 20_000 }, (_, at) => sent(1_100 + at, ['b']));
+    const many = Array.from({ length: 41_000 }, (_, at) => sent(1_100 + at, ['b']));
     lines.onEvents('a', many);
     lines.prune(200);
-    expect(lines.marbles).toHaveLength(6000);
-    expect(lines.marbles.at(-1)?.nodeAt).toBe(21_099);
+    expect(sentTimes(lines)).toHaveLength(40_000);
+    expect(sentTimes(lines).at(-1)).toBe(41_109);
   });
 });

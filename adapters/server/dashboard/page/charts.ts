@@ -1,4 +1,5 @@
 /** Charts of the last minute: the rate and the latency of requests. */
+import { roundUp } from '../../../views/marbles.js';
 import type { Load } from '../protocol.js';
 import type { TemplateResult } from 'lit/html.js';
 import { html, svg } from 'lit/html.js';
@@ -26,8 +27,8 @@ export function curves(list: readonly Sample[], newest: Sample): TemplateResult 
       <figcaption>
         <span>Latency</span>
         <b>
-          <span><i class="key median"></i>${ms(newest.medianMs)}<small> median</small></span>
-          <span><i class="key p99"></i>${ms(newest.p99Ms)}<small> p99</small></span>
+          <span><i class="sample median"></i>${ms(newest.medianMs)}<small> median</small></span>
+          <span><i class="sample p99"></i>${ms(newest.p99Ms)}<small> p99</small></span>
         </b>
       </figcaption>
       ${chart(`median ${ms(newest.medianMs)}, p99 ${ms(newest.p99Ms)}`, `${nice(topMs)} ms`, [
@@ -82,12 +83,6 @@ function area(list: readonly Sample[], top: number, series: Series): TemplateRes
   const begin = width - ((list.length - 1) * width) / (maxSamples - 1);
   const closed = path === '' ? '' : `${path}L${width},${height}L${begin.toFixed(1)},${height}z`;
   return svg`<path class="area" d=${closed}></path>`;
-}
-
-/** The next 1, 2 or 5 times a power of ten. */
-export function roundUp(value: number): number {
-  const power = 10 ** Math.floor(Math.log10(value));
-  return ([1, 2, 5, 10].find((each) => each * power >= value) ?? 10) * power;
 }
 
 /** A number with few digits. */

@@ -36,7 +36,7 @@ export class KeyValueForm {
   ) {}
 
   get template(): TemplateResult {
-    return html`<section aria-label="Read and write">
+    return html`<section class="keys" aria-label="Read and write">
       <h2>Read and write</h2>
       <form @submit=${(event: SubmitEvent) => this.submit(event)}>
         <label
@@ -85,7 +85,7 @@ export class KeyValueForm {
       .subscribe((outcome) => {
         entry.outcome = outcome;
         const at = performance.now() - outcome.elapsedMs;
-        if (isPut) this.timeline.onOwnWrite(outcome.node, at, entry.request);
+        if (isPut) this.timeline.onOwnWrite(outcome.node, at, key);
         this.onChange();
       });
     this.onChange();

@@ -1,158 +1,70 @@
-/** The page as a whole, and the parts around the diagram. */
-import type { TemplateResult } from 'lit/html.js';
+/** The page as a whole: the verdict, the views that the lab has too, and the parts of its own. */
 import { guard } from 'lit/directives/guard.js';
+import type { TemplateResult } from 'lit/html.js';
 import { html, nothing } from 'lit/html.js';
-import { termClass } from '../../../lab/page/parts.js';
+import { uniqueNodes } from '../../../../lib/cluster-config.js';
+import { leadersAt, nodesAt } from '../../../views/history.js';
+import { logsView } from '../../../views/logs.js';
+import { ringView } from '../../../views/ring.js';
+import { storyView } from '../../../views/story.js';
+import { logo, timeView } from '../../../views/time.js';
 import { verdictOf } from '../../monitoring/verdict.js';
 import { curves } from './charts.js';
-import type { Diagram } from './diagram.js';
-import { clockText } from './diagram-view.js';
-import { laneHeightOf } from './diagram.js';
 import type { KeyValueForm } from './key-value-form.js';
-import { kindNames, kinds } from './message-kinds.js';
-import type { Model } from './model.js';
+import type { LivePlayer } from './live-player.js';
 import type { NodesOptions } from './nodes.js';
-import { nodeRows, nodesHeading, stateOf } from './nodes.js';
-import { maxAgeMs } from './timeline.js';
+import { nodesView } from './nodes.js';
 
 export interface PageOptions extends NodesOptions {
-  readonly diagram: Diagram;
+  readonly diagram: HTMLElement;
   readonly form: KeyValueForm;
 }
 
+const hint = html`<span class="hint">A line is a node, a colour is a term. Drag to go back.</span>`;
+
 export function page(options: PageOptions): TemplateResult {
-  const { model, diagram, form } = options;
-  // Pausing the diagram pauses all that belongs to it.
-  const moment = diagram.isPaused ? 'paused' : performance.now();
-  return html`
-    <header>
+  const { model, player, diagram, form } = options;
+  const { run, moment } = player;
+  return html`<header>
+      ${logo}
       <h1>rxraft</h1>
-      <p id="headline" aria-live="polite">${headline(model)}</p>
+      <p id="headline" aria-live="polite">
+        ${headline(player)} ${player.isPlaying ? nothing : html`<mark>Paused</mark>`}
+      </p>
     </header>
-    <section class="messages" aria-label="Messages">
-      <div class="bar">
-        <h2>Messages</h2>
-        ${help} ${diagram.isPaused ? past(diagram) : nothing} ${toolbar(diagram)}
-      </div>
-      <div class="stage">
-        <div>${laneNames(options)}</div>
-        ${diagram.host}
-      </div>
-      <div class="legend" role="group" aria-label="Kinds of messages">${legend(diagram)}</div>
-    </section>
-    <section aria-label="Nodes">
-      <div class="heading">${nodesHeading(options)}</div>
-      <div class="nodes">${guard([moment], () => nodeRows(options))}</div>
-    </section>
-    <div class="pair">
-      <section aria-label="What happens">
-        <h2>What happens</h2>
-        <ol class="story">
-          ${guard([moment], () => story(model))}
-        </ol>
+    <main>
+      ${timeView(player, diagram, hint)} ${model.isKeyValueStore ? form.template : nothing}
+      <section class="now" aria-label="Cluster">
+        <h2>Cluster</h2>
+        ${ringView(player, moment)}
       </section>
-      ${model.isKeyValueStore ? form.template : nothing}
-      <section aria-label="The last minute">
-        <h2>The last minute</h2>
-        <div class="curves">
-          ${guard([moment], () => curves(model.samples.list, model.samples.newest))}
-        </div>
+      <div class="middle">
+        ${nodesView(options)}
+        <section class="logs" aria-label="Logs">
+          ${logsView(run, moment, { countsCopies: false })}
+        </section>
+      </div>
+      ${storyView(player, moment)}
+      <section class="curves" aria-label="The last minute">
+        ${guard([run], () => curves(model.samples.list, model.samples.newest))}
       </section>
-    </div>
-  `;
+    </main>`;
 }
 
-/** A sentence for each event, the newest first. */
-function story({ timeline }: Model): readonly TemplateResult[] {
-  return [...timeline.story].reverse().map(
-    ({ at, node, term, text }) =>
-      html`<li class=${termClass(term)}>
-        <time>${clockText(performance.timeOrigin + at, 1000)}</time>
-        <span><b>${node}</b> ${text}.</span>
-      </li>`,
-  );
-}
-
-/** Shows earlier times, up to a minute ago. */
-function past(diagram: Diagram): TemplateResult {
-  const go = ({ target }: Event): void =>
-    diagram.goBack(-1000 * Number((target as HTMLInputElement).value));
-  return html`<label class="past">
-    Go back <input type="range" min=${-maxAgeMs / 1000} max="0" step="0.1" value="0" @input=${go} />
-  </label>`;
-}
-
-function headline(model: Model): TemplateResult {
-  const { leader, responding, nodes, reports } = model;
-  if (nodes.size === 0) return html`Connecting …`;
+function headline({ run, moment, isPlaying }: LivePlayer): TemplateResult {
+  const nodes = nodesAt(run, moment);
+  if (nodes.length === 0) return html`${isPlaying ? 'Connecting …' : 'The page was not open yet.'}`;
+  const reports = nodes.flatMap(({ id, view: { status } }) => {
+    if (status === null) return [];
+    const voters = uniqueNodes({ ...status.config, nonVoters: [] });
+    return { ...status, id, voters, nonVoters: status.config.nonVoters };
+  });
   const verdict = verdictOf(reports);
-  const text = verdict.startsWith('Healthy') ? verdict : html`<em>${verdict}</em>`;
-  const leads = html`<b>${leader?.id}</b> leads in term <b>${leader?.status?.term}</b> · `;
-  const count = `${responding.length} of ${nodes.size} nodes respond`;
-  return html`${text} ${leader === null ? nothing : leads}${count}`;
-}
-
-const help = html`<details class="help">
-  <summary>How to read this</summary>
-  <p>
-    Each line is a node, and time runs to the right. Colour is the term. A symbol is a message where
-    its sender sent it; ×5 stands for five of them. Heartbeats, acknowledgements and pre-votes are
-    hidden: their buttons below the diagram show them. A thin line leads to the receiver. If it ends
-    in a small ×, no node has reported that the message arrived. A tick below a line: the node has
-    learned that more entries are committed. An arrow above a line: your own write. The clocks of
-    the nodes are aligned to a few milliseconds.
-  </p>
-</details>`;
-
-function toolbar(diagram: Diagram): TemplateResult {
-  const { isPaused } = diagram;
-  return html`<div class="tools">
-    <button type="button" aria-label="Show more time" @click=${() => diagram.zoom(1 / 1.5)}>
-      −
-    </button>
-    <button type="button" aria-label="Show less time" @click=${() => diagram.zoom(1.5)}>+</button>
-    <button
-      type="button"
-      class="pause"
-      aria-pressed=${isPaused ? 'true' : 'false'}
-      @click=${() => diagram.pause(!isPaused)}
-    >
-      ${isPaused ? 'Continue' : 'Pause'}
-    </button>
-  </div>`;
-}
-
-function laneNames(options: PageOptions): readonly TemplateResult[] {
-  const { ordered } = options.model;
-  const height = laneHeightOf(ordered.length);
-  return ordered.map((node) => {
-    const { role, text } = stateOf(options, node);
-    return html`<div
-      class="lane ${role} ${termClass(node.status?.term ?? 0)}"
-      .style=${`height:${height}px`}
-    >
-      <b>${node.id}</b><small>${text}</small>
-    </div>`;
-  });
-}
-
-/** A button for each kind of message, which hides or shows it in the diagram. */
-function legend(diagram: Diagram): readonly TemplateResult[] {
-  return kindNames.map((kind) => {
-    const { name, shape, isRoutine } = kinds[kind];
-    const isShown = !diagram.hidden.has(kind);
-    return html`<button
-      type="button"
-      aria-pressed=${isShown ? 'true' : 'false'}
-      title=${isShown ? 'Click to hide' : 'Click to show'}
-      @click=${() => diagram.toggle(kind)}
-    >
-      <svg viewBox="-11 -11 22 22" width="20" height="20" aria-hidden="true">
-        <g class="marble ${kind}${isRoutine ? ' routine' : ''}">
-          <path d=${shape}></path>
-        </g>
-      </svg>
-      ${name}
-    </button>`;
-  });
+  const [leader] = leadersAt(run, moment);
+  const leads = html`<b>${leader?.id}</b> leads in term <b>${leader?.view.term}</b> · `;
+  const count = `${reports.length} of ${run.nodes.length} nodes respond`;
+  const text = html`<strong class=${verdict.startsWith('Healthy') ? '' : 'alarm'}
+    >${verdict}</strong
+  >`;
+  return html`${text} ${leader === undefined ? nothing : leads}${count}`;
 }

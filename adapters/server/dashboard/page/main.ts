@@ -1,11 +1,12 @@
 /** The dashboard: shows what a running cluster does, and lets its user kill and start nodes. */
 import { render } from 'lit/html.js';
-import { BehaviorSubject, defer, interval, merge, retry, tap, timer } from 'rxjs';
+import { animationFrames, BehaviorSubject, defer, interval, merge, retry, tap, timer } from 'rxjs';
+import { diagramView } from '../../../views/time.js';
 import { sampleMs } from './charts.js';
 import { control } from './connection.js';
-import { Diagram } from './diagram.js';
 import { KeyValueForm } from './key-value-form.js';
 import { page } from './layout.js';
+import { LivePlayer } from './live-player.js';
 import type { Members } from './members.js';
 import { connectToMembers } from './members.js';
 import { Model } from './model.js';
@@ -18,16 +19,19 @@ const model = new Model();
 const members$ = new BehaviorSubject<Members>({});
 const secureHost = location.protocol === 'https:' ? location.host : null;
 const event$ = connectToMembers(model, members$, { secureHost });
-const diagram = new Diagram(model.timeline, draw);
+const player = new LivePlayer(model, draw);
+/** Rendered in every frame, without the rest of the page. */
+const diagram = document.createElement('div');
 const form = new KeyValueForm(new Requests(model, event$), model.timeline, draw);
 const { frame$, send } = control();
 let processes: NodesOptions['processes'] = null;
 let isControlLost = false;
 
 function draw(): void {
-  const options = { model, diagram, form, processes, isControlLost, send };
+  player.refresh();
+  const options = { model, player, diagram, form, processes, isControlLost, send };
   render(page(options), document.getElementById('page') ?? document.body);
-  diagram.draw(model.ordered.map(({ id }) => id));
+  render(diagramView(player), diagram);
   document.title = model.leader === null ? 'rxraft' : `${model.leader.id} leads · rxraft`;
 }
 
@@ -47,10 +51,18 @@ const drawing$ = timer(0, drawMs).pipe(
   tap(() => {
     const now = performance.now();
     model.checkTimeouts(now);
-    if (!diagram.isPaused) model.timeline.prune(now);
+    model.timeline.prune(now);
     if (document.visibilityState === 'visible') draw();
+  }),
+);
+const moving$ = animationFrames().pipe(
+  tap(() => {
+    if (!player.isPlaying) return;
+    player.advance();
+    render(diagramView(player), diagram);
   }),
 );
 const sampling$ = interval(sampleMs).pipe(tap(() => model.samples.take()));
 
-merge(event$, firstMembers$, form.writing$, control$, sampling$, drawing$).subscribe();
+addEventListener('keydown', (event) => player.onKey(event));
+merge(event$, firstMembers$, form.writing$, control$, sampling$, drawing$, moving$).subscribe();

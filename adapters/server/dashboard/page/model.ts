@@ -1,8 +1,7 @@
 /** What the page knows of the cluster: the last status of each node, and what has happened. */
-import { noCluster, uniqueNodes } from '../../../../lib/cluster-config.js';
+import { noCluster } from '../../../../lib/cluster-config.js';
 import type { NodeId } from '../../../../lib/position.js';
 import { hasQuorum } from '../../../../lib/quorum.js';
-import type { NodeReport } from '../../monitoring/verdict.js';
 import type { DashboardFrame, StatusFrame } from '../protocol.js';
 import type { ConnectionEvent, Send } from './connection.js';
 import { Samples } from './charts.js';
@@ -18,7 +17,7 @@ const responseTimeoutMs = 2000;
  */
 const suspendedMs = 1000;
 
-export interface NodeView {
+export interface Member {
   readonly id: NodeId;
   readonly address: string;
   /** Null while the page has no connection to the node. */
@@ -32,14 +31,12 @@ export interface NodeView {
 }
 
 /** Is the last status of this node current? */
-export function isResponding(
-  node: NodeView,
-): node is NodeView & { send: Send; status: StatusFrame } {
+export function isResponding(node: Member): node is Member & { send: Send; status: StatusFrame } {
   return node.send !== null && node.status !== null && !node.isUnresponsive;
 }
 
 export class Model {
-  readonly nodes = new Map<NodeId, NodeView>();
+  readonly nodes = new Map<NodeId, Member>();
   readonly timeline = new Timeline();
   readonly samples = new Samples();
   private watchedAt = 0;
@@ -80,34 +77,25 @@ export class Model {
       if (node.isUnresponsive || !isResponding(node) || now - node.lastFrameAt <= responseTimeoutMs)
         continue;
       node.isUnresponsive = true;
-      this.timeline.onRole(node.id, node.lastFrameAt, 'unreachable', node.status.term);
+      this.timeline.onSilent(node.id, node.lastFrameAt);
     }
   }
 
-  get responding(): readonly (NodeView & { send: Send; status: StatusFrame })[] {
+  get responding(): readonly (Member & { send: Send; status: StatusFrame })[] {
     return [...this.nodes.values()].filter(isResponding);
   }
 
-  /** What the responding nodes say of themselves, for the verdict. */
-  get reports(): readonly NodeReport[] {
-    return this.responding.map(({ id, status }) => {
-      const { nonVoters } = status.config;
-      const voters = uniqueNodes({ ...status.config, nonVoters: [] });
-      return { ...status, id, voters, nonVoters };
-    });
-  }
-
   /** By the number at the end of their ids, then by id. */
-  get ordered(): readonly NodeView[] {
-    const numberOf = ({ id }: NodeView): number => Number(/\d+$/.exec(id)?.[0] ?? NaN);
+  get ordered(): readonly Member[] {
+    const numberOf = ({ id }: Member): number => Number(/\d+$/.exec(id)?.[0] ?? NaN);
     return [...this.nodes.values()].sort(
       (a, b) => numberOf(a) - numberOf(b) || (a.id < b.id ? -1 : 1),
     );
   }
 
   /** The node that reports itself as leader; of several the one with the highest term (§5.1). */
-  get leader(): NodeView | null {
-    let newest: NodeView | null = null;
+  get leader(): Member | null {
+    let newest: Member | null = null;
     for (const node of this.nodes.values()) {
       if (!isResponding(node) || node.status.role !== 'leader') continue;
       if (newest === null || node.status.term > (newest.status?.term ?? 0)) newest = node;
@@ -143,7 +131,7 @@ export class Model {
   }
 
   /** Where to send requests: to the leader, or to any other node that responds. */
-  get requestTarget(): NodeView | null {
+  get requestTarget(): Member | null {
     return this.leader ?? this.responding[0] ?? null;
   }
 
@@ -152,7 +140,7 @@ export class Model {
     return [...this.nodes.values()].some(({ status }) => status !== null && 'keys' in status);
   }
 
-  private onFrame(node: NodeView, frame: DashboardFrame, now: number): void {
+  private onFrame(node: Member, frame: DashboardFrame, now: number): void {
     node.lastFrameAt = now;
     if (frame.type === 'answer') return;
     const { timeline } = this;
@@ -162,7 +150,6 @@ export class Model {
     node.isUnresponsive = false;
     node.status = frame;
     this.samples.onLoad(frame.load);
-    const at = frame.at + timeline.line(node.id).offsetMs;
-    timeline.onRole(node.id, at, frame.role, frame.term);
+    timeline.onStatus(node.id, frame);
   }
 }

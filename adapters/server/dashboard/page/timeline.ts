@@ -1,85 +1,69 @@
 /**
- * The events of all nodes on one time axis. Each node reports by its own clock. The page estimates
+ * Builds the history of a live cluster. Each node reports by its own clock. The page estimates
  * the offset of that clock from the fastest frame of the node, so two nodes can be off against each
  * other by the latency of a frame. A message without a report of its arrival counts as lost.
  */
-import type { Role } from '../../../../lib/action.js';
-import type { NodeId, Term } from '../../../../lib/position.js';
-import type { DashboardEvent, MessagesSeen } from '../protocol.js';
+import { isVoter } from '../../../../lib/cluster-config.js';
+import type { NodeId } from '../../../../lib/position.js';
+import type { History, LogCell, NodeView, RunEvent, Transmission } from '../../../views/history.js';
+import type { DashboardEvent, MessagesSeen, StatusFrame } from '../protocol.js';
 
-/** A sent message. Times are those of the page, in milliseconds. */
-export interface Marble {
-  readonly key: number;
-  readonly node: NodeId;
-  readonly at: number;
-  /** By the clock of the sender. */
-  readonly nodeAt: number;
-  readonly seen: MessagesSeen;
-  /** When each receiver got it; null while it has not reported that. */
-  readonly arrivals: Map<NodeId, number | null>;
+export interface LiveView extends NodeView {
+  /** Null while the node does not respond. */
+  readonly status: StatusFrame | null;
 }
 
-/** The role of a node from `at` on. */
-export interface RolePeriod {
-  readonly at: number;
-  readonly role: Role | 'unreachable';
-  readonly term: Term;
-}
-
-/** A sentence for what has happened. */
-export interface StoryLine {
-  readonly at: number;
-  readonly node: NodeId;
-  readonly term: Term;
-  readonly text: string;
-}
-
-export interface Commit {
-  readonly at: number;
-  readonly index: number;
-}
-
-export interface Line {
-  readonly id: NodeId;
-  /** In order. */
-  periods: RolePeriod[];
-  commits: Commit[];
+interface Line {
+  readonly views: LiveView[];
+  /** Recent messages to this node. Their senders may not have reported them yet. */
+  receipts: readonly Receipt[];
   /** The clock of the page minus that of the node, by the fastest frame so far. */
   offsetMs: number;
 }
 
+interface LiveMessage extends Transmission {
+  readonly summary: MessagesSeen;
+}
+
+type RoleChange = Pick<StatusFrame, 'role' | 'term' | 'leader'>;
+
 interface Receipt {
   readonly at: number;
-  readonly from: NodeId;
   readonly seen: MessagesSeen;
 }
 
-/** The diagram can go back this far. */
-export const maxAgeMs = 60_000;
-const maxMarbles = 6000;
+/** The page can go back this far. */
+export const maxAgeMs = 300_000;
+const maxMessages = 40_000;
+const maxEvents = 200;
+const maxReceipts = 200;
 
-/** The maximum while the diagram is paused: old ones are kept then, and further ones dropped. */
-const maxPaused = 4 * maxMarbles;
+/** The reports of a sender and a receiver are at most this far apart. */
+const maxDelayMs = 3000;
 
-const maxStoryLines = 50;
-
-/** How long a receipt waits for the report of its sender. */
-const maxReceiptAgeMs = 3000;
+const unknownNode: LiveView = {
+  ...{ at: -Infinity, state: 'silent', role: 'follower', term: 0, isVoter: true, status: null },
+  ...{ commitIndex: 0, durableIndex: 0, snapshotIndex: 0, log: [], x: '' },
+};
 
 export class Timeline {
-  readonly lines = new Map<NodeId, Line>();
-  marbles: Marble[] = [];
-  /** The newest last. */
-  story: readonly StoryLine[] = [];
-  /** What the user of the page has written. */
-  own: readonly { readonly node: NodeId; readonly at: number; readonly text: string }[] = [];
-  private receipts = new Map<NodeId, Receipt[]>();
-  private keys = 0;
+  private readonly lines = new Map<NodeId, Line>();
+  private readonly messages: LiveMessage[] = [];
+  private events: readonly RunEvent[] = [];
+
+  /** A copy, so that a paused page keeps what it shows. Times are those of `performance.now()`. */
+  history(nodes: readonly NodeId[]): History<LiveView> {
+    return {
+      ...{ recordedAt: performance.timeOrigin, nodes, events: this.events, timers: new Map() },
+      views: new Map(nodes.map((id) => [id, [...this.line(id).views]])),
+      messages: [...this.messages],
+    };
+  }
 
   line(id: NodeId): Line {
     const known = this.lines.get(id);
     if (known !== undefined) return known;
-    const line: Line = { id, periods: [], commits: [], offsetMs: Infinity };
+    const line: Line = { views: [], receipts: [], offsetMs: Infinity };
     this.lines.set(id, line);
     return line;
   }
@@ -90,107 +74,124 @@ export class Timeline {
     line.offsetMs = Math.min(line.offsetMs, now - nodeAt);
   }
 
-  onRole(id: NodeId, at: number, role: RolePeriod['role'], term: Term): void {
-    const { periods } = this.line(id);
-    const last = periods.at(-1);
-    if (last !== undefined && last.role === role && last.term === term) return;
-    periods.push({ at: Math.max(at, last?.at ?? -Infinity), role, term });
-    const text = sentenceOf(last?.role, role, term);
-    if (text === null) return;
-    this.story = [...this.story, { at, node: id, term, text }]
-      .sort((a, b) => a.at - b.at)
-      .slice(-maxStoryLines);
+  onStatus(id: NodeId, status: StatusFrame): void {
+    const {
+      role,
+      term,
+      commit: commitIndex,
+      config,
+      log: { last, entries },
+    } = status;
+    const log = entries.map(({ term, type, bytes }): LogCell => {
+      if (type === 'command') return { term, kind: 'digest', text: `of ${bytes} bytes` };
+      return { term, kind: type, text: 'changed' };
+    });
+    this.update(id, status.at + this.line(id).offsetMs, {
+      ...{ state: 'up', status, role, term, commitIndex, log, isVoter: isVoter(config, id) },
+      ...{ durableIndex: last.index, snapshotIndex: last.index - log.length },
+    });
   }
 
-  onOwnWrite(node: NodeId, at: number, text: string): void {
-    this.own = [...this.own, { node, at, text }].slice(-maxStoryLines);
+  onSilent(id: NodeId, at: number): void {
+    if (this.line(id).views.at(-1)?.state === 'silent') return;
+    this.update(id, at, { state: 'silent', status: null });
   }
 
   /** Resets the clock offset: a restarted process has another clock. */
   onDisconnected(id: NodeId, now: number): void {
-    const line = this.line(id);
-    line.offsetMs = Infinity;
-    this.onRole(id, now, 'unreachable', line.periods.at(-1)?.term ?? 0);
+    this.line(id).offsetMs = Infinity;
+    this.onSilent(id, now);
+  }
+
+  onOwnWrite(node: NodeId, at: number, key: string): void {
+    const text = `You put the key ${key}, via ${node}.`;
+    this.tell({ at, node, mark: 'ownWrite', term: 0, text, section: null });
   }
 
   onEvents(id: NodeId, events: readonly DashboardEvent[]): void {
-    const line = this.line(id);
     for (const event of events) {
-      const at = event.at + line.offsetMs;
-      if (event.type === 'role') this.onRole(id, at, event.role, event.term);
-      else if (event.type === 'commit') {
-        if (line.commits.length < maxPaused) line.commits.push({ at, index: event.index });
-      } else if (event.type === 'sent') this.onSent(id, at, event);
-      else this.onReceived(id, at, event);
+      const at = event.at + this.line(id).offsetMs;
+      if (event.type === 'role') this.onRole(id, at, event);
+      else if (event.type === 'sent') this.onSent(id, at, event);
+      else if (event.type === 'received') this.onReceived(id, { at, seen: event });
     }
   }
 
-  /** Removes what is too old for the diagram. */
+  /** Removes what is too old. Sentences stay. */
   prune(now: number): void {
     const since = now - maxAgeMs;
-    const excess = this.marbles.length - maxMarbles;
-    if (excess > 0 || (this.marbles[0]?.at ?? now) < since) {
-      this.marbles = this.marbles.filter((each, at) => at >= excess && each.at >= since);
-    }
-    for (const line of this.lines.values()) {
-      line.commits = line.commits.filter((each) => each.at >= since);
-      const first = line.periods.findIndex((_, at, all) => (all[at + 1]?.at ?? now) >= since);
-      if (first > 0) line.periods.splice(0, first);
+    const { messages } = this;
+    messages.splice(0, Math.max(this.countUntil(since), messages.length - maxMessages));
+    for (const { views } of this.lines.values()) {
+      while ((views[1]?.at ?? now) < since) views.shift();
     }
   }
 
-  private onSent(id: NodeId, at: number, seen: MessagesSeen): void {
-    if (this.marbles.length >= maxPaused) return;
-    const key = (this.keys += 1);
-    const arrivals = new Map<NodeId, number | null>(seen.peers.map((peer) => [peer, null]));
-    const marble = { key, node: id, at, nodeAt: seen.at, seen, arrivals };
-    this.marbles.push(marble);
-    for (const peer of seen.peers) {
-      const receipt = this.receipts.get(peer)?.find((each) => matches(marble, peer, each));
-      if (receipt !== undefined) arrivals.set(peer, Math.max(receipt.at, at));
+  /** Also changes the last status, so that the verdict agrees with the other views. */
+  private onRole(id: NodeId, at: number, { role, term, leader }: RoleChange): void {
+    const status = this.line(id).views.at(-1)?.status;
+    if (status) this.update(id, at, { role, term, status: { ...status, role, term, leader } });
+  }
+
+  private update(node: NodeId, at: number, change: Partial<LiveView>): void {
+    const { views } = this.line(node);
+    const last = views.at(-1) ?? unknownNode;
+    const view = { ...last, ...change, at: Math.max(at, last.at) };
+    views.push(view);
+    const [text, section = null] = sentenceOf(last, view);
+    if (text === undefined) return;
+    const { role: mark, term } = view;
+    this.tell({ at: view.at, node, mark, term, text: `${node} ${text}.`, section });
+  }
+
+  private tell(event: RunEvent): void {
+    this.events = [...this.events, event].sort((a, b) => a.at - b.at).slice(-maxEvents);
+  }
+
+  /** The number of messages that were sent until this time. */
+  private countUntil(at: number): number {
+    let count = this.messages.length;
+    while ((this.messages[count - 1]?.sentAt ?? at) > at) count -= 1;
+    return count;
+  }
+
+  private onSent(from: NodeId, sentAt: number, summary: MessagesSeen): void {
+    for (const to of summary.peers) {
+      const message = { from, to, sentAt, arrivesAt: sentAt, isLost: true, summary };
+      this.messages.splice(this.countUntil(sentAt), 0, message);
+      for (const receipt of this.lines.get(to)?.receipts ?? []) match(message, receipt);
     }
   }
 
-  private onReceived(id: NodeId, at: number, seen: MessagesSeen): void {
-    const receipt: Receipt = { at, from: seen.peers[0] ?? '', seen };
-    // Newest first: a receipt belongs to the last message that matches.
-    for (let each = this.marbles.length - 1; each >= 0; each -= 1) {
-      const marble = this.marbles[each];
-      if (marble === undefined || marble.at < at - maxReceiptAgeMs) break;
-      if (marble.arrivals.get(id) === null && matches(marble, id, receipt)) {
-        marble.arrivals.set(id, Math.max(at, marble.at));
-      }
+  private onReceived(id: NodeId, receipt: Receipt): void {
+    const since = receipt.at - maxDelayMs;
+    for (const message of this.messages.slice(this.countUntil(since))) {
+      if (message.to === id) match(message, receipt);
     }
-    const waiting = (this.receipts.get(id) ?? []).filter((each) => each.at > at - maxReceiptAgeMs);
-    this.receipts.set(id, [...waiting, receipt].slice(-200));
+    const line = this.line(id);
+    line.receipts = [...line.receipts.filter(({ at }) => at > since), receipt].slice(-maxReceipts);
   }
 }
 
-/** Null: nothing to tell. */
+/** Empty: nothing to tell. */
 function sentenceOf(
-  before: RolePeriod['role'] | undefined,
-  role: RolePeriod['role'],
-  term: Term,
-): string | null {
-  if (role === 'leader') return `leads term ${term}`;
-  if (role === 'candidate') return `starts an election in term ${term}`;
-  if (role === 'unreachable') return before === undefined ? null : 'does not respond';
-  if (before === 'unreachable') return 'responds again';
-  return before === 'leader' ? 'stops leading' : null;
+  last: LiveView,
+  { state, role, term }: LiveView,
+): [text?: string, section?: string] {
+  if (state === 'silent') return last.state === 'up' ? ['does not respond'] : [];
+  if (last.state === state && last.role === role && last.term === term) return [];
+  if (role === 'leader') return [`leads term ${term}`, '§5.2'];
+  if (role === 'candidate') return [`asks all for their votes in term ${term}`, '§5.2'];
+  if (last.state === 'silent') return last === unknownNode ? [] : ['responds again'];
+  return last.role === 'leader' ? ['stops leading'] : [];
 }
 
-/**
- * Whether the receipt fits the message. Reports that combine several messages have a range of
- * rounds.
- */
-function matches(marble: Marble, receiver: NodeId, { from, seen }: Receipt): boolean {
-  const { kind, term, rounds } = marble.seen;
-  return (
-    marble.node === from &&
-    marble.arrivals.has(receiver) &&
-    kind === seen.kind &&
-    term === seen.term &&
-    rounds[0] <= seen.rounds[1] &&
-    seen.rounds[0] <= rounds[1]
-  );
+/** Sets the arrival if the receipt fits. Reports of several messages have a range of rounds. */
+function match(message: LiveMessage, { at, seen }: Receipt): void {
+  const { kind, term, rounds } = message.summary;
+  const isSame = message.from === seen.peers[0] && kind === seen.kind && term === seen.term;
+  const overlaps = rounds[0] <= seen.rounds[1] && seen.rounds[0] <= rounds[1];
+  if (!message.isLost || !isSame || !overlaps) return;
+  message.isLost = false;
+  message.arrivesAt = Math.max(at, message.sentAt);
 }

@@ -1,26 +1,19 @@
-/** The view "Logs": the log of each node, the copies of each entry, and what clients were told. */
+/** The view "Logs": the log of each node, and the copies of each entry. */
 import type { TemplateResult } from 'lit/html.js';
-import { html, nothing } from 'lit/html.js';
-import type { ClientRequest, LogCell, NodeView } from '../run/history.js';
-import { latest } from '../run/history.js';
-import type { Model } from './model.js';
-import { termClass } from './parts.js';
+import { html } from 'lit/html.js';
+import type { History, LogCell, NodeAt, NodeView } from './history.js';
+import { nodesAt, termClass } from './history.js';
 
-interface Row {
-  readonly id: string;
-  readonly view: NodeView;
-}
-
-/** Shows the newest entries, as many as there are columns. */
-export function logsView({ run, at }: Model, columns: number): TemplateResult {
-  const rows = run.nodes.flatMap((id): Row[] => {
-    const view = latest(run.views.get(id) ?? [], at);
-    return view === undefined ? [] : [{ id, view }];
-  });
-  const last = Math.max(...rows.map(({ view }) => view.snapshotIndex + view.log.length), columns);
+/**
+ * Shows the newest entries. `countsCopies` needs the logs of exactly one moment, which live nodes
+ * do not report.
+ */
+export function logsView(run: History, at: number, { countsCopies = true } = {}): TemplateResult {
+  const rows = nodesAt(run, at);
+  const columns = Math.min(7, Math.floor((innerWidth - 130) / 52));
+  const last = Math.max(...rows.map(({ view }) => lastIndexOf(view)), columns);
   const indexes = Array.from({ length: columns }, (_, place) => last - columns + 1 + place);
-  return html`<section class="logs" aria-label="Logs">
-    <h2>Logs</h2>
+  return html`<h2>Logs</h2>
     <table>
       <thead>
         <tr>
@@ -33,10 +26,10 @@ export function logsView({ run, at }: Model, columns: number): TemplateResult {
           ({ id, view }) =>
             html`<tr class=${view.state}>
               <th scope="row">${id} <small>${roleOf(view)}</small></th>
-              ${indexes.map((index) => cellView(view, index))}
+              ${cellsView(view, indexes)}
             </tr>`,
         )}
-        <tr class="copies">
+        <tr class="copies" ?hidden=${!countsCopies}>
           <th scope="row">on disks</th>
           ${indexes.map((index) => copiesView(rows, index))}
         </tr>
@@ -45,10 +38,8 @@ export function logsView({ run, at }: Model, columns: number): TemplateResult {
     <p class="key">
       <span><i class="cell committed t1"></i>committed</span>
       <span><i class="cell open t1"></i>may still be replaced</span>
-      <span><i class="cell open unwritten t1"></i>not on disk yet</span>
-    </p>
-    ${run.recordedAt === null ? clientsView(run.requests, at) : nothing}
-  </section>`;
+      <span ?hidden=${!countsCopies}><i class="cell open unwritten t1"></i>not on disk yet</span>
+    </p>`;
 }
 
 function roleOf({ state, role, isVoter }: NodeView): string {
@@ -59,6 +50,16 @@ function roleOf({ state, role, isVoter }: NodeView): string {
 
 function entryAt(view: NodeView, index: number): LogCell | undefined {
   return view.log[index - view.snapshotIndex - 1];
+}
+
+const lastIndexOf = ({ snapshotIndex, log }: NodeView): number => snapshotIndex + log.length;
+
+function cellsView(view: NodeView, indexes: readonly number[]): unknown {
+  const last = lastIndexOf(view);
+  if (last === 0 || indexes.includes(last)) return indexes.map((index) => cellView(view, index));
+  return html`<td colspan=${indexes.length}>
+    <span class="cell snapshot">up to entry ${last}</span>
+  </td>`;
 }
 
 function cellView(view: NodeView, index: number): TemplateResult {
@@ -86,11 +87,12 @@ function cellView(view: NodeView, index: number): TemplateResult {
   };
   return html`<td>
     <span class=${classes.join(' ')} title=${title[entry.kind]}>${texts[entry.kind]}</span>
+    <span class="hidden">${isCommitted ? 'committed' : 'not committed'}</span>
   </td>`;
 }
 
 /** On how many disks each entry with this index is. */
-function copiesView(rows: readonly Row[], index: number): TemplateResult {
+function copiesView(rows: readonly NodeAt[], index: number): TemplateResult {
   const voters = rows.filter(({ view }) => view.isVoter);
   const terms = voters.flatMap(({ view }) => {
     if (index > view.durableIndex) return [];
@@ -106,26 +108,4 @@ function copiesView(rows: readonly Row[], index: number): TemplateResult {
       return html`<span class=${classes}>${copies} of ${voters.length}</span>`;
     })}
   </td>`;
-}
-
-function clientsView(requests: readonly ClientRequest[], at: number): TemplateResult {
-  return html`<h2>What clients were told</h2>
-    <ul class="clients">
-      ${requests.length === 0 ? html`<li>No client has asked for anything.</li>` : nothing}
-      ${requests.map((request) => requestView(request, at))}
-    </ul>`;
-}
-
-function requestView(request: ClientRequest, at: number): TemplateResult {
-  const { type, value, endedAt } = request;
-  const isOver = endedAt !== null && endedAt <= at;
-  const outcome = at < request.at ? 'later' : isOver ? request.outcome : 'waits';
-  const texts = {
-    later: 'not asked yet',
-    waits: `waits for ${Math.round(at - request.at)} ms`,
-    done: `done in ${Math.round((endedAt ?? 0) - request.at)} ms`,
-    unknown: 'unknown: perhaps written',
-  };
-  const what = type === 'write' ? `x = ${value}` : `x? ${isOver ? value : ''}`;
-  return html`<li class=${outcome}><b>${what}</b> <span>${texts[outcome]}</span></li>`;
 }
