@@ -12,6 +12,7 @@ import { linkTo } from './link.js';
 import type { LogCell, NodeView } from '../views/history.js';
 import type { ClientRequest, Run } from './run/history.js';
 import { latest } from '../views/history.js';
+import { lastValue } from './run/node.js';
 
 /** For TypeScript: `declare module 'vitest' { interface Matchers<T> extends LabMatchers {} }`. */
 export interface LabMatchers {
@@ -60,7 +61,7 @@ function operationOf(request: ClientRequest, client: number): Operation {
   const known = { client, key: 'x', call, return: endedAt } as const;
   const told = { ...known, outcome: outcome === 'done' ? 'ok' : 'unknown' } as const;
   if (type === 'write') return { ...told, op: 'put', value };
-  return { ...told, op: 'get', result: value === '' ? null : value };
+  return { ...told, op: 'get', result: value === lastValue.initialState ? null : value };
 }
 
 function disagreement({ views }: Run): string | null {

@@ -22,6 +22,10 @@ describe('a run', () => {
     expectRun(run).not.toLead(leader, { at: 0 });
   });
 
+  it('may read x before the first write', () => {
+    expectRun(lab({ seed: 1, nodes: 3, until: 900 }, { 500: read('n1') })).toBeLinearizable();
+  });
+
   it('that fails is shown as diagrams, with the command that opens it', () => {
     const failing = (): void => expectRun(run).toLead(leader, { at: 0 });
     expect(failing).toThrow(/^n\d is \w+ at 0 ms\n\nn1 {2}[-FCLc]+\nn2 /);
