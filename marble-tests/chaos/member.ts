@@ -104,7 +104,8 @@ export class Member {
     const isSmall = fileBlocks !== undefined;
     const pipe = `${trace}.pipe`;
     const node = [...imports, program, ...this.nodeArgs(isSmall ? pipe : trace)];
-    // The limit must not affect the trace.
+    // For the lab. The limit would end the recording, and must not affect the trace.
+    if (!isSmall) node.push('--record', `${this.folder}.recording`);
     const prefix = isSmall ? `${traceByPipe} && ulimit -f ${fileBlocks} && ` : '';
     const running = spawn('sh', ['-c', `${prefix}exec "$0" "$@"`, process.execPath, ...node], {
       env: {

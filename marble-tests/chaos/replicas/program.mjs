@@ -34,7 +34,7 @@ const { values } = parseArgs({
   allowPositionals: true,
   options: {
     ...{ id: text, data: text, listen: text, peers: text, join: text, trace: text },
-    ...{ alone: { type: 'boolean' }, 'snapshot-every': text, 'trace-limit': text },
+    ...{ alone: { type: 'boolean' }, 'snapshot-every': text, 'trace-limit': text, record: text },
   },
 });
 const { id, data, listen } = values;
@@ -79,6 +79,7 @@ const node = replica({
   addressOf: (peer) => keys.state.nodes[peer] ?? book.addressOf(peer),
   snapshotEvery: { entries: Number(values['snapshot-every']) },
   trace: traced(traceFile({ path: values.trace, limitBytes: Number(values['trace-limit']) })),
+  record: values.record && traceFile({ path: values.record }).write,
   onRequest: (request, response) => void serve(request, response),
   onEvent: ({ type, event, index }) => {
     if (type === 'diskCaughtUp') say(`has all data up to entry ${index}`);
