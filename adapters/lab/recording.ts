@@ -67,8 +67,9 @@ const shownEntries = 32;
 const lostMs = 20;
 
 /**
- * The minute until ten seconds after the last election or start of a node. `texts` are files of
- * `rxraft node --record` or `--trace`, from all nodes. The clocks of the machines should agree.
+ * The minute until ten seconds after the first violation, or else after the last election or start
+ * of a node. `texts` are files of `rxraft node --record` or `--trace`, from all nodes. The clocks
+ * of the machines should agree.
  * With `before`, the new run covers the same time. Throws a RangeError if the files have no events.
  */
 export function recordedRun(texts: readonly string[], before: Run | null = null): Run {
@@ -76,8 +77,7 @@ export function recordedRun(texts: readonly string[], before: Run | null = null)
   const traces = texts.filter((text) => !isRecording(text));
   const traced = [...traces.flatMap((text) => text.split('\n')), ...traceOfRecordings(recordings)];
   const all = ofLastCluster(traced.flatMap(partsOf).sort((a, b) => a.at - b.at));
-  const turningPoint = all.filter(({ event }) => turningPoints.has(event)).at(-1)?.at ?? Infinity;
-  const end = before === null ? turningPoint + aftermathMs : endOf(before);
+  const end = before === null ? turningPointOf(all) + aftermathMs : endOf(before);
   const lines = all.filter(({ at }) => at <= end);
   const [first, last] = [lines[0], lines.at(-1)];
   if (first === undefined || last === undefined) {
@@ -88,10 +88,11 @@ export function recordedRun(texts: readonly string[], before: Run | null = null)
   const nodes = [...new Set(lines.map(({ node }) => node))].sort();
   const events: RunEvent[] = [];
   const checks = new Checks((id, text) => records.get(id)?.tell(sentences.violation(text)));
-  const records = new Map(
-    nodes.map((id) => [id, new NodeRecord(id, { recordedAt, events, checks })]),
-  );
-  for (const line of lines) records.get(line.node)?.add(line);
+  const records = new Map(nodes.map((id) => [id, new NodeRecord(id, { recordedAt, events })]));
+  for (const line of lines) {
+    records.get(line.node)?.add(line);
+    check(checks, line);
+  }
   for (const record of records.values()) record.end(until);
   return {
     ...{ recordedAt, nodes, messages: messagesOf(lines, recordedAt), hasReducer: false },
@@ -101,6 +102,24 @@ export function recordedRun(texts: readonly string[], before: Run | null = null)
     violations: events.flatMap(({ mark, text }) => (mark === 'violation' ? [text] : [])),
     ...{ timers: new Map(), requests: [], confirmed: [] },
   };
+}
+
+function turningPointOf(lines: readonly TraceLine[]): number {
+  let isViolated = false;
+  const checks = new Checks(() => (isViolated = true));
+  for (const line of lines) {
+    check(checks, line);
+    if (isViolated) return line.at;
+  }
+  return lines.filter(({ event }) => turningPoints.has(event)).at(-1)?.at ?? Infinity;
+}
+
+function check(checks: Checks, { event, node, term, entries }: TraceLine): void {
+  if (event === 'becomeLeader') checks.onLeader(node, term, () => null);
+  if (event !== 'apply') return;
+  entries?.list.forEach((entry, place) => {
+    checks.onApply(node, entries.after.index + place + 1, cellOf(entry));
+  });
 }
 
 const endOf = ({ recordedAt, plan }: Run): number => (recordedAt ?? 0) + plan.until;
@@ -127,7 +146,6 @@ function ofLastCluster(lines: readonly TraceLine[]): readonly TraceLine[] {
 interface Recording {
   readonly recordedAt: number;
   readonly events: RunEvent[];
-  readonly checks: Checks;
 }
 
 type OnLine = (line: TraceLine, former: NodeView | undefined) => void;
@@ -178,8 +196,7 @@ class NodeRecord {
 
   tell(sentence: Sentence): void {
     const { id: node, at, term } = this;
-    if (at < 0 && sentence.mark !== 'violation') return;
-    this.recording.events.push({ at: Math.max(0, at), node, term, ...sentence });
+    if (at >= 0) this.recording.events.push({ at, node, term, ...sentence });
   }
 
   private show(view: NodeView): void {
@@ -204,7 +221,6 @@ class NodeRecord {
     },
     becomeLeader: ({ term, config }) => {
       this.tell(sentences.leader(this.id, term, [...this.votes], config.voters.length));
-      this.recording.checks.onLeader(this.id, term, () => null);
     },
     becomeFollower: ({ term, leader, config }, former) => {
       this.leader = leader ?? 'the leader';
@@ -218,11 +234,6 @@ class NodeRecord {
     },
     append: ({ entries }) => {
       if (entries) this.replaceEntries(entries);
-    },
-    apply: ({ entries }) => {
-      entries?.list.forEach((entry, place) => {
-        this.recording.checks.onApply(this.id, entries.after.index + place + 1, cellOf(entry));
-      });
     },
     snapshot: ({ snapshot }) => {
       const index = snapshot?.position.index ?? 0;

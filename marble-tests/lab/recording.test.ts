@@ -5,7 +5,7 @@ import type { Run } from '../../adapters/lab/run/history.js';
 import type { ClusterOptions } from '../trace/traced-cluster.js';
 import { TracedCluster } from '../trace/traced-cluster.js';
 
-const sentencesOf = ({ events }: Run): (string | null)[] => events.map(({ text }) => text);
+const sentencesOf = ({ events }: Run): string[] => events.map(({ text }) => text);
 
 /** The leader is cut off with an entry of its own, and returns. Then the next leader is killed. */
 function incident(options: ClusterOptions = {}): [string, string, TracedCluster] {
@@ -103,7 +103,7 @@ describe('a run from traces', () => {
       return node !== 'a' || at < 4000 || at > 7000;
     });
     const run = recordedRun([lines.join('\n')]);
-    const sentence = sentencesOf(run).find((text) => text?.startsWith('a is silent'));
+    const sentence = sentencesOf(run).find((text) => text.startsWith('a is silent'));
     expect(sentence).toMatch(/^a is silent for 3\d{3} ms: its process has ended, or hangs\.$/);
     expect(run.views.get('a')?.some(({ state }) => state === 'silent')).toBe(true);
   });
@@ -131,6 +131,15 @@ describe('a run from traces', () => {
         expect.stringMatching(/^The copies differ for good: .* the command 00000000/),
       ]),
     );
+  });
+
+  it('shows the time of the first violation, also if elections follow much later', () => {
+    const elected = incident()[2].lines.find((line) => line.includes('becomeLeader')) ?? '';
+    const leads = (at: number, node: string, term: number): string =>
+      JSON.stringify({ ...(JSON.parse(elected) as object), at, node, term });
+    const run = recordedRun([leads(1000, 'a', 1), leads(1200, 'b', 1), leads(500_000, 'c', 2)]);
+    expect(run.recordedAt).toBe(1000);
+    expect(run.events.filter(({ mark }) => mark === 'violation')).toMatchObject([{ at: 200 }]);
   });
 
   it('needs a trace', () => {

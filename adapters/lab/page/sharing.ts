@@ -1,7 +1,7 @@
 /** Takes a run away, as a link, a test or a picture, and brings one in, from recordings. */
 import { html, render } from 'lit/html.js';
 import { testOf, testOfIncident } from '../as-test.js';
-import { incidentOf } from '../incident.js';
+import { incidentOf, rerun } from '../incident.js';
 import { scenes } from '../scenes.js';
 import type { Sharing } from './header.js';
 import type { Model } from './model.js';
@@ -58,10 +58,14 @@ const afterMs = 1000;
 /** Programs for chats and mail cut longer ones. */
 const longestLink = 30_000;
 
-function incident({ run, at, recordings }: Model): Promise<string> {
+async function incident({ run, at, recordings }: Model): Promise<string> {
   const begin = (run.recordedAt ?? 0) + Math.max(0, at - beforeMs);
   const end = (run.recordedAt ?? 0) + Math.max(at, beforeMs) + afterMs;
-  return incidentOf(recordings, begin, end);
+  const part = await incidentOf(recordings, begin, end);
+  const isViolated = run.events.some((event) => event.mark === 'violation' && event.at <= at);
+  // The cause of a violation can be older. Without it the test would pass despite the bug.
+  const lacksCause = isViolated && (await rerun(part)).violations.length === 0;
+  return lacksCause ? incidentOf(recordings, 0, end) : part;
 }
 
 async function testFor(model: Model): Promise<string> {

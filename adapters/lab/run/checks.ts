@@ -50,6 +50,8 @@ export class Checks {
     if (known === undefined) this.applied.set(index, { node, cell });
     else if (!isSame(known.cell, cell) && !this.differing.has(index)) {
       this.differing.add(index);
+      // Report only the first of consecutive entries.
+      if (this.differing.has(index - 1)) return;
       const [one, other] = [known.cell, cell].map(nameOf);
       this.fail(
         node,
