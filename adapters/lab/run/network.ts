@@ -10,11 +10,17 @@ const latencyMs = { least: 9, jitter: 9 };
 /** How much longer a snapshot takes. */
 const snapshotFactor = 4;
 
+interface Route {
+  readonly link: string;
+  /** When the last message arrives: links keep their order. */
+  lastAt: number;
+}
+
 export class LabNetwork {
   readonly messages: SentMessage[] = [];
   readonly cut = new Set<string>();
-  /** When the last message of a link arrives: links keep their order. */
-  private readonly lastAt = new Map<string, number>();
+  /** By sender and receiver. Building a key for each message would be the slowest part of a run. */
+  private readonly routes: Record<string, Record<string, Route>> = {};
   private readonly transfers = new Set<string>();
 
   constructor(
@@ -54,11 +60,11 @@ export class LabNetwork {
     input: LabInput,
   ): number {
     const { now } = this.time;
-    const key = `${from} ${to}`;
+    const route = ((this.routes[from] ??= {})[to] ??= { link: linkOf(from, to), lastAt: 0 });
     const delayMs = factor * (latencyMs.least + latencyMs.jitter * this.random(from, to));
-    const arrivesAt = Math.max(now + delayMs, this.lastAt.get(key) ?? 0);
-    this.lastAt.set(key, arrivesAt);
-    const link = linkOf(from, to);
+    const arrivesAt = Math.max(now + delayMs, route.lastAt);
+    route.lastAt = arrivesAt;
+    const { link } = route;
     const job = this.time.after(arrivesAt - now, () => {
       const node = this.nodes.get(to);
       sent.isLost ||= this.cut.has(link) || node?.isUp !== true;
