@@ -1,51 +1,13 @@
 /** A run from the recordings or traces of real nodes. The page shows it like a simulated one. */
-import type {
-  AppendEntriesCall,
-  ClusterConfig,
-  LogEntry,
-  LogPosition,
-  Message,
-  Role,
-} from '../../lib/index.js';
-import { entriesOf, isVoter } from '../../lib/index.js';
+import { isVoter } from '../../lib/index.js';
 import { isRecording, traceOfRecordings } from '../trace/replay.js';
-import { summaryOf } from '../views/message-kinds.js';
 import { Checks } from './run/checks.js';
 import type { LogCell, NodeView, RunEvent } from '../views/history.js';
-import type { Run, SentMessage } from './run/history.js';
+import type { Run } from './run/history.js';
 import type { Sentence } from './run/sentences.js';
 import { sentences } from './run/sentences.js';
-
-interface TracedEntries {
-  readonly after: LogPosition;
-  readonly list: readonly (readonly [term: number, content: string | ClusterConfig | null])[];
-}
-
-type TracedMessage =
-  | Exclude<Message<string>, AppendEntriesCall<string>>
-  | (Omit<AppendEntriesCall<string>, 'entries'> & { readonly entries: TracedEntries });
-
-/** The fields that a run needs. `adapters/trace/trace.ts` describes the format. */
-interface TraceLine {
-  readonly at: number;
-  readonly node: string;
-  readonly event: string;
-  readonly role: Role;
-  readonly term: number;
-  readonly commit: number;
-  readonly last: LogPosition;
-  readonly config: ClusterConfig;
-  readonly message?: TracedMessage;
-  readonly to?: string | readonly string[];
-  readonly from?: string;
-  readonly leaderTerm?: number;
-  readonly leader?: string | null;
-  readonly entries?: TracedEntries | null;
-  readonly snapshot?: { readonly position: LogPosition } | null;
-  readonly sequence?: number;
-  /** Only on the start of a node that has lost its disk. */
-  readonly lost?: LogPosition;
-}
+import type { TracedEntries, TraceLine } from './trace-lines.js';
+import { messagesOf, ofLastCluster, partsOf } from './trace-lines.js';
 
 /** How long a run is at most, and how long it goes on after the last turning point. */
 const longestMs = 60_000;
@@ -62,9 +24,6 @@ const slowWriteMs = 200;
 
 /** A view has this many entries of a log, the newest. */
 const shownEntries = 32;
-
-/** How long a lost message is drawn. */
-const lostMs = 20;
 
 /**
  * The minute until ten seconds after the first violation, or else after the last election or start
@@ -124,25 +83,6 @@ function check(checks: Checks, { event, node, term, entries }: TraceLine): void 
 
 const endOf = ({ recordedAt, plan }: Run): number => (recordedAt ?? 0) + plan.until;
 
-/** Returns an empty list for an incomplete line, as at the ends of a file that was cut. */
-function partsOf(line: string): TraceLine[] {
-  try {
-    const parsed = JSON.parse(line) as TraceLine;
-    return typeof parsed.at === 'number' && 'node' in parsed && 'config' in parsed ? [parsed] : [];
-  } catch {
-    return [];
-  }
-}
-
-/** Leaves out an earlier cluster, whose nodes wrote to the same files. */
-function ofLastCluster(lines: readonly TraceLine[]): readonly TraceLine[] {
-  const begins = new Map<string, number>();
-  lines.forEach(({ event, node, term, lost }, place) => {
-    if (event === 'start' && term === 0 && lost === undefined) begins.set(node, place);
-  });
-  return lines.filter(({ node }, place) => place >= (begins.get(node) ?? 0));
-}
-
 interface Recording {
   readonly recordedAt: number;
   readonly events: RunEvent[];
@@ -161,6 +101,8 @@ class NodeRecord {
   private before = 0;
   private durableIndex = 0;
   private readonly votes = new Set<string>();
+  /** The term in which a leader has told this node to take over. */
+  private transferTerm = 0;
   private leader = 'the leader';
   /** Writes to the disk that are under way, with the last entry of the log then. */
   private writes: { readonly sequence: number; readonly at: number; readonly index: number }[] = [];
@@ -217,7 +159,7 @@ class NodeRecord {
     becomeCandidate: ({ term }) => {
       this.votes.clear();
       this.votes.add(this.id);
-      this.tell(sentences.candidate(this.id, term));
+      this.tell(sentences[term === this.transferTerm ? 'takesOver' : 'candidate'](this.id, term));
     },
     becomeLeader: ({ term, config }) => {
       this.tell(sentences.leader(this.id, term, [...this.votes], config.voters.length));
@@ -230,6 +172,7 @@ class NodeRecord {
       else this.tell(sentences.removed(this.id));
     },
     receive: ({ message }) => {
+      if (message?.type === 'timeoutNow') this.transferTerm = message.term + 1;
       if (message?.type === 'requestVoteReply' && message.voteGranted) this.votes.add(message.from);
     },
     append: ({ entries }) => {
@@ -272,51 +215,4 @@ function cellOf([term, content]: TracedEntries['list'][number]): LogCell {
   if (content === null) return { term, kind: 'term', text: '' };
   if (typeof content === 'string') return { term, kind: 'digest', text: content };
   return { term, kind: 'config', text: content.voters.join(' ') };
-}
-
-/** Joins what one node has sent with what another has received. */
-function messagesOf(lines: readonly TraceLine[], recordedAt: number): SentMessage[] {
-  const arrivals = new Map<string, number[]>();
-  for (const line of lines) {
-    if (!line.event.startsWith('receive')) continue;
-    const key = `${line.node} ${keyOf(line)}`;
-    const times = arrivals.get(key) ?? [];
-    times.push(line.at - recordedAt);
-    arrivals.set(key, times);
-  }
-  // Only a node whose trace has begun, and goes on, shows whether a message has reached it.
-  const begun = new Set<string>();
-  const ends = new Map(lines.map(({ node, at }) => [node, at]));
-  return lines.flatMap((line) => {
-    begun.add(line.node);
-    if (!line.event.startsWith('send') || line.at < recordedAt) return [];
-    const [from, sentAt, key] = [line.node, line.at - recordedAt, keyOf(line)];
-    const message = messageOf(line);
-    const summary = summaryOf(message);
-    const to = [line.to ?? []].flat().filter((id) => {
-      return begun.has(id) && line.at + lostMs <= (ends.get(id) ?? 0);
-    });
-    return to.map((id): SentMessage => {
-      const arrival = arrivals.get(`${id} ${key}`)?.shift();
-      const arrivesAt = Math.max(sentAt + 0.1, arrival ?? sentAt + lostMs);
-      return { from, to: id, sentAt, arrivesAt, isLost: arrival === undefined, message, summary };
-    });
-  });
-}
-
-/** Equal for the sender and the receiver of a message. */
-function keyOf({ node, from = node, leaderTerm, message }: TraceLine): string {
-  return message === undefined ? `snapshot ${from} ${leaderTerm}` : JSON.stringify(message);
-}
-
-function messageOf({ node, leaderTerm = 0, message }: TraceLine): SentMessage['message'] {
-  if (message === undefined) return { type: 'snapshot', from: node, term: leaderTerm };
-  if (message.type !== 'appendEntriesCall') return message;
-  const { after, list } = message.entries;
-  const entries = list.map(([term, content]): LogEntry<string> => {
-    if (content === null) return { type: 'term', term };
-    if (typeof content === 'string') return { type: 'command', command: content };
-    return { type: 'config', config: content };
-  });
-  return { ...message, entries: entriesOf(after, entries) };
 }

@@ -117,3 +117,11 @@ it.each([
 ])('refuses an invalid plan', (wrong, steps, message) => {
   expect(() => lab(wrong, steps)).toThrow(new RangeError(message));
 });
+
+it('tells a transfer of the leadership from an election timeout', () => {
+  const { events } = lab({ seed: 62, nodes: 5, until: 700 }, { 500: transfer('n3') });
+  expect(events.filter(({ mark }) => mark === 'candidate').map(({ text }) => text)).toEqual([
+    expect.stringContaining('n2 has received nothing'),
+    expect.stringContaining('n3 is told to take over'),
+  ]);
+});

@@ -81,7 +81,8 @@ function isSame(a: LogCell, b: LogCell): boolean {
   return a.term === b.term && a.text === b.text;
 }
 
-function nameOf({ kind, text }: LogCell): string {
-  if (kind === 'digest') return `the command ${text}`;
-  return text === '' ? 'no value' : `x = ${text}`;
+function nameOf({ kind, text, term }: LogCell): string {
+  if (kind === 'term') return `the start of term ${term}`;
+  const names = { digest: 'the command', config: 'the members', command: 'x =' };
+  return `${names[kind]} ${text} (term ${term})`;
 }

@@ -180,7 +180,13 @@ class Cluster implements World {
   private onRole(node: LabNode, { role, currentTerm }: RoleChange): void {
     const { id } = node;
     const before = node.views.at(-1);
-    if (role === 'candidate') this.tell(node, sentences.candidate(id, currentTerm));
+    if (role === 'candidate') {
+      const isTold = this.network.messages.some(
+        ({ to, arrivesAt, summary }) =>
+          arrivesAt === this.time.now && to === id && summary.kind === 'timeoutNow',
+      );
+      this.tell(node, sentences[isTold ? 'takesOver' : 'candidate'](id, currentTerm));
+    }
     if (role === 'leader') {
       const voters = node.core?.config.voters ?? [];
       this.tell(

@@ -45,6 +45,12 @@ export const sentences = {
         `It asks all for their votes in term ${term}.`,
       '§5.2',
     ),
+  takesOver: (id: string, term: number) =>
+    sentence(
+      'candidate',
+      `${id} is told to take over. It asks all for their votes in term ${term}.`,
+      'thesis §3.10',
+    ),
   leader: (id: string, term: number, votes: readonly string[], voters: number) =>
     sentence(
       'leader',
