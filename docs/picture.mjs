@@ -1,5 +1,5 @@
 /**
- * Makes docs/live.webp, the moving picture of the dashboard in the README: `npm run picture`. First
+ * Makes the pictures of the README, lab.webp and live.webp: `npm run picture`. For the latter
  * it records the frames of a real cluster whose leader is killed and started again. Then it replays
  * them to the real page, with a clock that waits for each screenshot, so that the picture is smooth
  * on any machine. Needs Chromium and ffmpeg (Debian: apt-get install chromium ffmpeg).
@@ -15,12 +15,11 @@ import { chromium } from 'playwright';
 import { WebSocket } from 'ws';
 
 const from = (path) => fileURLToPath(new URL(path, import.meta.url));
-const result = from('live.webp');
 const ports = (process.env['PICTURE_PORTS'] ?? '7301,7302,7303').split(',');
 const members = Object.fromEntries(ports.map((port, at) => [`n${at + 1}`, `127.0.0.1:${port}`]));
 const folder = mkdtempSync(join(tmpdir(), 'rxraft-picture-'));
 const framesPerSecond = 12;
-const size = { width: 1120, height: 668 };
+const size = { width: 1240, height: 758 };
 
 /** The scenes, in milliseconds. What comes before `begin` fills the diagram. */
 const scenes = { begin: 6000, kill: 7500, start: 11_500, end: 15_000 };
@@ -138,6 +137,11 @@ async function film({ frames, killed }) {
     const path = join(folder, `${String((count += 1)).padStart(4, '0')}.png`);
     await page.screenshot({ path, animations: 'allow' });
   }
+  const lab = await browser.newPage({ viewport: { width: 1440, height: 900 } });
+  await lab.goto(new URL('../dist/adapters/lab/page/index.html', import.meta.url).href);
+  await lab.getByLabel('Scene', { exact: true }).selectOption('4');
+  await lab.locator('.pill').first().waitFor();
+  await lab.screenshot({ path: join(folder, 'lab.png'), fullPage: true });
   await browser.close();
 }
 
@@ -154,25 +158,27 @@ async function point(page, at, when, button) {
   }`);
 }
 
-function develop() {
+function develop(source, name, quality) {
+  const result = from(name);
   const { status } = spawnSync(
     'ffmpeg',
     [
       ...['-y', '-loglevel', 'error', '-framerate', String(framesPerSecond)],
-      ...['-i', join(folder, '%04d.png'), '-c:v', 'libwebp_anim', '-quality', '60'],
+      ...['-i', join(folder, source), '-c:v', 'libwebp_anim', '-quality', String(quality)],
       ...['-compression_level', '3', '-loop', '0', '-an', result],
     ],
     { stdio: 'inherit' },
   );
   if (status !== 0) throw new Error('ffmpeg could not make the picture: is it installed?');
-  console.log(`docs/live.webp: ${Math.round(statSync(result).size / 1000)} kB`);
+  console.log(`docs/${name}: ${Math.round(statSync(result).size / 1000)} kB`);
 }
 
 try {
   // Before anything is started: the page must have been built.
   readFileSync(from('../dist/adapters/server/dashboard/page/page.js'));
   await film(await record());
-  develop();
+  develop('%04d.png', 'live.webp', 60);
+  develop('lab.png', 'lab.webp', 90);
 } finally {
   rmSync(folder, { recursive: true, force: true, maxRetries: 20, retryDelay: 100 });
 }
