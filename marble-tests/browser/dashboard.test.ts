@@ -307,7 +307,7 @@ describe('the layout', () => {
     // An election would add buttons.
     await page.getByRole('button', { name: 'Pause' }).click();
     const all = await page.evaluate<string[]>(
-      '[...document.querySelectorAll("button, input, a, [tabindex]")]' +
+      '[...document.querySelectorAll("button:enabled, input, a, [tabindex]")]' +
         '.filter((each) => each.type !== "radio" || each.checked)' +
         '.map((each, at) => (each.id ||= "control-" + at))',
     );

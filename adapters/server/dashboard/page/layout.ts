@@ -60,7 +60,8 @@ function headline({ run, moment, isPlaying }: LivePlayer): TemplateResult {
     return { ...status, id, voters, nonVoters: status.config.nonVoters };
   });
   const verdict = verdictOf(reports);
-  const [leader] = leadersAt(run, moment);
+  // For the verdict, an election ends only when a majority follows the winner.
+  const [leader] = verdict.startsWith('No leader') ? [] : leadersAt(run, moment);
   const leads = html`<b>${leader?.id}</b> leads in term <b>${leader?.view.term}</b> · `;
   const count = `${reports.length} of ${run.nodes.length} nodes respond`;
   const text = html`<strong class=${verdict.startsWith('Healthy') ? '' : 'alarm'}

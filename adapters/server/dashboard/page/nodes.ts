@@ -23,7 +23,8 @@ const controlLost = html`<small role="status" class="alarm"
 
 function heading(options: NodesOptions): TemplateResult {
   const { model, processes, isControlLost, send } = options;
-  const leader = model.leader?.id;
+  // A paused page may show another leader than the present one.
+  const leader = options.player.isPlaying ? model.leader?.id : undefined;
   const killLeader = html`<button
     type="button"
     class="stop"
