@@ -11,6 +11,7 @@ import {
   valuesPart,
 } from './cluster/part.js';
 import { corePart } from './core/part.js';
+import { floodPart } from './flood/part.js';
 import { growthPart } from './growth/part.js';
 import { describeMachine, machineFacts } from './machine.js';
 import { operatorPart } from './operator/part.js';
@@ -35,7 +36,7 @@ interface Options {
 
 export const parts: readonly Part[] = [
   ...[corePart, operatorPart, clusterPart, readsPart, valuesPart, nodesPart],
-  ...[dispatchPart, recordPart, growthPart, startPart, sizePart],
+  ...[dispatchPart, recordPart, growthPart, startPart, sizePart, floodPart],
 ];
 
 /** Throws an Error for an unknown name. */

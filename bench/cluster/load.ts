@@ -5,6 +5,7 @@
 import { setTimeout } from 'node:timers/promises';
 import { valueCodec } from '../../adapters/codec/values.js';
 import { encodeCommand } from '../../adapters/key-value/commands.js';
+import type { DialTls } from '../../adapters/network/websocket/options.js';
 import type { NodeRequest } from '../../adapters/replica/protocol.js';
 import { nodeProtocol } from '../../adapters/replica/protocol.js';
 import { connect } from '../../adapters/rpc/node-connection.js';
@@ -49,10 +50,10 @@ const warmUpShare = 0.2;
 type Ask = (client: number, key: number) => Promise<void>;
 
 /** Rejects if a request fails. */
-export async function runLoad(address: string, load: Load): Promise<Measured> {
+export async function runLoad(address: string, load: Load, tls?: DialTls): Promise<Measured> {
   const connections = await Promise.all(
     Array.from({ length: Math.min(load.clients, maxConnections) }, () =>
-      connect(address, nodeProtocol()),
+      connect(address, nodeProtocol(), { tls }),
     ),
   );
   const value = new Uint8Array(load.valueBytes).fill(1);

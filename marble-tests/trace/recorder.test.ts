@@ -76,7 +76,8 @@ it('are aligned by their messages if a clock is a minute ahead', async () => {
       [],
       (id) => (now += 1) + (id === (first ??= id) ? aheadMs : 0),
     );
-    return [...replay(texts)].map(({ at }) => at - aheadMs);
+    const ofMembers = texts.filter((text) => text.includes('appendEntries'));
+    return [...replay(ofMembers)].map(({ at }) => at - aheadMs);
   };
   const [exact, aligned] = [await timesOf(0), await timesOf(60_000)];
   expect(exact.slice(0, 3)).toEqual([1, 2, 3]);

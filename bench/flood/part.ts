@@ -1,0 +1,72 @@
+/** The latency of a client with a certificate, while an attacker without one floods all nodes. */
+import { execFileSync } from 'node:child_process';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { askStatus } from '../../adapters/server/join.js';
+import { Certificates } from '../../adapters/server/security/certificates.js';
+import { runLoad, smallValues } from '../cluster/load.js';
+import { eventually, nodeProcess } from '../cluster/node-process.js';
+import { inFolder } from '../cluster/part.js';
+import { programs, startNodes } from '../cluster/rxraft.js';
+import type { Context, Part } from '../part.js';
+import type { Row } from '../row.js';
+import { rowOf } from '../row.js';
+
+const attacker = fileURLToPath(new URL('attacker.js', import.meta.url));
+
+export const floodPart: Part = {
+  name: 'flood',
+  about: 'p99 of four clients with a certificate, during ten minutes of floods without one',
+  run: (context) => inFolder((folder) => measure(folder, context)),
+};
+
+async function measure(folder: string, { effort, progress }: Context): Promise<Row[]> {
+  const certs = join(folder, 'certs');
+  const [rxraft = ''] = programs.keyValue;
+  const peers = [1, 2, 3].map((at) => `n${at}=127.0.0.1:${at}`).join();
+  execFileSync(process.execPath, [rxraft, 'certs', certs, '--peers', peers]);
+  const tls = new Certificates(join(certs, 'operator')).dial();
+  const nodes = await startNodes(folder, { flagsOf: (id) => ['--certs', join(certs, id)] });
+  const processes = nodes.map((node) => node.process);
+  const findLeader = () =>
+    eventually(async () => {
+      const all = await Promise.all(
+        nodes.map(({ address }) => askStatus(address, 1500, undefined, tls)),
+      );
+      return (
+        all.flatMap((each) => ('role' in each && each.role === 'leader' ? each : []))[0] ?? null
+      );
+    });
+  try {
+    const { address, term } = await findLeader();
+    const p99Of = async (seconds: number): Promise<number> =>
+      (await runLoad(address, { ...smallValues, work: 'put', clients: 4, seconds }, tls)).p99Ms;
+    const seconds = 40 * effort.share;
+    progress('without a flood');
+    await p99Of(10);
+    const usual = await p99Of(seconds);
+    const ports = nodes.map((node) => node.address.replace(/.*:/, ''));
+    processes.push(
+      nodeProcess(process.execPath, [attacker, `${2 * effort.rounds * seconds}`, ...ports]),
+    );
+    const flooded: number[] = [];
+    while (flooded.length < effort.rounds) {
+      progress(`round ${flooded.length + 1} of ${effort.rounds}`);
+      flooded.push(await p99Of(seconds));
+    }
+    const more = {
+      'worst round, ms': Math.max(...flooded),
+      elections: (await findLeader()).term - term,
+    };
+    const heading = {
+      part: 'flood',
+      case: 'a put, p99',
+      unit: 'ms',
+      aim: { of: 'ratio', least: 0.5 },
+      more,
+    } as const;
+    return [rowOf(heading, flooded, { name: 'no flood', values: flooded.map(() => usual) })];
+  } finally {
+    for (const each of processes) each.kill();
+  }
+}
