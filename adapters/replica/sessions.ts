@@ -59,12 +59,10 @@ export class SessionTable {
     }
     session.answers.set(number, { digest: answer.digest, result: truncate(answer.result) });
     this.bytes += sizeOf(answer);
-    if (answered > session.answered) {
-      session.answered = answered;
-      for (const [each, old] of session.answers) {
-        if (each > answered) break;
-        this.forget(session, each, old);
-      }
+    if (answered > session.answered) session.answered = answered;
+    for (const [each, old] of session.answers) {
+      if (each > session.answered) break;
+      this.remove(session, each, old);
     }
     if (this.isFull()) this.shorten();
   }
@@ -115,13 +113,13 @@ export class SessionTable {
       for (const [number, answer] of session.answers) {
         if (!this.isFull() || (client === this.newest && session.answers.size === 1)) return;
         session.answered = Math.max(session.answered, number);
-        this.forget(session, number, answer);
+        this.remove(session, number, answer);
       }
       if (client !== this.newest) this.sessions.delete(client);
     }
   }
 
-  private forget(session: Session, number: number, answer: Answer): void {
+  private remove(session: Session, number: number, answer: Answer): void {
     session.answers.delete(number);
     this.bytes -= sizeOf(answer);
   }
