@@ -26,6 +26,7 @@ import {
   tap,
   timer,
 } from 'rxjs';
+import type { NetworkAction } from '../../lib/action.js';
 import { uniqueNodes, validateNodeId } from '../../lib/cluster-config.js';
 import { ConfigError, priorityOf } from '../../lib/config.js';
 import { loop } from '../../lib/loop.js';
@@ -90,6 +91,7 @@ export class ReplicaNode<S = Bytes> {
   /** Resolves when the node has stopped; rejects with the error that ended it. */
   readonly ended: Promise<void>;
   private isStopping = false;
+  private hasHandedOver = false;
   private isOver = false;
   /** The error that ended the node, if one did. */
   private fault: Error | null = null;
@@ -242,6 +244,7 @@ export class ReplicaNode<S = Bytes> {
   private handOver(): Observable<unknown> {
     const { followAfterHandOverMs: followMs = 0 } = this.options;
     const transferred$ = defer(() => this.stateMachine.transferLeadership(null)).pipe(
+      tap(() => (this.hasHandedOver = true)),
       followMs > 0 ? delay(followMs, this.scheduler) : identity,
     );
     return race(transferred$, timer(handOverTimeoutMs, this.scheduler)).pipe(
@@ -352,6 +355,7 @@ export class ReplicaNode<S = Bytes> {
         tap((input) => onInput?.(input)),
       ),
       network: pipe(
+        map((action) => (this.isStopping ? withLowestPriority(action) : action)),
         network,
         tap((input) => {
           this.tracker.onInput(input);
@@ -376,7 +380,7 @@ export class ReplicaNode<S = Bytes> {
   }
 
   private ask(request: NodeRequest, receiver: Receiver<NodeAnswer>): void {
-    if (this.isOver) return receiver.reject(this.over());
+    if (this.isOver || this.hasHandedOver) return receiver.reject(this.over());
     const bytes = request.type === 'dispatch' ? sizeOfItem(request) : 0;
     // The limits of the state machine do not count requests that wait for a leader.
     const onAnswer = this.options.onRequest?.(request);
@@ -416,6 +420,12 @@ export class ReplicaNode<S = Bytes> {
       reject(new NotApplied(`${progress}, but the read needs entry ${index}: try again`));
     });
   }
+}
+
+/** Keeps the next leader from handing over to a node that is stopping. */
+function withLowestPriority<S>(action: NetworkAction<Bytes, S>): NetworkAction<Bytes, S> {
+  if (action.type !== 'sendMessage' || action.message.type !== 'appendEntriesReply') return action;
+  return { ...action, message: { ...action.message, priority: 0 } };
 }
 
 function noAnswer(): Promise<null> {

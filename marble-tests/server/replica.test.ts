@@ -365,12 +365,18 @@ it('a snapshot frees the log that a node has read at its start', async () => {
   }
 });
 
-it('the node of the highest priority takes over', async () => {
+it('the node of the highest priority takes over, but not while it stops', async () => {
   const [a, , c] = [start('a'), start('b'), start('c', { priority: 0 })] as const;
   await a.dispatch(1);
   await c.stop();
   await a.dispatch(1);
-  expect(await role(start('c', { priority: 2 }), true)).toBe(true);
+  const preferred = start('c', { priority: 2 });
+  await role(preferred, true);
+  await preferred.dispatch(1);
+  const leads: boolean[] = [];
+  preferred.isLeader$.subscribe((each) => leads.push(each));
+  await preferred.stop();
+  expect(leads).toEqual([true, false]);
   expect(() => start('c', { priority: -1 })).toThrow(ConfigError);
 });
 
