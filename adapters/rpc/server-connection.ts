@@ -2,7 +2,7 @@
 import { errorMessage } from '../errors.js';
 import { closeCode, closeReason, pulse } from '../network/websocket/connection.js';
 import type { FairLimit } from '../network/websocket/fair-limit.js';
-import { clientOf } from '../network/websocket/fair-limit.js';
+import { clientOf, isAnonymous } from '../network/websocket/fair-limit.js';
 import type { Identity } from './identity.js';
 import { decodeIdentity } from './identity.js';
 import type { RpcRequest, Failure, Protocol, Received, Typed } from './protocol.js';
@@ -31,7 +31,7 @@ const noticeBytes = 1024;
  * After a refusal, the next requests are read after this pause. Most clients ask again at once,
  * and then refusing them would cost more than serving them.
  */
-const pauseMs = 100;
+const readDelayMs = 100;
 
 /** What all clients of a node use together. */
 export interface Usage {
@@ -112,9 +112,10 @@ export class ServerConnection<Request, Answer extends Typed> {
     }
   }
 
-  /** Only a node may forward requests, and state for whom. Throws a DecodeError. */
+  /** Only a node with a certificate may name another sender. Throws a DecodeError. */
   private senderOf({ client }: RpcRequest<Request>): Identity {
-    return this.who.role === 'node' && client !== undefined ? decodeIdentity(client) : this.who;
+    if (client === undefined || this.who.role !== 'node' || isAnonymous(this.who)) return this.who;
+    return decodeIdentity(client);
   }
 
   private refuse(id: number, who: Identity): void {
@@ -123,7 +124,7 @@ export class ServerConnection<Request, Answer extends Typed> {
     // The connection of a forwarding node also has the requests of other clients.
     if (socket.isPaused || who !== this.who) return;
     socket.pause();
-    timer(pauseMs)
+    timer(readDelayMs)
       .pipe(takeUntil(fromEvent(socket, 'close')))
       .subscribe(() => socket.resume());
   }

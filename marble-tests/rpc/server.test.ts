@@ -483,6 +483,8 @@ describe('a limit with certificates', () => {
     send(node, 'greedy');
     send(node, 'other');
     await expect.poll(() => admitted).toEqual(['greedy', 'greedy', 'other']);
+    send(await connectAs('anonymous'), 'invented');
+    await expect.poll(() => admitted.at(-1)).toBe('anonymous');
   });
 });
 

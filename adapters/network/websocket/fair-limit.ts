@@ -37,15 +37,22 @@ export class FairLimit {
   }
 }
 
+/** The part of an `Identity` that tells clients apart. */
+export interface Named {
+  readonly name: string;
+  readonly role: string;
+}
+
+export function isAnonymous({ name, role }: Named): boolean {
+  return name === 'anonymous' && role === 'node';
+}
+
 /**
  * What counts as one client of a `FairLimit`: the name in its certificate or token, from any
  * address. On a node without certificates, where all are anonymous, its address.
  */
-export function clientOf(
-  who: { readonly name: string },
-  socket: Pick<Socket, 'remoteAddress'>,
-): string {
-  return who.name === 'anonymous' ? addressOf(socket) : who.name;
+export function clientOf(who: Named, socket: Pick<Socket, 'remoteAddress'>): string {
+  return isAnonymous(who) ? addressOf(socket) : `${who.role} ${who.name}`;
 }
 
 /**

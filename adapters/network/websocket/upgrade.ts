@@ -5,6 +5,7 @@ import { Observable } from 'rxjs';
 import type { WebSocket } from 'ws';
 import { WebSocketServer } from 'ws';
 import { closeCode, peerPath } from './connection.js';
+import type { Named } from './fair-limit.js';
 import { addressOf, clientOf, FairLimit, isSpare, useSpare, refusalDelayMs } from './fair-limit.js';
 
 export interface AcceptedSocket {
@@ -20,7 +21,7 @@ export interface AcceptOptions {
   /** The most open connections. One client can have half of them. Default: no limit. */
   readonly maxSockets?: number;
   /** Who opens the connection, for that limit. Default: clients differ by their addresses. */
-  readonly identify?: ((request: IncomingMessage) => { readonly name: string } | null) | undefined;
+  readonly identify?: ((request: IncomingMessage) => Named | null) | undefined;
   /** Refuses a connection: `403 Forbidden: why`. Null accepts it. */
   readonly refuse?: (request: IncomingMessage) => string | null;
 }
