@@ -8,7 +8,10 @@ import { keyOf, recordHeadBytes, sizeClassOf, Slab, valueOf } from './slabs.js';
 /** The table has many small shards, so that it grows, and is read, in short steps. */
 const shardBits = 12;
 export const shardCount = 1 << shardBits;
-const lowBits = shardCount - 1;
+const shardMask = shardCount - 1;
+
+/** The overhead of an old record in a snapshot. */
+const bytesPerChange = 512;
 
 export class SnapshotMap {
   size = 0;
@@ -40,12 +43,12 @@ export class SnapshotMap {
     const sizeClass = sizeClassOf(recordHeadBytes + key.length + value.length);
     const slab = (this.slabs[sizeClass] ??= new Slab(sizeClass));
     if (shard.slab(slot) === slab) {
-      this.bytes += value.length - slab.valueBytes(shard.number(slot));
-      return slab.write(shard.number(slot), key, value);
+      this.bytes += value.length - slab.valueBytes(shard.recordNumber(slot));
+      return slab.write(shard.recordNumber(slot), key, value);
     }
     const number = slab.push(key, value);
     this.remove(shard, slot, key);
-    shard.add((hash & ~lowBits) | sizeClass, number);
+    shard.add((hash & ~shardMask) | sizeClass, number);
     this.size += 1;
     this.bytes += key.length + value.length;
   }
@@ -61,21 +64,21 @@ export class SnapshotMap {
     return true;
   }
 
-  /** The map as it is now. Copies nothing. */
-  freeze(): FrozenMap {
-    const snapshot = new FrozenMap((index) => this.shards[index]?.records() ?? []);
+  /** The map as it is now. Copies nothing. It is released after changes of `maxChangedBytes`. */
+  freeze(maxChangedBytes = Infinity): FrozenMap {
+    const snapshot = new FrozenMap((index) => this.shards[index]?.records() ?? [], maxChangedBytes);
     this.snapshots.add(new WeakRef(snapshot));
     return snapshot;
   }
 
   private shardOf(hash: number): Shard {
-    return (this.shards[hash & lowBits] ??= new Shard(this.slabs));
+    return (this.shards[hash & shardMask] ??= new Shard(this.slabs));
   }
 
   private remove(shard: Shard, slot: number, key: Uint8Array): void {
     const slab = shard.slab(slot);
     if (slab === undefined) return;
-    const number = shard.number(slot);
+    const number = shard.recordNumber(slot);
     this.size -= 1;
     this.bytes -= key.length + slab.valueBytes(number);
     // The slab moves its last record into the gap.
@@ -90,11 +93,13 @@ export class SnapshotMap {
   private beforeChange(hash: number, key: Uint8Array, slot: number): void {
     if (this.snapshots.size === 0) return;
     let copy: Uint8Array | undefined;
-    const copyRecord = () => (copy ??= this.shardOf(hash).record(slot)?.slice());
+    const record = this.shardOf(hash).record(slot);
+    const copyRecord = () => (copy ??= record?.slice());
+    const bytes = bytesPerChange + (record ?? key).length;
     for (const each of this.snapshots) {
       const snapshot = each.deref();
       if (snapshot === undefined || snapshot.isReleased) this.snapshots.delete(each);
-      else snapshot.beforeChange(hash & lowBits, key, copyRecord);
+      else snapshot.beforeChange(hash & shardMask, key, bytes, copyRecord);
     }
   }
 }
@@ -106,7 +111,10 @@ export class FrozenMap {
   /** The old records of changed keys, by shard. Undefined: the key was not there. */
   private readonly changed = new Map<number, Map<string, Uint8Array | undefined>>();
 
-  constructor(private readonly currentRecords: (shard: number) => Uint8Array[]) {}
+  constructor(
+    private readonly currentRecords: (shard: number) => Uint8Array[],
+    private remainingBytes: number,
+  ) {}
 
   get isReleased(): boolean {
     return this.start === shardCount;
@@ -141,7 +149,14 @@ export class FrozenMap {
     this.changed.clear();
   }
 
-  beforeChange(shard: number, key: Uint8Array, copyRecord: () => Uint8Array | undefined): void {
+  beforeChange(
+    shard: number,
+    key: Uint8Array,
+    bytes: number,
+    copyRecord: () => Uint8Array | undefined,
+  ): void {
+    this.remainingBytes -= bytes;
+    if (this.remainingBytes < 0) this.release();
     if (shard < this.start) return;
     const changed = this.changed.get(shard) ?? new Map<string, Uint8Array | undefined>();
     const name = textOf(key);
@@ -166,16 +181,16 @@ class Shard {
       const tag = this.tag(slot);
       if (tag === 0) return slot;
       const isSameHash = tag >>> shardBits === hash >>> shardBits;
-      if (isSameHash && this.slab(slot)?.hasKey(this.number(slot), key)) return slot;
+      if (isSameHash && this.slab(slot)?.hasKey(this.recordNumber(slot), key)) return slot;
     }
   }
 
   /** Undefined for an empty slot. */
   slab(slot: number): Slab | undefined {
-    return this.slabs[this.tag(slot) & lowBits];
+    return this.slabs[this.tag(slot) & shardMask];
   }
 
-  number(slot: number): number {
+  recordNumber(slot: number): number {
     return this.slots[slot + 1] as number;
   }
 
@@ -184,7 +199,7 @@ class Shard {
   }
 
   record(slot: number): Uint8Array | undefined {
-    return this.slab(slot)?.record(this.number(slot));
+    return this.slab(slot)?.record(this.recordNumber(slot));
   }
 
   records(): Uint8Array[] {
@@ -214,7 +229,7 @@ class Shard {
     for (let next = this.wrap(slot + 2); this.tag(next) !== 0; next = this.wrap(next + 2)) {
       const tag = this.tag(next);
       this.slots[next] = 0;
-      this.place(tag, this.number(next));
+      this.place(tag, this.recordNumber(next));
     }
   }
 

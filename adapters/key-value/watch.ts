@@ -23,6 +23,9 @@ const maxUnreportedEntries = 1000;
 /** A node that can't report changes ends the watch after this many answers without a change. */
 const maxIdleAnswers = 2;
 
+/** Each view keeps old values and slows down writes, so it ends after changes of this size. */
+const maxChangedBytes = 64 << 20;
+
 /** All keys and values at an index. */
 interface View {
   readonly index: LogIndex;
@@ -73,7 +76,7 @@ export async function* watchKeys(
       idleAnswers = 0;
       yield { type: 'changes', index: after, changes };
     } else if (remainingMs <= 0 || after - sentIndex >= maxUnreportedEntries) {
-      const fault = faultOf(node, after);
+      const fault = whyUnavailable(node, after);
       idleAnswers = fault === null ? 0 : idleAnswers + 1;
       if (fault !== null && idleAnswers > maxIdleAnswers) throw new Error(fault);
       yield { type: 'watching', index: after };
@@ -86,7 +89,7 @@ export async function* watchKeys(
 }
 
 /** Why this node can't report changes after an index, or null. */
-function faultOf({ hasLeader, appliedIndex }: NodeView, after: LogIndex): string | null {
+function whyUnavailable({ hasLeader, appliedIndex }: NodeView, after: LogIndex): string | null {
   if (!hasLeader) return 'this node knows no leader';
   if (after <= appliedIndex) return null;
   return `this node has applied entry ${appliedIndex}, but not yet entry ${after}`;
@@ -121,8 +124,8 @@ async function* currentValues(
     return index;
   }
   let view = views.get(store)?.deref();
-  if (view === undefined || view.readers === 0 || view.index < recent.startIndex) {
-    view = { index, frozen: store.freeze(), readers: 0 };
+  if (view === undefined || view.frozen.isReleased || view.index < recent.startIndex) {
+    view = { index, frozen: store.freeze(maxChangedBytes), readers: 0 };
     views.set(store, new WeakRef(view));
   }
   view.readers += 1;
@@ -144,6 +147,7 @@ async function* piecesOf(
   let bytes = 0;
   let compared = 0;
   for (let shard = 0; shard < shardCount; shard += 1) {
+    if (frozen.isReleased) throw new Error('the client reads the current values too slowly');
     const records = frozen.records(shard);
     const watched = records.filter((record) => isWatched(keyOf(record), request));
     for (const copy of watched.map((record) => record.slice())) {

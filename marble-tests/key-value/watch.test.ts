@@ -129,6 +129,21 @@ describe('a watch', () => {
     }
   });
 
+  it('ends if very much changes while its client reads the current values', async () => {
+    const store = new Store();
+    const value = new Uint8Array(1 << 20);
+    for (let key = 0; key < 5; key += 1) store.values.set(bytes(`${key}`), value);
+    store.reset(9);
+    const watch = store.watch('', true, 1);
+    await watch.next();
+    await watch.next();
+    for (let times = 0; times < 64; times += 1) store.values.set(bytes('0'), value);
+    const readRest = async (): Promise<void> => {
+      while (!(await next(watch)).endsWith('!'));
+    };
+    await expect(readRest()).rejects.toThrow('too slowly');
+  });
+
   it('limits the number of values in an answer', async () => {
     const store = new Store();
     for (let i = 0; i < 5000; i += 1) store.values.set(bytes(`k${i}`), bytes(''));
