@@ -8,36 +8,48 @@ export interface NodeTurn {
   readonly turn: RecordedTurn;
 }
 
+interface Link {
+  readonly from: NodeId;
+  readonly to: NodeId;
+  readonly delayMs: number;
+}
+
 /**
  * The fewest milliseconds to add to the times of each node, so that no message arrives before it
- * was sent. Empty if there are none that fit, because a clock was set during the recording.
+ * was sent. If clocks drift, no offsets fit exactly: then messages may arrive a little earlier.
  */
 export function clockOffsets(turns: readonly NodeTurn[]): ReadonlyMap<NodeId, number> {
   const links = shortestDelays(turns);
+  for (let toleranceMs = 1; ; toleranceMs *= 2) {
+    const offsets = fittingOffsets(links, toleranceMs);
+    if (offsets !== null) return offsets;
+  }
+}
+
+function fittingOffsets(links: readonly Link[], toleranceMs: number): Map<NodeId, number> | null {
   const offsets = new Map<NodeId, number>();
   for (let pass = 0; pass <= links.length; pass += 1) {
     let isChanged = false;
     for (const { from, to, delayMs } of links) {
       const needed = (offsets.get(from) ?? 0) - delayMs;
-      // Times are whole milliseconds.
-      if (needed <= (offsets.get(to) ?? 0) + 1) continue;
+      if (!(needed > (offsets.get(to) ?? 0) + toleranceMs)) continue;
       offsets.set(to, needed);
       isChanged = true;
     }
     if (!isChanged) return offsets;
   }
-  return new Map();
+  return null;
 }
 
 /** Uses only AppendEntries and their replies: their rounds tell them apart. */
-function shortestDelays(turns: readonly NodeTurn[]) {
+function shortestDelays(turns: readonly NodeTurn[]): Link[] {
   const firstSent = new Map<string, number>();
   for (const { id, turn } of turns) {
     for (const [, text = ''] of turn.did?.matchAll(/send (appendEntries[^,]*) to /g) ?? []) {
       if (!firstSent.has(`${id} ${text}`)) firstSent.set(`${id} ${text}`, turn.at);
     }
   }
-  const links = new Map<string, { from: NodeId; to: NodeId; delayMs: number }>();
+  const links = new Map<string, Link>();
   for (const { id: to, turn } of turns) {
     for (const input of turn.inputs) {
       if (input.type !== 'received') continue;

@@ -67,14 +67,14 @@ it('a recording ends when it can not be written, and the node goes on', () => {
   expect(lines).toBe(1);
 });
 
-it('are aligned by their messages if a clock is a minute ahead', async () => {
+it('are aligned by their messages if a clock is a minute ahead, and drifts', async () => {
   const timesOf = async (aheadMs: number): Promise<number[]> => {
     let now = 0;
     let first: string | undefined;
     const texts = await recordings(
       3,
       [],
-      (id) => (now += 1) + (id === (first ??= id) ? aheadMs : 0),
+      (id) => (now += 1) + (id === (first ??= id) ? aheadMs + Math.min(aheadMs, now >> 3, 50) : 0),
     );
     const ofMembers = texts.filter((text) => text.includes('appendEntries'));
     return [...replay(ofMembers)].map(({ at }) => at - aheadMs);
@@ -82,6 +82,6 @@ it('are aligned by their messages if a clock is a minute ahead', async () => {
   const [exact, aligned] = [await timesOf(0), await timesOf(60_000)];
   expect(exact.slice(0, 3)).toEqual([1, 2, 3]);
   expect(Math.max(...aligned.map((at, turn) => Math.abs(at - (exact[turn] ?? 0))))).toBeLessThan(
-    10,
+    100,
   );
 });
