@@ -32,13 +32,9 @@ const maxNamed = 5;
 export function verdictOf(reports: readonly NodeReport[]): string {
   if (reports.length === 0) return 'No node answers: start the nodes, or check their addresses.';
   const newest = newestOf(reports);
-  // One is enough: all nodes have the same state, or wait for the same nodes.
-  const notices = reports
-    .flatMap(({ id, notice }) => (notice ? [`${id} ${notice}.`] : []))
-    .sort()
-    .slice(0, 1);
+  const notices = noticesOf(reports);
   if (newest === null) {
-    if (notices.length > 0) return `No cluster yet: ${notices.join()}`;
+    if (notices.length > 0) return `No cluster yet: ${notices.join(' ')}`;
     return `No cluster yet: add ${named(reports.map(({ id }) => id))} with rxraft add.`;
   }
   const { voters, nonVoters } = newest;
@@ -70,6 +66,15 @@ export function verdictOf(reports: readonly NodeReport[]): string {
   return spare > 0
     ? `Healthy: survives the loss of ${counted(spare, 'more node')}.`
     : 'Works, but the loss of 1 node stops it: run at least 3 nodes.';
+}
+
+/** Each text once: nodes with the same state have the same notice. */
+function noticesOf(reports: readonly NodeReport[]): string[] {
+  const sentences = new Map<string, string>();
+  for (const { id, notice } of [...reports].sort((a, b) => (a.id < b.id ? -1 : 1))) {
+    if (notice && !sentences.has(notice)) sentences.set(notice, `${id} ${notice}.`);
+  }
+  return [...sentences.values()].slice(0, maxNamed);
 }
 
 /** What is wrong with a member while there is a leader, or null. */
