@@ -73,7 +73,7 @@ export {
 } from './position.js';
 export {
   clusterOf,
-  validateConfig as faultOf,
+  validateConfig,
   validateNodeId,
   isJointConsensus,
   isMember,

@@ -66,7 +66,7 @@ export function client(program: Command, name: string, description: string): Com
 const quorum = 'a leader and a majority of the nodes';
 
 /** What a slow request waits for, if not for a quorum. */
-const awaited: Partial<Record<Request['type'], string>> = {
+const waitReasons: Partial<Record<Request['type'], string>> = {
   add: 'the new node to catch up',
   snapshot: 'the snapshot to be on disk',
   transfer: 'another node to take over',
@@ -78,7 +78,7 @@ export async function ask(requested: Request, flags: ClientFlags): Promise<void>
   const waiting = setTimeout(() => {
     if (process.stderr.isTTY)
       process.stderr.write(
-        `Waiting up to ${flags.timeout} s for ${awaited[requested.type] ?? quorum}.\n`,
+        `Waiting up to ${flags.timeout} s for ${waitReasons[requested.type] ?? quorum}.\n`,
       );
   }, 500);
   const { exitCode, value, text } = outcomeOf(requested, await request(requested, options));

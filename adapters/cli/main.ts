@@ -23,7 +23,7 @@ import {
   clusterName,
   nodeOptions,
   originsOf,
-  integerFrom,
+  integerAtLeast,
   positiveInteger,
   startMembers,
 } from './node-options.js';
@@ -158,7 +158,11 @@ function addServerCommands(program: Command): void {
     .option('--alone', 'start a new cluster of one node')
     .option('--discover <domain>', 'start a cluster of the hosts NAME-0, NAME-1, … of this domain')
     .option('--expect <nodes>', 'how many hosts start the cluster of --discover', positiveInteger)
-    .option('--priority <number>', 'the node with the highest one leads (1)', integerFrom(0))
+    .option(
+      '--priority <number>',
+      'prefer nodes of a higher priority as leader (1)',
+      integerAtLeast(0),
+    )
     .option('--record <file>', 'keep the newest events of the node, for replay and the lab')
     .option('--record-values', 'also record keys and values')
     .option('--trace <file>', 'write every protocol event to this file, as lines of JSON')

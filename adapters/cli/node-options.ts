@@ -216,9 +216,9 @@ export function peersOf(text: string): Members {
 }
 
 /** Parses an option. Throws the InvalidArgumentError that commander prints. */
-export const positiveInteger = integerFrom(1);
+export const positiveInteger = integerAtLeast(1);
 
-export function integerFrom(least: number): (text: string) => number {
+export function integerAtLeast(least: number): (text: string) => number {
   return (text) => {
     const number = Number(text);
     if (/^\d+$/.test(text) && number >= least && Number.isSafeInteger(number)) return number;

@@ -38,8 +38,8 @@ export function pack(value: unknown): Uint8Array {
 }
 
 /**
- * The same, but the next call of either function overwrites the bytes. Use it for bytes that are
- * copied at once: each 64 MiB of new buffers cost a full garbage collection.
+ * Like `pack`, but the bytes are valid only until the next `pack` or `packTemporary`. Use it for
+ * bytes that are copied at once: new buffers trigger garbage collections.
  */
 export function packTemporary(value: unknown): Uint8Array {
   const bytes = pack(value);

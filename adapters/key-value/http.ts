@@ -36,7 +36,7 @@ async function replyTo(request: RouteRequest, ask: Ask): Promise<Reply> {
     return malformed('the key: a % must be followed by two hexadecimal digits; % itself is %25');
   }
   const isRead = method === 'GET' || method === 'HEAD';
-  const fault = faultOfQuery(query, isRead ? ['stale'] : ['if', 'if-absent']);
+  const fault = validateQuery(query, isRead ? ['stale'] : ['if', 'if-absent']);
   if (fault !== null) return fault;
   if (isRead) return checkedAsk(ask, { type: 'get', key, stale: query.has('stale') });
   const demand = demandOf(headers, query);
@@ -80,7 +80,7 @@ async function checkedAsk(ask: Ask, request: Request): Promise<Reply> {
   return replyOf(await ask(request));
 }
 
-function faultOfQuery(query: RouteRequest['query'], known: readonly string[]): Reply | null {
+function validateQuery(query: RouteRequest['query'], known: readonly string[]): Reply | null {
   for (const [name, value] of query) {
     if (!known.includes(name)) {
       return malformed(`the query has ${JSON.stringify(name)}: known is ${known.join(', ')}`);

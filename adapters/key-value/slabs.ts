@@ -1,6 +1,6 @@
 /**
  * A slab allocator for the records of the store. With an object for each key, garbage collections
- * would take longer with each key, and trigger elections from about half a million on.
+ * would take longer with each key.
  *
  * A record is `length of the key: 4 bytes, length of the value: 4, key, value`, here and in
  * snapshots.
@@ -12,7 +12,7 @@ export const recordHeadBytes = 8;
 /** A longer record has a page of its own. */
 const pageBytes = 256 << 10;
 
-/** From 1 to below 512. Each doubling has 16 classes, so that at most 1/16 of a slot is unused. */
+/** Returns a class from 1 to 511. Its slots waste less than 8 bytes, or 1/16 of the record. */
 export function sizeClassOf(recordBytes: number): number {
   const shift = Math.max(3, 27 - Math.clz32(recordBytes - 1));
   return 16 * (shift - 3) + ((recordBytes - 1) >>> shift) + 1;
@@ -50,7 +50,7 @@ export class Slab {
     page.set(value, at + recordHeadBytes + key.length);
   }
 
-  /** The last record gets the number of the removed one. */
+  /** Moves the last record into the freed slot. */
   remove(number: number): void {
     this.count -= 1;
     this.pageOf(number).set(this.record(this.count), this.offsetOf(number));

@@ -10,7 +10,7 @@ const version = 1;
 /** A piece is full at this size. */
 const pieceBytes = 256 << 10;
 
-/** A shorter record counts as this many bytes, because it takes as long. */
+/** Short records count as this size, which limits the records per step. */
 const minRecordBytes = 128;
 
 /** The state as it is now: each piece is made when it is taken, while the state changes. */
@@ -23,15 +23,15 @@ export function snapshotPieces(store: SnapshotMap): Iterable<Uint8Array> {
  * because the nodes can have them in different orders.
  */
 export function sumOfChecksums(store: SnapshotMap): Iterable<number> {
-  return sumChecksums(store.freeze().drain());
+  return runningSums(store.freeze().drain());
 }
 
 type Records = readonly Uint8Array[];
 
-function* sumChecksums(shards: Iterable<Records>): Generator<number> {
+function* runningSums(shards: Iterable<Records>): Generator<number> {
   let sum = 0;
   yield sum;
-  for (const records of steps(shards)) {
+  for (const records of groupBySize(shards)) {
     for (const record of records) {
       const key = keyOf(record);
       sum = (sum + crc32(valueOf(record), crc32(key, key.length))) >>> 0;
@@ -41,10 +41,10 @@ function* sumChecksums(shards: Iterable<Records>): Generator<number> {
 }
 
 function* encodePieces(shards: Iterable<Records>): Generator<Uint8Array> {
-  for (const records of steps(shards)) {
-    // Copy all records before the first piece is yielded: then the map can change.
+  for (const records of groupBySize(shards)) {
+    // Copy before yielding: the map can change during a yield.
     const parts = [
-      ...steps(
+      ...groupBySize(
         records.map((record) => [record]),
         2 * pieceBytes,
       ),
@@ -54,7 +54,7 @@ function* encodePieces(shards: Iterable<Records>): Generator<Uint8Array> {
 }
 
 /** Joins the lists until they have this size. */
-function* steps(lists: Iterable<Records>, fullBytes = pieceBytes): Generator<Records> {
+function* groupBySize(lists: Iterable<Records>, fullBytes = pieceBytes): Generator<Records> {
   let step: Uint8Array[] = [];
   let bytes = 0;
   for (const records of lists) {
@@ -78,7 +78,7 @@ export async function readSnapshot(pieces: Pieces): Promise<SnapshotMap> {
 }
 
 function readPiece(store: SnapshotMap, piece: Uint8Array): void {
-  // Parts of a Buffer take longer to make.
+  // `subarray` is slower on a Buffer.
   const bytes = new Uint8Array(piece.buffer, piece.byteOffset, piece.length);
   if (bytes[0] !== version) throw unreadable();
   for (let at = 1; at < bytes.length;) {

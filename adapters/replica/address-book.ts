@@ -109,7 +109,7 @@ export class AddressBook {
   /** Where this node connects to another one. Undefined: unknown. */
   dialAddressOf(id: NodeId): string | undefined {
     const next = this.next.get(id);
-    // The usual case, for each message.
+    // Fast path: this runs for every message.
     if (next !== undefined && next === this.given.get(id)) return next;
     const all = this.addressesOf(id);
     return next !== undefined && all.includes(next) ? next : all[0];

@@ -79,7 +79,7 @@ export interface Application {
   readonly notice?: string | undefined;
 }
 
-/** A recording has only the size of a longer command. */
+/** Longer commands are recorded by size only. */
 const maxDescribedBytes = 4096;
 
 /** The commands of a log entry as texts. */

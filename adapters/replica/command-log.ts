@@ -84,7 +84,7 @@ const maxPooledBytes = 8 << 10;
 
 /**
  * Lets short byte arrays share buffers, because each buffer costs time in each garbage collection.
- * For arrays that are dropped in about the order in which they were made, and are never cloned.
+ * One array in use keeps its whole buffer in memory, and cloning it copies that buffer.
  */
 export class BytePool {
   private buffer = new Uint8Array();
@@ -102,8 +102,8 @@ export class BytePool {
 }
 
 /**
- * For batches in frames of other nodes, which they may alias. Refuses an invalid batch before it
- * is stored, where it would end the node at every start.
+ * Decodes batches from peers. The result may alias the frame.
+ * Refuses an invalid batch before it is stored, where it would end the node at every start.
  */
 export function batchCodec(pool: BytePool): Codec<Uint8Array> {
   return {
@@ -111,8 +111,9 @@ export function batchCodec(pool: BytePool): Codec<Uint8Array> {
     decode: (batch) => {
       unpackBatch(batch);
       // A part would keep its whole frame in memory.
-      const isWholeFrame = batch.length > Math.max(maxPooledBytes, 0.9 * batch.buffer.byteLength);
-      return isWholeFrame ? batch : pool.copy(batch);
+      const fillsMostOfFrame =
+        batch.length > Math.max(maxPooledBytes, 0.9 * batch.buffer.byteLength);
+      return fillsMostOfFrame ? batch : pool.copy(batch);
     },
   };
 }
@@ -185,7 +186,7 @@ export function validateRequestId(id: unknown): string | null {
 /** Three numbers of eight bytes. */
 const numberedIdBytes = 24;
 
-/** Converts all ids: a DataView for each would cost more than the rest of a command. */
+/** A scratch buffer for all ids: a DataView per id is slow. */
 const idBytes = new Uint8Array(numberedIdBytes);
 const idNumbers = new DataView(idBytes.buffer);
 

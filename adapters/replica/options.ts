@@ -180,7 +180,7 @@ export interface NodeOptions<S = Bytes> {
   readonly application: Application;
   /** For the bytes of log entries. Default: each has its own buffer. */
   readonly pool?: BytePool;
-  /** A leader that stops follows the next one for this long, as a part of its quorum. Default 0. */
+  /** A stopping leader stays a follower this long, so that the next one has a quorum. Default 0. */
   readonly followAfterHandOverMs?: number;
   /**
    * The voters of a new cluster, the same on each of them: see `raft`. `[]` on a node that will be

@@ -116,7 +116,7 @@ function reasonText(reason: string): string {
     return 'its certificate is not for this id. Start each node with its own --certs';
   }
   if (reason === 'version') {
-    return `this node speaks protocol ${protocolVersion}, and the other can't. Upgrade the older`;
+    return `the other node does not support protocol ${protocolVersion}. Upgrade the older node`;
   }
   if (reason !== 'initialVoters') return reason;
   return 'its initial members differ. Start all nodes of a new cluster with the same --peers';

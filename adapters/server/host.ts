@@ -42,7 +42,7 @@ import { NodeMetrics } from './monitoring/metrics.js';
 import type { Meter } from './monitoring/open-telemetry.js';
 import { unreadinessOf } from './monitoring/readiness.js';
 import { verdictOf } from './monitoring/verdict.js';
-import type { Describe } from './security/audit.js';
+import type { AuditLabels } from './security/audit.js';
 import type { Authorize } from './security/rights.js';
 import type { SecurityOptions } from './security/security.js';
 import { Security } from './security/security.js';
@@ -75,7 +75,7 @@ export interface HostOptions
   /** Checks requests of clients, beside their roles. Default: the role is enough. */
   readonly authorize?: Authorize | undefined;
   /** Names requests in the audit log. Default: by their type. */
-  readonly describe?: Describe | undefined;
+  readonly describe?: AuditLabels | undefined;
   /** HTTP paths of the application. */
   readonly route?: ((node: HostedNode) => Route) | undefined;
   /** Answers the put and get requests of the dashboard. */
@@ -83,7 +83,7 @@ export interface HostOptions
     ((request: PageRequest, node: HostedNode, who: Identity) => Promise<PageAnswer>) | undefined;
   /** Handles HTTP requests for all other paths. */
   readonly onRequest?: OnRequest | undefined;
-  /** The limit for sending a snapshot to another node. Default 64 MiB. */
+  /** The limit for sending a snapshot to another node. Default 64 MiB per second. */
   readonly maxSnapshotBytesPerSecond?: number;
   /** Gets the metrics of this node. */
   readonly meter?: Meter | undefined;
@@ -119,7 +119,7 @@ export class HostedNode {
   /** The verdict in progress, which concurrent requests share. */
   private verdict: Promise<string> | null = null;
   /** Why the node does not take part yet. Null: it does. */
-  private waiting: string | null = 'is starting';
+  private startupNotice: string | null = 'is starting';
   private startIndex: LogIndex = 0;
   private snapshots: SnapshotStore<SnapshotFile> | null = null;
 
@@ -153,7 +153,8 @@ export class HostedNode {
     const notice = (): string | undefined => {
       const { snapshotFault: fault } = this.node.tracker.current;
       return (
-        this.waiting ?? (fault === null ? application.notice : `can't take snapshots: ${fault}`)
+        this.startupNotice ??
+        (fault === null ? application.notice : `can't take snapshots: ${fault}`)
       );
     };
     const forward = (leader: NodeId) => {
@@ -212,7 +213,8 @@ export class HostedNode {
       ask: (each, request, timeoutMs) =>
         askNode(each, request, timeoutMs, this.cluster, tls?.dial()),
       onEvent: (event) => {
-        if (event.type === 'waitingForNodes') this.waiting = describeEvent(event, 'its folder');
+        if (event.type === 'waitingForNodes')
+          this.startupNotice = describeEvent(event, 'its folder');
         onEvent?.(event);
       },
     });
@@ -263,9 +265,9 @@ export class HostedNode {
     this.cluster = cluster;
     const store = await this.diskCheck.open();
     if (store === null) return null;
-    this.waiting = null;
+    this.startupNotice = null;
     const { recovered } = store;
-    // By then the core has the entries. The store would keep them in memory after a snapshot.
+    // Release the recovered entries after the first apply: the core has them by then.
     const applied$ = this.node.tracker.applied$.pipe(take(1));
     applied$.subscribe(() => Object.assign(recovered, { entries: null }));
     this.startIndex = recovered.snapshot?.position.index ?? 0;

@@ -93,8 +93,8 @@ export interface ReplicaOptions<State, Command, Result>
   /**
    * Handles HTTP requests, except for `/livez`, `/readyz`, `/health`, `/ready`, `/status`,
    * `/metrics` and `/dashboard/`. With `certs`, only those of clients that have a certificate or a
-   * token, and of the role `read` only GET and HEAD. `authorize` and the audit log don't see these
-   * requests: check `who`, the third parameter. Default: the dashboard is also at `/`.
+   * token. The role `read` may send only GET and HEAD. `authorize` and the audit log don't see
+   * these requests: check `who`, the third parameter. Default: the dashboard is also at `/`.
    */
   readonly onRequest?: OnRequest;
   /** Names a command in the audit log. Leave out its values. Default: `dispatch`. */
@@ -116,7 +116,7 @@ export interface ReplicaOptions<State, Command, Result>
    * it accepts only such commands, and refuses others with a StateFull. Default: none is accepted.
    */
   readonly shrinksState?: (command: Command) => boolean;
-  /** The limit for sending a snapshot to another node. Default 64 MiB. */
+  /** The limit for sending a snapshot to another node. Default 64 MiB per second. */
   readonly maxSnapshotBytesPerSecond?: number;
   /**
    * A meter of OpenTelemetry, such as `metrics.getMeter('rxraft')`. It gets all that `/metrics`

@@ -120,7 +120,7 @@ export class Recorder {
     this.isStateDue = this.characters > (this.options.stateEvery ?? 4 << 20);
   };
 
-  /** Converting many turns together takes less time than converting each at once. */
+  /** Runs at the flush, because converting in bulk is faster. */
   private convert({ at, inputs: given, outcome }: Turn): RecordedTurn {
     const inputs = given.map((input) => withoutValues(input, this.sizeOf));
     if (outcome instanceof Error) return { at, inputs, error: outcome.message };

@@ -5,7 +5,7 @@ import { sameConfig } from '../../lib/cluster-config.js';
 import type { ClusterConfig } from '../../lib/index.js';
 import {
   clusterOf,
-  faultOf,
+  validateConfig,
   toFinalConfig,
   toJointConsensus,
   uniqueNodes,
@@ -28,7 +28,7 @@ describe('toJointConsensus', () => {
       );
       const rest = nonVoters.filter((id) => !newVoters.includes(id));
       expect(sameConfig(joint, { voters: old, newVoters, nonVoters: rest })).toBe(true);
-      expect(faultOf(joint)).toBeNull();
+      expect(validateConfig(joint)).toBeNull();
       expect(toFinalConfig(joint)).toEqual({ ...joint, voters: joint.newVoters, newVoters: [] });
       expect(uniqueNodes(joint)).toEqual(
         ids.filter((id) => [...old, ...newVoters, ...rest].includes(id)),
@@ -48,7 +48,7 @@ describe('a configuration is invalid with', () => {
     ['a new voter that is also a non-voter', { newVoters: ['b'], nonVoters: ['b'] }, /"b" is both/],
     ['an invalid id', { voters: [''] }, /"" is no node id/],
   ])('%s', (_, wrong, reason) => {
-    expect(faultOf({ ...clusterOf(['a']), ...wrong })).toMatch(reason);
+    expect(validateConfig({ ...clusterOf(['a']), ...wrong })).toMatch(reason);
   });
 });
 

@@ -22,8 +22,8 @@ import { peerPath } from './connection.js';
 import type { LinkSettings } from './options.js';
 
 /**
- * A hello has the newest version of its sender, and the welcome the version that both nodes use:
- * the lower one. So later versions must keep the fields of the hello, and may only add to its end.
+ * The hello carries the sender's newest version, and the welcome the lower of the two nodes'. So
+ * later versions must keep the fields of the hello, and may only add to its end.
  */
 export const protocolVersion = 2;
 

@@ -11,8 +11,8 @@ import { isFailure } from '../../rpc/protocol.js';
 import type { TraceFile } from '../../trace/file.js';
 import { traceFile } from '../../trace/file.js';
 
-/** The words of an application for the audit log. They must not contain values. */
-export interface Describe {
+/** Describes requests and results for the audit log, without values. */
+export interface AuditLabels {
   /** What a command or query is about, such as `put color`. */
   readonly request: (request: NodeRequest) => string;
   /** The outcome of a command, such as `conflict`. Default: `done`. */
@@ -22,12 +22,12 @@ export interface Describe {
 export interface AuditOptions {
   /** Lines are appended. The newest 256 MiB are kept, half of them in `<path>.1`. */
   readonly path: string;
-  readonly describe: Describe | undefined;
+  readonly describe: AuditLabels | undefined;
   readonly onEnded: (cause: Error) => void;
 }
 
 /** The requests that change something, or copy all data. */
-const changes: readonly NodeRequest['type'][] = [
+const audited: readonly NodeRequest['type'][] = [
   ...(['dispatch', 'add', 'remove', 'changeVoters', 'transfer', 'snapshot', 'backup'] as const),
 ];
 
@@ -54,7 +54,7 @@ export class AuditLog {
 
   record(who: Identity, request: NodeRequest, answer: NodeAnswer | Failure | null): void {
     const outcome = answer === null ? 'begun' : outcomeOf(answer, this.options.describe);
-    if (!changes.includes(request.type) && outcome !== 'forbidden') return;
+    if (!audited.includes(request.type) && outcome !== 'forbidden') return;
     const { name, role, address: from } = who;
     if (outcome === 'forbidden' && !this.mayLogRefusal(name)) return;
     const what = this.describe(request).slice(0, maxLength);
@@ -109,7 +109,7 @@ export class AuditLog {
 }
 
 /** `done`, `unknown`, or why it was refused. */
-function outcomeOf(answer: NodeAnswer | Failure, describe?: Describe): string {
+function outcomeOf(answer: NodeAnswer | Failure, describe?: AuditLabels): string {
   if (answer.type === 'result') return describe?.result?.(answer.result) ?? 'done';
   if (!isFailure(answer)) return answer.type === 'changeRefused' ? answer.reason : 'done';
   return answer.type === 'refused' ? answer.reason : 'unknown';

@@ -13,7 +13,7 @@ import { anonymous } from '../../rpc/identity.js';
 import type { Failure } from '../../rpc/protocol.js';
 import type { Reply } from '../reply.js';
 import type { Target } from '../request.js';
-import type { Describe } from './audit.js';
+import type { AuditLabels } from './audit.js';
 import { AuditLog } from './audit.js';
 import { Certificates } from './certificates.js';
 import { Logins } from './login.js';
@@ -42,7 +42,7 @@ export interface SecurityRules {
   readonly id: NodeId;
   readonly port: number;
   readonly authorize: Authorize | undefined;
-  readonly describe: Describe | undefined;
+  readonly describe: AuditLabels | undefined;
   readonly onEvent: (event: SecurityEvent) => void;
 }
 
@@ -125,7 +125,7 @@ export class Security {
     return text === null ? null : { type: 'refused', reason: 'forbidden', text };
   }
 
-  /** Writes a request to the audit log, when it has been answered. Null: its answers begin. */
+  /** Writes a request to the audit log, when it has been answered. Null: a stream starts. */
   record(who: Identity, request: NodeRequest, answer: Promise<NodeAnswer | Failure | null>): void {
     const { audit } = this;
     if (audit !== undefined) void answer.then((each) => audit.record(who, request, each));

@@ -29,7 +29,7 @@ import type { Codec } from '../../codec/values.js';
 import { byteCodec, DecodeError, valueCodec } from '../../codec/values.js';
 import type { Identity } from '../records.js';
 
-/** Stands for a complete snapshot, and is the same on all nodes. */
+/** Stands for a complete snapshot, and is the same on each node that receives it. */
 export interface SnapshotFile {
   /** SHA-256 over all pieces with their lengths, in hexadecimal. */
   readonly digest: string;
