@@ -111,7 +111,10 @@ export const dispatchPart: Part = {
   run: (context) => {
     const replicas: Start = async (folder) => {
       const cluster = await rxraftCluster(folder, 'dispatch', { program: programs.replica });
-      return { ...cluster, load: (load) => cluster.load({ ...load, work: 'dispatch' }) };
+      return {
+        ...cluster,
+        load: (load) => cluster.load({ ...load, work: 'dispatch', seconds: load.seconds || 1 }),
+      };
     };
     const cases = [1, 64].map((clients) => withClients(clients, { put: { perSecond: 0.8 } }));
     return compare(
@@ -161,6 +164,7 @@ function compare(
         const contender = await start(folder, context);
         if (contender === null) continue;
         contenders.push(contender);
+        await contender.load({ ...smallValues, work: 'fill', clients: 64, seconds: 0 });
         // V8 compiles code that runs once per batch late.
         progress(`${contender.name} warms up`);
         const seconds = 2.5 * effort.warmUp * effort.share;

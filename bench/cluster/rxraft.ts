@@ -5,7 +5,6 @@ import { fileURLToPath } from 'node:url';
 import { keyValueProtocol } from '../../adapters/key-value/protocol.js';
 import { connect } from '../../adapters/rpc/node-connection.js';
 import type { RaftContender } from './contender.js';
-import type { Load, Measured } from './load.js';
 import { runLoad } from './load.js';
 import type { NodeProcess } from './node-process.js';
 import { catchUp, eventually, freeAddresses, nodeProcess } from './node-process.js';
@@ -100,7 +99,7 @@ export async function rxraftCluster(
         return nodes.map((node) => node.process);
       },
       folders: nodes.map(({ id }) => join(folder, id)),
-      load: (load) => loadWithRetries(nodes, load),
+      load: async (load) => runLoad((await leaderOf(nodes)).address, load),
       term: async () => (await statusOf((await leaderOf(nodes)).address))?.term ?? NaN,
       snapshot: async () => {
         const answer = await askOnce((await leaderOf(nodes)).address, 'snapshot');
@@ -136,18 +135,3 @@ async function restartFollower(
   );
   return performance.now() - begin;
 }
-
-/** Repeats the load if it fails, because the leader may change on a busy machine. */
-async function loadWithRetries(nodes: readonly RxraftNode[], load: Load): Promise<Measured> {
-  for (let attempt = 1; ; attempt += 1) {
-    const leader = await leaderOf(nodes);
-    try {
-      return await runLoad(leader.address, load);
-    } catch (error) {
-      // A repetition would hide the pause that the part `size` is to find.
-      if (attempt === maxAttempts || ['fill', 'paced'].includes(load.work)) throw error;
-    }
-  }
-}
-
-const maxAttempts = 5;

@@ -93,8 +93,8 @@ async function measure(
   const more = {
     'p50 ms': p50Ms,
     'longest ms': longestMs,
-    ...(snapshot && { snapshots, 'pause ms': await longestPauseMs(cluster) }),
-    'memory MB': Math.max(...cluster.processes.map(({ pid }) => memoryMB(pid))),
+    ...(snapshot && { snapshots, 'longest turn, CPU ms': await longestPauseMs(cluster) }),
+    'peak memory MB': Math.max(...cluster.processes.map(({ pid }) => memoryMB(pid))),
     'disk MB': Math.max(...cluster.folders.map(diskMB)),
   };
   progress(`${name}: restart and catch-up`);
@@ -137,7 +137,7 @@ function diskMB(folder: string): number {
 /** NaN where the system does not tell. */
 function memoryMB(pid: number): number {
   try {
-    const [, kB] = /VmRSS:\s*(\d+)/.exec(readFileSync(`/proc/${pid}/status`, 'utf8')) ?? [];
+    const [, kB] = /VmHWM:\s*(\d+)/.exec(readFileSync(`/proc/${pid}/status`, 'utf8')) ?? [];
     return (Number(kB) * 1024) / 1e6;
   } catch {
     return NaN;
