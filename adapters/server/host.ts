@@ -313,8 +313,9 @@ export class HostedNode {
     const { id, origins = [], hosts = [], listen } = this.options;
     const { route, onRequest, onPageRequest } = this.options;
     const { node } = this;
+    const { handshakes, identify, login, tls } = this.security;
+    if (tls !== undefined) handshakes.protect(server);
     this.sockets = limitConnections(server);
-    const { identify, login } = this.security;
     const addresses = (): string[] => [listen, ...hosts, ...Object.values(node.status().members)];
     const access = { origins, addresses, isSecure: this.security.tls !== undefined };
     const { tracker } = node;
@@ -328,6 +329,7 @@ export class HostedNode {
           route: route?.(this),
           status: () => node.status(),
         },
+        isKnown: ({ socket }) => handshakes.isKnown(socket),
         verdict: () => (this.verdict ??= this.askMembers().finally(() => (this.verdict = null))),
         metrics: () => this.metrics.text(),
         unreadiness: () =>

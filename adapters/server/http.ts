@@ -70,6 +70,8 @@ export interface HttpLimits {
 export interface HttpOptions extends AccessRules {
   /** Who sends a request. Null: only health checks are answered. Default: anybody. */
   readonly identify?: (request: IncomingMessage) => Identity | null;
+  /** Whether any client has authenticated from the address of a request. Default: true. */
+  readonly isKnown?: (request: IncomingMessage) => boolean;
   /** Replies to a browser that logs in. Null: the path is another one. */
   readonly login?: (request: IncomingMessage, target: Target) => Reply | null;
   readonly status: () => NodeStatus;
@@ -144,6 +146,8 @@ class HttpHandler {
     }
     const { identify = () => anonymous() } = this.options;
     const who = identify(request);
+    // Each further request needs a new handshake, and those are limited: see `HandshakeLimit`.
+    if (who === null && this.options.isKnown?.(request) === false) response.shouldKeepAlive = false;
     const client = clientOf(who ?? anonymous(), socket);
     let reserved = 0;
     let isClosed = false;

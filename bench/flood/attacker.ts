@@ -2,16 +2,13 @@
  * Floods nodes on this machine without a certificate, from 127.0.0.2, which needs Linux. Each
  * connection is opened again when it was closed.
  *
- *     node attacker.js <seconds> <port> <port> …
+ *     node attacker.js <number of the flood> <seconds> <port> <port> …
  */
 import { connect } from 'node:net';
-import { setPriority } from 'node:os';
 import { connect as connectTls, createSecureContext } from 'node:tls';
 
-const [seconds = 0, ...ports] = process.argv.slice(2).map(Number);
+const [flood = 0, seconds = 0, ...ports] = process.argv.slice(2).map(Number);
 
-// A real attacker has another machine, and takes no CPU time from the nodes for itself.
-setPriority(19);
 setTimeout(() => process.exit(), seconds * 1000);
 
 const head = (line: string, ...headers: string[]): string =>
@@ -46,6 +43,5 @@ function attack(port: number, request: string | null): void {
   socket.on('close', () => attack(port, request));
 }
 
-for (const [count, request] of floods) {
-  for (let at = 0; at < count; at += 1) attack(ports[at % ports.length] ?? 0, request);
-}
+const [count, request] = floods[flood] ?? [0, null];
+for (let at = 0; at < count; at += 1) attack(ports[at % ports.length] ?? 0, request);

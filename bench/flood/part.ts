@@ -46,13 +46,22 @@ async function measure(folder: string, { effort, progress }: Context): Promise<R
     await p99Of(10);
     const usual = await p99Of(seconds);
     const ports = nodes.map((node) => node.address.replace(/.*:/, ''));
-    processes.push(
-      nodeProcess(process.execPath, [attacker, `${2 * effort.rounds * seconds}`, ...ports]),
-    );
+    // One process for each flood: a single one would be too slow to do harm.
+    for (const flood of '01234') {
+      processes.push(
+        nodeProcess(process.execPath, [
+          attacker,
+          flood,
+          `${2 * effort.rounds * seconds}`,
+          ...ports,
+        ]),
+      );
+    }
+    const ends = processes.map(({ ended }) => ended.then(() => NaN));
     const flooded: number[] = [];
     while (flooded.length < effort.rounds) {
       progress(`round ${flooded.length + 1} of ${effort.rounds}`);
-      flooded.push(await p99Of(seconds));
+      flooded.push(await Promise.race([p99Of(seconds), ...ends]));
     }
     const more = {
       'worst round, ms': Math.max(...flooded),

@@ -675,3 +675,11 @@ it('the handler of a program gets the client, and only reads of the role read', 
   expect(String((await ask('GET', '/orders')).body)).toBe('web');
   expect(await ask('POST', '/orders')).toMatchObject({ status: 403, reason: 'forbidden' });
 });
+
+it.each([
+  [false, 'close'],
+  [true, 'keep-alive'],
+])('a client without a name, from a known address (%s), gets %s', async (isKnown, connection) => {
+  await open(undefined, { identify: () => null, isKnown: () => isKnown });
+  expect(await ask('GET', '/kv/a')).toMatchObject({ status: 401, headers: { connection } });
+});

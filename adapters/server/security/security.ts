@@ -16,6 +16,7 @@ import type { Target } from '../request.js';
 import type { AuditLabels } from './audit.js';
 import { AuditLog } from './audit.js';
 import { Certificates } from './certificates.js';
+import { HandshakeLimit } from './handshake-limit.js';
 import { Logins } from './login.js';
 import type { Authorize } from './rights.js';
 import { refuseRequest } from './rights.js';
@@ -63,6 +64,7 @@ const warningDays = 30;
 export class Security {
   /** Undefined: connections are not encrypted, and all clients have all rights. */
   readonly tls: Certificates | undefined;
+  readonly handshakes = new HandshakeLimit();
   private readonly tokens: Tokens | undefined;
   private readonly logins: Logins | undefined;
   private readonly audit: AuditLog | undefined;
@@ -99,7 +101,10 @@ export class Security {
     if (who === null) return null;
     const { connections } = this;
     const { socket } = request;
-    if (!connections.has(socket)) socket.once('close', () => connections.delete(socket));
+    if (!connections.has(socket)) {
+      socket.once('close', () => connections.delete(socket));
+      this.handshakes.onAuthenticated(socket);
+    }
     connections.set(socket, { request, who });
     return who;
   };

@@ -413,6 +413,17 @@ it('ends the connections of an authority that is not trusted any more', async ()
   }
 });
 
+it('a new address can open more connections at once than it could without a certificate', async () => {
+  await alone();
+  const options = { tls: tlsOf('writer'), connectTimeoutMs: 20_000 };
+  const opening = Array.from({ length: 80 }, () =>
+    connect(nodes['a'] ?? '', nodeProtocol(), options),
+  );
+  const clients = await Promise.all(opening);
+  open.push(...clients);
+  expect(clients.every(({ isOpen }) => isOpen)).toBe(true);
+});
+
 describe('the audit log', () => {
   it('has who has asked for which change, and its outcome, but no values', async () => {
     const path = join(folder, 'audit');
