@@ -226,8 +226,9 @@ export class SnapshotConnection<S> {
   private async finish(): Promise<ReceivedSnapshot<S>> {
     const { download, snapshots } = this.receiver;
     if (download === null || this.header === null) throw new DecodeError('no snapshot');
-    this.receiver.download = null;
+    // If this fails, `receive` deletes the pieces.
     const data = await download.writer.finish();
+    this.receiver.download = null;
     if (snapshots.describe(data).digest !== download.digest) {
       throw new DecodeError('a wrong digest');
     }
