@@ -86,10 +86,10 @@ export class AddressBook {
     return this.announced.get(this.options.id);
   }
 
-  /** Reads the log as it was on disk at the start. */
-  readLog(log: LogEntries<Uint8Array> | null): void {
+  /** Reads the log as it was on disk at the start. `before`: the addresses in its snapshot. */
+  readLog(log: LogEntries<Uint8Array> | null, before?: ReadonlyMap<NodeId, string>): void {
     if (log === null) return;
-    const addresses = new Map<NodeId, string | null>();
+    const addresses = new Map<NodeId, string | null>(before);
     for (const { entry } of positionedEntries(log)) {
       if (entry.type !== 'command' || !mayHaveAddresses(entry.command)) continue;
       for (const item of unpackBatch(entry.command)) {
@@ -116,7 +116,7 @@ export class AddressBook {
   }
 
   /** The addresses that a node may have, in the order in which they are tried. */
-  private addressesOf(id: NodeId): string[] {
+  addressesOf(id: NodeId): string[] {
     const given = this.given.get(id);
     const logged = this.loggedOf(id);
     const reported = this.reported.get(id);

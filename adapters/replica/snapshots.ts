@@ -1,11 +1,12 @@
 /** Snapshots of the replicated state: saved and loaded piece by piece, and taken on request. */
 import { BehaviorSubject, first, firstValueFrom, map, pipe, race, skip, Subject, tap } from 'rxjs';
-import type { LogIndex } from '../../lib/position.js';
+import type { LogIndex, NodeId } from '../../lib/position.js';
 import type { SnapshotStore } from '../codec/snapshot-store.js';
 import { writeSnapshot } from '../codec/snapshot-store.js';
 import { errorMessage, NotApplied, OutcomeUnknown } from '../errors.js';
 import type { StateMachine } from '../state-machine/state-machine.js';
 import type { Store } from '../storage/store.js';
+import type { ReplicaStore } from './options.js';
 import type { ReplicatedState } from './replicated-state.js';
 import { headOf } from './replicated-state.js';
 
@@ -100,6 +101,18 @@ export function checkedSnapshots<S>(store: SnapshotStore<S>): SnapshotStore<S> {
     read: (snapshot, from) => store.read(snapshot, from),
     describe: (snapshot) => store.describe(snapshot),
   };
+}
+
+/** Reads the addresses of the members from the snapshot of a store, without loading the state. */
+export async function savedAddresses<S>(store: ReplicaStore<S>): Promise<Map<NodeId, string>> {
+  const { snapshot } = store.recovered;
+  try {
+    const pieces = snapshot === null ? [] : store.snapshots.read(snapshot.data);
+    for await (const piece of pieces) return headOf(piece).addresses;
+  } catch {
+    // The node ends with this error when it loads the snapshot.
+  }
+  return new Map();
 }
 
 export interface SnapshotsOptions<C, S> {

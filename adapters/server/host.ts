@@ -19,7 +19,7 @@ import type { NodeOptions, ReplicaStore } from '../replica/options.js';
 import { ReplicaNode } from '../replica/node.js';
 import type { NodeAnswer, NodeRequest, NodeStatus } from '../replica/protocol.js';
 import { nodeProtocol } from '../replica/protocol.js';
-import { checkedSnapshots } from '../replica/snapshots.js';
+import { checkedSnapshots, savedAddresses } from '../replica/snapshots.js';
 import type { Identity } from '../rpc/identity.js';
 import { connect } from '../rpc/node-connection.js';
 import type { Failure } from '../rpc/protocol.js';
@@ -291,7 +291,7 @@ export class HostedNode {
       const text = `${JSON.stringify(missing)} has no address: add it to nodes`;
       throw new ConfigError('initialVoters', text);
     }
-    this.node.addresses.readLog(recovered.entries);
+    this.node.addresses.readLog(recovered.entries, await savedAddresses(store));
     if (this.snapshots === null) onEvent?.({ type: 'listening', address });
     this.snapshots = snapshots;
     return store;
@@ -300,8 +300,13 @@ export class HostedNode {
   private otherNodes(): ReadonlyMap<string, NodeId | null> {
     const { id, listen, nodes, initialVoters } = this.options;
     const others = new Map<string, NodeId | null>();
-    for (const address of this.contacts) others.set(address, null);
-    for (const each of [...this.node.addresses.known, ...initialVoters]) {
+    const { addresses } = this.node;
+    // A node that has moved must be asked, too: it may know that this disk is an older copy.
+    const possible = addresses.known.flatMap((each) =>
+      each === id ? [] : addresses.addressesOf(each),
+    );
+    for (const address of [...this.contacts, ...possible]) others.set(address, null);
+    for (const each of [...addresses.known, ...initialVoters]) {
       const address = each === id ? undefined : this.addressOf(each);
       if (address !== undefined) others.set(address, each);
     }
