@@ -113,8 +113,17 @@ export class Nemesis<State, Command, Result> {
       this.needed.set(member.id, last.index);
       this.note(member.id, 'R', `has an empty disk, and needs the entries up to ${last.index}`);
       member.replaceDisk(last);
+      if (profile.events.includes('timeout')) this.timeOutWhileBehind(member);
     };
     retry();
+  }
+
+  /** As soon as the node has a part of its log again. Few random timeouts hit that moment. */
+  private timeOutWhileBehind(member: SimulatedMember<State, Command>): void {
+    const { time, profile, checker, decisions } = this.world;
+    if (decisions.faultsEnded) return;
+    if (checker.view(member.id).log.lastIndex > 0) this.inject(member, 'timedOut');
+    else time.after(profile.latencyMs, () => this.timeOutWhileBehind(member));
   }
 
   /** Any node, and often a leader, because its faults reveal most. */

@@ -104,7 +104,7 @@ export class Member<State, Command, Result> {
   replaceDisk(lostPosition: LogPosition): void {
     this.isDiskLost = false;
     this.parts.replaceDisk?.(this.id, lostPosition);
-    this.world.checker.onReplaced(this.id, lostPosition.term);
+    this.world.checker.onReplaced(this.id, lostPosition);
     this.start();
   }
 

@@ -7,7 +7,7 @@
  * - (5) commit and applied indexes never go back, (6) terms never go back, one vote per term
  * - (7) committed entries are durable on a quorum, (8) messages wait for what they depend on
  * - (9) a leader only appends to its log, (10) the configuration is the latest in the log
- * - (11) elections begin with a pre-vote
+ * - (11) elections begin with a pre-vote, (G11) no vote for a log without the entries of a lost disk
  * - (S) the store keeps what it acknowledged, (H) correct nodes never send invalid messages,
  *   (R) messages keep to the limits
  */
@@ -83,10 +83,10 @@ export class InvariantChecker {
     this.hold(found, `(S) the store of ${id} lost an acknowledged write`);
   }
 
-  /** The node has lost its disk, and starts on an empty one in this term. */
-  onReplaced(id: string, term: number): void {
-    this.view(id).replaceDisk(term);
-    this.messages.onReplaced(id);
+  /** The node has lost its disk, and starts on an empty one. `lostPosition`: see `Recovered`. */
+  onReplaced(id: string, lostPosition: LogPosition): void {
+    this.view(id).replaceDisk(lostPosition.term);
+    this.messages.onReplaced(id, lostPosition);
   }
 
   onEnd(id: string): void {

@@ -1,6 +1,7 @@
 /** Checks messages: each depends on durable state only, and none exceeds the limits. */
 import type { Limits, LogPosition, Message } from '../../../../lib/index.js';
 import { isVoter, noCluster } from '../../../../lib/cluster-config.js';
+import { comparePositions, origin } from '../../../../lib/position.js';
 import type { CommitChecker } from './commits.js';
 import { isQuorum } from './commits.js';
 import type { NodeView } from './node-view.js';
@@ -12,6 +13,10 @@ export class MessageChecker {
   private readonly grants = new Map<string, string>();
   /** Durable terms by node. */
   private readonly terms = new Map<string, number>();
+  /** By node: an entry that is newer than all on the disk that it has lost. */
+  private readonly lostPositions = new Map<string, LogPosition>();
+  /** The last entries of candidates, by node and term. */
+  private readonly candidacies = new Map<string, LogPosition>();
 
   constructor(
     private readonly limits: Partial<Limits>,
@@ -20,7 +25,8 @@ export class MessageChecker {
   ) {}
 
   /** With its disk, a node has lost its votes. */
-  onReplaced(id: string): void {
+  onReplaced(id: string, lostPosition: LogPosition): void {
+    this.lostPositions.set(id, lostPosition);
     this.terms.delete(id);
     for (const votes of [this.votes, this.grants]) {
       for (const key of votes.keys()) if (key.startsWith(`${id}/`)) votes.delete(key);
@@ -51,6 +57,7 @@ export class MessageChecker {
     this.hold(term === disk.currentTerm, `(8) ${id} sends a term that is not durable`);
     switch (message.type) {
       case 'preVoteCall':
+        this.checkLostEntries(id, message.lastPosition);
         view.preVoteRound = message.round;
         view.preVotes.clear();
         return;
@@ -58,6 +65,8 @@ export class MessageChecker {
         this.hold(view.role !== 'leader', `(11) leader ${id} would vote for another node`);
         return;
       case 'requestVoteCall':
+        this.checkLostEntries(id, message.lastPosition);
+        this.candidacies.set(`${id}/${term}`, message.lastPosition);
         this.hold(disk.votedFor === id, `(8) ${id} requests votes before its own vote is durable`);
         this.hold(
           !message.isTransfer || view.timeoutNowTerm === term - 1,
@@ -93,6 +102,13 @@ export class MessageChecker {
     const known = this.grants.get(key) ?? candidate;
     this.hold(known === candidate, `(6) ${id} grants two votes in term ${term}`);
     this.grants.set(key, candidate);
+    this.checkLostEntries(id, this.candidacies.get(`${candidate}/${term}`) ?? origin);
+  }
+
+  /** A node votes for a log, also its own, only if that has all that it may have acknowledged. */
+  private checkLostEntries(id: string, last: LogPosition): void {
+    const hasThem = comparePositions(last, this.lostPositions.get(id) ?? origin) >= 0;
+    this.hold(hasThem, `(G11) ${id} supports a log without the entries of its lost disk`);
   }
 
   private onCall(
