@@ -6,7 +6,10 @@ import { defineConfig } from 'vitest/config';
 import { chromium } from './marble-tests/browser/chromium.js';
 
 /** Suites that use processes or browsers, or take long. Each is a folder. `--mode` selects one. */
-const slowSuites = ['cluster', 'chaos', 'evidence', 'browser', 'fuzz', 'package', 'mutants'];
+const slowSuites = [
+  ...['cluster', 'chaos', 'evidence', 'browser', 'fuzz', 'package'],
+  ...['mutants', 'deployment'],
+];
 
 const source = (file: string): string => fileURLToPath(new URL(file, import.meta.url));
 

@@ -1,0 +1,181 @@
+/** What operators do to a cluster under load. Each change begins with three nodes that work. */
+import type { Cluster, Member } from './cluster.js';
+import { Folder } from './files.js';
+
+function shuffled(cluster: Cluster): readonly [Member, Member, Member] {
+  const first = cluster.any();
+  const second = cluster.any(first);
+  return [first, second, cluster.any(first, second)];
+}
+
+/** Sometimes from a snapshot, and sometimes from the log. */
+async function restart(cluster: Cluster, ...members: readonly Member[]): Promise<void> {
+  if (cluster.random.chance(0.4)) await cluster.ask({ type: 'snapshot' }, ...members);
+  await cluster.down(...members);
+  await cluster.wait(cluster.random.oneOf(0, 100, 1500));
+  await cluster.recover();
+}
+
+/** One node after the other, with a roll-back before the switch, and one that is too late. */
+async function upgrade(cluster: Cluster): Promise<void> {
+  const [first, second, last] = shuffled(cluster);
+  const [old, next] = [first.version, first.version + 1];
+  const deploy = (member: Member, version: number): Promise<void> => {
+    member.version = version;
+    return restart(cluster, member);
+  };
+  await deploy(first, next);
+  await deploy(second, next);
+  await deploy(last, old);
+  await deploy(first, old);
+  await deploy(last, next);
+  await deploy(first, next);
+  await activated(cluster);
+  if (cluster.random.chance(0.5)) await cluster.ask({ type: 'snapshot' }, first);
+  await cluster.down(first);
+  first.version = old;
+  cluster.start(first);
+  first.expectedError = new RegExp(`needs version ${next}`);
+  await cluster.ended(first);
+  first.version = next;
+  await restart(cluster, second, last);
+}
+
+/** All nodes at once, first with a `migrate` that throws. They apply the old log again. */
+async function upgradeAll(cluster: Cluster): Promise<void> {
+  const { members } = cluster;
+  const migrate = (state: { readonly count: number; readonly inner: { version: number } }) => {
+    if (state.count > 0) throw new Error('a bug');
+    return { ...state, inner: { ...state.inner, version: state.inner.version + 1 } } as never;
+  };
+  await cluster.down(...members);
+  for (const member of members) {
+    member.version += 1;
+    cluster.start(member, { migrate });
+  }
+  await cluster.wait(2500);
+  await restart(cluster, ...members);
+  await activated(cluster);
+}
+
+function activated(cluster: Cluster): Promise<void> {
+  const isActive = ({ status, version }: Member): boolean => status?.version === version;
+  return cluster.until('the new version is active', () => cluster.members.every(isActive));
+}
+
+function giveNewAddress(member: Member): void {
+  const address = member.address.replace(/\d+$/, (port) => `${Number(port) + 1}`);
+  member.nodes = { ...member.nodes, [member.id]: address };
+}
+
+/** Another node must lead: a leader does not log its own first move, which its options have. */
+async function logAddress(cluster: Cluster, moved: Member): Promise<void> {
+  await cluster.recover();
+  if (cluster.leader === moved) await cluster.ask({ type: 'transfer', to: null }, moved);
+  await cluster.wait(200);
+  await cluster.recover();
+}
+
+/** Each node gets only its own new address. At the end, only the disks have those of the others. */
+async function move(cluster: Cluster): Promise<void> {
+  for (const member of shuffled(cluster)) {
+    giveNewAddress(member);
+    await restart(cluster, member);
+    await logAddress(cluster, member);
+  }
+  await restart(cluster, ...cluster.members);
+}
+
+/** The options have the new addresses, and the disks the old ones. Nodes may swap addresses. */
+async function moveAll(cluster: Cluster): Promise<void> {
+  const { members, random } = cluster;
+  if (random.chance(0.5)) members.forEach(giveNewAddress);
+  const addresses = shuffled(cluster).map(({ address }) => address);
+  const nodes = Object.fromEntries(members.map(({ id }, at) => [id, addresses[at] ?? '']));
+  for (const member of members) member.nodes = nodes;
+  await restart(cluster, ...members);
+}
+
+/**
+ * Two nodes commit entries. One loses them with its disk, and then reaches only the third node: if
+ * these two elect a leader, the entries are lost (G11).
+ */
+async function replaceDisk(cluster: Cluster, by: 'empty' | 'old'): Promise<void> {
+  const [member, complete, behind] = shuffled(cluster);
+  const folder = by === 'old' ? member.folder.copy() : new Folder();
+  // The others can only recognize a copy from before the last start.
+  if (by === 'old') await restart(cluster, member);
+  cluster.sockets.isolated = behind.id;
+  await cluster.applied(10, [member, complete]);
+  cluster.end(member, 'kill');
+  cluster.note(`${member.id} gets an ${by} disk, and reaches only ${behind.id}`);
+  member.folder = folder;
+  cluster.sockets.isolated = complete.id;
+  for (let starts = 0; starts < 2; starts += 1) {
+    await cluster.down(member);
+    cluster.start(member);
+    await cluster.wait(3000);
+  }
+}
+
+/** The other nodes repeat the requests that are under way, so none of theirs fails. */
+async function replaceLeader(cluster: Cluster, how: 'kill' | 'stop' | 'transfer'): Promise<void> {
+  const { program, system } = cluster;
+  // Lets earlier requests end, and the nodes connect.
+  await cluster.wait(1000);
+  const leader = cluster.leader ?? cluster.any();
+  const others = cluster.others(leader);
+  const senders = [...others, ...others, ...others];
+  const answers: boolean[] = [];
+  for (const { process, running } of senders) {
+    const write = async () => answers.push(running !== null && (await program.write(running)));
+    system.after(process, 0, () => void write());
+  }
+  const { applied } = program.operations;
+  if (cluster.random.chance(0.5)) await cluster.wait(cluster.random.next() * 10);
+  else await cluster.until('a command is applied', () => program.operations.applied > applied);
+  if (how === 'transfer') await cluster.ask({ type: 'transfer', to: null }, leader);
+  else cluster.end(leader, how);
+  const hasLeader = (): boolean => others.some(({ status }) => status?.role === 'leader');
+  // Less than an election timeout.
+  if (how !== 'kill') await cluster.until('another node takes over', hasLeader, 350);
+  await cluster.until('the requests end', () => answers.length === senders.length);
+  cluster.hold(answers.every(Boolean), `a ${how} fails a request`);
+  if (how === 'stop') await cluster.ended(leader);
+}
+
+/** Faults that do not wait for each other, during an upgrade and the move of one node. */
+async function overlap(cluster: Cluster): Promise<void> {
+  const { members, random, sockets } = cluster;
+  const moved = cluster.any();
+  giveNewAddress(moved);
+  for (const member of members) member.version += 1;
+  for (let count = 0; count < 30; count += 1) {
+    const member = cluster.any();
+    await random.oneOf<() => unknown>(
+      () => cluster.down(member),
+      () => sockets.reset(member.id),
+      () => (sockets.isolated = random.oneOf(member.id, null, null)),
+      () => cluster.ask({ type: 'snapshot' }, member),
+      () => cluster.ask({ type: 'transfer', to: member.id }, member),
+    )();
+    cluster.start(cluster.any());
+    await cluster.wait(random.next() * random.oneOf(20, 600));
+  }
+  await restart(cluster, ...members);
+  await activated(cluster);
+  await logAddress(cluster, moved);
+}
+
+export const changes = {
+  'a rolling upgrade': upgrade,
+  'an upgrade of all nodes': upgradeAll,
+  'a rolling move': move,
+  'a move of all nodes': moveAll,
+  'an empty disk': (cluster) => replaceDisk(cluster, 'empty'),
+  'an old disk': (cluster) => replaceDisk(cluster, 'old'),
+  'a kill of the leader': (cluster) => replaceLeader(cluster, 'kill'),
+  'a stop of the leader': (cluster) => replaceLeader(cluster, 'stop'),
+  'a transfer': (cluster) => replaceLeader(cluster, 'transfer'),
+  'overlapping faults': overlap,
+} satisfies Record<string, (cluster: Cluster) => Promise<void>>;
