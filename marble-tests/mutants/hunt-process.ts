@@ -4,6 +4,7 @@
  */
 import { simulate } from '../../adapters/testing/simulation/simulate.js';
 import { Violation } from '../../adapters/testing/simulation/violation.js';
+import type { Scenario } from '../deployment/scenarios.js';
 
 /** How the simulator found a planted bug. */
 export interface Catch {
@@ -24,13 +25,17 @@ const sizes = [3, 5, 7];
 
 const send = (message: HuntMessage): void => void process.send?.(message);
 
+const scenario = JSON.parse(process.argv[3] ?? 'null') as Scenario | null;
+const deployment = scenario && (await import('../deployment/scenarios.js'));
+
 async function hunt(seeds: number): Promise<Catch | null> {
   for (let seed = 1; seed <= seeds; seed += 1) {
     send({ type: 'seed', seed });
     try {
-      await simulate({ seed, nodes: sizes[seed % sizes.length] ?? 3, shrinkRuns: 0 });
+      if (scenario !== null) await deployment?.simulateDeployment(scenario, seed);
+      else await simulate({ seed, nodes: sizes[seed % sizes.length] ?? 3, shrinkRuns: 0 });
     } catch (error) {
-      const rule = error instanceof Violation ? error.rule : String(error);
+      const rule = error instanceof Violation ? error.rule : String(error).replace(/\n.*/s, '');
       return { seeds: seed, rule };
     }
   }

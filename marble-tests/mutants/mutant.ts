@@ -1,4 +1,5 @@
 /** A planted bug: a small change of the source, and how it must be found. */
+import type { Scenario } from '../deployment/scenarios.js';
 
 /** A test, by its file under `marble-tests` and its title. */
 export interface NamedTest {
@@ -16,6 +17,8 @@ export interface Mutant {
   /** Occurs exactly once in the file. */
   readonly before: string;
   readonly after: string;
+  /** The simulated deployment that finds it. Default: `simulate` runs. */
+  readonly scenario?: Scenario;
   /** The test that finds it. Default: the simulator must find it. */
   readonly test?: NamedTest;
   /** Why the simulator does not find it. */

@@ -11,7 +11,7 @@ import { mutants } from './mutants.js';
 import { Workshop } from './workshop.js';
 
 /** The simulator must find a bug within this many seeds. */
-const seeds = 1000;
+const maxSeeds = { core: 1000, deployment: 20 };
 
 vi.setConfig({ maxConcurrency: availableParallelism() });
 
@@ -43,6 +43,7 @@ describe.concurrent('is found', { timeout: 600_000 }, () => {
   it.each(named)('%s', async (name, mutant) => {
     const { test } = mutant;
     if (test === undefined) {
+      const seeds = mutant.scenario === undefined ? maxSeeds.core : maxSeeds.deployment;
       const caught = await workshop.hunt(mutant, seeds);
       expect(caught, `survives ${seeds} seeds`).not.toBeNull();
       if (caught !== null) found.set(name, caught);

@@ -1,8 +1,10 @@
 /** All planted bugs. */
+import { changes } from './list/changes.js';
 import { disks } from './list/disks.js';
 import { edges } from './list/edges.js';
 import { elections } from './list/elections.js';
 import { membership } from './list/membership.js';
+import { pieces } from './list/pieces.js';
 import { reads } from './list/reads.js';
 import { replication } from './list/replication.js';
 import { shell } from './list/shell.js';
@@ -18,4 +20,6 @@ export const mutants: readonly Mutant[] = [
   ...shell,
   ...disks,
   ...edges,
+  ...pieces,
+  ...changes,
 ];

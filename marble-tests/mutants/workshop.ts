@@ -43,7 +43,7 @@ export class Workshop {
   private copies = 0;
 
   constructor() {
-    for (const folder of ['lib', 'adapters', join('marble-tests', 'mutants')]) {
+    for (const folder of ['lib', 'adapters', 'marble-tests/mutants', 'marble-tests/deployment']) {
       for (const name of readdirSync(join(root, folder), { recursive: true, encoding: 'utf8' })) {
         if (!name.endsWith('.ts') || name.endsWith('.test.ts')) continue;
         const file = join(folder, name);
@@ -60,7 +60,8 @@ export class Workshop {
     writeScript(copy, mutant.file, planted(mutant));
     try {
       const script = join(copy, 'marble-tests', 'mutants', 'hunt-process.js');
-      return await resultOf(fork(script, [String(seeds)], { stdio: 'ignore', execArgv: [] }));
+      const args = [String(seeds), JSON.stringify(mutant.scenario ?? null)];
+      return await resultOf(fork(script, args, { stdio: 'ignore', execArgv: [] }));
     } finally {
       rmSync(copy, { recursive: true });
     }

@@ -162,11 +162,13 @@ export const disks: readonly Mutant[] = [
     file: 'lib/state.ts',
     before: ' &&\n      comparePositions(lastPosition, lostPosition) >= 0',
     after: '',
-    test: {
-      file: 'lib/lost-disk.test.ts',
-      title: 'votes only for nodes that have this entry, and is a candidate when it has it (G11)',
-    },
-    because: 'keeping',
+  },
+  {
+    name: 'a node that has lost entries is a candidate without them',
+    trap: 'G11',
+    file: 'lib/election.ts',
+    before: 'if (!state.isUpToDate(log.lastPosition)) return false;',
+    after: '',
   },
   {
     name: 'an empty disk votes although others have voted',
@@ -174,11 +176,7 @@ export const disks: readonly Mutant[] = [
     file: 'adapters/server/disk-check.ts',
     before: 'let isLost = term === 0 || store.isOutdated;',
     after: 'let isLost = false;',
-    test: {
-      file: 'server/disk-check.test.ts',
-      title: 'waits for a leader if another node has voted, and recovers (G11)',
-    },
-    because: 'elsewhere',
+    scenario: 'an empty disk',
   },
   {
     name: 'an older copy of a disk looks new after a restart',
@@ -186,11 +184,7 @@ export const disks: readonly Mutant[] = [
     file: 'adapters/server/disk-check.ts',
     before: 'await store.setLostPosition(origin);',
     after: '',
-    test: {
-      file: 'server/disk-check.test.ts',
-      title: 'an older copy of a disk is still one after another start',
-    },
-    because: 'elsewhere',
+    scenario: 'an old disk',
   },
   {
     name: 'an older copy of a disk votes',
@@ -198,10 +192,6 @@ export const disks: readonly Mutant[] = [
     file: 'adapters/server/disk-check.ts',
     before: 'known.generation >= start.generation;',
     after: 'known.generation > start.generation;',
-    test: {
-      file: 'server/disk-check.test.ts',
-      title: 'recovers if the disk is an older copy, or returns after another one (G11)',
-    },
-    because: 'elsewhere',
+    scenario: 'an old disk',
   },
 ];

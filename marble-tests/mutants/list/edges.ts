@@ -131,11 +131,7 @@ export const edges: readonly Mutant[] = [
     file: 'adapters/network/websocket/snapshot.ts',
     before: 'snapshots.describe(data).digest !== download.digest',
     after: 'data === undefined',
-    test: {
-      file: 'network/websocket-frames.test.ts',
-      title: 'with a byte changed or added, or without a header, is dropped (C12)',
-    },
-    because: 'elsewhere',
+    scenario: 'sent: flipped bit',
   },
   {
     name: 'a write that may have been applied is sent again',
