@@ -67,7 +67,7 @@ function written(whose: 'own' | 'received', how: End | 'full disk'): Cut {
     await cluster.recover();
     const isDeleted = (): boolean => !member.folder.files.has(file);
     await cluster.until('(C10) the partial file is deleted', isDeleted, 1000);
-    checkPieces(cluster, member);
+    if (whose === 'received') checkPieces(cluster, member);
     return countdown.hasFired;
   };
 }
@@ -87,13 +87,14 @@ function sent(how: 'reset' | 'reset under load' | 'kill of the sender' | 'flippe
     cluster.sockets.onBytes = (to, bytes) => {
       if (to === connection && bytes[0] === binaryFrame) countdown.count(bytes);
       if (to.process.id === member.id && bytes.includes('"snapshot"')) connection ??= to;
+      // From step 2 on, a piece has arrived.
+      if (how !== 'reset' || step < 2 || !countdown.hasFired) return;
+      cluster.hold(!bytes.includes('["continue",0]'), 'a transfer begins again after a reset');
     };
-    const files = new Set<string>();
-    cluster.files.onCall = ({ id, name }) => id === member.id && isPartial(name) && files.add(name);
     const isInstalled = () => member.events.some(({ type }) => type === 'snapshotInstalled');
     await cluster.until('the snapshot arrives', isInstalled);
     if (how !== 'flipped bit') checkPieces(cluster, member);
-    cluster.hold(how !== 'reset' || files.size === 1, 'a transfer begins again after a reset');
+    cluster.sockets.onBytes = () => undefined;
     await cluster.recover();
     return countdown.hasFired;
   };

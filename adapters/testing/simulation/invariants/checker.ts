@@ -7,7 +7,8 @@
  * - (5) commit and applied indexes never go back, (6) terms never go back, one vote per term
  * - (7) committed entries are durable on a quorum, (8) messages wait for what they depend on
  * - (9) a leader only appends to its log, (10) the configuration is the latest in the log
- * - (11) elections begin with a pre-vote, (G11) no vote for a log without the entries of a lost disk
+ * - (11) elections begin with a pre-vote
+ * - (G11) no vote for a log without the entries of a lost disk
  * - (S) the store keeps what it acknowledged, (H) correct nodes never send invalid messages,
  *   (R) messages keep to the limits
  */
