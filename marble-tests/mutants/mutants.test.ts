@@ -1,7 +1,7 @@
 /**
  * `npm run simulate -- --mutants`: plants each bug of the list, and expects the simulator or the
  * named test to find it. Prints which seed or test did. `RXRAFT_MUTANTS`: how many of them, at
- * equal distances on the list. Default: all.
+ * equal distances on the list, without those that need a simulated deployment. Default: all.
  */
 import { availableParallelism } from 'node:os';
 import { afterAll, describe, expect, it, vi } from 'vitest';
@@ -34,8 +34,9 @@ afterAll(() => {
 });
 
 const count = Number(process.env['RXRAFT_MUTANTS'] ?? mutants.length);
-const step = Math.max(1, Math.floor(mutants.length / count));
-const named = mutants
+const listed = mutants.filter(({ scenario }) => count >= mutants.length || scenario === undefined);
+const step = Math.max(1, Math.floor(listed.length / count));
+const named = listed
   .filter((_, at) => at % step === 0)
   .map((mutant) => [mutant.name, mutant] as const);
 
