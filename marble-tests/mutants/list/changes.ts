@@ -139,11 +139,11 @@ export const changes: readonly Mutant[] = [
     scenario: 'a kill of the leader',
   },
   {
-    name: 'a client gives up answers that it still needs',
+    name: 'a session drops answers that its client still needs',
     trap: 'E12',
-    file: 'adapters/replica/command-log.ts',
-    before: 'lowest - 1]',
-    after: 'number - 1]',
+    file: 'adapters/replica/sessions.ts',
+    before: 'session.answered = answered;',
+    after: 'session.answered = number - 1;',
     scenario: 'a kill of the leader',
   },
   {
