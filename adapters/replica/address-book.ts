@@ -174,7 +174,9 @@ export class AddressBook {
     if (this.isLogging) return;
     const moved = ledMembers().flatMap((id) => {
       const address = this.announced.get(id);
-      const known = applied().get(id) ?? this.given.get(id);
+      // The options have the present address of this node, so they don't show whether it has moved.
+      const mayHaveMoved = id === this.options.id && this.storedIndex > 0 && this.given.size > 1;
+      const known = applied().get(id) ?? (mayHaveMoved ? undefined : this.given.get(id));
       return address === undefined || address === known ? [] : [{ id, address }];
     });
     if (moved.length === 0) return;

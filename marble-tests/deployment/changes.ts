@@ -68,10 +68,9 @@ function giveNewAddress(member: Member): void {
   member.nodes = { ...member.nodes, [member.id]: address };
 }
 
-/** Another node must lead: a leader does not log its own first move, which its options have. */
-async function logAddress(cluster: Cluster, moved: Member): Promise<void> {
+/** Waits until the leader has logged a move. */
+async function logAddress(cluster: Cluster): Promise<void> {
   await cluster.recover();
-  if (cluster.leader === moved) await cluster.ask({ type: 'transfer', to: null }, moved);
   await cluster.wait(200);
   await cluster.recover();
 }
@@ -81,7 +80,7 @@ async function move(cluster: Cluster): Promise<void> {
   for (const member of shuffled(cluster)) {
     giveNewAddress(member);
     await restart(cluster, member);
-    await logAddress(cluster, member);
+    await logAddress(cluster);
   }
   await restart(cluster, ...cluster.members);
 }
@@ -164,7 +163,7 @@ async function overlap(cluster: Cluster): Promise<void> {
   }
   await restart(cluster, ...members);
   await activated(cluster);
-  await logAddress(cluster, moved);
+  await logAddress(cluster);
 }
 
 export const changes = {

@@ -236,3 +236,13 @@ describe('an unknown node', () => {
     expect(some.known.length).toBeLessThan(1100);
   });
 });
+
+it('a leader logs its own address after a restart, because it may have moved', () => {
+  const logged: MemberAddress[] = [];
+  const logAddress = async (item: MemberAddress) => logged.push(item);
+  const leading = { ledMembers: () => ['n1', 'n2'], logAddress };
+  addressBook(leading).logMoves();
+  expect(logged).toEqual([]);
+  addressBook({ ...leading, log: logOf() }).logMoves();
+  expect(logged).toEqual([address('n1', 1)]);
+});
