@@ -87,7 +87,7 @@ export const pause = operation('pause');
 export const resume = operation('resume');
 /** Cuts all links between groups: `cut('n1 n2 | n3')`. */
 export const cut = operation('cut');
-/** Mends the links between groups, or all links. */
+/** Heals the links between groups, or all links. */
 export const heal = (on = ''): Operation => ({ type: 'heal', on, value: '' });
 /** From now on each write to the disk takes this time. 0: the normal time. */
 export const slowDisk = (on: string, ms: number): Operation => ({

@@ -35,10 +35,10 @@ export const scenes: readonly Scene[] = [
     {
       title: 'An election',
       text:
-        'Five nodes keep copies of one value, x, and one of them has to lead. The first that ' +
-        'waits in vain for a leader begins a new term, and asks all for their votes. Each ' +
-        'node votes once in a term, so two nodes can never both have 3 of 5 votes: a ' +
-        'majority.',
+        'Five nodes keep copies of a value, x, so that it survives crashes. One leads, to put ' +
+        'the writes in order. A node whose timer (the ring) runs out starts a numbered ' +
+        'election, a term. Each node votes once in a term, so only one can get a majority: 3 ' +
+        'of 5 votes.',
       task: 'Press Play. Then click the leader to kill it, and see who is next.',
       at: 0,
     },
@@ -48,11 +48,11 @@ export const scenes: readonly Scene[] = [
     {
       title: 'A write',
       text:
-        'The leader sends the new value to all. When 3 of 5 have it on their disks, it is ' +
-        'committed: the client is told, and the value can’t be lost any more. Any 3 nodes ' +
-        'that elect the next leader include one that has it, and it votes for no one who ' +
-        'lacks it.',
-      task: 'Kill two followers now, before the write, and press Play. Then kill a third one.',
+        'The leader sends a new value to all. Waiting for all five would let one crash stop ' +
+        'everything, so three disks are enough: the value is committed. Only two nodes can ' +
+        'lack it, and the next leader needs three votes. Nodes refuse a candidate that is ' +
+        'behind them.',
+      task: 'Kill two followers, and press Play. When x = 1 is done, kill a third one, and write.',
       at: 300,
     },
     { seed: 62, nodes: 5, until: 800 },
@@ -64,7 +64,7 @@ export const scenes: readonly Scene[] = [
       text:
         'The others notice by the silence, and elect one of themselves. What was committed is ' +
         'still there. The old leader comes back as a follower, and gets what it has missed.',
-      task: 'Drag “kill n2” a little to the left, until the client of x = 2 gets no answer.',
+      task: 'Drag “kill n2” to the left until x = 2 is “unknown”. Is it still in the logs later?',
       at: 520,
     },
     { seed: 62, nodes: 5, until: 1300 },
@@ -80,9 +80,10 @@ export const scenes: readonly Scene[] = [
     {
       title: 'A leader on the wrong side of a cut',
       text:
-        'The network is cut: n2 and n4 here, the other three there. Each side has a leader ' +
-        'for a while, but only three nodes are a majority of five, so only their side can ' +
-        'commit. If two were enough, both sides could write, and x would have two values.',
+        'n2 and n4 are cut off. Neither side can tell whether the other has crashed, so each ' +
+        'has a leader for a while. But only three nodes are a majority of five, so only their ' +
+        'side can commit. If two were enough, both sides could write, and x would have two ' +
+        'values.',
       task: 'Switch off “A majority must agree”, and see what becomes of x = 7.',
       at: 760,
     },
@@ -99,9 +100,10 @@ export const scenes: readonly Scene[] = [
     {
       title: 'An old entry on a majority of disks',
       text:
-        'n1 leads again, and its old entry x = 1 reaches 3 of 5 disks. Still it is not ' +
-        'committed: n5 has a newer entry, so it can win the next election, and it replaces ' +
-        'x = 1. A leader commits an old entry only together with one of its own term.',
+        'An exception to scene 2: a majority of disks is enough only for an entry of the ' +
+        'current term. x = 1 is from term 1. The last entry of n5 has a newer term, so n5 is ' +
+        'not behind: it can win, and replace x = 1. A leader commits old entries only ' +
+        'together with a new one.',
       task: 'Switch off “Count only entries of your own term”, and read what goes wrong.',
       at: 612,
     },

@@ -13,7 +13,7 @@ export function logsView(run: History, at: number, { countsCopies = true } = {})
   const columns = Math.min(7, Math.floor((innerWidth - 130) / 52));
   const last = Math.max(...rows.map(({ view }) => lastIndexOf(view)), columns);
   const indexes = Array.from({ length: columns }, (_, place) => last - columns + 1 + place);
-  return html`<h2>Logs</h2>
+  return html`<h2>Logs <small>each node’s list of changes</small></h2>
     <table>
       <thead>
         <tr>

@@ -88,7 +88,7 @@ function linkView(
     svg`<line class=${name} x1=${x1} y1=${y1} x2=${x2} y2=${y2} />`;
   if (controls === undefined) return line('wire');
   const isCut = controls.isCut(a, b);
-  const label = `${isCut ? 'Mend' : 'Cut'} the link ${a} – ${b}`;
+  const label = `${isCut ? 'Heal' : 'Cut'} the link ${a} – ${b}`;
   return button(label, () => controls.onLink(a, b), [
     line('hit'),
     line(isCut ? 'wire cut' : 'wire'),

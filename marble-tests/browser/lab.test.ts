@@ -55,11 +55,11 @@ describe('the cluster', () => {
     await expect.poll(() => headline(page).textContent()).toMatch(/n[^2] leads term\s+2/);
   });
 
-  it('is cut by a click on a link, and mended by another', async () => {
+  it('is cut by a click on a link, and healed by another', async () => {
     const page = await open(cut.replace('.760.', '.300.'));
     await button(page, 'Cut the link n1 – n2').press('Enter');
     await expect.poll(() => headline(page).textContent()).toContain('reaches 4 of 5');
-    await button(page, 'Mend the link n1 – n2').press('Enter');
+    await button(page, 'Heal the link n1 – n2').press('Enter');
     await expect.poll(() => headline(page).textContent()).toContain('reaches 5 of 5');
   });
 

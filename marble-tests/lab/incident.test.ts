@@ -14,8 +14,8 @@ import { TracedCluster } from '../trace/traced-cluster.js';
 
 type Handler = (this: Node, input: Input) => void;
 const { handle } = Node.prototype as { readonly handle: Handler };
-const mend = (): void => void Object.assign(Node.prototype, { handle });
-afterEach(mend);
+const fixBug = (): void => void Object.assign(Node.prototype, { handle });
+afterEach(fixBug);
 
 /** Plants a bug: a node forgets its vote before each request for it. */
 function voteTwice(): void {
@@ -34,7 +34,7 @@ function recordings(seed: number): string[] {
   return [...cluster.recordings.values()].map((lines) => lines.join('\n'));
 }
 
-it('a test fails while the bug is there, and passes when it is mended', async () => {
+it('a test fails while the bug is there, and passes when it is fixed', async () => {
   voteTwice();
   let seed = 1;
   let texts = recordings(seed);
@@ -44,7 +44,7 @@ it('a test fails while the bug is there, and passes when it is mended', async ()
   }
   const incident = await incidentOf(texts, 0, Infinity);
   expect((await rerun(incident)).violations).toContainEqual(expect.stringMatching(/^Two leaders/));
-  mend();
+  fixBug();
   expect((await rerun(incident)).violations).toEqual([]);
 
   // From there on the others get the messages of this core.

@@ -48,7 +48,7 @@ export function controls(model: Model): TemplateResult {
     const choice = choices[Number(fieldOf(event, 'choice'))];
     if (choice !== undefined) model.add(choice.operation(fieldOf(event, 'node'), run.nodes));
   };
-  const mend = (): void => model.add({ type: 'heal', on: '', value: '' });
+  const heal = (): void => model.add({ type: 'heal', on: '', value: '' });
   const addNode = (): void => {
     const ids = nodesOf(model.plan);
     model.add({ type: 'add', on: `n${ids.length + 1}`, value: '' });
@@ -59,7 +59,7 @@ export function controls(model: Model): TemplateResult {
         x = <input name="value" maxlength=${limits.valueLength} placeholder=${next} size="3" />
       </label>
       <button>Write</button>
-      <button type="button" @click=${mend}>Mend all links</button>
+      <button type="button" @click=${heal}>Heal all links</button>
       <button type="button" @click=${addNode} ?disabled=${run.nodes.length >= 9}>Add a node</button>
     </form>
     <form @submit=${choose}>

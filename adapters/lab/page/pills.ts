@@ -17,7 +17,7 @@ const labels: { readonly [T in StepType]: (on: string, value: string) => string 
   pause: (on) => `pause ${on}`,
   resume: (on) => `resume ${on}`,
   cut: (on) => `cut ${on.replace(/n/g, '').replace(/ /g, '')}`,
-  heal: () => 'mend',
+  heal: () => 'heal',
   slowDisk: (on, ms) => (ms === '0' ? `fast disk ${on}` : `slow disk ${on}`),
   timeOut: (on) => `${on} asks`,
   transfer: (on) => `lead: ${on}`,
@@ -58,7 +58,7 @@ export function pillsView(model: Model, x: Scale): { height: number; content: un
   const pills = pillsOf(model.plan, x);
   const height = rowHeight * Math.max(1, ...pills.map(({ row }) => row + 1)) + 8;
   const content = pills.map(({ step, label, width, row }) => {
-    const tone = step.type === 'heal' ? 'mends' : harmful.has(step.type) ? 'harms' : '';
+    const tone = step.type === 'heal' ? 'heals' : harmful.has(step.type) ? 'harms' : '';
     const isSelected = model.selected === step;
     const top = 4 + row * rowHeight;
     return svg`<g class="pill ${tone} ${isSelected ? 'selected' : ''}" tabindex="0" role="button"

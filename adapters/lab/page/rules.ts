@@ -18,7 +18,7 @@ interface RuleText {
 export const rules: { readonly [R in Rule]: RuleText } = {
   majority: {
     name: 'A majority must agree',
-    broken: 'One answer is enough to lead, and to commit.',
+    broken: 'Any two nodes are enough to elect, and to commit.',
     section: '§5.2',
   },
   vote: {

@@ -75,7 +75,7 @@ export function linksBetween(groups: string): string[] {
   );
 }
 
-/** Applies a step to the set of cut links. `heal` without groups mends all. */
+/** Applies a step to the set of cut links. `heal` without groups heals all. */
 export function cutOrHeal(cut: Set<string>, { type, on }: Operation): void {
   if (type === 'cut') for (const link of linksBetween(on)) cut.add(link);
   if (type === 'heal' && on === '') cut.clear();

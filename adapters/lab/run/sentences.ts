@@ -23,7 +23,7 @@ const operations: { readonly [T in StepType]: (on: string, value: string) => str
     return isLink ? `You cut the link ${on.replace('|', '–')}.` : `You cut the network: ${on}.`;
   },
   heal: (on) =>
-    on === '' ? 'You mend the network.' : `You mend the link ${on.replace('|', '–')}.`,
+    on === '' ? 'You heal the network.' : `You heal the link ${on.replace('|', '–')}.`,
   slowDisk: (on, ms) =>
     ms === '0'
       ? `The disk of ${on} is fast again.`
@@ -72,7 +72,7 @@ export const sentences = {
   committed: (value: string, holders: readonly string[], voters: number) =>
     sentence(
       'committed',
-      `x = ${value} is on ${holders.length} of ${voters} disks: ` +
+      `x = ${value} is on ${holders.length} of ${voters} disks, and a majority is enough: ` +
         'it is committed, and the client is told.',
       '§5.3',
     ),
