@@ -39,7 +39,7 @@ const slowOptions = {
 /** The tests that also run in a browser. */
 const inPages = [
   ...['lib/*', 'determinism/*'],
-  ...['codec/*', 'clock/!(traps-elections|traps-runtime)', 'state-machine/*'],
+  ...['codec/*', 'clock/!(elections|runtime)', 'state-machine/*'],
   ...['storage/{group-commit,indexed-db-store,memory-store}', 'trace/trace-adapter'],
   ...['network/{channel-network,memory-network}', 'rpc/request-manager'],
   ...['replica/observe-diagrams', 'recipes/locks'],

@@ -13,7 +13,7 @@ import {
 import { corePart } from './core/part.js';
 import { floodPart } from './flood/part.js';
 import { growthPart } from './growth/part.js';
-import { describeMachine, machineFacts } from './machine.js';
+import { describeMachine, machineInfo } from './machine.js';
 import { operatorPart } from './operator/part.js';
 import type { Part } from './part.js';
 import { Reporter } from './reporter.js';
@@ -88,7 +88,7 @@ async function run(chosen: readonly Part[], options: Options): Promise<void> {
     console.log(`\n${part.name}: ${part.about}\n`);
     for (const line of table(measured)) console.log(`  ${line}`);
   }
-  const facts = machineFacts();
+  const facts = machineInfo();
   const machine = describeMachine(facts);
   if (options.svg !== undefined) writeFileSync(options.svg, chart(rows, machine));
   if (options.json) {

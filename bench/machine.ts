@@ -1,7 +1,7 @@
 /** Describes the machine of a measurement. */
 import { availableParallelism, cpus, totalmem } from 'node:os';
 
-export interface MachineFacts {
+export interface MachineInfo {
   readonly cpu: string;
   readonly cores: number;
   readonly memoryGiB: number;
@@ -9,7 +9,7 @@ export interface MachineFacts {
   readonly node: string;
 }
 
-export function machineFacts(): MachineFacts {
+export function machineInfo(): MachineInfo {
   return {
     cpu: cpus()[0]?.model.trim() ?? 'unknown',
     cores: availableParallelism(),
@@ -19,6 +19,6 @@ export function machineFacts(): MachineFacts {
   };
 }
 
-export function describeMachine({ cpu, cores, memoryGiB, platform, node }: MachineFacts): string {
+export function describeMachine({ cpu, cores, memoryGiB, platform, node }: MachineInfo): string {
   return `${cpu}, ${cores} cores, ${memoryGiB} GiB, ${platform}, Node ${node}`;
 }

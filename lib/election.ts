@@ -23,7 +23,7 @@ import { continueTransfer, endTransfer } from './transfer.js';
  * The number of election timeouts that a node of priority 0 waits for another leader. It may be the
  * only node with all committed entries, so it must not wait longer.
  */
-const patience = 3;
+const skippedTimeouts = 3;
 
 /** The limit for vote requests that are answered in one turn. */
 const maxVoteRequests = 64;
@@ -147,7 +147,7 @@ export function onTimedOut<C, S>(state: State<C, S>): void {
   const hadLeader = state.leaderId !== null;
   state.timeoutsWithoutLeader = hadLeader ? 1 : state.timeoutsWithoutLeader + 1;
   if (!mayCampaign(state)) return;
-  if (state.priority > 0 || state.timeoutsWithoutLeader > patience) startPreVote(state);
+  if (state.priority > 0 || state.timeoutsWithoutLeader > skippedTimeouts) startPreVote(state);
   else loseLeader(state);
 }
 

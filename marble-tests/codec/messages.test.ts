@@ -1,4 +1,4 @@
-/** Raft messages that are decoded to what was encoded, and malformed ones (TRAPS H9). */
+/** Raft messages that are decoded to what was encoded, and malformed ones (failures H9). */
 import fc from 'fast-check';
 import { pack } from 'msgpackr';
 import { describe, expect, it } from 'vitest';

@@ -1,4 +1,4 @@
-/** Values that come back from their bytes as they were, and malformed bytes (TRAPS H). */
+/** Values that come back from their bytes as they were, and malformed bytes (failures H). */
 import fc from 'fast-check';
 import { pack, Packr } from 'msgpackr';
 import { describe, expect, it } from 'vitest';

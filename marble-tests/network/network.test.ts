@@ -1,5 +1,5 @@
 /**
- * The parts that all networks share: transfers of snapshots (§7), and the initial voters (TRAPS
+ * The parts that all networks share: transfers of snapshots (§7), and the initial voters (failure
  * D19).
  */
 import { describe, expect, it } from 'vitest';

@@ -1,4 +1,4 @@
-/** Messages and snapshots over WebSockets, and malformed ones (TRAPS H, C12). */
+/** Messages and snapshots over WebSockets, and malformed ones (failures H, C12). */
 import { afterEach, describe, expect, it } from 'vitest';
 import { packSnapshot } from '../../adapters/codec/entries.js';
 import { pack } from '../../adapters/codec/message-pack.js';

@@ -1,4 +1,4 @@
-/** Handshakes between nodes: identity, shared secret, limits (TRAPS H1, H3). */
+/** Handshakes between nodes: identity, shared secret, limits (failures H1, H3). */
 import { Subject } from 'rxjs';
 import { afterEach, describe, expect, it } from 'vitest';
 import { WebSocket, WebSocketServer } from 'ws';

@@ -1,6 +1,6 @@
 /**
  * Opening a store recovers everything that was acknowledged, or fails with a StoreError that names
- * the location and the solution, and changes nothing (TRAPS C8–C11, G).
+ * the location and the solution, and changes nothing (failures C8–C11, G).
  */
 import { describe, expect, it } from 'vitest';
 import { crc32 } from '../../adapters/codec/checksum.js';

@@ -190,7 +190,7 @@ export const elections: readonly Mutant[] = [
   },
   {
     name: 'an older vote request prevents the answer to a newer one',
-    trap: 'track record 10',
+    trap: 'bug log 10',
     file: 'lib/election.ts',
     before: 'Math.max(call.term, state.votesDue.get(call.from) ?? 0)',
     after: 'call.term',
@@ -215,7 +215,7 @@ export const elections: readonly Mutant[] = [
   },
   {
     name: 'a node outside of its latest configuration never campaigns',
-    trap: 'track record 1',
+    trap: 'bug log 1',
     file: 'lib/election.ts',
     before: 'return log.latestConfigIndex > commitIndex && isVoter(log.previousConfig, state.id);',
     after: 'return log.latestConfigIndex < commitIndex - Infinity;',
@@ -242,8 +242,8 @@ export const elections: readonly Mutant[] = [
     name: 'an election begins without a pre-vote',
     trap: 'D11, F3',
     file: 'lib/election.ts',
-    before: '> patience) startPreVote(state);',
-    after: '> patience) becomeCandidate(state);',
+    before: '> skippedTimeouts) startPreVote(state);',
+    after: '> skippedTimeouts) becomeCandidate(state);',
   },
   {
     name: 'a pre-vote is given although a leader is alive',
@@ -365,7 +365,7 @@ export const elections: readonly Mutant[] = [
     trap: 'priority',
     file: 'lib/election.ts',
     before:
-      'if (state.priority > 0 || state.timeoutsWithoutLeader > patience) startPreVote(state);',
+      'if (state.priority > 0 || state.timeoutsWithoutLeader > skippedTimeouts) startPreVote(state);',
     after: 'if (state.priority > 0) startPreVote(state);',
   },
   {

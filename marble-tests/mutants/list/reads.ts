@@ -75,7 +75,7 @@ export const reads: readonly Mutant[] = [
   },
   {
     name: 'an answer to a call of an older term has a round',
-    trap: 'E3, track record 12',
+    trap: 'E3, bug log 12',
     file: 'lib/take.ts',
     before: 'replyOf(state, 0, true, origin)',
     after: 'replyOf(state, 10, true, origin)',

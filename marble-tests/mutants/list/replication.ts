@@ -212,7 +212,7 @@ export const replication: readonly Mutant[] = [
   },
   {
     name: 'a late acknowledgement ends the search for the common prefix',
-    trap: 'track record 9',
+    trap: 'bug log 9',
     file: 'lib/replication.ts',
     before: 'if (isNew) peer.probing = false;',
     after: 'peer.probing = false;',
@@ -311,7 +311,7 @@ export const replication: readonly Mutant[] = [
   },
   {
     name: 'a slice walks all configurations of the log',
-    trap: 'S18, track record 6',
+    trap: 'S18, bug log 6',
     file: 'lib/log.ts',
     before:
       '    const first = bisect(this.configs, (each) => each.index <= from) + 1;\n    return this.configs.slice(first, bisect(this.configs, (each) => each.index <= to) + 1);',

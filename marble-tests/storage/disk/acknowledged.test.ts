@@ -1,4 +1,4 @@
-/** The number of an acknowledged record shows that the end of the log is missing (TRAPS G2). */
+/** The number of an acknowledged record shows that the end of the log is missing (failures G2). */
 import { mkdir, readFile, rm, stat, truncate } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';

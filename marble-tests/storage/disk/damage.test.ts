@@ -1,4 +1,4 @@
-/** Damaged files give everything that was acknowledged, or a refusal (TRAPS C10, G1, G2). */
+/** Damaged files give everything that was acknowledged, or a refusal (failures C10, G1, G2). */
 import { mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';

@@ -1,4 +1,4 @@
-/** Elections with randomized timeouts (§5.2, §9.3; TRAPS A10). */
+/** Elections with randomized timeouts (§5.2, §9.3; failures A10). */
 import type { Subscription } from 'rxjs';
 import { VirtualTimeScheduler } from 'rxjs';
 import { describe, expect, it } from 'vitest';

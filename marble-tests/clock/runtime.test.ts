@@ -1,4 +1,4 @@
-/** The clock with real sockets (TRAPS I1). */
+/** The clock with real sockets (failures I1). */
 import type { AddressInfo, Socket } from 'node:net';
 import { connect, createServer } from 'node:net';
 import { Subject } from 'rxjs';
