@@ -109,13 +109,13 @@ async function measure(
 
 /** Repeats the step until the work is done. Resolves with its result, and the number of steps. */
 function repeatDuring<T>(work: Promise<T>, step: () => Promise<unknown>): Promise<[T, number]> {
-  let isDone = false;
+  const done = new AbortController();
   const repeat = async (): Promise<number> => {
     let steps = 0;
-    for (; !isDone; steps += 1) await step();
+    for (; !done.signal.aborted; steps += 1) await step();
     return steps;
   };
-  return Promise.all([work.finally(() => (isDone = true)), repeat()]);
+  return Promise.all([work.finally(() => done.abort()), repeat()]);
 }
 
 /** Of all nodes, since the last call: see `pause-probe.ts`. */

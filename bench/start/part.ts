@@ -81,9 +81,10 @@ export async function rollingRestart(parent: string, { effort, progress }: Conte
   const nodes = await startNodes(folder);
   const members = new Map(nodes.map(({ id, address }) => [id, address]));
   const store = keyValueClient([...members.values()], { webSocket: WebSocket });
-  let [longestMs, failed, isOver] = [0, 0, false];
+  let [longestMs, failed] = [0, 0];
+  const done = new AbortController();
   const write = async (key: string): Promise<void> => {
-    while (!isOver) {
+    while (!done.signal.aborted) {
       const begin = performance.now();
       await store.put(key, 'value').catch(() => (failed += 1));
       longestMs = Math.max(longestMs, performance.now() - begin);
@@ -117,7 +118,7 @@ export async function rollingRestart(parent: string, { effort, progress }: Conte
       times,
     );
   } finally {
-    isOver = true;
+    done.abort();
     store.close();
     for (const node of nodes) node.process.kill();
   }

@@ -1,5 +1,5 @@
 /**
- * Entries and snapshots that come back from their bytes as they were, and malformed ones (failures H).
+ * Entries and snapshots that are decoded to what was encoded, and malformed ones (failures H).
  */
 import { pack } from 'msgpackr';
 import { describe, expect, it } from 'vitest';

@@ -349,7 +349,7 @@ it('a snapshot frees the log that a node has read at its start', async () => {
   const open = (bytes: number) =>
     replica({
       ...{ id: 'a', nodes: { a }, folder, initialState: 0, snapshotEvery: { bytes } },
-      reducer: (count: number, _: Uint8Array) => ({ state: count + 1, result: null }),
+      reducer: (count: number, { length }: Uint8Array) => ({ state: count + 1, result: length }),
     });
   const first = open(Infinity);
   for (let count = 0; count < 80; count += 1) await first.dispatch(new Uint8Array(1 << 20));

@@ -70,11 +70,10 @@ it('a recording ends when it can not be written, and the node goes on', () => {
 it('are aligned by their messages if a clock is a minute ahead, and drifts', async () => {
   const timesOf = async (aheadMs: number): Promise<number[]> => {
     let now = 0;
-    let first: string | undefined;
     const texts = await recordings(
       3,
       [],
-      (id) => (now += 1) + (id === (first ??= id) ? aheadMs + Math.min(aheadMs, now >> 3, 50) : 0),
+      (id) => (now += 1) + (id === 'n1' ? aheadMs + Math.min(aheadMs, now >> 3, 50) : 0),
     );
     const ofMembers = texts.filter((text) => text.includes('appendEntries'));
     return [...replay(ofMembers)].map(({ at }) => at - aheadMs);
