@@ -16,6 +16,9 @@ export interface CommandBatch {
 export const maxBatches = 8192;
 export const maxBytes = 8 << 20;
 
+/** The memory of a byte array, without its bytes. */
+const bytesPerCommand = 128;
+
 interface Kept extends CommandBatch {
   readonly commands: (Uint8Array | null)[];
   bytes: number;
@@ -40,7 +43,7 @@ export class RecentCommands {
       this.bytes += batch.bytes;
     }
     batch.commands[offset] = command;
-    const bytes = 8 + (command?.length ?? 0);
+    const bytes = bytesPerCommand + (command?.length ?? 0);
     batch.bytes += bytes;
     this.bytes += bytes;
     this.shorten();
