@@ -167,7 +167,7 @@ function compare(
         await contender.load({ ...smallValues, work: 'fill', clients: 64, seconds: 0 });
         // V8 compiles code that runs once per batch late.
         progress(`${contender.name} warms up`);
-        const seconds = 2.5 * effort.warmUp * effort.share;
+        const seconds = 5 * effort.warmUp * effort.share;
         await contender.load({ ...smallValues, work: 'put', clients: 4, seconds });
       }
       const rows: Row[] = [];
