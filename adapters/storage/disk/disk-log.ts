@@ -91,7 +91,7 @@ export class DiskLog<C> {
 
   /** Adds to the next record, and yields whenever it has to be written. */
   private *encode(actions: Actions<C>): Generator<{ isLast: boolean }> {
-    const { folder, content, writer } = this.options;
+    const { folder, content, snapshots, writer } = this.options;
     let bytes = 0;
     try {
       for (const block of this.blocksOf(actions)) {
@@ -102,6 +102,7 @@ export class DiskLog<C> {
         content.apply(block);
         const [prefix, body] = packBlock(block);
         writer.record.add([prefix, body]);
+        snapshots.logBytes += body.length;
         bytes += blockCost + body.length;
       }
     } catch (cause) {

@@ -6,6 +6,7 @@ import { createHash, randomBytes } from 'node:crypto';
 import type { FileHandle } from 'node:fs/promises';
 import { open, readdir, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
+import { setTimeout } from 'node:timers/promises';
 import { crc32 } from '../../codec/checksum.js';
 import { damaged, replaceNode } from '../records.js';
 import type { SnapshotStore, SnapshotWriter } from '../../codec/snapshot-store.js';
@@ -16,7 +17,12 @@ import type { SnapshotFile } from './log-blocks.js';
 const rowBytes = 8;
 
 /** Syncing this much at a time keeps the disk free for the log. */
-const bytesPerSync = 4 << 20;
+const bytesPerSync = 1 << 20;
+
+/** A snapshot pauses only while it grows this many times as fast as the log, which is in memory. */
+const minSpeedup = 16;
+
+const maxPauseMs = 100;
 
 interface Finished {
   readonly digest: string;
@@ -25,6 +31,8 @@ interface Finished {
 }
 
 export class SnapshotFiles implements SnapshotStore<SnapshotFile> {
+  /** The bytes that were written to the log in this run. */
+  logBytes = 0;
   /** To which the log does not refer yet. Two snapshots of the same state share a file. */
   private finished: Finished[] = [];
   private inUse: string | null = null;
@@ -41,7 +49,12 @@ export class SnapshotFiles implements SnapshotStore<SnapshotFile> {
         await syncFolder(this.folder);
         this.finished.push({ digest: snapshot.digest, isSkipped: false });
       });
-    const writer = new FileWriter(this.folder, publish, () => this.writers?.delete(writer));
+    const writer = new FileWriter(
+      this.folder,
+      publish,
+      () => this.writers?.delete(writer),
+      () => this.logBytes,
+    );
     if (this.writers === null) void writer.abort();
     else this.writers.add(writer);
     return writer;
@@ -140,6 +153,8 @@ class FileWriter implements SnapshotWriter<SnapshotFile> {
   private file: FileHandle | null = null;
   private bytes = 0;
   private synced = 0;
+  private readonly logStart: number;
+  private resumedAt = performance.now();
   private isAborted = false;
   private writing: Promise<unknown> = Promise.resolve();
 
@@ -147,7 +162,9 @@ class FileWriter implements SnapshotWriter<SnapshotFile> {
     folder: string,
     private readonly publish: (path: string, snapshot: SnapshotFile) => Promise<void>,
     private readonly onEnd: () => void,
+    private readonly logBytes: () => number,
   ) {
+    this.logStart = logBytes();
     this.path = join(folder, `${nameOf(randomBytes(8).toString('hex'))}.part`);
   }
 
@@ -163,6 +180,7 @@ class FileWriter implements SnapshotWriter<SnapshotFile> {
       if (this.bytes - this.synced < bytesPerSync) return;
       this.synced = this.bytes;
       await file.datasync();
+      await this.pause();
     });
   }
 
@@ -187,6 +205,15 @@ class FileWriter implements SnapshotWriter<SnapshotFile> {
     await this.file?.close();
     await rm(this.path, { force: true });
     this.onEnd();
+  }
+
+  /** Leaves half of the time of the disk and the CPU to the log, if that is in use. */
+  private async pause(): Promise<void> {
+    const logged = this.logBytes() - this.logStart;
+    if (logged > 0 && logged * minSpeedup < this.bytes) {
+      await setTimeout(Math.min(performance.now() - this.resumedAt, maxPauseMs));
+    }
+    this.resumedAt = performance.now();
   }
 
   private async attempt(body: (file: FileHandle) => Promise<void>): Promise<void> {
