@@ -26,7 +26,7 @@ import {
   tap,
   timer,
 } from 'rxjs';
-import type { NetworkAction } from '../../lib/action.js';
+import type { Action } from '../../lib/action.js';
 import { uniqueNodes, validateNodeId } from '../../lib/cluster-config.js';
 import { ConfigError, priorityOf } from '../../lib/config.js';
 import { loop } from '../../lib/loop.js';
@@ -336,7 +336,10 @@ export class ReplicaNode<S = Bytes> {
     const recorder =
       write &&
       new Recorder({ write, delayMs: recordingDelayMs, ...(recordValues && { valuesOf }) });
-    const core = raft<Bytes, S>(config, scheduler ?? undefined, recorder?.create);
+    const core = pipe(
+      raft<Bytes, S>(config, scheduler ?? undefined, recorder?.create),
+      map((action) => (this.isStopping ? withLowestPriority(action) : action)),
+    );
     const observed = traced(
       scheduler === null ? core : batchCommitNotifications(core, scheduler),
       trace ? { ...config, write: trace, now: Date.now } : null,
@@ -355,7 +358,6 @@ export class ReplicaNode<S = Bytes> {
         tap((input) => onInput?.(input)),
       ),
       network: pipe(
-        map((action) => (this.isStopping ? withLowestPriority(action) : action)),
         network,
         tap((input) => {
           this.tracker.onInput(input);
@@ -423,7 +425,7 @@ export class ReplicaNode<S = Bytes> {
 }
 
 /** Keeps the next leader from handing over to a node that is stopping. */
-function withLowestPriority<S>(action: NetworkAction<Bytes, S>): NetworkAction<Bytes, S> {
+function withLowestPriority<S>(action: Action<Bytes, S>): Action<Bytes, S> {
   if (action.type !== 'sendMessage' || action.message.type !== 'appendEntriesReply') return action;
   return { ...action, message: { ...action.message, priority: 0 } };
 }
