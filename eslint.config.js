@@ -126,6 +126,8 @@ export default defineConfig(
       '@typescript-eslint/no-confusing-void-expression': 'off',
       '@typescript-eslint/require-await': 'off',
       '@typescript-eslint/restrict-template-expressions': ['error', { allowNumber: true }],
+      // `TextWriter.add` is a tag with an effect.
+      '@typescript-eslint/no-unused-expressions': ['error', { allowTaggedTemplates: true }],
       // `memoryStore<C, S>()` has type parameters that no argument can infer.
       '@typescript-eslint/no-unnecessary-type-parameters': 'off',
       // Data from outside is checked, whatever its type says.

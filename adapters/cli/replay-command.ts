@@ -1,8 +1,8 @@
 /** The command `replay`: repeats what a node has recorded, turn by turn. */
 import { existsSync, readFileSync } from 'node:fs';
 import type { Command } from 'commander';
-import type { RecordedInput } from '../trace/recorder.js';
-import { summaryOf, textOfMessage } from '../trace/recorder.js';
+import type { RecordedInput } from '../trace/turn-text.js';
+import { summaryOf, textOfMessage } from '../trace/turn-text.js';
 import type { ReplayedTurn } from '../trace/replay.js';
 import { isRecording, replay } from '../trace/replay.js';
 import { errorMessage } from '../errors.js';

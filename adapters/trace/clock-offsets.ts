@@ -1,7 +1,7 @@
 /** Aligns the recordings of machines whose clocks differ, by their messages. */
 import type { NodeId } from '../../lib/position.js';
 import type { RecordedTurn } from './recorder.js';
-import { textOfMessage } from './recorder.js';
+import { textOfMessage } from './turn-text.js';
 
 export interface NodeTurn {
   readonly id: NodeId;

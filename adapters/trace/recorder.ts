@@ -15,18 +15,19 @@
  * | `values` | the commands that the turn has added to the log, if they are recorded |
  * | `error`  | the message of the error that has ended the node, instead of `did`    |
  *
+ * With `delayMs`, these lines are `Packed`, and `unpackJson` restores them.
+ *
  * The first line of a run, and one after some megabytes, is the whole state of the core. It has
  * `recording` (the version of the format), `at`, `isStart` and `state`.
  */
 import type { Action } from '../../lib/action.js';
 import type { RaftConfig } from '../../lib/config.js';
-import type { LogEntries } from '../../lib/entries.js';
-import { lastIndex } from '../../lib/entries.js';
 import type { Input } from '../../lib/input.js';
-import type { Message } from '../../lib/message.js';
 import { Node } from '../../lib/node.js';
-import type { LogPosition } from '../../lib/position.js';
 import type { State } from '../../lib/state.js';
+import { PackedJson, unpackJson } from './text-writer.js';
+import type { RecordedInput } from './turn-text.js';
+import { withSizes, writeInput, writeSummary } from './turn-text.js';
 
 export interface RecorderOptions {
   /** Gets each line, without a line break. If it throws, the recording ends. */
@@ -49,22 +50,12 @@ export interface RecorderOptions {
 
 export const recordingVersion = 1;
 
-/** Commands are their sizes in bytes. Snapshots have no data. */
-export type RecordedInput = Input<number, null>;
-
 export interface RecordedTurn {
   readonly at: number;
   readonly inputs: readonly RecordedInput[];
   readonly did?: string;
   readonly values?: readonly string[] | undefined;
   readonly error?: string;
-}
-
-/** A turn that is not written yet. Inputs and actions never change. */
-interface Turn {
-  readonly at: number;
-  readonly inputs: readonly Input[];
-  readonly outcome: readonly Action[] | Error;
 }
 
 /**
@@ -76,7 +67,7 @@ interface Turn {
 export class Recorder {
   /** Whether the whole state must be written again. */
   isStateDue = false;
-  private turns: Turn[] = [];
+  private readonly json = new PackedJson();
   private sizeOf: (command: unknown) => number = () => 0;
   private node = '';
   private characters = 0;
@@ -89,10 +80,14 @@ export class Recorder {
   readonly create = <C, S>(config: RaftConfig<C, S>): Node<C, S> => new RecordedNode(config, this);
 
   /** `outcome`: the actions, or the error that the core has thrown. */
-  add(inputs: Turn['inputs'], outcome: Turn['outcome']): void {
+  add(inputs: readonly Input[], outcome: readonly Action[] | Error): void {
     if (this.isOver) return;
-    const { now = Date.now, delayMs = 0 } = this.options;
-    this.turns.push({ at: now(), inputs, outcome });
+    try {
+      this.addTurn(inputs, outcome);
+    } catch {
+      this.isOver = true;
+    }
+    const { delayMs = 0 } = this.options;
     if (delayMs === 0) this.flush();
     else this.timer ??= setTimeout(this.flush, delayMs);
   }
@@ -112,26 +107,33 @@ export class Recorder {
   readonly flush = (): void => {
     if (this.timer !== null) clearTimeout(this.timer);
     this.timer = null;
-    if (this.turns.length === 0) return;
-    const turns = this.turns.splice(0);
-    this.write(() =>
-      JSON.stringify({ turns: turns.map((turn) => this.convert(turn)), node: this.node }),
-    );
-    this.isStateDue = this.characters > (this.options.stateEvery ?? 4 << 20);
+    if (this.json.isEmpty) return;
+    this.json.add`}],"node":"${this.node}"}`;
+    const packed = this.json.take();
+    const { delayMs = 0, stateEvery = 4 << 20 } = this.options;
+    this.write(() => (delayMs === 0 ? unpackJson(packed) : JSON.stringify(packed)));
+    this.isStateDue = this.characters > stateEvery;
   };
 
-  /** Runs at the flush, because converting in bulk is faster. */
-  private convert({ at, inputs: given, outcome }: Turn): RecordedTurn {
-    const inputs = given.map((input) => withoutValues(input, this.sizeOf));
-    if (outcome instanceof Error) return { at, inputs, error: outcome.message };
-    const turn = { at, inputs, did: summaryOf(outcome) };
-    if (this.options.valuesOf === undefined) return turn;
+  /** Leaves the object of the turn open: the next turn or `flush` closes it. */
+  private addTurn(inputs: readonly Input[], outcome: readonly Action[] | Error): void {
+    const { json, options } = this;
+    const at = options.now?.() ?? Date.now();
+    if (json.isEmpty) json.add`{"turns":[{"at":${at},"inputs":[`;
+    else json.add`},{"at":${at},"inputs":[`;
+    inputs.forEach((input, index) => {
+      if (index > 0) json.add`,`;
+      writeInput(json, input, this.sizeOf);
+    });
+    if (outcome instanceof Error) return json.add`],"error":"${outcome.message}"`;
+    json.add`],"did":"`;
+    writeSummary(json, outcome);
+    json.add`"`;
+    if (options.valuesOf === undefined) return;
     const values = outcome
       .flatMap((action) => (action.type === 'persist' ? (action.entries?.commands ?? []) : []))
-      .flatMap((command) =>
-        command === undefined ? [] : (this.options.valuesOf?.(command) ?? []),
-      );
-    return values.length === 0 ? turn : { ...turn, values };
+      .flatMap((command) => (command === undefined ? [] : (options.valuesOf?.(command) ?? [])));
+    if (values.length > 0) json.add([`,"values":${JSON.stringify(values)}`]);
   }
 
   private write(makeLine: () => string): void {
@@ -207,110 +209,3 @@ function withLists(key: string, value: unknown): unknown {
   if (key === 'data') return null;
   return value instanceof Set || value instanceof Map ? [...value] : value;
 }
-
-function withoutValues<C, S>(input: Input<C, S>, sizeOf: (command: C) => number): RecordedInput {
-  switch (input.type) {
-    case 'received': {
-      const { message } = input;
-      if (message.type !== 'appendEntriesCall') return { type: 'received', message };
-      const entries = withSizes(message.entries, sizeOf);
-      return { type: 'received', message: { ...message, entries } };
-    }
-    case 'proposed':
-      return { ...input, commands: input.commands.map(sizeOf) };
-    case 'snapshotReceived':
-      return { ...input, snapshot: { ...input.snapshot, data: null } };
-    case 'snapshotTaken':
-      return { ...input, data: null };
-    default:
-      return input;
-  }
-}
-
-function withSizes<C>(entries: LogEntries<C>, sizeOf: (command: C) => number): LogEntries<number> {
-  const { commands } = entries;
-  if (commands === null) return entries as LogEntries<never>;
-  const sizes = commands.map((command) => (command === undefined ? undefined : sizeOf(command)));
-  return { ...entries, commands: sizes };
-}
-
-/** A short text of the actions of a turn, with all numbers that matter to other nodes. */
-export function summaryOf(actions: readonly Action[]): string {
-  return actions.map(textOfAction).join(', ');
-}
-
-function textOfAction(action: Action): string {
-  switch (action.type) {
-    case 'setElectionTimeout':
-      return 'start timer';
-    case 'roleChanged':
-      return `${action.role} in term ${action.currentTerm}, leader ${action.leaderId ?? 'unknown'}`;
-    case 'sendMessage':
-      return `send ${textOfMessage(action.message)} to ${action.to}`;
-    case 'broadcastMessage':
-      return `send ${textOfMessage(action.message)} to ${action.to.join(' ')}`;
-    case 'installSnapshot':
-      return `send snapshot ${action.snapshot.position.index} to ${action.to}`;
-    case 'persist': {
-      const { sequence, hardState, entries, snapshot } = action;
-      const vote = hardState && ` vote ${hardState.currentTerm} ${hardState.votedFor ?? 'none'}`;
-      const log = entries && ` entries ${rangeOf(entries)}`;
-      const state = snapshot && ` snapshot ${snapshot.position.index}`;
-      return `write ${sequence}:${vote ?? ''}${log ?? ''}${state ?? ''}`;
-    }
-    case 'apply':
-      return `apply ${rangeOf(action.entries)}`;
-    case 'restore':
-      return `restore ${action.snapshot.position.index}`;
-    case 'accepted':
-      return `accept at ${action.firstPosition.index}`;
-    case 'rejected':
-      return `reject: ${action.reason}`;
-    case 'transferred':
-      return `transferred to ${action.leaderId}`;
-    case 'readReady':
-      return `answer ${action.reads.length} reads at ${action.index}`;
-    case 'readRefused':
-      return `refuse ${action.reads.length} reads: ${action.reason}`;
-    case 'committed':
-      return `commit ${action.commitIndex}`;
-    case 'configChanged':
-      return `members ${action.config.voters.join(' ')} at ${action.index}`;
-    case 'dropped':
-      return `drop from ${action.from ?? 'unknown'}: ${action.reason}`;
-  }
-}
-
-function rangeOf(entries: LogEntries): string {
-  return `${entries.prevPosition.index + 1}-${lastIndex(entries)}`;
-}
-
-/** A short text of a message, with all its fields but the commands. */
-export function textOfMessage(message: Message): string {
-  const { type, term } = message;
-  switch (message.type) {
-    case 'appendEntriesCall': {
-      const { round, entries, commitIndex } = message;
-      const range = `${rangeOf(entries)} after ${textOf(entries.prevPosition)}`;
-      return `${type} ${term}.${round} ${range} c${commitIndex}`;
-    }
-    case 'appendEntriesReply': {
-      const { round, refused, lastPosition } = message;
-      return `${type} ${term}.${round} ${refused ? 'refused' : 'up to'} ${textOf(lastPosition)}`;
-    }
-    case 'preVoteCall':
-      return `${type} ${term} last ${textOf(message.lastPosition)}`;
-    case 'requestVoteCall': {
-      const transfer = message.isTransfer ? ' transfer' : '';
-      return `${type} ${term}${transfer} last ${textOf(message.lastPosition)}`;
-    }
-    case 'requestVoteReply':
-      return `${type} ${term} ${message.voteGranted ? 'yes' : 'no'}`;
-    case 'removalNotice':
-      return `${type} ${term} at ${textOf(message.position)}`;
-    default:
-      return `${type} ${term}`;
-  }
-}
-
-const textOf = ({ term, index }: LogPosition): string => `${index}/${term}`;

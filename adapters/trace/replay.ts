@@ -9,9 +9,13 @@ import type { Message } from '../../lib/message.js';
 import type { LogPosition, NodeId } from '../../lib/position.js';
 import { State } from '../../lib/state.js';
 import { clockOffsets } from './clock-offsets.js';
-import type { RecordedInput, RecordedTurn } from './recorder.js';
-import { lineOfState, recordingVersion, summaryOf, textOfMessage } from './recorder.js';
+import type { RecordedTurn } from './recorder.js';
+import { lineOfState, recordingVersion } from './recorder.js';
+import type { Packed } from './text-writer.js';
+import { unpackJson } from './text-writer.js';
 import { Trace } from './trace.js';
+import type { RecordedInput } from './turn-text.js';
+import { summaryOf, textOfMessage } from './turn-text.js';
 
 interface RecordedState {
   readonly recording: number;
@@ -244,7 +248,8 @@ export class ReplayedNode extends Node<number, null> {
 }
 
 /** Whether a text is of a `Recorder`, or a `MessageChange`. */
-export const isRecording = (text: string): boolean => /^\{"(recording|turns|change)":/m.test(text);
+export const isRecording = (text: string): boolean =>
+  /^\{"(recording|turns|packed|change)":/m.test(text);
 
 export function changesOf(texts: readonly string[]): MessageChange[] {
   const lines = texts.flatMap((text) => text.match(/^\{"change":"(arrives|lost)",.*\}$/gm) ?? []);
@@ -264,7 +269,8 @@ function* linesOf(text: string): Generator<Line> {
   for (const each of text.split('\n')) {
     let parsed: Partial<RecordedState & { node: NodeId; turns: readonly RecordedTurn[] }>;
     try {
-      parsed = Object(JSON.parse(each, withGaps)) as typeof parsed;
+      const json = each.startsWith('{"packed":') ? unpackJson(JSON.parse(each) as Packed) : each;
+      parsed = Object(JSON.parse(json, withGaps)) as typeof parsed;
     } catch {
       continue;
     }

@@ -5,7 +5,7 @@ import { incidentOf, rerun, unpack } from '../../adapters/lab/incident.js';
 import { recordedRun } from '../../adapters/lab/recording.js';
 import type { RunEvent } from '../../adapters/views/history.js';
 import type { Run, SentMessage } from '../../adapters/lab/run/history.js';
-import { textOfMessage } from '../../adapters/trace/recorder.js';
+import { textOfMessage } from '../../adapters/trace/turn-text.js';
 import type { Input, Message } from '../../lib/index.js';
 import type { MessageChange, ReplayedTurn } from '../../adapters/trace/replay.js';
 import { replay } from '../../adapters/trace/replay.js';

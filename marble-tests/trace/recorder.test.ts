@@ -1,9 +1,12 @@
 /** Recorded nodes do the same again: from their start, and from any state in the recording. */
-import { expect, it } from 'vitest';
+import fc from 'fast-check';
+import { expect, it, vi } from 'vitest';
 import type { FaultKind } from '../../adapters/testing/index.js';
 import { faultKinds, simulate } from '../../adapters/testing/index.js';
 import { Recorder } from '../../adapters/trace/recorder.js';
 import { replay, traceOfRecordings } from '../../adapters/trace/replay.js';
+import type { Packed } from '../../adapters/trace/text-writer.js';
+import { PackedJson, unpackJson } from '../../adapters/trace/text-writer.js';
 import { raft } from '../../lib/index.js';
 import { replayNodes } from './replay.js';
 
@@ -82,5 +85,40 @@ it('are aligned by their messages if a clock is a minute ahead, and drifts', asy
   expect(exact.slice(0, 3)).toEqual([1, 2, 3]);
   expect(Math.max(...aligned.map((at, turn) => Math.abs(at - (exact[turn] ?? 0))))).toBeLessThan(
     100,
+  );
+});
+
+it('packs any text and number, and restores them as JSON', () => {
+  const numbers = fc.oneof(fc.nat(40), fc.integer(), fc.maxSafeInteger(), fc.double());
+  const pairs = fc.array(fc.tuple(fc.string({ unit: 'binary-ascii' }), numbers), { size: 'large' });
+  const json = new PackedJson();
+  fc.assert(
+    fc.property(pairs, (list) => {
+      for (const [text, number] of list) json.add`["${text}",${number}]`;
+      const line = JSON.stringify(json.take());
+      const expected = list.map((pair) => JSON.stringify(pair)).join('');
+      expect(unpackJson(JSON.parse(line) as Packed)).toBe(expected);
+    }),
+  );
+});
+
+it('has the same turns in packed lines, with all fields of their inputs', async () => {
+  let text = '';
+  const recorder = new Recorder({ write: (line) => (text += `${line}\n`), delayMs: 60_000 });
+  const added = vi.spyOn(recorder, 'add');
+  await simulate({
+    ...{ seed: 3, nodes: 3, shrinkRuns: 0 },
+    core: (config, turn) => raft(config, turn, config.id === 'n1' ? recorder.create : undefined),
+  });
+  recorder.flush();
+  const withoutValues = (value: unknown): unknown =>
+    JSON.parse(
+      JSON.stringify(value, (key, each: unknown) => (/^(commands|data)$/.test(key) ? 0 : each)),
+    );
+  const turns = [...replay([text])].filter(({ recorded }) => recorded !== null);
+  expect(text).toMatch(/^\{"packed":/m);
+  expect(turns.filter(({ isDifferent }) => isDifferent)).toEqual([]);
+  expect(withoutValues(turns.map(({ inputs }) => inputs))).toEqual(
+    withoutValues(added.mock.calls.map(([inputs]) => inputs)),
   );
 });

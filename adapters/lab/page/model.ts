@@ -6,7 +6,7 @@ import type { Run, SentMessage } from '../run/history.js';
 import type { Operation, Plan, Step } from '../run/plan.js';
 import { limits, withSteps } from '../run/plan.js';
 import { run } from '../run/run.js';
-import { textOfMessage } from '../../trace/recorder.js';
+import { textOfMessage } from '../../trace/turn-text.js';
 import type { MessageChange } from '../../trace/replay.js';
 import { isRecording } from '../../trace/replay.js';
 import { Player } from '../../views/player.js';
