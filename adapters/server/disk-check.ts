@@ -13,9 +13,8 @@
  *    committed entries. A candidate that has an old vote of this node lacks the barrier, and can't
  *    win, because a majority of the other nodes has it.
  *
- * An older copy of a disk looks complete. The others recognize it by its generation, which grows
- * with each start: while they run, they remember the newest one of each node. They can't recognize
- * the last copy that was made while the node ran.
+ * A node with data asks the others once whether its disk is an older copy: see `KnownDisks`. It
+ * does not wait for those that are down, because any majority must be able to start.
  */
 import { randomInt } from 'node:crypto';
 import type { Observable } from 'rxjs';
@@ -40,6 +39,7 @@ import type { NodeAnswer, NodeRequest, NodeStart } from '../replica/protocol.js'
 import type { Failure } from '../rpc/protocol.js';
 import type { DiskStore } from '../storage/disk/disk-store.js';
 import { StoreError } from '../storage/disk/disk-store.js';
+import { KnownDisks } from './start/known-disks.js';
 
 type Store = DiskStore<Uint8Array>;
 
@@ -103,17 +103,15 @@ const reportAfterMs = 3000;
 /** How often a node that lacks entries sends its address to the others. */
 const announceMs = 1000;
 
-/** Further nodes are not remembered, because clients can invent them. */
-const maxNodes = 1000;
-
 export class DiskCheck {
+  readonly disks = new KnownDisks();
   private readonly run = randomInt(2 ** 48 - 1);
   /** What the disk had when it was opened. Null before. */
   private stored: Pick<NodeStart, 'generation' | 'term' | 'lastIndex'> | null = null;
-  /** The newest start of each other node. */
-  private readonly newest = new Map<NodeId, Pick<NodeStart, 'run' | 'generation'>>();
   /** The nodes that have reported term 0 since this one got its present disk. */
   private readonly unused = new Set<NodeId>();
+  /** Rule 2 applies, whatever the others know about the disk. */
+  private hasBarrier = false;
   private hasReported = false;
 
   constructor(private readonly options: DiskCheckOptions) {}
@@ -127,9 +125,7 @@ export class DiskCheck {
     if (self === null) {
       return { type: 'refused', reason: 'noLeader', text: `${id} still reads its disk` };
     }
-    const known = this.newest.get(start.id);
-    const isOutdated =
-      known !== undefined && known.run !== start.run && known.generation >= start.generation;
+    const isOutdated = this.disks.isOutdated(start);
     this.remember(start, knownAddress === start.address);
     return { type: 'started', ...self, isOutdated, knownAddress };
   }
@@ -166,8 +162,11 @@ export class DiskCheck {
   }
 
   private async decide(store: Store): Promise<Decision | null> {
-    const { currentTerm: term, generation, entries } = store.recovered;
-    this.stored = { term, generation, lastIndex: entries === null ? 0 : lastIndex(entries) };
+    const { currentTerm: term, generation, entries, lostPosition = origin } = store.recovered;
+    // A node with a `lostPosition` votes as if it had the entries up to there.
+    const index = Math.max(entries === null ? 0 : lastIndex(entries), lostPosition.index);
+    this.stored = { term, generation, lastIndex: index };
+    this.disks.followers = store.followers;
     const begin = performance.now();
     let isLost = term === 0 || store.isOutdated;
     const askAll = async (): Promise<Decision | null> => {
@@ -177,7 +176,7 @@ export class DiskCheck {
         // Members may have changed: this node refuses the messages of those that it does not know.
         isLost ? this.options.findNodes() : null,
       ]);
-      if (!isLost && peers.some(({ isOutdated }) => isOutdated)) {
+      if (!isLost && !this.hasBarrier && peers.some(({ isOutdated }) => isOutdated)) {
         isLost = true;
         // After a restart, its generation would look like a new one.
         await store.setLostPosition(origin);
@@ -186,6 +185,7 @@ export class DiskCheck {
       const unusedTerm = term === 0 ? this.unusedTerm(peers) : null;
       if (unusedTerm !== null) return { term: unusedTerm, index: 0 };
       const barrier = await this.barrier(peers);
+      this.hasBarrier = barrier !== null;
       if (barrier === null && performance.now() - begin > reportAfterMs) this.reportWaiting(peers);
       return barrier;
     };
@@ -231,13 +231,9 @@ export class DiskCheck {
   }
 
   /** `isExpected`: the node has the known address of its id, so the id is not a mistake. */
-  private remember({ id, run, generation, term }: NodeStart, isExpected: boolean): void {
-    const known = this.newest.get(id);
-    if (known === undefined && this.newest.size >= maxNodes) return;
-    if (known === undefined || known.generation < generation) {
-      this.newest.set(id, { run, generation });
-    }
-    if (term === 0 && isExpected) this.unused.add(id);
+  private remember(start: NodeStart, isExpected: boolean): void {
+    this.disks.onStart(start);
+    if (start.term === 0 && isExpected) this.unused.add(start.id);
   }
 
   /** Tells all other nodes that this one starts. Throws a ConfigError. */

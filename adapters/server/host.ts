@@ -8,6 +8,7 @@ import type { Subscription } from 'rxjs';
 import { firstValueFrom, map, merge, race, take, timer } from 'rxjs';
 import type { Action } from '../../lib/action.js';
 import { ConfigError } from '../../lib/config.js';
+import type { Input } from '../../lib/input.js';
 import type { LogIndex, NodeId } from '../../lib/position.js';
 import { byteCodec } from '../codec/values.js';
 import { initialVotersOf, maxNameLength } from '../network/network.js';
@@ -189,10 +190,7 @@ export class HostedNode {
         onUnreachable: (peer) => onEvent?.({ type: 'peerUnreachable', ...peer }),
       },
       onAction: (action) => this.onAction(action),
-      onInput: (input) => {
-        metrics.onInput(input);
-        this.feed?.onInput(input);
-      },
+      onInput: (input) => this.onInput(input),
       onRequest: (request) => metrics.onRequest(request),
     });
     const { tracker, stop$ } = this.node;
@@ -429,6 +427,14 @@ export class HostedNode {
       others.map(([, address]) => firstValueFrom(race(this.ask(address), late$))),
     );
     return verdictOf([own, ...answers.filter((each) => each !== null)]);
+  }
+
+  private onInput(input: Input<Bytes, SnapshotFile>): void {
+    this.metrics.onInput(input);
+    this.feed?.onInput(input);
+    if (input.type !== 'received' || input.message.type !== 'appendEntriesReply') return;
+    const own = { term: this.node.tracker.current.term, index: this.feed?.lastIndex ?? 0 };
+    this.diskCheck.disks.onReply(input.message, own);
   }
 
   private onAction(action: Action<Bytes, SnapshotFile>): void {

@@ -102,7 +102,7 @@ async function moveAll(cluster: Cluster): Promise<void> {
 async function replaceDisk(cluster: Cluster, by: 'empty' | 'old'): Promise<void> {
   const [member, complete, behind] = shuffled(cluster);
   const folder = by === 'old' ? member.folder.copy() : new Folder();
-  // The others can only recognize a copy from before the last start.
+  // The third node can only recognize a copy from before the last start.
   if (by === 'old') await restart(cluster, member);
   cluster.sockets.isolated = behind.id;
   await cluster.applied(10, [member, complete]);
@@ -115,6 +115,33 @@ async function replaceDisk(cluster: Cluster, by: 'empty' | 'old'): Promise<void>
     cluster.start(member);
     await cluster.wait(3000);
   }
+}
+
+/**
+ * The same with a copy from the current run, such as the snapshot of a virtual machine. Only the
+ * leader can recognize it. It restarts before that, and is lost afterwards.
+ */
+async function rollBackDisk(cluster: Cluster): Promise<void> {
+  const { sockets } = cluster;
+  await cluster.wait(1000);
+  const leader = cluster.leader ?? cluster.any();
+  const member = cluster.any(leader);
+  const behind = cluster.any(leader, member);
+  const folder = member.folder.copy();
+  sockets.isolated = behind.id;
+  await cluster.applied(10, [member, leader]);
+  await cluster.wait(300);
+  for (const each of cluster.members) cluster.end(each, 'kill');
+  member.folder = folder;
+  cluster.start(leader);
+  await cluster.wait(2000);
+  cluster.start(member);
+  await cluster.wait(4500);
+  const waits = member.events.some(({ type }) => type === 'waitingForNodes');
+  cluster.hold(waits, `(G11) ${member.id} takes part with a copy of its disk`);
+  sockets.isolated = leader.id;
+  cluster.start(behind);
+  await cluster.wait(3000);
 }
 
 /** The other nodes repeat the requests that are under way, so none of theirs fails. */
@@ -173,6 +200,7 @@ export const changes = {
   'a move of all nodes': moveAll,
   'an empty disk': (cluster) => replaceDisk(cluster, 'empty'),
   'an old disk': (cluster) => replaceDisk(cluster, 'old'),
+  'a disk that was rolled back': rollBackDisk,
   'a kill of the leader': (cluster) => replaceLeader(cluster, 'kill'),
   'a stop of the leader': (cluster) => replaceLeader(cluster, 'stop'),
   'a transfer': (cluster) => replaceLeader(cluster, 'transfer'),

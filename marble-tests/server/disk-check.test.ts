@@ -8,7 +8,9 @@ import type { NodeAnswer, NodeRequest } from '../../adapters/replica/protocol.js
 import { nodeProtocol } from '../../adapters/replica/protocol.js';
 import type { Failure } from '../../adapters/rpc/protocol.js';
 import { isFailure } from '../../adapters/rpc/protocol.js';
+import { reply } from '../../adapters/testing/alphabet.js';
 import { emptyEntries } from '../../lib/entries.js';
+import type { AppendEntriesReply } from '../../lib/message.js';
 import type { LogPosition } from '../../lib/position.js';
 
 const ids = ['a', 'b', 'c'];
@@ -22,6 +24,7 @@ class Disk {
   lost: LogPosition | null = null;
   /** Of the last log entry. */
   index = 0;
+  readonly followers = new Map<string, LogPosition>();
 
   copy(): Disk {
     return Object.assign(new Disk(), this);
@@ -38,7 +41,14 @@ class Disk {
     };
     const isOutdated = this.lost !== null && term === 0;
     const setLostPosition = async (position: Disk['lost']) => void (this.lost = position);
-    return { recovered, isOutdated, setLostPosition, close: async () => undefined } as never;
+    const { followers } = this;
+    return {
+      recovered,
+      followers,
+      isOutdated,
+      setLostPosition,
+      close: async () => undefined,
+    } as never;
   }
 }
 
@@ -280,6 +290,32 @@ describe('a node with a disk', () => {
     await pass(1000);
     expect(returned.state).toBe('recovers');
   });
+});
+
+it.each([
+  ['lacks an acknowledged entry', { term: 2, index: 4 }, {}, 'recovers'],
+  ['has an earlier term', { term: 1, index: 9 }, {}, 'recovers'],
+  ['has the acknowledged entries', { term: 2, index: 5 }, {}, 'complete'],
+  ['has fewer entries in a later term', { term: 3, index: 4 }, {}, 'complete'],
+  ['lacks an entry that it has refused', { term: 2, index: 4 }, { refused: true }, 'complete'],
+  ['lacks a term of a forged reply', { term: 2, index: 5 }, { term: 9 }, 'complete'],
+  [
+    'lacks an entry of a forged reply',
+    { term: 2, index: 5 },
+    { lastPosition: { term: 2, index: 9 } },
+    'complete',
+  ],
+])('after a restart of its leader, a disk that %s', async (_, disk, changed, state) => {
+  await cluster.begin();
+  const last = { term: 2, index: 5 };
+  for (const each of [{ ...reply('c', 2, { last }), ...changed }, reply('c', 2)]) {
+    cluster.nodes.get('a:1')?.check.disks.onReply(each as AppendEntriesReply, last);
+  }
+  cluster.start('a');
+  await pass(0);
+  const c = cluster.start('c', {}, Object.assign(cluster.disk('c'), disk));
+  await pass(1000);
+  expect(c.state).toBe(state);
 });
 
 it('an older copy of a disk is still one after another start', async () => {

@@ -5,11 +5,13 @@
  * Damage in the middle of the log is noticed, because a valid record follows. At its end, damage
  * looks like a write that was never completed: this number shows the difference. The index lets a
  * restarted node apply what it knows to be committed.
+ *
+ * On a node that has led, the file also has what each follower has acknowledged last.
  */
 import type { FileHandle } from 'node:fs/promises';
 import { open, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { LogIndex } from '../../../lib/position.js';
+import type { LogIndex, LogPosition, NodeId } from '../../../lib/position.js';
 import { crc32 } from '../../codec/checksum.js';
 import { numberBytes, readNumber } from '../records.js';
 import { writeWhole } from './folder.js';
@@ -24,13 +26,23 @@ export interface Noted {
   readonly number: number;
   /** Entries up to this index were committed. */
   readonly commitIndex: LogIndex;
+  /** The last index that each follower has acknowledged to this node, and in which term. */
+  readonly followers: ReadonlyMap<NodeId, LogPosition>;
 }
 
 /** A number that is missing or unreadable is 0. */
 export async function readAcknowledged(folder: string): Promise<Noted> {
   const bytes = await readFile(join(folder, fileName)).catch(() => Buffer.alloc(0));
   const [number = 0, commitIndex = 0] = [0, 1].map((at) => numberAt(bytes, at));
-  return { number, commitIndex };
+  return { number, commitIndex, followers: followersOf(bytes) };
+}
+
+/** The third number is the checksum of a line of JSON, which follows it. */
+function followersOf(bytes: Buffer): Noted['followers'] {
+  const rest = bytes.subarray(3 * checkedBytes);
+  const line = rest.subarray(0, rest.indexOf('\n') + 1);
+  const isValid = line.length > 0 && numberAt(bytes, 2) === crc32(line);
+  return new Map(isValid ? (JSON.parse(line.toString()) as [NodeId, LogPosition][]) : []);
 }
 
 /** Each number is followed by its checksum. */
@@ -56,7 +68,7 @@ export class Acknowledged {
 
   private constructor(
     private readonly file: FileHandle,
-    private noted: Noted,
+    private readonly noted: Noted,
   ) {}
 
   /** Writes and syncs the first numbers. */
@@ -65,7 +77,7 @@ export class Acknowledged {
       await made.close();
       return open(join(folder, fileName), 'r+');
     });
-    const acknowledged = new Acknowledged(file, noted);
+    const acknowledged = new Acknowledged(file, { ...noted });
     try {
       await acknowledged.write();
       await file.sync();
@@ -77,8 +89,8 @@ export class Acknowledged {
   }
 
   /** Writes the numbers soon. */
-  note({ number = this.noted.number, commitIndex = this.noted.commitIndex }: Partial<Noted>): void {
-    this.noted = { number, commitIndex };
+  note(change: Partial<Noted>): void {
+    Object.assign(this.noted, change);
     this.timer ??= setTimeout(() => {
       this.timer = null;
       this.writing = this.write().catch(ignore);
@@ -93,8 +105,9 @@ export class Acknowledged {
   }
 
   private async write(): Promise<void> {
-    const { number, commitIndex } = this.noted;
-    const bytes = Buffer.concat([checked(number), checked(commitIndex)]);
+    const { number, commitIndex, followers } = this.noted;
+    const line = Buffer.from(`${JSON.stringify([...followers])}\n`);
+    const bytes = Buffer.concat([...[number, commitIndex, crc32(line)].map(checked), line]);
     await writeWhole(this.file, bytes, 0);
   }
 }

@@ -49,6 +49,11 @@ export interface DiskStoreOptions<C> {
 export interface DiskStore<C> extends Store<C, SnapshotFile> {
   /** Write a snapshot here, before a `persist` action refers to it. */
   readonly snapshots: SnapshotStore<SnapshotFile>;
+  /**
+   * The last index that each follower has acknowledged to this node, and in which term. Change it
+   * in place: it is saved soon after each write. A crash may lose the newest changes.
+   */
+  readonly followers: Map<NodeId, LogPosition>;
   /** The last call was `setLostPosition(origin)`. */
   readonly isOutdated: boolean;
   /**
@@ -93,7 +98,8 @@ async function openStore<C>(
   release: () => Promise<void>,
 ): Promise<DiskStore<C>> {
   const { folder, cluster, node, commands, segmentBytes = 32 << 20 } = options;
-  const { number, commitIndex } = await readAcknowledged(folder);
+  const { number, commitIndex, ...noted } = await readAcknowledged(folder);
+  const followers = new Map(noted.followers);
   const { content, end, obsolete } = await recoverLog(options, number);
   const { snapshot, head: before, last } = content;
   const lostPosition = await readLostPosition(folder);
@@ -129,7 +135,7 @@ async function openStore<C>(
   let acknowledged: Acknowledged | null = null;
   try {
     await log.begin({ cluster, node, generation, ...hardState, last });
-    acknowledged = await Acknowledged.open(folder, { number: log.number, commitIndex });
+    acknowledged = await Acknowledged.open(folder, { number: log.number, commitIndex, followers });
     await syncFolder(folder);
     for (const segment of obsolete) await rm(segmentPath(folder, segment), { force: true });
     await snapshots.clean();
@@ -157,5 +163,5 @@ async function openStore<C>(
       throw storeErrorOf(folder, error);
     });
   const isOutdated = lostPosition !== null && samePosition(lostPosition, origin);
-  return { ...store, snapshots, noteCommitted, isOutdated, setLostPosition };
+  return { ...store, snapshots, followers, noteCommitted, isOutdated, setLostPosition };
 }

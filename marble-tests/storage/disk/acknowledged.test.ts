@@ -1,5 +1,5 @@
 /** The number of an acknowledged record shows that the end of the log is missing (failures G2). */
-import { mkdir, readFile, rm, stat, truncate } from 'node:fs/promises';
+import { mkdir, readFile, rm, stat, truncate, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { Acknowledged, readAcknowledged } from '../../../adapters/storage/disk/acknowledged.js';
@@ -9,13 +9,19 @@ import { history, memories, newFolder, openAt, opened, optionsAt, written } from
 it('G16: the file is overwritten with the newest number', async () => {
   const folder = newFolder();
   await mkdir(folder);
+  const followers = new Map([['b\n', { term: 2, index: 5 }]]);
   for (const first of [1, 80_000]) {
-    const acknowledged = await Acknowledged.open(folder, { number: first, commitIndex: first });
+    const acknowledged = await Acknowledged.open(folder, {
+      number: first,
+      commitIndex: first,
+      followers,
+    });
     for (const number of [2, 300, 70_000]) acknowledged.note({ number });
     acknowledged.note({ commitIndex: 9 });
     await acknowledged.close();
-    expect((await stat(join(folder, 'acknowledged'))).size).toBe(24);
-    expect(await readAcknowledged(folder)).toEqual({ number: 70_000, commitIndex: 9 });
+    expect((await stat(join(folder, 'acknowledged'))).size).toBeLessThan(70);
+    expect(await readAcknowledged(folder)).toEqual({ number: 70_000, commitIndex: 9, followers });
+    followers.clear();
   }
 });
 
@@ -27,6 +33,19 @@ it('the next run knows what was committed', async () => {
     store.noteCommitted?.(3);
     await store.close();
   }
+});
+
+it('the next run knows what the followers have acknowledged, unless that is damaged', async () => {
+  const folder = newFolder();
+  const store = await diskStore(optionsAt(folder));
+  store.followers.set('b', { term: 2, index: 555 });
+  await store.close();
+  const next = await diskStore(optionsAt(folder));
+  await next.close();
+  expect(next.followers).toEqual(store.followers);
+  const path = join(folder, 'acknowledged');
+  await writeFile(path, (await readFile(path, 'latin1')).replace('555', '955'), 'latin1');
+  expect((await readAcknowledged(folder)).followers).toEqual(new Map());
 });
 
 it('a log without its last acknowledged record is refused (G2)', async () => {
