@@ -10,7 +10,7 @@ import type { LogIndex, NodeId } from '../../lib/position.js';
 import type { NetworkEvent } from '../network/network.js';
 import { isLoopback, isUnspecified, partsOfAddress } from '../rpc/address.js';
 import type { MemberAddress } from './command-log.js';
-import { isAddress, mayHaveAddresses, unpackBatch } from './command-log.js';
+import { mayHaveAddresses, unpackBatch } from './command-log.js';
 import type { NodeStatus } from './protocol.js';
 
 /** The maximum number of addresses that are taken from other nodes. */
@@ -93,7 +93,7 @@ export class AddressBook {
     for (const { entry } of positionedEntries(log)) {
       if (entry.type !== 'command' || !mayHaveAddresses(entry.command)) continue;
       for (const item of unpackBatch(entry.command)) {
-        if (isAddress(item)) addresses.set(item.id, item.address);
+        if ('id' in item) addresses.set(item.id, item.address);
       }
     }
     this.stored = addresses;

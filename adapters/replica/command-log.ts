@@ -34,7 +34,12 @@ export interface StateCheck {
   readonly check: true;
 }
 
-export type LogItem = LoggedCommand | MemberAddress | VersionSwitch | StateCheck;
+/** All nodes remove the request ids that were not used since the last item of this kind. */
+export interface SessionExpiry {
+  readonly expire: true;
+}
+
+export type LogItem = LoggedCommand | MemberAddress | VersionSwitch | StateCheck | SessionExpiry;
 
 /** The longest request id, in characters. */
 export const maxRequestIdLength = 128;
@@ -43,38 +48,28 @@ export const maxRequestIdLength = 128;
 const commandsVersion = 1;
 const addressesVersion = 2;
 const switchesVersion = 3;
-
-export function isAddress(item: LogItem): item is MemberAddress {
-  return 'id' in item;
-}
-
-export function isSwitch(item: LogItem): item is VersionSwitch {
-  return 'version' in item;
-}
-
-export function isCheck(item: LogItem): item is StateCheck {
-  return 'check' in item;
-}
+const expiryVersion = 4;
 
 /** The approximate number of bytes that an item takes in a batch. */
 export function sizeOfItem(item: LogItem): number {
-  if (isSwitch(item) || isCheck(item)) return 16;
+  if ('command' in item) return 8 + (item.requestId?.length ?? 0) + item.command.length;
   // Text may take three bytes for each character.
-  if (isAddress(item)) return 16 + 3 * (item.id.length + (item.address?.length ?? 0));
-  return 8 + (item.requestId?.length ?? 0) + item.command.length;
+  return 16 + ('id' in item ? 3 * (item.id.length + (item.address?.length ?? 0)) : 0);
 }
 
 /** `[version, requestId, command, id, address, null, switch, null, null, …]`: a pair for each. */
 export function packBatch(items: readonly LogItem[], pool?: BytePool): Uint8Array {
-  const plain = items.some(isAddress) ? addressesVersion : commandsVersion;
-  const fields: unknown[] = [
-    items.some((item) => isSwitch(item) || isCheck(item)) ? switchesVersion : plain,
-  ];
+  const fields: [number, ...unknown[]] = [commandsVersion];
+  const add = (version: number, first: unknown, second: unknown): void => {
+    fields[0] = Math.max(fields[0], version);
+    fields.push(first, second);
+  };
   for (const item of items) {
-    if (isAddress(item)) fields.push(item.id, item.address);
-    else if (isSwitch(item)) fields.push(null, item.version);
-    else if (isCheck(item)) fields.push(null, null);
-    else fields.push(item.requestId, item.command);
+    if ('command' in item) add(commandsVersion, item.requestId, item.command);
+    else if ('id' in item) add(addressesVersion, item.id, item.address);
+    else if ('version' in item) add(switchesVersion, null, item.version);
+    else if ('check' in item) add(switchesVersion, null, null);
+    else add(expiryVersion, null, true);
   }
   const bytes = packTemporary(fields);
   return pool?.copy(bytes) ?? new Uint8Array(bytes);
@@ -126,7 +121,7 @@ export function unpackBatch(batch: Uint8Array | undefined): readonly LogItem[] {
   if (batch === undefined) return [];
   const fields = unpackList(batch);
   const [version] = fields;
-  if (![commandsVersion, addressesVersion, switchesVersion].includes(version as number)) {
+  if (!isVersion(version) || version > expiryVersion) {
     throw new DecodeError(
       'the log has a batch of commands that this version of the program can not read: start the ' +
         'node with the version that wrote it',
@@ -148,6 +143,7 @@ export function mayHaveAddresses(batch: Uint8Array): boolean {
 function itemOf(first: unknown, second: unknown): LogItem {
   if (first === null && isVersion(second)) return { version: second };
   if (first === null && second === null) return { check: true };
+  if (first === null && second === true) return { expire: true };
   return second instanceof Uint8Array ? commandOf(first, second) : memberAddressOf(first, second);
 }
 

@@ -1,5 +1,6 @@
 /** Derives the status of a node from its actions and from the messages that it receives. */
-import { BehaviorSubject, Subject } from 'rxjs';
+import type { Observable } from 'rxjs';
+import { BehaviorSubject, distinctUntilChanged, EMPTY, map, Subject, switchMap } from 'rxjs';
 import type { Action, Role } from '../../lib/action.js';
 import type { ClusterConfig } from '../../lib/cluster-config.js';
 import { isMember, noCluster } from '../../lib/cluster-config.js';
@@ -58,6 +59,15 @@ export class StatusTracker {
       snapshotFault: null,
     };
     this.status$ = new BehaviorSubject(this.current);
+  }
+
+  /** Subscribes to `source$` during each leadership of this node. */
+  whileLeader<T>(source$: Observable<T>): Observable<T> {
+    return this.leader$.pipe(
+      map((leader) => leader === this.id),
+      distinctUntilChanged(),
+      switchMap((leads) => (leads ? source$ : EMPTY)),
+    );
   }
 
   onAction(action: Action): void {

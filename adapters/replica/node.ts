@@ -11,10 +11,12 @@ import {
   delayWhen,
   EMPTY,
   endWith,
+  exhaustMap,
   filter,
   finalize,
   identity,
   ignoreElements,
+  interval,
   lastValueFrom,
   map,
   merge,
@@ -60,6 +62,7 @@ import type { NodeIdentity, NodeOptions, ReplicaStore } from './options.js';
 import type { MembershipChange, NodeAnswer, NodeRequest, NodeStatus } from './protocol.js';
 import { RecentCommands } from './recent-commands.js';
 import { ReplicatedState } from './replicated-state.js';
+import { sessionExpiryMs } from './sessions.js';
 import { SavedState, Snapshots } from './snapshots.js';
 import { StateChecks } from './state-checks.js';
 import { answersTo } from './watch.js';
@@ -372,13 +375,20 @@ export class ReplicaNode<S = Bytes> {
         onAction?.(action);
       }),
       ignoreElements(),
-      takeUntil(this.checks.run$),
+      takeUntil(merge(this.checks.run$, this.expireSessions())),
       finalize(() => recorder?.flush()),
     );
     const ended = lastValueFrom(end$, { defaultValue: undefined });
     // The operator keeps its configuration, which would keep these entries after a snapshot.
     config.entries = null;
     return ended;
+  }
+
+  private expireSessions(): Observable<never> {
+    return this.tracker.whileLeader(interval(sessionExpiryMs, this.scheduler)).pipe(
+      exhaustMap(() => this.stateMachine.dispatch({ expire: true }).catch(() => undefined)),
+      ignoreElements(),
+    );
   }
 
   private ask(request: NodeRequest, receiver: Receiver<NodeAnswer>): void {

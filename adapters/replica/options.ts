@@ -23,8 +23,8 @@ export interface DispatchOptions {
    * once, however often and on whichever node it is dispatched; each promise gets the first result.
    * Only a program that repeats a command after its own restart needs it: by default each call has
    * its own id, under which it is repeated when a node is lost, up to `timeoutMs`. The nodes
-   * remember the newest 10,000 ids and clients, with up to 16 MiB of results: a command that is
-   * repeated later is applied again.
+   * keep an id for at least a day, but only the newest 10,000 texts and 10,000 clients, each kind
+   * with up to 16 MiB of results. A command that is repeated later is applied again.
    */
   readonly requestId?: string;
 }

@@ -9,7 +9,6 @@ import { errorMessage } from '../errors.js';
 import type { CommandPosition } from '../state-machine/options.js';
 import type { Application, Pieces } from './application.js';
 import type { LoggedCommand, LogItem } from './command-log.js';
-import { isAddress, isCheck, isSwitch } from './command-log.js';
 import { RecentCommands } from './recent-commands.js';
 import { digestOf, SessionTable } from './sessions.js';
 
@@ -35,21 +34,8 @@ export class ReplicatedState {
 
   /** The result. Throws when the application refuses the command, or a ReducerVersionError. */
   apply(item: LogItem, at: CommandPosition): Uint8Array {
-    if (isSwitch(item)) {
-      this.application.versions?.switchTo(item.version);
-      // Clients can't apply commands of two versions to one state: they get the new state.
-      this.recent.reset(at.index);
-      this.recent.add(at, null);
-      return nothing;
-    }
-    if (isCheck(item)) {
-      this.onCheck(at.index);
-      this.recent.add(at, null);
-      return nothing;
-    }
-    if (isAddress(item)) {
-      if (item.address === null) this.addresses.delete(item.id);
-      else this.addresses.set(item.id, item.address);
+    if (!('command' in item)) {
+      this.applyOther(item, at.index);
       this.recent.add(at, null);
       return nothing;
     }
@@ -102,6 +88,17 @@ export class ReplicatedState {
     } finally {
       await rest.return();
     }
+  }
+
+  private applyOther(item: Exclude<LogItem, LoggedCommand>, index: LogIndex): void {
+    if ('version' in item) {
+      this.application.versions?.switchTo(item.version);
+      // Clients can't apply commands of two versions to one state: they get the new state.
+      this.recent.reset(index);
+    } else if ('check' in item) this.onCheck(index);
+    else if ('expire' in item) this.sessions.expire();
+    else if (item.address === null) this.addresses.delete(item.id);
+    else this.addresses.set(item.id, item.address);
   }
 
   /** A command with a request id is applied once; a repetition gets the first answer (§6.3). */

@@ -8,7 +8,13 @@ import { OutcomeUnknown } from '../errors.js';
 import type { RequestId } from './command-log.js';
 import { isCount, numberOf } from './command-log.js';
 
-/** Limits of the table. They must be the same on all nodes. */
+/**
+ * A leader logs an expiry after each such time of its leadership, by its monotonic clock. A session
+ * ends at the second expiry after its last command.
+ */
+export const sessionExpiryMs = 24 * 3_600_000;
+
+/** Limits for each kind of request ids. They must be the same on all nodes. */
 export const rememberedClients = 10_000;
 export const rememberedBytes = 16 << 20;
 
@@ -28,20 +34,23 @@ export interface Answer {
 interface Session {
   /** Commands up to this number are not applied any more. */
   answered: number;
+  /** It has had no command since the last expiry. */
+  isIdle: boolean;
   readonly answers: Map<number, Answer>;
 }
 
+type Client = string | number;
+
 /** Mutable: copying the table for each command would be slow. */
 export class SessionTable {
-  /** By client; the one with the newest command is last. */
-  private readonly sessions = new Map<string | number, Session>();
-  private newest: string | number | null = null;
-  private bytes = 0;
+  // Each text is a session of its own. Many of them must not displace the other clients.
+  private readonly texts = new Sessions();
+  private readonly numbered = new Sessions();
 
   /** Throws an OutcomeUnknown if the table no longer has the answer to this command. */
   find(id: RequestId): Answer | undefined {
     const { client, number } = numberOf(id);
-    const session = this.sessions.get(client);
+    const session = this.kindOf(client).sessions.get(client);
     const answer = session?.answers.get(number);
     if (answer === undefined && session !== undefined && number <= session.answered) {
       throw new OutcomeUnknown('the answer to this command is not kept any more');
@@ -51,29 +60,29 @@ export class SessionTable {
 
   add(id: RequestId, answer: Answer): void {
     const { client, number, answered } = numberOf(id);
-    const session: Session = this.sessions.get(client) ?? { answered: 0, answers: new Map() };
-    if (client !== this.newest) {
-      this.sessions.delete(client);
-      this.sessions.set(client, session);
-      this.newest = client;
-    }
-    session.answers.set(number, { digest: answer.digest, result: truncate(answer.result) });
-    this.bytes += sizeOf(answer);
-    if (answered > session.answered) session.answered = answered;
-    for (const [each, old] of session.answers) {
-      if (each > session.answered) break;
-      this.remove(session, each, old);
-    }
-    if (this.isFull()) this.shorten();
+    const kind = this.kindOf(client);
+    const session = kind.use(client, answered);
+    kind.add(session, number, answer);
+    kind.trim(session);
+  }
+
+  expire(): void {
+    this.texts.expire();
+    this.numbered.expire();
   }
 
   /**
    * The answers in the order of the log, as they are now: `[client, answered, number, digest,
-   * result, client, …]` in each piece. A client without answers has the number 0.
+   * result, client, …]` in each piece. A session that is idle or has no answers ends with the
+   * number 0, whose digest is 1 if it is idle.
    */
   pieces(): Iterable<Uint8Array> {
-    const copies = [...this.sessions].map(
-      ([client, { answered, answers }]) => [client, answered, [...answers]] as const,
+    const copies = [...this.texts.sessions, ...this.numbered.sessions].map(
+      ([client, { answered, isIdle, answers }]): Kept => {
+        const list = [...answers];
+        if (isIdle || list.length === 0) list.push([0, { digest: Number(isIdle), result: '' }]);
+        return [client, answered, list];
+      },
     );
     return packed(copies);
   }
@@ -89,16 +98,61 @@ export class SessionTable {
       if (!isClient || !isResult || !areCounts) {
         throw new DecodeError('an invalid entry in the session table');
       }
-      const session = this.sessions.get(client) ?? { answered, answers: new Map() };
+      const kind = this.kindOf(client);
+      const session = kind.use(client, answered);
+      const copy = typeof result === 'string' ? result : new Uint8Array(result);
+      if (number === 0) session.isIdle = digest === 1;
+      else kind.add(session, number, { digest, result: copy });
+    }
+  }
+
+  private kindOf(client: Client): Sessions {
+    return typeof client === 'string' ? this.texts : this.numbered;
+  }
+}
+
+/** The sessions of one kind of request ids, within the limits. */
+class Sessions {
+  /** The one with the newest command is last. */
+  readonly sessions = new Map<Client, Session>();
+  private newest: Client | null = null;
+  private bytes = 0;
+
+  /** Returns the session of a client, and makes it the newest one. */
+  use(client: Client, answered: number): Session {
+    const session = this.sessions.get(client) ?? { answered, isIdle: false, answers: new Map() };
+    if (client !== this.newest) {
+      this.sessions.delete(client);
       this.sessions.set(client, session);
       this.newest = client;
-      if (number === 0) continue;
-      const answer = {
-        digest,
-        result: typeof result === 'string' ? result : new Uint8Array(result),
-      };
-      session.answers.set(number, answer);
-      this.bytes += sizeOf(answer);
+    }
+    session.isIdle = false;
+    if (answered > session.answered) session.answered = answered;
+    return session;
+  }
+
+  add(session: Session, number: number, answer: Answer): void {
+    session.answers.set(number, { digest: answer.digest, result: truncate(answer.result) });
+    this.bytes += sizeOf(answer);
+  }
+
+  /** Removes the answers that the client has, and the oldest ones beyond the limits. */
+  trim(session: Session): void {
+    for (const [number, answer] of session.answers) {
+      if (number > session.answered) break;
+      this.remove(session, number, answer);
+    }
+    if (this.isFull()) this.shorten();
+  }
+
+  expire(): void {
+    for (const [client, session] of this.sessions) {
+      if (session.isIdle) {
+        for (const [number, answer] of session.answers) this.remove(session, number, answer);
+        this.sessions.delete(client);
+        if (client === this.newest) this.newest = null;
+      }
+      session.isIdle = true;
     }
   }
 
@@ -131,7 +185,7 @@ const pieceBytes = 256 << 10;
 const fieldBytes = 32;
 
 type Kept = readonly [
-  client: string | number,
+  client: Client,
   answered: number,
   answers: readonly (readonly [number, Answer])[],
 ];
@@ -140,7 +194,6 @@ function* packed(sessions: readonly Kept[]): Generator<Uint8Array> {
   let fields: unknown[] = [];
   let bytes = 0;
   for (const [client, answered, answers] of sessions) {
-    if (answers.length === 0) fields.push(client, answered, 0, 0, '');
     for (const [number, { digest, result }] of answers) {
       fields.push(client, answered, number, digest, result);
       bytes += fieldBytes + result.length;

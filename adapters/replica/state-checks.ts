@@ -7,7 +7,6 @@
  */
 import type { Observable, SchedulerLike } from 'rxjs';
 import {
-  distinctUntilChanged,
   EMPTY,
   exhaustMap,
   filter,
@@ -40,7 +39,7 @@ export interface StateChecksum {
 
 export interface StateChecksOptions extends Pick<VersionSwitchOptions, 'connect'> {
   readonly application: Pick<Application, 'checksums' | 'warn'>;
-  readonly tracker: Pick<StatusTracker, 'current' | 'status$'>;
+  readonly tracker: Pick<StatusTracker, 'current' | 'whileLeader'>;
   /** Adds a check to the log. */
   readonly dispatch: (item: StateCheck) => Promise<unknown>;
   readonly scheduler: SchedulerLike;
@@ -88,10 +87,7 @@ export class StateChecks {
   private propose(): Observable<unknown> {
     const { application, tracker, dispatch, scheduler } = this.options;
     if (application.checksums === undefined) return EMPTY;
-    return tracker.status$.pipe(
-      map(({ role }) => role === 'leader'),
-      distinctUntilChanged(),
-      switchMap((leads) => (leads ? timer(checkMs.first, checkMs.next, scheduler) : EMPTY)),
+    return tracker.whileLeader(timer(checkMs.first, checkMs.next, scheduler)).pipe(
       filter(() => tracker.current.appliedIndex > this.begunIndex),
       exhaustMap(() => dispatch({ check: true }).catch(() => undefined)),
     );

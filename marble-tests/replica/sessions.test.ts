@@ -1,6 +1,6 @@
 /** The limits of kept request ids, which depend only on the log (E13). */
 import { lastValueFrom, Subject } from 'rxjs';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { OutcomeUnknown } from '../../adapters/errors.js';
 import { numberOf, RequestIds } from '../../adapters/replica/command-log.js';
 import {
@@ -11,6 +11,7 @@ import {
   rememberedWords,
 } from '../../adapters/replica/sessions.js';
 import { DecodeError } from '../../adapters/codec/values.js';
+import { ReplicaCluster, settled } from './replica-cluster.js';
 
 const copyOf = (table: SessionTable): SessionTable => {
   const copy = new SessionTable();
@@ -87,6 +88,25 @@ describe('of a client that numbers its commands', () => {
     expect(copyOf(table)).toEqual(table);
   });
 
+  it('keeps its answers, however many text ids follow', () => {
+    const table = new SessionTable();
+    table.add(idOf(1, 1, 0), done);
+    for (let id = 0; id <= rememberedClients; id += 1) table.add(`${id}`, done);
+    expect(table.find(idOf(1, 1, 0))).toEqual(done);
+  });
+
+  it('ends its session at the second expiry without a command, also after a snapshot', () => {
+    let table = new SessionTable();
+    for (const client of [1, 2]) table.add(idOf(client, 1, 0), done);
+    table.expire();
+    table = copyOf(table);
+    table.add(idOf(2, 2, 0), done);
+    table.expire();
+    expect([1, 2].map((client) => table.find(idOf(client, 1, 0)))).toEqual([undefined, done]);
+    table.expire();
+    expect(table).toEqual(new SessionTable());
+  });
+
   it('removes the answers of the client that was silent for longest', () => {
     const table = new SessionTable();
     table.add(idOf(1, 1, 0), done);
@@ -99,6 +119,25 @@ describe('of a client that numbers its commands', () => {
     expect(table.find(idOf(1, 1, 0))).toEqual(done);
     expect(copyOf(table)).toEqual(table);
   });
+});
+
+it('a cluster keeps a request id for at least a day, and then removes it on all nodes', async () => {
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  const hourMs = 3_600_000;
+  const cluster = new ReplicaCluster<number, null, number>({
+    ...{ initialState: 0, reducer: (count) => ({ state: count + 1, result: count }) },
+    ...{ electionTimeoutMs: { minimum: hourMs, jitter: hourMs }, heartbeatMs: hourMs / 4 },
+  });
+  const counts = [];
+  for (const hours of [23, 24, 6]) {
+    await vi.advanceTimersByTimeAsync(hours * hourMs);
+    await settled(cluster.node('a').dispatch(null, { requestId: 'once' }));
+    await vi.advanceTimersByTimeAsync(1000);
+    counts.push(cluster.ids.map((id) => cluster.node(id).state).join());
+  }
+  await cluster.stop();
+  expect(counts).toEqual(['1,1,1', '1,1,1', '2,2,2']);
 });
 
 describe('RequestIds', () => {

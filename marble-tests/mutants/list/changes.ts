@@ -142,8 +142,8 @@ export const changes: readonly Mutant[] = [
     name: 'a session drops answers that its client still needs',
     trap: 'E12',
     file: 'adapters/replica/sessions.ts',
-    before: 'session.answered = answered;',
-    after: 'session.answered = number - 1;',
+    before: 'const { client, number, answered } = numberOf(id);',
+    after: 'const { client, number } = numberOf(id); const answered = number - 1;',
     scenario: 'a kill of the leader',
   },
   {
