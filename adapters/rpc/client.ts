@@ -11,8 +11,8 @@ import type { LeaderQuery } from './leader-search.js';
 import { LeaderSearch } from './leader-search.js';
 import type { Failure, Protocol, Typed } from './protocol.js';
 import { isCertain, isFailure } from './protocol.js';
-import type { Subscription } from 'rxjs';
-import { Subject, firstValueFrom, map, race, take, tap, timer } from 'rxjs';
+import type { Observable, Subscription } from 'rxjs';
+import { Subject, firstValueFrom, ignoreElements, map, NEVER, race, take, tap, timer } from 'rxjs';
 
 export interface RpcClientOptions extends DialOptions {
   /** Time limit of a request, including all retries, in milliseconds. Default 10,000. */
@@ -124,7 +124,7 @@ class RetryingClient<Request, Answer extends Typed> implements RpcClient<Request
       if (remainingMs < 1) break;
       // The next nodes may answer at once.
       const others = this.urlIndex === asked ? 0 : this.urls.length - 1;
-      if (tries >= others) await this.delayRetry(tries - others, remainingMs);
+      if (tries >= others) await this.delayRetry(tries - others, remainingMs, tries === 0);
     }
     return unknownOutcome ?? { type: 'refused', reason: 'unreachable', text: lastFailure };
   }
@@ -216,11 +216,13 @@ class RetryingClient<Request, Answer extends Typed> implements RpcClient<Request
     else this.draining.add(target);
   }
 
-  private async delayRetry(tries: number, remainingMs: number): Promise<void> {
+  private async delayRetry(tries: number, remainingMs: number, isFirst: boolean): Promise<void> {
     const { reconnectDelayMs = { minimum: 50, maximum: 1000 }, random = Math.random } =
       this.options;
     const delayMs = backoffMs(tries + 1, { reconnectDelayMs, random });
-    await firstValueFrom(race(timer(Math.min(remainingMs, delayMs)), this.closed$), {
+    // A node that stops answers `unknown`, and then closes the connection.
+    const lost$ = isFirst && this.current !== null ? this.current.closed$ : NEVER;
+    await firstValueFrom(race(timer(Math.min(remainingMs, delayMs)), lost$, this.closed$), {
       defaultValue: null,
     });
   }
@@ -245,6 +247,8 @@ export interface ManagedConnection<Request, Answer extends Typed> {
   readonly opened: Promise<ClientConnection<Request, Answer> | string>;
   /** Unsubscribing closes the connection. */
   readonly subscription: Subscription;
+  /** Completes when the connection has ended. */
+  readonly closed$: Observable<never>;
   /** The number of pending requests. */
   underway: number;
 }
@@ -268,5 +272,5 @@ export function dial<Request, Answer extends Typed>(
     error: (error: unknown) => open$.next(errorMessage(error)),
   });
   subscription.add(() => open$.complete());
-  return { url, opened, subscription, underway: 0 };
+  return { url, opened, subscription, closed$: open$.pipe(ignoreElements()), underway: 0 };
 }

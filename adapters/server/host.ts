@@ -5,7 +5,7 @@
 import type { IncomingMessage, Server } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Subscription } from 'rxjs';
-import { firstValueFrom, map, merge, race, take, timer } from 'rxjs';
+import { firstValueFrom, map, merge, mergeMap, race, Subject, take, timer } from 'rxjs';
 import type { Action } from '../../lib/action.js';
 import { ConfigError } from '../../lib/config.js';
 import type { Input } from '../../lib/input.js';
@@ -100,7 +100,7 @@ const maxContacts = 100;
 /** After a stop, the connections that are still open are closed after this time. */
 const closeTimeoutMs = 300;
 
-/** Enough for the new leader to connect to the other nodes, which takes some round trips. */
+/** Otherwise a request waits for the election, and then for a new connection of its client. */
 const followAfterHandOverMs = 150;
 
 export class HostedNode {
@@ -381,16 +381,21 @@ export class HostedNode {
     if (server === null || snapshots === null) throw new Error('the node has no store');
     const isPeer = (request: IncomingMessage): boolean =>
       this.security.identify(request)?.role === 'node';
+    // Followers connect to each other too, so that a transfer of the leadership is fast.
+    const voter$ = this.node.tracker.config$.pipe(mergeMap(({ config }) => config.voters));
+    const accepted$ = new Subject<NodeId>();
     return websocketNetwork<Bytes, SnapshotFile>({
       ...{ cluster, id, initialVoters, tls: this.security.tls },
       ...(maxSnapshotBytesPerSecond !== undefined && { maxSnapshotBytesPerSecond }),
       sockets: acceptPeers(server, { isPeer }),
+      connect$: merge(voter$, accepted$),
       address: this.node.addresses.own,
       peers: (peer) => this.addressOf(peer),
       commands: batchCodec(this.pool),
       snapshots: checkedSnapshots(snapshots),
       onEvent: (event) => {
         this.node.addresses.onEvent(event);
+        if (event.type === 'accepted') accepted$.next(event.from);
         onEvent?.({ type: 'network', event });
       },
     });

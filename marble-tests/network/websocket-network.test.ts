@@ -83,6 +83,22 @@ describe('websocketNetwork', () => {
     expect(a.of('unsent')).toHaveLength(2);
   });
 
+  it('connects on request, without a message, and without waiting after a failure', async () => {
+    const connect$ = new Subject<string>();
+    const reconnectDelayMs = { minimum: 60_000, maximum: 60_000 };
+    const { servers, a } = await open({ connect$, reconnectDelayMs });
+    connect$.next('b');
+    await until(() => a.of('disconnected').length > 0, 'the first attempt fails');
+    servers.ports.delete('b');
+    await servers.open('b');
+    const b = new Node(servers, 'b');
+    for (const id of ['a', 'b', 'b', 'unknown']) connect$.next(id);
+    await until(() => a.of('connected').length > 0, 'the second one succeeds');
+    expect(b.of('accepted')).toHaveLength(1);
+    a.subscription.unsubscribe();
+    expect(connect$.observed).toBe(false);
+  });
+
   it('delivers the messages of one turn in order', async () => {
     const { a, b } = await pair();
     await a.reaches('b', b, 'a');

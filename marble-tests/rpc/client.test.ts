@@ -88,6 +88,19 @@ it('pauses before it asks the same node again', async () => {
   expect(await outcome).toBeInstanceOf(OutcomeUnknown);
 });
 
+it('does not pause if that node then closes the connection, because it stops', async () => {
+  const stopping = await serve((_, socket) => {
+    setTimeout(() => socket.close(), 20);
+    return { type: 'unknown', text: 'lost the connection to the leader' };
+  });
+  const correct = await serve(() => done);
+  const reconnectDelayMs = { minimum: 60_000, maximum: 60_000 };
+  const options = { webSocket, reconnectDelayMs };
+  const { dispatch, close } = client<string, number>([stopping, correct, correct], options);
+  expect(await dispatch('x')).toBe(1);
+  close();
+});
+
 it('rejects a text frame (H10)', async () => {
   const address = await serve((_, socket) => {
     socket.send(String(2 ** 30));

@@ -4,7 +4,7 @@ import type { EventEmitter } from 'node:events';
 import type { IncomingMessage } from 'node:http';
 import type { PeerCertificate, SecureVersion } from 'node:tls';
 import type { Observable, SchedulerLike } from 'rxjs';
-import { asyncScheduler } from 'rxjs';
+import { asyncScheduler, EMPTY } from 'rxjs';
 import type { NodeId } from '../../../lib/position.js';
 import type { Codec } from '../../codec/values.js';
 import type { SnapshotStore } from '../../codec/snapshot-store.js';
@@ -61,6 +61,11 @@ export interface WebsocketNetworkOptions<C, S> {
   readonly snapshots: SnapshotStore<S>;
   /** The connections that peers open: see `acceptPeers`. Its error is the network's. */
   readonly sockets: Observable<PeerSocket>;
+  /**
+   * Peers to connect to now, without waiting for a message or for the end of `reconnectDelayMs`.
+   * An election is faster over open connections. Default: none.
+   */
+  readonly connect$?: Observable<NodeId>;
   /** Called for each event of connections and frames. If it throws, the network errors. */
   readonly onEvent?: (event: NetworkEvent) => void;
   /**
@@ -140,6 +145,7 @@ export function settingsOf<C, S>(options: WebsocketNetworkOptions<C, S>): Defaul
     ...options,
     address: options.address ?? '',
     voters: options.initialVoters === undefined ? '' : digestOf(options.initialVoters),
+    connect$: options.connect$ ?? EMPTY,
     token: options.token ?? '',
     maxFrameBytes: options.maxFrameBytes ?? defaultMaxFrameBytes,
     maxBufferedBytes: options.maxBufferedBytes ?? 32 << 20,

@@ -7,6 +7,7 @@ import {
   defer,
   merge,
   of,
+  raceWith,
   retry,
   switchMap,
   take,
@@ -82,6 +83,8 @@ export interface PeerLink {
    * waits.
    */
   readonly send: (message: Uint8Array) => void;
+  /** Between two attempts: begins the next one now. */
+  readonly connect: () => void;
   readonly close: () => void;
 }
 
@@ -93,6 +96,7 @@ export function peerLink(to: NodeId, first: string, settings: LinkSettings): Pee
   const { peers, report, scheduler } = settings;
   let address = first;
   const wanted$ = new Subject<true>();
+  const connect$ = new Subject<void>();
   let isWanted = false;
   let isDialling = false;
   let socket: WebSocket | null = null;
@@ -115,6 +119,7 @@ export function peerLink(to: NodeId, first: string, settings: LinkSettings): Pee
     report({ type: 'disconnected', to, address, cause: errorMessage(error) });
     return timer(backoffMs(failures, settings), scheduler).pipe(
       switchMap(() => (isWanted ? of(true) : wanted$.pipe(take(1)))),
+      raceWith(connect$),
     );
   };
   const write = (open: WebSocket, message: Uint8Array): void => {
@@ -142,6 +147,7 @@ export function peerLink(to: NodeId, first: string, settings: LinkSettings): Pee
       if (isDialling) setWaiting(message);
       else unsent('disconnected');
     },
+    connect: () => connect$.next(),
     close: () => subscription.unsubscribe(),
   };
 }

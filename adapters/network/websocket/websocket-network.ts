@@ -72,6 +72,10 @@ function peerLinks<C, S>(settings: Settings<C, S>): Pick<Transport<C, S>, 'send'
     links.set(to, link);
     return link;
   };
+  const connecting = settings.connect$.subscribe((to) => {
+    const link = linkTo(to);
+    if (typeof link === 'object') link.connect();
+  });
   return {
     send: (to, bytes) => {
       for (const each of to) {
@@ -80,7 +84,10 @@ function peerLinks<C, S>(settings: Settings<C, S>): Pick<Transport<C, S>, 'send'
         else settings.report({ type: 'unsent', to: each, reason: link });
       }
     },
-    close: () => links.forEach((link) => link.close()),
+    close: () => {
+      connecting.unsubscribe();
+      for (const link of links.values()) link.close();
+    },
   };
 }
 
