@@ -68,6 +68,8 @@ export type StateMachineInput<C = unknown, S = unknown> =
       readonly proposal: number;
       readonly target: NodeId | null;
     }
+  /** Change the `priority` of this node. With 0, no leader hands over to it while it stops. */
+  | { readonly type: 'priorityChanged'; readonly priority: number }
   /** Request a linearizable read (§8). Answered by `readReady` or `readRefused`. */
   | { readonly type: 'readRequested'; readonly reads: number }
   /** The state of the state machine as of `index`, for log compaction (§7). */

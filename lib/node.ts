@@ -8,6 +8,7 @@ import type { ClusterConfig } from './cluster-config.js';
 import { onPersisted } from './commitment.js';
 import { onSnapshotReceived, onSnapshotSent, onSnapshotTaken } from './compaction.js';
 import type { RaftConfig } from './config.js';
+import { priorityOf } from './config.js';
 import {
   approachTerm,
   isDisruptive,
@@ -220,6 +221,9 @@ export class Node<C = unknown, S = unknown> {
         if (refusal !== null) state.answer(input.proposal, refusal);
         return;
       }
+      case 'priorityChanged':
+        state.priority = priorityOf(input);
+        return;
       case 'readRequested':
         onReadRequested(state, input.reads);
         return;

@@ -70,7 +70,7 @@ export class State<C, S> {
   readonly limits: Limits;
   readonly generation: NodeGeneration;
   readonly announceCommits: boolean;
-  readonly priority: number;
+  priority: number;
   readonly lostPosition: LogPosition;
 
   // Persistent state on all servers (Figure 2).

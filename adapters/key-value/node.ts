@@ -6,8 +6,8 @@ import type { PageAnswer, PageRequest } from '../server/dashboard/requests.js';
 import type { Identity } from '../rpc/identity.js';
 import type { NodeRequest } from '../replica/protocol.js';
 import type { HostEvent } from '../server/events.js';
-import type { HostOptions } from '../server/host.js';
 import { HostedNode } from '../server/host.js';
+import type { HostOptions, RequestHandler } from '../server/options.js';
 import type { SecurityOptions } from '../server/security/security.js';
 import { printable } from '../server/text.js';
 import type { TraceFile, TraceFileOptions } from '../trace/file.js';
@@ -154,7 +154,7 @@ function describe(request: NodeRequest): string {
   return 'key' in named ? `${named.type} ${printable(named.key)}` : named.type;
 }
 
-async function ask(host: HostedNode, request: Request, who: Identity): Promise<Answer> {
+async function ask(host: RequestHandler, request: Request, who: Identity): Promise<Answer> {
   return toStoreAnswer(await host.answer(toNodeRequest(request), who));
 }
 
@@ -163,7 +163,7 @@ const maxShownBytes = 4096;
 
 async function answerPage(
   request: PageRequest,
-  host: HostedNode,
+  host: RequestHandler,
   who: Identity,
 ): Promise<PageAnswer> {
   const bytesOf = (text: string): Uint8Array => new TextEncoder().encode(text);

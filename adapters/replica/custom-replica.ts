@@ -118,7 +118,7 @@ export function replicaOn<State, Command, Result, S>(
     refuse(validateCommand(bytes));
     return bytes;
   };
-  const { scheduler } = node;
+  const { scheduler, client } = node;
   const dispatch: Replica<State, Command, Result>['dispatch'] = (command, how = {}) =>
     promiseOf((receiver) => {
       const { requestId = null } = how;
@@ -130,7 +130,7 @@ export function replicaOn<State, Command, Result, S>(
         return receiver.reject(error);
       }
       const decoding = converting(receiver, (result: Uint8Array) => codecs.results.decode(result));
-      node.dispatch(bytes, requestId, decoding);
+      client.dispatch(bytes, requestId, decoding);
     }, scheduler);
   return {
     id: status$.value.id,
@@ -150,11 +150,11 @@ export function replicaOn<State, Command, Result, S>(
       promiseOf((receiver) => {
         const selecting = converting(receiver, () => selector(application.state));
         if (how.consistency === 'stale') selecting.resolve(null);
-        else node.read(selecting);
+        else client.read(selecting);
       }, scheduler),
     changeVoters: async (voters) => {
       refuse(validateVoters(voters));
-      await node.change({ type: 'changeVoters', voters });
+      await client.change({ type: 'changeVoters', voters });
     },
     stop: () => node.stop(),
   };

@@ -10,56 +10,44 @@ import {
   delay,
   delayWhen,
   EMPTY,
-  endWith,
   exhaustMap,
-  filter,
-  finalize,
   identity,
   ignoreElements,
   interval,
   lastValueFrom,
-  map,
   merge,
+  mergeWith,
   pipe,
+  Subject,
   race,
   ReplaySubject,
-  take,
   takeUntil,
   tap,
   timer,
 } from 'rxjs';
-import type { Action } from '../../lib/action.js';
 import { uniqueNodes, validateNodeId } from '../../lib/cluster-config.js';
 import { ConfigError, priorityOf } from '../../lib/config.js';
+import type { Input, StateMachineInput } from '../../lib/input.js';
 import { loop } from '../../lib/loop.js';
 import type { LogIndex } from '../../lib/position.js';
-import { raft } from '../../lib/raft.js';
 import { clock } from '../clock/clock.js';
 import { turnScheduler } from '../clock/turn-scheduler.js';
-import type { Receiver } from '../clock/virtual-time.js';
-import { converting, countTimeout, promiseOf } from '../clock/virtual-time.js';
-import type { RequestError } from '../errors.js';
-import { ChangeRefused, errorMessage, NotApplied, OutcomeUnknown } from '../errors.js';
+import { countTimeout, promiseOf } from '../clock/virtual-time.js';
 import { maxDelayMs } from '../network/network.js';
 import type { Identity } from '../rpc/identity.js';
 import type { Failure } from '../rpc/protocol.js';
-import { failureError, isFailure } from '../rpc/protocol.js';
-import { defaultLimits } from '../state-machine/options.js';
-import { AdmissionLimit } from '../state-machine/pending.js';
 import type { StateMachine } from '../state-machine/state-machine.js';
 import { stateMachine } from '../state-machine/state-machine.js';
-import { Recorder } from '../trace/recorder.js';
-import { traced } from '../trace/trace.js';
 import { AddressBook } from './address-book.js';
-import { describeBatch } from './application.js';
 import { switchVersions } from './version-switch.js';
 import type { LogItem } from './command-log.js';
 import { packBatch, sizeOfItem, unpackBatch } from './command-log.js';
-import { batchCommitNotifications } from './commit-batching.js';
+import { coreOf } from './core.js';
+import { LocalClient } from './local-client.js';
 import { NodeRequests } from './node-requests.js';
 import { StatusTracker } from './node-status.js';
 import type { NodeIdentity, NodeOptions, ReplicaStore } from './options.js';
-import type { MembershipChange, NodeAnswer, NodeRequest, NodeStatus } from './protocol.js';
+import type { NodeAnswer, NodeRequest, NodeStatus } from './protocol.js';
 import { RecentCommands } from './recent-commands.js';
 import { ReplicatedState } from './replicated-state.js';
 import { sessionExpiryMs } from './sessions.js';
@@ -69,9 +57,6 @@ import { answersTo } from './watch.js';
 
 type Bytes = Uint8Array;
 type NodeStateMachine<S> = StateMachine<ReplicatedState, LogItem, Bytes, Bytes, S>;
-
-/** A recording costs little because its lines are written in bulk. */
-const recordingDelayMs = 200;
 
 /** A leader that stops waits at most this long for another node to take over. */
 const handOverTimeoutMs = 1000;
@@ -84,33 +69,32 @@ export class ReplicaNode<S = Bytes> {
   private readonly replicated: ReplicatedState;
   private readonly saved: SavedState<S>;
   private readonly stateMachine: NodeStateMachine<S>;
-  private readonly requests: NodeRequests;
+  readonly client: LocalClient;
+  readonly requests: NodeRequests;
   private readonly checks: StateChecks;
-  private readonly admission: AdmissionLimit;
-  private readonly timeoutMs: number;
-  private readonly priority: number;
+  readonly timeoutMs: number;
   /** Emits when the node is asked to stop. */
   readonly stop$ = new ReplaySubject<void>(1);
   /** Resolves when the node has stopped; rejects with the error that ended it. */
   readonly ended: Promise<void>;
+  private readonly input$ = new Subject<StateMachineInput<Bytes, S>>();
   private isStopping = false;
   private hasHandedOver = false;
   private isOver = false;
   /** The error that ended the node, if one did. */
-  private fault: Error | null = null;
+  fault: Error | null = null;
 
-  constructor(private readonly options: NodeOptions<S>) {
+  constructor(readonly options: NodeOptions<S>) {
     const { id, application, timeoutMs = 5000 } = options;
     const fault = validateNodeId(id);
     if (fault !== null) throw new ConfigError('id', fault);
     if (!(timeoutMs >= 0 && timeoutMs <= maxDelayMs)) {
       throw new ConfigError('timeoutMs', `${timeoutMs} is not from 0 to ${maxDelayMs}`);
     }
-    this.priority = priorityOf({ priority: options.priority ?? 1 });
+    priorityOf({ priority: options.priority ?? 1 });
     this.timeoutMs = timeoutMs;
     const { scheduler = turnScheduler } = options;
     this.scheduler = scheduler ?? asyncScheduler;
-    this.admission = new AdmissionLimit({ ...defaultLimits, ...options.limits });
     this.tracker = new StatusTracker(id);
     this.replicated = new ReplicatedState(application, this.recent, (at) => this.checks.begin(at));
     this.saved = new SavedState(this.replicated, (fault) => {
@@ -144,6 +128,7 @@ export class ReplicaNode<S = Bytes> {
       scheduler: this.scheduler,
       memberAddresses: () => this.replicated.addresses,
     });
+    this.client = new LocalClient(this);
     const { versions } = application;
     if (versions !== undefined) {
       const { status$ } = this.tracker;
@@ -189,22 +174,8 @@ export class ReplicaNode<S = Bytes> {
     return this.tracker.leader$.value !== null;
   }
 
-  /** Applies a command on all nodes. Rejects with a RequestError. */
-  dispatch(command: Bytes, requestId: string | null, receiver: Receiver<Bytes>): void {
-    const result = converting(receiver, (answer: NodeAnswer) => {
-      if (answer.type === 'result') return answer.result;
-      throw new OutcomeUnknown('unexpected answer: run the same version on all nodes');
-    });
-    this.ask({ type: 'dispatch', requestId, command }, result);
-  }
-
-  /** Resolves when the state has everything that was acknowledged before the call. */
-  read(receiver: Receiver<null>): void {
-    const resolve = (answer: NodeAnswer): void => {
-      if (answer.type === 'readIndex') this.reach(answer.index, receiver);
-      else receiver.resolve(null);
-    };
-    this.ask({ type: 'readIndex' }, { resolve, reject: receiver.reject });
+  get acceptsRequests(): boolean {
+    return !this.isOver && !this.hasHandedOver;
   }
 
   /** The loaded part of the snapshot that is being loaded, from 0 to 1. Null if there is none. */
@@ -220,11 +191,6 @@ export class ReplicaNode<S = Bytes> {
   /** Says what is wrong with the command of a client, or null. */
   validate(command: Bytes): string | null {
     return this.options.application.validate?.(command) ?? null;
-  }
-
-  async change(change: MembershipChange): Promise<void> {
-    const answer = await promiseOf<NodeAnswer>((receiver) => this.ask(change, receiver));
-    if (answer.type === 'changeRefused') throw new ChangeRefused(answer.reason, answer.text);
   }
 
   /**
@@ -246,6 +212,8 @@ export class ReplicaNode<S = Bytes> {
   /** Completes when another node leads, or if none takes over in time. */
   private handOver(): Observable<unknown> {
     const { followAfterHandOverMs: followMs = 0 } = this.options;
+    // The next leader must not hand over to this node.
+    this.input$.next({ type: 'priorityChanged', priority: 0 });
     const transferred$ = defer(() => this.stateMachine.transferLeadership(null)).pipe(
       tap(() => (this.hasHandedOver = true)),
       followMs > 0 ? delay(followMs, this.scheduler) : identity,
@@ -277,7 +245,7 @@ export class ReplicaNode<S = Bytes> {
   }
 
   private get identity(): NodeIdentity {
-    return this.options.identity ?? { cluster: '', address: '', pid: 0 };
+    return this.options.identity?.() ?? { cluster: '', address: '', pid: 0 };
   }
 
   private makeStateMachine(): NodeStateMachine<S> {
@@ -324,30 +292,15 @@ export class ReplicaNode<S = Bytes> {
   }
 
   private async runLoop(store: ReplicaStore<S>): Promise<unknown> {
-    const { id, initialVoters, network, scheduler = turnScheduler } = this.options;
-    const { onAction, onInput, trace, record: write, recordValues, application } = this.options;
+    const { network, onAction, onInput } = this.options;
     const { recovered } = store;
     this.saved.store = store.snapshots;
     this.addresses.readLog(recovered.entries);
     const snapshots = new Snapshots({ stateMachine: this.stateMachine, store });
     this.requests.snapshots = snapshots;
     this.tracker.applied$.subscribe((index) => store.noteCommitted?.(index));
-    const sizeOf = (batch: Bytes): number => batch.length;
-    const voters = initialVoters.length > 0 ? { initialVoters } : {};
-    const config = { ...recovered, id, ...voters, sizeOf, priority: this.priority };
-    const valuesOf = (batch: Bytes): string[] => describeBatch(application, batch);
-    const recorder =
-      write &&
-      new Recorder({ write, delayMs: recordingDelayMs, ...(recordValues && { valuesOf }) });
-    const core = pipe(
-      raft<Bytes, S>(config, scheduler ?? undefined, recorder?.create),
-      map((action) => (this.isStopping ? withLowestPriority(action) : action)),
-    );
-    const observed = traced(
-      scheduler === null ? core : batchCommitNotifications(core, scheduler),
-      trace ? { ...config, write: trace, now: Date.now } : null,
-    );
-    const action$ = loop(pipe(takeUntil(this.stop$), observed), {
+    const core = coreOf(this.options, recovered);
+    const action$ = loop(pipe(takeUntil<Input<Bytes, S>>(this.stop$), core), {
       // A node that still loads its state must not lead: commands and reads would wait for it.
       clock: pipe(
         this.options.clock ?? clock({ scheduler: this.scheduler }),
@@ -367,7 +320,10 @@ export class ReplicaNode<S = Bytes> {
           onInput?.(input);
         }),
       ),
-      stateMachine: this.stateMachine.adapter,
+      stateMachine: pipe(
+        this.stateMachine.adapter,
+        mergeWith(this.input$.pipe(takeUntil(this.stop$))),
+      ),
     });
     const end$ = action$.pipe(
       tap((action) => {
@@ -376,12 +332,8 @@ export class ReplicaNode<S = Bytes> {
       }),
       ignoreElements(),
       takeUntil(merge(this.checks.run$, this.expireSessions())),
-      finalize(() => recorder?.flush()),
     );
-    const ended = lastValueFrom(end$, { defaultValue: undefined });
-    // The operator keeps its configuration, which would keep these entries after a snapshot.
-    config.entries = null;
-    return ended;
+    return lastValueFrom(end$, { defaultValue: undefined });
   }
 
   private expireSessions(): Observable<never> {
@@ -390,54 +342,6 @@ export class ReplicaNode<S = Bytes> {
       ignoreElements(),
     );
   }
-
-  private ask(request: NodeRequest, receiver: Receiver<NodeAnswer>): void {
-    if (this.isOver || this.hasHandedOver) return receiver.reject(this.over());
-    const bytes = request.type === 'dispatch' ? sizeOfItem(request) : 0;
-    // The limits of the state machine do not count requests that wait for a leader.
-    const onAnswer = this.options.onRequest?.(request);
-    const isAdmitted = this.admission.admit(bytes, receiver, (pending) => {
-      this.requests.answer(request, false, (answer) => {
-        onAnswer?.(answer);
-        if (isFailure(answer)) pending.reject(this.errorOf(answer));
-        else pending.resolve(answer);
-      });
-    });
-    if (!isAdmitted) onAnswer?.({ type: 'refused', reason: 'overloaded', text: '' });
-  }
-
-  private errorOf(failure: Failure): RequestError {
-    // The error that ended the node says more than the lack of a leader.
-    const hasNoLeader = failure.type === 'refused' && failure.reason === 'noLeader';
-    if (hasNoLeader && this.fault !== null) return this.over();
-    return failureError(failure, this.tracker.leader$.value);
-  }
-
-  private over(): NotApplied {
-    const { fault } = this;
-    if (fault === null) return new NotApplied('the node has stopped');
-    return new NotApplied(`the node has ended: ${errorMessage(fault)}`, { cause: fault });
-  }
-
-  /** Resolves when the state has everything up to `index`. */
-  private reach(index: LogIndex, { resolve, reject }: Receiver<null>): void {
-    if (this.appliedIndex >= index) return resolve(null);
-    const reached$ = this.tracker.applied$.pipe(filter((applied) => applied >= index));
-    const late$ = timer(this.timeoutMs, this.scheduler).pipe(map(() => null));
-    // `applied$` completes with the node.
-    const outcome$ = merge(reached$.pipe(endWith(null)), late$).pipe(take(1));
-    outcome$.subscribe((reached) => {
-      if (reached !== null) return resolve(null);
-      const progress = `${this.options.id} has applied entry ${this.appliedIndex}`;
-      reject(new NotApplied(`${progress}, but the read needs entry ${index}: try again`));
-    });
-  }
-}
-
-/** Keeps the next leader from handing over to a node that is stopping. */
-function withLowestPriority<S>(action: Action<Bytes, S>): Action<Bytes, S> {
-  if (action.type !== 'sendMessage' || action.message.type !== 'appendEntriesReply') return action;
-  return { ...action, message: { ...action.message, priority: 0 } };
 }
 
 function noAnswer(): Promise<null> {

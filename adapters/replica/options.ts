@@ -212,7 +212,7 @@ export interface NodeOptions<S = Bytes> {
    */
   readonly connect?: ((leader: NodeId) => Promise<Connection<NodeRequest, NodeAnswer>>) | undefined;
   /** Added to the status of this node. */
-  readonly identity?: NodeIdentity;
+  readonly identity?: () => NodeIdentity;
   /** Where the node finds the addresses of other nodes. */
   readonly addresses?: Partial<
     Pick<AddressBookOptions, 'nodes' | 'contacts' | 'askStatus' | 'onUnreachable'>

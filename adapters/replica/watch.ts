@@ -42,7 +42,7 @@ export interface WatchSource {
 interface Answering {
   readonly node: NodeView & {
     /** Resolves when the state has everything that was acknowledged before the call. */
-    read(receiver: Receiver<null>): void;
+    readonly client: Pick<LocalClient, 'read'>;
   };
   readonly application: Application;
   /** The state with the request ids, in pieces. */
@@ -79,7 +79,7 @@ async function* backupOf(
   node: Answering['node'],
   backup: Answering['backup'],
 ): AsyncGenerator<NodeAnswer> {
-  await promiseOf((receiver: Receiver<null>) => node.read(receiver));
+  await promiseOf((receiver: Receiver<null>) => node.client.read(receiver));
   const head = { type: 'snapshot', index: node.appliedIndex, version: 1 } as const;
   for (const update of snapshotUpdates(head, backup())) {
     yield update;

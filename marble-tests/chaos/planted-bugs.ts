@@ -211,7 +211,7 @@ export const replicaBugs: readonly PlantedBug[] = [
   },
   {
     bug: 'a linearizable read does not wait for the read index',
-    file: 'dist/adapters/replica/node.js',
+    file: 'dist/adapters/replica/local-client.js',
     before: 'this.reach(answer.index, receiver)',
     after: 'receiver.resolve(null)',
     found: /^a read of .* was known before$/,

@@ -229,6 +229,13 @@ describe('a priority', () => {
     }
   });
 
+  it('can change while the node runs', () => {
+    const node = started({ ...one, priority: 2 });
+    settle(node, { type: 'priorityChanged', priority: 0 });
+    const actions = settle(node, received(call('b', 1, { prev: at(1, 1) })));
+    expect(sentTo(actions, 'b')).toMatchObject([{ priority: 0 }]);
+  });
+
   it('of 0 lets a node vote, and lead only after three timeouts without a leader', () => {
     const node = started({ ...one, priority: 0 });
     settle(node, received(call('b', 1, { prev: at(1, 1) })));

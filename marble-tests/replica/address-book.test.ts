@@ -213,7 +213,8 @@ describe('an unknown node', () => {
     const identity = { cluster: '', address: at(4), pid: 0 };
     const reducer = (state: number) => ({ state, result: null });
     const node = new ReplicaNode({
-      ...{ id: 'n4', initialVoters: [], store: async () => null, network: () => NEVER, identity },
+      ...{ id: 'n4', initialVoters: [], store: async () => null, network: () => NEVER },
+      identity: () => identity,
       application: new ReducerApplication({ initialState: 0, reducer }, codecsOf()),
       addresses: { contacts: [at(1)], askStatus: async () => status({ n1: at(1) }) },
     });

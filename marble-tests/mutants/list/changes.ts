@@ -117,7 +117,7 @@ export const changes: readonly Mutant[] = [
   {
     name: 'a node that starts asks only the addresses in its options',
     trap: 'G11',
-    file: 'adapters/server/host.ts',
+    file: 'adapters/server/other-nodes.ts',
     before: '[...this.contacts, ...possible]',
     after: 'this.contacts',
     scenario: ['a rolling move', 'an old disk'],

@@ -1,0 +1,61 @@
+/** The options of a node with a folder and a port. */
+import type { NodeId } from '../../lib/position.js';
+import type { NodeOptions } from '../replica/options.js';
+import type { NodeAnswer, NodeRequest } from '../replica/protocol.js';
+import type { Identity } from '../rpc/identity.js';
+import type { Failure } from '../rpc/protocol.js';
+import type { PageAnswer, PageRequest } from './dashboard/requests.js';
+import type { HostEvent } from './events.js';
+import type { OnRequest, Route } from './http.js';
+import type { Meter } from './monitoring/open-telemetry.js';
+import type { AuditLabels } from './security/audit.js';
+import type { Authorize } from './security/rights.js';
+import type { SecurityOptions } from './security/security.js';
+
+/** Answers a request with the rights of a client. Never rejects. */
+export interface RequestHandler {
+  /** `isForwarded`: another node has sent it for its client. */
+  answer(request: NodeRequest, who: Identity, isForwarded?: boolean): Promise<NodeAnswer | Failure>;
+}
+
+export interface HostOptions
+  extends
+    Pick<NodeOptions, 'id' | 'snapshotEvery' | 'limits' | 'timeoutMs' | 'priority'>,
+    Pick<NodeOptions, 'trace' | 'record' | 'recordValues'>,
+    SecurityOptions {
+  /** The same on all nodes of a cluster. Null: read the name from the folder, or ask a contact. */
+  readonly cluster: string | null;
+  /** Only for this node. Created if it does not exist. */
+  readonly folder: string;
+  /** Where this node listens, `host:port`. */
+  readonly listen: string;
+  /** Where others reach the nodes, also this one, by id. */
+  readonly nodes: Readonly<Record<NodeId, string>>;
+  /** The voters of a new cluster. `[]`: this node will be added to an existing cluster. */
+  readonly initialVoters: readonly NodeId[];
+  /** Addresses of members of the cluster that this node joins. Default: none. */
+  readonly contacts?: readonly string[];
+  /** Returns the address of a node that is not in `nodes`. */
+  readonly addressOf?: ((id: NodeId) => string | undefined) | undefined;
+  /** The origins of further web pages that may connect. */
+  readonly origins?: readonly string[];
+  /** Further host names that lead to this node. */
+  readonly hosts?: readonly string[];
+  /** Checks requests of clients, beside their roles. Default: the role is enough. */
+  readonly authorize?: Authorize | undefined;
+  /** Names requests in the audit log. Default: by their type. */
+  readonly describe?: AuditLabels | undefined;
+  /** HTTP paths of the application. */
+  readonly route?: ((node: RequestHandler) => Route) | undefined;
+  /** Answers the put and get requests of the dashboard. */
+  readonly onPageRequest?:
+    | ((request: PageRequest, node: RequestHandler, who: Identity) => Promise<PageAnswer>)
+    | undefined;
+  /** Handles HTTP requests for all other paths. */
+  readonly onRequest?: OnRequest | undefined;
+  /** The limit for sending a snapshot to another node. Default 64 MiB per second. */
+  readonly maxSnapshotBytesPerSecond?: number;
+  /** Gets the metrics of this node. */
+  readonly meter?: Meter | undefined;
+  readonly onEvent?: (event: HostEvent) => void;
+}

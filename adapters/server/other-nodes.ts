@@ -1,0 +1,107 @@
+/** How a node finds the other nodes, and asks them outside of the Raft protocol. */
+import { firstValueFrom, map, race, timer } from 'rxjs';
+import type { NodeId } from '../../lib/position.js';
+import type { ReplicaNode } from '../replica/node.js';
+import type { NodeAnswer, NodeRequest, NodeStatus } from '../replica/protocol.js';
+import { nodeProtocol } from '../replica/protocol.js';
+import { connect } from '../rpc/node-connection.js';
+import type { Failure } from '../rpc/protocol.js';
+import type { SnapshotFile } from '../storage/disk/disk-store.js';
+import { askNode, askStatus } from './join.js';
+import { verdictOf } from './monitoring/verdict.js';
+import type { Security } from './security/security.js';
+import type { Connection } from '../rpc/node-connection.js';
+import type { HostOptions } from './options.js';
+
+/** Members that need longer count as unreachable: many probes wait only a second for a reply. */
+const verdictTimeoutMs = 800;
+
+/** Any client can send addresses. */
+const maxContacts = 100;
+
+export class OtherNodes {
+  /** Empty until a node that joins has learned it. */
+  cluster: string;
+  /** Nodes that know others: those in the options, and members that have found this node. */
+  readonly contacts: Set<string>;
+  /** The verdict in progress, which concurrent requests share. */
+  private pendingVerdict: Promise<string> | null = null;
+
+  constructor(
+    private readonly options: HostOptions,
+    private readonly tls: Security['tls'],
+    private readonly host: { readonly node: ReplicaNode<SnapshotFile> },
+  ) {
+    this.cluster = options.cluster ?? '';
+    this.contacts = new Set(options.contacts);
+  }
+
+  /** Each address at which another node may be, with its id if that is known. */
+  all(): ReadonlyMap<string, NodeId | null> {
+    const { id, listen, nodes, initialVoters } = this.options;
+    const others = new Map<string, NodeId | null>();
+    const { addresses } = this.host.node;
+    // A node that has moved must be asked, too: it may know that this disk is an older copy.
+    const possible = addresses.known.flatMap((each) =>
+      each === id ? [] : addresses.addressesOf(each),
+    );
+    for (const address of [...this.contacts, ...possible]) others.set(address, null);
+    for (const each of [...addresses.known, ...initialVoters]) {
+      const address = each === id ? undefined : this.addressOf(each);
+      if (address !== undefined) others.set(address, each);
+    }
+    for (const own of [listen, nodes[id] ?? '']) others.delete(own);
+    return others;
+  }
+
+  addressOf(id: NodeId): string | undefined {
+    const known = this.host.node.addresses.dialAddressOf(id);
+    if (known !== undefined) return known;
+    try {
+      return this.options.addressOf?.(id);
+    } catch {
+      // An error must not end the node: the member is in the log, so every leader would end.
+      return undefined;
+    }
+  }
+
+  /** A node that starts has sent its address. */
+  onFound(id: NodeId, address: string): void {
+    const { tracker, addresses } = this.host.node;
+    if (tracker.current.term === 0 && this.contacts.size < maxContacts) this.contacts.add(address);
+    addresses.onFound(id, address);
+  }
+
+  /** Opens a connection for forwarded requests. */
+  connect(id: NodeId): Promise<Connection<NodeRequest, NodeAnswer>> {
+    const options = { cluster: this.cluster, forwarded: true, tls: this.tls?.dial(id) };
+    return connect(this.addressOf(id) ?? '', nodeProtocol(), options);
+  }
+
+  ask(
+    address: string,
+    request: NodeRequest,
+    timeoutMs: number,
+  ): Promise<NodeAnswer | Failure | Error> {
+    return askNode(address, request, timeoutMs, this.cluster, this.tls?.dial());
+  }
+
+  async statusAt(address: string): Promise<NodeStatus | null> {
+    const status = await askStatus(address, 1500, this.cluster, this.tls?.dial());
+    return status instanceof Error ? null : status;
+  }
+
+  verdict(): Promise<string> {
+    return (this.pendingVerdict ??= this.askMembers().finally(() => (this.pendingVerdict = null)));
+  }
+
+  private async askMembers(): Promise<string> {
+    const own = this.host.node.status();
+    const others = Object.entries(own.members).filter(([id]) => id !== own.id);
+    const late$ = timer(verdictTimeoutMs).pipe(map(() => null));
+    const answers = await Promise.all(
+      others.map(([, address]) => firstValueFrom(race(this.statusAt(address), late$))),
+    );
+    return verdictOf([own, ...answers.filter((each) => each !== null)]);
+  }
+}

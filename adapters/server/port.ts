@@ -1,0 +1,97 @@
+/** What a node offers to clients on its port: HTTP, requests over WebSockets, and the dashboard. */
+import type { Server } from 'node:http';
+import { merge } from 'rxjs';
+import { limitConnections } from '../network/websocket/fair-limit.js';
+import type { ReplicaNode } from '../replica/node.js';
+import type { NodeAnswer, NodeRequest } from '../replica/protocol.js';
+import { nodeProtocol } from '../replica/protocol.js';
+import { rpcServer } from '../rpc/server.js';
+import type { SnapshotFile } from '../storage/disk/disk-store.js';
+import { refusePage } from './access.js';
+import { DashboardFeed } from './dashboard/feed.js';
+import { dashboardServer, framesOf } from './dashboard/server.js';
+import { serveHttp } from './http.js';
+import type { NodeMetrics } from './monitoring/metrics.js';
+import { unreadinessOf } from './monitoring/readiness.js';
+import type { Security } from './security/security.js';
+import type { HostOptions, RequestHandler } from './options.js';
+import type { OtherNodes } from './other-nodes.js';
+
+/** After a stop, the connections that are still open are closed after this time. */
+const closeTimeoutMs = 300;
+
+interface Host extends RequestHandler {
+  readonly node: ReplicaNode<SnapshotFile>;
+  readonly security: Security;
+  readonly metrics: NodeMetrics;
+  readonly others: OtherNodes;
+  readonly feed: DashboardFeed | null;
+}
+
+/** Returns a function that closes the server and its connections. */
+export function servePort(server: Server, host: Host, options: HostOptions): () => Promise<void> {
+  const { id, origins = [], hosts = [], listen } = options;
+  const { route, onRequest, onPageRequest } = options;
+  const { node, security, metrics, others } = host;
+  const { handshakes, identify, login, tls } = security;
+  if (tls !== undefined) handshakes.protect(server);
+  const sockets = limitConnections(server);
+  const addresses = (): string[] => [listen, ...hosts, ...Object.values(node.status().members)];
+  const access = { origins, addresses, isSecure: tls !== undefined };
+  const { tracker } = node;
+  const serving = merge(
+    serveHttp(server, {
+      ...{ ...access, identify, login, onRequest, route: route?.(host) },
+      status: () => node.status(),
+      isKnown: ({ socket }) => handshakes.isKnown(socket),
+      verdict: () => others.verdict(),
+      metrics: () => metrics.text(),
+      unreadiness: () =>
+        unreadinessOf({
+          ...{ id, leader: () => tracker.leader$.value, applied: () => node.appliedIndex },
+          loaded: () => node.loaded,
+          committed: () => tracker.leaderCommitIndex,
+          read: () => node.confirm(),
+        }),
+    }),
+    rpcServer<NodeRequest, NodeAnswer>(server, {
+      cluster: () => others.cluster,
+      protocol: nodeProtocol((command) => node.validate(command)),
+      refusePage: (headers) => refusePage(headers, access),
+      identify,
+      answer: (request, isForwarded, who) => host.answer(request, who, isForwarded),
+      watch: (request, signal, who) => {
+        const answers = node.watch(request, signal);
+        // `answer` refuses it.
+        if (answers === null || security.refuse(who, request) !== null) return null;
+        security.record(who, request, Promise.resolve(null));
+        return answers;
+      },
+    }),
+    dashboardServer(server, {
+      frame$: (to) => {
+        if (to === null || to === id) return DashboardFeed.whenReady(() => host.feed);
+        return framesOf(others.addressOf(to), tls?.dial(to));
+      },
+      refusePage: (headers) => refusePage(headers, access),
+      identify,
+      answer: (request, who) =>
+        onPageRequest?.(request, host, who) ??
+        Promise.resolve({ outcome: 'refused', text: 'this program is not a key-value store' }),
+    }),
+    metrics.watching$,
+    security.renewal$(server),
+  ).subscribe();
+  return async () => {
+    // Send the answers to pending requests before the sockets close.
+    await new Promise(setImmediate);
+    serving.unsubscribe();
+    const closed = new Promise((resolve) => server.close(resolve));
+    const closeTimer = setTimeout(
+      () => sockets.forEach((socket) => socket.destroy()),
+      closeTimeoutMs,
+    );
+    await closed;
+    clearTimeout(closeTimer);
+  };
+}
