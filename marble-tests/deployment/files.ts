@@ -21,6 +21,12 @@ export const folderPath = '/simulated';
 /** Reading the zeros of a whole segment would take most of the time of a run. */
 const maxPreallocatedBytes = 4096;
 
+/** Shortens the zeros with which the log allocates blocks. */
+function withFewerZeros(bytes: Uint8Array): Uint8Array {
+  const zerosAt = Buffer.from(bytes).indexOf(Buffer.alloc(maxPreallocatedBytes));
+  return zerosAt < 0 ? bytes : bytes.subarray(0, zerosAt + maxPreallocatedBytes);
+}
+
 export const systemError = (code: string): Error => Object.assign(new Error(code), { code });
 
 export class Folder {
@@ -102,8 +108,10 @@ export class Files {
         })),
       write: (source: Uint8Array, offset: number, length: number, at: number) =>
         call('write', () => {
-          const bytes = resize(Math.max(file.bytes.length, at + length));
-          bytes.set(source.subarray(offset, offset + length), at);
+          const written = source.subarray(offset, offset + length);
+          const kept = has(constants.O_DSYNC) ? withFewerZeros(written) : written;
+          const bytes = resize(Math.max(file.bytes.length, at + kept.length));
+          bytes.set(kept, at);
           if (has(constants.O_DSYNC)) file.durable = bytes;
           return { bytesWritten: length };
         }),

@@ -145,6 +145,8 @@ const synchronous = process.platform === 'linux' ? constants.O_DSYNC : 0;
 export class LogWriter {
   /** What `append` writes next. */
   readonly record = new RecordBuilder();
+  /** Zeros were written up to this position of the segment. */
+  private zeroedTo = 0;
 
   private constructor(
     private readonly folder: string,
@@ -192,6 +194,7 @@ export class LogWriter {
     await this.file.truncate(this.segmentBytes);
     await this.file.sync();
     await syncFolder(this.folder);
+    this.zeroedTo = 0;
     const salt = randomBytes(4).readUInt32BE();
     this.end = { ...this.end, segment, salt, position: 0, isTorn: false };
   }
@@ -201,7 +204,7 @@ export class LogWriter {
     const { file, end } = this;
     if (file === null) throw new Error('no segment was begun');
     const { bytes, number, checksum } = this.record.seal(end.salt, end, isLast);
-    await writeWhole(file, bytes, end.position);
+    await writeWhole(file, this.withZeros(bytes), end.position);
     if (synchronous === 0) await file.datasync();
     this.end = { ...end, number, checksum, position: end.position + bytes.length };
   }
@@ -209,5 +212,17 @@ export class LogWriter {
   async close(): Promise<void> {
     await this.file?.close();
     this.file = null;
+  }
+
+  /**
+   * A write into new blocks of a file must also sync its metadata, which takes up to twice as long.
+   * So a short record allocates the blocks for the next ones.
+   */
+  private withZeros(record: Buffer): Buffer {
+    const { position } = this.end;
+    const length = Math.min(Math.floor(this.segmentBytes / 128), this.segmentBytes - position);
+    if (position + record.length <= this.zeroedTo || record.length > length / 8) return record;
+    this.zeroedTo = position + length;
+    return Buffer.concat([record], length);
   }
 }

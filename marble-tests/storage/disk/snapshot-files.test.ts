@@ -1,9 +1,12 @@
 import { readdir, readFile, rm, writeFile } from 'node:fs/promises';
+import { syncBuiltinESMExports } from 'node:module';
 import { join } from 'node:path';
+import timers from 'node:timers/promises';
 import { lastValueFrom, of } from 'rxjs';
-import { expect, it } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import type { DiskStore, SnapshotFile } from '../../../adapters/storage/disk/disk-store.js';
 import { diskStore } from '../../../adapters/storage/disk/disk-store.js';
+import type { SnapshotFiles } from '../../../adapters/storage/disk/snapshot-files.js';
 import type { Bytes } from '../../../adapters/testing/storage-model.js';
 import { clusterOf } from '../../../lib/cluster-config.js';
 import { readSnapshot, writeSnapshot } from './byte-snapshots.js';
@@ -103,3 +106,25 @@ it('any damage of a snapshot is noticed when it is read, with its place (C10)', 
   await writeFile(path, whole);
   await (await diskStore(optionsAt(folder))).close();
 });
+
+it.each([
+  ['idle', 0, 0],
+  ['in use', 1000, 2],
+  ['growing fast', 1 << 20, 0],
+])(
+  'while the log is %s, with %i bytes, a snapshot pauses %i times',
+  async (_, logBytes, pauses) => {
+    const store = await diskStore(optionsAt(newFolder()));
+    const pause = vi.spyOn(timers, 'setTimeout');
+    syncBuiltinESMExports();
+    onTestFinished(() => {
+      pause.mockRestore();
+      syncBuiltinESMExports();
+    });
+    const writer = store.snapshots.create();
+    (store.snapshots as SnapshotFiles).logBytes += logBytes;
+    for (let piece = 0; piece < 2; piece += 1) await writer.write(new Uint8Array(1 << 20));
+    expect(pause).toHaveBeenCalledTimes(pauses);
+    await store.close();
+  },
+);

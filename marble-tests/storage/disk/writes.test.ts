@@ -53,6 +53,19 @@ describe('writes', () => {
     await run.close();
   });
 
+  it('allocate blocks for the next records, unless they are long', async () => {
+    const run = new Run(await openAt(newFolder(), { segmentBytes: 1 << 20 }));
+    const write = vi.spyOn(await fileMethods(), 'write');
+    for (const [index, bytes] of [10_000, 100, 100].entries()) {
+      const entry = { type: 'command', command: new Uint8Array(bytes) } as const;
+      run.persist({ entries: entriesOf({ term: 0, index }, [entry]) });
+      await run.settled();
+    }
+    const records = write.mock.calls.filter(([, , , position]) => position > 0);
+    expect(records.map(([bytes]) => bytes.length >> 10)).toEqual([9, 8, 0]);
+    await run.close();
+  });
+
   const failure = (code: string) => async () => {
     throw Object.assign(new Error(`${code}: write`), { code });
   };
