@@ -58,6 +58,12 @@ export interface RecordedTurn {
   readonly error?: string;
 }
 
+interface Turn {
+  readonly at: number;
+  readonly inputs: readonly Input[];
+  readonly outcome: readonly Action[] | Error;
+}
+
 /**
  * Records the nodes that `create` makes.
  *
@@ -67,6 +73,8 @@ export interface RecordedTurn {
 export class Recorder {
   /** Whether the whole state must be written again. */
   isStateDue = false;
+  /** Not in `json` yet. Inputs and actions never change. */
+  private turns: Turn[] = [];
   private readonly json = new PackedJson();
   private sizeOf: (command: unknown) => number = () => 0;
   private node = '';
@@ -80,14 +88,10 @@ export class Recorder {
   readonly create = <C, S>(config: RaftConfig<C, S>): Node<C, S> => new RecordedNode(config, this);
 
   /** `outcome`: the actions, or the error that the core has thrown. */
-  add(inputs: readonly Input[], outcome: readonly Action[] | Error): void {
+  add(inputs: Turn['inputs'], outcome: Turn['outcome']): void {
     if (this.isOver) return;
-    try {
-      this.addTurn(inputs, outcome);
-    } catch {
-      this.isOver = true;
-    }
-    const { delayMs = 0 } = this.options;
+    const { now = Date.now, delayMs = 0 } = this.options;
+    this.turns.push({ at: now(), inputs, outcome });
     if (delayMs === 0) this.flush();
     else this.timer ??= setTimeout(this.flush, delayMs);
   }
@@ -107,18 +111,21 @@ export class Recorder {
   readonly flush = (): void => {
     if (this.timer !== null) clearTimeout(this.timer);
     this.timer = null;
-    if (this.json.isEmpty) return;
-    this.json.add`}],"node":"${this.node}"}`;
-    const packed = this.json.take();
+    if (this.turns.length === 0) return;
     const { delayMs = 0, stateEvery = 4 << 20 } = this.options;
-    this.write(() => (delayMs === 0 ? unpackJson(packed) : JSON.stringify(packed)));
+    const turns = this.turns.splice(0);
+    this.write(() => {
+      for (const turn of turns) this.addTurn(turn);
+      this.json.add`}],"node":"${this.node}"}`;
+      const packed = this.json.take();
+      return delayMs === 0 ? unpackJson(packed) : JSON.stringify(packed);
+    });
     this.isStateDue = this.characters > stateEvery;
   };
 
   /** Leaves the object of the turn open: the next turn or `flush` closes it. */
-  private addTurn(inputs: readonly Input[], outcome: readonly Action[] | Error): void {
+  private addTurn({ at, inputs, outcome }: Turn): void {
     const { json, options } = this;
-    const at = options.now?.() ?? Date.now();
     if (json.isEmpty) json.add`{"turns":[{"at":${at},"inputs":[`;
     else json.add`},{"at":${at},"inputs":[`;
     inputs.forEach((input, index) => {
