@@ -170,6 +170,27 @@ async function replaceLeader(cluster: Cluster, how: 'kill' | 'stop' | 'transfer'
   if (how === 'stop') await cluster.ended(leader);
 }
 
+/** A node of a higher priority takes over, but not while it stops. */
+async function prefer(cluster: Cluster): Promise<void> {
+  const member = cluster.any();
+  member.priority = 2;
+  await restart(cluster, member);
+  await cluster.until('the preferred node leads', () => cluster.leader === member);
+  await cluster.wait(1000);
+  const term = member.status?.term ?? 0;
+  cluster.end(member, 'stop');
+  await cluster.ended(member);
+  const { operations } = cluster.program;
+  const { applied } = operations;
+  await cluster.until(
+    'the next leader accepts commands',
+    () => operations.applied > applied + 1,
+    600,
+  );
+  cluster.hold(cluster.leader?.status?.term === term + 1, 'a stop needs two elections');
+  member.priority = 1;
+}
+
 /** Faults that do not wait for each other, during an upgrade and the move of one node. */
 async function overlap(cluster: Cluster): Promise<void> {
   const { members, random, sockets } = cluster;
@@ -204,5 +225,6 @@ export const changes = {
   'a kill of the leader': (cluster) => replaceLeader(cluster, 'kill'),
   'a stop of the leader': (cluster) => replaceLeader(cluster, 'stop'),
   'a transfer': (cluster) => replaceLeader(cluster, 'transfer'),
+  'a preferred leader': prefer,
   'overlapping faults': overlap,
 } satisfies Record<string, (cluster: Cluster) => Promise<void>>;

@@ -17,6 +17,7 @@ export class Member {
   // What the next start uses.
   folder = new Folder();
   version = 1;
+  priority = 1;
   /** The option `nodes`. It can have old addresses of the others. */
   nodes: Readonly<Record<string, string>> = { a: 'a:1', b: 'b:1', c: 'c:1' };
   // Since the last start.
@@ -77,12 +78,12 @@ export class Cluster {
   /** Does nothing if the node runs. */
   start(member: Member, changed: { readonly migrate?: (state: never) => never } = {}): void {
     if (member.process.isAlive) return;
-    const { id, nodes, version } = member;
+    const { id, nodes, version, priority } = member;
     this.note(`${id} starts with version ${version} and ${Object.values(nodes).join(' ')}`);
     Object.assign(member, { process: { id, isAlive: true }, events: [], expectedError: null });
     this.system.after(member.process, 0, () => {
       member.running = replica({
-        ...{ id, nodes, folder: folderPath, insecure: true },
+        ...{ id, nodes, priority, folder: folderPath, insecure: true },
         ...{ ...this.program.reducer(id, version), ...changed },
         snapshotEvery: { entries: 50 },
         onEvent: (event) => {
