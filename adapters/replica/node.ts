@@ -292,7 +292,8 @@ export class ReplicaNode<S = Bytes> {
   }
 
   private async runLoop(store: ReplicaStore<S>): Promise<unknown> {
-    const { network, onAction, onInput } = this.options;
+    const { network, scheduler, onAction, onInput } = this.options;
+    const { requests } = this.stateMachine;
     const { recovered } = store;
     this.saved.store = store.snapshots;
     this.addresses.readLog(recovered.entries);
@@ -310,8 +311,13 @@ export class ReplicaNode<S = Bytes> {
         delayWhen(() => this.saved.ready$),
       ),
       storage: pipe(
+        // The next commands must wait for this write anyway. As one entry, they need fewer messages.
+        tap(() => requests.hold(scheduler !== null && this.tracker.current.role === 'leader')),
         snapshots.storage,
-        tap((input) => onInput?.(input)),
+        tap((input) => {
+          onInput?.(input);
+          requests.hold(false);
+        }),
       ),
       network: pipe(
         network,

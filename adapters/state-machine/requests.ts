@@ -28,6 +28,7 @@ export class Requests<State, Command, Result, Batch, Data> {
   private bytes = 0;
   private pendingReads: PendingRequest<State>[] = [];
   private turn: Subscription | null = null;
+  private isHeld = false;
 
   constructor(
     private readonly settings: StateMachineSettings<State, Command, Result, Batch, Data>,
@@ -60,6 +61,15 @@ export class Requests<State, Command, Result, Batch, Data> {
       this.pendingReads.push(request);
       this.endTurn();
     });
+  }
+
+  /**
+   * While held, commands are collected for more than a turn, until their batch is full or the
+   * role changes.
+   */
+  hold(isHeld: boolean): void {
+    this.isHeld = isHeld;
+    if (!isHeld) this.propose();
   }
 
   changeConfig(config: ClusterConfig, receiver: Receiver<LogPosition>): void {
@@ -123,7 +133,7 @@ export class Requests<State, Command, Result, Batch, Data> {
 
   private flush(): void {
     this.turn = null;
-    this.propose();
+    if (!this.isHeld) this.propose();
     if (this.pendingReads.length === 0) return;
     const pending = this.pendingReads;
     this.pendingReads = [];

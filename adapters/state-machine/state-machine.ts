@@ -54,8 +54,14 @@ export interface StateMachine<State, Command, Result, Batch = readonly Command[]
    * before the call. Rejects with NotLeader, Overloaded or NotApplied. It is safe to try again.
    */
   readonly read: () => Promise<State>;
-  /** `dispatch` and `read` without a promise: the receiver gets the outcome in the same turn. */
-  readonly requests: Pick<Requests<State, Command, Result, Batch, Data>, 'dispatch' | 'read'>;
+  /**
+   * `dispatch` and `read` without a promise: the receiver gets the outcome in the same turn.
+   * `hold` makes larger batches, for example while the disk is busy.
+   */
+  readonly requests: Pick<
+    Requests<State, Command, Result, Batch, Data>,
+    'dispatch' | 'read' | 'hold'
+  >;
   /**
    * Resolves with the position of the configuration when it is committed; see `toJointConsensus`.
    */

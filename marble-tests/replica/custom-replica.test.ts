@@ -552,6 +552,35 @@ it('a state that can not be saved is reported, but does not end the node (H12)',
   expect(memoryStore<Uint8Array, Uint8Array>(disk).recovered.snapshot).not.toBe(null);
 });
 
+describe('commands that arrive while the leader writes', () => {
+  it('share the next entry', async () => {
+    start({
+      writeMs: { a: 20 },
+      reducer: (state, _, { offset }) => ({ state, result: { place: offset } }),
+    });
+    const leader = cluster.node('a');
+    await settled(leader.dispatch({ add: 'first' }));
+    const places = [];
+    for (const add of 'wxyz') {
+      places.push(leader.dispatch({ add }).then(({ place }) => place));
+      await vi.advanceTimersByTimeAsync(4);
+    }
+    expect(await settled(Promise.all(places))).toEqual([0, 0, 1, 2]);
+  });
+
+  it('get an answer also if its disk hangs', async () => {
+    start();
+    const leader = await cluster.leader();
+    const disk = cluster.disks.get(leader.id);
+    disk?.hold();
+    const first = leader.dispatch({ add: 'x' });
+    await vi.advanceTimersByTimeAsync(10);
+    const outcomes = await settled(Promise.all([first, leader.dispatch({ add: 'y' })]));
+    disk?.release();
+    expect(outcomes).toEqual([{ place: 1 }, { place: 2 }]);
+  });
+});
+
 describe('a node that ends with an error', () => {
   it('reports it in its streams, to pending commands, and in stop()', async () => {
     start();
