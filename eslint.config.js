@@ -49,10 +49,10 @@ const importsOfLib = (packages) => [
 ];
 
 /**
- * The rooms of `adapters/`, from the top to the bottom. Imports go down this list only. `testing`
+ * The folders of `adapters/`, from the top to the bottom. Imports go down this list only. `testing`
  * and `lab` may import any of them, and only `cli` imports these two.
  */
-const rooms = [
+const folders = [
   ['cli'],
   ['key-value', 'recipes'],
   ['server'],
@@ -63,13 +63,13 @@ const rooms = [
   ['codec', 'views'],
 ];
 
-/** For each room, the rooms that it must not import. */
-const importsGoDown = rooms.flatMap((level, depth) =>
-  level.map((room) => {
-    const above = [...rooms.slice(0, depth).flat(), ...level.filter((each) => each !== room)];
-    const names = room === 'cli' ? above : [...above, 'testing', 'lab'];
+/** For each folder, the folders that it must not import. */
+const importsGoDown = folders.flatMap((level, depth) =>
+  level.map((folder) => {
+    const above = [...folders.slice(0, depth).flat(), ...level.filter((each) => each !== folder)];
+    const names = folder === 'cli' ? above : [...above, 'testing', 'lab'];
     return {
-      files: [`adapters/${room}/**/*.ts`],
+      files: [`adapters/${folder}/**/*.ts`],
       rules: {
         'no-restricted-imports': [
           'error',
@@ -77,7 +77,7 @@ const importsGoDown = rooms.flatMap((level, depth) =>
             patterns: [
               {
                 regex: `^(\\.\\./)+(${[...names, 'marble-tests', 'bench'].join('|')})/`,
-                message: 'Imports go down the list of rooms in eslint.config.js, never up.',
+                message: 'Imports go down the list of folders in eslint.config.js, never up.',
               },
             ],
           },

@@ -88,11 +88,11 @@ async function run(chosen: readonly Part[], options: Options): Promise<void> {
     console.log(`\n${part.name}: ${part.about}\n`);
     for (const line of table(measured)) console.log(`  ${line}`);
   }
-  const facts = machineInfo();
-  const machine = describeMachine(facts);
+  const info = machineInfo();
+  const machine = describeMachine(info);
   if (options.svg !== undefined) writeFileSync(options.svg, chart(rows, machine));
   if (options.json) {
-    console.log(JSON.stringify({ machine: facts, quick: options.quick, notes, rows }, null, 2));
+    console.log(JSON.stringify({ machine: info, quick: options.quick, notes, rows }, null, 2));
     return;
   }
   console.log(`\nMeasured on ${machine}.`);

@@ -255,11 +255,11 @@ export class Node<C = unknown, S = unknown> {
   private receiveRare(message: RareMessage): void {
     const { state } = this;
     // These have no effect on the term.
-    const isHarmless =
+    const keepsTerm =
       message.type === 'preVoteCall' ||
       (message.type === 'requestVoteCall' && isDisruptive(state, message));
     const isReply = message.type === 'requestVoteReply' || message.type === 'preVoteReply';
-    const term = isHarmless ? 0 : message.term;
+    const term = keepsTerm ? 0 : message.term;
     if (!this.accepts(message.from, term, hasSafeNumbers(message), isReply)) return;
     state.answerDue = true;
     switch (message.type) {

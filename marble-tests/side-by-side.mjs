@@ -11,11 +11,12 @@ function run(script) {
   const isWatched = script === scripts.at(-1);
   const stdio = isWatched ? 'inherit' : ['ignore', 'pipe', 'pipe'];
   const child = spawn('npm', ['run', '--silent', script], { shell: true, stdio });
-  const said = [];
-  for (const stream of [child.stdout, child.stderr]) stream?.on('data', (part) => said.push(part));
+  const output = [];
+  for (const stream of [child.stdout, child.stderr])
+    stream?.on('data', (part) => output.push(part));
   return new Promise((resolve) => {
     child.on('close', (code) => {
-      process.stdout.write(Buffer.concat(said));
+      process.stdout.write(Buffer.concat(output));
       resolve({ script, code });
     });
   });

@@ -157,8 +157,8 @@ export function loss<T>(
 }
 
 /**
- * A link that duplicates packets with this probability, from 0 to 1. Followed by `latency` with a
- * spread, the two arrive at different times.
+ * A link that duplicates packets with this probability, from 0 to 1. Followed by `latency` with
+ * jitter, the two arrive at different times.
  *
  *     packets           -a----b--|
  *     duplication       -(aa)-b--|

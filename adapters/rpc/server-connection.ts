@@ -291,7 +291,7 @@ export interface RpcServerOptions<Request, Answer extends Typed> {
     signal: AbortSignal,
     who: Identity,
   ) => AsyncIterable<Answer> | null;
-  /** Who has opened a connection; null refuses it. Default: anybody, with all rights. */
+  /** Who has opened a connection; null refuses it. Default: every client has all rights. */
   readonly identify?: (request: IncomingMessage) => Identity | null;
   readonly limits?: Partial<RpcServerLimits>;
   /** Returns why a web page may not connect, or null if it may. */

@@ -68,7 +68,7 @@ export interface HttpLimits {
 }
 
 export interface HttpOptions extends AccessRules {
-  /** Who sends a request. Null: only health checks are answered. Default: anybody. */
+  /** Who sends a request. Null: only health checks are answered. Default: no check. */
   readonly identify?: (request: IncomingMessage) => Identity | null;
   /** Whether any client has authenticated from the address of a request. Default: true. */
   readonly isKnown?: (request: IncomingMessage) => boolean;

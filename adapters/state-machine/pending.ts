@@ -12,7 +12,7 @@ import type { Receiver } from '../clock/virtual-time.js';
 import type { RequestError } from '../errors.js';
 import { NotApplied, OutcomeUnknown, Overloaded, refusalError } from '../errors.js';
 
-/** A request that takes up room until its outcome is known. */
+/** A request that counts towards the limits until its outcome is known. */
 export class PendingRequest<Result> {
   constructor(
     private readonly limit: AdmissionLimit,

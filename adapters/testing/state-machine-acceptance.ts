@@ -16,13 +16,13 @@ import { check, checkEqual } from './check.js';
 /**
  * A new state machine whose commands are numbers, and whose state is the list of applied numbers.
  */
-export interface StateMachineUnderTest<Block, Data> {
+export interface StateMachineUnderTest<Batch, Data> {
   readonly adapter: OperatorFunction<
-    StateMachineAction<Block, Data>,
-    StateMachineInput<Block, Data>
+    StateMachineAction<Batch, Data>,
+    StateMachineInput<Batch, Data>
   >;
   /** The command of a log entry that carries these numbers. */
-  block(numbers: readonly number[]): Block;
+  batch(numbers: readonly number[]): Batch;
   /** The applied numbers in order, including those of a restored snapshot. */
   applied(): readonly number[];
   /** The data of a snapshot after these numbers were applied. */
@@ -37,9 +37,9 @@ export interface StateMachineUnderTest<Block, Data> {
  * Registers the suite with `test` or `it` of a test runner. `setup` makes a state machine for each
  * test. It must take a snapshot after 100 entries.
  */
-export function stateMachineAcceptance<Block, Data>(
+export function stateMachineAcceptance<Batch, Data>(
   test: (name: string, body: () => void | Promise<void>) => void,
-  setup: () => StateMachineUnderTest<Block, Data>,
+  setup: () => StateMachineUnderTest<Batch, Data>,
 ): void {
   applyAcceptance(test, setup);
   requestAcceptance(test, setup);
@@ -47,9 +47,9 @@ export function stateMachineAcceptance<Block, Data>(
 }
 
 type Test = (name: string, body: () => void | Promise<void>) => void;
-type Setup<Block, Data> = () => StateMachineUnderTest<Block, Data>;
+type Setup<Batch, Data> = () => StateMachineUnderTest<Batch, Data>;
 
-function applyAcceptance<Block, Data>(test: Test, setup: Setup<Block, Data>): void {
+function applyAcceptance<Batch, Data>(test: Test, setup: Setup<Batch, Data>): void {
   test('applies each command once, in log order, and skips other entries', () => {
     const bench = new Bench(setup());
     bench.apply({ type: 'term', term: 1 }, bench.entry(1, 2), bench.entry(3));
@@ -89,7 +89,7 @@ function applyAcceptance<Block, Data>(test: Test, setup: Setup<Block, Data>): vo
   });
 }
 
-function requestAcceptance<Block, Data>(test: Test, setup: Setup<Block, Data>): void {
+function requestAcceptance<Batch, Data>(test: Test, setup: Setup<Batch, Data>): void {
   test('a proposal succeeds when its position is applied', async () => {
     const bench = new Bench(setup()).lead(1);
     const end = endOf(bench.underTest.propose(5));
@@ -139,17 +139,17 @@ function requestAcceptance<Block, Data>(test: Test, setup: Setup<Block, Data>): 
   });
 }
 
-function endAcceptance<Block, Data>(test: Test, setup: Setup<Block, Data>): void {
+function endAcceptance<Batch, Data>(test: Test, setup: Setup<Batch, Data>): void {
   const ends = {
-    'completes when its actions complete': (bench: Bench<Block, Data>): void => {
+    'completes when its actions complete': (bench: Bench<Batch, Data>): void => {
       bench.actions.complete();
       checkEqual(bench.end, 'complete', 'at once');
     },
-    'passes on an error of its actions': (bench: Bench<Block, Data>): void => {
+    'passes on an error of its actions': (bench: Bench<Batch, Data>): void => {
       bench.actions.error(new Error('lost'));
       checkEqual(bench.end, 'error: lost', 'at once');
     },
-    'unsubscribing is a crash': (bench: Bench<Block, Data>): void => {
+    'unsubscribing is a crash': (bench: Bench<Batch, Data>): void => {
       bench.subscription.unsubscribe();
       checkEqual(bench.end, '', 'no more outputs');
     },
@@ -187,19 +187,19 @@ async function endOf(promise: Promise<unknown>): Promise<'done' | 'not done'> {
   );
 }
 
-type InputOf<Type, Block, Data> = Extract<StateMachineInput<Block, Data>, { readonly type: Type }>;
+type InputOf<Type, Batch, Data> = Extract<StateMachineInput<Batch, Data>, { readonly type: Type }>;
 
 /** A state machine, with the test in the role of the core. */
-class Bench<Block, Data> {
-  readonly actions = new Subject<StateMachineAction<Block, Data>>();
-  readonly inputs: StateMachineInput<Block, Data>[] = [];
+class Bench<Batch, Data> {
+  readonly actions = new Subject<StateMachineAction<Batch, Data>>();
+  readonly inputs: StateMachineInput<Batch, Data>[] = [];
   readonly subscription;
   position: LogPosition = origin;
   end = '';
-  private readonly input$ = new ReplaySubject<StateMachineInput<Block, Data>>(Infinity);
+  private readonly input$ = new ReplaySubject<StateMachineInput<Batch, Data>>(Infinity);
   private term: Term = 0;
 
-  constructor(readonly underTest: StateMachineUnderTest<Block, Data>) {
+  constructor(readonly underTest: StateMachineUnderTest<Batch, Data>) {
     this.subscription = underTest.adapter(this.actions).subscribe({
       next: (input) => {
         this.inputs.push(input);
@@ -210,7 +210,7 @@ class Bench<Block, Data> {
     });
   }
 
-  act(action: StateMachineAction<Block, Data>): void {
+  act(action: StateMachineAction<Batch, Data>): void {
     this.actions.next(action);
   }
 
@@ -220,12 +220,12 @@ class Bench<Block, Data> {
     return this;
   }
 
-  entry(...numbers: readonly number[]): LogEntry<Block> {
-    return { type: 'command', command: this.underTest.block(numbers) };
+  entry(...numbers: readonly number[]): LogEntry<Batch> {
+    return { type: 'command', command: this.underTest.batch(numbers) };
   }
 
   /** Appends and applies entries. */
-  apply(...list: readonly LogEntry<Block>[]): void {
+  apply(...list: readonly LogEntry<Batch>[]): void {
     const entries = entriesOf(this.position, list);
     this.position = lastPosition(entries);
     this.act({ type: 'apply', entries });
@@ -239,8 +239,8 @@ class Bench<Block, Data> {
   /** The first input of a type that the state machine has sent or will send to the core. */
   async input<Type extends StateMachineInput['type']>(
     type: Type,
-  ): Promise<InputOf<Type, Block, Data>> {
-    const isOfType = (input: StateMachineInput<Block, Data>): input is InputOf<Type, Block, Data> =>
+  ): Promise<InputOf<Type, Batch, Data>> {
+    const isOfType = (input: StateMachineInput<Batch, Data>): input is InputOf<Type, Batch, Data> =>
       input.type === type;
     return firstValueFrom(this.input$.pipe(filter(isOfType)));
   }
@@ -254,10 +254,10 @@ class Bench<Block, Data> {
   }
 
   /** The entry that was proposed first. */
-  proposed(): LogEntry<Block> {
+  proposed(): LogEntry<Batch> {
     const input = this.inputs.find((each) => each.type === 'proposed');
     check(input, 'nothing is proposed');
     const [command] = input.commands;
-    return { type: 'command', command: command as Block };
+    return { type: 'command', command: command as Batch };
   }
 }

@@ -1,5 +1,5 @@
 /**
- * The contract of a store, for any medium. To test a store of your own:
+ * The contract of a store, wherever it keeps its data. To test a store of your own:
  *
  *     storageAcceptance(it, async () => {
  *       const folder = await mkdtemp(join(tmpdir(), 'store-'));
@@ -20,7 +20,8 @@ import { between, randomOf, memoryOf, nothing, randomWrite, remember } from './s
 import { Subject } from 'rxjs';
 
 /**
- * Registers the suite with `test` or `it` of a test runner. `setup` makes a medium for each test.
+ * Registers the suite with `test` or `it` of a test runner. `setup` makes an empty backend for each
+ * test.
  */
 export function storageAcceptance(
   test: (name: string, body: () => void | Promise<void>) => void,
@@ -320,11 +321,11 @@ function after(position: LogPosition, ...list: LogEntry<Bytes>[]) {
   return entriesOf(position, list);
 }
 
-/** A medium, such as a folder, that is empty at first and keeps its data between stores. */
+/** A backend, such as a folder, that is empty at first and keeps its data between stores. */
 export interface StorageUnderTest {
   /** Opens a store for node 'a' of cluster 'acceptance'. Called again after the store is closed. */
   open(): Store<Bytes, Bytes> | Promise<Store<Bytes, Bytes>>;
-  /** Deletes the medium. Called at the end of a test. */
+  /** Deletes the backend. Called at the end of a test. */
   remove?(): void | Promise<void>;
 }
 

@@ -57,12 +57,12 @@ async function start(): Promise<void> {
       show('role', role);
       show('leader', leaderId ?? 'none');
     },
-    error: (error: unknown) => show('said', `this node has ended: ${String(error)}`),
+    error: (error: unknown) => show('message', `this node has ended: ${String(error)}`),
   });
   fromEvent(document.querySelectorAll('#add'), 'click')
     .pipe(mergeMap(() => askLeader(leader, 1).then((sum) => `it is ${sum}`, String)))
-    .subscribe((said) => show('said', said));
+    .subscribe((message) => show('message', message));
   document.getElementById('add')?.removeAttribute('disabled');
 }
 
-start().catch((error: unknown) => show('said', String(error)));
+start().catch((error: unknown) => show('message', String(error)));

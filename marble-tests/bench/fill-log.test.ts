@@ -18,8 +18,8 @@ it('fillLog writes a valid log', async () => {
       votedFor: 'n1',
       length: 3002,
     });
-    const [, , block = new Uint8Array()] = entries?.commands ?? [];
-    expect(unpackBatch(block)).toHaveLength(1);
+    const [, , batch = new Uint8Array()] = entries?.commands ?? [];
+    expect(unpackBatch(batch)).toHaveLength(1);
     await store.close();
   } finally {
     await rm(folder, { recursive: true, force: true });

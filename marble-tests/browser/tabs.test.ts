@@ -76,10 +76,10 @@ async function leaderOf(pages: Page[]): Promise<Page> {
 /** Adds one, with retries until it is acknowledged, and returns the sum. */
 async function add(page: Page): Promise<number> {
   for (let tries = 0; tries < 100; tries += 1) {
-    await page.locator('#said').evaluate((element) => (element.textContent = ''));
+    await page.locator('#message').evaluate((element) => (element.textContent = ''));
     await page.locator('#add').click();
-    await expect.poll(() => text(page, 'said')).not.toBe('');
-    const [, sum] = /^it is (\d+)$/.exec(await text(page, 'said')) ?? [];
+    await expect.poll(() => text(page, 'message')).not.toBe('');
+    const [, sum] = /^it is (\d+)$/.exec(await text(page, 'message')) ?? [];
     if (sum !== undefined) return Number(sum);
   }
   throw new Error('nothing was acknowledged');
@@ -132,11 +132,12 @@ describe('three tabs', () => {
   it('are the maximum: a fourth is refused until another one is closed (G10)', async () => {
     const [first] = await open(3);
     const fourth = await visit();
-    await expect.poll(() => text(fourth, 'said')).toContain('three tabs are open already');
+    await expect.poll(() => text(fourth, 'message')).toContain('three tabs are open already');
     await first?.close();
     const becomesNode = async (): Promise<boolean> => {
       await fourth.reload();
-      const isDecided = async () => (await isNode(fourth)) || (await text(fourth, 'said')) !== '';
+      const isDecided = async () =>
+        (await isNode(fourth)) || (await text(fourth, 'message')) !== '';
       await expect.poll(isDecided).toBe(true);
       return isNode(fourth);
     };

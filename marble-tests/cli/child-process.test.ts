@@ -24,14 +24,14 @@ const types = (events: readonly ChildEvent<unknown>[]): string[] =>
 describe('a child', () => {
   it('emits its messages, the lines of both streams, and its end', async () => {
     const program = programOf(
-      "process.send({ said: process.argv.slice(2) }); console.log('out'); console.error('err');" +
+      "process.send({ args: process.argv.slice(2) }); console.log('out'); console.error('err');" +
         'process.disconnect(); process.exitCode = 3;',
     );
     const events = await firstValueFrom(
       child({ program, args: ['a', 'b c'], stop$: new ReplaySubject(1) }).pipe(take(5), toArray()),
     );
     expect(events[0]).toMatchObject({ type: 'started' });
-    expect(events).toContainEqual({ type: 'message', message: { said: ['a', 'b c'] } });
+    expect(events).toContainEqual({ type: 'message', message: { args: ['a', 'b c'] } });
     expect(events).toContainEqual({ type: 'line', text: 'out' });
     expect(events).toContainEqual({ type: 'line', text: 'err' });
     expect(events[4]).toEqual({

@@ -17,7 +17,7 @@ describe('an answer', () => {
     [{ type: 'value', value }, 0, null],
     [{ type: 'missing' }, 1, 'color: not found'],
     [{ type: 'conflict' }, 1, 'color: the value is different or missing; nothing was changed'],
-    [{ type: 'refused', reason: 'noLeader', text: 'nobody' }, 1, 'color: refused: nobody'],
+    [{ type: 'refused', reason: 'noLeader', text: 'no leader' }, 1, 'color: refused: no leader'],
     [
       { type: 'unknown', text: 'lost' },
       3,

@@ -93,15 +93,15 @@ describe('clock', () => {
     const schedule = vi.spyOn(time, 'schedule');
     const action$ = new Subject<ClockAction>();
     const device = clock({ scheduler: time, random: () => 0 });
-    const heard: string[] = [];
-    device(action$).subscribe(({ type }) => heard.push(`${type} at ${time.now()}`));
+    const seen: string[] = [];
+    device(action$).subscribe(({ type }) => seen.push(`${type} at ${time.now()}`));
     for (let i = 0; i < 100_000; i += 1) action$.next(actions.f);
     expect(schedule).toHaveBeenCalledTimes(1);
     time.schedule(() => {
       for (let i = 0; i < 100_000; i += 1) action$.next(actions.f);
     }, 300);
     time.flush();
-    expect(heard).toEqual(['minimumElapsed at 700', 'timedOut at 700']);
+    expect(seen).toEqual(['minimumElapsed at 700', 'timedOut at 700']);
     expect(schedule.mock.calls.length).toBeLessThan(12);
   });
 });
@@ -137,38 +137,38 @@ describe('before a timeout', () => {
     const lateness: number[] = [];
     const { time, slow } = stalled(7);
     const action$ = new Subject<ClockAction>();
-    const heard: string[] = [];
+    const seen: string[] = [];
     const onLateness = (ms: number): void => void lateness.push(ms);
     const options = { electionTimeoutMs, heartbeatMs: 2, scheduler: slow, onLateness };
-    clock(options)(action$).subscribe(({ type }) => heard.push(`${type} at ${time.now()}`));
+    clock(options)(action$).subscribe(({ type }) => seen.push(`${type} at ${time.now()}`));
     action$.next(actions.l);
     time.flush();
-    expect(heard).toEqual(['timedOut at 9']);
+    expect(seen).toEqual(['timedOut at 9']);
     expect(lateness).toEqual([7]);
   });
 
   it('I6: a late timer does not delay the next timeout', () => {
     const { time, slow } = stalled(30);
-    const heard: string[] = [];
+    const seen: string[] = [];
     const options = { electionTimeoutMs: { minimum: 100, jitter: 100 }, heartbeatMs: 20 };
     const device = clock({ ...options, random: () => 1, scheduler: slow });
     device(concat(of(actions.f), NEVER)).subscribe(({ type }) =>
-      heard.push(`${type} at ${time.now()}`),
+      seen.push(`${type} at ${time.now()}`),
     );
     time.flush();
-    expect(heard).toEqual(['minimumElapsed at 130', 'timedOut at 230']);
+    expect(seen).toEqual(['minimumElapsed at 130', 'timedOut at 230']);
   });
 });
 
 describe('in real time', () => {
   it('is independent of the wall clock (I5)', async () => {
     vi.useFakeTimers({ toFake: ['Date'] });
-    const heard: string[] = [];
+    const seen: string[] = [];
     const action$ = new Subject<ClockAction>();
     await new Promise<void>((done) => {
       const device = clock({ electionTimeoutMs: { minimum: 10, jitter: 5 }, heartbeatMs: 5 });
       const subscription = device(action$).subscribe(({ type }) => {
-        heard.push(type);
+        seen.push(type);
         if (type === 'minimumElapsed') vi.setSystemTime(Date.now() - 7_200_000);
         if (type !== 'timedOut') return;
         subscription.unsubscribe();
@@ -178,7 +178,7 @@ describe('in real time', () => {
       vi.setSystemTime(Date.now() + 3_600_000);
     });
     vi.useRealTimers();
-    expect(heard).toEqual(['minimumElapsed', 'timedOut']);
+    expect(seen).toEqual(['minimumElapsed', 'timedOut']);
   });
 });
 

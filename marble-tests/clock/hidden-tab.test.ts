@@ -196,9 +196,9 @@ describe('three tabs', () => {
 describe('pageHidden', () => {
   it('emits whether the page is hidden or frozen, now and at each change', () => {
     const page = Object.assign(new EventTarget(), { visibilityState: 'visible' });
-    const heard: boolean[] = [];
+    const seen: boolean[] = [];
     const subscription = pageHidden(page as unknown as Document).subscribe((hidden) =>
-      heard.push(hidden),
+      seen.push(hidden),
     );
     const happen = (name: string, state: string): void => {
       page.visibilityState = state;
@@ -210,9 +210,9 @@ describe('pageHidden', () => {
     happen('visibilitychange', 'visible');
     happen('freeze', 'visible');
     happen('resume', 'visible');
-    expect(heard).toEqual([false, true, false, true, false]);
+    expect(seen).toEqual([false, true, false, true, false]);
     subscription.unsubscribe();
     happen('visibilitychange', 'hidden');
-    expect(heard).toHaveLength(5);
+    expect(seen).toHaveLength(5);
   });
 });

@@ -17,7 +17,7 @@ function changed(value: unknown, random: Random): unknown {
 }
 
 /** Changes that are also valid, or that have no consequence. */
-const harmless = [
+const unchecked = [
   /^persist hardState$/,
   /^persisted sequence$/,
   /^send to/,
@@ -45,7 +45,7 @@ describe('a change of one field', () => {
       if (broken(replaced(lines, at, line as unknown as Line)) !== null) noticed += 1;
       else unnoticed.push(`${lines[at]?.event ?? ''} ${path.join(' ')}`);
     }
-    expect(unnoticed.filter((each) => !harmless.some((one) => one.test(each)))).toEqual([]);
+    expect(unnoticed.filter((each) => !unchecked.some((one) => one.test(each)))).toEqual([]);
     expect(noticed).toBeGreaterThan(185);
   });
 });

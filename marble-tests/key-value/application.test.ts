@@ -73,10 +73,10 @@ describe('the store', () => {
 
   it('copies values, because the batch that contains them may change', () => {
     const store = new KeyValueApplication();
-    const block = bytes('xxxblue');
+    const batch = bytes('xxxblue');
     const key = bytes('color');
-    store.change({ type: 'put', key, value: block.subarray(3), condition: null });
-    block.fill(0);
+    store.change({ type: 'put', key, value: batch.subarray(3), condition: null });
+    batch.fill(0);
     key.fill(0);
     const value = store.get(bytes('color'));
     expect(value).toEqual(bytes('blue'));

@@ -52,7 +52,7 @@ const answers: fc.Arbitrary<Answer> = fc.oneof(
   fc.record({ type: fc.constant('value' as const), value: values }),
   fc.constant<Answer>({ type: 'status', status }),
   fc.constantFrom<Answer>(
-    { type: 'refused', reason: 'noLeader', text: 'nobody' },
+    { type: 'refused', reason: 'noLeader', text: 'no leader' },
     { type: 'refused', reason: 'overloaded', text: '' },
     { type: 'unknown', text: 'lost' },
     { type: 'changeRefused', reason: 'lastVoter', text: 'n1' },

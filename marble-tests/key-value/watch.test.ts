@@ -287,7 +287,7 @@ describe('a watch', () => {
   it.each<[string, boolean, string]>([
     ['user/', true, 'user/1,user/2'],
     ['user', false, 'user'],
-    ['nobody', false, ''],
+    ['unused', false, ''],
   ])('of %j begins with only its values', async (key, isPrefix, expected) => {
     const store = new Store();
     for (const each of ['user/1', 'use', 'user', 'user/2', 'other']) store.put(each);

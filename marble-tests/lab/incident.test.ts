@@ -17,7 +17,7 @@ const { handle } = Node.prototype as { readonly handle: Handler };
 const fixBug = (): void => void Object.assign(Node.prototype, { handle });
 afterEach(fixBug);
 
-/** Plants a bug: a node forgets its vote before each request for it. */
+/** Plants a bug: a node loses its vote before each request for it. */
 function voteTwice(): void {
   const wrong: Handler = function (input) {
     const isVote = input.type === 'received' && input.message.type === 'requestVoteCall';

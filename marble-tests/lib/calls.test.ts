@@ -72,8 +72,8 @@ describe('a leader', () => {
       };
       const input$ = m.hot('tgpv-x-y-t-', inputs);
       const expected = '    P-cm-X-Y-h-';
-      const said$ = input$.pipe(raft(one), showing('broadcastMessage', 'sendMessage'));
-      m.expect(said$).toBeObservable(expected, actions);
+      const output$ = input$.pipe(raft(one), showing('broadcastMessage', 'sendMessage'));
+      m.expect(output$).toBeObservable(expected, actions);
     }),
   );
 
@@ -266,8 +266,8 @@ describe('a reply', () => {
   it('while the logs are compared, calls are empty and sent one at a time (§5.3)', () => {
     const node = leading(restarted([1, 3, 3, 3], { announceCommits: false }), 'b');
     const lengths = (round: number, last: ReturnType<typeof at>, refused: boolean): number[] => {
-      const told = handle(node, received(reply('c', 4, { round, refused, last })));
-      return calls(sentTo(told, 'c')).map((each) => each.entries.length);
+      const emitted = handle(node, received(reply('c', 4, { round, refused, last })));
+      return calls(sentTo(emitted, 'c')).map((each) => each.entries.length);
     };
     // c has an entry of term 2 at index 4. The leader has none of that term, so it compares at
     // index 1.

@@ -63,8 +63,8 @@ describe('a leader', () => {
       };
       const input$ = m.hot('tgpvqxb---rc---', inputs);
       const expected = '    ------(AC)-(BD)';
-      const said$ = input$.pipe(raft(restarted([1])), showing('apply', 'committed'));
-      m.expect(said$).toBeObservable(expected, actions);
+      const output$ = input$.pipe(raft(restarted([1])), showing('apply', 'committed'));
+      m.expect(output$).toBeObservable(expected, actions);
     }),
   );
 
@@ -215,10 +215,10 @@ describe('a commit update', () => {
   it('is sent at once if nothing else follows, unless announceCommits is false', () => {
     for (const announceCommits of [true, false]) {
       const node = leading(restarted([1], { announceCommits }), 'b');
-      const said = sent(settle(node, ...have(at(2, 2), 'b')));
+      const emitted = sent(settle(node, ...have(at(2, 2), 'b')));
       const update = call('a', 2, { round: 2, prev: at(2, 2), commit: 2 });
       const expected = ['b', 'c'].map((id) => [id, update]);
-      expect(said).toEqual(announceCommits ? expected : []);
+      expect(emitted).toEqual(announceCommits ? expected : []);
     }
   });
 });
@@ -236,8 +236,8 @@ describe('a message that depends on unsaved state', () => {
       };
       const input$ = m.hot('-v---p-', inputs);
       const expected = '    -w---g-';
-      const said$ = input$.pipe(raft(one), showing('persist', 'sendMessage'));
-      m.expect(said$).toBeObservable(expected, actions);
+      const output$ = input$.pipe(raft(one), showing('persist', 'sendMessage'));
+      m.expect(output$).toBeObservable(expected, actions);
     }),
   );
 
@@ -256,8 +256,8 @@ describe('a message that depends on unsaved state', () => {
       };
       const input$ = m.hot('-e--h--p-', inputs);
       const expected = '    -w--y--Y-';
-      const said$ = input$.pipe(raft(one), showing('persist', 'sendMessage'));
-      m.expect(said$).toBeObservable(expected, actions);
+      const output$ = input$.pipe(raft(one), showing('persist', 'sendMessage'));
+      m.expect(output$).toBeObservable(expected, actions);
     }),
   );
 });

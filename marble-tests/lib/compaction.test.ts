@@ -64,11 +64,11 @@ describe('a snapshot that the node takes', () => {
       // A snapshot is dropped while another is being written, and if it is older.
       const input$ = m.hot('-e-z-n-p-o-n-', inputs);
       const expected = '    -A-w-x---x-W-';
-      const said$ = input$.pipe(
+      const output$ = input$.pipe(
         raft(restarted([1, 1, 1])),
         showing('persist', 'restore', 'apply', 'dropped'),
       );
-      m.expect(said$).toBeObservable(expected, actions);
+      m.expect(output$).toBeObservable(expected, actions);
     }),
   );
 
@@ -209,8 +209,8 @@ describe('a restart', () => {
     const snapshot = snapshotAt(at(1, 3));
     const entries = entriesAfter(at(1, 3), [1]);
     const node: TestNode = new Node({ id: 'a', currentTerm: 1, snapshot, entries });
-    const heard = received(call('b', 1, { prev: at(1, 4), commit: 4 }));
-    const types = handle(node, heard).map((action) => action.type);
+    const heartbeat = received(call('b', 1, { prev: at(1, 4), commit: 4 }));
+    const types = handle(node, heartbeat).map((action) => action.type);
     expect(types.filter((type) => type === 'restore' || type === 'apply')).toEqual([
       'restore',
       'apply',

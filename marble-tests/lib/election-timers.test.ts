@@ -47,8 +47,8 @@ describe('the election timer', () => {
     marbles((m) => {
       const input$ = m.hot('-t-g-t-t-', { t: timedOut, g: preVoted });
       const expected = '    ss-S-S-S-';
-      const said$ = input$.pipe(raft(one), showing('setElectionTimeout'));
-      m.expect(said$).toBeObservable(expected, timers);
+      const output$ = input$.pipe(raft(one), showing('setElectionTimeout'));
+      m.expect(output$).toBeObservable(expected, timers);
     }),
   );
 
@@ -58,8 +58,8 @@ describe('the election timer', () => {
       const inputs = { t: timedOut, g: preVoted, p: persisted(1), v: received(vote('b', 2)) };
       const input$ = m.hot('-tgpv-t-t-', inputs);
       const expected = '    ssS-T-T-T-';
-      const said$ = input$.pipe(raft(one), showing('setElectionTimeout'));
-      m.expect(said$).toBeObservable(expected, timers);
+      const output$ = input$.pipe(raft(one), showing('setElectionTimeout'));
+      m.expect(output$).toBeObservable(expected, timers);
     }),
   );
 
@@ -73,8 +73,8 @@ describe('the election timer', () => {
       };
       const input$ = m.hot('-v-h-i-', inputs);
       const expected = '    ss-s-s-';
-      const said$ = input$.pipe(raft(one), showing('setElectionTimeout'));
-      m.expect(said$).toBeObservable(expected, timers);
+      const output$ = input$.pipe(raft(one), showing('setElectionTimeout'));
+      m.expect(output$).toBeObservable(expected, timers);
     }),
   );
 
@@ -87,15 +87,15 @@ describe('the election timer', () => {
       };
       const input$ = m.hot('-v-o-', inputs);
       const expected = '    s----';
-      const said$ = input$.pipe(raft(one), showing('setElectionTimeout'));
-      m.expect(said$).toBeObservable(expected, timers);
+      const output$ = input$.pipe(raft(one), showing('setElectionTimeout'));
+      m.expect(output$).toBeObservable(expected, timers);
     }),
   );
 
   it('is ignored if a newer timer is pending (§5.2)', () => {
     const node = started(one);
-    const heard = received(call('b', 1, { prev: at(1, 1) }));
-    expect(handle(node, heard, timedOut, minimumElapsed)).toEqual([
+    const heartbeat = received(call('b', 1, { prev: at(1, 1) }));
+    expect(handle(node, heartbeat, timedOut, minimumElapsed)).toEqual([
       { type: 'roleChanged', role: 'follower', currentTerm: 1, leaderId: 'b' },
       timer('follower'),
       send('b', reply('a', 1, { last: at(1, 1) })),
@@ -123,8 +123,8 @@ describe('while a leader is alive', () => {
       };
       const input$ = m.hot('-h-v-e-v-p-', inputs);
       const expected = '    -r-x-----g-';
-      const said$ = input$.pipe(raft(one), showing('sendMessage', 'dropped'));
-      m.expect(said$).toBeObservable(expected, actions);
+      const output$ = input$.pipe(raft(one), showing('sendMessage', 'dropped'));
+      m.expect(output$).toBeObservable(expected, actions);
     }),
   );
 
@@ -225,8 +225,8 @@ describe('after a node has followed a new leader', () => {
   it('it acknowledges a shorter log than to the previous leader', () => {
     const node = started(restarted([1, 1, 1, 1]));
     handle(node, received(call('b', 1, { round: 9, prev: at(1, 4) })));
-    const said = settle(node, received(call('c', 2, { prev: at(1, 1), terms: [2, 2] })));
-    expect(sent(said)).toEqual([['c', reply('a', 2, { last: at(2, 3) })]]);
+    const emitted = settle(node, received(call('c', 2, { prev: at(1, 1), terms: [2, 2] })));
+    expect(sent(emitted)).toEqual([['c', reply('a', 2, { last: at(2, 3) })]]);
   });
 });
 

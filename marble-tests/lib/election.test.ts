@@ -203,8 +203,8 @@ describe('a vote', () => {
       };
       const input$ = m.hot('-b--p-c-b---', inputs);
       const expected = '    ----g-d-g---';
-      const said$ = input$.pipe(raft(one), showing('sendMessage'));
-      m.expect(said$).toBeObservable(expected, actions);
+      const output$ = input$.pipe(raft(one), showing('sendMessage'));
+      m.expect(output$).toBeObservable(expected, actions);
     }),
   );
 

@@ -320,8 +320,8 @@ describe('an InvariantError is thrown for', () => {
     ['a compaction in front of the base', 'index 4 is not in the log', (it) => it.compact(4)],
     ['a position that is not there', 'index 7 is not in the log', (it) => it.positionAt(7)],
     ['a slice that is not there', 'no entries after 5 up to 7 in the log', (it) => it.slice(5, 7)],
-  ])('%s', (_, words, wrong) => {
-    expect(() => wrong(log)).toThrow(new InvariantError(words));
+  ])('%s', (_, message, wrong) => {
+    expect(() => wrong(log)).toThrow(new InvariantError(message));
     expect(log.lastPosition).toEqual(at(2, 6));
     expect(log.base).toEqual(at(2, 5));
   });

@@ -59,7 +59,7 @@ type Core = OperatorFunction<TestInput, TestAction>;
 
 type Set = Adapters<string, string>;
 
-type Heard = NetworkInput<string, string>;
+type Incoming = NetworkInput<string, string>;
 
 type Asked = StateMachineInput<string, string>;
 
@@ -102,10 +102,10 @@ describe('each action', () => {
     'goes to its adapter and downstream; a report only downstream',
     marbles((m) => {
       const action$ = m.hot('-sbwmiarynRNfckd-', everyAction);
-      const heard: [AdapterName, TestAction][] = [];
+      const seen: [AdapterName, TestAction][] = [];
       const listen = <A extends TestAction>(adapter: AdapterName): OperatorFunction<A, never> =>
         pipe(
-          tap((action) => heard.push([adapter, action])),
+          tap((action) => seen.push([adapter, action])),
           ignoreElements(),
         );
       const all = loop(() => action$, {
@@ -117,7 +117,7 @@ describe('each action', () => {
       m.expect(all).toBeObservable('-sbwmiarynRNfckd-', everyAction);
       m.flush();
       const types = (wanted: AdapterName): string[] =>
-        heard.filter(([adapter]) => adapter === wanted).map(([, action]) => action.type);
+        seen.filter(([adapter]) => adapter === wanted).map(([, action]) => action.type);
       expect(types('clock')).toEqual(['setElectionTimeout']);
       expect(types('storage')).toEqual(['persist']);
       expect(types('network')).toEqual(['broadcastMessage', 'sendMessage', 'installSnapshot']);
@@ -143,15 +143,15 @@ describe('an input of an adapter', () => {
   it(
     'goes to the core, in order',
     marbles((m) => {
-      const heard: TestInput[] = [];
+      const seen: TestInput[] = [];
       const core: Core = (input$) =>
         input$.pipe(
-          tap((input) => heard.push(input)),
-          map(() => committed(heard.length)),
+          tap((input) => seen.push(input)),
+          map(() => committed(seen.length)),
         );
       const timeout$ = m.hot<ClockInput>('       -t---', { t: timedOut });
       const persisted$ = m.hot<StorageInput>('   --p--', { p: { type: 'persisted', sequence: 1 } });
-      const message$ = m.hot<Heard>('            ---v-', {
+      const message$ = m.hot<Incoming>('            ---v-', {
         v: { type: 'received', message: vote('b', 1) },
       });
       const proposal$ = m.hot<Asked>('           x---x', {
@@ -167,17 +167,17 @@ describe('an input of an adapter', () => {
       const counts = Object.fromEntries([1, 2, 3, 4, 5].map((count) => [count, committed(count)]));
       m.expect(loop(core, all)).toBeObservable(expected, counts);
       m.flush();
-      expect(heard.map((input) => input.type)).toEqual([
+      expect(seen.map((input) => input.type)).toEqual([
         ...['proposed', 'timedOut', 'persisted', 'received', 'proposed'],
       ]);
     }),
   );
 
   it('is kept until the core subscribes', () => {
-    const heard: string[] = [];
+    const seen: string[] = [];
     const core: Core = (input$) =>
       input$.pipe(
-        tap((input) => heard.push(input.type)),
+        tap((input) => seen.push(input.type)),
         ignoreElements(),
       );
     const speaking = <I>(input: I): OperatorFunction<unknown, I> => {
@@ -189,7 +189,7 @@ describe('an input of an adapter', () => {
       network: speaking({ type: 'received', message: vote('b', 1) }),
       stateMachine: speaking({ type: 'proposed', proposal: 1, commands: ['x'] }),
     }).subscribe();
-    expect(heard).toEqual(['timedOut', 'persisted', 'received', 'proposed']);
+    expect(seen).toEqual(['timedOut', 'persisted', 'received', 'proposed']);
   });
 
   it('I7: during a turn waits for the next one: 100,000 of them do not grow the stack', () => {
@@ -205,9 +205,9 @@ describe('an input of an adapter', () => {
       take(1),
       map((): ClockInput => timedOut),
     );
-    const nobody = raft<string, string>(pristine(['a']));
+    const core = raft<string, string>(pristine(['a']));
     const subscription = loop(
-      nobody,
+      core,
       adapters({ storage: promptDisk, stateMachine: machine, clock }),
     ).subscribe();
     expect(applied).toBe(50_000);
@@ -221,7 +221,7 @@ describe('the end of a loop', () => {
     marbles((m) => {
       const action$ = m.hot('-s--|', { s: timer('follower') });
       const clock$ = m.cold<ClockInput>('--|');
-      const network$ = m.cold<Heard>('---|');
+      const network$ = m.cold<Incoming>('---|');
       const expected = '     -s-----|';
       const all = adapters({
         clock: (clockAction$) => concat(clockAction$.pipe(ignoreElements()), clock$),

@@ -285,9 +285,9 @@ describe('a change of the non-voters only', () => {
     settle(node, ...have(3, 2, 'c'));
     expect(node.commitIndex).toBe(3);
     // d is empty, and gets the log from the start.
-    const told = settle(node, received(reply('d', 2, { round: 2, refused: true })));
+    const emitted = settle(node, received(reply('d', 2, { round: 2, refused: true })));
     const entries = node.log.slice(0, 3);
-    expect(only(told, 'sendMessage')).toEqual([
+    expect(only(emitted, 'sendMessage')).toEqual([
       send('d', call('a', 2, { round: 3, commit: 3, entries })),
     ]);
   });

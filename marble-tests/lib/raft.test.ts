@@ -215,7 +215,7 @@ describe('turns', () => {
     z: proposed(3, 'z'),
   };
   const to = ['b', 'c'];
-  const said: Record<string, TestAction> = {
+  const emitted: Record<string, TestAction> = {
     R: broadcast(to, preVoteCall('a', 1, at(1, 1))),
     c: broadcast(to, voteCall('a', 2, at(1, 1))),
     h: broadcast(to, call('a', 2, { prev: at(1, 1), terms: [2] })),
@@ -232,8 +232,8 @@ describe('turns', () => {
     marbles((m) => {
       const input$ = m.hot('tgpvq-(xyz)-', inputs);
       const expected = '    R-ch--(mno)-';
-      const said$ = input$.pipe(raft(leader), showing('broadcastMessage'));
-      m.expect(said$).toBeObservable(expected, said);
+      const output$ = input$.pipe(raft(leader), showing('broadcastMessage'));
+      m.expect(output$).toBeObservable(expected, emitted);
     }),
   );
 
@@ -242,8 +242,8 @@ describe('turns', () => {
     marbles((m) => {
       const input$ = m.hot('tgpvq-(xyz)-', inputs);
       const expected = '    R-ch--M-----';
-      const said$ = input$.pipe(raft(leader, m.scheduler), showing('broadcastMessage'));
-      m.expect(said$).toBeObservable(expected, said);
+      const output$ = input$.pipe(raft(leader, m.scheduler), showing('broadcastMessage'));
+      m.expect(output$).toBeObservable(expected, emitted);
     }),
   );
 
@@ -252,8 +252,8 @@ describe('turns', () => {
     marbles((m) => {
       const input$ = m.hot('-(tg)-p---v---xy--z---', inputs);
       const expected = '    ---------c---h---P---N';
-      const said$ = input$.pipe(raft(leader, every(m.scheduler, 3)), showing('broadcastMessage'));
-      m.expect(said$).toBeObservable(expected, said);
+      const output$ = input$.pipe(raft(leader, every(m.scheduler, 3)), showing('broadcastMessage'));
+      m.expect(output$).toBeObservable(expected, emitted);
     }),
   );
 

@@ -185,7 +185,7 @@ describe('a read is refused', () => {
   });
 });
 
-const patient = restarted([1], {
+const checkingQuorum = restarted([1], {
   limits: { maxHeartbeatsWithoutQuorum: 3 },
   announceCommits: false,
 });
@@ -212,7 +212,10 @@ describe('a leader steps down', () => {
     marbles((m) => {
       const input$ = m.hot('tgpvq-t-t-t-', inputs);
       const expected = '    fC-L------F-';
-      m.expect(input$.pipe(raft(patient), showing('roleChanged'))).toBeObservable(expected, roles);
+      m.expect(input$.pipe(raft(checkingQuorum), showing('roleChanged'))).toBeObservable(
+        expected,
+        roles,
+      );
     }),
   );
 
@@ -221,8 +224,8 @@ describe('a leader steps down', () => {
     marbles((m) => {
       const input$ = m.hot('tgpvq-tb-t-t-t-t-', inputs);
       const expected = '    fC-L-----------F-';
-      const said$ = input$.pipe(raft(patient), showing('roleChanged'));
-      m.expect(said$).toBeObservable(expected, roles);
+      const output$ = input$.pipe(raft(checkingQuorum), showing('roleChanged'));
+      m.expect(output$).toBeObservable(expected, roles);
     }),
   );
 
@@ -234,12 +237,15 @@ describe('a leader steps down', () => {
       const answers = { 1: answer(1), 2: answer(2), 3: answer(3), 4: answer(4) };
       const input$ = m.hot('tgpv1-t2-t3-t4-t-', { ...inputs, ...answers });
       const expected = '    fC-L-----------F-';
-      m.expect(input$.pipe(raft(patient), showing('roleChanged'))).toBeObservable(expected, roles);
+      m.expect(input$.pipe(raft(checkingQuorum), showing('roleChanged'))).toBeObservable(
+        expected,
+        roles,
+      );
     }),
   );
 
   it('F7: and refuses its waiting reads', () => {
-    const node = leading(patient, 'b');
+    const node = leading(checkingQuorum, 'b');
     settle(node, readRequested(7));
     settle(node, timedOut);
     settle(node, timedOut);
@@ -254,7 +260,7 @@ describe('a leader steps down', () => {
 
 describe('the check of the quorum', () => {
   it('starts again with each leadership', () => {
-    const node = leading(patient, 'b');
+    const node = leading(checkingQuorum, 'b');
     settle(node, timedOut);
     settle(node, timedOut);
     settle(node, received(reply('b', 5, { refused: true })));
@@ -269,7 +275,7 @@ describe('the check of the quorum', () => {
 
   it('D6: needs both majorities during a membership change (§6)', () => {
     const answer = (id: string, round: number): TestInput => received(reply(id, 2, { round }));
-    const node = leading(patient, 'b');
+    const node = leading(checkingQuorum, 'b');
     settle(node, received(reply('b', 2, { last: at(2, 2) })));
     const joint = { ...abc, newVoters: ['a', 'd', 'e'] };
     settle(node, configProposed(1, joint));
@@ -283,7 +289,7 @@ describe('the check of the quorum', () => {
   it('D13, D18: does not count non-voters and removed nodes (thesis §6.2)', () => {
     const config = { ...abc, nonVoters: ['d'] };
     const node = leading(
-      { ...patient, entries: { ...entries, configs: [{ index: 1, config }] } },
+      { ...checkingQuorum, entries: { ...entries, configs: [{ index: 1, config }] } },
       'b',
     );
     for (let beat = 0; beat < 3; beat += 1) {

@@ -50,8 +50,8 @@ describe('a follower', () => {
       };
       const input$ = m.hot('-e--p--h-', inputs);
       const expected = '    -w--y--Y-';
-      const said$ = input$.pipe(raft(restarted([1])), showing('persist', 'sendMessage'));
-      m.expect(said$).toBeObservable(expected, actions);
+      const output$ = input$.pipe(raft(restarted([1])), showing('persist', 'sendMessage'));
+      m.expect(output$).toBeObservable(expected, actions);
     }),
   );
 
@@ -91,8 +91,8 @@ describe('a follower', () => {
       const input$ = m.hot('-e-p-', inputs);
       const expected = '    -w-y-';
       const log = restarted([1, 1, 1, 2, 2, 2], { currentTerm: 3 });
-      const said$ = input$.pipe(raft(log), showing('persist', 'sendMessage'));
-      m.expect(said$).toBeObservable(expected, actions);
+      const output$ = input$.pipe(raft(log), showing('persist', 'sendMessage'));
+      m.expect(output$).toBeObservable(expected, actions);
     }),
   );
   const markerOfThree = entriesAfter(at(1, 3), [3]);

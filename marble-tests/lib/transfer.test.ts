@@ -121,13 +121,13 @@ describe('a leader that hands over', () => {
   });
 
   it('learns of the next leader after it has stepped down, or of none', () => {
-    for (const isHeard of [true, false]) {
+    for (const hasNewLeader of [true, false]) {
       const node = leader();
       settle(node, transferLeadership(1, 'b'));
       const asked = settle(node, received(voteCall('b', 3, at(2, 2), true)));
       expect(sentTo(asked, 'b')).toEqual([vote('a', 3)]);
-      const next = isHeard ? received(call('b', 3, { prev: at(2, 2), terms: [3] })) : timedOut;
-      const outcome = isHeard ? transferred(1, 'b') : rejected(1, 'transferTimedOut');
+      const next = hasNewLeader ? received(call('b', 3, { prev: at(2, 2), terms: [3] })) : timedOut;
+      const outcome = hasNewLeader ? transferred(1, 'b') : rejected(1, 'transferTimedOut');
       expect(settle(node, next)[0]).toEqual(outcome);
     }
   });

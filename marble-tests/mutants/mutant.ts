@@ -11,7 +11,7 @@ export interface Mutant {
   /** What the changed program does. Unique. */
   readonly name: string;
   /** What the removed code prevents: rows of docs/KNOWN-FAILURES.md, or defects S1 to S21. */
-  readonly trap: string;
+  readonly failure: string;
   /** Relative to the root of the project. */
   readonly file: string;
   /** Occurs exactly once in the file. */

@@ -21,16 +21,16 @@ const found = new Map<string, Catch | 'test'>();
 
 afterAll(() => {
   workshop.close();
-  const lines = mutants.flatMap(({ name, trap, test, because }) => {
+  const lines = mutants.flatMap(({ name, failure, test, because }) => {
     const by = found.get(name);
     if (by === undefined) return [];
     const [seeds, what] =
       by === 'test'
         ? ['', `test: ${test?.title} (${because && reasons[because]})`]
         : [by.seeds, by.rule];
-    return [[String(seeds).padStart(6), trap.padEnd(16), name, what].join('  ')];
+    return [[String(seeds).padStart(6), failure.padEnd(16), name, what].join('  ')];
   });
-  process.stdout.write(`\nseeds  trap\n${lines.join('\n')}\n`);
+  process.stdout.write(`\nseeds  failure\n${lines.join('\n')}\n`);
 });
 
 const count = Number(process.env['RXRAFT_MUTANTS'] ?? mutants.length);

@@ -213,14 +213,14 @@ describe('memoryNetwork', () => {
 
 describe('links', () => {
   it(
-    'latency delays packets, and with a spread reorders them',
+    'latency delays packets, and with jitter reorders them',
     marbles((m) => {
       const { scheduler } = m;
       const fixed$ = m.hot('-ab---|').pipe(latency({ minimumMs: 3, scheduler }));
       m.expect(fixed$).toBeObservable('----ab|');
       const random = randomOf(0.9, 0);
-      const spread = { minimumMs: 2, jitterMs: 10, random, scheduler };
-      m.expect(m.hot('-ab|').pipe(latency(spread))).toBeObservable('----b-------(a|)');
+      const jitter = { minimumMs: 2, jitterMs: 10, random, scheduler };
+      m.expect(m.hot('-ab|').pipe(latency(jitter))).toBeObservable('----b-------(a|)');
     }),
   );
 

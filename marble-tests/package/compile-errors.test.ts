@@ -44,7 +44,7 @@ interface Example {
 
 const examples: Example[] = [
   {
-    about: 'a forgotten adapter',
+    about: 'a missing adapter',
     wrong: 'loop(core, { clock, storage, network });',
     right: 'loop(core, { clock, storage, network, stateMachine });',
     complaint: /'stateMachine' is missing/,
@@ -211,10 +211,10 @@ function complaints(files: ReadonlyMap<string, string>): Map<string, string[]> {
   const program = ts.createProgram([...files.keys()], options, host);
   const found = new Map<string, string[]>();
   for (const name of files.keys()) {
-    const said = ts.getPreEmitDiagnostics(program, program.getSourceFile(name));
+    const errors = ts.getPreEmitDiagnostics(program, program.getSourceFile(name));
     found.set(
       name,
-      said.map((each) => ts.flattenDiagnosticMessageText(each.messageText, '\n')),
+      errors.map((each) => ts.flattenDiagnosticMessageText(each.messageText, '\n')),
     );
   }
   return found;
@@ -226,14 +226,14 @@ describe('does not compile', { timeout: 60_000 }, () => {
     files.set(fileOf(number, 'wrong'), wrong);
     files.set(fileOf(number, 'right'), right);
   });
-  let said: Map<string, string[]> | null = null;
+  let errors: Map<string, string[]> | null = null;
 
   it.each(examples.map((example, number) => ({ ...example, number })))(
     '$about',
     ({ complaint, number }) => {
-      said ??= complaints(files);
-      expect(said.get(fileOf(number, 'right'))).toEqual([]);
-      expect(said.get(fileOf(number, 'wrong'))?.join('\n')).toMatch(complaint);
+      errors ??= complaints(files);
+      expect(errors.get(fileOf(number, 'right'))).toEqual([]);
+      expect(errors.get(fileOf(number, 'wrong'))?.join('\n')).toMatch(complaint);
     },
   );
 });

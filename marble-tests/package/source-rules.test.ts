@@ -206,7 +206,7 @@ describe('imports point one way', () => {
     expect(foreign.filter((each) => !allowed.includes(each))).toEqual([]);
   });
 
-  it('a room of adapters does not import one above it', async () => {
+  it('a folder of adapters does not import one above it', async () => {
     const text = "export type { Reply } from '../server/reply.js';";
     expect(await refusals('adapters/codec/checksum.ts', text)).toContain('no-restricted-imports');
   });
@@ -268,12 +268,12 @@ describe('the package', () => {
   };
 
   it('exports files that exist, without wildcards', () => {
-    for (const [door, target] of Object.entries(manifest.exports)) {
+    for (const [subpath, target] of Object.entries(manifest.exports)) {
       if (typeof target === 'string') continue;
       const source = target.default.replace('./dist/', '').replace(/\.js$/, '.ts');
-      expect(door).not.toContain('*');
+      expect(subpath).not.toContain('*');
       expect(target.types).toBe(target.default.replace(/\.js$/, '.d.ts'));
-      expect(sources('lib', 'adapters'), door).toContain(source);
+      expect(sources('lib', 'adapters'), subpath).toContain(source);
     }
     for (const target of Object.values(manifest.bin)) {
       const source = target.replace('./dist/', '').replace(/\.js$/, '.ts');

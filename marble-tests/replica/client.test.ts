@@ -114,7 +114,7 @@ describe('a client', () => {
   });
 
   it('retries on another node if there is no leader', async () => {
-    const noLeader: Failure = { type: 'refused', reason: 'noLeader', text: 'nobody' };
+    const noLeader: Failure = { type: 'refused', reason: 'noLeader', text: 'no leader' };
     const other = new FakeNode();
     await other.open();
     node.answers = [noLeader];
@@ -151,7 +151,7 @@ describe('a client', () => {
     await other.open();
     let answer: (answer: Answer) => void = () => undefined;
     const late = new Promise<Answer>((resolve) => (answer = resolve));
-    node.answers = [late, { type: 'refused', reason: 'noLeader', text: 'nobody' }];
+    node.answers = [late, { type: 'refused', reason: 'noLeader', text: 'no leader' }];
     const { dispatch } = startNode({}, [node.address, other.address]);
     const first = dispatch('x');
     await expect.poll(() => node.requests.length).toBe(1);

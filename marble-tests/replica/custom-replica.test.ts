@@ -535,18 +535,18 @@ it('a state that can not be saved is reported, but does not end the node (H12)',
       network: memoryNetwork<Uint8Array, Uint8Array>().node('a'),
       store: memoryStore<Uint8Array, Uint8Array>(disk),
     });
-  const faultOf = (node: ReturnType<typeof run>): Promise<string | null> =>
+  const snapshotErrorOf = (node: ReturnType<typeof run>): Promise<string | null> =>
     firstValueFrom(node.status$).then(({ snapshotFault }) => snapshotFault);
   const add = async (node: ReturnType<typeof run>, all: readonly string[]): Promise<void> => {
     for (const more of all) expect(await settled(node.dispatch(more))).toBe('added');
   };
   const first = run();
   await add(first, ['\u{1f600}', '\u{1f600}', '\u{1f600}', '\u{1f600}']);
-  expect(await faultOf(first)).toContain('a lone surrogate');
+  expect(await snapshotErrorOf(first)).toContain('a lone surrogate');
   await settled(first.stop());
   const second = run();
   await add(second, ['x', 'y', 'z', 'x', 'y', 'z']);
-  expect(await faultOf(second)).toBe(null);
+  expect(await snapshotErrorOf(second)).toBe(null);
   expect(second.state).toBe('xyz');
   await settled(second.stop());
   expect(memoryStore<Uint8Array, Uint8Array>(disk).recovered.snapshot).not.toBe(null);

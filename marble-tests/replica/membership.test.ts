@@ -301,7 +301,7 @@ describe('a change is refused', () => {
   });
 
   it.each([
-    ['nobody', [], 'a cluster needs at least one voter'],
+    ['no voters', [], 'a cluster needs at least one voter'],
     ['a duplicate id', ['a', 'a'], 'a node id is listed twice'],
     ['no node ids', [''], '"" is no node id'],
     [

@@ -9,7 +9,7 @@ import { OutcomeUnknown, stateMachine } from '../../adapters/state-machine/state
 import type { Store } from '../../adapters/storage/store.js';
 import { Snapshots } from '../../adapters/replica/snapshots.js';
 
-type Block = readonly number[];
+type Batch = readonly number[];
 
 const sums = () =>
   stateMachine({
@@ -24,7 +24,7 @@ class Disk {
   snapshots = 0;
   readonly answer$ = new Subject<number>();
 
-  readonly storage: Store<Block, number>['storage'] = (action$) =>
+  readonly storage: Store<Batch, number>['storage'] = (action$) =>
     new Observable<StorageInput>((subscriber) => {
       subscriber.add(
         this.answer$.subscribe((sequence) => subscriber.next({ type: 'persisted', sequence })),
@@ -41,7 +41,7 @@ class Disk {
 
 let disk: Disk;
 let sum: ReturnType<typeof sums>;
-let snapshots: Snapshots<Block, number>;
+let snapshots: Snapshots<Batch, number>;
 let crash: () => void;
 
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
@@ -55,7 +55,7 @@ beforeEach(() => {
   };
   snapshots = new Snapshots({ stateMachine: sum, store: { recovered, storage: disk.storage } });
   const clock$ = new Subject<ClockInput>();
-  const node = loop(raft<Block, number>({ ...recovered, id: 'a', initialVoters: ['a'] }), {
+  const node = loop(raft<Batch, number>({ ...recovered, id: 'a', initialVoters: ['a'] }), {
     clock: () => clock$,
     storage: snapshots.storage,
     network: () => NEVER,

@@ -1,4 +1,6 @@
-/** Traps of the state machine (§5.3). The list of all of them is `docs/KNOWN-FAILURES.md`. */
+/**
+ * Known failures of the state machine (§5.3). The list of all of them is `docs/KNOWN-FAILURES.md`.
+ */
 import fc from 'fast-check';
 import { Subject } from 'rxjs';
 import { describe, expect, it } from 'vitest';
@@ -15,7 +17,7 @@ interface State {
   readonly history: number;
 }
 
-type Block = readonly string[];
+type Batch = readonly string[];
 
 /** Depends on all that a reducer is given, the order of keys and the place of the command too. */
 function reducer(state: State, key: string, { term, index, offset }: CommandPosition) {
@@ -31,12 +33,12 @@ const initialState: State = { byKey: {}, history: 7 };
 /** A replica, and its state at every index at which it was seen. */
 class Replica {
   readonly seen = new Map<number, string>();
-  private readonly action$ = new Subject<StateMachineAction<Block, string>>();
+  private readonly action$ = new Subject<StateMachineAction<Batch, string>>();
   private readonly machine = stateMachine({
     reducer,
     initialState,
-    pack: (commands: readonly string[]): Block => commands,
-    unpack: (block: Block) => block,
+    pack: (commands: readonly string[]): Batch => commands,
+    unpack: (batch: Batch) => batch,
     save: (state: State) => JSON.stringify(state),
     load: (data: string) => JSON.parse(data) as State,
   });
@@ -45,7 +47,7 @@ class Replica {
     this.machine.adapter(this.action$).subscribe();
   }
 
-  tell(action: StateMachineAction<Block, string>): void {
+  feed(action: StateMachineAction<Batch, string>): void {
     this.action$.next(action);
     this.seen.set(this.machine.appliedIndex, JSON.stringify(this.machine.state));
   }
@@ -69,8 +71,8 @@ describe('two replicas of one log', () => {
         fc.nat(),
         (list, sizes, restart) => {
           let term = 0;
-          const log = new Log<Block>(null);
-          const whole: LogEntry<Block>[] = list.map((each) => {
+          const log = new Log<Batch>(null);
+          const whole: LogEntry<Batch>[] = list.map((each) => {
             if (each === 'term') return { type: 'term', term: (term += 1) };
             if (each === 'config') return { type: 'config', config: clusterOf(['a']) };
             return { type: 'command', command: Object.freeze(each as string[]) };
@@ -78,7 +80,7 @@ describe('two replicas of one log', () => {
           log.appendEntries(entriesOf({ term: 0, index: 0 }, whole), 0);
           const one = new Replica();
           for (let index = 0; index < log.lastIndex; index += 1) {
-            one.tell({ type: 'apply', entries: log.slice(index, index + 1) });
+            one.feed({ type: 'apply', entries: log.slice(index, index + 1) });
           }
           let other = new Replica();
           const restartAt = restart % log.lastIndex;
@@ -88,13 +90,13 @@ describe('two replicas of one log', () => {
               again = true;
               other = new Replica();
               const position = log.positionAt(from);
-              other.tell({
+              other.feed({
                 type: 'restore',
                 snapshot: { position, config: clusterOf(['a']), data },
               });
             }
             const to = Math.min(log.lastIndex, from + (sizes[turn] ?? 1));
-            other.tell({ type: 'apply', entries: log.slice(from, to) });
+            other.feed({ type: 'apply', entries: log.slice(from, to) });
             from = to;
             expect(other.saved).toBe(one.seen.get(to));
           }

@@ -2,7 +2,7 @@
  * The machine: a reducer over the log (§2, §5.3), and the end of every request.
  *
  * The reducer here appends a number to a list, and its result is the length. Entries are written
- * `entry(1, 2)`: one block of two commands.
+ * `entry(1, 2)`: one batch of two commands.
  */
 import type { Observable } from 'rxjs';
 import { from, NEVER, Subject, VirtualTimeScheduler } from 'rxjs';
@@ -116,7 +116,7 @@ async function endOf(promise: Promise<unknown>): Promise<unknown> {
 
 const bytes = {
   pack: (commands: List): Uint8Array => Uint8Array.from(commands),
-  unpack: (block: Uint8Array): List => [...block],
+  unpack: (batch: Uint8Array): List => [...batch],
   save: (state: List): Uint8Array => Uint8Array.from(state),
   load: (data: Uint8Array): List => [...data],
 };
@@ -140,7 +140,7 @@ describe('machine', () => {
           });
           return {
             adapter: list.adapter,
-            block: bytes.pack,
+            batch: bytes.pack,
             applied: () => list.state,
             data: bytes.save,
             propose: list.dispatch,
@@ -154,7 +154,7 @@ describe('machine', () => {
 
 describe('the requests of a turn', () => {
   it(
-    'goes as one block, and many reads as one number',
+    'goes as one batch, and many reads as one number',
     marbles((m) => {
       const list = listMachine({ scheduler: m.scheduler });
       const action$ = m.hot<never>('-----|');
@@ -202,8 +202,8 @@ describe('the requests of a turn', () => {
     const { list, inputs } = playing({ scheduler, limits, sizeOf: (command) => command });
     for (const each of [1, 1, 1, 1, 9, 1, 11, 2]) void endOf(list.dispatch(each));
     scheduler.flush();
-    const blocks = inputs.map((each) => (each.type === 'proposed' ? each.commands : []));
-    expect(blocks).toEqual([[[1, 1, 1]], [[1, 9]], [[1]], [[11]], [[2]]]);
+    const batches = inputs.map((each) => (each.type === 'proposed' ? each.commands : []));
+    expect(batches).toEqual([[[1, 1, 1]], [[1, 9]], [[1]], [[11]], [[2]]]);
   });
 
   it('are refused at the limits (law 6)', async () => {
@@ -236,7 +236,7 @@ describe('the requests of a turn', () => {
     const first = endOf(list.dispatch(1));
     say(leads(1), ...ending);
     await first;
-    // It has ended once: whatever may end others is not said of it again.
+    // A request that has ended must not be released a second time.
     say(accepted(1, at(8, 1)), refused, restore(at(9, 1), []), follows(2), follows(3));
     void endOf(list.dispatch(2));
     expect(inputs).toHaveLength(2);
@@ -291,26 +291,29 @@ describe('the requests of a turn', () => {
     const ends = [5, 6, 1].map((each) => endOf(dispatch(each)));
     scheduler.flush();
     expect(await ends[1]).toEqual(new CommandTooLarge(60, 50));
-    const blocks = inputs.flatMap((each) => (each.type === 'proposed' ? each.commands : []));
-    expect(blocks.map((block) => block.length)).toEqual([50, 10]);
+    const batches = inputs.flatMap((each) => (each.type === 'proposed' ? each.commands : []));
+    expect(batches.map((batch) => batch.length)).toEqual([50, 10]);
   });
 
   it.each([
     ['a function', { f: () => 1 }],
     ['a lone surrogate', '\ud800'],
     ['what contains itself', [] as unknown[]],
-  ])('%s is refused where nobody packs: no disk could have it (H12)', async (_, command) => {
-    if (Array.isArray(command)) command.push(command, command);
-    const counter = stateMachine({
-      reducer: (state: number, each: unknown) => ({ state: state + 1, result: each }),
-      initialState: 0,
-      limits: { maxCommandBytes: 10_000, maxBatchBytes: 10_000 },
-    });
-    const inputs: unknown[] = [];
-    counter.adapter(NEVER).subscribe((input) => inputs.push(input));
-    expect(await endOf(counter.dispatch(command))).toMatchObject({ outcome: 'notApplied' });
-    expect(inputs).toEqual([]);
-  });
+  ])(
+    '%s is also refused without pack, because no disk could store it (H12)',
+    async (_, command) => {
+      if (Array.isArray(command)) command.push(command, command);
+      const counter = stateMachine({
+        reducer: (state: number, each: unknown) => ({ state: state + 1, result: each }),
+        initialState: 0,
+        limits: { maxCommandBytes: 10_000, maxBatchBytes: 10_000 },
+      });
+      const inputs: unknown[] = [];
+      counter.adapter(NEVER).subscribe((input) => inputs.push(input));
+      expect(await endOf(counter.dispatch(command))).toMatchObject({ outcome: 'notApplied' });
+      expect(inputs).toEqual([]);
+    },
+  );
 
   it('a command that is accepted without pack can be stored in the state (H12)', () => {
     const list = stateMachine({
@@ -350,14 +353,14 @@ describe('the requests of a turn', () => {
       if (commands.includes(0)) throw new RangeError('zero');
       return commands;
     };
-    const { list, inputs } = playing({ scheduler, pack, unpack: (block) => block });
+    const { list, inputs } = playing({ scheduler, pack, unpack: (batch) => batch });
     void endOf(list.dispatch(1));
     const bad = endOf(list.dispatch(0));
     void endOf(list.dispatch(2));
     scheduler.flush();
     expect(await bad).toMatchObject({ name: 'NotApplied', cause: new RangeError('zero') });
-    const blocks = inputs.map((each) => (each.type === 'proposed' ? each.commands : []));
-    expect(blocks).toEqual([[[1]], [[2]]]);
+    const batches = inputs.map((each) => (each.type === 'proposed' ? each.commands : []));
+    expect(batches).toEqual([[[1]], [[2]]]);
   });
 });
 
@@ -411,18 +414,18 @@ describe('the end of a proposal', () => {
     expect(list.state).toHaveLength(64);
   });
 
-  it('"a waiter keyed by index alone": a deposed leader acknowledges nothing of others (J1)', async () => {
+  it('a deposed leader does not acknowledge commands that were overwritten (J1)', async () => {
     const { list, say } = playing();
     say(leads(1), apply(origin, marker(1), entry(1)));
     const x = endOf(list.dispatch(5));
     say(accepted(1, at(3, 1)));
-    // The other side has committed its own entries there; after healing they arrive here.
+    // The other side has committed its own entries there; after the partition they arrive here.
     say(follows(2), apply(at(2, 1), marker(2), entry(6)));
     expect(await x).toBeInstanceOf(OutcomeUnknown);
     expect(list.state).toEqual([1, 6]);
   });
 
-  it('"T: A\'s waiter for 5 gets lost, never ok(y\'s result)" (E10)', async () => {
+  it('a request never gets the result of another command at its index (E10)', async () => {
     const { list, say } = playing();
     say(restore(at(4, 2), []), leads(2));
     const x = endOf(list.dispatch(5));
@@ -488,7 +491,7 @@ describe('the end of a proposal', () => {
     const scheduler = new VirtualTimeScheduler();
     const { list, action$, say, inputs } = playing({ scheduler });
     expect(await endOf(listMachine().dispatch(1))).toBeInstanceOf(NotApplied);
-    const said = [1, 2].map(async (each) => endOf(list.dispatch(each)));
+    const proposed = [1, 2].map(async (each) => endOf(list.dispatch(each)));
     const read = endOf(list.read());
     scheduler.flush();
     say(leads(1), accepted(1, at(2, 1)));
@@ -497,7 +500,7 @@ describe('the end of a proposal', () => {
     action$.complete();
     expect(schedule.mock.results).toMatchObject([{ value: { closed: true } }]);
     scheduler.flush();
-    for (const end of await Promise.all(said)) expect(end).toBeInstanceOf(OutcomeUnknown);
+    for (const end of await Promise.all(proposed)) expect(end).toBeInstanceOf(OutcomeUnknown);
     expect(await read).toBeInstanceOf(NotApplied);
     for (const end of await Promise.all(unsaid)) expect(end).toBeInstanceOf(NotApplied);
     expect(await endOf(list.dispatch(4))).toBeInstanceOf(NotApplied);
@@ -514,14 +517,14 @@ describe('the end of a proposal', () => {
       if (commands.includes(0)) throw new RangeError('zero');
       return commands;
     };
-    // A block that is full is said while the next command is dispatched; and of one that can not be
-    // packed, the commands are said one by one.
+    // A full batch is proposed while the next command is dispatched. If a batch can't be packed,
+    // its commands are proposed one by one.
     for (const [maxBatchCommands, commands, ends] of [
       [2, [1, 2, 3], [unknown, unknown, stopped]],
       [3, [1, 0, 3], [unknown, zero, stopped]],
     ] as const) {
       const scheduler = new VirtualTimeScheduler();
-      const unpack = (block: List): List => block;
+      const unpack = (batch: List): List => batch;
       const list = listMachine({ scheduler, pack, unpack, limits: { maxBatchCommands } });
       const action$ = new Subject<ListAction>();
       list.adapter(action$).subscribe(() => action$.complete());
@@ -752,8 +755,8 @@ describe('snapshots', () => {
       ...bytes,
     });
     const seen: unknown[] = [];
-    const blocks = [[1, 2, 3], [4], [5]].map((each) => bytes.pack(each));
-    const entries = blocks.map((command): LogEntry<Uint8Array> => ({ type: 'command', command }));
+    const batches = [[1, 2, 3], [4], [5]].map((each) => bytes.pack(each));
+    const entries = batches.map((command): LogEntry<Uint8Array> => ({ type: 'command', command }));
     const ranges = entries.map((each, i) => entriesOf(i === 0 ? origin : at(i, 0), [each]));
     const action$ = from(ranges.map((each) => ({ type: 'apply', entries: each }) as const));
     list.adapter(action$).subscribe((input) => seen.push(input));

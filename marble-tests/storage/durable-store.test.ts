@@ -67,10 +67,10 @@ describe('records', () => {
     ['the snapshot', text('snapshot'), 'missing', 'snapshot'],
     ['the head', text('head'), 'missing', 'head'],
     ['the identity', text('identity'), 'missing', 'identity'],
-  ])('without %s are refused, and nothing is changed (C11)', async (_, key, reason, words) => {
+  ])('without %s are refused, and nothing is changed (C11)', async (_, key, reason, message) => {
     const database = await written();
     database.delete(key);
-    await refusedAs(database, reason, words);
+    await refusedAs(database, reason, message);
   });
 
   it('with an older snapshot than that of the head are refused (C11)', async () => {
@@ -189,11 +189,11 @@ describe('records', () => {
 });
 
 /** Opens it twice: the first attempt must not change the data. */
-async function refusedAs(database: MemoryBackend, reason: string, words: string): Promise<void> {
+async function refusedAs(database: MemoryBackend, reason: string, message: string): Promise<void> {
   const before = database.dump();
   for (const time of ['first', 'second']) {
     await expect(openAt(database), time).rejects.toMatchObject({ name: 'StoreError', reason });
-    await expect(openAt(database), time).rejects.toThrow(words);
+    await expect(openAt(database), time).rejects.toThrow(message);
     await expect(openAt(database), time).rejects.toThrow(place.where);
   }
   expect(database.dump()).toEqual(before);

@@ -103,9 +103,9 @@ describe('a database', () => {
   it('is waited for while another page closes it', async () => {
     const database = newDatabase();
     const store = await openAt(database);
-    const patient = openAt(database, { waitMs: 60_000 });
+    const waiting = openAt(database, { waitMs: 60_000 });
     await store.close();
-    await (await patient).close();
+    await (await waiting).close();
     const held = await openAt(database);
     await expect(openAt(database, { waitMs: 20 })).rejects.toMatchObject({ reason: 'locked' });
     await held.close();
@@ -165,12 +165,12 @@ describe('records', () => {
     ['the last', record(2), 'gap', 'record 2'],
     ['the head', text('head'), 'missing', 'head'],
     ['the identity', text('identity'), 'missing', 'identity'],
-  ])('without %s are refused, and nothing is changed (C11)', async (_, key, reason, words) => {
+  ])('without %s are refused, and nothing is changed (C11)', async (_, key, reason, message) => {
     const database = await written(newDatabase());
     await changed(database, (store) => store.delete(key));
     for (const time of ['first', 'second']) {
       await expect(openAt(database), time).rejects.toMatchObject({ name: 'StoreError', reason });
-      await expect(openAt(database), time).rejects.toThrow(words);
+      await expect(openAt(database), time).rejects.toThrow(message);
       await expect(openAt(database), time).rejects.toThrow(database);
     }
   });

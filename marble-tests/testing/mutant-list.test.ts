@@ -26,9 +26,9 @@ describe('the planted bugs', () => {
   });
 
   it('cover all defects of the reference', () => {
-    const traps = mutants.flatMap(({ trap }) => trap.split(', '));
+    const failures = mutants.flatMap(({ failure }) => failure.split(', '));
     const defects = Array.from({ length: 21 }, (_, at) => `S${at + 1}`);
-    expect(defects.filter((defect) => !traps.includes(defect))).toEqual([]);
+    expect(defects.filter((defect) => !failures.includes(defect))).toEqual([]);
   });
 
   it('name existing tests, and say why the simulator does not find the bug', () => {

@@ -8,15 +8,15 @@ import { replay } from './model.js';
 import { Violation } from './rules.js';
 import { Trio } from './trio.js';
 
-/** `a` is elected in term 1, and hears of term 2 in the same turn. */
+/** `a` is elected in term 1, and receives term 2 in the same turn. */
 function brief(): Trio {
   const trio = new Trio();
   trio.campaign('a', 'b');
-  trio.tell('b', { type: 'minimumElapsed' }, trio.from('a', 'b'));
+  trio.feed('b', { type: 'minimumElapsed' }, trio.from('a', 'b'));
   trio.persisted('b');
   for (let term = 1; term <= 2; term += 1) trio.campaign('c', 'b');
-  trio.tell('c', trio.from('a', 'c'));
-  trio.tell('a', trio.from('b', 'a'), trio.from('c', 'a'));
+  trio.feed('c', trio.from('a', 'c'));
+  trio.feed('a', trio.from('b', 'a'), trio.from('c', 'a'));
   return trio;
 }
 

@@ -40,8 +40,8 @@ function checkPreVotes({ id, term, log, preVotes, timeoutNowTerm }: ModelNode): 
   // It creates the cluster, or its leader has asked it to take over (§3.10).
   if (log.last.index === 0 || timeoutNowTerm === term - 1) return;
   const isWilling = (each: string): boolean => each === id || preVotes.has(each);
-  const said = `${id} stands with the pre-votes of ${[...preVotes].join()}`;
-  hold(isQuorum(log.latestConfig, isWilling), 'preVote', said);
+  const message = `${id} stands with the pre-votes of ${[...preVotes].join()}`;
+  hold(isQuorum(log.latestConfig, isWilling), 'preVote', message);
 }
 
 export function onPreVoteCallSent(node: ModelNode, call: MessageOf<'preVoteCall'>): void {
@@ -58,12 +58,12 @@ export function onPreVoteReplySent(
   to: readonly string[],
   { round }: MessageOf<'preVoteReply'>,
 ): void {
-  const said = `${node.id} gives its pre-vote to ${to.join()}`;
-  hold(node.role !== 'leader', 'sender', `${said} as a leader`);
+  const message = `${node.id} gives its pre-vote to ${to.join()}`;
+  hold(node.role !== 'leader', 'sender', `${message} as a leader`);
   const asked = node.preAsked.get(to.join());
-  hold(asked?.round === round, 'delivery', `${said}, who did not ask in round ${round}`);
+  hold(asked?.round === round, 'delivery', `${message}, who did not ask in round ${round}`);
   const isUpToDate = comparePlaces(asked.last, asked.least) >= 0;
-  hold(isUpToDate, 'upToDate', `${said}, and has more`);
+  hold(isUpToDate, 'upToDate', `${message}, and has more`);
 }
 
 export function onPreVoteReceived(
@@ -146,9 +146,9 @@ export function onVoteReplySent(
   if (!reply.voteGranted) return;
   const { id, vote, term } = node;
   const [candidate, ...others] = to;
-  const said = `${id} votes for ${to.join()} in term ${term}`;
-  hold(vote === candidate && others.length === 0, 'oneVote', `${said}, and for ${vote ?? ''}`);
-  hold(isDurable(node, vote), 'durability', `${said} before that is on its disk`);
+  const message = `${id} votes for ${to.join()} in term ${term}`;
+  hold(vote === candidate && others.length === 0, 'oneVote', `${message}, and for ${vote ?? ''}`);
+  hold(isDurable(node, vote), 'durability', `${message} before that is on its disk`);
 }
 
 export function onVoteReceived(

@@ -42,16 +42,16 @@ describe('the runs', () => {
 function refusedVote(): Line[] {
   const trio = new Trio();
   trio.campaign('c', 'b');
-  trio.tell('b', trio.from('c', 'b'));
+  trio.feed('b', trio.from('c', 'b'));
   trio.persisted('b');
-  trio.tell('c', trio.from('b', 'c'));
-  trio.tell('a', { type: 'minimumElapsed' }, { type: 'timedOut' });
-  trio.tell('b', { type: 'minimumElapsed' }, trio.from('a', 'b'));
-  trio.tell('b', trio.from('c', 'b'));
+  trio.feed('c', trio.from('b', 'c'));
+  trio.feed('a', { type: 'minimumElapsed' }, { type: 'timedOut' });
+  trio.feed('b', { type: 'minimumElapsed' }, trio.from('a', 'b'));
+  trio.feed('b', trio.from('c', 'b'));
   trio.persisted('b');
-  trio.tell('a', trio.from('b', 'a'));
+  trio.feed('a', trio.from('b', 'a'));
   trio.persisted('a');
-  trio.tell('b', { type: 'minimumElapsed' }, trio.from('a', 'b'));
+  trio.feed('b', { type: 'minimumElapsed' }, trio.from('a', 'b'));
   return trio.lines.map(parseLine);
 }
 

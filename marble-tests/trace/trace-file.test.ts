@@ -99,8 +99,8 @@ describe('a trace file', () => {
   it('reports a file that can not be opened, with a hint', () => {
     const wrong = join(folder, 'not there', 'trace.jsonl');
     expect(() => traceFile({ path: wrong })).toThrow(TraceFileError);
-    const said = `the trace can't be written to ${wrong}: choose a file`;
-    expect(() => traceFile({ path: wrong })).toThrow(said);
+    const message = `the trace can't be written to ${wrong}: choose a file`;
+    expect(() => traceFile({ path: wrong })).toThrow(message);
     for (const limitBytes of [NaN, 1, -1]) {
       expect(() => traceFile({ path, limitBytes })).toThrow(
         `limitBytes must be at least 2, got ${limitBytes}`,

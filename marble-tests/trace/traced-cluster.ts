@@ -29,7 +29,7 @@ import { loop, raft, toJointConsensus } from '../../lib/index.js';
 import { Random } from '../../adapters/testing/simulation/faults.js';
 
 type State = readonly string[];
-type Block = readonly string[];
+type Batch = readonly string[];
 type List = StateMachine<State, string, number>;
 
 export interface ClusterOptions {
@@ -70,9 +70,9 @@ export class TracedCluster {
   /** Errors that ended nodes. */
   readonly errors: unknown[] = [];
   /** The actions of all nodes, in order. */
-  readonly actions: (readonly [string, Action<Block, State>])[] = [];
+  readonly actions: (readonly [string, Action<Batch, State>])[] = [];
   private readonly time = new VirtualTimeScheduler();
-  private readonly disks = new Map<string, MemoryDisk<Block, State>>();
+  private readonly disks = new Map<string, MemoryDisk<Batch, State>>();
   private readonly running = new Map<string, Running>();
   private readonly network;
   private away: readonly string[] = [];
@@ -80,7 +80,7 @@ export class TracedCluster {
 
   constructor(private readonly options: ClusterOptions = {}) {
     this.random = new Random(options.seed ?? 1);
-    this.network = memoryNetwork<Block, State>({ link: this.link });
+    this.network = memoryNetwork<Batch, State>({ link: this.link });
     for (const id of this.voters) this.start(id);
   }
 
@@ -88,7 +88,7 @@ export class TracedCluster {
     return this.options.voters ?? ['a', 'b', 'c'];
   }
 
-  private readonly link: NonNullable<MemoryNetworkOptions<Block, State>['link']> = () => {
+  private readonly link: NonNullable<MemoryNetworkOptions<Batch, State>['link']> = () => {
     const { options, time: scheduler } = this;
     const random = (): number => this.random.next();
     return pipe(
@@ -100,12 +100,12 @@ export class TracedCluster {
   };
 
   /** Starts a new node, or restarts one with its disk. */
-  start(id: string, recovered: Partial<Recovered<Block, State>> = {}): void {
+  start(id: string, recovered: Partial<Recovered<Batch, State>> = {}): void {
     if (this.running.has(id)) return;
     const { time: scheduler } = this;
     const { turns = false, traced: isTraced = true, writeMs: longestMs = 1 } = this.options;
     const random = (): number => this.random.next();
-    const disk = this.disks.get(id) ?? new MemoryDisk<Block, State>();
+    const disk = this.disks.get(id) ?? new MemoryDisk<Batch, State>();
     this.disks.set(id, disk);
     const writeMs = (): number => 1 + Math.floor(random() * longestMs);
     const survivors = (count: number): number => this.random.below(count + 1);
@@ -132,10 +132,10 @@ export class TracedCluster {
     const recording = this.recordings.get(id) ?? [];
     this.recordings.set(id, recording);
     const recorder = now && new Recorder({ now, write: (line) => void recording.push(line) });
-    const core = traced(raft<Block, State>(config, turn, recorder?.create), options);
+    const core = traced(raft<Batch, State>(config, turn, recorder?.create), options);
     const adapters = {
       clock: clock({ random, scheduler }),
-      storage: this.options.losesWrites === true ? forgetfulStorage : store.storage,
+      storage: this.options.losesWrites === true ? discardingStorage : store.storage,
       network: this.network.node(id),
       stateMachine: list.adapter,
     };
@@ -152,7 +152,7 @@ export class TracedCluster {
     );
   }
 
-  private onAction(id: string, action: Action<Block, State>): void {
+  private onAction(id: string, action: Action<Batch, State>): void {
     this.actions.push([id, action]);
     const running = this.running.get(id);
     if (running === undefined) return;
@@ -245,7 +245,7 @@ export class TracedCluster {
   }
 }
 
-const forgetfulStorage: OperatorFunction<StorageAction<Block, State>, StorageInput> = map(
+const discardingStorage: OperatorFunction<StorageAction<Batch, State>, StorageInput> = map(
   ({ sequence }) => ({ type: 'persisted', sequence }),
 );
 

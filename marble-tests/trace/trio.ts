@@ -4,22 +4,22 @@ import { traced } from '../../adapters/trace/trace.js';
 import type { Action, Input, Message } from '../../lib/index.js';
 import { raft } from '../../lib/index.js';
 
-type Told = Input<string, string>;
+type TrioInput = Input<string, string>;
 
 const voters = ['a', 'b', 'c'];
 
-/** Each node handles in one turn what it is told together. */
+/** Each node handles in one turn the inputs of one `feed`. */
 export class Trio {
   readonly lines: string[] = [];
   private readonly sent: { readonly to: readonly string[]; readonly message: Message<string> }[] =
     [];
-  private readonly inputs = new Map<string, Subject<Told>>();
+  private readonly inputs = new Map<string, Subject<TrioInput>>();
   private readonly time = new VirtualTimeScheduler();
   private readonly written = new Map<string, number>();
 
   constructor() {
     for (const id of voters) {
-      const input$ = new Subject<Told>();
+      const input$ = new Subject<TrioInput>();
       this.inputs.set(id, input$);
       const config = { id, initialVoters: voters };
       const write = (line: string): number => this.lines.push(line);
@@ -37,17 +37,17 @@ export class Trio {
   }
 
   /** In one turn. */
-  tell(id: string, ...inputs: readonly Told[]): void {
+  feed(id: string, ...inputs: readonly TrioInput[]): void {
     for (const input of inputs) this.inputs.get(id)?.next(input);
     this.time.flush();
   }
 
   persisted(id: string): void {
-    this.tell(id, { type: 'persisted', sequence: this.written.get(id) ?? 0 });
+    this.feed(id, { type: 'persisted', sequence: this.written.get(id) ?? 0 });
   }
 
   /** What one has sent to another last. */
-  from(id: string, to: string): Told {
+  from(id: string, to: string): TrioInput {
     const last = this.sent.filter((each) => each.message.from === id && each.to.includes(to));
     const message = last.at(-1)?.message;
     if (message === undefined) throw new Error(`${id} has sent nothing to ${to}`);
@@ -55,9 +55,9 @@ export class Trio {
   }
 
   campaign(id: string, voter: string): void {
-    this.tell(id, { type: 'minimumElapsed' }, { type: 'timedOut' });
-    this.tell(voter, { type: 'minimumElapsed' }, this.from(id, voter));
-    this.tell(id, this.from(voter, id));
+    this.feed(id, { type: 'minimumElapsed' }, { type: 'timedOut' });
+    this.feed(voter, { type: 'minimumElapsed' }, this.from(id, voter));
+    this.feed(id, this.from(voter, id));
     this.persisted(id);
   }
 }

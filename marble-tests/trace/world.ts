@@ -23,7 +23,7 @@ export class World {
   private readonly committed = new Map<number, number>();
   /** The last commit of each leader, by its term. */
   private readonly frontiers = new Map<number, Position>();
-  /** Entries below this index were forgotten. */
+  /** Entries below this index were dropped. */
   private floor = 0;
 
   constructor(private readonly window = windowEntries) {}
@@ -38,7 +38,7 @@ export class World {
 
   onElected(term: number, id: string): void {
     this.leaders.set(term, id);
-    forgetOldest(this.leaders, windowTerms);
+    dropOldest(this.leaders, windowTerms);
   }
 
   knows({ term, index }: Position): boolean {
@@ -87,7 +87,7 @@ export class World {
     const known = this.frontiers.get(leaderTerm);
     if (known === undefined || known.index < position.index) {
       this.frontiers.set(leaderTerm, position);
-      forgetOldest(this.frontiers, windowTerms);
+      dropOldest(this.frontiers, windowTerms);
     }
   }
 
@@ -140,7 +140,7 @@ export class World {
   }
 }
 
-function forgetOldest(map: Map<number, unknown>, most: number): void {
+function dropOldest(map: Map<number, unknown>, most: number): void {
   for (const key of map.keys()) {
     if (map.size <= most) return;
     map.delete(key);

@@ -13,7 +13,7 @@ import type {
 import { frameOf } from './frame.js';
 import { checkStatus } from './status-faults.js';
 import { placeOf, ProcessFrames } from './process-frames.js';
-import { AgreedFacts } from './agreed-facts.js';
+import { Agreement } from './agreement.js';
 
 /** Close codes that a node or the network may cause: RFC 6455 §7.4.1. */
 const expectedCloseCodes = new Set([1000, 1001, 1005, 1006]);
@@ -21,7 +21,7 @@ const tooSlowCode = 1013;
 
 export class DashboardChecker {
   private readonly violations = new Set<string>();
-  private readonly facts = new AgreedFacts((text) => this.violations.add(text));
+  private readonly agreement = new Agreement((text) => this.violations.add(text));
   private readonly processes = new Map<string, ProcessFrames>();
   private readonly connections: DashboardConnection[] = [];
   readonly counts = { frames: 0, answers: 0, different: 0, tooSlow: 0 };
@@ -58,17 +58,17 @@ export class DashboardChecker {
     const digest = createHash('sha1').update(text).digest('base64');
     const frameName = `${frame.type} at ${frame.at} of ${name}`;
     const key = isFirst ? `${frameName}, ${digest}` : frameName;
-    this.facts.set(`the ${key}`, digest);
+    this.agreement.set(`the ${key}`, digest);
     const process = this.process(name);
     if (!process.isNew(key)) return false;
     this.counts.different += 1;
     process.add(frame);
-    if (frame.type === 'status') this.facts.onStatus(frame);
+    if (frame.type === 'status') this.agreement.onStatus(frame);
     return true;
   }
 
   onEvent(node: string, event: DashboardEvent): void {
-    this.facts.onEvent(node, event);
+    this.agreement.onEvent(node, event);
   }
 
   /** All violations. Call it when all connections have ended. */

@@ -1,10 +1,10 @@
 /** All frames of one process: its numbers never decrease, and no dashboard misses a frame. */
 import type { EventsFrame, StatusFrame } from '../../adapters/server/dashboard/protocol.js';
 
-type Fact = readonly [at: number, value: number];
+type Sample = readonly [at: number, value: number];
 
 export class ProcessFrames {
-  private readonly facts: Readonly<Record<'term' | 'commit' | 'applied', Fact[]>> = {
+  private readonly samples: Readonly<Record<'term' | 'commit' | 'applied', Sample[]>> = {
     ...{ term: [], commit: [], applied: [] },
   };
   /** The places of the frames that all dashboards receive. */
@@ -23,7 +23,7 @@ export class ProcessFrames {
 
   /** Adds a new frame. */
   add(frame: StatusFrame | EventsFrame): void {
-    const { term, commit, applied } = this.facts;
+    const { term, commit, applied } = this.samples;
     if (frame.type === 'status') {
       term.push([frame.at, frame.term]);
       commit.push([frame.at, frame.commit]);
@@ -43,7 +43,7 @@ export class ProcessFrames {
   }
 
   check(): string[] {
-    const faults = Object.entries(this.facts).flatMap(([what, list]) =>
+    const faults = Object.entries(this.samples).flatMap(([what, list]) =>
       decreasesIn(list).map(([from, to]) => `${this.name}: ${what} ${to} after ${from}`),
     );
     const all = [...this.places].sort((a, b) => a - b);
@@ -62,11 +62,11 @@ export function placeOf({ at, type }: StatusFrame | EventsFrame): number {
   return Math.round(at * 10) * 2 + (type === 'status' ? 1 : 0);
 }
 
-/** The decreases over time. Facts of the same time have no order. */
-function decreasesIn(facts: readonly Fact[]): readonly (readonly [from: number, to: number])[] {
+/** The decreases over time. Samples of the same time have no order. */
+function decreasesIn(samples: readonly Sample[]): readonly (readonly [from: number, to: number])[] {
   const falls: (readonly [number, number])[] = [];
   let [before, now, moment] = [0, 0, 0];
-  for (const [at, value] of [...facts].sort(([a], [b]) => a - b)) {
+  for (const [at, value] of [...samples].sort(([a], [b]) => a - b)) {
     if (at > moment) [before, moment] = [now, at];
     if (value < before) falls.push([before, value]);
     now = Math.max(now, value);

@@ -91,7 +91,7 @@ export interface AcceptPeersOptions {
    * `maxFrameBytes`.
    */
   readonly maxPayload?: number;
-  /** Whether the sender is a node: others can't open a connection. Default: anybody may be one. */
+  /** Whether the sender is a node: others can't open a connection. Default: always true. */
   readonly isPeer?: (request: IncomingMessage) => boolean;
 }
 

@@ -36,7 +36,7 @@ export interface DashboardServerOptions {
   readonly frame$: (id: NodeId | null) => Observable<string>;
   /** Answers requests for keys. Never rejects. */
   readonly answer: (request: PageRequest, who: Identity) => Promise<PageAnswer>;
-  /** Who has opened the page. Null refuses it. Default: anybody. */
+  /** Who has opened the page. Null refuses it. Default: no check. */
   readonly identify?: (request: IncomingMessage) => Identity | null;
   /** Returns why a web page may not connect, or null if it may. */
   readonly refusePage: (headers: IncomingHttpHeaders) => string | null;

@@ -96,7 +96,7 @@ export class RoundTrips {
     this.options.onRoundTrip(from, (this.now() - heartbeat.sentAt) / 1000);
   }
 
-  /** Forgets the nodes that are not members any more. */
+  /** Removes the nodes that are not members any more. */
   onConfig(config: ClusterConfig): void {
     for (const id of [...this.measured, ...this.unanswered.keys()]) {
       if (isMember(config, id)) continue;

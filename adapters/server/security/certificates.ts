@@ -81,7 +81,7 @@ export class Certificates implements PeerTls {
    */
   reload(): { readonly isNew: boolean; readonly isRevoked: boolean } {
     const files = readFiles(this.folder);
-    const [owner, before] = [files, this.files].map(({ own }) => own?.subject.name ?? 'nobody');
+    const [owner, before] = [files, this.files].map(({ own }) => own?.subject.name ?? 'no name');
     if (owner !== before) {
       throw new ConfigError('certs', `${this.folder} has the certificate of ${owner} now`);
     }

@@ -55,13 +55,13 @@ export function checkHistory(
 export function describeFailure({ key, window }: Failure): string {
   const lines = window.map((each) => {
     const { client, op, value, expected, call, outcome } = each;
-    const said = [
+    const args = [
       op === 'cas' ? `${JSON.stringify(expected)} →` : '',
       value === undefined ? '' : JSON.stringify(value),
     ];
     const result =
       each.result === undefined ? outcome : `${outcome} ${JSON.stringify(each.result)}`;
-    const what = [op, ...said].filter((word) => word !== '').join(' ');
+    const what = [op, ...args].filter((word) => word !== '').join(' ');
     return `  ${call}…${each.return ?? ''} client ${client}: ${what} = ${result}`;
   });
   return [`no order explains these operations on ${JSON.stringify(key)}:`, ...lines].join('\n');

@@ -73,12 +73,12 @@ export const transfersTarget: FuzzTarget<Frames> = {
   generate(random) {
     const { position, config, data } = snapshots[0] as Snapshot<Bytes>;
     const { digest, bytes } = encodedSnapshots(byteCodec).describe(data);
-    const words: unknown = [
+    const fields: unknown = [
       4,
       bytes,
       packSnapshot({ position, config, data: digest }, valueCodec()),
     ];
-    const header = random.chance(0.6) ? packMutated(random, [words]) : pack(words);
+    const header = random.chance(0.6) ? packMutated(random, [fields]) : pack(fields);
     const cut = random.below(data.length);
     const frames: [Uint8Array, boolean][] = [
       [header, true],

@@ -4,7 +4,7 @@ import type { Mutant } from '../mutant.js';
 export const changes: readonly Mutant[] = [
   {
     name: 'a version is activated that only the leader has',
-    trap: 'versions',
+    failure: 'versions',
     file: 'adapters/replica/version-switch.ts',
     before: 'Math.min(versions.newest, ...newest)',
     after: 'versions.newest',
@@ -12,7 +12,7 @@ export const changes: readonly Mutant[] = [
   },
   {
     name: 'a version is activated while a member is down',
-    trap: 'versions',
+    failure: 'versions',
     file: 'adapters/replica/version-switch.ts',
     before: 'member === null ? 0',
     after: 'member === null ? Infinity',
@@ -20,7 +20,7 @@ export const changes: readonly Mutant[] = [
   },
   {
     name: 'a version is activated although its migrate throws',
-    trap: 'versions',
+    failure: 'versions',
     file: 'adapters/replica/version-switch.ts',
     before: 'versions.migrated();',
     after: '',
@@ -28,7 +28,7 @@ export const changes: readonly Mutant[] = [
   },
   {
     name: 'the newest reducer applies old entries',
-    trap: 'versions',
+    failure: 'versions',
     file: 'adapters/state-machine/versions.ts',
     before: 'this.get(this.logged || 1)',
     after: 'this.get(this.newest)',
@@ -36,7 +36,7 @@ export const changes: readonly Mutant[] = [
   },
   {
     name: 'a switch does not migrate the state',
-    trap: 'versions',
+    failure: 'versions',
     file: 'adapters/state-machine/versions.ts',
     before: 'this.state = this.migrate(version);',
     after: '',
@@ -44,7 +44,7 @@ export const changes: readonly Mutant[] = [
   },
   {
     name: 'a snapshot lacks the version of the reducer',
-    trap: 'versions',
+    failure: 'versions',
     file: 'adapters/replica/replicated-state.ts',
     before: 'this.application.versions?.logged ?? 1',
     after: '1',
@@ -52,7 +52,7 @@ export const changes: readonly Mutant[] = [
   },
   {
     name: 'a loaded snapshot does not activate its version',
-    trap: 'versions',
+    failure: 'versions',
     file: 'adapters/state-machine/versions.ts',
     before: 'this.logged = version;',
     after: '',
@@ -60,7 +60,7 @@ export const changes: readonly Mutant[] = [
   },
   {
     name: 'a node skips a switch to a version that it lacks',
-    trap: 'versions',
+    failure: 'versions',
     file: 'adapters/state-machine/versions.ts',
     before: 'switchTo(version: number): void {',
     after: 'switchTo(version: number): void { if (version > this.newest) return;',
@@ -68,7 +68,7 @@ export const changes: readonly Mutant[] = [
   },
   {
     name: 'an announced address is ignored',
-    trap: 'addresses',
+    failure: 'addresses',
     file: 'adapters/replica/address-book.ts',
     before: "return this.onAnnounced(event.from, event.address ?? '');",
     after: 'return;',
@@ -76,7 +76,7 @@ export const changes: readonly Mutant[] = [
   },
   {
     name: 'the leader does not log a new address',
-    trap: 'addresses',
+    failure: 'addresses',
     file: 'adapters/replica/address-book.ts',
     before: 'if (moved.length === 0) return;',
     after: 'return;',
@@ -84,7 +84,7 @@ export const changes: readonly Mutant[] = [
   },
   {
     name: 'addresses in the log count only when they are applied',
-    trap: 'addresses',
+    failure: 'addresses',
     file: 'adapters/replica/address-book.ts',
     before: 'this.stored = addresses;',
     after: '',
@@ -92,7 +92,7 @@ export const changes: readonly Mutant[] = [
   },
   {
     name: 'a loaded snapshot lacks the addresses',
-    trap: 'addresses',
+    failure: 'addresses',
     file: 'adapters/replica/replicated-state.ts',
     before: 'this.addresses = addresses;',
     after: '',
@@ -100,7 +100,7 @@ export const changes: readonly Mutant[] = [
   },
   {
     name: 'only the first address of a node is tried',
-    trap: 'addresses',
+    failure: 'addresses',
     file: 'adapters/replica/address-book.ts',
     before: 'all.indexOf(address) + 1',
     after: '0',
@@ -108,7 +108,7 @@ export const changes: readonly Mutant[] = [
   },
   {
     name: 'an address in the log hides the one in the options',
-    trap: 'addresses',
+    failure: 'addresses',
     file: 'adapters/replica/address-book.ts',
     before: 'const all = [given,',
     after: 'const all = [logged ?? given,',
@@ -116,7 +116,7 @@ export const changes: readonly Mutant[] = [
   },
   {
     name: 'a node that starts asks only the addresses in its options',
-    trap: 'G11',
+    failure: 'G11',
     file: 'adapters/server/host.ts',
     before: '[...this.contacts, ...possible]',
     after: 'this.contacts',
@@ -124,7 +124,7 @@ export const changes: readonly Mutant[] = [
   },
   {
     name: 'a node that starts does not ask the addresses in its snapshot',
-    trap: 'G11',
+    failure: 'G11',
     file: 'adapters/server/host.ts',
     before: ', await savedAddresses(store)',
     after: '',
@@ -132,7 +132,7 @@ export const changes: readonly Mutant[] = [
   },
   {
     name: 'a repeated command is applied again',
-    trap: 'E12',
+    failure: 'E12',
     file: 'adapters/replica/replicated-state.ts',
     before: 'earlier !== undefined',
     after: "earlier !== undefined && typeof requestId === 'string'",
@@ -140,7 +140,7 @@ export const changes: readonly Mutant[] = [
   },
   {
     name: 'a session drops answers that its client still needs',
-    trap: 'E12',
+    failure: 'E12',
     file: 'adapters/replica/sessions.ts',
     before: 'session.answered = answered;',
     after: 'session.answered = number - 1;',
@@ -148,7 +148,7 @@ export const changes: readonly Mutant[] = [
   },
   {
     name: 'a request is not repeated at the next leader',
-    trap: 'E12',
+    failure: 'E12',
     file: 'adapters/rpc/forwarding.ts',
     before: '!protocol.isRepeatable(request)',
     after: 'true',
@@ -156,7 +156,7 @@ export const changes: readonly Mutant[] = [
   },
   {
     name: 'a leader stops without a transfer',
-    trap: 'F10',
+    failure: 'F10',
     file: 'adapters/replica/node.ts',
     before: 'this.handOver().subscribe({ complete: end })',
     after: 'end()',

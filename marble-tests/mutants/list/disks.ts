@@ -4,21 +4,21 @@ import type { Mutant } from '../mutant.js';
 export const disks: readonly Mutant[] = [
   {
     name: 'a write acknowledges the batch that gathered while it ran',
-    trap: 'B1, G',
+    failure: 'B1, G',
     file: 'adapters/storage/group-commit.ts',
     before: 'complete: () => answer(sequence),',
     after: 'complete: () => answer(newest),',
   },
   {
     name: 'writes run concurrently',
-    trap: 'A12, G',
+    failure: 'A12, G',
     file: 'adapters/storage/group-commit.ts',
     before: 'while (!writing && gathered.length > 0',
     after: 'while (gathered.length > 0',
   },
   {
     name: 'a write after one that failed',
-    trap: 'G3',
+    failure: 'G3',
     file: 'adapters/storage/group-commit.ts',
     before: 'error: (error: unknown) => subscriber.error(error),\n              complete',
     after: 'error: () => answer(sequence),\n              complete',
@@ -30,14 +30,14 @@ export const disks: readonly Mutant[] = [
   },
   {
     name: 'a write does not replace the entries after its position',
-    trap: 'S2',
+    failure: 'S2',
     file: 'adapters/storage/mutable-log.ts',
     before: '    this.cutAfter(index);\n    const before',
     after: '    const before',
   },
   {
     name: 'a store keeps a log that conflicts with a snapshot',
-    trap: 'C2',
+    failure: 'C2',
     file: 'adapters/storage/mutable-log.ts',
     before: 'if (!contains(this, position)) {',
     after: 'if (position.index > lastIndex(this)) {',
@@ -49,7 +49,7 @@ export const disks: readonly Mutant[] = [
   },
   {
     name: 'a value whose checksum is wrong is read',
-    trap: 'C10, G2',
+    failure: 'C10, G2',
     file: 'adapters/storage/records.ts',
     before: 'viewOf(sealed).getUint32(1) !== checksum(key, sealed)',
     after: 'viewOf(sealed).getUint32(1) < 0',
@@ -61,7 +61,7 @@ export const disks: readonly Mutant[] = [
   },
   {
     name: 'a disk that lost acknowledged batches is read',
-    trap: 'G',
+    failure: 'G',
     file: 'adapters/storage/disk/log-recovery.ts',
     before: 'if (end.number < acknowledged) {',
     after: 'if (end.number < 0) {',
@@ -73,7 +73,7 @@ export const disks: readonly Mutant[] = [
   },
   {
     name: 'an older snapshot than the head’s is read',
-    trap: 'C11',
+    failure: 'C11',
     file: 'adapters/storage/durable-store.ts',
     before: 'if (number !== snapshotBatch) {',
     after: 'if (number > snapshotBatch) {',
@@ -85,7 +85,7 @@ export const disks: readonly Mutant[] = [
   },
   {
     name: 'the last records may be missing',
-    trap: 'C11',
+    failure: 'C11',
     file: 'adapters/storage/durable-store.ts',
     before: 'if (before !== (firstRecord === nextRecord ? 0 : nextRecord - 1)) {',
     after: 'if (before > nextRecord) {',
@@ -97,7 +97,7 @@ export const disks: readonly Mutant[] = [
   },
   {
     name: 'the folder of another node is accepted',
-    trap: 'G',
+    failure: 'G',
     file: 'adapters/storage/records.ts',
     before: 'if (cluster === place.cluster && node === place.node) return;',
     after: 'if (cluster === place.cluster) return;',
@@ -109,7 +109,7 @@ export const disks: readonly Mutant[] = [
   },
   {
     name: 'a batch is acknowledged without a sync',
-    trap: 'B1, G',
+    failure: 'B1, G',
     file: 'adapters/storage/disk/disk-log.ts',
     before: "process.platform === 'linux' ? constants.O_DSYNC : 0",
     after: 'constants.O_RDWR',
@@ -121,7 +121,7 @@ export const disks: readonly Mutant[] = [
   },
   {
     name: 'records that a write replaces stay alive',
-    trap: 'S2, C11',
+    failure: 'S2, C11',
     file: 'adapters/storage/log-writer.ts',
     before:
       '    while ((this.records.at(-1)?.prevIndex ?? -1) >= prevIndex) this.delete(this.records.pop());\n',
@@ -134,7 +134,7 @@ export const disks: readonly Mutant[] = [
   },
   {
     name: 'two runs of one store write concurrently',
-    trap: 'I9',
+    failure: 'I9',
     file: 'adapters/storage/group-commit.ts',
     before: '      used = true;\n',
     after: '',
@@ -146,7 +146,7 @@ export const disks: readonly Mutant[] = [
   },
   {
     name: 'a run keeps the generation of the one before',
-    trap: 'B11',
+    failure: 'B11',
     file: 'adapters/storage/disk/disk-store.ts',
     before: 'lost.index * generationsPerEntry) + 1;',
     after: 'lost.index * generationsPerEntry) || 1;',
@@ -158,21 +158,21 @@ export const disks: readonly Mutant[] = [
   },
   {
     name: 'a node that has lost entries votes for others that lack them',
-    trap: 'G11',
+    failure: 'G11',
     file: 'lib/state.ts',
     before: ' &&\n      comparePositions(lastPosition, lostPosition) >= 0',
     after: '',
   },
   {
     name: 'a node that has lost entries is a candidate without them',
-    trap: 'G11',
+    failure: 'G11',
     file: 'lib/election.ts',
     before: 'if (!state.isUpToDate(log.lastPosition)) return false;',
     after: '',
   },
   {
     name: 'an empty disk votes although others have voted',
-    trap: 'G11',
+    failure: 'G11',
     file: 'adapters/server/disk-check.ts',
     before: 'let isLost = term === 0 || store.isOutdated;',
     after: 'let isLost = false;',
@@ -180,7 +180,7 @@ export const disks: readonly Mutant[] = [
   },
   {
     name: 'an older copy of a disk looks new after a restart',
-    trap: 'G11',
+    failure: 'G11',
     file: 'adapters/server/disk-check.ts',
     before: 'await store.setLostPosition(origin);',
     after: '',
@@ -188,7 +188,7 @@ export const disks: readonly Mutant[] = [
   },
   {
     name: 'an older copy of a disk votes',
-    trap: 'G11',
+    failure: 'G11',
     file: 'adapters/server/disk-check.ts',
     before: 'known.generation >= start.generation;',
     after: 'known.generation > start.generation;',

@@ -4,7 +4,7 @@ import type { Mutant } from '../mutant.js';
 export const edges: readonly Mutant[] = [
   {
     name: 'invalid numbers are accepted',
-    trap: 'H6, H8',
+    failure: 'H6, H8',
     file: 'lib/node.ts',
     before: 'else if (!isSafe) state.drop',
     after: 'else if (term < 0) state.drop',
@@ -16,7 +16,7 @@ export const edges: readonly Mutant[] = [
   },
   {
     name: 'one message raises the term to the last safe integer',
-    trap: 'H6',
+    failure: 'H6',
     file: 'lib/state.ts',
     before: 'Math.ceil(left / 2 ** 21)',
     after: 'left',
@@ -28,7 +28,7 @@ export const edges: readonly Mutant[] = [
   },
   {
     name: 'messages of a term that is far ahead are always dropped',
-    trap: 'H6',
+    failure: 'H6',
     file: 'lib/election.ts',
     before:
       'if (state.termLimit > state.currentTerm) becomeFollower(state, state.termLimit, null);',
@@ -41,7 +41,7 @@ export const edges: readonly Mutant[] = [
   },
   {
     name: 'entries out of order are accepted',
-    trap: 'B22',
+    failure: 'B22',
     file: 'lib/replication.ts',
     before: '    areSound(entries) &&\n',
     after: '',
@@ -53,7 +53,7 @@ export const edges: readonly Mutant[] = [
   },
   {
     name: 'entries of a later term than their message are accepted',
-    trap: 'B22',
+    failure: 'B22',
     file: 'lib/replication.ts',
     before: 'lastTerm(entries) <= term;',
     after: 'lastTerm(entries) >= 0;',
@@ -65,7 +65,7 @@ export const edges: readonly Mutant[] = [
   },
   {
     name: 'entries that conflict with committed ones are accepted',
-    trap: 'S21, B5',
+    failure: 'S21, B5',
     file: 'lib/replication.ts',
     before: 'if (conflict <= Math.min(state.commitIndex, lastIndex(entries))) {',
     after: 'if (conflict < 0) {',
@@ -77,7 +77,7 @@ export const edges: readonly Mutant[] = [
   },
   {
     name: 'an acknowledgement beyond the leader’s log is accepted',
-    trap: 'H8',
+    failure: 'H8',
     file: 'lib/replication.ts',
     before: 'if (reply.round > state.round || !isPossible(state, reply)) {',
     after: 'if (reply.round > state.round) {',
@@ -89,21 +89,21 @@ export const edges: readonly Mutant[] = [
   },
   {
     name: 'the codec swaps term and index in a vote request',
-    trap: 'A1, H',
+    failure: 'A1, H',
     file: 'adapters/codec/messages.ts',
     before: 'return [...common, isTransfer, lastPosition.term, lastPosition.index];',
     after: 'return [...common, isTransfer, lastPosition.index, lastPosition.term];',
   },
   {
     name: 'the codec loses commands after the first entry of a term',
-    trap: 'H',
+    failure: 'H',
     file: 'adapters/codec/entries.ts',
     before: 'commands: slots?.some((command) => command !== undefined) ? slots : null,',
     after: 'commands: slots?.[0] !== undefined ? slots : null,',
   },
   {
     name: 'a decoded message shares memory with the received bytes',
-    trap: 'I12',
+    failure: 'I12',
     file: 'adapters/codec/values.ts',
     before: 'decode: (bytes) => new Uint8Array(bytes),',
     after: 'decode: (bytes) => bytes,',
@@ -115,7 +115,7 @@ export const edges: readonly Mutant[] = [
   },
   {
     name: 'snapshot transfers to one peer run concurrently',
-    trap: 'S19',
+    failure: 'S19',
     file: 'adapters/network/network.ts',
     before: '        exhaustMap((install) =>',
     after: '        mergeMap((install) =>',
@@ -127,7 +127,7 @@ export const edges: readonly Mutant[] = [
   },
   {
     name: 'a snapshot with a wrong digest is accepted',
-    trap: 'C12',
+    failure: 'C12',
     file: 'adapters/network/websocket/snapshot.ts',
     before: 'snapshots.describe(data).digest !== download.digest',
     after: 'data === undefined',
@@ -135,7 +135,7 @@ export const edges: readonly Mutant[] = [
   },
   {
     name: 'a write that may have been applied is sent again',
-    trap: 'E12',
+    failure: 'E12',
     file: 'adapters/cli/client-commands.ts',
     before: "return mayBeDone ? { type: 'unknown', text: cause } : cause;",
     after: 'return cause;',

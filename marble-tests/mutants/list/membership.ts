@@ -4,35 +4,35 @@ import type { Mutant } from '../mutant.js';
 export const membership: readonly Mutant[] = [
   {
     name: 'of two majorities one is enough',
-    trap: 'D6',
+    failure: 'D6',
     file: 'lib/quorum.ts',
     before: 'return Math.min(value, majorityValue(config.newVoters, valueOf));',
     after: 'return value;',
   },
   {
     name: 'a membership change ignores the old majority',
-    trap: 'D6',
+    failure: 'D6',
     file: 'lib/quorum.ts',
     before: 'return Math.min(value, majorityValue(config.newVoters, valueOf));',
     after: 'return majorityValue(config.newVoters, valueOf);',
   },
   {
     name: 'a batch with a change in it is committed by the old quorum',
-    trap: 'B17',
+    failure: 'B17',
     file: 'lib/commitment.ts',
     before: 'return Math.max(index, Math.min(before, configIndex - 1));',
     after: 'return Math.max(index, before);',
   },
   {
     name: 'entries before a membership change wait for the new quorum',
-    trap: 'B17, S5',
+    failure: 'B17, S5',
     file: 'lib/commitment.ts',
     before: 'return Math.max(index, Math.min(before, configIndex - 1));',
     after: 'return Math.min(index, Math.max(before, configIndex));',
   },
   {
     name: 'a membership change before the leader has committed an entry of its term',
-    trap: 'D1, J4',
+    failure: 'D1, J4',
     file: 'lib/membership.ts',
     before: "  if (state.commitIndex < state.termStart) return 'notReady';\n",
     after: '',
@@ -44,7 +44,7 @@ export const membership: readonly Mutant[] = [
   },
   {
     name: 'a second change before the first one is committed',
-    trap: 'D2',
+    failure: 'D2',
     file: 'lib/membership.ts',
     before: 'if (isJointConsensus(latestConfig) || log.latestConfigIndex > state.commitIndex) {',
     after: 'if (isJointConsensus(latestConfig)) {',
@@ -57,21 +57,21 @@ export const membership: readonly Mutant[] = [
   },
   {
     name: 'truncation keeps the configuration of a removed entry',
-    trap: 'D4, J3',
+    failure: 'D4, J3',
     file: 'lib/log.ts',
     before: '    while ((this.configs.at(-1)?.index ?? 0) > index) this.configs.pop();\n',
     after: '',
   },
   {
     name: 'the peers do not follow the configuration of the entries taken',
-    trap: 'D3',
+    failure: 'D3',
     file: 'lib/replication.ts',
     before: '  if (state.members !== state.log.latestConfig) state.refreshPeers();\n',
     after: '',
   },
   {
     name: 'the peers do not follow the configuration of a snapshot',
-    trap: 'D3, C5',
+    failure: 'D3, C5',
     file: 'lib/compaction.ts',
     before: '  if (state.members !== log.latestConfig) state.refreshPeers();\n',
     after: '',
@@ -83,21 +83,21 @@ export const membership: readonly Mutant[] = [
   },
   {
     name: 'the joint configuration is left before it is committed',
-    trap: 'D7',
+    failure: 'D7',
     file: 'lib/membership.ts',
     before: 'if (state.commitIndex < latestConfigIndex || state.handledConfigIndex',
     after: 'if (state.handledConfigIndex',
   },
   {
     name: 'the joint configuration is never left',
-    trap: 'D7',
+    failure: 'D7',
     file: 'lib/membership.ts',
     before: '    appendConfig(state, toFinalConfig(latestConfig));\n',
     after: '    if (state.commitIndex < 0) appendConfig(state, toFinalConfig(latestConfig));\n',
   },
   {
     name: 'a removed leader continues to lead',
-    trap: 'D8',
+    failure: 'D8',
     file: 'lib/membership.ts',
     before: '  state.steppingDown = true;\n',
     after: '',
@@ -109,7 +109,7 @@ export const membership: readonly Mutant[] = [
   },
   {
     name: 'a removed leader steps down without notifying the others',
-    trap: 'D8',
+    failure: 'D8',
     file: 'lib/membership.ts',
     before:
       '  state.steppingDown = true;\n  state.callsDue = true;\n  for (const peer of state.peers) peer.callDue = true;\n',
@@ -122,7 +122,7 @@ export const membership: readonly Mutant[] = [
   },
   {
     name: 'a removed node gets no notice',
-    trap: 'S11, D11',
+    failure: 'S11, D11',
     file: 'lib/membership.ts',
     before:
       'if (id !== state.id && !isMember(latestConfig, id)) state.noticesDue.set(id, position);',
@@ -130,14 +130,14 @@ export const membership: readonly Mutant[] = [
   },
   {
     name: 'a removal notice is sent before the removal is committed',
-    trap: 'D11',
+    failure: 'D11',
     file: 'lib/election.ts',
     before: 'if (state.commitIndex < log.latestConfigIndex || state.noticesDue',
     after: 'if (state.noticesDue',
   },
   {
     name: 'a node continues to campaign after its removal notice',
-    trap: 'S11, D11',
+    failure: 'S11, D11',
     file: 'lib/membership.ts',
     before: '  state.removedAt = notice.position;\n',
     after: '',
@@ -149,7 +149,7 @@ export const membership: readonly Mutant[] = [
   },
   {
     name: 'a non-voter that is far behind is promoted',
-    trap: 'D14, S17',
+    failure: 'D14, S17',
     file: 'lib/membership.ts',
     before:
       "  if (promoted.some((id) => (state.peer(id)?.match ?? 0) < least)) return 'notCaughtUp';\n",
@@ -162,7 +162,7 @@ export const membership: readonly Mutant[] = [
   },
   {
     name: 'a change to no voters is accepted',
-    trap: 'S17, D16',
+    failure: 'S17, D16',
     file: 'lib/membership.ts',
     before: 'if (validateConfig(config) !== null || !isChange(latestConfig, config)) return',
     after: 'if (!isChange(latestConfig, config)) return',
@@ -174,7 +174,7 @@ export const membership: readonly Mutant[] = [
   },
   {
     name: 'a change that changes nothing is accepted',
-    trap: 'S17',
+    failure: 'S17',
     file: 'lib/membership.ts',
     before: 'if (validateConfig(config) !== null || !isChange(latestConfig, config)) return',
     after: 'if (validateConfig(config) !== null) return',
@@ -186,7 +186,7 @@ export const membership: readonly Mutant[] = [
   },
   {
     name: 'a cluster is created without the node that creates it',
-    trap: 'S10',
+    failure: 'S10',
     file: 'lib/membership.ts',
     before: 'if (validateConfig(config) !== null || !config.voters.includes(state.id)) return',
     after: 'if (validateConfig(config) !== null) return',
@@ -198,7 +198,7 @@ export const membership: readonly Mutant[] = [
   },
   {
     name: 'a cluster is created twice',
-    trap: 'D19',
+    failure: 'D19',
     file: 'lib/membership.ts',
     before: "  if (!state.isPristine) return 'notPristine';\n",
     after: '',

@@ -4,7 +4,7 @@ import type { Mutant } from '../mutant.js';
 export const pieces: readonly Mutant[] = [
   {
     name: 'the log refers to a snapshot whose pieces are not durable',
-    trap: 'C8',
+    failure: 'C8',
     file: 'adapters/storage/disk/snapshot-files.ts',
     before: 'await file.sync();',
     after: '',
@@ -12,7 +12,7 @@ export const pieces: readonly Mutant[] = [
   },
   {
     name: 'the log refers to a snapshot whose name is not durable',
-    trap: 'C8',
+    failure: 'C8',
     file: 'adapters/storage/disk/snapshot-files.ts',
     before: 'await syncFolder(this.folder);',
     after: '',
@@ -20,7 +20,7 @@ export const pieces: readonly Mutant[] = [
   },
   {
     name: 'a snapshot is deleted before the log refers to the next',
-    trap: 'C10',
+    failure: 'C10',
     file: 'adapters/storage/disk/snapshot-files.ts',
     before: 'await rename(path,',
     after:
@@ -29,7 +29,7 @@ export const pieces: readonly Mutant[] = [
   },
   {
     name: 'a partial snapshot stays after a crash',
-    trap: 'C10',
+    failure: 'C10',
     file: 'adapters/storage/disk/disk-store.ts',
     before: 'await snapshots.clean();',
     after: '',
@@ -37,7 +37,7 @@ export const pieces: readonly Mutant[] = [
   },
   {
     name: 'a partial snapshot stays on a full disk',
-    trap: 'C10',
+    failure: 'C10',
     file: 'adapters/codec/snapshot-store.ts',
     before: 'await writer.abort();',
     after: '',
@@ -45,7 +45,7 @@ export const pieces: readonly Mutant[] = [
   },
   {
     name: 'a received snapshot stays on a disk that is full at its end',
-    trap: 'C10',
+    failure: 'C10',
     file: 'adapters/network/websocket/snapshot.ts',
     before: 'const data = await download.writer.finish();',
     after: 'this.receiver.download = null; const data = await download.writer.finish();',
@@ -53,7 +53,7 @@ export const pieces: readonly Mutant[] = [
   },
   {
     name: 'a snapshot that can not be written ends the node',
-    trap: 'C10',
+    failure: 'C10',
     file: 'adapters/replica/snapshots.ts',
     before: 'return undefined;',
     after: 'throw error;',
@@ -61,7 +61,7 @@ export const pieces: readonly Mutant[] = [
   },
   {
     name: 'a transfer continues after a piece that was not stored',
-    trap: 'C12',
+    failure: 'C12',
     file: 'adapters/network/websocket/snapshot.ts',
     before: 'if (this.receiver.download?.connection === this) await this.receiver.abort();',
     after: '',
@@ -69,7 +69,7 @@ export const pieces: readonly Mutant[] = [
   },
   {
     name: 'a transfer continues with the pieces of another snapshot',
-    trap: 'C12',
+    failure: 'C12',
     file: 'adapters/network/websocket/snapshot.ts',
     before: 'download?.digest === digest',
     after: 'download !== null',
@@ -77,7 +77,7 @@ export const pieces: readonly Mutant[] = [
   },
   {
     name: 'a transfer begins again after each lost connection',
-    trap: 'C12',
+    failure: 'C12',
     file: 'adapters/network/websocket/snapshot.ts',
     before: 'download?.digest === digest',
     after: 'false',
@@ -85,7 +85,7 @@ export const pieces: readonly Mutant[] = [
   },
   {
     name: 'a continued transfer repeats the first pieces',
-    trap: 'C12',
+    failure: 'C12',
     file: 'adapters/network/websocket/snapshot.ts',
     before: 'snapshots.read(snapshot.data, first)',
     after: 'snapshots.read(snapshot.data)',
@@ -93,7 +93,7 @@ export const pieces: readonly Mutant[] = [
   },
   {
     name: 'a continued transfer belongs to the lost connection',
-    trap: 'C12',
+    failure: 'C12',
     file: 'adapters/network/websocket/snapshot.ts',
     before: 'download.connection = this;',
     after: '',
@@ -101,7 +101,7 @@ export const pieces: readonly Mutant[] = [
   },
   {
     name: 'a damaged piece is loaded',
-    trap: 'C10',
+    failure: 'C10',
     file: 'adapters/storage/disk/snapshot-files.ts',
     before: 'crc32(bytes) !== table.readUInt32BE(piece * rowBytes + 4)',
     after: 'false',
@@ -109,7 +109,7 @@ export const pieces: readonly Mutant[] = [
   },
   {
     name: 'a loaded snapshot lacks the sessions',
-    trap: 'C15',
+    failure: 'C15',
     file: 'adapters/replica/replicated-state.ts',
     before: 'this.sessions = sessions;',
     after: '',

@@ -1,24 +1,24 @@
-/** What stands around the core: the queue, the circle, the clock, and the machine. */
+/** Bugs in the queue, the loop, the clock and the state machine. */
 import type { Mutant } from '../mutant.js';
 
 export const shell: readonly Mutant[] = [
   {
     name: 'an input during a turn is handled within it',
-    trap: 'law 4',
+    failure: 'law 4',
     file: 'lib/raft.ts',
     before: 'if (isRunning || isScheduled) return;',
     after: 'if (isScheduled) return;',
   },
   {
     name: 'inputs that arrive during the last turn wait for the next input',
-    trap: 'law 4',
+    failure: 'law 4',
     file: 'lib/raft.ts',
     before: 'else if (isTurnDue()) runSoon();',
     after: 'else if (!isTurnDue()) runSoon();',
   },
   {
     name: 'inputs of adapters before the core subscribes are lost',
-    trap: 'J, law 4',
+    failure: 'J, law 4',
     file: 'lib/loop.ts',
     before: 'if (inlet === null) early.push(input);',
     after: 'if (inlet === null) return;',
@@ -30,7 +30,7 @@ export const shell: readonly Mutant[] = [
   },
   {
     name: 'an action is emitted downstream before its adapter gets it',
-    trap: 'law 4',
+    failure: 'law 4',
     file: 'lib/loop.ts',
     before:
       '          if (name !== null) (outlets[name] as Outlet<Action<C, S>>).next(action);\n          subscriber.next(action);',
@@ -44,7 +44,7 @@ export const shell: readonly Mutant[] = [
   },
   {
     name: 'a timeout fires though its deadline has moved',
-    trap: 'F, clock',
+    failure: 'F, clock',
     file: 'adapters/clock/clock.ts',
     before: 'if (now < this.deadline) {\n      this.rearm(now);',
     after: 'if (now < 0) {\n      this.rearm(now);',
@@ -56,7 +56,7 @@ export const shell: readonly Mutant[] = [
   },
   {
     name: 'timeouts are the same each time',
-    trap: 'A10',
+    failure: 'A10',
     file: 'adapters/clock/clock.ts',
     before: 'return random * this.settings.jitterMs;',
     after: 'return this.settings.jitterMs;',
@@ -65,7 +65,7 @@ export const shell: readonly Mutant[] = [
   },
   {
     name: 'a timer remains after its node has ended',
-    trap: 'I15, law 8',
+    failure: 'I15, law 8',
     file: 'adapters/clock/clock.ts',
     before:
       "    this.stage = 'idle';\n    this.deadline = Infinity;\n    this.timer?.unsubscribe();",
@@ -73,40 +73,40 @@ export const shell: readonly Mutant[] = [
   },
   {
     name: 'a leader gets no heartbeat timeout',
-    trap: 'F, clock',
+    failure: 'F, clock',
     file: 'adapters/clock/clock.ts',
     before: "this.deadline = this.startedAt + (role === 'leader' ? heartbeatMs : minimumMs);",
     after: "this.deadline = this.startedAt + (role === 'leader' ? Infinity : minimumMs);",
   },
   {
     name: 'a pending request is identified by its index alone',
-    trap: 'J1, E10',
+    failure: 'J1, E10',
     file: 'adapters/state-machine/pending.ts',
     before: 'if (accepted.term === term) return accepted.proposal;',
     after: 'if (accepted.term > 0) return accepted.proposal;',
     test: {
       file: 'state-machine/state-machine.test.ts',
-      title: '"T: A\'s waiter for 5 gets lost, never ok(y\'s result)" (E10)',
+      title: 'a request never gets the result of another command at its index (E10)',
     },
     because: 'guarded',
   },
   {
     name: 'a lost leadership is reported as a failure',
-    trap: 'E11',
+    failure: 'E11',
     file: 'adapters/state-machine/pending.ts',
     before: 'return new OutcomeUnknown(`the leadership of',
     after: 'return new NotApplied(`the leadership of',
   },
   {
     name: 'requests to a deposed leader never end',
-    trap: 'E4',
+    failure: 'E4',
     file: 'adapters/state-machine/pending.ts',
     before: 'if (!this.isOver(term)) continue;',
     after: 'if (!this.isOver(term) || term > 0) continue;',
   },
   {
     name: 'requests whose entry a snapshot covers never end',
-    trap: 'E4',
+    failure: 'E4',
     file: 'adapters/state-machine/applied-log.ts',
     before: '    this.requests.proposals.onRestored(position.index);\n',
     after: '',
@@ -118,21 +118,21 @@ export const shell: readonly Mutant[] = [
   },
   {
     name: 'all commands of a batch get the result of the first',
-    trap: 'E10',
+    failure: 'E10',
     file: 'adapters/state-machine/applied-log.ts',
     before: 'this.applyCommand(command, position, offset, pending[offset]);',
     after: 'this.applyCommand(command, position, offset, pending[0]);',
   },
   {
     name: 'pending writes do not end when the node stops',
-    trap: 'E4',
+    failure: 'E4',
     file: 'adapters/state-machine/requests.ts',
     before: '    this.proposals.end();\n',
     after: '',
   },
   {
     name: 'pending reads do not end when the node stops',
-    trap: 'E4',
+    failure: 'E4',
     file: 'adapters/state-machine/requests.ts',
     before:
       '    for (const request of this.takeReads([...this.reads.keys()])) request.reject(stopped);\n',
@@ -140,14 +140,14 @@ export const shell: readonly Mutant[] = [
   },
   {
     name: 'a restored state machine applies the entries of its snapshot again',
-    trap: 'J9, E12',
+    failure: 'J9, E12',
     file: 'adapters/state-machine/applied-log.ts',
     before: '    this.state = state;\n    this.applied = position;',
     after: '    this.state = state;',
   },
   {
     name: 'a gap in the log is ignored',
-    trap: 'J9',
+    failure: 'J9',
     file: 'adapters/state-machine/applied-log.ts',
     before: 'samePosition(entries.prevPosition, this.applied),',
     after: 'entries.prevPosition.index >= 0,',
@@ -159,21 +159,21 @@ export const shell: readonly Mutant[] = [
   },
   {
     name: 'a snapshot is one entry ahead of its state',
-    trap: 'C15',
+    failure: 'C15',
     file: 'adapters/state-machine/applied-log.ts',
     before: 'const { index } = this.applied;',
     after: 'const index = this.applied.index - 1;',
   },
   {
     name: 'a proposal is sent before it is in the table of pending requests',
-    trap: 'J5',
+    failure: 'J5',
     file: 'adapters/state-machine/requests.ts',
     before: '    this.proposals.add(number, proposal);\n    this.send(input(number));',
     after: '    this.send(input(number));\n    this.proposals.add(number, proposal);',
   },
   {
     name: 'the newest version of a reducer applies all commands',
-    trap: 'E15',
+    failure: 'E15',
     file: 'adapters/state-machine/versions.ts',
     before: 'const { reducer } = this.get(this.logged || 1);',
     after: 'const { reducer } = this.get(this.newest);',
@@ -185,7 +185,7 @@ export const shell: readonly Mutant[] = [
   },
   {
     name: 'a node whose state differs from that of the majority goes on',
-    trap: 'E15',
+    failure: 'E15',
     file: 'adapters/replica/state-checks.ts',
     before: 'throw new StateDiffers(index);',
     after: 'return true;',

@@ -213,7 +213,7 @@ describe('a client', () => {
     }
   });
 
-  it('is also checked by the leader, which believes only nodes', async () => {
+  it('is also checked by the leader, which trusts only nodes', async () => {
     const [leader, follower] = await cluster();
     const reader: Identity = { name: 'r', role: 'read', prefixes: [], address: '' };
     const peer = await dial(tlsOf(follower), leader);

@@ -1,11 +1,11 @@
-/** Facts that all nodes must agree on, such as the leader of a term. */
+/** Values that all nodes must agree on, such as the leader of a term. */
 import type {
   DashboardEvent,
   LogCell,
   StatusFrame,
 } from '../../adapters/server/dashboard/protocol.js';
 
-export class AgreedFacts {
+export class Agreement {
   private readonly values = new Map<string, string | number>();
 
   constructor(private readonly onFault: (text: string) => void) {}
