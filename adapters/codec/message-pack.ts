@@ -42,8 +42,11 @@ export function pack(value: unknown): Uint8Array {
  * bytes that are copied at once: new buffers trigger garbage collections.
  */
 export function packTemporary(value: unknown): Uint8Array {
+  const before = viewing.position;
   const bytes = pack(value);
-  viewing.position -= bytes.length;
+  // A getter can call this during another `pack`. Then msgpackr uses a separate buffer, and the
+  // position is that of the outer call.
+  if (viewing.position !== before) viewing.position -= bytes.length;
   return bytes;
 }
 

@@ -2,7 +2,6 @@
 
 type Owner = Record<string, (...given: unknown[]) => unknown>;
 
-/** Not `new Date()`: values of another constructor could change what the reducer does. */
 const functions = [
   ['Date', 'now'],
   ['Math', 'random'],
@@ -18,24 +17,40 @@ const observedCommands = 1000;
 export class PurityWarning {
   private left = observedCommands;
 
-  constructor(private readonly warn: (text: string) => void) {}
+  /** `source`: the source text of the reducer. */
+  constructor(
+    private readonly warn: (text: string) => void,
+    private readonly source = '',
+  ) {}
 
   /** Returns what the reducer returns. Observes the first commands only. */
   run<Result>(reduce: () => Result): Result {
+    if (this.left === observedCommands && hasNewDate(this.source)) this.onCall('new Date()');
     if (this.left <= 0) return reduce();
     this.left -= 1;
-    const stop = observeCalls((name) => {
-      if (this.left < 0) return;
-      this.left = -1;
-      const advice = 'gives another value on each node: put the value into the command';
-      this.warn(`the reducer calls ${name}, which ${advice}`);
-    });
+    const stop = observeCalls((name) => this.onCall(name));
     try {
       return reduce();
     } finally {
       stop();
     }
   }
+
+  private onCall(name: string): void {
+    if (this.left < 0) return;
+    this.left = -1;
+    const advice = 'gives another value on each node: put the value into the command';
+    this.warn(`the reducer calls ${name}, which ${advice}`);
+  }
+}
+
+/**
+ * Finds `new Date` without arguments, outside of comments. Replacing the global `Date` would find
+ * more, but could change what a reducer does: `value.constructor === Date` would be false.
+ */
+function hasNewDate(source: string): boolean {
+  const code = source.replace(/\/\/.*|\/\*[^]*?\*\//g, '');
+  return /\bnew Date\b(?!\s*\(\s*[^\s)])/.test(code);
 }
 
 /** Reports calls until the returned function is called. */

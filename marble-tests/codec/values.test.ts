@@ -185,3 +185,14 @@ describe('the size of a value', () => {
     expect(sizeOfValue(loop, 1000)).toBeLessThan(1100);
   });
 });
+
+it('encodes a value whose getter encodes another value', () => {
+  const command = {
+    before: 'a text that must stay as it is',
+    get inner() {
+      return values.encode({ count: 1 });
+    },
+    after: 2,
+  };
+  expect(values.decode(values.encode(command))).toEqual({ ...command });
+});

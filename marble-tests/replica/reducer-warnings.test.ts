@@ -1,6 +1,7 @@
 /** Warnings about a reducer that copies a large state, or differs between nodes. */
+import { runInThisContext } from 'node:vm';
 import { OrderedMap } from 'immutable';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import {
   codecsOf,
   ReducerApplication,
@@ -61,6 +62,25 @@ describe('the warning about a clock or a random function in a reducer', () => {
   ])('comes once, and names %s', (name, reducer) => {
     const text = 'gives another value on each node: put the value into the command';
     expect(warningsOf(reducer)).toEqual([`the reducer calls ${name}, which ${text}`]);
+  });
+
+  it.each([
+    ['new Date()', 1],
+    ['+new Date', 1],
+    ['[new Date(), Date.now()]', 1],
+    ['new Date( state )', 0],
+    ['0 /* new Date() */', 0],
+    ['0 // new Date()\n', 0],
+  ])('comes for the source text %j: %i times', (source, count) => {
+    const code = `(state) => ({ state, result: ${source} })`;
+    const reducer = runInThisContext(code) as (state: number) => { state: number; result: unknown };
+    const codecs = codecsOf<null, unknown>();
+    const warn = vi.fn();
+    const application = new ReducerApplication({ reducer, initialState: 0 }, codecs, warn);
+    for (const index of [1, 2]) {
+      application.apply(codecs.commands.encode(null), { term: 1, index, offset: 0 });
+    }
+    expect(warn.mock.calls).toEqual(Array(count).fill([expect.stringContaining('new Date()')]));
   });
 
   it('does not come for a reducer that only converts and computes', () => {
