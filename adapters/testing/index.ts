@@ -32,7 +32,8 @@ export type { Operation as RecordedCall } from './linearizability/history.js';
 export { clockAcceptance, type ClockUnderTest } from './clock-acceptance.js';
 export { stateMachineAcceptance, type StateMachineUnderTest } from './state-machine-acceptance.js';
 export { networkAcceptance, type NetworkUnderTest } from './network-acceptance.js';
-export { storageAcceptance, type StorageUnderTest } from './storage-acceptance.js';
+export { storageAcceptance } from './storage-acceptance.js';
+export type { StorageUnderTest } from './storage-run.js';
 
 export { simulate, type SimulationOptions, type SimulationReport } from './simulation/simulate.js';
 export { Violation, type Again, type DiagramOptions } from './simulation/violation.js';

@@ -6,18 +6,17 @@
  *       return { open: () => myStore(folder), remove: () => rm(folder, { recursive: true }) };
  *     });
  */
-import type { StorageAction } from '../../lib/action.js';
 import { clusterOf } from '../../lib/cluster-config.js';
 import { recoveredOf } from '../../lib/config.js';
 import type { LogEntry } from '../../lib/entries.js';
 import { emptyEntries, entriesOf } from '../../lib/entries.js';
 import type { LogPosition } from '../../lib/position.js';
 import { origin } from '../../lib/position.js';
-import type { Store } from '../storage/store.js';
 import { check, checkEqual } from './check.js';
-import type { Bytes, Memory, Write } from './storage-model.js';
-import { between, randomOf, memoryOf, nothing, randomWrite, remember } from './storage-model.js';
-import { Subject } from 'rxjs';
+import type { Bytes, Write } from './storage-model.js';
+import { memoryOf, nothing, remember } from './storage-model.js';
+import type { StorageUnderTest } from './storage-run.js';
+import { randomRun, Run } from './storage-run.js';
 
 /**
  * Registers the suite with `test` or `it` of a test runner. `setup` makes an empty backend for each
@@ -215,36 +214,6 @@ function replacementTests(on: On): void {
   });
 }
 
-/** One run with random writes. `possible` are the states that may be recovered before it; returns
- * those that may be recovered after it. */
-async function randomRun(
-  place: StorageUnderTest,
-  seed: number,
-  possible: Memory[],
-): Promise<Memory[]> {
-  const random = randomOf(seed);
-  const run = new Run(await place.open());
-  let memory = memoryOf(run.store.recovered);
-  recoveredOf({ id: 'a', ...run.store.recovered });
-  const found = JSON.stringify(memory);
-  const known = possible.some((each) => JSON.stringify(each) === found);
-  check(known, `before seed ${seed}: ${found} was never the state of this store`);
-  const memories = [memory];
-  for (let step = between(random, 0, 20); step > 0; step -= 1) {
-    const write = randomWrite(random, memory);
-    memory = remember(memory, write);
-    memories.push(memory);
-    run.persist(write);
-    if (random() < 0.3) await run.settled();
-  }
-  const crash = random() < 0.5;
-  if (!crash) await run.settled();
-  // All acknowledged writes, and any number of the others.
-  const left = memories.slice(run.acknowledged);
-  await (crash ? run.crash() : run.close());
-  return left;
-}
-
 function endTests(on: On): void {
   on('finishes pending writes when its actions complete, then completes', async (place) => {
     const run = new Run(await place.open());
@@ -319,77 +288,4 @@ function commandOf(bytes: Bytes): LogEntry<Bytes> {
 
 function after(position: LogPosition, ...list: LogEntry<Bytes>[]) {
   return entriesOf(position, list);
-}
-
-/** A backend, such as a folder, that is empty at first and keeps its data between stores. */
-export interface StorageUnderTest {
-  /** Opens a store for node 'a' of cluster 'acceptance'. Called again after the store is closed. */
-  open(): Store<Bytes, Bytes> | Promise<Store<Bytes, Bytes>>;
-  /** Deletes the backend. Called at the end of a test. */
-  remove?(): void | Promise<void>;
-}
-
-/** An open store, and its acknowledgements. */
-export class Run {
-  readonly action$ = new Subject<StorageAction<Bytes, Bytes>>();
-  readonly answers: number[] = [];
-  ending: 'running' | 'completed' | 'failed' = 'running';
-  error: unknown = null;
-  sequence = 0;
-  private readonly changed$ = new Subject<void>();
-  private readonly subscription;
-
-  constructor(readonly store: Store<Bytes, Bytes>) {
-    this.subscription = this.action$.pipe(store.storage).subscribe({
-      next: ({ type, sequence }) => {
-        if (type !== 'persisted') return this.end('failed');
-        this.answers.push(sequence);
-        this.changed$.next();
-      },
-      error: (error: unknown) => {
-        this.error = error;
-        this.end('failed');
-      },
-      complete: () => this.end('completed'),
-    });
-  }
-
-  get acknowledged(): number {
-    return this.answers.at(-1) ?? 0;
-  }
-
-  persist(write: Write): void {
-    this.sequence += 1;
-    const rest = { hardState: null, entries: null, snapshot: null, ...write };
-    this.action$.next({ type: 'persist', sequence: this.sequence, ...rest });
-  }
-
-  /** Waits until all writes are acknowledged, or the stream has ended. */
-  async settled(): Promise<void> {
-    await this.until(() => this.acknowledged === this.sequence);
-  }
-
-  async until(condition: () => boolean): Promise<void> {
-    while (!condition() && this.ending === 'running') {
-      await new Promise<void>((resolve) => this.changed$.subscribe({ next: resolve }));
-    }
-  }
-
-  async close(): Promise<void> {
-    await this.settled();
-    this.action$.complete();
-    await this.until(() => false);
-    checkEqual(this.ending, 'completed', 'completes when its actions complete');
-    await this.store.close();
-  }
-
-  async crash(): Promise<void> {
-    this.subscription.unsubscribe();
-    await this.store.close();
-  }
-
-  private end(ending: 'completed' | 'failed'): void {
-    this.ending = ending;
-    this.changed$.next();
-  }
 }

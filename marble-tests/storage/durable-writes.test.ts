@@ -2,7 +2,7 @@
 import { Subject } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import type { Operation } from '../../adapters/storage/log-writer.js';
-import { Run } from '../../adapters/testing/storage-acceptance.js';
+import { Run } from '../../adapters/testing/storage-run.js';
 import { nothing, remember } from '../../adapters/testing/storage-model.js';
 import { clusterOf } from '../../lib/cluster-config.js';
 import { emptyEntries, entriesOf } from '../../lib/entries.js';

@@ -5,7 +5,7 @@ import type { KeyValueBackend, Readable } from '../../adapters/storage/durable-s
 import { openStore } from '../../adapters/storage/durable-store.js';
 import type { Operation } from '../../adapters/storage/log-writer.js';
 import { StoreError } from '../../adapters/storage/store.js';
-import { Run } from '../../adapters/testing/storage-acceptance.js';
+import { Run } from '../../adapters/testing/storage-run.js';
 import type { Bytes, Memory, Write } from '../../adapters/testing/storage-model.js';
 import { memoryOf, nothing, remember } from '../../adapters/testing/storage-model.js';
 import { clusterOf } from '../../lib/cluster-config.js';

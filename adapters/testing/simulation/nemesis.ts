@@ -1,20 +1,18 @@
 /** Injects the faults that happen at some moment: partitions, crashes, pauses, early timeouts … */
 import type { ClusterConfig } from '../../../lib/index.js';
 import { isJointConsensus, isVoter, toJointConsensus } from '../../../lib/index.js';
-import { comparePositions } from '../../../lib/position.js';
 import type { ReplicatedApplication } from './application.js';
 import type { Clients, SimulatedMember } from './clients.js';
 import { Random } from './faults.js';
 import { describeConfig } from './history.js';
 import type { SimulatedNetwork } from './network.js';
 import type { EventKind } from './profile.js';
+import { RareFaults } from './rare-faults.js';
 import type { World } from './world.js';
 import { randomStreams } from './world.js';
 
 export class Nemesis<State, Command, Result> {
   private partitions = 0;
-  /** The entries that nodes need after the loss of their disks. */
-  private readonly needed = new Map<string, number>();
 
   constructor(
     private readonly world: World,
@@ -27,12 +25,7 @@ export class Nemesis<State, Command, Result> {
   start(): void {
     const { profile, seed, time } = this.world;
     if (profile.events.length > 0) this.scheduleEvent(1);
-    this.scheduleFarTerms(Random.of(seed, randomStreams.farTerm, 1), profile.farTerms);
-    // Operators must not remove members while the data of another one is lost. Three voters, and
-    // the two nodes that can be added, are five members.
-    const isSafe = this.members.size >= 5 && !profile.events.includes('membership');
-    if (isSafe)
-      this.scheduleLostDisks(Random.of(seed, randomStreams.lostDisk, 1), profile.lostDisks);
+    new RareFaults(this.world, this.members, (random) => this.target(random)).start();
     if (!profile.events.includes('timeout')) return;
     // Start the first election at once, to save steps.
     const first = Random.of(seed, randomStreams.event, 0).pick([...this.members.values()]);
@@ -51,79 +44,6 @@ export class Nemesis<State, Command, Result> {
       }
       this.scheduleEvent(number + 1);
     });
-  }
-
-  /** Raises the term of a node further than one message may: the other nodes have to catch up. */
-  private scheduleFarTerms(random: Random, count: number): void {
-    const { time, profile, decisions, checker } = this.world;
-    if (count === 0 || decisions.faultsEnded) return;
-    time.after(random.next() * 20 * profile.heartbeatMs, () => {
-      const [member, from] = [this.target(random), random.pick([...this.members.keys()])];
-      const isPeer = member !== undefined && from !== undefined && from !== member.id;
-      if (isPeer && decisions.happens('far-term', member.id, count, 1, random)) {
-        checker.hasFarTerms = true;
-        const term = checker.view(member.id).term + 2 ** 33;
-        const message = { type: 'requestVoteReply', from, term, voteGranted: false } as const;
-        member.time.enter(() => member.running?.inject({ type: 'received', message }));
-      }
-      this.scheduleFarTerms(random, count - 1);
-    });
-  }
-
-  /** One at a time, because a majority must keep its data. */
-  private scheduleLostDisks(random: Random, count: number): void {
-    const { time, profile, decisions, checker } = this.world;
-    if (count === 0 || decisions.faultsEnded) return;
-    time.after(random.next() * 20 * profile.heartbeatMs, () => {
-      const member = this.target(random);
-      const { config } = checker.commits.latestConfig;
-      const isVoting = member !== undefined && config !== null && isVoter(config, member.id);
-      const isPossible = isVoting && member.canLoseDisk && !this.hasLostDisk();
-      if (isPossible && decisions.happens('lost-disk', member.id, count, 1, random)) {
-        this.loseDisk(member);
-      }
-      this.scheduleLostDisks(random, count - 1);
-    });
-  }
-
-  /** Also while a node does not have all its entries again. */
-  private hasLostDisk(): boolean {
-    const { checker } = this.world;
-    return [...this.members.values()].some(
-      ({ id, isDiskLost }) =>
-        isDiskLost || checker.view(id).disk.log.lastIndex < (this.needed.get(id) ?? 0),
-    );
-  }
-
-  /**
-   * The node returns when the others have committed an entry that is newer than all that it may
-   * have acknowledged, as `disk-check.ts` does it.
-   */
-  private loseDisk(member: SimulatedMember<State, Command>): void {
-    const { time, profile, checker } = this.world;
-    member.loseDisk();
-    const newest = checker.newestPosition;
-    this.note(member.id, 'X', 'loses its disk');
-    const retry = (): void => {
-      const { last } = checker.commits;
-      if (comparePositions(last, newest) <= 0) {
-        time.after(profile.heartbeatMs, retry);
-        return;
-      }
-      this.needed.set(member.id, last.index);
-      this.note(member.id, 'R', `has an empty disk, and needs the entries up to ${last.index}`);
-      member.replaceDisk(last);
-      if (profile.events.includes('timeout')) this.timeOutWhileBehind(member);
-    };
-    retry();
-  }
-
-  /** As soon as the node has a part of its log again. Few random timeouts hit that moment. */
-  private timeOutWhileBehind(member: SimulatedMember<State, Command>): void {
-    const { time, profile, checker, decisions } = this.world;
-    if (decisions.faultsEnded) return;
-    if (checker.view(member.id).log.lastIndex > 0) this.inject(member, 'timedOut');
-    else time.after(profile.latencyMs, () => this.timeOutWhileBehind(member));
   }
 
   /** Any node, and often a leader, because its faults reveal most. */
@@ -234,11 +154,11 @@ export class Nemesis<State, Command, Result> {
   /** A node campaigns, and some others are ready to vote for it although their leader is alive. */
   private timeOut(member: SimulatedMember<State, Command>, random: Random): void {
     for (const each of this.members.values()) {
-      if (each === member || random.chance(0.5)) this.inject(each, 'minimumElapsed');
+      if (each === member || random.chance(0.5)) each.inject({ type: 'minimumElapsed' });
     }
     const isLate = this.world.profile.hasLateTakeOvers && !random.chance(0.5);
     if (isLate) this.takeOver(member);
-    else this.inject(member, 'timedOut');
+    else member.inject({ type: 'timedOut' });
   }
 
   /**
@@ -259,24 +179,17 @@ export class Nemesis<State, Command, Result> {
     const { time, profile, checker } = this.world;
     if (!profile.events.includes('timeout')) return;
     const others = [...this.members.values()].filter(({ id }) => !isolated.has(id));
-    for (const other of others) this.inject(other, 'minimumElapsed');
+    for (const other of others) other.inject({ type: 'minimumElapsed' });
     const isVoting = (id: string): boolean => {
       const config = checker.view(id).log.latestConfig;
       return config !== null && isVoter(config, id);
     };
     const candidate = random.pick(others.filter(({ id, running }) => running && isVoting(id)));
     if (candidate === undefined) return;
-    this.inject(candidate, 'timedOut');
+    candidate.inject({ type: 'timedOut' });
     for (let count = 1; count <= 6; count += 1) {
       time.after(count * profile.heartbeatMs, () => this.clients.useBothLeaders(random));
     }
-  }
-
-  private inject(
-    member: SimulatedMember<State, Command>,
-    type: 'minimumElapsed' | 'timedOut',
-  ): void {
-    member.time.enter(() => member.running?.inject({ type }));
   }
 
   private pause(member: SimulatedMember<State, Command>, random: Random): void {

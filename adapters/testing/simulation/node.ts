@@ -212,6 +212,11 @@ export class Member<State, Command, Result> {
     if (this.actionsUntilCrash === 0) this.crash();
   }
 
+  /** Passes an input to the core: now, or when the node resumes. */
+  inject(input: InjectedInput): void {
+    this.time.enter(() => this.running?.inject(input));
+  }
+
   crash(): void {
     const { running } = this;
     if (running === null) return;

@@ -8,7 +8,7 @@ import { byteCodec } from '../../../adapters/codec/values.js';
 import type { DiskStoreOptions } from '../../../adapters/storage/disk/disk-store.js';
 import { diskStore } from '../../../adapters/storage/disk/disk-store.js';
 import type { StoreError } from '../../../adapters/storage/store.js';
-import { Run } from '../../../adapters/testing/storage-acceptance.js';
+import { Run } from '../../../adapters/testing/storage-run.js';
 import type { Bytes, Memory, Write } from '../../../adapters/testing/storage-model.js';
 import { memoryOf, nothing, remember } from '../../../adapters/testing/storage-model.js';
 import { clusterOf } from '../../../lib/cluster-config.js';

@@ -1,7 +1,7 @@
 /** A power loss at any time leaves what was acknowledged, or more of what was written (G1–G9). */
 import { tap } from 'rxjs';
 import { expect, it } from 'vitest';
-import { Run } from '../../../adapters/testing/storage-acceptance.js';
+import { Run } from '../../../adapters/testing/storage-run.js';
 import { randomOf, memoryOf, remember } from '../../../adapters/testing/storage-model.js';
 import type { Write } from '../../../adapters/testing/storage-model.js';
 import { entriesOf } from '../../../lib/entries.js';

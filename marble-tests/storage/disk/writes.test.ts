@@ -1,7 +1,8 @@
 /** One write with one sync at a time, and an error ends the run. */
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { diskStore } from '../../../adapters/storage/disk/disk-store.js';
-import { Run, storageAcceptance } from '../../../adapters/testing/storage-acceptance.js';
+import { storageAcceptance } from '../../../adapters/testing/storage-acceptance.js';
+import { Run } from '../../../adapters/testing/storage-run.js';
 import { clusterOf } from '../../../lib/cluster-config.js';
 import { emptyEntries, entriesOf } from '../../../lib/entries.js';
 import { origin } from '../../../lib/position.js';
