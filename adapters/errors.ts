@@ -16,7 +16,7 @@ export abstract class RequestError extends Error {
   abstract readonly outcome: Outcome;
 }
 
-/** This node is not the leader. `leaderId` is, if it is known. */
+/** This node is not the leader. `leaderId` names the leader, if it is known. */
 export class NotLeader extends RequestError {
   override readonly name = 'NotLeader';
   readonly outcome = 'notApplied';
@@ -92,7 +92,7 @@ export class CommandFailed extends RequestError {
 
 /**
  * A majority has another state at this log entry, although all nodes have applied the same log. The
- * reducer is not deterministic, or this node ran another program. It ends, and does no more harm.
+ * reducer is not deterministic, or this node ran another program. The node ends.
  */
 export class StateDiffers extends Error {
   override readonly name = 'StateDiffers';

@@ -97,7 +97,7 @@ export type StateMachineAction<C = unknown, S = unknown> =
    * The leadership has passed to `leaderId`: the target, unless another node was elected meanwhile.
    */
   | { readonly type: 'transferred'; readonly proposal: number; readonly leaderId: NodeId }
-  /** The reads may be answered: all entries that they must see, up to `index`, were handed over. */
+  /** The reads may be answered: all entries that they must see, up to `index`, were applied. */
   | { readonly type: 'readReady'; readonly reads: readonly number[]; readonly index: LogIndex }
   /** The reads can't be answered by this node. */
   | {
@@ -140,7 +140,7 @@ export type Refusal =
   | 'notPristine'
   /** The leadership is being transferred. Try again soon, at the next leader. */
   | 'transferring'
-  /** The target of the transfer is no other voter of the cluster, or there is none. */
+  /** The target of the transfer is not another voter, or the cluster has no other voter. */
   | 'noTarget'
   /** No other node took over within about an election timeout, so this one may still lead. */
   | 'transferTimedOut';

@@ -2,8 +2,8 @@
  * The leader's AppendEntries calls (§5.3): which entries each peer gets, and in which messages.
  *
  * Each turn sends at most one call per peer, with the entries that its window has room for. Peers
- * that need the same entries share one message, which shares them with the write and the apply of
- * the turn.
+ * that need the same entries share one message. The `persist` and the `apply` of the turn share its
+ * entries, too.
  */
 import type { Action, NetworkAction } from './action.js';
 import type { AppendEntriesCall, Message } from './message.js';
@@ -22,15 +22,15 @@ export class Peer {
   match: LogIndex = 0;
   next: LogIndex;
   /**
-   * The index after which entries have been sent. A refusal never raises it: entries that the peer
-   * has received and not written would otherwise leave the window.
+   * The window of entries in flight begins after this index, or after `match`. A refusal never
+   * raises it, because entries that the peer has received but not written must still count.
    */
   start: LogIndex;
   /** The logs are being compared. Calls are empty and go one at a time. */
   probing = false;
   /** Send a call even without entries. */
   callDue = false;
-  /** A snapshot must be sent; a snapshot is being sent. */
+  /** The peer needs a snapshot, and the transfer has not begun. */
   snapshotDue = false;
   snapshotUnderway = false;
   /** From the newest reply. A change means that the peer has restarted. */

@@ -80,7 +80,7 @@ export function validateNodeId(id: unknown): string | null {
   const fits = typeof id === 'string' && id.length >= 1 && id.length <= 64;
   // A lone surrogate has no UTF-8 encoding, so the id would change when it is stored.
   const good = fits && !/\p{Surrogate}/u.test(id);
-  return good ? null : `${shown(id)} is no node id: 1 to 64 characters`;
+  return good ? null : `${shown(id)} is not a node id: use 1 to 64 characters`;
 }
 
 /** A short text for any value, even a very long one. */

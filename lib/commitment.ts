@@ -16,7 +16,7 @@ import type { State, Write } from './state.js';
 /**
  * "If there exists an N such that N > commitIndex, a majority of matchIndex[i] >= N, and
  * log[N].term == currentTerm: set commitIndex = N" (Figure 2). A leader counts itself up to its
- * last durable entry, and not at all if it is no voter (§6).
+ * last durable entry, and not at all if it is not a voter (§6).
  */
 export function advanceCommit<C, S>(state: State<C, S>): void {
   if (state.role !== 'leader' || state.commitIndex === state.log.lastIndex) return;

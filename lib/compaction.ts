@@ -4,14 +4,14 @@
  * all entries that the snapshot covers; the log in memory keeps the last of them.
  */
 import { validateConfig } from './cluster-config.js';
-import { approachTerm, followLeader } from './election.js';
+import { raiseTermToLimit, followLeader } from './election.js';
 import type { LogIndex, NodeId, Term } from './position.js';
 import { isSafePosition } from './position.js';
 import type { Snapshot } from './snapshot.js';
 import type { DueSnapshot, State } from './state.js';
 
 /**
- * A higher index is not plausible. The log after the snapshot must stay within the safe integers.
+ * The limit for the index of a snapshot: the log after it must stay within the safe integers.
  */
 const indexesEnd = 2 ** 52;
 
@@ -48,7 +48,7 @@ export function onSnapshotReceived<C, S>(
     return;
   }
   if (term > state.termLimit) {
-    approachTerm(state, from);
+    raiseTermToLimit(state, from);
     return;
   }
   if (term < state.currentTerm) {
@@ -93,14 +93,14 @@ export function onSnapshotDurable<C, S>(state: State<C, S>, due: DueSnapshot<S>)
   const { snapshot, installed } = due;
   const { index } = snapshot.position;
   if (index < state.log.base.index) return;
-  if (!installed) compactBehind(state, index);
+  if (!installed) compactKeepingTail(state, index);
   if (installed) state.restoreDue = snapshot;
   state.snapshot = snapshot;
-  probeOvertaken(state);
+  probeLaggingPeers(state);
 }
 
-/** A follower that is only a little behind needs no snapshot. */
-function compactBehind<C, S>({ log, limits }: State<C, S>, index: LogIndex): void {
+/** Keeps the last entries, so that a follower that is only a little behind needs no snapshot. */
+function compactKeepingTail<C, S>({ log, limits }: State<C, S>, index: LogIndex): void {
   const from = log.trailFrom(index, limits.trailingEntries, limits.trailingBytes);
   if (from > log.base.index) log.compact(from);
 }
@@ -109,7 +109,7 @@ function compactBehind<C, S>({ log, limits }: State<C, S>, index: LogIndex): voi
  * Peers may need entries that are compacted now. Compare the logs again: they may need the
  * snapshot.
  */
-function probeOvertaken<C, S>(state: State<C, S>): void {
+function probeLaggingPeers<C, S>(state: State<C, S>): void {
   if (state.role !== 'leader') return;
   for (const peer of state.peers) {
     if (peer.next > state.log.base.index || peer.probing) continue;

@@ -4,7 +4,7 @@
 import type { ClusterConfig } from './cluster-config.js';
 import { validateConfig, validateNodeId, clusterOf, noCluster } from './cluster-config.js';
 import type { LogEntries } from './entries.js';
-import { areSound, emptyEntries, lastPosition } from './entries.js';
+import { areWellFormed, emptyEntries, lastPosition } from './entries.js';
 import type { LogIndex, LogPosition, NodeGeneration, NodeId, Term } from './position.js';
 import { isSafePosition, origin, samePosition } from './position.js';
 import type { Snapshot } from './snapshot.js';
@@ -166,7 +166,7 @@ export function recoveredOf<C, S>(config: RaftConfig<C, S>): Recovered<C, S> {
   }
   const configFault = snapshot === null ? null : validateConfig(snapshot.config);
   if (configFault !== null) throw new ConfigError('snapshot', configFault);
-  if (!areSound(entries))
+  if (!areWellFormed(entries))
     throw new ConfigError('entries', 'indexes, terms and lengths do not match');
   if (!samePosition(entries.prevPosition, base)) {
     throw new ConfigError('entries', 'the log must begin where the snapshot ends');

@@ -80,7 +80,7 @@ export function followLeader<C, S>(state: State<C, S>, from: NodeId, term: Term)
  * Handles a message with a term above `termLimit`: raises the term to the limit, and ignores the
  * message. After a few timeouts both nodes have the same term.
  */
-export function approachTerm<C, S>(state: State<C, S>, from: NodeId): void {
+export function raiseTermToLimit<C, S>(state: State<C, S>, from: NodeId): void {
   if (state.termLimit > state.currentTerm) becomeFollower(state, state.termLimit, null);
   else state.drop(from, 'invalid');
 }

@@ -58,11 +58,11 @@ export function entriesOf<C>(
   const configs: ConfigEntry[] = [];
   const commands: (C | undefined)[] = [];
   let { index, term } = prevPosition;
-  let valued = false;
+  let hasCommands = false;
   for (const entry of list) {
     index += 1;
     commands.push(entry.type === 'command' ? entry.command : undefined);
-    if (entry.type === 'command') valued ||= entry.command !== undefined;
+    if (entry.type === 'command') hasCommands ||= entry.command !== undefined;
     if (entry.type === 'config') configs.push({ index, config: entry.config });
     if (entry.type !== 'term') continue;
     if (entry.term <= term) throw new RangeError(`term ${entry.term} after term ${term}`);
@@ -70,7 +70,7 @@ export function entriesOf<C>(
     terms.push({ index, term });
   }
   const length = index - prevPosition.index;
-  return { prevPosition, length, terms, configs, commands: valued ? commands : null };
+  return { prevPosition, length, terms, configs, commands: hasCommands ? commands : null };
 }
 
 /** Returns a new range with `more` appended. */
@@ -79,13 +79,13 @@ export function appendEntries<C>(
   ...more: readonly LogEntry<C>[]
 ): LogEntries<C> {
   const tail = entriesOf(lastPosition(entries), more);
-  const valued = entries.commands !== null || tail.commands !== null;
+  const hasCommands = entries.commands !== null || tail.commands !== null;
   return {
     prevPosition: entries.prevPosition,
     length: entries.length + tail.length,
     terms: [...entries.terms, ...tail.terms],
     configs: [...entries.configs, ...tail.configs],
-    commands: valued ? [...columnOf(entries), ...columnOf(tail)] : null,
+    commands: hasCommands ? [...columnOf(entries), ...columnOf(tail)] : null,
   };
 }
 
@@ -106,15 +106,15 @@ export function lastPosition(entries: LogEntries): LogPosition {
 }
 
 /** Checks that indexes and terms ascend, lie within the range, and match the number of commands. */
-export function areSound(entries: LogEntries): boolean {
+export function areWellFormed(entries: LogEntries): boolean {
   const { prevPosition, length, terms, configs, commands } = entries;
   if (!isSafePosition(prevPosition) || !Number.isSafeInteger(lastIndex(entries))) return false;
-  if (terms.length > 0 && !areTermsSound(entries)) return false;
-  if (configs.length > 0 && !areConfigsSound(entries)) return false;
+  if (terms.length > 0 && !areTermsWellFormed(entries)) return false;
+  if (configs.length > 0 && !areConfigsWellFormed(entries)) return false;
   return length >= 0 && (commands === null || commands.length === length);
 }
 
-function areTermsSound(entries: LogEntries): boolean {
+function areTermsWellFormed(entries: LogEntries): boolean {
   const last = lastIndex(entries);
   let { index, term } = entries.prevPosition;
   for (const run of entries.terms) {
@@ -125,7 +125,7 @@ function areTermsSound(entries: LogEntries): boolean {
   return true;
 }
 
-function areConfigsSound(entries: LogEntries): boolean {
+function areConfigsWellFormed(entries: LogEntries): boolean {
   const last = lastIndex(entries);
   let { index } = entries.prevPosition;
   for (const config of entries.configs) {

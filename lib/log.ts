@@ -126,7 +126,7 @@ export class Log<C> {
     const { terms, configs, commands } = entries;
     if (commands !== null)
       for (let at = skip; at < entries.length; at += 1) this.push(commands[at]);
-    else this.pushNothing(entries.length - skip);
+    else this.pushEmpty(entries.length - skip);
     for (const run of terms) {
       if (run.index > start) this.runs.push({ index: run.index, term: run.term });
       if (run.index > start) this.lastTerm = run.term;
@@ -139,7 +139,7 @@ export class Log<C> {
   }
 
   /** Appends entries without commands. Without columns only the index changes. */
-  private pushNothing(count: number): void {
+  private pushEmpty(count: number): void {
     if (this.commands === null && this.bytes === null) this.lastIndex += count;
     else for (let more = count; more > 0; more -= 1) this.push(undefined);
   }
@@ -211,7 +211,10 @@ export class Log<C> {
     return this.bytes?.get(Math.max(index, this.base.index)) ?? 0;
   }
 
-  /** The last index so that the entries after `from` are within both limits. At least one entry. */
+  /**
+   * The highest index such that the entries after `from` are within both limits. At least one
+   * entry.
+   */
   lastWithin(from: LogIndex, entries: number, bytes: number): LogIndex {
     const end = Math.min(this.lastIndex, from + entries);
     if (this.bytes === null || this.bytesBetween(from, end) <= bytes) return end;
@@ -225,7 +228,7 @@ export class Log<C> {
     return low;
   }
 
-  /** The lowest index so that the entries after it, up to `to`, are within both limits. */
+  /** The lowest index such that the entries after it, up to `to`, are within both limits. */
   trailFrom(to: LogIndex, entries: number, bytes: number): LogIndex {
     let low = Math.max(this.base.index, to - entries);
     let high = to;

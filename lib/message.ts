@@ -19,7 +19,7 @@ export type Message<C = unknown> =
 /** All messages but AppendEntries. */
 export type RareMessage = Exclude<Message, AppendEntriesCall | AppendEntriesReply>;
 
-/** Checks that all numbers are safe integers. NaN would pass every comparison and spread. */
+/** Checks that all numbers are safe integers. Comparisons would not reject NaN. */
 export function hasSafeNumbers(message: RareMessage): boolean {
   const { isSafeInteger } = Number;
   if (!isSafeInteger(message.term)) return false;
@@ -43,7 +43,7 @@ export interface PreVoteCall {
   readonly type: 'preVoteCall';
   readonly from: NodeId;
   readonly term: Term;
-  /** The reply contains it. */
+  /** The number of this pre-vote. The reply repeats it. */
   readonly round: number;
   /** The sender's last log position, for the election restriction (§5.4.1). */
   readonly lastPosition: LogPosition;
@@ -109,7 +109,7 @@ export interface AppendEntriesReply {
   readonly round: number;
   /** Changes when the follower restarts. */
   readonly generation: NodeGeneration;
-  /** That of the follower's configuration. */
+  /** The follower's priority as a leader: see `RaftConfig`. */
   readonly priority: number;
   /** The call's term is older, or the follower's log does not contain `prevPosition`. */
   readonly refused: boolean;

@@ -9,7 +9,7 @@ import { onPersisted } from './commitment.js';
 import { onSnapshotReceived, onSnapshotSent, onSnapshotTaken } from './compaction.js';
 import type { RaftConfig } from './config.js';
 import {
-  approachTerm,
+  raiseTermToLimit,
   isDisruptive,
   onMinimumElapsed,
   onPreVoteCall,
@@ -150,7 +150,7 @@ export class Node<C = unknown, S = unknown> {
 
   /**
    * The status of a proposal. Terms never decrease along the log, so a committed entry of a later
-   * term in front of a position rules the proposal out.
+   * term before a position rules the proposal out.
    */
   commitStatus(position: LogPosition): CommitStatus {
     const { log, commitIndex } = this.state;
@@ -254,7 +254,7 @@ export class Node<C = unknown, S = unknown> {
 
   private receiveRare(message: RareMessage): void {
     const { state } = this;
-    // These have no effect on the term.
+    // These messages never raise the term of this node.
     const keepsTerm =
       message.type === 'preVoteCall' ||
       (message.type === 'requestVoteCall' && isDisruptive(state, message));
@@ -290,7 +290,7 @@ export class Node<C = unknown, S = unknown> {
     else if (!isSafe) state.drop(from, 'invalid');
     else if (term <= state.termLimit) return true;
     else if (isReply && state.peer(from) === undefined) state.drop(from, 'notMember');
-    else approachTerm(state, from);
+    else raiseTermToLimit(state, from);
     return false;
   }
 

@@ -7,7 +7,7 @@ import { advanceCommit } from './commitment.js';
 import { becomeFollower, followLeader } from './election.js';
 import type { LogEntries, TermRun } from './entries.js';
 import { maxEntriesPerMessage } from './config.js';
-import { areSound, lastIndex, lastTerm } from './entries.js';
+import { areWellFormed, lastIndex, lastTerm } from './entries.js';
 import { ensure } from './invariant.js';
 import type { AppendEntriesCall, AppendEntriesReply } from './message.js';
 import type { LogIndex, LogPosition } from './position.js';
@@ -42,7 +42,7 @@ function isOverloaded<C, S>(state: State<C, S>, count: number): boolean {
 
 /** AppendEntries on a follower. New entries are acknowledged when they are durable. */
 export function onAppendEntriesCall<C, S>(state: State<C, S>, call: AppendEntriesCall<C>): void {
-  if (isStale(state, call) || !isSound(state, call)) return;
+  if (isStale(state, call) || !isValidCall(state, call)) return;
   const { entries } = call;
   const conflict = firstConflict(state, entries);
   if (conflict <= Math.min(state.commitIndex, lastIndex(entries))) {
@@ -77,12 +77,12 @@ function isStale<C, S>(state: State<C, S>, call: AppendEntriesCall<C>): boolean 
 }
 
 /** Rejects malformed entries and a second leader in one term, before any effect. */
-function isSound<C, S>(state: State<C, S>, call: AppendEntriesCall<C>): boolean {
+function isValidCall<C, S>(state: State<C, S>, call: AppendEntriesCall<C>): boolean {
   const rival = call.term === state.currentTerm && state.leaderId !== null;
   const { entries, term } = call;
   const sound =
     (!rival || state.leaderId === call.from) &&
-    areSound(entries) &&
+    areWellFormed(entries) &&
     entries.length <= maxEntriesPerMessage &&
     lastTerm(entries) <= term;
   if (!sound) state.drop(call.from, 'invalid');
@@ -124,14 +124,14 @@ function takeEntries<C, S>(state: State<C, S>, entries: LogEntries<C>, keep: Log
   if (keep < state.log.lastIndex) {
     ensure(keep >= state.commitIndex, () => `committed entries after index ${keep} would be cut`);
     state.log.cutAfter(keep);
-    lowerMarks(state, keep);
+    lowerWrittenIndexes(state, keep);
   }
   state.log.appendEntries(entries, keep - entries.prevPosition.index);
   if (state.members !== state.log.latestConfig) state.refreshPeers();
 }
 
 /** A write that was issued before the truncation must not mark newer entries as durable. */
-function lowerMarks<C, S>(state: State<C, S>, index: LogIndex): void {
+function lowerWrittenIndexes<C, S>(state: State<C, S>, index: LogIndex): void {
   state.issuedIndex = Math.min(state.issuedIndex, index);
   state.durableIndex = Math.min(state.durableIndex, index);
   for (const write of state.writes) write.lastIndex = Math.min(write.lastIndex, index);

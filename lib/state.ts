@@ -5,7 +5,7 @@
  * creates the actions from the state when they are taken. So a hundred proposals cost one message,
  * and no action is edited after it was created.
  */
-import type { DropReason, Refusal, Role } from './action.js';
+import type { DropReason, Refusal, Role, StateMachineAction } from './action.js';
 import { Peer } from './calls.js';
 import type { ClusterConfig } from './cluster-config.js';
 import { isVoter, uniqueNodes } from './cluster-config.js';
@@ -31,21 +31,10 @@ export interface DueSnapshot<S> {
 }
 
 /** An answer to one request, in the order of the requests. */
-export type Answer =
-  | { readonly type: 'accepted'; readonly proposal: number; readonly firstPosition: LogPosition }
-  | {
-      readonly type: 'rejected';
-      readonly proposal: number;
-      readonly reason: Refusal;
-      readonly leaderId: NodeId | null;
-    }
-  | { readonly type: 'transferred'; readonly proposal: number; readonly leaderId: NodeId }
-  | {
-      readonly type: 'readRefused';
-      readonly reads: readonly number[];
-      readonly reason: Refusal;
-      readonly leaderId: NodeId | null;
-    };
+export type Answer = Extract<
+  StateMachineAction,
+  { type: 'accepted' | 'rejected' | 'transferred' | 'readRefused' }
+>;
 
 /** A transfer of the leadership that is under way (thesis §3.10). */
 export interface Transfer {
@@ -123,7 +112,7 @@ export class State<C, S> {
    */
   termStart: LogIndex = 0;
   readonly reads: WaitingRead[] = [];
-  /** Consecutive heartbeats without an answer of a quorum, or of the own disk. */
+  /** Consecutive heartbeats without an answer of a quorum, or of this node's disk. */
   heartbeatsWithoutQuorum = 0;
   lastQuorumRound = 0;
   lastPersisted = 0;
@@ -141,7 +130,7 @@ export class State<C, S> {
   leaderRound = 0;
 
   // Durability.
-  /** The last index of the own log that is on disk. */
+  /** The last index of this node's log that is on disk. */
   durableIndex: LogIndex;
   /** The last index that was handed to storage. */
   issuedIndex: LogIndex;
@@ -169,7 +158,7 @@ export class State<C, S> {
   acknowledgeDue = false;
   /** The newest AppendEntries call that did not fit, to be refused. */
   refusalDue: { readonly round: number; readonly prevPosition: LogPosition } | null = null;
-  /** There may be replies in the tables below. Saves reading them in each turn. */
+  /** True if the tables below may have replies. Other turns skip the tables. */
   answerDue = false;
   /** Replies to single nodes: votes, the current term for stale leaders, and removal notices. */
   readonly preVotesDue = new Map<NodeId, number>();

@@ -29,7 +29,7 @@ export function take<C, S>(state: State<C, S>): Action<C, S>[] {
 }
 
 /**
- * The followers' messages with the commit index of C_new are sent: "the leader steps down" (§6). It
+ * "The leader steps down" (§6) after it has sent the commit index of C_new to the followers. It
  * asks a voter to take over, which saves the cluster an election timeout.
  */
 function stepDown<C, S>(state: State<C, S>, actions: Action<C, S>[]): Action<C, S>[] {

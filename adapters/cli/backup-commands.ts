@@ -33,7 +33,7 @@ export function addBackupCommands(program: Command): void {
     });
   program
     .command('verify')
-    .description('Check that a backup is complete, and say what it has.')
+    .description('Check that a backup is complete, and print what it contains.')
     .argument('<file>')
     .action(async (path: string) => {
       const { head, bytes } = await verifyBackup(path);
@@ -173,7 +173,7 @@ and on the other nodes also initialVoters: [].
 `;
 }
 
-/** For a shell. */
+/** Quotes a text for a shell. */
 function quoted(text: string): string {
   return /^[\w@%+=:,./-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
 }

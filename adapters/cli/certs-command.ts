@@ -13,7 +13,7 @@ import { peersOf, positiveInteger } from './node-options.js';
 
 type Library = typeof import('@peculiar/x509');
 
-/** Who gets a certificate: see `Certificates`. */
+/** The subject of a certificate: see `Certificates`. */
 interface Owner {
   readonly name: string;
   readonly rights: string;
@@ -30,7 +30,7 @@ export function addCertsCommand(program: Command): void {
   program
     .command('certs')
     .description('Make certificates for nodes and an operator. Repeat the command to renew them.')
-    .argument('<folder>', 'gets the authority, and a folder for each certificate')
+    .argument('<folder>', 'where to write the authority and the certificates')
     .option('--peers <id=host:port,…>', 'the nodes')
     .option(
       '--client <name=rights>',
@@ -117,7 +117,7 @@ function clientOf(text: string): Owner {
   throw new UsageError(`--client: ${JSON.stringify(text)} is invalid: ${hint}`);
 }
 
-/** The name is also that of a folder. */
+/** Validates a name, which also becomes the name of a folder. */
 function nameOf(name: string): string {
   if (/^[\w-][\w.-]{0,63}$/.test(name)) return name;
   const hint = 'use letters, digits, _, . and -';
@@ -147,7 +147,7 @@ class Authority {
     private readonly x509: Library,
     private readonly folder: string,
     private readonly key: CryptoKey,
-    /** The own certificate, and those of earlier authorities. */
+    /** The certificate of this authority, and those of earlier authorities. */
     readonly trusted: string,
   ) {}
 
@@ -241,7 +241,7 @@ function importKey(pem: string): Promise<CryptoKey> {
   return webcrypto.subtle.importKey('pkcs8', bytes, algorithm, false, ['sign']);
 }
 
-/** Replaces the file at once: a node that runs may read it. */
+/** Replaces the file atomically, because a running node may read it. */
 async function write(path: string, text: string): Promise<void> {
   const isSecret = path.endsWith('.key');
   await writeFile(`${path}.new`, text, { mode: isSecret ? 0o600 : 0o644 });

@@ -141,7 +141,7 @@ async function askInOrder(request: Request, options: ClientOptions): Promise<Ans
   return { type: 'refused', reason: 'unreachable', text: causes };
 }
 
-/** Resolves with a text if the request was certainly not done: why this node did not answer. */
+/** Resolves with the answer, or with an error message if the request was certainly not done. */
 async function askOne(
   address: string,
   request: Request,

@@ -31,7 +31,7 @@ export function addClusterCommands(program: Command): void {
       await ask({ type: 'remove', id }, flags);
     });
   client(program, 'transfer', 'Hand the leadership over to another node.')
-    .argument('[id]', 'the node that is to lead (default: the one that is best prepared)')
+    .argument('[id]', 'the node that is to lead (default: the most suitable voter)')
     .action(async (id: string | undefined, flags: ClientFlags) => {
       if (id !== undefined) refuse(validateNodeId(id));
       await ask({ type: 'transfer', to: id ?? null }, flags);

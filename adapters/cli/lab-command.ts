@@ -11,7 +11,7 @@ interface LabFlags {
   readonly open: boolean;
 }
 
-/** One file with all in it. It connects to nothing. */
+/** The page is one self-contained file, so the policy allows no connections. */
 const headers = {
   'content-type': 'text/html; charset=utf-8',
   'cache-control': 'no-store',

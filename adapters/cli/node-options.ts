@@ -162,7 +162,7 @@ function listOf(
   return items;
 }
 
-/** More than an hour of a node that has little to do. */
+/** Holds more than an hour of an idle node. */
 const recordingBytes = 64 << 20;
 
 function recordOf({

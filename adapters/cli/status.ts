@@ -10,7 +10,7 @@ import type { ClientFlags } from './client-commands.js';
 import { tlsOf } from './client-commands.js';
 import { exitCodes, flushAndExit } from './output.js';
 
-/** According to the leader; without one, to the node with the highest commit index. */
+/** As the leader reports it, or else the node with the highest commit index. */
 export type Membership = 'voter' | 'nonVoter' | 'none';
 
 type NodeState = Omit<NodeStatus, 'leader' | 'members' | 'cluster' | 'voters' | 'nonVoters'>;
@@ -27,7 +27,7 @@ export type NodeReport =
     };
 
 export interface ClusterReport {
-  /** How the cluster is, and what to do about it. */
+  /** The health of the cluster, and what to do about it. */
   readonly verdict: string;
   /** If several nodes claim to lead, the one with the latest term (§5.1). */
   readonly leader: NodeId | null;
@@ -71,7 +71,7 @@ export async function status(flags: StatusFlags): Promise<void> {
   flushAndExit();
 }
 
-/** Replaces what is on the terminal. Erases the rest of each line instead of all: no flicker. */
+/** Overwrites the screen line by line, because clearing it first would flicker. */
 function onScreen(text: string): string {
   return `\u001b[H${text.replaceAll('\n', '\u001b[K\n')}\u001b[J`;
 }

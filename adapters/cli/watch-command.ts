@@ -53,7 +53,7 @@ async function watch(key: Uint8Array, isPrefix: boolean, flags: WatchFlags): Pro
     fromEvent(process.stdout, 'error'),
   );
   let isFirst = true;
-  /** Printed since the last answer: while no node answers, print each cause once. */
+  /** The errors printed since the last answer. Each is printed only once. */
   const causes = new Set<string>();
   const print = (answer: WatchAnswer | Lost): void => {
     if (answer.type === 'lost') {

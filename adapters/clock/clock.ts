@@ -165,7 +165,7 @@ class ElectionTimer {
     return random * this.settings.jitterMs;
   }
 
-  /** An error in a timer would be uncaught, so it becomes the stream's. */
+  /** An error in a timer would be uncaught, so this passes it to the subscriber. */
   private guarded(work: () => void): void {
     try {
       work();

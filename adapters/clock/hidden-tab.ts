@@ -26,8 +26,7 @@ import type { ClockInput } from '../../lib/input.js';
  * cluster are hidden, a failed leader is not replaced.
  *
  * With a minimum of 4 and a jitter of 0, where `f` sets a follower's timer, `m` is
- * `minimumElapsed`,
- * `t` is `timedOut`:
+ * `minimumElapsed`, `t` is `timedOut`:
  *
  *     actions             f-----------f---|
  *     hidden$             -t----f----------     t: true, f: false

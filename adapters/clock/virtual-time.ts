@@ -1,14 +1,14 @@
 /**
- * What nodes need in marble diagrams. There, all time passes within one turn of the event loop: no
- * promise settles meanwhile, and the diagram ends only when no timer is pending.
+ * Lets nodes run in marble diagrams. In a diagram, all time passes within one turn of the event
+ * loop: no promise settles meanwhile, and the diagram ends only when no timer is pending.
  *
- * So a request passes a `Receiver` through the parts of a node, and gets a promise at the end.
+ * So the parts of a node pass on a `Receiver`, and only the public method returns a promise.
  */
 import type { Observable, SchedulerLike } from 'rxjs';
 import { AsyncSubject, defer, observable, observeOn } from 'rxjs';
 import { turnScheduler } from './turn-scheduler.js';
 
-/** Gets the outcome of a request as soon as it is known: one call of one of the functions. */
+/** Gets the outcome of a request synchronously. Exactly one function is called, once. */
 export interface Receiver<T> {
   readonly resolve: (value: T) => void;
   readonly reject: (error: unknown) => void;
@@ -33,8 +33,8 @@ export function converting<T, Next>(
 
 /**
  * Calls `start` now, and returns a promise of the outcome. In virtual time, operators such as
- * `switchMap` take the promise as an Observable, which emits in the next turn of `scheduler`. An
- * `async` function between them would hide it.
+ * `switchMap` take the promise as an Observable, which emits in the next turn of `scheduler`.
+ * Wrapping the promise in an `async` function loses this.
  */
 export function promiseOf<T>(
   start: (receiver: Receiver<T>) => void,
@@ -63,7 +63,7 @@ export function promiseOf<T>(
   return Object.assign(promise, { [observable]: () => operand$ });
 }
 
-/** The same for the only value of an Observable. */
+/** Like `promiseOf`, for an Observable that emits one value. */
 export function observablePromise<T>(
   value$: Observable<T>,
   scheduler: SchedulerLike | null = null,

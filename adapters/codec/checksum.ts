@@ -1,4 +1,4 @@
-/** CRC-32, the checksum of everything that is stored: the one of zlib, where Node has it. */
+/** CRC-32, the checksum of everything that is stored. Uses zlib if the runtime has it. */
 
 type Crc32 = (bytes: Uint8Array, previous?: number) => number;
 
@@ -23,7 +23,7 @@ const zlib = globalThis.process?.getBuiltinModule?.('node:zlib');
 /** From 0 to 2^32 - 1. `previous` is the checksum of the bytes before these. */
 export const crc32: Crc32 = zlib?.crc32 ?? portableCrc32;
 
-/** The same for the same pieces in the same order. */
+/** The checksum of the concatenated pieces. */
 export function checksumOf(pieces: Iterable<Uint8Array>): number {
   let checksum = 0;
   for (const piece of pieces) checksum = crc32(piece, checksum);

@@ -3,7 +3,7 @@ import type { ImmutableCollection } from './immutable.js';
 import { immutableTypeOf } from './immutable.js';
 import { DecodeError, refusal } from './values.js';
 
-/** Their codes in the bytes. */
+/** The code of each kind of container in a piece. */
 export const kinds = {
   ...{ list: 1, record: 2, map: 3, set: 4, text: 5, bytes: 6 },
   ...{ OrderedMap: 7, OrderedSet: 8, List: 9 },
@@ -12,11 +12,11 @@ export const kinds = {
 /** The number of entries that are taken from a Map or a Set at once. */
 const batchLength = 512;
 
-/** Where the program has no collection to make others from. */
+/** The error text if `initialState` has no immutable collection to derive others from. */
 export const noImmutable =
   'an immutable collection: put one into initialState too, so that the state can be read again';
 
-/** What a container has, in order. A record and a Map have keys and values in turn. */
+/** The items of a container, in order. In a Map, keys and values alternate. */
 export interface Container {
   readonly kind: number;
   /** All items; the keys, if there is a record; or none, if there are batches. */
@@ -61,7 +61,7 @@ type Pairs = Iterable<readonly [unknown, unknown]>;
 function* entriesOf(entries: Pairs): Generator<unknown[]> {
   let batch: unknown[] = [];
   for (const [key, value] of entries) {
-    // It would come back as another object, which finds nothing.
+    // Decoding creates a new object, so a lookup by the original key would fail.
     if (typeof key === 'object' && key !== null) throw refusal('a key of a Map is an object');
     if (batch.push(key, value) < batchLength) continue;
     yield batch;
@@ -195,7 +195,7 @@ function joinText(parts: readonly unknown[]): string {
   return parts.join('');
 }
 
-function joinBytes(parts: readonly unknown[]): Uint8Array {
+export function joinBytes(parts: readonly unknown[]): Uint8Array {
   let length = 0;
   for (const part of parts) {
     if (!(part instanceof Uint8Array)) throw new DecodeError('expected bytes');

@@ -1,20 +1,20 @@
 /**
- * States that can't be changed in place. A snapshot is encoded while commands are applied, so a
+ * Freezes states. A snapshot is encoded while commands are applied, so a
  * change in place would get into it on some nodes, and not on others.
  */
 
 /**
  * Freezes a plain value and all that is in it: a later change in place throws a TypeError. Stops at
- * what is frozen already, so it costs by what is new. Does not freeze bytes, dates, and what is in
- * immutable collections. Never throws, and returns the value.
+ * what is frozen already, so only new objects cost time. Does not freeze bytes, dates, and what is
+ * in immutable collections. Never throws, and returns the value.
  */
 export function freeze<T>(value: T): T {
   return freezeEach(value, () => undefined);
 }
 
 /**
- * The same for a state. Throws a TypeError for what a snapshot brings back as another type: a node
- * that was restored from one would answer differently.
+ * Like `freeze`, but throws a TypeError for a value that a snapshot restores as another type: a
+ * node that was restored from one would answer differently.
  */
 export function freezeState<T>(state: T): T {
   return freezeEach(state, (value) => {
@@ -40,7 +40,7 @@ function freezeEach<T>(value: T, check: (value: object) => void): T {
   return value;
 }
 
-/** Does not freeze what is in it. Returns false if it is no plain container, or frozen already. */
+/** Freezes one level. Returns false if the value is not a plain container, or already frozen. */
 export function freezeContainer(value: unknown): value is object {
   if (typeof value !== 'object' || value === null || Object.isFrozen(value)) return false;
   if (value instanceof Map) Object.defineProperties(value, { set: refused, ...refusedMethods });

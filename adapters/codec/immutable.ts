@@ -1,9 +1,9 @@
 /**
- * The ordered collections of the package `immutable`, without a dependency on it. They are
- * recognized by the marks that the package itself relies on, and made from one that the program
- * has. So a program without them does not load the package, and with them it has one copy of it.
+ * The ordered collections of the package `immutable`, without a dependency on it. This module
+ * recognizes them by the package's own marker properties, and derives new ones from a collection of
+ * the program. So rxraft never loads its own copy of the package.
  *
- * Its other collections are refused: the order of their items is another one after a snapshot was
+ * Its other collections are refused: the order of their items can change when a snapshot is
  * restored, so the same reducer could reach another state.
  */
 import { refusal } from './values.js';

@@ -1,9 +1,9 @@
 /**
  * Values of any size as pieces, so that neither encoding nor decoding blocks the event loop.
  *
- * A piece is a MessagePack list of lists and numbers. A list has the next items of the innermost
- * container; a number begins a container of this kind in it, or 0 ends it. A container that fits
- * into a piece is an item like any other, so MessagePack does most of the work.
+ * A piece is a MessagePack list of lists and numbers. A list holds the next items of the innermost
+ * open container. A number opens a container of that kind, and 0 closes the innermost one. A
+ * container that fits into a piece is an item like any other, so MessagePack does most of the work.
  */
 import type { Builder, Container } from './containers.js';
 import { builderOf, containerOf, kinds, noImmutable } from './containers.js';
@@ -29,12 +29,12 @@ export interface PiecesOptions {
 const defaultDepth = 512;
 const end = 0;
 
-/** What a value adds to a piece beside the length of its text: it costs time. */
+/** Each value counts as this many extra bytes, which limits the time that a piece takes. */
 const valueWeight = 32;
 const containerWeight = 64;
 
 /**
- * The pieces of a value that does not change meanwhile. It has any size, and the types that
+ * Yields the pieces of a value, which must not change meanwhile. It may contain the types that
  * `valueCodec` supports, Maps, Sets, and the ordered collections of `immutable`. Throws a TypeError
  * when it finds another type.
  *
@@ -56,7 +56,7 @@ interface Level extends Container {
   items: readonly unknown[];
   /** The next item. */
   at: number;
-  /** The first item that no piece has. */
+  /** The first item that is not written to a piece yet. */
   from: number;
 }
 
@@ -64,7 +64,7 @@ interface Level extends Container {
 class Path {
   isDone = false;
   private readonly levels: Level[];
-  /** The pieces say where these levels begin. The others may still fit into one. */
+  /** The number of levels that a piece has opened. Deeper ones may still be written whole. */
   private begun = 1;
   private parts: unknown[] = [];
 
@@ -172,7 +172,7 @@ function weightOf(value: unknown): number {
   return valueWeight + length;
 }
 
-/** Reads the pieces back, as a value that is frozen. Throws a DecodeError, whatever they are. */
+/** Decodes the pieces into a frozen value. Invalid pieces throw only a DecodeError. */
 export async function decodePieces<T>(
   pieces: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
   options: PiecesOptions = {},

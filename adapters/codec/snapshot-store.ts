@@ -6,6 +6,7 @@
  * contains the data itself.
  */
 import { crc32 } from './checksum.js';
+import { joinBytes } from './containers.js';
 import { decodePieces, encodePieces } from './pieces.js';
 import type { Codec } from './values.js';
 import { DecodeError } from './values.js';
@@ -64,7 +65,7 @@ const lengthBytes = 4;
 export const inlineSnapshots: SnapshotStore<Uint8Array> = {
   create: () => {
     const parts: Uint8Array[] = [];
-    return collector(parts, (piece) => parts.push(lengthPrefix(piece), piece.slice()), join);
+    return collector(parts, (piece) => parts.push(lengthPrefix(piece), piece.slice()), joinBytes);
   },
   async *read(snapshot, from = 0) {
     const view = new DataView(snapshot.buffer, snapshot.byteOffset, snapshot.byteLength);
@@ -100,7 +101,7 @@ export function encodedSnapshots<S>(codec: Codec<S>): SnapshotStore<S> {
       return collector(
         parts,
         (piece) => parts.push(piece.slice()),
-        (all) => codec.decode(join(all)),
+        (all) => codec.decode(joinBytes(all)),
       );
     },
     async *read(snapshot, from = 0) {
@@ -132,15 +133,5 @@ function collector<S>(
 function lengthPrefix(piece: Uint8Array): Uint8Array {
   const bytes = new Uint8Array(lengthBytes);
   new DataView(bytes.buffer).setUint32(0, piece.length);
-  return bytes;
-}
-
-function join(parts: readonly Uint8Array[]): Uint8Array {
-  const bytes = new Uint8Array(parts.reduce((sum, { length }) => sum + length, 0));
-  let at = 0;
-  for (const part of parts) {
-    bytes.set(part, at);
-    at += part.length;
-  }
   return bytes;
 }

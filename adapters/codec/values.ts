@@ -8,7 +8,7 @@ export { DecodeError } from './message-pack.js';
 
 /** Converts one type of value to bytes and back: a command, or the data of a snapshot. */
 export interface Codec<T> {
-  /** The same value gives the same bytes on every machine. Throws a TypeError if it has none. */
+  /** The same value gives the same bytes on every machine. May throw a TypeError. */
   encode(value: T): Uint8Array;
   /** The value does not alias the bytes. Throws only a DecodeError. */
   decode(bytes: Uint8Array): T;
@@ -75,7 +75,7 @@ export function refusal(fault: string): TypeError {
 }
 
 /**
- * Returns why a value is not plain data, or null if it is. Plain are null, undefined, booleans,
+ * Returns why a value is not plain data, or null if it is. Plain data is null, undefined, booleans,
  * numbers, bigints of at most 1,024 bytes, strings, Uint8Arrays, valid Dates, arrays and plain
  * objects of them, nested at most `depth` deep.
  */
@@ -92,7 +92,7 @@ export function validateValue(value: unknown, depth: number): string | null {
   if (depth === 0) return 'nested too deeply, or circular';
   if (Array.isArray(value)) return firstFault(value, depth);
   const prototype: unknown = Object.getPrototypeOf(value);
-  if (prototype !== Object.prototype && prototype !== null) return 'it is no plain object';
+  if (prototype !== Object.prototype && prototype !== null) return 'it is not a plain object';
   if (Object.hasOwn(value, '__proto__')) return 'a key __proto__';
   return firstFault(Object.keys(value), 1) ?? firstFault(Object.values(value), depth);
 }

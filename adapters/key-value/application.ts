@@ -13,7 +13,7 @@ import { sumOfChecksums, readSnapshot, snapshotPieces } from './snapshot-pieces.
 import { decodeWatch, encodeValue, encodeWatchAnswer, results } from './protocol.js';
 import { watchKeys } from './watch.js';
 
-/** Beside the bytes of the key and the value. */
+/** The memory that a key takes in addition to its bytes and those of its value. */
 const bytesPerKey = 32;
 
 const applied = Object.fromEntries(
@@ -49,7 +49,7 @@ export class KeyValueApplication implements Application {
   }
 
   refuseFull(bytes: Uint8Array): string | null {
-    // Longer than the key and the value.
+    // The length of the command is an upper bound for that of its key and value.
     if (this.bytes + bytes.length + bytesPerKey <= this.maxBytes) return null;
     if (decodeCommand(bytes).type === 'delete') return null;
     const limit = `the store is full: its limit is ${Math.round(this.maxBytes / 1e6)} MB`;
@@ -113,7 +113,7 @@ export class KeyValueApplication implements Application {
   }
 }
 
-/** Without a condition, deleting nothing is `missing`; with one it is a conflict. */
+/** Without a condition, deleting an absent key is `missing`; with one it is a conflict. */
 function holds(condition: 'absent' | Uint8Array, current: Uint8Array | undefined): boolean {
   if (condition === 'absent') return current === undefined;
   return current !== undefined && Buffer.compare(current, condition) === 0;

@@ -21,7 +21,7 @@ export type Command =
 
 const kinds = { put: 1, delete: 2 } as const;
 
-/** In the place of the length of an expected value. */
+/** Special values of the field "length of the expected value". */
 const noCondition = 0xffff_ffff;
 const mustBeAbsent = 0xffff_fffe;
 
@@ -44,7 +44,7 @@ export function encodeCommand(command: Command): Uint8Array {
   return bytes;
 }
 
-/** The command, whose bytes alias these. Throws a DecodeError. */
+/** The key and the values of the result are views of `bytes`. Throws a DecodeError. */
 export function decodeCommand(bytes: Uint8Array): Command {
   const kind = bytes[0];
   const code = readLength(bytes, 5);
@@ -59,7 +59,7 @@ export function decodeCommand(bytes: Uint8Array): Command {
   return { type: 'delete', key, condition };
 }
 
-/** Says what is too long about a command, or null. */
+/** Returns which part of a command is too long, or null. */
 export function validateCommand(command: Command): string | null {
   const { key, condition } = command;
   return (
@@ -79,7 +79,7 @@ function validateValue(name: string, value: Uint8Array): string | null {
   return `${name} has ${value.length} bytes, and the limit is ${maxValueBytes}`;
 }
 
-/** Four bytes, the highest first. */
+/** Writes four bytes, big-endian. */
 export function writeLength(bytes: Uint8Array, at: number, length: number): void {
   bytes[at] = length >>> 24;
   bytes[at + 1] = length >>> 16;
@@ -94,5 +94,5 @@ export function readLength(bytes: Uint8Array, at: number): number {
 }
 
 function invalid(): DecodeError {
-  return new DecodeError('the bytes are no command of the key-value store');
+  return new DecodeError('the bytes are not a command of the key-value store');
 }

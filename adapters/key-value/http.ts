@@ -16,7 +16,7 @@ import { keyValueProtocol } from './protocol.js';
 type Ask = (request: Request) => Promise<Answer>;
 
 /** A condition on the current value: its bytes, or their digest. */
-type Demand = { readonly condition: Condition } | { readonly etag: string };
+type Precondition = { readonly condition: Condition } | { readonly etag: string };
 
 const conditions = 'if=VALUE, if-absent, If-Match: "ETAG" and If-None-Match: *';
 
@@ -39,30 +39,30 @@ async function replyTo(request: RouteRequest, ask: Ask): Promise<Reply> {
   const fault = validateQuery(query, isRead ? ['stale'] : ['if', 'if-absent']);
   if (fault !== null) return fault;
   if (isRead) return checkedAsk(ask, { type: 'get', key, stale: query.has('stale') });
-  const demand = demandOf(headers, query);
-  if ('status' in demand) return demand;
-  if (method === 'DELETE') return change(ask, key, null, demand);
+  const precondition = preconditionOf(headers, query);
+  if ('status' in precondition) return precondition;
+  if (method === 'DELETE') return change(ask, key, null, precondition);
   if ((headers['content-encoding'] ?? 'identity') !== 'identity') {
     const text = 'the bytes are stored as they are sent: send them without a content encoding';
     return errorReply(415, 'encoding', text);
   }
-  return change(ask, key, request.body, demand);
+  return change(ask, key, request.body, precondition);
 }
 
 async function change(
   ask: Ask,
   key: Uint8Array,
   value: Uint8Array | null,
-  demand: Demand,
+  precondition: Precondition,
 ): Promise<Reply> {
   let condition: Condition;
-  if ('condition' in demand) condition = demand.condition;
+  if ('condition' in precondition) condition = precondition.condition;
   else {
     const current = await ask({ type: 'get', key, stale: false });
     if (current.type !== 'value') {
       return replyOf(current.type === 'missing' ? { type: 'conflict' } : current);
     }
-    if (etagOf(current.value) !== demand.etag) return replyOf({ type: 'conflict' });
+    if (etagOf(current.value) !== precondition.etag) return replyOf({ type: 'conflict' });
     // Compare and set: if another value comes in between, nothing is changed.
     condition = current.value;
   }
@@ -83,14 +83,17 @@ async function checkedAsk(ask: Ask, request: Request): Promise<Reply> {
 function validateQuery(query: RouteRequest['query'], known: readonly string[]): Reply | null {
   for (const [name, value] of query) {
     if (!known.includes(name)) {
-      return malformed(`the query has ${JSON.stringify(name)}: known is ${known.join(', ')}`);
+      return malformed(`the query has ${JSON.stringify(name)}: use only ${known.join(', ')}`);
     }
     if (name !== 'if' && value.length > 0) return malformed(`the query: ${name} takes no value`);
   }
   return null;
 }
 
-function demandOf(headers: IncomingHttpHeaders, query: RouteRequest['query']): Demand | Reply {
+function preconditionOf(
+  headers: IncomingHttpHeaders,
+  query: RouteRequest['query'],
+): Precondition | Reply {
   const { 'if-match': match, 'if-none-match': noneMatch } = headers;
   const value = query.get('if');
   const isAbsent = query.has('if-absent') || noneMatch !== undefined;
@@ -99,11 +102,11 @@ function demandOf(headers: IncomingHttpHeaders, query: RouteRequest['query']): D
   );
   if (given.length > 1) return malformed(`give one condition: ${conditions} exclude each other`);
   if (noneMatch !== undefined && noneMatch !== '*') {
-    return malformed('If-None-Match: only * is known, which means: if there is no value');
+    return malformed('If-None-Match: only * is supported; it requires that the key does not exist');
   }
   if (match === undefined) return { condition: value ?? (isAbsent ? 'absent' : null) };
   if (!/^"[\x21\x23-\x7e]*"$/.test(match)) {
-    return malformed('If-Match: give one ETag, in quotes, as a GET has named it');
+    return malformed('If-Match: give one ETag, in quotes, as a GET returned it');
   }
   return { etag: match };
 }
@@ -146,7 +149,7 @@ function replyOf(answer: Answer): Reply {
       return errorReply(unknownStatus, 'unknown', text);
     }
     default:
-      return errorReply(500, 'failed', 'the answer does not belong to a key');
+      return errorReply(500, 'failed', 'the node sent an unexpected answer');
   }
 }
 

@@ -25,7 +25,7 @@ export interface KeyValueNodeOptions
   readonly id: NodeId;
   /** The same on all nodes of a cluster. Null: the name that the folder or a contact has. */
   readonly cluster: string | null;
-  /** For this node alone. */
+  /** The data folder. Each node needs its own. */
   readonly folder: string;
   /** `host:port` */
   readonly listen: string;
@@ -192,6 +192,6 @@ async function answerPage(
     case 'unknown':
       return { outcome: answer.type, text: answer.text };
     default:
-      return { outcome: 'refused', text: 'the answer does not belong to a key' };
+      return { outcome: 'refused', text: 'the node sent an unexpected answer' };
   }
 }

@@ -33,13 +33,13 @@ export type Request =
   | WatchRequest
   | Extract<NodeRequest, { readonly type: 'status' | 'add' | 'remove' | 'snapshot' | 'transfer' }>;
 
-/** A put, or with null a delete. The bytes must not be changed. */
+/** A put, or a delete if the value is null. The bytes must not be changed. */
 export interface KeyChange {
   readonly key: Uint8Array;
   readonly value: Uint8Array | null;
 }
 
-/** After a lost connection a client goes on from the newest index and one. */
+/** After a lost connection a client continues after the last index that it received. */
 export type WatchAnswer =
   /** There are no further changes up to this index. */
   | { readonly type: 'watching'; readonly index: LogIndex }

@@ -64,7 +64,7 @@ export class SnapshotMap {
     return true;
   }
 
-  /** The map as it is now. Copies nothing. It is released after changes of `maxChangedBytes`. */
+  /** The map as it is now. Copies nothing. It expires when `maxChangedBytes` have changed. */
   freeze(maxChangedBytes = Infinity): FrozenMap {
     const snapshot = new FrozenMap((index) => this.shards[index]?.records() ?? [], maxChangedBytes);
     this.snapshots.add(new WeakRef(snapshot));

@@ -19,8 +19,8 @@ export function snapshotPieces(store: SnapshotMap): Iterable<Uint8Array> {
 }
 
 /**
- * The checksum of the state as it is now: see `Application`. It is the sum of those of all keys,
- * because the nodes can have them in different orders.
+ * The checksum of the state as it is now: see `Application`. It adds up the checksums of the
+ * records, because nodes store them in different orders.
  */
 export function sumOfChecksums(store: SnapshotMap): Iterable<number> {
   return runningSums(store.freeze().drain());

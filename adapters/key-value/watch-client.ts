@@ -35,8 +35,8 @@ export interface FollowOptions {
   /** The delay before the next node is tried, by the number of failures in a row. Default 200. */
   readonly retryDelayMs?: (failures: number) => number;
   /**
-   * A node that sends nothing for this time is lost; it sends something every 5,000. Default
-   * 15,000.
+   * A node that sends nothing for this time is lost; a healthy one sends at least every 5 seconds.
+   * Default 15,000.
    */
   readonly idleTimeoutMs?: number;
   /** For all timers. Default `asyncScheduler`. */

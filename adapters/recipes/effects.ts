@@ -26,7 +26,7 @@ export type EffectCommand<Command> =
   | { readonly type: 'do'; readonly command: Command }
   | { readonly type: 'done'; readonly at: Pick<CommandPosition, 'index' | 'offset'> };
 
-/** A command that adds an effect to this many fails. */
+/** The limit for pending effects. A command that would exceed it fails. */
 export const maxDue = 10_000;
 
 /** Delay before another attempt to mark an effect as done. */

@@ -16,11 +16,11 @@ import {
   switchMap,
   timer,
 } from 'rxjs';
-import { refuseUnsavable } from './slices.js';
+import { requireStorableName } from './slices.js';
 import type { ReplicaPart, Slice } from './slices.js';
 import { cancellable, whileLeader } from './while-leader.js';
 
-/** The latest marked firings of each job, in the order of their marks. */
+/** For each job, the latest firings (scheduled runs) that were marked as done, oldest first. */
 export type Jobs = Readonly<Record<string, readonly number[]>>;
 
 export interface JobClaim {
@@ -39,7 +39,7 @@ const knownFirings = 200;
 export const jobs: Slice<Jobs, JobClaim, boolean> = {
   initialState: {},
   reducer(state, { job, firing }) {
-    refuseUnsavable(job);
+    requireStorableName(job);
     const known = firingsOf(state, job);
     if (known.includes(firing)) return { state, result: false };
     return { state: { ...state, [job]: [...known, firing].slice(-knownFirings) }, result: true };

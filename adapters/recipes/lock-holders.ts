@@ -63,7 +63,7 @@ class LockHolders {
   }
 }
 
-/** By the `status$` that all slices of one replica share, then by owner and lock. */
+/** Keyed by `status$`, which all slices of one replica share, then by owner and lock. */
 const allHolders = new WeakMap<object, Map<string, LockHolders>>();
 
 export function lockHolders(replica: object, key: string): LockHolders {

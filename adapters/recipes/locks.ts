@@ -1,15 +1,15 @@
 /**
  * Named locks with a fencing token.
  *
- * No time is compared between nodes. A holder counts its lease from its request on. Others count it
- * from the moment in which they applied the last renewal, which is later, and then name that
- * renewal in their request: if the holder has renewed the lock meanwhile, the request is refused.
+ * Nodes never compare their clocks. The holder measures its lease from when it sent its request.
+ * Other nodes measure it from when they applied that request, which is later. A request for an
+ * expired lock names the last renewal, and is refused if the holder has renewed the lock since.
  */
 import { ConfigError } from '../../lib/config.js';
 import { maxDelayMs } from '../clock/turn-scheduler.js';
 import { lockHolders } from './lock-holders.js';
 import type { ReplicaPart, Slice } from './slices.js';
-import { refuseUnsavable } from './slices.js';
+import { requireStorableName } from './slices.js';
 import { cancellable, endOf } from './while-leader.js';
 import type { Observable, ObservableInput } from 'rxjs';
 import {
@@ -77,8 +77,8 @@ export const locks: Slice<Locks, LockCommand, LockResult> = {
       return { state: Object.fromEntries(rest), result: command.token };
     }
     const { name, owner, forMs, expired } = command;
-    refuseUnsavable(name);
-    if (!isLease(forMs)) throw new RangeError(`${forMs} is no valid time for a lock`);
+    requireStorableName(name);
+    if (!isLease(forMs)) throw new RangeError(`${forMs} is not a valid lease time`);
     const isFree = held === undefined || held.renewed === expired;
     if (!isFree && held.owner !== owner) return { state, result: null };
     const renewed = index * commandsPerEntry + offset;
@@ -174,7 +174,7 @@ export function lock(
   const { scheduler } = r;
   return defer(() => {
     let token: number | null = null;
-    /** By the clock of this node. */
+    /** The end of the lease, by the clock of this node. */
     let until = 0;
     let isOver = false;
     const holders = lockHolders(r.status$, JSON.stringify([owner, name]));

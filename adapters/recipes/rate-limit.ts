@@ -1,13 +1,13 @@
 /**
  * A rate limit for the whole cluster.
  *
- * No time is compared between nodes: each counts the age of a window from the moment in which it
- * applied its first lease, and says it in its requests. So a window is never too short.
+ * Nodes never compare their clocks. Each measures the age of a window from when it applied the
+ * window's first lease, and sends that age with its requests. So a window is never too short.
  */
 import type { Observable } from 'rxjs';
 import { AsyncSubject, defer, filter, map, of, repeat, take, tap } from 'rxjs';
 import { observablePromise } from '../clock/virtual-time.js';
-import { refuseUnsavable } from './slices.js';
+import { requireStorableName } from './slices.js';
 import type { ReplicaPart, Slice } from './slices.js';
 
 export interface RateWindow {
@@ -44,7 +44,7 @@ export interface RateResult {
 export const rates: Slice<Rates, RateRequest, RateResult> = {
   initialState: {},
   reducer(state, { key, window, ageMs, want, limit, windowMs }) {
-    refuseUnsavable(key);
+    requireStorableName(key);
     const before = (Object.hasOwn(state, key) ? state[key] : undefined) ?? {
       ...{ window: 0, ageMs: windowMs, leased: 0 },
     };

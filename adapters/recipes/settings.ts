@@ -9,7 +9,7 @@ import {
   startWith,
   takeUntil,
 } from 'rxjs';
-import { refuseUnsavable } from './slices.js';
+import { requireStorableName } from './slices.js';
 import type { ReplicaPart, Slice } from './slices.js';
 import { caughtUp, endOf } from './while-leader.js';
 
@@ -45,7 +45,7 @@ const versionOf = (state: Settings, name: string): number =>
 export const settings: Slice<Settings, SettingChange, SettingResult> = {
   initialState: {},
   reducer(state, { name, value, version }) {
-    refuseUnsavable(name);
+    requireStorableName(name);
     const present = versionOf(state, name);
     const isDone = version === null || version === present;
     if (!isDone) return { state, result: { isDone, version: present } };

@@ -102,7 +102,7 @@ export function slice<S extends Slices, Name extends keyof S & string>(
  * Throws a RangeError for `__proto__`. Snapshots can't contain this key, so a node that applied the
  * command would fail at its next snapshot, and again after each restart.
  */
-export function refuseUnsavable(name: string): void {
+export function requireStorableName(name: string): void {
   if (name === '__proto__') throw new RangeError('the name __proto__ can not be saved');
 }
 

@@ -134,7 +134,7 @@ export class ReducerApplication<State, Command, Result> implements Application {
     const warn = (text: string): void => this.warn(text);
     this.versions = new VersionedState(reducer);
     this.immutable = findImmutable(this.versions.initialStates);
-    this.purity = new PurityWarning(warn, String(options.reducer));
+    this.purity = new PurityWarning(warn, String(reducer.reducer));
     this.slowReducer = new SlowReducerWarning(warn);
   }
 

@@ -131,7 +131,7 @@ export const defaultLimits: StateMachineLimits = Object.freeze({
 export function stateMachineSettings<State, Command, Result, Batch, Data>(
   options: StateMachineOptions<State, Command, Result, Batch, Data>,
 ): StateMachineSettings<State, Command, Result, Batch, Data> {
-  refuseNoReducer(options.reducer);
+  requireReducer(options.reducer);
   bothOrNone({ pack: options.pack, unpack: options.unpack });
   bothOrNone({ save: options.save, load: options.load });
   const limits = { ...defaultLimits, ...options.limits };
@@ -175,7 +175,7 @@ export function byteLength(value: unknown): number {
 }
 
 /** Checked at the start: without a reducer every command would fail. Throws a ConfigError. */
-export function refuseNoReducer(reducer: unknown): void {
+export function requireReducer(reducer: unknown): void {
   if (typeof reducer === 'function') return;
   throw new ConfigError(
     'reducer',

@@ -29,8 +29,8 @@ export {
 export type { Outcome } from '../errors.js';
 export type {
   CommandPosition,
-  StateMachineLimits as MachineLimits,
-  StateMachineOptions as MachineOptions,
+  StateMachineLimits,
+  StateMachineOptions,
   Reducer,
 } from './options.js';
 

@@ -7,7 +7,7 @@ import { ConfigError } from '../../lib/config.js';
 import { freezeState } from '../codec/freeze.js';
 import { errorMessage, ReducerVersionError } from '../errors.js';
 import type { CommandPosition, Reducer } from './options.js';
-import { refuseNoReducer } from './options.js';
+import { requireReducer } from './options.js';
 
 /** A reducer, and those that it replaces. */
 export interface VersionedReducer<State, Command, Result> {
@@ -21,8 +21,9 @@ export interface VersionedReducer<State, Command, Result> {
   readonly reducer: Reducer<State, Command, Result>;
   /**
    * A plain value: records, arrays, Maps, Sets, bytes and dates. For many records use an OrderedMap
-   * of the package `immutable`: changing one of a million costs as much as changing one of ten. An
-   * `initialState` with such a collection, even an empty one, shows which copy to use.
+   * of the package `immutable`: changing one of a million costs as much as changing one of ten. Put
+   * at least one such collection, even an empty one, into `initialState`: snapshots are decoded
+   * with it.
    */
   readonly initialState: State;
   /**
@@ -32,11 +33,11 @@ export interface VersionedReducer<State, Command, Result> {
    */
   readonly version?: number;
   /**
-   * Converts the state of `previous` into one of this version. It has the rules of the reducer, and
-   * must not throw for any state. Before this version is active, it runs for each state that the
-   * program reads. The leader tries it first: if it throws, the version before stays active, and
-   * `rxraft status` says why. If it throws only for a state that comes a moment later, the nodes
-   * end, and need a corrected program. Default: the state as it is.
+   * Converts the state of `previous` into one of this version. It must be deterministic like the
+   * reducer, and must not throw for any state. Before this version is active, it runs for each
+   * state that the program reads. The leader tries it first: if it throws, the version before stays
+   * active, and `rxraft status` says why. If it passes that test, but throws at the activation, the
+   * nodes end, and need a corrected program. Default: the state as it is.
    */
   readonly migrate?: (state: never) => State;
   /**
@@ -62,7 +63,7 @@ export interface PreviousReducer {
 export class VersionedState<State, Command, Result> {
   readonly newest: number;
   readonly oldest: number;
-  /** The state, as the active version has it. */
+  /** The state, in the format of the active version. */
   state: unknown;
   /**
    * The version that the log has activated. A log begins with version 1. 0: this program lacks
@@ -83,7 +84,7 @@ export class VersionedState<State, Command, Result> {
     let number = version + 1;
     for (let each: PreviousReducer | undefined = options; each; each = each.previous) {
       number -= 1;
-      refuseNoReducer(each.reducer);
+      requireReducer(each.reducer);
       this.versions.set(number, each);
     }
     if (number < 1) {
@@ -102,7 +103,7 @@ export class VersionedState<State, Command, Result> {
   }
 
   /**
-   * The state as the newest version has it, also before that is active. Throws a
+   * The state in the format of the newest version, even before that is active. Throws a
    * ReducerVersionError if `migrate` throws.
    */
   migrated(): State {
@@ -126,7 +127,7 @@ export class VersionedState<State, Command, Result> {
   }
 
   /**
-   * What the active version makes of a command. Changes nothing. Throws what the reducer throws,
+   * Runs the active reducer, without storing the new state. Throws what the reducer throws,
    * or a ReducerVersionError.
    */
   run(command: Command, at: CommandPosition): { readonly state: unknown; readonly result: Result } {

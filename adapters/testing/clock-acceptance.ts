@@ -26,12 +26,12 @@ export function clockAcceptance(
 ): void {
   for (const role of ['follower', 'candidate'] as const) {
     test(`a ${role} gets minimumElapsed at the minimum, then timedOut within the range`, () => {
-      const bench = new Bench(setup);
-      bench.set(role);
-      bench.run();
-      const { minimumMs, maximumMs } = bench.underTest;
-      const [first, second] = bench.outputs;
-      checkEqual(bench.types, ['minimumElapsed', 'timedOut'], 'both, in this order, and no more');
+      const harness = new Harness(setup);
+      harness.set(role);
+      harness.run();
+      const { minimumMs, maximumMs } = harness.underTest;
+      const [first, second] = harness.outputs;
+      checkEqual(harness.types, ['minimumElapsed', 'timedOut'], 'both, in this order, and no more');
       checkEqual(first?.at, minimumMs, 'minimumElapsed at the minimum');
       check(
         second && second.at >= minimumMs && second.at <= maximumMs,
@@ -41,90 +41,95 @@ export function clockAcceptance(
   }
 
   test('a leader gets timedOut after the heartbeat interval, and nothing else', () => {
-    const bench = new Bench(setup);
-    bench.set('leader');
-    bench.run();
-    const at = bench.underTest.heartbeatMs;
-    checkEqual(bench.outputs, [{ type: 'timedOut', at }], 'one heartbeat is due');
+    const harness = new Harness(setup);
+    harness.set('leader');
+    harness.run();
+    const at = harness.underTest.heartbeatMs;
+    checkEqual(harness.outputs, [{ type: 'timedOut', at }], 'one heartbeat is due');
   });
 
   test('a new deadline replaces the older ones', () => {
-    const bench = new Bench(setup);
-    const { minimumMs } = bench.underTest;
-    for (const each of [0, 1, 2, 3]) bench.at((each * minimumMs) / 2, () => bench.set('follower'));
-    bench.run();
-    checkEqual(bench.types, ['minimumElapsed', 'timedOut'], 'only the last one counts');
-    checkEqual(bench.outputs[0]?.at, 2.5 * minimumMs, 'counted from the last');
+    const harness = new Harness(setup);
+    const { minimumMs } = harness.underTest;
+    for (const each of [0, 1, 2, 3])
+      harness.at((each * minimumMs) / 2, () => harness.set('follower'));
+    harness.run();
+    checkEqual(harness.types, ['minimumElapsed', 'timedOut'], 'only the last one counts');
+    checkEqual(harness.outputs[0]?.at, 2.5 * minimumMs, 'counted from the last');
   });
 
   test('an earlier deadline replaces a later one: a candidate becomes leader', () => {
-    const bench = new Bench(setup);
-    bench.set('candidate');
-    bench.at(1, () => bench.set('leader'));
-    bench.run();
-    const at = 1 + bench.underTest.heartbeatMs;
-    checkEqual(bench.outputs, [{ type: 'timedOut', at }], 'the heartbeat, and no election timeout');
+    const harness = new Harness(setup);
+    harness.set('candidate');
+    harness.at(1, () => harness.set('leader'));
+    harness.run();
+    const at = 1 + harness.underTest.heartbeatMs;
+    checkEqual(
+      harness.outputs,
+      [{ type: 'timedOut', at }],
+      'the heartbeat, and no election timeout',
+    );
   });
 
   test('a leader that steps down gets the timeout of a follower', () => {
-    const bench = new Bench(setup);
-    bench.set('leader');
-    bench.at(1, () => bench.set('follower'));
-    bench.run();
-    checkEqual(bench.types, ['minimumElapsed', 'timedOut'], 'no heartbeat any more');
-    checkEqual(bench.outputs[0]?.at, 1 + bench.underTest.minimumMs, 'the whole minimum');
+    const harness = new Harness(setup);
+    harness.set('leader');
+    harness.at(1, () => harness.set('follower'));
+    harness.run();
+    checkEqual(harness.types, ['minimumElapsed', 'timedOut'], 'no heartbeat any more');
+    checkEqual(harness.outputs[0]?.at, 1 + harness.underTest.minimumMs, 'the whole minimum');
   });
 
   test('each timeout is random (§5.2)', () => {
-    const bench = new Bench(setup, { again: 20 });
-    bench.set('candidate');
-    bench.run();
-    const ends = bench.outputs.filter(({ type }) => type === 'timedOut').map(({ at }) => at);
+    const harness = new Harness(setup, { again: 20 });
+    harness.set('candidate');
+    harness.run();
+    const ends = harness.outputs.filter(({ type }) => type === 'timedOut').map(({ at }) => at);
     const timeouts = ends.map((at, round) => at - (ends[round - 1] ?? 0));
     checkEqual(timeouts.length, 21, 'each timedOut is followed by a new one');
     check(new Set(timeouts).size > 1, `all are ${timeouts[0]} ms: votes would always split`);
   });
 
   test('pending input is handled before a timeout', () => {
-    const bench = new Bench(setup);
-    bench.set('follower');
+    const harness = new Harness(setup);
+    harness.set('follower');
     // The timer fires first, then the leader's message is handled in the same turn.
-    bench.at(bench.underTest.minimumMs, () => bench.set('follower'));
-    bench.run();
-    checkEqual(bench.outputs[0]?.at, 2 * bench.underTest.minimumMs, 'the deadline has moved');
+    harness.at(harness.underTest.minimumMs, () => harness.set('follower'));
+    harness.run();
+    checkEqual(harness.outputs[0]?.at, 2 * harness.underTest.minimumMs, 'the deadline has moved');
   });
 
   test('completes when its actions complete, and leaves no timer', () => {
-    const bench = new Bench(setup);
-    bench.set('follower');
-    bench.at(1, () => bench.actions.complete());
-    bench.at(1, () => checkEqual(bench.end, 'complete', 'at once'));
-    bench.at(1, () => checkEqual(bench.timers.size, 0, 'active timers'));
-    bench.run();
-    checkEqual(bench.outputs, [], 'no more outputs');
+    const harness = new Harness(setup);
+    harness.set('follower');
+    harness.at(1, () => harness.actions.complete());
+    harness.at(1, () => checkEqual(harness.end, 'complete', 'at once'));
+    harness.at(1, () => checkEqual(harness.timers.size, 0, 'active timers'));
+    harness.run();
+    checkEqual(harness.outputs, [], 'no more outputs');
   });
 
   test('unsubscribing leaves no timer', () => {
-    const bench = new Bench(setup);
-    bench.set('leader');
-    bench.at(1, () => bench.subscription.unsubscribe());
-    bench.at(1, () => checkEqual(bench.timers.size, 0, 'active timers'));
-    bench.run();
-    checkEqual(bench.outputs, [], 'no more outputs');
+    const harness = new Harness(setup);
+    harness.set('leader');
+    harness.at(1, () => harness.subscription.unsubscribe());
+    harness.at(1, () => checkEqual(harness.timers.size, 0, 'active timers'));
+    harness.run();
+    checkEqual(harness.outputs, [], 'no more outputs');
   });
 
   test('passes on an error of its actions, and leaves no timer', () => {
-    const bench = new Bench(setup);
-    bench.set('leader');
-    bench.at(1, () => bench.actions.error(new Error('lost')));
-    bench.at(1, () => checkEqual(bench.timers.size, 0, 'active timers'));
-    bench.run();
-    checkEqual([bench.outputs, bench.end], [[], 'error: lost'], 'the error, and nothing else');
+    const harness = new Harness(setup);
+    harness.set('leader');
+    harness.at(1, () => harness.actions.error(new Error('lost')));
+    harness.at(1, () => checkEqual(harness.timers.size, 0, 'active timers'));
+    harness.run();
+    checkEqual([harness.outputs, harness.end], [[], 'error: lost'], 'the error, and nothing else');
   });
 }
 
 /** A clock in virtual time, and its outputs. */
-class Bench {
+class Harness {
   readonly actions = new Subject<ClockAction>();
   readonly outputs: { readonly type: ClockInput['type']; readonly at: number }[] = [];
   readonly timers = new Set<Subscription>();

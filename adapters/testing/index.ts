@@ -7,17 +7,17 @@
  *
  *     storageAcceptance(it, () => ({ open: () => myStore('./here') }));
  *
- * And a simulator, which runs a cluster with your reducer, store or core in virtual time, with
+ * The simulator runs a cluster with your reducer, store or core in virtual time, with
  * faults:
  *
  *     it('survives faults', () => simulate({ seed: 1, reducer, initialState, command }));
  *
- * And the lab, which repeats one run exactly, step by step: see `lab`.
+ * The lab repeats one run exactly, step by step: see `lab`.
  *
- * And for tests in virtual time: a `ReplicaCluster` in memory, an `alphabet` of inputs for the
+ * For tests in virtual time: a `ReplicaCluster` in memory, an `alphabet` of inputs for the
  * core, and a `diagram` whose error shows what was expected and what happened.
  *
- * And for any asynchronous service, with or without Raft: a `CallHistory` that checks whether it is
+ * For any asynchronous service, with or without Raft: a `CallHistory` that checks whether it is
  * linearizable, and a slow network with losses.
  */
 import * as alphabet from './alphabet.js';
@@ -36,7 +36,7 @@ export { storageAcceptance } from './storage-acceptance.js';
 export type { StorageUnderTest } from './storage-run.js';
 
 export { simulate, type SimulationOptions, type SimulationReport } from './simulation/simulate.js';
-export { Violation, type Again, type DiagramOptions } from './simulation/violation.js';
+export { Violation, type Reproduction, type DiagramOptions } from './simulation/violation.js';
 export { faultKinds, type FaultCounts, type FaultKind, Random } from './simulation/faults.js';
 export type { Application, Put, Registers } from './simulation/application.js';
 export type { HistoryLine } from './simulation/history.js';

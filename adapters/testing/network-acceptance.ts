@@ -30,7 +30,7 @@ export interface NetworkUnderTest<C, S> {
 
 type Test = (name: string, body: () => void | Promise<void>) => void;
 type Setup<C, S> = () => NetworkUnderTest<C, S> | Promise<NetworkUnderTest<C, S>>;
-type Body<C, S> = (bench: Bench<C, S>) => Promise<void>;
+type Body<C, S> = (harness: Harness<C, S>) => Promise<void>;
 
 /**
  * Registers the suite with `test` or `it` of a test runner. `setup` makes a network for each test.
@@ -38,11 +38,11 @@ type Body<C, S> = (bench: Bench<C, S>) => Promise<void>;
 export function networkAcceptance<C, S>(test: Test, setup: Setup<C, S>): void {
   const on = (name: string, body: Body<C, S>): void =>
     test(name, async () => {
-      const bench = new Bench(await setup());
+      const harness = new Harness(await setup());
       try {
-        await body(bench);
+        await body(harness);
       } finally {
-        await bench.close();
+        await harness.close();
       }
     });
   messageAcceptance(on);
@@ -51,10 +51,10 @@ export function networkAcceptance<C, S>(test: Test, setup: Setup<C, S>): void {
 }
 
 function messageAcceptance<C, S>(on: (name: string, body: Body<C, S>) => void): void {
-  on('every kind of message arrives unchanged', async (bench) => {
-    const [a, b] = [bench.start('a'), bench.start('b')];
-    for (const message of bench.everyKind('a')) {
-      await bench.until(() => {
+  on('every kind of message arrives unchanged', async (harness) => {
+    const [a, b] = [harness.start('a'), harness.start('b')];
+    for (const message of harness.everyKind('a')) {
+      await harness.until(() => {
         a.act({ type: 'sendMessage', to: 'b', message });
         return b.messages().some(({ type }) => type === message.type);
       }, `${message.type} arrives`);
@@ -64,10 +64,10 @@ function messageAcceptance<C, S>(on: (name: string, body: Body<C, S>) => void): 
     checkEqual(a.inputs, [], 'the sender receives nothing');
   });
 
-  on('a broadcast reaches every receiver, each with a copy of its own', async (bench) => {
-    const [a, b, c] = [bench.start('a'), bench.start('b'), bench.start('c')];
-    const message = bench.append('a', 1);
-    await bench.until(() => {
+  on('a broadcast reaches every receiver, each with a copy of its own', async (harness) => {
+    const [a, b, c] = [harness.start('a'), harness.start('b'), harness.start('c')];
+    const message = harness.append('a', 1);
+    await harness.until(() => {
       a.act({ type: 'broadcastMessage', to: ['b', 'c'], message });
       return b.messages().length > 0 && c.messages().length > 0;
     }, 'both receive it');
@@ -86,22 +86,22 @@ function messageAcceptance<C, S>(on: (name: string, body: Body<C, S>) => void): 
     }
   });
 
-  on('peers send in both directions at once', async (bench) => {
-    const [a, b] = [bench.start('a'), bench.start('b')];
-    await bench.until(() => {
-      a.act({ type: 'sendMessage', to: 'b', message: bench.append('a', 1) });
-      b.act({ type: 'sendMessage', to: 'a', message: bench.append('b', 1) });
+  on('peers send in both directions at once', async (harness) => {
+    const [a, b] = [harness.start('a'), harness.start('b')];
+    await harness.until(() => {
+      a.act({ type: 'sendMessage', to: 'b', message: harness.append('a', 1) });
+      b.act({ type: 'sendMessage', to: 'a', message: harness.append('b', 1) });
       return a.messages().length > 0 && b.messages().length > 0;
     }, 'both receive one');
     checkEqual(a.messages()[0]?.from, 'b', 'at a');
     checkEqual(b.messages()[0]?.from, 'a', 'at b');
   });
 
-  on('messages to an unreachable peer are lost, without other effects', async (bench) => {
-    const [a, b] = [bench.start('a'), bench.start('b')];
-    await bench.until(() => {
-      a.act({ type: 'sendMessage', to: 'nowhere', message: bench.append('a', 1) });
-      a.act({ type: 'broadcastMessage', to: ['nowhere', 'b'], message: bench.append('a', 2) });
+  on('messages to an unreachable peer are lost, without other effects', async (harness) => {
+    const [a, b] = [harness.start('a'), harness.start('b')];
+    await harness.until(() => {
+      a.act({ type: 'sendMessage', to: 'nowhere', message: harness.append('a', 1) });
+      a.act({ type: 'broadcastMessage', to: ['nowhere', 'b'], message: harness.append('a', 2) });
       return b.messages().length > 0;
     }, 'b receives it');
     checkEqual(a.end, 'none', 'a still runs');
@@ -109,23 +109,23 @@ function messageAcceptance<C, S>(on: (name: string, body: Body<C, S>) => void): 
 }
 
 function snapshotAcceptance<C, S>(on: (name: string, body: Body<C, S>) => void): void {
-  on('a snapshot arrives complete, and its transfer ends once', async (bench) => {
-    const [a, b] = [bench.start('a'), bench.start('b')];
-    const snapshot = bench.snapshot(1);
-    await bench.transfer(a, b, 7, snapshot);
+  on('a snapshot arrives complete, and its transfer ends once', async (harness) => {
+    const [a, b] = [harness.start('a'), harness.start('b')];
+    const snapshot = harness.snapshot(1);
+    await harness.transfer(a, b, 7, snapshot);
     const expected = { type: 'snapshotReceived', from: 'a', term: 7, snapshot };
     checkEqual(b.inputs, [expected], 'at b');
     checkEqual(a.inputs, [{ type: 'snapshotSent', to: 'b' }], 'at a');
   });
 
-  on('a second snapshot for the same peer is ignored while a transfer runs', async (bench) => {
-    const [a, b] = [bench.start('a'), bench.start('b')];
+  on('a second snapshot for the same peer is ignored while a transfer runs', async (harness) => {
+    const [a, b] = [harness.start('a'), harness.start('b')];
     for (const number of [1, 2, 3]) {
-      a.act({ type: 'installSnapshot', to: 'b', term: 1, snapshot: bench.snapshot(number) });
+      a.act({ type: 'installSnapshot', to: 'b', term: 1, snapshot: harness.snapshot(number) });
     }
-    await bench.until(() => a.inputs.length > 0 && b.inputs.length > 0, 'the first is over');
+    await harness.until(() => a.inputs.length > 0 && b.inputs.length > 0, 'the first is over');
     const before = a.inputs.length;
-    await bench.transfer(a, b, 1, bench.snapshot(4));
+    await harness.transfer(a, b, 1, harness.snapshot(4));
     checkEqual(a.inputs.length, before + 1, 'another one can follow');
     checkEqual(b.inputs.length, a.inputs.length, 'as many as arrived');
     check(
@@ -134,66 +134,66 @@ function snapshotAcceptance<C, S>(on: (name: string, body: Body<C, S>) => void):
     );
   });
 
-  on('transfers to two peers run at the same time', async (bench) => {
-    const [a, b, c] = [bench.start('a'), bench.start('b'), bench.start('c')];
+  on('transfers to two peers run at the same time', async (harness) => {
+    const [a, b, c] = [harness.start('a'), harness.start('b'), harness.start('c')];
     for (const to of ['b', 'c']) {
-      a.act({ type: 'installSnapshot', to, term: 1, snapshot: bench.snapshot(1) });
+      a.act({ type: 'installSnapshot', to, term: 1, snapshot: harness.snapshot(1) });
     }
-    await bench.until(() => a.inputs.length === 2, 'both are over');
+    await harness.until(() => a.inputs.length === 2, 'both are over');
     checkEqual([b.inputs.length, c.inputs.length], [1, 1], 'both arrived');
   });
 
-  on('a transfer to an unreachable peer ends, once', async (bench) => {
-    const a = bench.start('a');
-    a.act({ type: 'installSnapshot', to: 'nowhere', term: 1, snapshot: bench.snapshot(1) });
-    await bench.until(() => a.inputs.length > 0, 'it is over');
+  on('a transfer to an unreachable peer ends, once', async (harness) => {
+    const a = harness.start('a');
+    a.act({ type: 'installSnapshot', to: 'nowhere', term: 1, snapshot: harness.snapshot(1) });
+    await harness.until(() => a.inputs.length > 0, 'it is over');
     checkEqual(a.inputs, [{ type: 'snapshotSent', to: 'nowhere' }], 'at a');
     checkEqual(a.end, 'none', 'a still runs');
   });
 }
 
 function endAcceptance<C, S>(on: (name: string, body: Body<C, S>) => void): void {
-  on('completes when its actions complete', async (bench) => {
-    const [a, b] = [bench.start('a'), bench.start('b')];
-    await bench.delivers(a, b);
-    a.act({ type: 'sendMessage', to: 'nowhere', message: bench.append('a', 1) });
-    a.act({ type: 'installSnapshot', to: 'nowhere', term: 1, snapshot: bench.snapshot(1) });
+  on('completes when its actions complete', async (harness) => {
+    const [a, b] = [harness.start('a'), harness.start('b')];
+    await harness.delivers(a, b);
+    a.act({ type: 'sendMessage', to: 'nowhere', message: harness.append('a', 1) });
+    a.act({ type: 'installSnapshot', to: 'nowhere', term: 1, snapshot: harness.snapshot(1) });
     a.complete();
-    await bench.until(() => a.end === 'complete', 'a completes');
+    await harness.until(() => a.end === 'complete', 'a completes');
     const received = a.inputs.length;
-    b.act({ type: 'sendMessage', to: 'a', message: bench.append('b', 1) });
-    await bench.delivers(b, bench.start('c'));
+    b.act({ type: 'sendMessage', to: 'a', message: harness.append('b', 1) });
+    await harness.delivers(b, harness.start('c'));
     checkEqual(a.inputs.length, received, 'a receives nothing more');
     checkEqual(b.end, 'none', 'b still runs');
   });
 
-  on('completes when there were no actions', async (bench) => {
-    const a = bench.start('a');
+  on('completes when there were no actions', async (harness) => {
+    const a = harness.start('a');
     a.complete();
-    await bench.until(() => a.end === 'complete', 'a completes');
+    await harness.until(() => a.end === 'complete', 'a completes');
   });
 
-  on('passes on an error of its actions', async (bench) => {
-    const a = bench.start('a');
+  on('passes on an error of its actions', async (harness) => {
+    const a = harness.start('a');
     a.fail(new Error('of the core'));
-    await bench.until(() => a.end === 'error', 'a errors');
+    await harness.until(() => a.end === 'error', 'a errors');
   });
 
-  on('unsubscribing releases everything, and the node can restart', async (bench) => {
-    const [a, b] = [bench.start('a'), bench.start('b')];
-    await bench.delivers(a, b);
-    await bench.delivers(b, a);
+  on('unsubscribing releases everything, and the node can restart', async (harness) => {
+    const [a, b] = [harness.start('a'), harness.start('b')];
+    await harness.delivers(a, b);
+    await harness.delivers(b, a);
     b.crash();
     const received = b.inputs.length;
-    a.act({ type: 'sendMessage', to: 'b', message: bench.append('a', 1) });
-    const again = bench.start('b');
-    await bench.delivers(a, again);
-    await bench.delivers(again, a);
+    a.act({ type: 'sendMessage', to: 'b', message: harness.append('a', 1) });
+    const again = harness.start('b');
+    await harness.delivers(a, again);
+    await harness.delivers(again, a);
     checkEqual([b.inputs.length, b.end], [received, 'none'], 'the crashed run has no more outputs');
     checkEqual(a.end, 'none', 'a still runs');
     a.crash();
     again.crash();
-    await bench.until(() => (bench.underTest.held?.() ?? 0) === 0, 'no resource is held');
+    await harness.until(() => (harness.underTest.held?.() ?? 0) === 0, 'no resource is held');
   });
 }
 
@@ -236,7 +236,7 @@ class Run<C, S> {
   }
 }
 
-class Bench<C, S> {
+class Harness<C, S> {
   private readonly runs: Run<C, S>[] = [];
   private round = 0;
 

@@ -51,39 +51,42 @@ type Setup<Batch, Data> = () => StateMachineUnderTest<Batch, Data>;
 
 function applyAcceptance<Batch, Data>(test: Test, setup: Setup<Batch, Data>): void {
   test('applies each command once, in log order, and skips other entries', () => {
-    const bench = new Bench(setup());
-    bench.apply({ type: 'term', term: 1 }, bench.entry(1, 2), bench.entry(3));
-    bench.apply({ type: 'config', config: clusterOf(['a']) }, bench.entry(4));
-    checkEqual(bench.underTest.applied(), [1, 2, 3, 4], 'the log');
+    const harness = new Harness(setup());
+    harness.apply({ type: 'term', term: 1 }, harness.entry(1, 2), harness.entry(3));
+    harness.apply({ type: 'config', config: clusterOf(['a']) }, harness.entry(4));
+    checkEqual(harness.underTest.applied(), [1, 2, 3, 4], 'the log');
   });
 
   test('a snapshot replaces the state, and the log continues after it', () => {
-    const bench = new Bench(setup());
-    bench.apply({ type: 'term', term: 1 }, bench.entry(1));
-    bench.restore({ index: 9, term: 2 }, bench.underTest.data([7, 8]));
-    bench.apply(bench.entry(9));
-    checkEqual(bench.underTest.applied(), [7, 8, 9], 'the snapshot, then the log');
+    const harness = new Harness(setup());
+    harness.apply({ type: 'term', term: 1 }, harness.entry(1));
+    harness.restore({ index: 9, term: 2 }, harness.underTest.data([7, 8]));
+    harness.apply(harness.entry(9));
+    checkEqual(harness.underTest.applied(), [7, 8, 9], 'the snapshot, then the log');
   });
 
   test('a gap or a repeated entry ends it with an error', () => {
     for (const index of [0, 2]) {
-      const bench = new Bench(setup());
-      bench.apply({ type: 'term', term: 1 });
-      bench.position = { index, term: 1 };
-      bench.apply(bench.entry(5));
-      check(bench.end.startsWith('error'), `entries behind ${index} after index 1: ${bench.end}`);
-      checkEqual(bench.underTest.applied(), [], 'nothing of it is applied');
+      const harness = new Harness(setup());
+      harness.apply({ type: 'term', term: 1 });
+      harness.position = { index, term: 1 };
+      harness.apply(harness.entry(5));
+      check(
+        harness.end.startsWith('error'),
+        `entries behind ${index} after index 1: ${harness.end}`,
+      );
+      checkEqual(harness.underTest.applied(), [], 'nothing of it is applied');
     }
   });
 
   test('its snapshot contains what it has applied', () => {
-    const bench = new Bench(setup());
+    const harness = new Harness(setup());
     const numbers = Array.from({ length: 99 }, (_, each) => each);
-    bench.apply({ type: 'term', term: 1 }, ...numbers.map((each) => bench.entry(each)));
-    const taken = bench.inputs.find((input) => input.type === 'snapshotTaken');
+    harness.apply({ type: 'term', term: 1 }, ...numbers.map((each) => harness.entry(each)));
+    const taken = harness.inputs.find((input) => input.type === 'snapshotTaken');
     check(taken, 'a snapshot is due after 100 entries');
     checkEqual(taken.index, 100, 'the index of its last entry');
-    const other = new Bench(setup());
+    const other = new Harness(setup());
     other.restore({ index: 100, term: 1 }, taken.data);
     checkEqual(other.underTest.applied(), numbers, 'another state machine restores it');
   });
@@ -91,91 +94,91 @@ function applyAcceptance<Batch, Data>(test: Test, setup: Setup<Batch, Data>): vo
 
 function requestAcceptance<Batch, Data>(test: Test, setup: Setup<Batch, Data>): void {
   test('a proposal succeeds when its position is applied', async () => {
-    const bench = new Bench(setup()).lead(1);
-    const end = endOf(bench.underTest.propose(5));
-    await bench.accept();
-    bench.apply({ type: 'term', term: 1 }, bench.proposed());
+    const harness = new Harness(setup()).lead(1);
+    const end = endOf(harness.underTest.propose(5));
+    await harness.accept();
+    harness.apply({ type: 'term', term: 1 }, harness.proposed());
     checkEqual(await end, 'done', 'the end');
-    checkEqual(bench.underTest.applied(), [5], 'the state');
+    checkEqual(harness.underTest.applied(), [5], 'the state');
   });
 
   test('a proposal fails if an entry of another leader is applied at its index', async () => {
-    const bench = new Bench(setup()).lead(1);
-    const end = endOf(bench.underTest.propose(5));
-    await bench.accept();
-    bench.apply({ type: 'term', term: 2 }, bench.entry(6));
+    const harness = new Harness(setup()).lead(1);
+    const end = endOf(harness.underTest.propose(5));
+    await harness.accept();
+    harness.apply({ type: 'term', term: 2 }, harness.entry(6));
     checkEqual(await end, 'not done', 'the end');
-    checkEqual(bench.underTest.applied(), [6], 'the state');
+    checkEqual(harness.underTest.applied(), [6], 'the state');
   });
 
   test('accepted proposals fail when the node loses leadership', async () => {
-    const bench = new Bench(setup()).lead(1);
-    const end = endOf(bench.underTest.propose(5));
-    await bench.accept();
-    bench.act({ type: 'roleChanged', role: 'follower', currentTerm: 2, leaderId: 'b' });
+    const harness = new Harness(setup()).lead(1);
+    const end = endOf(harness.underTest.propose(5));
+    await harness.accept();
+    harness.act({ type: 'roleChanged', role: 'follower', currentTerm: 2, leaderId: 'b' });
     checkEqual(await end, 'not done', 'the end');
-    bench.apply({ type: 'term', term: 1 }, bench.proposed());
-    checkEqual(bench.underTest.applied(), [5], 'the successor may have committed it');
+    harness.apply({ type: 'term', term: 1 }, harness.proposed());
+    checkEqual(harness.underTest.applied(), [5], 'the successor may have committed it');
   });
 
   test('a rejected proposal or read fails', async () => {
-    const bench = new Bench(setup());
-    const proposed = endOf(bench.underTest.propose(5));
-    const { proposal } = await bench.input('proposed');
-    bench.act({ type: 'rejected', proposal, reason: 'notLeader', leaderId: 'b' });
-    const read = endOf(bench.underTest.read());
-    const { reads } = await bench.input('readRequested');
-    bench.act({ type: 'readRefused', reads: [reads], reason: 'notLeader', leaderId: 'b' });
+    const harness = new Harness(setup());
+    const proposed = endOf(harness.underTest.propose(5));
+    const { proposal } = await harness.input('proposed');
+    harness.act({ type: 'rejected', proposal, reason: 'notLeader', leaderId: 'b' });
+    const read = endOf(harness.underTest.read());
+    const { reads } = await harness.input('readRequested');
+    harness.act({ type: 'readRefused', reads: [reads], reason: 'notLeader', leaderId: 'b' });
     checkEqual([await proposed, await read], ['not done', 'not done'], 'the ends');
   });
 
   test('a read shows everything applied before it is ready', async () => {
-    const bench = new Bench(setup());
-    const read = bench.underTest.read();
-    const { reads } = await bench.input('readRequested');
-    bench.apply({ type: 'term', term: 1 }, bench.entry(1, 2));
-    bench.act({ type: 'readReady', reads: [reads], index: 2 });
+    const harness = new Harness(setup());
+    const read = harness.underTest.read();
+    const { reads } = await harness.input('readRequested');
+    harness.apply({ type: 'term', term: 1 }, harness.entry(1, 2));
+    harness.act({ type: 'readReady', reads: [reads], index: 2 });
     checkEqual(await read, [1, 2], 'what it sees');
   });
 }
 
 function endAcceptance<Batch, Data>(test: Test, setup: Setup<Batch, Data>): void {
   const ends = {
-    'completes when its actions complete': (bench: Bench<Batch, Data>): void => {
-      bench.actions.complete();
-      checkEqual(bench.end, 'complete', 'at once');
+    'completes when its actions complete': (harness: Harness<Batch, Data>): void => {
+      harness.actions.complete();
+      checkEqual(harness.end, 'complete', 'at once');
     },
-    'passes on an error of its actions': (bench: Bench<Batch, Data>): void => {
-      bench.actions.error(new Error('lost'));
-      checkEqual(bench.end, 'error: lost', 'at once');
+    'passes on an error of its actions': (harness: Harness<Batch, Data>): void => {
+      harness.actions.error(new Error('lost'));
+      checkEqual(harness.end, 'error: lost', 'at once');
     },
-    'unsubscribing is a crash': (bench: Bench<Batch, Data>): void => {
-      bench.subscription.unsubscribe();
-      checkEqual(bench.end, '', 'no more outputs');
+    'unsubscribing is a crash': (harness: Harness<Batch, Data>): void => {
+      harness.subscription.unsubscribe();
+      checkEqual(harness.end, '', 'no more outputs');
     },
   };
   for (const [name, finish] of Object.entries(ends)) {
     test(`${name}, and every pending request ends`, async () => {
-      const bench = new Bench(setup()).lead(1);
-      const accepted = endOf(bench.underTest.propose(5));
-      await bench.accept();
-      const read = endOf(bench.underTest.read());
-      await bench.input('readRequested');
-      bench.apply({ type: 'term', term: 1 });
-      const gathering = endOf(bench.underTest.propose(6));
-      finish(bench);
-      const count = bench.inputs.length;
-      const late = endOf(bench.underTest.propose(7));
+      const harness = new Harness(setup()).lead(1);
+      const accepted = endOf(harness.underTest.propose(5));
+      await harness.accept();
+      const read = endOf(harness.underTest.read());
+      await harness.input('readRequested');
+      harness.apply({ type: 'term', term: 1 });
+      const gathering = endOf(harness.underTest.propose(6));
+      finish(harness);
+      const count = harness.inputs.length;
+      const late = endOf(harness.underTest.propose(7));
       const all = [await accepted, await read, await gathering, await late];
       checkEqual(all, Array(4).fill('not done'), 'the ends');
-      checkEqual(bench.inputs.length, count, 'no more inputs for the core');
+      checkEqual(harness.inputs.length, count, 'no more inputs for the core');
     });
   }
 
   test('a second subscription fails', () => {
     const underTest = setup();
-    new Bench(underTest);
-    const second = new Bench(underTest);
+    new Harness(underTest);
+    const second = new Harness(underTest);
     check(second.end.startsWith('error'), 'the second one ends');
   });
 }
@@ -190,7 +193,7 @@ async function endOf(promise: Promise<unknown>): Promise<'done' | 'not done'> {
 type InputOf<Type, Batch, Data> = Extract<StateMachineInput<Batch, Data>, { readonly type: Type }>;
 
 /** A state machine, with the test in the role of the core. */
-class Bench<Batch, Data> {
+class Harness<Batch, Data> {
   readonly actions = new Subject<StateMachineAction<Batch, Data>>();
   readonly inputs: StateMachineInput<Batch, Data>[] = [];
   readonly subscription;

@@ -14,7 +14,7 @@ import type { LogPosition } from '../../lib/position.js';
 import { origin } from '../../lib/position.js';
 import { check, checkEqual } from './check.js';
 import type { Bytes, Write } from './storage-model.js';
-import { memoryOf, nothing, remember } from './storage-model.js';
+import { recoveredContent, nothing, applyWrite } from './storage-model.js';
 import type { StorageUnderTest } from './storage-run.js';
 import { randomRun, Run } from './storage-run.js';
 
@@ -26,13 +26,13 @@ export function storageAcceptance(
   test: (name: string, body: () => void | Promise<void>) => void,
   setup: () => StorageUnderTest | Promise<StorageUnderTest>,
 ): void {
-  const on = (name: string, body: (place: StorageUnderTest) => Promise<void>) => {
+  const on = (name: string, body: (backend: StorageUnderTest) => Promise<void>) => {
     test(name, async () => {
-      const place = await setup();
+      const backend = await setup();
       try {
-        await body(place);
+        await body(backend);
       } finally {
-        await place.remove?.();
+        await backend.remove?.();
       }
     });
   };
@@ -42,11 +42,11 @@ export function storageAcceptance(
   endTests(on);
 }
 
-type On = (name: string, body: (place: StorageUnderTest) => Promise<void>) => void;
+type On = (name: string, body: (backend: StorageUnderTest) => Promise<void>) => void;
 
 function acknowledgementTests(on: On): void {
-  on('acknowledges every write, in order and cumulatively', async (place) => {
-    const run = new Run(await place.open());
+  on('acknowledges every write, in order and cumulatively', async (backend) => {
+    const run = new Run(await backend.open());
     for (let term = 1; term <= 50; term += 1) run.persist(vote(term));
     await run.settled();
     const sorted = [...new Set(run.answers)].sort((a, b) => a - b);
@@ -58,9 +58,9 @@ function acknowledgementTests(on: On): void {
     await run.close();
   });
 
-  on('numbers start again with each run', async (place) => {
+  on('numbers start again with each run', async (backend) => {
     for (const term of [1, 2]) {
-      const run = new Run(await place.open());
+      const run = new Run(await backend.open());
       run.persist(vote(term));
       await run.settled();
       checkEqual(run.answers, [1], `run ${term}`);
@@ -68,29 +68,29 @@ function acknowledgementTests(on: On): void {
     }
   });
 
-  on('a second subscription ends with an error', async (place) => {
-    const store = await place.open();
+  on('a second subscription ends with an error', async (backend) => {
+    const store = await backend.open();
     const first = new Run(store);
     const second = new Run(store);
     checkEqual(second.ending, 'failed', 'the second');
     first.persist(vote(1));
     await first.close();
-    await expectMemory(place, [vote(1)], 'the first still works');
+    await expectContent(backend, [vote(1)], 'the first still works');
   });
 }
 
 function recoveryTests(on: On): void {
-  on('a new store is empty', async (place) => {
-    const run = new Run(await place.open());
-    checkEqual(memoryOf(run.store.recovered), nothing, 'at the first opening');
+  on('a new store is empty', async (backend) => {
+    const run = new Run(await backend.open());
+    checkEqual(recoveredContent(run.store.recovered), nothing, 'at the first opening');
     await run.close();
-    await expectMemory(place, [], 'at the second, with nothing written');
+    await expectContent(backend, [], 'at the second, with nothing written');
   });
 
-  on('the generation grows with every opening, durably', async (place) => {
+  on('the generation grows with every opening, durably', async (backend) => {
     let before = -1;
     for (let round = 0; round < 4; round += 1) {
-      const run = new Run(await place.open());
+      const run = new Run(await backend.open());
       const { generation } = run.store.recovered;
       check(Number.isSafeInteger(generation) && generation > before, `${generation} > ${before}`);
       before = generation;
@@ -99,17 +99,17 @@ function recoveryTests(on: On): void {
   });
 
   for (const ending of ['close', 'crash'] as const) {
-    on(`recovers acknowledged writes after a ${ending}`, async (place) => {
-      const run = new Run(await place.open());
+    on(`recovers acknowledged writes after a ${ending}`, async (backend) => {
+      const run = new Run(await backend.open());
       const writes = [vote(3), { entries: after(origin, term(3), command(1)) }, vote(4)];
       for (const write of writes) run.persist(write);
       await run.settled();
       await run[ending]();
-      await expectMemory(place, writes, `after a ${ending}`);
+      await expectContent(backend, writes, `after a ${ending}`);
     });
   }
 
-  on('recovers commands and snapshots byte for byte', async (place) => {
+  on('recovers commands and snapshots byte for byte', async (backend) => {
     const text = new TextEncoder().encode('{"__proto__":{"a":1},"constructor":0}');
     const all = Uint8Array.from({ length: 256 }, (_, at) => at);
     const long = Uint8Array.from({ length: 1 << 20 }, (_, at) => (at * 31 + (at >>> 8)) & 255);
@@ -120,37 +120,41 @@ function recoveryTests(on: On): void {
       snapshot: { position: { term: 1, index: 7 }, config, data: long },
       entries: after({ term: 1, index: 7 }, ...list.slice(1), { type: 'config', config }),
     };
-    const run = new Run(await place.open());
+    const run = new Run(await backend.open());
     run.persist({ ...vote(1), entries: after(origin, ...list) });
     run.persist(write);
     await run.close();
-    await expectMemory(place, [write], 'all of them');
+    await expectContent(backend, [write], 'all of them');
     check(!('a' in {}), 'no prototype was changed');
   });
 
-  on('recovers entries without commands as such', async (place) => {
+  on('recovers entries without commands as such', async (backend) => {
     const entries = { ...after(origin, term(1)), length: 1000 };
     const valued = after({ term: 1, index: 1000 }, command(7));
     const cut = emptyEntries({ term: 1, index: 1000 });
     let expected: Write[] = [];
     for (const write of [{ ...vote(1), entries }, { entries: valued }, { entries: cut }]) {
-      const run = new Run(await place.open());
+      const run = new Run(await backend.open());
       run.persist(write);
       await run.close();
-      await expectMemory(place, (expected = [...expected, write]), 'a thousand, and perhaps one');
+      await expectContent(
+        backend,
+        (expected = [...expected, write]),
+        'a thousand, and perhaps one',
+      );
     }
-    const again = await place.open();
+    const again = await backend.open();
     checkEqual(again.recovered.entries, entries, 'a thousand entries, one term, no commands');
     await again.close();
   });
 
-  on('the recovered value does not change with later writes', async (place) => {
+  on('the recovered value does not change with later writes', async (backend) => {
     const config = clusterOf(['a', 'b']);
     const list = after(origin, term(1), command(1), { type: 'config', config }, command(2));
-    const first = new Run(await place.open());
+    const first = new Run(await backend.open());
     first.persist({ ...vote(3), entries: list });
     await first.close();
-    const run = new Run(await place.open());
+    const run = new Run(await backend.open());
     const before = structuredClone(run.store.recovered);
     run.persist({ ...vote(4), entries: after({ term: 1, index: 2 }, term(4), command(5)) });
     await run.settled();
@@ -198,44 +202,44 @@ function replacementTests(on: On): void {
     ],
   ];
   for (const [name, ...writes] of cases) {
-    on(`keeps ${name}`, async (place) => {
+    on(`keeps ${name}`, async (backend) => {
       const all = [{ ...vote(3), entries: five }, ...writes];
-      const run = new Run(await place.open());
+      const run = new Run(await backend.open());
       for (const write of all) run.persist(write);
       await run.close();
-      await expectMemory(place, all, 'asked for together');
-      await expectMemory(place, all, 'opened again');
+      await expectContent(backend, all, 'asked for together');
+      await expectContent(backend, all, 'opened again');
     });
   }
 
-  on('keeps random valid writes through crashes', async (place) => {
+  on('keeps random valid writes through crashes', async (backend) => {
     let possible = [nothing];
-    for (let seed = 1; seed <= 40; seed += 1) possible = await randomRun(place, seed, possible);
+    for (let seed = 1; seed <= 40; seed += 1) possible = await randomRun(backend, seed, possible);
   });
 }
 
 function endTests(on: On): void {
-  on('finishes pending writes when its actions complete, then completes', async (place) => {
-    const run = new Run(await place.open());
+  on('finishes pending writes when its actions complete, then completes', async (backend) => {
+    const run = new Run(await backend.open());
     for (const each of [1, 2, 3]) run.persist(vote(each));
     run.action$.complete();
     await run.until(() => false);
     checkEqual(run.ending, 'completed', 'completes when its actions complete');
     checkEqual(run.acknowledged, 3, 'after the last answer');
     await run.store.close();
-    await expectMemory(place, [vote(3)], 'all is found again');
+    await expectContent(backend, [vote(3)], 'all is found again');
   });
 
-  on('completes at once without writes', async (place) => {
-    const run = new Run(await place.open());
+  on('completes at once without writes', async (backend) => {
+    const run = new Run(await backend.open());
     run.action$.complete();
     checkEqual(run.ending, 'completed', 'completes when its actions complete');
     await run.store.close();
     await run.store.close();
   });
 
-  on('passes on an error of its actions', async (place) => {
-    const run = new Run(await place.open());
+  on('passes on an error of its actions', async (backend) => {
+    const run = new Run(await backend.open());
     run.action$.error(new Error('the node is dead'));
     checkEqual(run.ending, 'failed', 'at once');
     await run.store.close();
@@ -243,14 +247,14 @@ function endTests(on: On): void {
 
   on(
     'unsubscribing is a crash: no more acknowledgements, any number of the oldest writes is kept',
-    async (place) => {
-      const run = new Run(await place.open());
+    async (backend) => {
+      const run = new Run(await backend.open());
       const writes = Array.from({ length: 20 }, (_, at) => vote(at + 1));
       for (const write of writes) run.persist(write);
       const { acknowledged } = run;
       await run.crash();
       checkEqual(run.acknowledged, acknowledged, 'nothing is answered afterwards');
-      const again = await place.open();
+      const again = await backend.open();
       const { currentTerm, votedFor } = again.recovered;
       check(currentTerm >= acknowledged && currentTerm <= 20, `term ${currentTerm}`);
       checkEqual(votedFor, currentTerm === 0 ? null : `n${currentTerm}`, 'of one write');
@@ -259,14 +263,14 @@ function endTests(on: On): void {
   );
 }
 
-async function expectMemory(
-  place: StorageUnderTest,
+async function expectContent(
+  backend: StorageUnderTest,
   writes: Write[],
   message: string,
 ): Promise<void> {
-  const store = await place.open();
+  const store = await backend.open();
   recoveredOf({ id: 'a', ...store.recovered });
-  checkEqual(memoryOf(store.recovered), writes.reduce(remember, nothing), message);
+  checkEqual(recoveredContent(store.recovered), writes.reduce(applyWrite, nothing), message);
   await store.close();
 }
 

@@ -7,6 +7,7 @@ import { emptyEntries, entriesOf, positionedEntries } from '../../lib/entries.js
 import type { LogPosition } from '../../lib/position.js';
 import { origin, samePosition } from '../../lib/position.js';
 import type { Snapshot } from '../../lib/snapshot.js';
+import { Random as SeededRandom } from './simulation/faults.js';
 
 export type Bytes = Uint8Array;
 
@@ -14,7 +15,7 @@ export type Bytes = Uint8Array;
 export type Write = Partial<Omit<StorageAction<Bytes, Bytes>, 'type' | 'sequence'>>;
 
 /** The content of a store, except its generation. */
-export interface Memory {
+export interface StoreContent {
   readonly hardState: HardState;
   readonly snapshot: Snapshot<Bytes> | null;
   /** Where the log begins. */
@@ -22,7 +23,7 @@ export interface Memory {
   readonly log: readonly PositionedEntry<Bytes>[];
 }
 
-export const nothing: Memory = {
+export const nothing: StoreContent = {
   hardState: { currentTerm: 0, votedFor: null },
   snapshot: null,
   base: origin,
@@ -30,8 +31,11 @@ export const nothing: Memory = {
 };
 
 /** The content after a write. */
-export function remember(memory: Memory, { hardState, snapshot, entries }: Write): Memory {
-  let { base, log } = memory;
+export function applyWrite(
+  content: StoreContent,
+  { hardState, snapshot, entries }: Write,
+): StoreContent {
+  let { base, log } = content;
   if (snapshot) {
     const { position } = snapshot;
     const known = [base, ...log.map((each) => each.position)];
@@ -45,15 +49,15 @@ export function remember(memory: Memory, { hardState, snapshot, entries }: Write
     log = [...kept, ...positionedEntries(entries)];
   }
   return {
-    hardState: hardState ?? memory.hardState,
-    snapshot: snapshot ?? memory.snapshot,
+    hardState: hardState ?? content.hardState,
+    snapshot: snapshot ?? content.snapshot,
     base,
     log,
   };
 }
 
 /** The content that a store recovered. */
-export function memoryOf(recovered: Recovered<Bytes, Bytes>): Memory {
+export function recoveredContent(recovered: Recovered<Bytes, Bytes>): StoreContent {
   const { currentTerm, votedFor, snapshot } = recovered;
   const entries = recovered.entries ?? emptyEntries(snapshot?.position ?? origin);
   return {
@@ -64,22 +68,16 @@ export function memoryOf(recovered: Recovered<Bytes, Bytes>): Memory {
   };
 }
 
-export function lastPositionOf({ base, log }: Memory): LogPosition {
+export function lastPositionOf({ base, log }: StoreContent): LogPosition {
   return log.at(-1)?.position ?? base;
 }
 
 /** Random numbers from 0 to 1, equal for equal seeds. */
 export type Random = () => number;
 
-/** The generator "mulberry32". */
 export function randomOf(seed: number): Random {
-  let state = seed >>> 0;
-  return () => {
-    state = (state + 0x6d2b79f5) >>> 0;
-    let mixed = Math.imul(state ^ (state >>> 15), state | 1);
-    mixed ^= mixed + Math.imul(mixed ^ (mixed >>> 7), mixed | 61);
-    return ((mixed ^ (mixed >>> 14)) >>> 0) / 2 ** 32;
-  };
+  const random = new SeededRandom(seed);
+  return () => random.next();
 }
 
 /** An integer from `least` to `most`, including both. */
@@ -88,31 +86,33 @@ export function between(random: Random, least: number, most: number): number {
 }
 
 /** A valid write for a node whose store has this content. */
-export function randomWrite(random: Random, memory: Memory): Write {
-  const term = memory.hardState.currentTerm + (random() < 0.3 ? between(random, 1, 3) : 0);
+export function randomWrite(random: Random, content: StoreContent): Write {
+  const term = content.hardState.currentTerm + (random() < 0.3 ? between(random, 1, 3) : 0);
   const votedFor = random() < 0.5 ? null : 'b';
-  const changed = term > memory.hardState.currentTerm || random() < 0.1;
+  const changed = term > content.hardState.currentTerm || random() < 0.1;
   const hardState = changed ? { hardState: { currentTerm: term, votedFor } } : {};
   const kind = random();
-  if (kind < 0.1) return { ...hardState, ...foreignSnapshot(random, memory, term) };
-  const snapshot = kind < 0.25 ? ownSnapshot(random, memory) : {};
+  if (kind < 0.1) return { ...hardState, ...foreignSnapshot(random, content, term) };
+  const snapshot = kind < 0.25 ? ownSnapshot(random, content) : {};
   if (changed && random() < 0.3) return { ...hardState, ...snapshot };
-  const entries = randomEntries(random, remember(memory, snapshot), term);
+  const entries = randomEntries(random, applyWrite(content, snapshot), term);
   return { ...hardState, ...snapshot, entries };
 }
 
 /** A snapshot of the node's own state, at a position of its log. */
-function ownSnapshot(random: Random, { log }: Memory): Write {
+function ownSnapshot(random: Random, { log }: StoreContent): Write {
   const place = log[between(random, 0, log.length - 1)];
   return place ? { snapshot: snapshotAt(random, place.position) } : {};
 }
 
 /** A leader's snapshot, whose log conflicts with this one or is longer. */
-function foreignSnapshot(random: Random, memory: Memory, currentTerm: number): Write {
-  const index = between(random, memory.base.index + 1, lastPositionOf(memory).index + 3);
-  const term = Math.max(lastPositionOf(memory).term, currentTerm);
+function foreignSnapshot(random: Random, content: StoreContent, currentTerm: number): Write {
+  const index = between(random, content.base.index + 1, lastPositionOf(content).index + 3);
+  const term = Math.max(lastPositionOf(content).term, currentTerm);
   const snapshot = snapshotAt(random, { term, index });
-  const cut = remember(remember(memory, { snapshot }), { entries: emptyEntries({ term, index }) });
+  const cut = applyWrite(applyWrite(content, { snapshot }), {
+    entries: emptyEntries({ term, index }),
+  });
   const hardState = { currentTerm: Math.max(term, 1), votedFor: null };
   return { hardState, snapshot, entries: randomEntries(random, cut, term) };
 }
@@ -121,10 +121,10 @@ function snapshotAt(random: Random, position: LogPosition): Snapshot<Bytes> {
   return { position, config: clusterOf(['a', 'b', 'c']), data: randomBytes(random) };
 }
 
-function randomEntries(random: Random, memory: Memory, currentTerm: number) {
-  const places = [memory.base, ...memory.log.map((each) => each.position)];
+function randomEntries(random: Random, content: StoreContent, currentTerm: number) {
+  const places = [content.base, ...content.log.map((each) => each.position)];
   const back = random() < 0.7 ? 0 : between(random, 0, places.length - 1);
-  const prevPosition = places.at(-1 - back) ?? memory.base;
+  const prevPosition = places.at(-1 - back) ?? content.base;
   const list: LogEntry<Bytes>[] = [];
   const term = Math.max(currentTerm, prevPosition.term);
   if (term > prevPosition.term) list.push({ type: 'term', term });

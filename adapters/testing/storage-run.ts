@@ -4,8 +4,8 @@ import type { StorageAction } from '../../lib/action.js';
 import { recoveredOf } from '../../lib/config.js';
 import type { Store } from '../storage/store.js';
 import { check, checkEqual } from './check.js';
-import type { Bytes, Memory, Write } from './storage-model.js';
-import { between, randomOf, memoryOf, randomWrite, remember } from './storage-model.js';
+import type { Bytes, StoreContent, Write } from './storage-model.js';
+import { between, randomOf, recoveredContent, randomWrite, applyWrite } from './storage-model.js';
 
 /** A backend, such as a folder, that is empty at first and keeps its data between stores. */
 export interface StorageUnderTest {
@@ -85,29 +85,29 @@ export class Run {
  * `possible` states. Returns the states that it may recover the next time.
  */
 export async function randomRun(
-  place: StorageUnderTest,
+  backend: StorageUnderTest,
   seed: number,
-  possible: Memory[],
-): Promise<Memory[]> {
+  possible: StoreContent[],
+): Promise<StoreContent[]> {
   const random = randomOf(seed);
-  const run = new Run(await place.open());
-  let memory = memoryOf(run.store.recovered);
+  const run = new Run(await backend.open());
+  let content = recoveredContent(run.store.recovered);
   recoveredOf({ id: 'a', ...run.store.recovered });
-  const found = JSON.stringify(memory);
+  const found = JSON.stringify(content);
   const known = possible.some((each) => JSON.stringify(each) === found);
   check(known, `before seed ${seed}: ${found} was never the state of this store`);
-  const memories = [memory];
+  const contents = [content];
   for (let step = between(random, 0, 20); step > 0; step -= 1) {
-    const write = randomWrite(random, memory);
-    memory = remember(memory, write);
-    memories.push(memory);
+    const write = randomWrite(random, content);
+    content = applyWrite(content, write);
+    contents.push(content);
     run.persist(write);
     if (random() < 0.3) await run.settled();
   }
   const crash = random() < 0.5;
   if (!crash) await run.settled();
   // All acknowledged writes, and any number of the others.
-  const left = memories.slice(run.acknowledged);
+  const left = contents.slice(run.acknowledged);
   await (crash ? run.crash() : run.close());
   return left;
 }

@@ -149,7 +149,7 @@ describe('exit codes', () => {
     ],
     [['add', 'n4'], "missing required argument 'host:port'"],
     [['add', 'n4', 'nowhere'], '"nowhere" is not an address'],
-    [['add', '', '127.0.0.1:1'], 'is no node id'],
+    [['add', '', '127.0.0.1:1'], 'is not a node id'],
     [['remove'], "missing required argument 'id'"],
   ])('2: %j', async (args, message) => {
     const ran = await new Run(args, { folder: temporaryFolder() }).ended;

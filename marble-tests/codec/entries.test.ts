@@ -11,7 +11,12 @@ import {
 } from '../../adapters/codec/entries.js';
 import type { Codec } from '../../adapters/codec/values.js';
 import { byteCodec, DecodeError, valueCodec } from '../../adapters/codec/values.js';
-import { randomOf, nothing, randomWrite, remember } from '../../adapters/testing/storage-model.js';
+import {
+  randomOf,
+  nothing,
+  randomWrite,
+  applyWrite,
+} from '../../adapters/testing/storage-model.js';
 import { clusterOf } from '../../lib/cluster-config.js';
 import type { LogEntries } from '../../lib/entries.js';
 import { emptyEntries, entriesOf } from '../../lib/entries.js';
@@ -46,7 +51,7 @@ describe('entries', () => {
     let memory = nothing;
     for (let step = 0; step < 500; step += 1) {
       const write = randomWrite(chance, memory);
-      memory = remember(memory, write);
+      memory = applyWrite(memory, write);
       if (!write.entries) continue;
       const bytes = packEntries(write.entries, byteCodec);
       expect(unpackEntries(bytes, byteCodec)).toStrictEqual(write.entries);

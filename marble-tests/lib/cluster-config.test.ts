@@ -46,7 +46,7 @@ describe('a configuration is invalid with', () => {
     ['a repeated non-voter', { nonVoters: ['b', 'b'] }, /twice/],
     ['a voter that is also a non-voter', { nonVoters: ['a'] }, /"a" is both/],
     ['a new voter that is also a non-voter', { newVoters: ['b'], nonVoters: ['b'] }, /"b" is both/],
-    ['an invalid id', { voters: [''] }, /"" is no node id/],
+    ['an invalid id', { voters: [''] }, /"" is not a node id/],
   ])('%s', (_, wrong, reason) => {
     expect(validateConfig({ ...clusterOf(['a']), ...wrong })).toMatch(reason);
   });
@@ -72,7 +72,7 @@ describe('a node id', () => {
     ['a circular list', circular, 'an object'],
     ['a megabyte', 'x'.repeat(1 << 20), `"${'x'.repeat(80)}"`],
   ])('%s is invalid', (_, id, shown) => {
-    expect(validateNodeId(id)).toBe(`${shown} is no node id: 1 to 64 characters`);
+    expect(validateNodeId(id)).toBe(`${shown} is not a node id: use 1 to 64 characters`);
   });
 });
 

@@ -21,7 +21,7 @@ const broken = (fields: object): object => ({
 });
 
 describe('a ConfigError has the invalid field and the reason', () => {
-  const noId = 'is no node id: 1 to 64 characters';
+  const noId = 'is not a node id: use 1 to 64 characters';
   const notStart = 'entries: the log must begin where the snapshot ends';
   const unsound = 'entries: indexes, terms and lengths do not match';
   const later = 'currentTerm: must not be lower than the last term of the log';

@@ -613,7 +613,7 @@ describe('a node that ends with an error', () => {
     const same = (state: typeof invalid) => ({ state, result: null });
     expect(() =>
       customReplica({ id: 'a', reducer: same, initialState: invalid, ...parts }),
-    ).toThrow(/^initialState: .*no plain object/);
+    ).toThrow(/^initialState: .*not a plain object/);
     const whole = { id: 'a', reducer, initialState: [] as List, ...parts };
     for (const name of ['reducer', 'initialVoters', 'network', 'store'] as const) {
       const lacking = { ...whole, [name]: undefined as never };

@@ -303,7 +303,7 @@ describe('a change is refused', () => {
   it.each([
     ['no voters', [], 'a cluster needs at least one voter'],
     ['a duplicate id', ['a', 'a'], 'a node id is listed twice'],
-    ['no node ids', [''], '"" is no node id'],
+    ['no node ids', [''], '"" is not a node id'],
     [
       'too many',
       Array.from({ length: maxVoters + 1 }, (_, at) => `n${at}`),

@@ -1,5 +1,5 @@
 /**
- * The machine: a reducer over the log (§2, §5.3), and the end of every request.
+ * The state machine: a reducer over the log (§2, §5.3), and the end of every request.
  *
  * The reducer here appends a number to a list, and its result is the length. Entries are written
  * `entry(1, 2)`: one batch of two commands.
@@ -10,7 +10,7 @@ import { describe, expect, expectTypeOf, it, vi } from 'vitest';
 import type {
   CommandPosition,
   StateMachine,
-  MachineOptions,
+  StateMachineOptions,
 } from '../../adapters/state-machine/state-machine.js';
 import {
   CommandFailed,
@@ -38,7 +38,7 @@ import { origin } from '../../lib/position.js';
 import { marbles } from '../marbles.js';
 
 type List = readonly number[];
-type Options = MachineOptions<List, number, number>;
+type Options = StateMachineOptions<List, number, number>;
 type ListMachine = StateMachine<List, number, number>;
 type ListAction = StateMachineAction<List, List>;
 type ListInput = StateMachineInput<List, List>;
@@ -88,7 +88,7 @@ const campaigns = (currentTerm: number): ListAction => ({
   leaderId: null,
 });
 
-/** A machine, and a core played by hand. */
+/** A state machine, with the test in the role of the core. */
 function playing(options: Partial<Options> = {}): {
   list: ListMachine;
   action$: Subject<ListAction>;
@@ -121,7 +121,7 @@ const bytes = {
   load: (data: Uint8Array): List => [...data],
 };
 
-describe('machine', () => {
+describe('stateMachine', () => {
   const schedulers = { 'at once': {}, 'by turns': { scheduler: turnScheduler } };
   for (const [name, scheduler] of Object.entries(schedulers)) {
     describe(name, () => {
@@ -433,7 +433,7 @@ describe('the end of a proposal', () => {
     expect(await x).toBeInstanceOf(NotApplied);
   });
 
-  it('"outcomes: applied, definitely not appended, unknown" (E11)', async () => {
+  it('the outcome is applied, certainly not applied, or unknown (E11)', async () => {
     const { list, say } = playing();
     const ends = [1, 2, 3, 4].map(async (each) => endOf(list.dispatch(each)));
     say({ type: 'rejected', proposal: 1, reason: 'notLeader', leaderId: 'b' });
@@ -596,7 +596,7 @@ describe('changes of members', () => {
 });
 
 describe('the log', () => {
-  it('"exactly once per run in order; after a restart from the snapshot on" (J9)', () => {
+  it('is applied once and in order, after a restart from the snapshot on (J9)', () => {
     const first = playing({ snapshotEvery: { entries: 3 } });
     first.say(apply(origin, marker(1), entry(1)), apply(at(2, 1), entry(2), config, entry(3)));
     const [taken] = first.inputs;
@@ -907,7 +907,7 @@ describe('reads', () => {
     expect(await read).toBeInstanceOf(NotApplied);
   });
 
-  it('every read ends: "index, or typed refusal" (E4)', async () => {
+  it('every read ends with a state or a typed refusal (E4)', async () => {
     const { list, say } = playing();
     const reads = [endOf(list.read()), endOf(list.read())];
     say({ type: 'readRefused', reads: [1], reason: 'notLeader', leaderId: 'b' });
@@ -963,7 +963,7 @@ describe('state$', () => {
 });
 
 describe('the options', () => {
-  it('"two subscriptions = two nodes with one identity": the second is refused (I9)', () => {
+  it('a second subscription is refused: two nodes would have one id (I9)', () => {
     const list = listMachine();
     const errors: unknown[] = [];
     list.adapter(NEVER).subscribe();

@@ -3,7 +3,7 @@ import { Subject } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import type { Operation } from '../../adapters/storage/log-writer.js';
 import { Run } from '../../adapters/testing/storage-run.js';
-import { nothing, remember } from '../../adapters/testing/storage-model.js';
+import { nothing, applyWrite } from '../../adapters/testing/storage-model.js';
 import { clusterOf } from '../../lib/cluster-config.js';
 import { emptyEntries, entriesOf } from '../../lib/entries.js';
 import { origin } from '../../lib/position.js';
@@ -59,7 +59,7 @@ describe('writes', () => {
     let memory = nothing;
     for (const write of history) {
       run.persist(write);
-      memory = remember(memory, write);
+      memory = applyWrite(memory, write);
       await run.settled();
       expect(await opened(new MemoryBackend(database.dump()))).toEqual(memory);
     }

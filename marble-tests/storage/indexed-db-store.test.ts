@@ -7,8 +7,8 @@ import { afterEach, describe, expect, it, vi } from 'vitest';
 import { byteCodec } from '../../adapters/codec/values.js';
 import { crc32 } from '../../adapters/codec/checksum.js';
 import { indexedDbStore } from '../../adapters/storage/indexed-db-store.js';
-import type { Memory, Write } from '../../adapters/testing/storage-model.js';
-import { memoryOf, nothing, remember } from '../../adapters/testing/storage-model.js';
+import type { StoreContent, Write } from '../../adapters/testing/storage-model.js';
+import { recoveredContent, nothing, applyWrite } from '../../adapters/testing/storage-model.js';
 import { storageAcceptance } from '../../adapters/testing/storage-acceptance.js';
 import { Run } from '../../adapters/testing/storage-run.js';
 import { emptyEntries, entriesOf } from '../../lib/entries.js';
@@ -52,7 +52,7 @@ const append = (index: number, ...bytes: number[]): Write => ({
 
 /** Two records, and a term. */
 const history = [term(1), append(0), append(1, 7)];
-const whole = history.reduce(remember, nothing);
+const whole = history.reduce(applyWrite, nothing);
 
 async function written(database: string, writes: readonly Write[] = history): Promise<string> {
   const run = new Run(await openAt(database));
@@ -61,10 +61,10 @@ async function written(database: string, writes: readonly Write[] = history): Pr
   return database;
 }
 
-async function opened(database: string): Promise<Memory> {
+async function opened(database: string): Promise<StoreContent> {
   const store = await openAt(database);
   await store.close();
-  return memoryOf(store.recovered);
+  return recoveredContent(store.recovered);
 }
 
 async function changed(
@@ -217,10 +217,10 @@ describe('records', () => {
     const many = [term(1), append(0)];
     for (let index = 1; index < 300; index += 1) many.push(append(index, index & 255));
     const database = await written(newDatabase(), many);
-    expect(await opened(database)).toEqual(many.reduce(remember, nothing));
+    expect(await opened(database)).toEqual(many.reduce(applyWrite, nothing));
     const cut = { entries: emptyEntries(origin) };
     await written(database, [cut]);
-    expect(await opened(database)).toEqual([...many, cut].reduce(remember, nothing));
+    expect(await opened(database)).toEqual([...many, cut].reduce(applyWrite, nothing));
   });
 });
 

@@ -6,8 +6,8 @@ import { openStore } from '../../adapters/storage/durable-store.js';
 import type { Operation } from '../../adapters/storage/log-writer.js';
 import { StoreError } from '../../adapters/storage/store.js';
 import { Run } from '../../adapters/testing/storage-run.js';
-import type { Bytes, Memory, Write } from '../../adapters/testing/storage-model.js';
-import { memoryOf, nothing, remember } from '../../adapters/testing/storage-model.js';
+import type { Bytes, StoreContent, Write } from '../../adapters/testing/storage-model.js';
+import { recoveredContent, nothing, applyWrite } from '../../adapters/testing/storage-model.js';
 import { clusterOf } from '../../lib/cluster-config.js';
 import { emptyEntries, entriesOf } from '../../lib/entries.js';
 
@@ -104,7 +104,7 @@ export const history: readonly Write[] = [
     ]),
   },
 ];
-export const whole = history.reduce(remember, nothing);
+export const whole = history.reduce(applyWrite, nothing);
 
 /** `history` in format version 1, as keys and values. Do not change it. */
 export const golden: readonly (readonly [string, string])[] = [
@@ -136,8 +136,8 @@ export async function written(
 }
 
 /** The recovered state. */
-export async function opened(backend: MemoryBackend): Promise<Memory> {
+export async function opened(backend: MemoryBackend): Promise<StoreContent> {
   const store = await openAt(backend);
   await store.close();
-  return memoryOf(store.recovered);
+  return recoveredContent(store.recovered);
 }

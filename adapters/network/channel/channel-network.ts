@@ -25,8 +25,8 @@ export type { Channel, ChannelNetworkOptions, PeerChannel } from './options.js';
 
 /**
  * The network adapter of one node. Faults of peers and lost messages are reported to `onEvent`, and
- * never error the stream. An error of `channels` or of `onEvent`, a command that can't be encoded
- * and an entry that is larger than a frame (`EntryTooLarge`) do. All listeners are removed when the
+ * never error the stream. It errors if `channels` errors, `onEvent` throws, a command can't be
+ * encoded, or an entry is larger than a frame (`EntryTooLarge`). All listeners are removed when the
  * actions complete or it is unsubscribed. Throws a RangeError for an option out of range.
  *
  *     actions          -m-----i------|      m: sendMessage, i: installSnapshot

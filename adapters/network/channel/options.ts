@@ -30,14 +30,14 @@ export interface ChannelNetworkOptions<C, S> {
   readonly id: NodeId;
   /**
    * The channels to the other nodes: `broadcastChannel(name)`, `portsTo({ b, c })`, or several
-   * merged. A newer channel replaces an older one to the same peer. A channel to one peer is
-   * preferred to one to all nodes. Its error is the network's.
+   * merged. A newer channel replaces an older one to the same peer. A direct channel is preferred
+   * over a broadcast channel. If this stream errors, the network errors.
    */
   readonly channels: Observable<PeerChannel>;
   /**
    * The voters that the cluster started with, if this node knows them: see `initialVotersOf`.
-   * Frames of peers with others are refused, even if the cluster has the same name. Default: not
-   * checked.
+   * Frames of peers with other initial voters are refused, even if the cluster has the same name.
+   * Default: not checked.
    */
   readonly initialVoters?: readonly NodeId[] | undefined;
   readonly commands: Codec<C>;
@@ -47,7 +47,7 @@ export interface ChannelNetworkOptions<C, S> {
   /** The largest message that is sent or received, in bytes. Default 16 MiB. */
   readonly maxFrameBytes?: number;
   /**
-   * The most bytes that one peer has not answered. Further messages are dropped. Default 32 MiB.
+   * The limit for unacknowledged bytes per peer. Further messages are dropped. Default 32 MiB.
    */
   readonly maxBufferedBytes?: number;
   /** The same limit in frames. Default 1,024. */

@@ -52,7 +52,7 @@ export class ChannelSender {
     if (shared.length > 0) this.postMessage(shared, bytes, isSharedAsking);
   }
 
-  /** Posts whatever the window. Without a channel to the peer, the content is lost. */
+  /** Posts even if the window is full. Without a channel to the peer, the content is lost. */
   postTo(to: NodeId, content: Content): void {
     const channel = this.channelTo(to);
     if (channel !== null) this.post(channel, [to], content);

@@ -147,7 +147,7 @@ function withCommas(number: number): string {
 }
 
 function describeViolation(violation: Violation, run: SimulationOptions): string {
-  const { rule, reproduction: again, history, decisions, diagram } = violation;
+  const { rule, reproduction, history, decisions, diagram } = violation;
   const { seed, nodes = 3, steps, faults = faultKinds } = run;
   const command = [`rxraft simulate --seed ${seed} --nodes ${nodes}`];
   if (steps !== undefined) command.push(`--steps ${steps}`);
@@ -156,7 +156,7 @@ function describeViolation(violation: Violation, run: SimulationOptions): string
   return [
     `VIOLATION, seed ${seed}: ${rule}`,
     `to reproduce: ${command.join(' ')}`,
-    `The shortest history found has ${again.steps} steps with faults, ${decisions.length} faults ` +
+    `The shortest history found has ${reproduction.steps} steps with faults, ${decisions.length} faults ` +
       `and requests, and ${history.length} events. Its end:`,
     ...['', diagram, '', ''],
   ].join('\n');

@@ -57,14 +57,15 @@ export function checked(json: unknown): Operation {
   const operation = parsed.output;
   const { op, outcome, call } = operation;
   const writes = op === 'put' || op === 'cas';
-  if (writes && typeof operation.value !== 'string') throw new Error(`value: a ${op} has one`);
-  if (op === 'cas' && operation.expected === undefined) throw new Error('expected: a cas has one');
+  if (writes && typeof operation.value !== 'string') throw new Error(`value: a ${op} needs one`);
+  if (op === 'cas' && operation.expected === undefined)
+    throw new Error('expected: a cas needs one');
   if (op === 'get' && outcome === 'ok' && operation.result === undefined) {
-    throw new Error('result: a get that is ok has one');
+    throw new Error('result: a successful get needs one');
   }
   if (outcome === 'unknown') return operation;
   if (typeof operation.return !== 'number' || operation.return < call) {
-    throw new Error('return: it is known, and not before the call');
+    throw new Error('return: a known outcome needs a time that is not before the call');
   }
   return operation;
 }

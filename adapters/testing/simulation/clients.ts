@@ -56,7 +56,9 @@ export class Clients<State, Command> {
     this.attempt(node, isRead ? null : this.nextCommand(random), random, 4);
   }
 
-  /** Of two leaders, reads mostly go to the older one and writes to the newer: stale reads show. */
+  /**
+   * With two leaders, mostly reads from the older and writes to the newer, to expose stale reads.
+   */
   private target(isRead: boolean, random: Random): string | null {
     if (random.chance(0.1)) return random.pick([...this.members.keys()]) ?? null;
     const leaders = this.world.checker.leaders.map(({ id }) => id);

@@ -15,7 +15,7 @@ export const faultKinds = [
   ...(['slow-disk', 'stalled-disk', 'torn-write', 'lost-disk'] as const),
   // Messages that no node has sent: of a term that is far ahead, and late requests to take over.
   ...(['far-term'] as const),
-  // Not faults, but they reveal some.
+  // Normal operations that often expose bugs.
   ...(['membership', 'transfer', 'snapshot', 'burst'] as const),
 ] as const;
 

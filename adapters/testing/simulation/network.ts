@@ -37,7 +37,7 @@ export class SimulatedNetwork {
   messages = 0;
   /** Links that lose everything, as `from>to`. */
   readonly cut = new Set<string>();
-  /** Of running nodes only. */
+  /** Only running nodes have an inbox. */
   private readonly inboxes = new Map<string, Inbox>();
   /** By sender and receiver. */
   private readonly links = new Map<string, Map<string, Link>>();

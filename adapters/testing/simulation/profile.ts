@@ -23,7 +23,7 @@ export interface Profile {
   /** Whether nodes batch the inputs of a turn, instead of handling each at once. */
   readonly batchesTurns: boolean;
   readonly announceCommits: boolean;
-  /** Of the nodes, in turn. */
+  /** The priorities of the nodes, assigned round-robin. */
   readonly priorities: readonly number[];
   /** Whether a request to the first node creates the cluster, instead of `initialVoters`. */
   readonly createsCluster: boolean;

@@ -42,7 +42,7 @@ export class RareFaults<State, Command> {
     });
   }
 
-  /** One at a time, because a majority must keep its data. */
+  /** Loses one disk at a time, because a majority must keep its data. */
   private scheduleLostDisks(random: Random, count: number): void {
     const { time, profile, decisions, checker } = this.world;
     if (count === 0 || decisions.faultsEnded) return;
@@ -58,7 +58,7 @@ export class RareFaults<State, Command> {
     });
   }
 
-  /** Also while a node does not have all its entries again. */
+  /** True from the loss of a disk until its node has all entries again. */
   private hasLostDisk(): boolean {
     const { checker } = this.world;
     return [...this.members.values()].some(
@@ -94,7 +94,7 @@ export class RareFaults<State, Command> {
     retry();
   }
 
-  /** As soon as the node has a part of its log again. Few random timeouts hit that moment. */
+  /** Times out as soon as the node has a part of its log again. Random timeouts rarely do. */
   private timeOutWhileBehind(member: SimulatedMember<State, Command>): void {
     const { time, profile, checker, decisions } = this.world;
     if (decisions.faultsEnded) return;

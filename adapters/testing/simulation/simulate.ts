@@ -23,7 +23,7 @@ export interface SimulationOptions<
   readonly steps?: number;
   /** Faults to inject. Default: all. */
   readonly faults?: readonly FaultKind[];
-  /** Names of faults and requests to leave out: see `Violation.again`. */
+  /** Names of faults and requests to leave out: see `Violation.reproduction`. */
   readonly without?: readonly string[];
   /** Replaces `raft`, or wraps it with operators of your own. */
   readonly core?: Core;
@@ -78,9 +78,9 @@ export async function simulate<State = Registers, Command = Put, Result = number
   if (!(result instanceof Violation)) return result;
   const recorded = await runOnce(plan);
   if (!(recorded instanceof Violation)) {
-    const { rule, reproduction: again, history, decisions, digest } = result;
+    const { rule, reproduction, history, decisions, digest } = result;
     const text = `${rule}: not in a second run, so the run depends on more than its seed`;
-    throw new Violation(text, again, history, decisions, digest);
+    throw new Violation(text, reproduction, history, decisions, digest);
   }
   const run = (change: Change) => runOnce({ ...plan, ...change });
   throw await shorten(recorded, options.shrinkRuns ?? 200, run);
@@ -127,10 +127,10 @@ async function runOnce<State, Command, Result>(
   const { seed, nodes, without } = plan;
   const digest = history.digest.text;
   if (violation !== null) {
-    const again = { seed, nodes, steps: Math.min(stepsTaken, plan.steps), without };
+    const reproduction = { seed, nodes, steps: Math.min(stepsTaken, plan.steps), without };
     const { lines } = history;
     const end = lines.findIndex((line) => line.mark === '!') + 1;
-    return new Violation(violation, again, lines.slice(0, end), decisions.taken, digest);
+    return new Violation(violation, reproduction, lines.slice(0, end), decisions.taken, digest);
   }
   const { reads, ...outcomes } = operations.counts;
   return {

@@ -1,8 +1,8 @@
 /** A broken invariant: how to reproduce it, and its history as a diagram. */
 import type { HistoryLine } from './history.js';
 
-/** Options that reproduce a run: `simulate({ …options, ...violation.again })`. */
-export interface Again {
+/** Options that reproduce a run: `simulate({ …options, ...violation.reproduction })`. */
+export interface Reproduction {
   readonly seed: number;
   readonly nodes: number;
   readonly steps: number;
@@ -17,10 +17,10 @@ export class Violation extends Error {
   constructor(
     /** Begins with the invariant in parentheses: `(1)` to `(10)`, `(L)` for liveness, and so on. */
     readonly rule: string,
-    readonly reproduction: Again,
+    readonly reproduction: Reproduction,
     /** All events in order. The last one is the violation. */
     readonly history: readonly HistoryLine[],
-    /** Names of the faults and requests that led to it, in order: see `Again.without`. */
+    /** Names of the faults and requests that led to it, in order: see `Reproduction.without`. */
     readonly decisions: readonly string[],
     readonly digest: string,
   ) {

@@ -1,4 +1,4 @@
-/** What is on disk: the policy of writes, and the stores. */
+/** Bugs in the order of writes, and in the stores. */
 import type { Mutant } from '../mutant.js';
 
 export const disks: readonly Mutant[] = [

@@ -1,4 +1,4 @@
-/** What comes from others: messages, bytes, connections. */
+/** Bugs in the validation of messages, bytes and connections. */
 import type { Mutant } from '../mutant.js';
 
 export const edges: readonly Mutant[] = [
@@ -43,7 +43,7 @@ export const edges: readonly Mutant[] = [
     name: 'entries out of order are accepted',
     failure: 'B22',
     file: 'lib/replication.ts',
-    before: '    areSound(entries) &&\n',
+    before: '    areWellFormed(entries) &&\n',
     after: '',
     test: {
       file: 'lib/replication.test.ts',

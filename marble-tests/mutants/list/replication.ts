@@ -20,8 +20,8 @@ export const replication: readonly Mutant[] = [
     name: 'truncation keeps all indexes of written entries',
     failure: 'S2, S3',
     file: 'lib/replication.ts',
-    before: '    state.log.cutAfter(keep);\n    lowerMarks(state, keep);',
-    after: '    state.log.cutAfter(keep);\n    if (keep < 0) lowerMarks(state, keep);',
+    before: '    state.log.cutAfter(keep);\n    lowerWrittenIndexes(state, keep);',
+    after: '    state.log.cutAfter(keep);\n    if (keep < 0) lowerWrittenIndexes(state, keep);',
   },
   {
     name: 'truncation keeps the durable index',

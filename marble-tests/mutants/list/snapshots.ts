@@ -104,8 +104,8 @@ export const snapshots: readonly Mutant[] = [
     name: 'peers behind a compaction are not probed',
     failure: 'B15, C7',
     file: 'lib/compaction.ts',
-    before: '  probeOvertaken(state);\n',
-    after: '  if (index < 0) probeOvertaken(state);\n',
+    before: '  probeLaggingPeers(state);\n',
+    after: '  if (index < 0) probeLaggingPeers(state);\n',
     test: {
       file: 'lib/compaction.test.ts',
       title: 'B15: checks the log of followers whose next entries it has just compacted (§7)',

@@ -9,8 +9,8 @@ import type { DiskStoreOptions } from '../../../adapters/storage/disk/disk-store
 import { diskStore } from '../../../adapters/storage/disk/disk-store.js';
 import type { StoreError } from '../../../adapters/storage/store.js';
 import { Run } from '../../../adapters/testing/storage-run.js';
-import type { Bytes, Memory, Write } from '../../../adapters/testing/storage-model.js';
-import { memoryOf, nothing, remember } from '../../../adapters/testing/storage-model.js';
+import type { Bytes, StoreContent, Write } from '../../../adapters/testing/storage-model.js';
+import { recoveredContent, nothing, applyWrite } from '../../../adapters/testing/storage-model.js';
 import { clusterOf } from '../../../lib/cluster-config.js';
 import { emptyEntries, entriesOf } from '../../../lib/entries.js';
 import { origin } from '../../../lib/position.js';
@@ -78,8 +78,8 @@ export const history: Write[] = [
 ];
 
 /** The content before the first write, and after each. */
-export const memories: readonly Memory[] = history.reduce(
-  (all, write) => [...all, remember(all.at(-1) ?? nothing, write)],
+export const memories: readonly StoreContent[] = history.reduce(
+  (all, write) => [...all, applyWrite(all.at(-1) ?? nothing, write)],
   [nothing],
 );
 export const whole = memories.at(-1) ?? nothing;
@@ -100,11 +100,11 @@ export async function written(
 }
 
 /** The recovered content, or the StoreError. */
-export async function opened(folder: string): Promise<StoreError | Memory> {
+export async function opened(folder: string): Promise<StoreError | StoreContent> {
   try {
     const store = await openAt(folder);
     await store.close();
-    return memoryOf(store.recovered);
+    return recoveredContent(store.recovered);
   } catch (error) {
     expect(error).toMatchObject({ name: 'StoreError' });
     return error as StoreError;

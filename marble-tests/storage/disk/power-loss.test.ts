@@ -2,7 +2,7 @@
 import { tap } from 'rxjs';
 import { expect, it } from 'vitest';
 import { Run } from '../../../adapters/testing/storage-run.js';
-import { randomOf, memoryOf, remember } from '../../../adapters/testing/storage-model.js';
+import { randomOf, recoveredContent, applyWrite } from '../../../adapters/testing/storage-model.js';
 import type { Write } from '../../../adapters/testing/storage-model.js';
 import { entriesOf } from '../../../lib/entries.js';
 import { command, history, memories, newFolder, openAt, step } from './history.js';
@@ -58,7 +58,7 @@ it.each([
         const store = await openAt(folder).catch((error: unknown) => {
           throw new Error(title, { cause: error });
         });
-        const memory = memoryOf(store.recovered);
+        const memory = recoveredContent(store.recovered);
         expect(possible, title).toContain(JSON.stringify(memory));
         states += 1;
         if (at < 2) {
@@ -77,7 +77,7 @@ it.each([
         await run.close();
         const again = await openAt(folder);
         await again.close();
-        expect(memoryOf(again.recovered), title).toEqual(remember(memory, write));
+        expect(recoveredContent(again.recovered), title).toEqual(applyWrite(memory, write));
       }
     }
     expect(states).toBeGreaterThan(100 / step);

@@ -105,7 +105,7 @@ export class MessageChecker {
     this.checkLostEntries(id, this.candidacies.get(`${candidate}/${term}`) ?? origin);
   }
 
-  /** A node votes for a log, also its own, only if that has all that it may have acknowledged. */
+  /** A node may vote, even for itself, only for a log with all entries of its lost disk. */
   private checkLostEntries(id: string, last: LogPosition): void {
     const hasThem = comparePositions(last, this.lostPositions.get(id) ?? origin) >= 0;
     this.hold(hasThem, `(G11) ${id} supports a log without the entries of its lost disk`);
@@ -128,7 +128,7 @@ export class MessageChecker {
 
   /** "The prior leader fully updates the target server's log to match its own" (thesis §3.10). */
   private onTimeoutNow({ id, role, log, appliedIndex }: NodeView): void {
-    this.hold(role === 'leader', `(11) ${id} transfers a leadership that it has not`);
+    this.hold(role === 'leader', `(11) ${id} transfers the leadership without being the leader`);
     const isLeaving = !isVoter(log.latestConfig ?? noCluster, id);
     const isReady = isLeaving || appliedIndex === log.lastIndex;
     this.hold(isReady, `(11) ${id} transfers its leadership while requests are pending`);

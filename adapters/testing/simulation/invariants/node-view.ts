@@ -80,7 +80,7 @@ export class NodeView {
 
   constructor(readonly id: string) {}
 
-  /** Another disk is empty, except for the term. */
+  /** Replaces the disk by one that has only the term. */
   replaceDisk(currentTerm: number): void {
     this.disk = new DiskView();
     this.disk.currentTerm = currentTerm;

@@ -6,7 +6,7 @@
  */
 import type { LogPosition } from '../../../../lib/index.js';
 import type { CommandPosition } from '../../../state-machine/state-machine.js';
-import { checkEqual } from '../../check.js';
+import { same } from '../../check.js';
 
 /** A command in the log, with the operation that wrote it. */
 export interface TaggedCommand<Command> {
@@ -160,12 +160,5 @@ export class OperationHistory {
 }
 
 function isResult(applied: Applied | undefined, result: unknown): boolean {
-  if (applied === undefined) return false;
-  if (Object.is(applied.result, result)) return true;
-  try {
-    checkEqual(applied.result, result, '');
-    return true;
-  } catch {
-    return false;
-  }
+  return applied !== undefined && same(applied.result, result);
 }
