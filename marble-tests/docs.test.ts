@@ -153,11 +153,15 @@ const known = new Map<string, Names>();
 function namesOf(file: string): Names {
   const before = known.get(file);
   if (before !== undefined) return before;
+  const source = ts.createSourceFile(file, read(file), {
+    languageVersion: ts.ScriptTarget.Latest,
+    jsDocParsingMode: ts.JSDocParsingMode.ParseNone,
+  });
   const texts = new Set<string>();
   const declared = new Set<string>();
   const visit = (node: ts.Node): void => {
     if (ts.isStringLiteralLike(node)) texts.add(node.text);
-    if (ts.isTemplateExpression(node)) texts.add(node.getText().slice(1, -1));
+    if (ts.isTemplateExpression(node)) texts.add(node.getText(source).slice(1, -1));
     if (ts.isConstructorDeclaration(node)) declared.add('constructor');
     const isNamed =
       ts.isFunctionDeclaration(node) ||
@@ -166,10 +170,10 @@ function namesOf(file: string): Names {
       ts.isPropertyDeclaration(node) ||
       ts.isVariableDeclaration(node) ||
       ts.isClassDeclaration(node);
-    if (isNamed && node.name !== undefined) declared.add(node.name.getText());
+    if (isNamed && node.name !== undefined) declared.add(node.name.getText(source));
     ts.forEachChild(node, visit);
   };
-  visit(ts.createSourceFile(file, read(file), ts.ScriptTarget.Latest, true));
+  visit(source);
   const names = { texts, declared };
   known.set(file, names);
   return names;

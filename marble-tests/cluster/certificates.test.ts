@@ -82,8 +82,10 @@ it('the commands of the manual start a cluster in which each client has its righ
     .map((_, at) => readFileSync(join(folder, `audit-${at}`), 'utf8'))
     .join('');
   const lines = audit.trim().split('\n');
-  const audit = lines.map((line) => JSON.parse(line) as Record<'who' | 'what' | 'outcome', string>);
-  expect(audit.map(({ who, what, outcome }) => `${who}: ${what}: ${outcome}`).sort()).toEqual([
+  const records = lines.map(
+    (line) => JSON.parse(line) as Record<'who' | 'what' | 'outcome', string>,
+  );
+  expect(records.map(({ who, what, outcome }) => `${who}: ${what}: ${outcome}`).sort()).toEqual([
     'backup: put shop/1: forbidden',
     'operator: backup: begun',
     'operator: put shop/1: conflict',

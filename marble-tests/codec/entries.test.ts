@@ -132,7 +132,7 @@ describe('entries', () => {
         try {
           packEntries(unpackEntries(mutated, byteCodec), byteCodec);
         } catch (error) {
-          expect(error).toBeInstanceOf(DecodeError);
+          if (!(error instanceof DecodeError)) throw error;
           refused += 1;
         }
       }

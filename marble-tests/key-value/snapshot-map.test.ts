@@ -82,21 +82,19 @@ describe('a snapshot of the map', () => {
     for (let left = count; left > 0; left -= 1) iterator.next();
     return iterator;
   };
-  it.each<[string, (store: SnapshotMap) => unknown]>([
-    ['dropped before it began', (store) => typeof snapshotPieces(store)],
-    ['ended early', (store) => steps(store.freeze().drain(), 1).return?.()],
-    ['taken to its last part', (store) => steps(store.freeze().drain(), shardCount - 1)],
-  ])('that was %s keeps no old value in memory', async (_, take) => {
+  it('keeps no old value in memory when it is dropped, ended early, or nearly read', async () => {
     const store = new SnapshotMap();
     const fill = () => {
       for (let key = 0; key < 50; key += 1) store.set(bytes(`${key}`), new Uint8Array(mebibyte));
     };
     fill();
     const before = await memoryInUse();
-    const held = take(store);
+    snapshotPieces(store);
+    const held = [1, shardCount - 1].map((count) => steps(store.freeze().drain(), count));
+    held[0]?.return?.();
     fill();
     expect(await memoryInUse()).toBeLessThan(before + 10);
-    expect(held).toBeDefined();
+    expect(held).toHaveLength(2);
   });
 });
 

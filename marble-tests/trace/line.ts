@@ -99,9 +99,15 @@ export type Message = v.InferOutput<typeof message>;
 export type Line = v.InferOutput<typeof lineSchema>;
 export type LineOf<E extends Line['event']> = Extract<Line, { event: E }>;
 
+/** `variant` tries one option after the other, which is slower. */
+const schemas = new Map<unknown, v.GenericSchema<unknown, Line>>(
+  lineSchema.options.map((schema) => [schema.entries.event.literal, schema]),
+);
+
 /** Throws an Error that names the invalid field. */
 export function parseLine(text: string): Line {
-  const result = v.safeParse(lineSchema, JSON.parse(text));
+  const json = JSON.parse(text) as { readonly event?: unknown } | null;
+  const result = v.safeParse(schemas.get(json?.event) ?? lineSchema, json);
   if (result.success) return result.output;
   const [issue] = result.issues;
   throw new Error(`${v.getDotPath(issue) ?? 'the line'}: ${issue.message}`);

@@ -31,19 +31,15 @@ async function recordings(
   return [...texts.values()];
 }
 
-it.each([0, 0.3, 0.7])('do the same, also without the first %d of the file', async (missing) => {
-  let actions = 0;
-  for (let seed = 1; seed <= 20; seed += 1) {
-    for (const text of await recordings(seed)) {
-      for (const turn of replay([text.slice(text.length * missing)])) {
-        const { node, at, recorded, error, isDifferent } = turn;
-        const where = `seed ${seed}, node ${node.id}, ${at}: ${JSON.stringify(recorded)}`;
-        expect([error, isDifferent], where).toEqual([null, false]);
-        actions += turn.actions.length;
-      }
-    }
+it('do the same, also without the first part of the file', async () => {
+  const texts: string[] = [];
+  for (let seed = 1; seed <= 20; seed += 1) texts.push(...(await recordings(seed)));
+  for (const missing of [0, 0.3, 0.7]) {
+    const turns = texts.flatMap((text) => [...replay([text.slice(text.length * missing)])]);
+    const wrong = turns.find(({ error, isDifferent }) => error !== null || isDifferent);
+    expect(wrong, `without ${missing}`).toBeUndefined();
+    expect(turns.flatMap(({ actions }) => actions).length).toBeGreaterThan(2000);
   }
-  expect(actions).toBeGreaterThan(2000);
 });
 
 it('give a trace that follows the rules of the paper', async () => {

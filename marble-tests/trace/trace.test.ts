@@ -74,14 +74,10 @@ describe.each(ways)('the trace of a cluster, %s', (_, options) => {
     cluster.isolate();
     cluster.run(4000);
     accepted(cluster);
-    const cuts = cluster.lines.map(parseLine).filter((line, at, lines) => {
-      const before = lines
-        .slice(0, at)
-        .filter((each) => each.node === line.node)
-        .at(-1);
-      return line.event === 'append' && line.entries.after.index < (before?.last.index ?? 0);
-    });
-    expect(cuts.map((line) => line.node)).toContain(old);
+    const lines = cluster.lines.map(parseLine).filter(({ node }) => node === old);
+    const isCut = (line: Line, at: number): boolean =>
+      line.event === 'append' && line.entries.after.index < (lines[at - 1]?.last.index ?? 0);
+    expect(lines.some(isCut)).toBe(true);
     expect(cluster.applied(old)).toEqual(cluster.applied(next));
   });
 
@@ -126,8 +122,9 @@ describe.each(ways)('the trace of a cluster, %s', (_, options) => {
     cluster.crash(away);
     const commits = (): Line[] =>
       cluster.lines
+        .filter((line) => line.includes('"event":"commit"'))
         .map(parseLine)
-        .filter(({ event, node }) => event === 'commit' && node === leader);
+        .filter(({ node }) => node === leader);
     const before = commits().length;
     cluster.propose(leader);
     while (commits().length === before) cluster.run(1);

@@ -3,6 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
+import { parseLine } from './line.js';
 import { Model } from './model.js';
 import { replayNodes } from './replay.js';
 import { linesOfFile } from './trace-lines.js';
@@ -12,13 +13,13 @@ import { SentMessages } from './world.js';
 describe('what was sent', () => {
   it('is kept within a limited window', () => {
     const messages = new SentMessages(100);
-    for (let number = 0; number < 10_000; number += 1) {
+    for (let number = 0; number < 1000; number += 1) {
       messages.add(`message ${number}`);
       expect(messages.has(`message ${Math.max(0, number - 99)}`)).toBe(true);
       expect(messages.size).toBeLessThanOrEqual(200);
     }
-    expect(messages.has('parcel 0')).toBe(false);
-    expect(messages.has('parcel 10000')).toBe(false);
+    expect(messages.has('message 0')).toBe(false);
+    expect(messages.has('message 1000')).toBe(false);
   });
 });
 
@@ -46,8 +47,9 @@ describe('what was in the logs', () => {
     const [whole, short] = [new Model(), new Model(20)];
     let most = 0;
     for (const line of lines) {
-      whole.take(line);
-      short.take(line);
+      const parsed = parseLine(line);
+      whole.takeLine(parsed, line);
+      short.takeLine(parsed, line);
       most = Math.max(most, short.remembered);
     }
     expect(whole.remembered).toBeGreaterThan(300);

@@ -1,4 +1,5 @@
 /** Damaged files give everything that was acknowledged, or a refusal (failures C10, G1, G2). */
+import { truncateSync, writeFileSync } from 'node:fs';
 import { mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
@@ -81,7 +82,9 @@ describe('the log', () => {
       const path = join(folder, name);
       const bytes = await readFile(path);
       for (const [where, bad] of damage(bytes)) {
-        await writeFile(path, bad);
+        // In place: ext4 flushes a file that is emptied and written again.
+        writeFileSync(path, bad, { flag: 'r+' });
+        truncateSync(path, bad.length);
         const result = await recovered(folder);
         if (result instanceof StoreError) {
           expect(result.message, `${name}, ${where}`).toMatch(
