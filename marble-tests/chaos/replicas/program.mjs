@@ -57,15 +57,15 @@ const parts = partsWith(alarm);
 
 const contacts = values.join?.split(',') ?? [];
 const peers = Object.fromEntries(values.peers?.split(',').map((each) => each.split('=')) ?? []);
-const initialVoters = { ...peers, [id]: listen };
+const initialNodes = { ...peers, [id]: listen };
 /** The ids of the contacts are not known yet. */
 const others = contacts
-  .filter((address) => !Object.values(initialVoters).includes(address))
+  .filter((address) => !Object.values(initialNodes).includes(address))
   .map((address, at) => [`contact-${at}`, address]);
 const book = new AddressBook(`${data}.nodes`, listen);
 
 function known() {
-  return { ...book.nodes, ...keys.state.nodes, ...initialVoters };
+  return { ...book.nodes, ...keys.state.nodes, ...initialNodes };
 }
 
 function inquire() {
@@ -74,7 +74,7 @@ function inquire() {
 
 const node = replica({
   ...{ id, folder: data, ...versionsWith(alarm, Number(process.env.REDUCER ?? 1)) },
-  nodes: { ...Object.fromEntries(others), ...initialVoters },
+  nodes: { ...Object.fromEntries(others), ...initialNodes },
   ...(contacts.length > 0 && { initialVoters: [] }),
   addressOf: (peer) => keys.state.nodes[peer] ?? book.addressOf(peer),
   snapshotEvery: { entries: Number(values['snapshot-every']) },
