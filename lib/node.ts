@@ -10,7 +10,7 @@ import { onSnapshotReceived, onSnapshotSent, onSnapshotTaken } from './compactio
 import type { RaftConfig } from './config.js';
 import { priorityOf } from './config.js';
 import {
-  approachTerm,
+  raiseTermToLimit,
   isDisruptive,
   onMinimumElapsed,
   onPreVoteCall,
@@ -151,7 +151,7 @@ export class Node<C = unknown, S = unknown> {
 
   /**
    * The status of a proposal. Terms never decrease along the log, so a committed entry of a later
-   * term in front of a position rules the proposal out.
+   * term before a position rules the proposal out.
    */
   commitStatus(position: LogPosition): CommitStatus {
     const { log, commitIndex } = this.state;
@@ -258,12 +258,12 @@ export class Node<C = unknown, S = unknown> {
 
   private receiveRare(message: RareMessage): void {
     const { state } = this;
-    // These have no effect on the term.
-    const isHarmless =
+    // These messages never raise the term of this node.
+    const keepsTerm =
       message.type === 'preVoteCall' ||
       (message.type === 'requestVoteCall' && isDisruptive(state, message));
     const isReply = message.type === 'requestVoteReply' || message.type === 'preVoteReply';
-    const term = isHarmless ? 0 : message.term;
+    const term = keepsTerm ? 0 : message.term;
     if (!this.accepts(message.from, term, hasSafeNumbers(message), isReply)) return;
     state.answerDue = true;
     switch (message.type) {
@@ -294,7 +294,7 @@ export class Node<C = unknown, S = unknown> {
     else if (!isSafe) state.drop(from, 'invalid');
     else if (term <= state.termLimit) return true;
     else if (isReply && state.peer(from) === undefined) state.drop(from, 'notMember');
-    else approachTerm(state, from);
+    else raiseTermToLimit(state, from);
     return false;
   }
 

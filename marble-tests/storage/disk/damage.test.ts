@@ -1,4 +1,5 @@
 /** Damaged files give everything that was acknowledged, or a refusal (failures C10, G1, G2). */
+import { truncateSync, writeFileSync } from 'node:fs';
 import { mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
@@ -6,7 +7,7 @@ import { readAcknowledged } from '../../../adapters/storage/disk/acknowledged.js
 import { RecordBuilder } from '../../../adapters/storage/disk/log-record.js';
 import { recoverLog } from '../../../adapters/storage/disk/log-recovery.js';
 import { StoreError } from '../../../adapters/storage/store.js';
-import { Run } from '../../../adapters/testing/storage-acceptance.js';
+import { Run } from '../../../adapters/testing/storage-run.js';
 import { emptyEntries, entriesOf } from '../../../lib/entries.js';
 import { origin } from '../../../lib/position.js';
 import { history, newFolder, openAt, optionsAt, step, written } from './history.js';
@@ -81,7 +82,9 @@ describe('the log', () => {
       const path = join(folder, name);
       const bytes = await readFile(path);
       for (const [where, bad] of damage(bytes)) {
-        await writeFile(path, bad);
+        // In place: ext4 flushes a file that is emptied and written again.
+        writeFileSync(path, bad, { flag: 'r+' });
+        truncateSync(path, bad.length);
         const result = await recovered(folder);
         if (result instanceof StoreError) {
           expect(result.message, `${name}, ${where}`).toMatch(
