@@ -2,7 +2,7 @@
 import { defer, fromEvent, lastValueFrom, merge, repeat, takeUntil, tap } from 'rxjs';
 import type { NodeId } from '../../lib/position.js';
 import type { DialTls } from '../network/websocket/options.js';
-import { askStatus } from '../server/join.js';
+import { askStatus } from '../server/start/join.js';
 import type { NodeStatus } from '../key-value/protocol.js';
 import { paintFor, stripControlChars, table } from '../server/text.js';
 import { newestOf, verdictOf } from '../server/monitoring/verdict.js';

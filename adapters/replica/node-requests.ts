@@ -18,7 +18,7 @@ import { MembershipChanger } from './membership.js';
 import type { StatusTracker } from './node-status.js';
 import type { MembershipChange, NodeAnswer, NodeRequest, NodeStatus } from './protocol.js';
 import { nodeProtocol } from './protocol.js';
-import type { Snapshots } from './snapshots.js';
+import type { Snapshots } from './state/snapshots.js';
 
 interface NodeParts {
   readonly tracker: StatusTracker;

@@ -48,7 +48,7 @@ export type NodeRequest =
   | { readonly type: 'backup' }
   /** This voter is to lead; null: any other one (thesis §3.10). */
   | { readonly type: 'transfer'; readonly to: NodeId | null }
-  /** Another node starts, and has not taken part yet: see `server/disk-check.ts`. */
+  /** Another node starts, and has not taken part yet: see `server/start/disk-check.ts`. */
   | ({ readonly type: 'start' } & NodeStart)
   /** Logs an entry now, for a node that has lost its disk. */
   | { readonly type: 'barrier'; readonly id: NodeId }

@@ -4,7 +4,7 @@ import type { LogIndex, NodeId, Term } from '../../lib/position.js';
 import type { NetworkEvent } from '../network/network.js';
 import { protocolVersion } from '../network/websocket/handshake.js';
 import type { UnreachablePeer } from '../replica/address-book.js';
-import type { DiskEvent } from './disk-check.js';
+import type { DiskEvent } from './start/disk-check.js';
 import type { SecurityEvent } from './security/security.js';
 
 /** Events that an operator should see. */

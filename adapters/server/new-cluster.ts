@@ -16,7 +16,7 @@ import { writeSnapshot } from '../codec/snapshot-store.js';
 import { byteCodec } from '../codec/values.js';
 import type { Pieces } from '../replica/application.js';
 import { packBatch } from '../replica/command-log.js';
-import { initialSnapshot } from '../replica/replicated-state.js';
+import { initialSnapshot } from '../replica/state/replicated-state.js';
 import { readAcknowledged } from '../storage/disk/acknowledged.js';
 import { diskStore, ownerOf } from '../storage/disk/disk-store.js';
 import { lockFolder } from '../storage/disk/folder-lock.js';

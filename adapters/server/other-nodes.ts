@@ -7,7 +7,7 @@ import { nodeProtocol } from '../replica/protocol.js';
 import { connect } from '../rpc/node-connection.js';
 import type { Failure } from '../rpc/protocol.js';
 import type { SnapshotFile } from '../storage/disk/disk-store.js';
-import { askNode, askStatus } from './join.js';
+import { askNode, askStatus } from './start/join.js';
 import { verdictOf } from './monitoring/verdict.js';
 import type { Security } from './security/security.js';
 import type { Connection } from '../rpc/node-connection.js';

@@ -10,7 +10,7 @@ import type { ReplicaCodecs } from '../replica/application.js';
 import { codecsOf, ReducerApplication } from '../replica/application.js';
 import type { LogItem } from '../replica/command-log.js';
 import { unpackBatch } from '../replica/command-log.js';
-import { ReplicatedState } from '../replica/replicated-state.js';
+import { ReplicatedState } from '../replica/state/replicated-state.js';
 import type { CommandPosition } from '../state-machine/options.js';
 import type { VersionedReducer } from '../state-machine/versions.js';
 import type { StoppedNode } from './new-cluster.js';

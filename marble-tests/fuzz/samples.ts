@@ -1,7 +1,7 @@
 /** Valid messages, which the fuzzer mutates. */
 import { KeyValueApplication } from '../../adapters/key-value/application.js';
 import { inlineSnapshots, writeSnapshot } from '../../adapters/codec/snapshot-store.js';
-import { ReplicatedState } from '../../adapters/replica/replicated-state.js';
+import { ReplicatedState } from '../../adapters/replica/state/replicated-state.js';
 import type { Message } from '../../lib/message.js';
 import type { Snapshot } from '../../lib/snapshot.js';
 import type { Bytes } from './core.js';

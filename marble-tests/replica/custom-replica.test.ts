@@ -14,7 +14,7 @@ import {
 } from '../../adapters/state-machine/state-machine.js';
 import { memoryNetwork } from '../../adapters/network/memory-network.js';
 import { MemoryDisk, memoryStore } from '../../adapters/storage/memory-store.js';
-import { rememberedClients } from '../../adapters/replica/sessions.js';
+import { rememberedClients } from '../../adapters/replica/state/sessions.js';
 import { maxCommandBytes } from '../../adapters/replica/protocol.js';
 import { replayNodes } from '../trace/replay.js';
 import { ReplicaCluster, settled } from './replica-cluster.js';

@@ -9,7 +9,7 @@ import {
   rememberedBytes,
   rememberedClients,
   rememberedWords,
-} from '../../adapters/replica/sessions.js';
+} from '../../adapters/replica/state/sessions.js';
 import { DecodeError } from '../../adapters/codec/values.js';
 import { ReplicaCluster, settled } from './replica-cluster.js';
 

@@ -2,8 +2,8 @@
 import { Subject } from 'rxjs';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { Random } from '../../adapters/testing/simulation/faults.js';
-import type { DiskCheckOptions, DiskEvent } from '../../adapters/server/disk-check.js';
-import { DiskCheck } from '../../adapters/server/disk-check.js';
+import type { DiskCheckOptions, DiskEvent } from '../../adapters/server/start/disk-check.js';
+import { DiskCheck } from '../../adapters/server/start/disk-check.js';
 import type { NodeAnswer, NodeRequest } from '../../adapters/replica/protocol.js';
 import { nodeProtocol } from '../../adapters/replica/protocol.js';
 import type { Failure } from '../../adapters/rpc/protocol.js';

@@ -5,7 +5,7 @@ import { appendEntries, emptyEntries } from '../../lib/entries.js';
 import { formatRehearsal } from '../../adapters/cli/rehearse-command.js';
 import { packBatch } from '../../adapters/replica/command-log.js';
 import { ReducerApplication, codecsOf } from '../../adapters/replica/application.js';
-import { ReplicatedState } from '../../adapters/replica/replicated-state.js';
+import { ReplicatedState } from '../../adapters/replica/state/replicated-state.js';
 import type { Rehearsal, RehearsalOptions } from '../../adapters/server/rehearsal.js';
 import { rehearse } from '../../adapters/server/rehearsal.js';
 

@@ -5,7 +5,7 @@ import { encodeCommand } from '../../../adapters/key-value/commands.js';
 import { keyValueProtocol } from '../../../adapters/key-value/protocol.js';
 import { packBatch, unpackBatch } from '../../../adapters/replica/command-log.js';
 import { nodeProtocol } from '../../../adapters/replica/protocol.js';
-import { ReplicatedState } from '../../../adapters/replica/replicated-state.js';
+import { ReplicatedState } from '../../../adapters/replica/state/replicated-state.js';
 import { decodeAnswer, decodeRequests } from '../../../adapters/rpc/protocol.js';
 import type { FuzzTarget } from '../target.js';
 import { outcomeOf, forBytes, Violation } from '../target.js';

@@ -2,7 +2,7 @@
 import { byteCodec, DecodeError, valueCodec } from '../../../adapters/codec/values.js';
 import { packSnapshot, unpackSnapshot } from '../../../adapters/codec/entries.js';
 import { KeyValueApplication } from '../../../adapters/key-value/application.js';
-import { ReplicatedState } from '../../../adapters/replica/replicated-state.js';
+import { ReplicatedState } from '../../../adapters/replica/state/replicated-state.js';
 import {
   SnapshotConnection,
   SnapshotReceiver,

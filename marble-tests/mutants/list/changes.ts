@@ -5,7 +5,7 @@ export const changes: readonly Mutant[] = [
   {
     name: 'a version is activated that only the leader has',
     failure: 'versions',
-    file: 'adapters/replica/version-switch.ts',
+    file: 'adapters/replica/state/version-switch.ts',
     before: 'Math.min(versions.newest, ...newest)',
     after: 'versions.newest',
     scenario: 'a rolling upgrade',
@@ -13,7 +13,7 @@ export const changes: readonly Mutant[] = [
   {
     name: 'a version is activated while a member is down',
     failure: 'versions',
-    file: 'adapters/replica/version-switch.ts',
+    file: 'adapters/replica/state/version-switch.ts',
     before: 'member === null ? 0',
     after: 'member === null ? Infinity',
     scenario: 'a rolling upgrade',
@@ -21,7 +21,7 @@ export const changes: readonly Mutant[] = [
   {
     name: 'a version is activated although its migrate throws',
     failure: 'versions',
-    file: 'adapters/replica/version-switch.ts',
+    file: 'adapters/replica/state/version-switch.ts',
     before: 'versions.migrated();',
     after: '',
     scenario: 'an upgrade of all nodes',
@@ -45,7 +45,7 @@ export const changes: readonly Mutant[] = [
   {
     name: 'a snapshot lacks the version of the reducer',
     failure: 'versions',
-    file: 'adapters/replica/replicated-state.ts',
+    file: 'adapters/replica/state/replicated-state.ts',
     before: 'this.application.versions?.logged ?? 1',
     after: '1',
     scenario: 'a rolling upgrade',
@@ -93,7 +93,7 @@ export const changes: readonly Mutant[] = [
   {
     name: 'a loaded snapshot lacks the addresses',
     failure: 'addresses',
-    file: 'adapters/replica/replicated-state.ts',
+    file: 'adapters/replica/state/replicated-state.ts',
     before: 'this.addresses = addresses;',
     after: '',
     scenario: ['a rolling move', 'an old disk'],
@@ -133,7 +133,7 @@ export const changes: readonly Mutant[] = [
   {
     name: 'a repeated command is applied again',
     failure: 'E12',
-    file: 'adapters/replica/replicated-state.ts',
+    file: 'adapters/replica/state/replicated-state.ts',
     before: 'earlier !== undefined',
     after: "earlier !== undefined && typeof requestId === 'string'",
     scenario: 'a kill of the leader',
@@ -141,7 +141,7 @@ export const changes: readonly Mutant[] = [
   {
     name: 'a session drops answers that its client still needs',
     failure: 'E12',
-    file: 'adapters/replica/sessions.ts',
+    file: 'adapters/replica/state/sessions.ts',
     before: 'const { client, number, answered } = numberOf(id);',
     after: 'const { client, number } = numberOf(id); const answered = number - 1;',
     scenario: 'a kill of the leader',

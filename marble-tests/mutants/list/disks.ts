@@ -173,7 +173,7 @@ export const disks: readonly Mutant[] = [
   {
     name: 'an empty disk votes although others have voted',
     failure: 'G11',
-    file: 'adapters/server/disk-check.ts',
+    file: 'adapters/server/start/disk-check.ts',
     before: 'let isLost = term === 0 || store.isOutdated;',
     after: 'let isLost = false;',
     scenario: 'an empty disk',
@@ -181,7 +181,7 @@ export const disks: readonly Mutant[] = [
   {
     name: 'an older copy of a disk looks new after a restart',
     failure: 'G11',
-    file: 'adapters/server/disk-check.ts',
+    file: 'adapters/server/start/disk-check.ts',
     before: 'await store.setLostPosition(origin);',
     after: '',
     scenario: 'an old disk',
@@ -189,7 +189,7 @@ export const disks: readonly Mutant[] = [
   {
     name: 'an older copy of a disk votes',
     failure: 'G11',
-    file: 'adapters/server/disk-check.ts',
+    file: 'adapters/server/start/disk-check.ts',
     before: 'known.generation >= start.generation;',
     after: 'known.generation > start.generation;',
     scenario: 'an old disk',

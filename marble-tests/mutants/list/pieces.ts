@@ -54,7 +54,7 @@ export const pieces: readonly Mutant[] = [
   {
     name: 'a snapshot that can not be written ends the node',
     failure: 'C10',
-    file: 'adapters/replica/snapshots.ts',
+    file: 'adapters/replica/state/snapshots.ts',
     before: 'return undefined;',
     after: 'throw error;',
     scenario: 'written: full disk',
@@ -110,7 +110,7 @@ export const pieces: readonly Mutant[] = [
   {
     name: 'a loaded snapshot lacks the sessions',
     failure: 'C15',
-    file: 'adapters/replica/replicated-state.ts',
+    file: 'adapters/replica/state/replicated-state.ts',
     before: 'this.sessions = sessions;',
     after: '',
     scenario: 'sent: reset',

@@ -186,7 +186,7 @@ export const shell: readonly Mutant[] = [
   {
     name: 'a node whose state differs from that of the majority goes on',
     failure: 'E15',
-    file: 'adapters/replica/state-checks.ts',
+    file: 'adapters/replica/state/state-checks.ts',
     before: 'throw new StateDiffers(index);',
     after: 'return true;',
     test: {

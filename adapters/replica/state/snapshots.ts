@@ -1,12 +1,12 @@
 /** Snapshots of the replicated state: saved and loaded piece by piece, and taken on request. */
 import { BehaviorSubject, first, firstValueFrom, map, pipe, race, skip, Subject, tap } from 'rxjs';
-import type { LogIndex, NodeId } from '../../lib/position.js';
-import type { SnapshotStore } from '../codec/snapshot-store.js';
-import { writeSnapshot } from '../codec/snapshot-store.js';
-import { errorMessage, NotApplied, OutcomeUnknown } from '../errors.js';
-import type { StateMachine } from '../state-machine/state-machine.js';
-import type { Store } from '../storage/store.js';
-import type { ReplicaStore } from './options.js';
+import type { LogIndex, NodeId } from '../../../lib/position.js';
+import type { SnapshotStore } from '../../codec/snapshot-store.js';
+import { writeSnapshot } from '../../codec/snapshot-store.js';
+import { errorMessage, NotApplied, OutcomeUnknown } from '../../errors.js';
+import type { StateMachine } from '../../state-machine/state-machine.js';
+import type { Store } from '../../storage/store.js';
+import type { ReplicaStore } from '../options.js';
 import type { ReplicatedState } from './replicated-state.js';
 import { headOf } from './replicated-state.js';
 

@@ -2,14 +2,14 @@
  * Everything that the log replicates: the application's state and the version of its reducer, the
  * answers to requests that may be repeated, and the addresses of the members.
  */
-import type { LogIndex, NodeId } from '../../lib/position.js';
-import { naturalOf } from '../codec/entries.js';
-import { DecodeError, pack, unpackList } from '../codec/message-pack.js';
-import { errorMessage } from '../errors.js';
-import type { CommandPosition } from '../state-machine/options.js';
-import type { Application, Pieces } from './application.js';
-import type { LoggedCommand, LogItem } from './command-log.js';
-import { RecentCommands } from './recent-commands.js';
+import type { LogIndex, NodeId } from '../../../lib/position.js';
+import { naturalOf } from '../../codec/entries.js';
+import { DecodeError, pack, unpackList } from '../../codec/message-pack.js';
+import { errorMessage } from '../../errors.js';
+import type { CommandPosition } from '../../state-machine/options.js';
+import type { Application, Pieces } from '../application.js';
+import type { LoggedCommand, LogItem } from '../command-log.js';
+import { RecentCommands } from '../recent-commands.js';
 import { digestOf, SessionTable } from './sessions.js';
 
 /** The second format has the version of the reducer. The first one is for version 1. */

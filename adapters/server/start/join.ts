@@ -1,13 +1,13 @@
 /** Asks other nodes for their status and the name of their cluster. */
 import type { Observable } from 'rxjs';
 import { defer, filter, firstValueFrom, map, merge, repeat, take } from 'rxjs';
-import { errorMessage } from '../errors.js';
-import type { DialTls } from '../network/websocket/options.js';
-import type { NodeAnswer, NodeRequest, NodeStatus } from '../replica/protocol.js';
-import { nodeProtocol } from '../replica/protocol.js';
-import { connect } from '../rpc/node-connection.js';
-import type { Failure } from '../rpc/protocol.js';
-import { ownerOf } from '../storage/disk/disk-store.js';
+import { errorMessage } from '../../errors.js';
+import type { DialTls } from '../../network/websocket/options.js';
+import type { NodeAnswer, NodeRequest, NodeStatus } from '../../replica/protocol.js';
+import { nodeProtocol } from '../../replica/protocol.js';
+import { connect } from '../../rpc/node-connection.js';
+import type { Failure } from '../../rpc/protocol.js';
+import { ownerOf } from '../../storage/disk/disk-store.js';
 
 /** Asks one node for its status. Never rejects. With `cluster`, nodes of other clusters refuse. */
 export async function askStatus(

@@ -31,15 +31,15 @@ import {
   takeUntil,
   timer,
 } from 'rxjs';
-import { ConfigError } from '../../lib/config.js';
-import { lastIndex } from '../../lib/entries.js';
-import type { LogIndex, LogPosition, NodeId, Term } from '../../lib/position.js';
-import { origin } from '../../lib/position.js';
-import type { NodeAnswer, NodeRequest, NodeStart } from '../replica/protocol.js';
-import type { Failure } from '../rpc/protocol.js';
-import type { DiskStore } from '../storage/disk/disk-store.js';
-import { StoreError } from '../storage/disk/disk-store.js';
-import { KnownDisks } from './start/known-disks.js';
+import { ConfigError } from '../../../lib/config.js';
+import { lastIndex } from '../../../lib/entries.js';
+import type { LogIndex, LogPosition, NodeId, Term } from '../../../lib/position.js';
+import { origin } from '../../../lib/position.js';
+import type { NodeAnswer, NodeRequest, NodeStart } from '../../replica/protocol.js';
+import type { Failure } from '../../rpc/protocol.js';
+import type { DiskStore } from '../../storage/disk/disk-store.js';
+import { StoreError } from '../../storage/disk/disk-store.js';
+import { KnownDisks } from './known-disks.js';
 
 type Store = DiskStore<Uint8Array>;
 

@@ -22,15 +22,15 @@ import {
   tap,
   timer,
 } from 'rxjs';
-import { uniqueNodes } from '../../lib/cluster-config.js';
-import type { LogIndex } from '../../lib/position.js';
-import { hasQuorum } from '../../lib/quorum.js';
-import { StateDiffers } from '../errors.js';
+import { uniqueNodes } from '../../../lib/cluster-config.js';
+import type { LogIndex } from '../../../lib/position.js';
+import { hasQuorum } from '../../../lib/quorum.js';
+import { StateDiffers } from '../../errors.js';
 import type { VersionSwitchOptions } from './version-switch.js';
 import { statusOf } from './version-switch.js';
-import type { Application } from './application.js';
-import type { StateCheck } from './command-log.js';
-import type { StatusTracker } from './node-status.js';
+import type { Application } from '../application.js';
+import type { StateCheck } from '../command-log.js';
+import type { StatusTracker } from '../node-status.js';
 
 export interface StateChecksum {
   readonly index: LogIndex;

@@ -3,10 +3,10 @@
  * the same answer and is not applied twice (thesis §6.3). The table is part of the replicated
  * state: only the log may decide what it contains (E13).
  */
-import { DecodeError, pack, unpackList } from '../codec/message-pack.js';
-import { OutcomeUnknown } from '../errors.js';
-import type { RequestId } from './command-log.js';
-import { isCount, numberOf } from './command-log.js';
+import { DecodeError, pack, unpackList } from '../../codec/message-pack.js';
+import { OutcomeUnknown } from '../../errors.js';
+import type { RequestId } from '../command-log.js';
+import { isCount, numberOf } from '../command-log.js';
 
 /**
  * A leader logs an expiry after each such time of its leadership, by its monotonic clock. A session

@@ -9,14 +9,14 @@ import {
   timer,
   withLatestFrom,
 } from 'rxjs';
-import { uniqueNodes } from '../../lib/cluster-config.js';
-import type { NodeId } from '../../lib/position.js';
-import { errorMessage } from '../errors.js';
-import type { Connection } from '../rpc/node-connection.js';
-import type { VersionedState } from '../state-machine/versions.js';
-import type { VersionSwitch } from './command-log.js';
-import type { ReplicaStatus } from './node-status.js';
-import type { NodeAnswer, NodeRequest, NodeStatus } from './protocol.js';
+import { uniqueNodes } from '../../../lib/cluster-config.js';
+import type { NodeId } from '../../../lib/position.js';
+import { errorMessage } from '../../errors.js';
+import type { Connection } from '../../rpc/node-connection.js';
+import type { VersionedState } from '../../state-machine/versions.js';
+import type { VersionSwitch } from '../command-log.js';
+import type { ReplicaStatus } from '../node-status.js';
+import type { NodeAnswer, NodeRequest, NodeStatus } from '../protocol.js';
 
 export interface VersionSwitchOptions {
   readonly versions: VersionedState<unknown, never, unknown>;
