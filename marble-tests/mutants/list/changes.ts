@@ -155,6 +155,14 @@ export const changes: readonly Mutant[] = [
     scenario: 'a kill of the leader',
   },
   {
+    name: 'a leader keeps its priority while it stops',
+    failure: 'F10',
+    file: 'adapters/replica/node.ts',
+    before: "this.input$.next({ type: 'priorityChanged', priority: 0 });",
+    after: '',
+    scenario: 'a preferred leader',
+  },
+  {
     name: 'a leader stops without a transfer',
     failure: 'F10',
     file: 'adapters/replica/node.ts',

@@ -189,9 +189,25 @@ export const disks: readonly Mutant[] = [
   {
     name: 'an older copy of a disk votes',
     failure: 'G11',
-    file: 'adapters/server/start/disk-check.ts',
-    before: 'known.generation >= start.generation;',
-    after: 'known.generation > start.generation;',
+    file: 'adapters/server/start/known-disks.ts',
+    before: 'start.generation >= generation',
+    after: 'start.generation > generation',
     scenario: 'an old disk',
+  },
+  {
+    name: 'a leader does not note what followers acknowledge',
+    failure: 'G11',
+    file: 'adapters/server/host.ts',
+    before: 'this.diskCheck.disks.onReply(input.message, own);',
+    after: '',
+    scenario: 'a disk that was rolled back',
+  },
+  {
+    name: 'a leader loses the acknowledgements in a restart',
+    failure: 'G11',
+    file: 'adapters/storage/disk/disk-store.ts',
+    before: 'new Map(noted.followers)',
+    after: 'new Map()',
+    scenario: 'a disk that was rolled back',
   },
 ];
