@@ -7,6 +7,7 @@ import type { LogIndex } from '../../lib/position.js';
 import type { Receiver } from '../clock/virtual-time.js';
 import { promiseOf } from '../clock/virtual-time.js';
 import type { Application, NodeView } from './application.js';
+import type { LocalClient } from './local-client.js';
 import type { NodeAnswer, NodeRequest } from './protocol.js';
 import type { CommandBatch, RecentCommands } from './recent-commands.js';
 
@@ -41,7 +42,6 @@ export interface WatchSource {
 /** The node that answers. */
 interface Answering {
   readonly node: NodeView & {
-    /** Resolves when the state has everything that was acknowledged before the call. */
     readonly client: Pick<LocalClient, 'read'>;
   };
   readonly application: Application;

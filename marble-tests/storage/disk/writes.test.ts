@@ -62,8 +62,8 @@ describe('writes', () => {
       run.persist({ entries: entriesOf({ term: 0, index }, [entry]) });
       await run.settled();
     }
-    const records = write.mock.calls.filter(([, , , position]) => position > 0);
-    expect(records.map(([bytes]) => bytes.length >> 10)).toEqual([9, 8, 0]);
+    const records = write.mock.calls.filter(([, , , position]) => position !== 0);
+    expect(records.map(([, , length]) => Number(length) >> 10)).toEqual([9, 8, 0]);
     await run.close();
   });
 
