@@ -87,6 +87,8 @@ export type NodeAnswer =
   | ({
       readonly type: 'started';
       readonly isOutdated: boolean;
+      /** A committed entry that it lacks. Not sent for an outdated disk. */
+      readonly missing?: LogPosition | null;
       readonly knownAddress: string | null;
     } & NodeStart)
   /** The new entry is committed. */
@@ -116,6 +118,7 @@ const nodeStatus = v.object({
   nonVoters: v.array(v.string()),
   paused: v.optional(v.pipe(v.number(), v.minValue(0))),
   writeMs: v.optional(count),
+  logFormat: v.optional(count),
 });
 
 /**
@@ -126,6 +129,7 @@ const nodeStatus = v.object({
  * checksum of its state at the last check. `paused`: the part of the last 5 to 10 seconds in which
  * the process stood still, from 0 to 1. `writeMs`: the mean time of a write to the disk in these
  * seconds. `notice`: what needs attention, as a sentence that follows the id of the node.
+ * `logFormat`: the newest format of log entries that it can read.
  */
 export type NodeStatus = v.InferOutput<typeof nodeStatus>;
 
@@ -270,8 +274,11 @@ function fieldsOfAnswer(answer: NodeAnswer): readonly unknown[] {
       return [8, JSON.stringify(answer.status)];
     case 'snapshotTaken':
       return [9, answer.index];
-    case 'started':
-      return [20, answer.isOutdated, answer.knownAddress, ...fieldsOfStart(answer)];
+    case 'started': {
+      const { isOutdated, missing, knownAddress } = answer;
+      const disk = isOutdated || !missing ? isOutdated : [missing.term, missing.index];
+      return [20, disk, knownAddress, ...fieldsOfStart(answer)];
+    }
     case 'barrier':
       return [21, answer.index, answer.term, answer.isMember];
   }
@@ -291,7 +298,9 @@ function answerOf([kind, first, ...fields]: readonly unknown[]): NodeAnswer {
   }
   if (kind === 8 && typeof first === 'string') return { type: 'status', status: statusOf(first) };
   if (kind === 20 && (second === null || isAddress(second))) {
-    const started = { isOutdated: first === true, knownAddress: second };
+    const [term, index] = Array.isArray(first) ? (first as unknown[]) : [];
+    const missing = isIndex(term) && isIndex(index) && { missing: { term, index } };
+    const started = { isOutdated: first === true, ...missing, knownAddress: second };
     return { type: 'started', ...started, ...startOf(fields.slice(1)) };
   }
   if (isIndex(first)) {

@@ -69,7 +69,7 @@ export function describeEvent(event: HostEvent, folder: string): string | null {
     case 'diskReplaced':
       return (
         `gets its data from the other nodes up to entry ${event.index}, because ${folder} ` +
-        (event.wasEmpty ? 'was empty' : 'is an older copy')
+        (event.wasEmpty ? 'was empty' : 'is out of date')
       );
     case 'diskCaughtUp':
       return `has all data up to entry ${event.index}`;

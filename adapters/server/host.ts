@@ -6,6 +6,7 @@ import type { IncomingMessage, Server } from 'node:http';
 import { merge, mergeMap, Subject, take } from 'rxjs';
 import type { Action } from '../../lib/action.js';
 import { ConfigError } from '../../lib/config.js';
+import { lastPosition } from '../../lib/entries.js';
 import type { Input } from '../../lib/input.js';
 import type { LogIndex, NodeId } from '../../lib/position.js';
 import { byteCodec } from '../codec/values.js';
@@ -35,7 +36,10 @@ import { servePort } from './port.js';
 
 type Bytes = Uint8Array;
 
-/** Otherwise a request waits for the election, and then for a new connection of its client. */
+/**
+ * How long a stopping leader forwards requests after the transfer. Without this delay, a request
+ * would wait for the election, and then for a new connection of its client.
+ */
 const followAfterHandOverMs = 150;
 
 export class HostedNode {
@@ -252,6 +256,11 @@ export class HostedNode {
     if (action.type === 'roleChanged') {
       const { role, currentTerm, leaderId } = action;
       onEvent?.({ type: 'roleChanged', role, currentTerm, leaderId });
+    } else if (action.type === 'apply') {
+      const { role, term, leaderId } = this.node.tracker.current;
+      const last = lastPosition(action.entries);
+      const isOfLeader = role === 'follower' && leaderId !== null && last.term === term;
+      if (isOfLeader) this.diskCheck.disks.onApplied(leaderId, last);
     } else if (action.type === 'restore') {
       const { index } = action.snapshot.position;
       if (index > this.startIndex) onEvent?.({ type: 'snapshotInstalled', index });

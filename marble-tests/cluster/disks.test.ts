@@ -182,6 +182,6 @@ it('an older copy of a disk is recognized, and a second node with the same id en
   three.lose(1);
   cpSync(join(three.folder, 'copy'), three.disk(1), { recursive: true });
   three.start(1);
-  await three.runs[1]?.waitForOutput(/n2 gets its data .*n2 is an older copy/);
+  await three.runs[1]?.waitForOutput(/n2 gets its data .*n2 is out of date/);
   await three.runs[1]?.waitForOutput(/n2 has all data up to entry \d+/);
 });

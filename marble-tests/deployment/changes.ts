@@ -144,6 +144,23 @@ async function rollBackDisk(cluster: Cluster): Promise<void> {
   await cluster.wait(3000);
 }
 
+/** The leader returns on such a copy. Its only follower is lost right after the start. */
+async function rollBackLeader(cluster: Cluster): Promise<void> {
+  const { sockets } = cluster;
+  await cluster.wait(1000);
+  const leader = cluster.leader ?? cluster.any();
+  const complete = cluster.any(leader);
+  const folder = leader.folder.copy();
+  sockets.isolated = cluster.any(leader, complete).id;
+  await cluster.applied(10, [leader, complete]);
+  cluster.end(leader, 'kill');
+  leader.folder = folder;
+  cluster.start(leader);
+  await cluster.until('the node takes part', () => (leader.status?.term ?? 0) > 0);
+  sockets.isolated = complete.id;
+  await cluster.wait(4000);
+}
+
 /** The other nodes repeat the requests that are under way, so none of theirs fails. */
 async function replaceLeader(cluster: Cluster, how: 'kill' | 'stop' | 'transfer'): Promise<void> {
   const { program, system } = cluster;
@@ -222,6 +239,7 @@ export const changes = {
   'an empty disk': (cluster) => replaceDisk(cluster, 'empty'),
   'an old disk': (cluster) => replaceDisk(cluster, 'old'),
   'a disk that was rolled back': rollBackDisk,
+  'a leader that was rolled back': rollBackLeader,
   'a kill of the leader': (cluster) => replaceLeader(cluster, 'kill'),
   'a stop of the leader': (cluster) => replaceLeader(cluster, 'stop'),
   'a transfer': (cluster) => replaceLeader(cluster, 'transfer'),

@@ -24,7 +24,7 @@ class Disk {
   lost: LogPosition | null = null;
   /** Of the last log entry. */
   index = 0;
-  readonly followers = new Map<string, LogPosition>();
+  readonly peerLogs = new Map();
 
   copy(): Disk {
     return Object.assign(new Disk(), this);
@@ -41,10 +41,10 @@ class Disk {
     };
     const isOutdated = this.lost !== null && term === 0;
     const setLostPosition = async (position: Disk['lost']) => void (this.lost = position);
-    const { followers } = this;
+    const { peerLogs } = this;
     return {
       recovered,
-      followers,
+      peerLogs,
       isOutdated,
       setLostPosition,
       close: async () => undefined,
@@ -316,6 +316,25 @@ it.each([
   const c = cluster.start('c', {}, Object.assign(cluster.disk('c'), disk));
   await pass(1000);
   expect(c.state).toBe(state);
+});
+
+it('a leader that lacks a committed entry starts with one other node, but needs the entry', async () => {
+  await cluster.begin();
+  cluster.nodes.get('a:1')?.check.disks.onApplied('c', { term: 1, index: 5 });
+  cluster.nodes.delete('b:1');
+  const c = cluster.start('c');
+  await pass(0);
+  expect([c.state, c.disk.lost]).toEqual(['recovers', { term: 1, index: 5 }]);
+});
+
+it('a node waits for one that still reads its disk, but at most ten seconds', async () => {
+  await cluster.begin();
+  cluster.start('a', { openStore: () => new Promise(() => undefined) });
+  const c = cluster.start('c');
+  await pass(9000);
+  expect(c.state).toBe('waits');
+  await pass(2000);
+  expect(c.state).toBe('complete');
 });
 
 it('an older copy of a disk is still one after another start', async () => {

@@ -12,9 +12,9 @@
  *    leader's term, and votes only for nodes that have the barrier (`lostPosition`): they have all
  *    committed entries. A candidate that has an old vote of this node lacks the barrier, and can't
  *    win, because a majority of the other nodes has it.
- *
- * A node with data asks the others once whether its disk is an older copy: see `KnownDisks`. It
- * does not wait for those that are down, because any majority must be able to start.
+ * 3. The disk has data, and no node that answers knows it as an older copy: see `KnownDisks`. If it
+ *    lacks an entry that it has committed as the leader, it votes only for nodes that have that.
+ *    It does not wait for nodes that are down, because any majority must be able to start.
  */
 import { randomInt } from 'node:crypto';
 import type { Observable } from 'rxjs';
@@ -92,6 +92,9 @@ type Decision = 'takePart' | LogPosition;
 /** With an intact disk, don't wait long for others that hang. */
 const answerTimeoutMs = { ownDisk: 500, lostDisk: 2000 };
 
+/** The longest wait for a node that still reads its disk, which may hang. */
+const loadingTimeoutMs = 10_000;
+
 const barrierTimeoutMs = 2000;
 
 /** The pause between two rounds of questions grows by the minimum with each round. */
@@ -112,6 +115,8 @@ export class DiskCheck {
   private readonly unused = new Set<NodeId>();
   /** Rule 2 applies, whatever the others know about the disk. */
   private hasBarrier = false;
+  /** In this round of questions, another node was still reading its disk. */
+  private isPeerLoading = false;
   private hasReported = false;
 
   constructor(private readonly options: DiskCheckOptions) {}
@@ -126,8 +131,9 @@ export class DiskCheck {
       return { type: 'refused', reason: 'noLeader', text: `${id} still reads its disk` };
     }
     const isOutdated = this.disks.isOutdated(start);
+    const missing = this.disks.missingCommit(start);
     this.remember(start, knownAddress === start.address);
-    return { type: 'started', ...self, isOutdated, knownAddress };
+    return { type: 'started', ...self, isOutdated, knownAddress, missing };
   }
 
   /**
@@ -166,7 +172,7 @@ export class DiskCheck {
     // A node with a `lostPosition` votes as if it had the entries up to there.
     const index = Math.max(entries === null ? 0 : lastIndex(entries), lostPosition.index);
     this.stored = { term, generation, lastIndex: index };
-    this.disks.followers = store.followers;
+    this.disks.peerLogs = store.peerLogs;
     const begin = performance.now();
     let isLost = term === 0 || store.isOutdated;
     const askAll = async (): Promise<Decision | null> => {
@@ -181,7 +187,11 @@ export class DiskCheck {
         // After a restart, its generation would look like a new one.
         await store.setLostPosition(origin);
       }
-      if (!isLost || (term === 0 && this.isNewCluster(peers))) return 'takePart';
+      if (!isLost) {
+        const mustWait = this.isPeerLoading && performance.now() - begin < loadingTimeoutMs;
+        return mustWait ? null : (this.missingCommit(peers) ?? 'takePart');
+      }
+      if (term === 0 && this.isNewCluster(peers)) return 'takePart';
       const unusedTerm = term === 0 ? this.unusedTerm(peers) : null;
       if (unusedTerm !== null) return { term: unusedTerm, index: 0 };
       const barrier = await this.barrier(peers);
@@ -240,6 +250,7 @@ export class DiskCheck {
   private async askOthers(timeoutMs: number): Promise<readonly Peer[]> {
     const { id, address: own, others } = this.options;
     const addresses = others();
+    this.isPeerLoading = false;
     const peers = await this.askEach(addresses, timeoutMs);
     // The others may reach a node with this id elsewhere.
     const elsewhere = new Map<string, NodeId>();
@@ -263,11 +274,21 @@ export class DiskCheck {
     if (self === null) return [];
     const answers = [...addresses].map(async ([address, id]) => {
       const answer = await this.options.ask(address, { type: 'start', ...self }, timeoutMs);
-      if (!('type' in answer) || answer.type !== 'started') return [];
+      if (!('type' in answer)) return [];
+      if (answer.type === 'refused' && answer.reason === 'noLeader') this.isPeerLoading = true;
+      if (answer.type !== 'started') return [];
       if (answer.id !== self.id) this.remember(answer, answer.id === id);
       return [{ ...answer, address }];
     });
     return (await Promise.all(answers)).flat();
+  }
+
+  /** Each leader must have a committed entry anyway (§5.4), so this prevents no election. */
+  private missingCommit(peers: readonly Peer[]): LogPosition | null {
+    const [last] = peers.flatMap(({ missing }) => missing ?? []).sort((a, b) => b.index - a.index);
+    if (last === undefined) return null;
+    this.options.onEvent({ type: 'diskReplaced', wasEmpty: false, index: last.index });
+    return last;
   }
 
   /** No node that this one knows can have voted before. */

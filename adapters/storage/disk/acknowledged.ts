@@ -6,12 +6,12 @@
  * looks like a write that was never completed: this number shows the difference. The index lets a
  * restarted node apply what it knows to be committed.
  *
- * On a node that has led, the file also has what each follower has acknowledged last.
+ * The file also says how long the logs of other nodes were, to recognize older copies of them.
  */
 import type { FileHandle } from 'node:fs/promises';
 import { open, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { LogIndex, LogPosition, NodeId } from '../../../lib/position.js';
+import type { LogIndex, NodeId, Term } from '../../../lib/position.js';
 import { crc32 } from '../../codec/checksum.js';
 import { numberBytes, readNumber } from '../records.js';
 import { writeWhole } from './folder.js';
@@ -21,28 +21,34 @@ const fileName = 'acknowledged';
 /** The file may lag by this time, because writes don't wait for it. */
 const intervalMs = 100;
 
+/** In this term, another node has acknowledged this index, or committed it as the leader. */
+export interface PeerLog {
+  readonly term: Term;
+  readonly index: LogIndex;
+  readonly wasLeader: boolean;
+}
+
 export interface Noted {
   /** The number of the last record that was acknowledged. */
   readonly number: number;
   /** Entries up to this index were committed. */
   readonly commitIndex: LogIndex;
-  /** The last index that each follower has acknowledged to this node, and in which term. */
-  readonly followers: ReadonlyMap<NodeId, LogPosition>;
+  readonly peerLogs: ReadonlyMap<NodeId, PeerLog>;
 }
 
 /** A number that is missing or unreadable is 0. */
 export async function readAcknowledged(folder: string): Promise<Noted> {
   const bytes = await readFile(join(folder, fileName)).catch(() => Buffer.alloc(0));
   const [number = 0, commitIndex = 0] = [0, 1].map((at) => numberAt(bytes, at));
-  return { number, commitIndex, followers: followersOf(bytes) };
+  return { number, commitIndex, peerLogs: peerLogsOf(bytes) };
 }
 
 /** The third number is the checksum of a line of JSON, which follows it. */
-function followersOf(bytes: Buffer): Noted['followers'] {
+function peerLogsOf(bytes: Buffer): Noted['peerLogs'] {
   const rest = bytes.subarray(3 * checkedBytes);
   const line = rest.subarray(0, rest.indexOf('\n') + 1);
   const isValid = line.length > 0 && numberAt(bytes, 2) === crc32(line);
-  return new Map(isValid ? (JSON.parse(line.toString()) as [NodeId, LogPosition][]) : []);
+  return new Map(isValid ? (JSON.parse(line.toString()) as [NodeId, PeerLog][]) : []);
 }
 
 /** Each number is followed by its checksum. */
@@ -105,8 +111,8 @@ export class Acknowledged {
   }
 
   private async write(): Promise<void> {
-    const { number, commitIndex, followers } = this.noted;
-    const line = Buffer.from(`${JSON.stringify([...followers])}\n`);
+    const { number, commitIndex, peerLogs } = this.noted;
+    const line = Buffer.from(`${JSON.stringify([...peerLogs])}\n`);
     const bytes = Buffer.concat([...[number, commitIndex, crc32(line)].map(checked), line]);
     await writeWhole(this.file, bytes, 0);
   }

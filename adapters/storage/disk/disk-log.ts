@@ -215,8 +215,8 @@ export class LogWriter {
   }
 
   /**
-   * A write into new blocks of a file must also sync its metadata, which takes up to twice as long.
-   * So a short record allocates the blocks for the next ones.
+   * Pads a short record with zeros, so that later writes use allocated blocks. A write into new
+   * blocks must also sync the metadata of the file, which takes up to twice as long.
    */
   private withZeros(record: Buffer): Buffer {
     const { position } = this.end;

@@ -13,6 +13,7 @@ import { storeOf } from '../group-commit.js';
 import { damaged } from '../records.js';
 import type { SnapshotStore } from '../../codec/snapshot-store.js';
 import type { Store } from '../store.js';
+import type { PeerLog } from './acknowledged.js';
 import { Acknowledged, readAcknowledged } from './acknowledged.js';
 import { DiskLog, LogWriter } from './disk-log.js';
 import { lockFolder } from './folder-lock.js';
@@ -50,10 +51,10 @@ export interface DiskStore<C> extends Store<C, SnapshotFile> {
   /** Write a snapshot here, before a `persist` action refers to it. */
   readonly snapshots: SnapshotStore<SnapshotFile>;
   /**
-   * The last index that each follower has acknowledged to this node, and in which term. Change it
-   * in place: it is saved soon after each write. A crash may lose the newest changes.
+   * How long the logs of other nodes were. Change it in place: it is saved soon after each write.
+   * A crash may lose the newest changes.
    */
-  readonly followers: Map<NodeId, LogPosition>;
+  readonly peerLogs: Map<NodeId, PeerLog>;
   /** The last call was `setLostPosition(origin)`. */
   readonly isOutdated: boolean;
   /**
@@ -99,7 +100,7 @@ async function openStore<C>(
 ): Promise<DiskStore<C>> {
   const { folder, cluster, node, commands, segmentBytes = 32 << 20 } = options;
   const { number, commitIndex, ...noted } = await readAcknowledged(folder);
-  const followers = new Map(noted.followers);
+  const peerLogs = new Map(noted.peerLogs);
   const { content, end, obsolete } = await recoverLog(options, number);
   const { snapshot, head: before, last } = content;
   const lostPosition = await readLostPosition(folder);
@@ -135,7 +136,7 @@ async function openStore<C>(
   let acknowledged: Acknowledged | null = null;
   try {
     await log.begin({ cluster, node, generation, ...hardState, last });
-    acknowledged = await Acknowledged.open(folder, { number: log.number, commitIndex, followers });
+    acknowledged = await Acknowledged.open(folder, { number: log.number, commitIndex, peerLogs });
     await syncFolder(folder);
     for (const segment of obsolete) await rm(segmentPath(folder, segment), { force: true });
     await snapshots.clean();
@@ -163,5 +164,5 @@ async function openStore<C>(
       throw storeErrorOf(folder, error);
     });
   const isOutdated = lostPosition !== null && samePosition(lostPosition, origin);
-  return { ...store, snapshots, followers, noteCommitted, isOutdated, setLostPosition };
+  return { ...store, snapshots, peerLogs, noteCommitted, isOutdated, setLostPosition };
 }

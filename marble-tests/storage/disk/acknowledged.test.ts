@@ -9,19 +9,19 @@ import { history, memories, newFolder, openAt, opened, optionsAt, written } from
 it('G16: the file is overwritten with the newest number', async () => {
   const folder = newFolder();
   await mkdir(folder);
-  const followers = new Map([['b\n', { term: 2, index: 5 }]]);
+  const peerLogs = new Map([['b\n', { term: 2, index: 5, wasLeader: true }]]);
   for (const first of [1, 80_000]) {
     const acknowledged = await Acknowledged.open(folder, {
       number: first,
       commitIndex: first,
-      followers,
+      peerLogs,
     });
     for (const number of [2, 300, 70_000]) acknowledged.note({ number });
     acknowledged.note({ commitIndex: 9 });
     await acknowledged.close();
-    expect((await stat(join(folder, 'acknowledged'))).size).toBeLessThan(70);
-    expect(await readAcknowledged(folder)).toEqual({ number: 70_000, commitIndex: 9, followers });
-    followers.clear();
+    expect((await stat(join(folder, 'acknowledged'))).size).toBeLessThan(90);
+    expect(await readAcknowledged(folder)).toEqual({ number: 70_000, commitIndex: 9, peerLogs });
+    peerLogs.clear();
   }
 });
 
@@ -38,14 +38,14 @@ it('the next run knows what was committed', async () => {
 it('the next run knows what the followers have acknowledged, unless that is damaged', async () => {
   const folder = newFolder();
   const store = await diskStore(optionsAt(folder));
-  store.followers.set('b', { term: 2, index: 555 });
+  store.peerLogs.set('b', { term: 2, index: 555, wasLeader: false });
   await store.close();
   const next = await diskStore(optionsAt(folder));
   await next.close();
-  expect(next.followers).toEqual(store.followers);
+  expect(next.peerLogs).toEqual(store.peerLogs);
   const path = join(folder, 'acknowledged');
   await writeFile(path, (await readFile(path, 'latin1')).replace('555', '955'), 'latin1');
-  expect((await readAcknowledged(folder)).followers).toEqual(new Map());
+  expect((await readAcknowledged(folder)).peerLogs).toEqual(new Map());
 });
 
 it('a log without its last acknowledged record is refused (G2)', async () => {
