@@ -86,8 +86,8 @@ export interface RaftConfig<C = unknown, S = unknown> extends Partial<Recovered<
    * A leader hands over to a voter of a higher priority as soon as that has the log. A node of
    * priority 0 votes, but leads only while no other node can. An integer from 0. Default 1.
    *
-   * It belongs to the node, not to the cluster: it can be changed by a restart, and two nodes that
-   * disagree about it do no harm.
+   * It belongs to the node, not to the cluster: a restart or the input `priorityChanged` can change
+   * it. Two nodes that disagree about it do no harm.
    */
   readonly priority?: number;
   /** The size of a command in bytes. Must always return the same number for the same command. */

@@ -68,7 +68,7 @@ export type StateMachineInput<C = unknown, S = unknown> =
       readonly proposal: number;
       readonly target: NodeId | null;
     }
-  /** Change the `priority` of this node. With 0, no leader hands over to it while it stops. */
+  /** Change the `priority`. A stopping leader sets 0, so that its successor does not hand back. */
   | { readonly type: 'priorityChanged'; readonly priority: number }
   /** Request a linearizable read (§8). Answered by `readReady` or `readRefused`. */
   | { readonly type: 'readRequested'; readonly reads: number }

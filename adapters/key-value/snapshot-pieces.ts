@@ -80,20 +80,20 @@ export async function readSnapshot(pieces: Pieces): Promise<SnapshotMap> {
 function readPiece(store: SnapshotMap, piece: Uint8Array): void {
   // `subarray` is slower on a Buffer.
   const bytes = new Uint8Array(piece.buffer, piece.byteOffset, piece.length);
-  if (bytes[0] !== version) throw unreadable();
+  if (bytes[0] !== version) throw unreadable(bytes);
   for (let at = 1; at < bytes.length;) {
     const record = recordAt(bytes, at);
     at += recordBytesAt(bytes, at);
-    if (at > bytes.length) throw unreadable();
+    if (at > bytes.length) throw unreadable(bytes);
     const { size } = store;
     store.set(keyOf(record), valueOf(record));
-    if (store.size === size) throw unreadable();
+    if (store.size === size) throw unreadable(bytes);
   }
 }
 
-function unreadable(): DecodeError {
+function unreadable([format]: Uint8Array): DecodeError {
   return new DecodeError(
-    'this version of the program can not read the stored data: start the node with the version ' +
-      'that wrote it',
+    `this version of the program can not read the stored data, of format ${format}: start the ` +
+      'node with the version that wrote it',
   );
 }

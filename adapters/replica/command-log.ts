@@ -34,7 +34,7 @@ export interface StateCheck {
   readonly check: true;
 }
 
-/** All nodes remove the request ids that were not used since the last item of this kind. */
+/** An hour has passed: all nodes remove the request ids that are too old now. */
 export interface SessionExpiry {
   readonly expire: true;
 }
@@ -48,7 +48,7 @@ export const maxRequestIdLength = 128;
 const commandsVersion = 1;
 const addressesVersion = 2;
 const switchesVersion = 3;
-const expiryVersion = 4;
+export const expiryVersion = 4;
 
 /** The approximate number of bytes that an item takes in a batch. */
 export function sizeOfItem(item: LogItem): number {
@@ -123,8 +123,8 @@ export function unpackBatch(batch: Uint8Array | undefined): readonly LogItem[] {
   const [version] = fields;
   if (!isVersion(version) || version > expiryVersion) {
     throw new DecodeError(
-      'the log has a batch of commands that this version of the program can not read: start the ' +
-        'node with the version that wrote it',
+      `the log has a batch of format ${formatOf(version)}, which this version of the program can ` +
+        'not read: start the node with the version that wrote it',
     );
   }
   const items: LogItem[] = [];
@@ -145,6 +145,11 @@ function itemOf(first: unknown, second: unknown): LogItem {
   if (first === null && second === null) return { check: true };
   if (first === null && second === true) return { expire: true };
   return second instanceof Uint8Array ? commandOf(first, second) : memberAddressOf(first, second);
+}
+
+/** For error messages. */
+export function formatOf(value: unknown): number | string {
+  return isVersion(value) ? value : 'unknown';
 }
 
 export function isVersion(value: unknown): value is number {

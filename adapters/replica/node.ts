@@ -10,10 +10,8 @@ import {
   delay,
   delayWhen,
   EMPTY,
-  exhaustMap,
   identity,
   ignoreElements,
-  interval,
   lastValueFrom,
   merge,
   mergeWith,
@@ -41,7 +39,7 @@ import { stateMachine } from '../state-machine/state-machine.js';
 import { AddressBook } from './address-book.js';
 import { switchVersions } from './state/version-switch.js';
 import type { LogItem } from './command-log.js';
-import { packBatch, sizeOfItem, unpackBatch } from './command-log.js';
+import { expiryVersion, packBatch, sizeOfItem, unpackBatch } from './command-log.js';
 import { coreOf } from './core.js';
 import { LocalClient } from './local-client.js';
 import { NodeRequests } from './node-requests.js';
@@ -50,7 +48,7 @@ import type { NodeIdentity, NodeOptions, ReplicaStore } from './options.js';
 import type { NodeAnswer, NodeRequest, NodeStatus } from './protocol.js';
 import { RecentCommands } from './recent-commands.js';
 import { ReplicatedState } from './state/replicated-state.js';
-import { sessionExpiryMs } from './state/sessions.js';
+import { expireSessions } from './state/session-expiry.js';
 import { SavedState, Snapshots } from './state/snapshots.js';
 import { StateChecks } from './state/state-checks.js';
 import { answersTo } from './watch.js';
@@ -72,6 +70,7 @@ export class ReplicaNode<S = Bytes> {
   readonly client: LocalClient;
   readonly requests: NodeRequests;
   private readonly checks: StateChecks;
+  private readonly expiry$: Observable<never>;
   readonly timeoutMs: number;
   /** Emits when the node is asked to stop. */
   readonly stop$ = new ReplaySubject<void>(1);
@@ -130,14 +129,16 @@ export class ReplicaNode<S = Bytes> {
     });
     this.client = new LocalClient(this);
     const { versions } = application;
-    if (versions !== undefined) {
-      const { status$ } = this.tracker;
-      switchVersions({ versions, status$, connect, dispatch: this.stateMachine.dispatch });
-    }
-    this.checks = new StateChecks({
-      ...{ application, tracker: this.tracker, connect, dispatch: this.stateMachine.dispatch },
+    const { tracker } = this;
+    const parts = {
+      tracker,
+      connect,
+      dispatch: this.stateMachine.dispatch,
       scheduler: this.scheduler,
-    });
+    };
+    if (versions !== undefined) switchVersions({ ...parts, versions, status$: tracker.status$ });
+    this.checks = new StateChecks({ ...parts, application });
+    this.expiry$ = expireSessions({ ...parts, state: this.replicated });
     this.ended = this.run();
     // `status$` has the error as well: `stop()` need not be called to learn of it.
     this.ended.catch(() => undefined);
@@ -241,6 +242,7 @@ export class ReplicaNode<S = Bytes> {
       ...{ voters, nonVoters: [...config.nonVoters], members: Object.fromEntries(members) },
       ...(versions !== undefined && versions.newest > 1 && { reducer: versions.status }),
       ...(this.checks.newest !== null && { state: this.checks.newest }),
+      logFormat: expiryVersion,
     };
   }
 
@@ -311,12 +313,14 @@ export class ReplicaNode<S = Bytes> {
         delayWhen(() => this.saved.ready$),
       ),
       storage: pipe(
-        // The next commands must wait for this write anyway. As one entry, they need fewer messages.
-        tap(() => requests.hold(scheduler !== null && this.tracker.current.role === 'leader')),
+        // Further commands wait for this write anyway. As one entry, they need fewer messages.
+        tap(() => {
+          if (scheduler !== null && this.tracker.current.role === 'leader') requests.hold();
+        }),
         snapshots.storage,
         tap((input) => {
           onInput?.(input);
-          requests.hold(false);
+          requests.release();
         }),
       ),
       network: pipe(
@@ -337,16 +341,9 @@ export class ReplicaNode<S = Bytes> {
         onAction?.(action);
       }),
       ignoreElements(),
-      takeUntil(merge(this.checks.run$, this.expireSessions())),
+      takeUntil(merge(this.checks.run$, this.expiry$)),
     );
     return lastValueFrom(end$, { defaultValue: undefined });
-  }
-
-  private expireSessions(): Observable<never> {
-    return this.tracker.whileLeader(interval(sessionExpiryMs, this.scheduler)).pipe(
-      exhaustMap(() => this.stateMachine.dispatch({ expire: true }).catch(() => undefined)),
-      ignoreElements(),
-    );
   }
 }
 

@@ -23,8 +23,8 @@ export interface DispatchOptions {
    * once, however often and on whichever node it is dispatched; each promise gets the first result.
    * Only a program that repeats a command after its own restart needs it: by default each call has
    * its own id, under which it is repeated when a node is lost, up to `timeoutMs`. The nodes
-   * keep an id for at least a day, but only the newest 10,000 texts and 10,000 clients, each kind
-   * with up to 16 MiB of results. A command that is repeated later is applied again.
+   * drop an id after a day, or earlier beyond 10,000 ids or 16 MiB of results. A command that is
+   * repeated after that is applied again.
    */
   readonly requestId?: string;
 }
@@ -180,7 +180,7 @@ export interface NodeOptions<S = Bytes> {
   readonly application: Application;
   /** For the bytes of log entries. Default: each has its own buffer. */
   readonly pool?: BytePool;
-  /** A stopping leader stays a follower this long, so that the next one has a quorum. Default 0. */
+  /** A stopping leader stays a follower this long, and forwards requests. Default 0. */
   readonly followAfterHandOverMs?: number;
   /**
    * The voters of a new cluster, the same on each of them: see `raft`. `[]` on a node that will be

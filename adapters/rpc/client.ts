@@ -216,12 +216,16 @@ class RetryingClient<Request, Answer extends Typed> implements RpcClient<Request
     else this.draining.add(target);
   }
 
-  private async delayRetry(tries: number, remainingMs: number, isFirst: boolean): Promise<void> {
+  private async delayRetry(
+    tries: number,
+    remainingMs: number,
+    retryOnClose: boolean,
+  ): Promise<void> {
     const { reconnectDelayMs = { minimum: 50, maximum: 1000 }, random = Math.random } =
       this.options;
     const delayMs = backoffMs(tries + 1, { reconnectDelayMs, random });
     // A node that stops answers `unknown`, and then closes the connection.
-    const lost$ = isFirst && this.current !== null ? this.current.closed$ : NEVER;
+    const lost$ = retryOnClose && this.current !== null ? this.current.closed$ : NEVER;
     await firstValueFrom(race(timer(Math.min(remainingMs, delayMs)), lost$, this.closed$), {
       defaultValue: null,
     });

@@ -125,7 +125,7 @@ export class AppliedLog<State, Command, Result, Batch, Data> {
         break;
       case 'roleChanged':
         proposals.onRoleChanged(action);
-        this.requests.hold(false);
+        this.requests.release();
         break;
     }
   }

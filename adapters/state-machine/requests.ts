@@ -63,13 +63,14 @@ export class Requests<State, Command, Result, Batch, Data> {
     });
   }
 
-  /**
-   * While held, commands are collected for more than a turn, until their batch is full or the
-   * role changes.
-   */
-  hold(isHeld: boolean): void {
-    this.isHeld = isHeld;
-    if (!isHeld) this.propose();
+  /** Collects commands until `release`, a full batch, or a change of the role. */
+  hold(): void {
+    this.isHeld = true;
+  }
+
+  release(): void {
+    this.isHeld = false;
+    this.propose();
   }
 
   changeConfig(config: ClusterConfig, receiver: Receiver<LogPosition>): void {

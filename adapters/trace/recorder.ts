@@ -3,7 +3,7 @@
  * from them. The recording has the sizes of commands, their contents only with `valuesOf`, and
  * no snapshot data.
  *
- * # The format, version 1
+ * # The format, version 2
  *
  * Each line is a JSON object. Most have `turns` of the core of `node`, a list of objects:
  *
@@ -48,7 +48,7 @@ export interface RecorderOptions {
   valuesOf?(command: unknown): readonly string[];
 }
 
-export const recordingVersion = 1;
+export const recordingVersion = 2;
 
 export interface RecordedTurn {
   readonly at: number;
@@ -73,7 +73,7 @@ interface Turn {
 export class Recorder {
   /** Whether the whole state must be written again. */
   isStateDue = false;
-  /** Not in `json` yet. Inputs and actions never change. */
+  /** The turns that `flush` will pack. They are immutable, so they need no copy. */
   private turns: Turn[] = [];
   private readonly json = new PackedJson();
   private sizeOf: (command: unknown) => number = () => 0;

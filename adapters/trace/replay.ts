@@ -277,7 +277,7 @@ function* linesOf(text: string): Generator<Line> {
     const { recording, state, node: id = state?.id } = parsed;
     const { turns = recording === undefined ? [] : [parsed as RecordedState] } = parsed;
     if (id === undefined) continue;
-    if (recording !== undefined && recording !== recordingVersion) {
+    if (recording !== undefined && recording > recordingVersion) {
       throw new RangeError(`version ${recording} of recordings needs a newer rxraft`);
     }
     for (const line of turns) {

@@ -20,7 +20,7 @@ export function textOf(write: (text: TextWriter) => void): string {
 export interface Packed {
   /**
    * Numbers: the index of a template in `templates`, one number for each of its values, and so on.
-   * An even number is twice its value. An odd one is twice an index in `constants`, plus one.
+   * 2n encodes the integer n, and 2i + 1 encodes `constants[i]`.
    */
   readonly packed: string;
   readonly templates: readonly (readonly string[])[];
@@ -31,8 +31,8 @@ export interface Packed {
  * A number has one character for each five bits, the lowest first. These are the codes for 0: of
  * its last character, and of the others. JSON has to escape none of them.
  */
-const lastZero = 48;
-const otherZero = 94;
+const finalDigitBase = 48;
+const digitBase = 94;
 
 const maxNumberLength = 7;
 
@@ -68,8 +68,8 @@ export class PackedJson implements TextWriter {
 
   private addNumber(number: number): void {
     let rest = number;
-    for (; rest >= 32; rest >>= 5) this.bytes[this.length++] = otherZero + (rest & 31);
-    this.bytes[this.length++] = lastZero + rest;
+    for (; rest >= 32; rest >>= 5) this.bytes[this.length++] = digitBase + (rest & 31);
+    this.bytes[this.length++] = finalDigitBase + rest;
   }
 
   private grow(): void {
@@ -90,7 +90,7 @@ export function unpackJson({ packed, templates, constants }: Packed): string {
   let at = 0;
   const nextNumber = (): number => {
     const code = packed.charCodeAt(at++);
-    return code >= otherZero ? code - otherZero + 32 * nextNumber() : code - lastZero;
+    return code >= digitBase ? code - digitBase + 32 * nextNumber() : code - finalDigitBase;
   };
   let json = '';
   while (at < packed.length) {

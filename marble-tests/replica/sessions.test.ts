@@ -6,10 +6,12 @@ import { numberOf, RequestIds } from '../../adapters/replica/command-log.js';
 import {
   SessionTable,
   digestOf,
+  maxIdleHours,
   rememberedBytes,
   rememberedClients,
   rememberedWords,
 } from '../../adapters/replica/state/sessions.js';
+import type { ReplicaNode } from '../../adapters/replica/node.js';
 import { DecodeError } from '../../adapters/codec/values.js';
 import { ReplicaCluster, settled } from './replica-cluster.js';
 
@@ -95,15 +97,18 @@ describe('of a client that numbers its commands', () => {
     expect(table.find(idOf(1, 1, 0))).toEqual(done);
   });
 
-  it('ends its session at the second expiry without a command, also after a snapshot', () => {
+  it('ends its session after a day without a command, also after a snapshot', () => {
     let table = new SessionTable();
     for (const client of [1, 2]) table.add(idOf(client, 1, 0), done);
-    table.expire();
+    const passDay = (): void => {
+      for (let hour = 0; hour < maxIdleHours; hour += 1) table.expire();
+    };
+    passDay();
     table = copyOf(table);
     table.add(idOf(2, 2, 0), done);
     table.expire();
     expect([1, 2].map((client) => table.find(idOf(client, 1, 0)))).toEqual([undefined, done]);
-    table.expire();
+    passDay();
     expect(table).toEqual(new SessionTable());
   });
 
@@ -121,7 +126,10 @@ describe('of a client that numbers its commands', () => {
   });
 });
 
-it('a cluster keeps a request id for at least a day, and then removes it on all nodes', async () => {
+it.each([
+  ['all nodes drop it', false, '2,2,2'],
+  ['it stays if a member can not read the entry for that', true, '1,1,1'],
+])('after a day with a request id, %s', async (_, isOlder, last) => {
   vi.useFakeTimers();
   onTestFinished(() => void vi.useRealTimers());
   const hourMs = 3_600_000;
@@ -129,15 +137,17 @@ it('a cluster keeps a request id for at least a day, and then removes it on all 
     ...{ initialState: 0, reducer: (count) => ({ state: count + 1, result: count }) },
     ...{ electionTimeoutMs: { minimum: hourMs, jitter: hourMs }, heartbeatMs: hourMs / 4 },
   });
+  const member = cluster.node('c').requests as ReplicaNode;
+  if (isOlder) vi.spyOn(member, 'status').mockReturnValue({ ...member.status(), logFormat: 3 });
   const counts = [];
-  for (const hours of [23, 24, 6]) {
+  for (const hours of [3, 23.9, 1.2]) {
     await vi.advanceTimersByTimeAsync(hours * hourMs);
     await settled(cluster.node('a').dispatch(null, { requestId: 'once' }));
     await vi.advanceTimersByTimeAsync(1000);
     counts.push(cluster.ids.map((id) => cluster.node(id).state).join());
   }
   await cluster.stop();
-  expect(counts).toEqual(['1,1,1', '1,1,1', '2,2,2']);
+  expect(counts).toEqual(['1,1,1', '1,1,1', last]);
 });
 
 describe('RequestIds', () => {

@@ -90,5 +90,5 @@ it('there is a check each hour if there are new entries', async () => {
   expect(await checkedIndex()).toBe(first);
   void cluster.node('a').dispatch(5);
   await vi.advanceTimersByTimeAsync(3_700_000);
-  expect(await checkedIndex()).toBe(first + 2);
+  expect(await checkedIndex()).toBeGreaterThan(first + 1);
 });

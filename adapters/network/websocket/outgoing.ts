@@ -83,7 +83,7 @@ export interface PeerLink {
    * waits.
    */
   readonly send: (message: Uint8Array) => void;
-  /** Between two attempts: begins the next one now. */
+  /** Skips the reconnect delay. */
   readonly connect: () => void;
   readonly close: () => void;
 }

@@ -9,6 +9,7 @@ import { errorMessage } from '../../errors.js';
 import type { CommandPosition } from '../../state-machine/options.js';
 import type { Application, Pieces } from '../application.js';
 import type { LoggedCommand, LogItem } from '../command-log.js';
+import { formatOf } from '../command-log.js';
 import { RecentCommands } from '../recent-commands.js';
 import { digestOf, SessionTable } from './sessions.js';
 
@@ -24,7 +25,7 @@ export const initialSnapshot: Pieces = [pack([versionedFormat, 0, 0])];
 export class ReplicatedState {
   /** Where members listen, as the log says. */
   addresses = new Map<NodeId, string>();
-  private sessions = new SessionTable();
+  sessions = new SessionTable();
 
   constructor(
     readonly application: Application,
@@ -35,7 +36,7 @@ export class ReplicatedState {
   /** The result. Throws when the application refuses the command, or a ReducerVersionError. */
   apply(item: LogItem, at: CommandPosition): Uint8Array {
     if (!('command' in item)) {
-      this.applyOther(item, at.index);
+      this.applyControlItem(item, at.index);
       this.recent.add(at, null);
       return nothing;
     }
@@ -90,7 +91,7 @@ export class ReplicatedState {
     }
   }
 
-  private applyOther(item: Exclude<LogItem, LoggedCommand>, index: LogIndex): void {
+  private applyControlItem(item: Exclude<LogItem, LoggedCommand>, index: LogIndex): void {
     if ('version' in item) {
       this.application.versions?.switchTo(item.version);
       // Clients can't apply commands of two versions to one state: they get the new state.
@@ -146,8 +147,8 @@ export function headOf(piece: Uint8Array): {
   const [format, sessionPieces, ...fields] = unpackList(piece);
   if (format !== snapshotFormat && format !== versionedFormat) {
     throw new DecodeError(
-      'this version of the program can not read the snapshot: start the node with the version ' +
-        'that wrote it',
+      `this version of the program can not read the snapshot, of format ${formatOf(format)}: ` +
+        'start the node with the version that wrote it',
     );
   }
   const version = format === versionedFormat ? naturalOf(fields.shift()) : 1;

@@ -8,11 +8,8 @@ import { OutcomeUnknown } from '../../errors.js';
 import type { RequestId } from '../command-log.js';
 import { isCount, numberOf } from '../command-log.js';
 
-/**
- * A leader logs an expiry after each such time of its leadership, by its monotonic clock. A session
- * ends at the second expiry after its last command.
- */
-export const sessionExpiryMs = 24 * 3_600_000;
+/** The leader logs an expiry each hour. A session ends after more than this many without use. */
+export const maxIdleHours = 24;
 
 /** Limits for each kind of request ids. They must be the same on all nodes. */
 export const rememberedClients = 10_000;
@@ -34,8 +31,8 @@ export interface Answer {
 interface Session {
   /** Commands up to this number are not applied any more. */
   answered: number;
-  /** It has had no command since the last expiry. */
-  isIdle: boolean;
+  /** The number of expiries since its last command. */
+  idleHours: number;
   readonly answers: Map<number, Answer>;
 }
 
@@ -43,14 +40,18 @@ type Client = string | number;
 
 /** Mutable: copying the table for each command would be slow. */
 export class SessionTable {
-  // Each text is a session of its own. Many of them must not displace the other clients.
-  private readonly texts = new Sessions();
-  private readonly numbered = new Sessions();
+  // Each custom id takes one session. Many of them must not displace the other clients.
+  private readonly customIds = new Sessions();
+  private readonly generatedIds = new Sessions();
+
+  get isEmpty(): boolean {
+    return this.customIds.sessions.size + this.generatedIds.sessions.size === 0;
+  }
 
   /** Throws an OutcomeUnknown if the table no longer has the answer to this command. */
   find(id: RequestId): Answer | undefined {
     const { client, number } = numberOf(id);
-    const session = this.kindOf(client).sessions.get(client);
+    const session = this.tableOf(client).sessions.get(client);
     const answer = session?.answers.get(number);
     if (answer === undefined && session !== undefined && number <= session.answered) {
       throw new OutcomeUnknown('the answer to this command is not kept any more');
@@ -60,27 +61,27 @@ export class SessionTable {
 
   add(id: RequestId, answer: Answer): void {
     const { client, number, answered } = numberOf(id);
-    const kind = this.kindOf(client);
-    const session = kind.use(client, answered);
-    kind.add(session, number, answer);
-    kind.trim(session);
+    const table = this.tableOf(client);
+    const session = table.touch(client, answered);
+    table.add(session, number, answer);
+    table.trim(session);
   }
 
   expire(): void {
-    this.texts.expire();
-    this.numbered.expire();
+    this.customIds.expire();
+    this.generatedIds.expire();
   }
 
   /**
    * The answers in the order of the log, as they are now: `[client, answered, number, digest,
-   * result, client, …]` in each piece. A session that is idle or has no answers ends with the
-   * number 0, whose digest is 1 if it is idle.
+   * result, client, …]` in each piece. A row with the number 0 ends an idle or empty session.
+   * Its field `digest` holds `idleHours`.
    */
   pieces(): Iterable<Uint8Array> {
-    const copies = [...this.texts.sessions, ...this.numbered.sessions].map(
-      ([client, { answered, isIdle, answers }]): Kept => {
+    const copies = [...this.customIds.sessions, ...this.generatedIds.sessions].map(
+      ([client, { answered, idleHours, answers }]): Kept => {
         const list = [...answers];
-        if (isIdle || list.length === 0) list.push([0, { digest: Number(isIdle), result: '' }]);
+        if (idleHours > 0 || list.length === 0) list.push([0, { digest: idleHours, result: '' }]);
         return [client, answered, list];
       },
     );
@@ -98,16 +99,16 @@ export class SessionTable {
       if (!isClient || !isResult || !areCounts) {
         throw new DecodeError('an invalid entry in the session table');
       }
-      const kind = this.kindOf(client);
-      const session = kind.use(client, answered);
+      const table = this.tableOf(client);
+      const session = table.touch(client, answered);
       const copy = typeof result === 'string' ? result : new Uint8Array(result);
-      if (number === 0) session.isIdle = digest === 1;
-      else kind.add(session, number, { digest, result: copy });
+      if (number === 0) session.idleHours = digest;
+      else table.add(session, number, { digest, result: copy });
     }
   }
 
-  private kindOf(client: Client): Sessions {
-    return typeof client === 'string' ? this.texts : this.numbered;
+  private tableOf(client: Client): Sessions {
+    return typeof client === 'string' ? this.customIds : this.generatedIds;
   }
 }
 
@@ -119,14 +120,14 @@ class Sessions {
   private bytes = 0;
 
   /** Returns the session of a client, and makes it the newest one. */
-  use(client: Client, answered: number): Session {
-    const session = this.sessions.get(client) ?? { answered, isIdle: false, answers: new Map() };
+  touch(client: Client, answered: number): Session {
+    const session = this.sessions.get(client) ?? { answered, idleHours: 0, answers: new Map() };
     if (client !== this.newest) {
       this.sessions.delete(client);
       this.sessions.set(client, session);
       this.newest = client;
     }
-    session.isIdle = false;
+    session.idleHours = 0;
     if (answered > session.answered) session.answered = answered;
     return session;
   }
@@ -142,17 +143,16 @@ class Sessions {
       if (number > session.answered) break;
       this.remove(session, number, answer);
     }
-    if (this.isFull()) this.shorten();
+    if (this.isFull()) this.evict();
   }
 
   expire(): void {
     for (const [client, session] of this.sessions) {
-      if (session.isIdle) {
-        for (const [number, answer] of session.answers) this.remove(session, number, answer);
-        this.sessions.delete(client);
-        if (client === this.newest) this.newest = null;
-      }
-      session.isIdle = true;
+      session.idleHours += 1;
+      if (session.idleHours <= maxIdleHours) continue;
+      for (const [number, answer] of session.answers) this.remove(session, number, answer);
+      this.sessions.delete(client);
+      if (client === this.newest) this.newest = null;
     }
   }
 
@@ -161,7 +161,7 @@ class Sessions {
   }
 
   /** Removes the clients that have sent nothing for longest, but never the newest answer. */
-  private shorten(): void {
+  private evict(): void {
     for (const [client, session] of this.sessions) {
       if (!this.isFull()) return;
       for (const [number, answer] of session.answers) {
