@@ -175,7 +175,7 @@ describe('the dashboard', () => {
     }
   });
 
-  it('writes continuously, and draws rate and latency', async () => {
+  it('writes continuously, and draws rate and latency up to the moment that is shown', async () => {
     const page = await open();
     await leaderOf(page);
     await page.getByText('50 per second').click();
@@ -183,6 +183,8 @@ describe('the dashboard', () => {
     await expect.poll(() => curve.getAttribute('d'), { timeout: 60_000 }).toContain('L');
     await page.getByText('off', { exact: true }).click();
     await waitForText(page.locator('figcaption').first(), /\b0 \/s/);
+    await page.getByRole('slider', { name: 'Time' }).press('Home');
+    expect(await curve.getAttribute('d')).toBe('');
   });
 });
 

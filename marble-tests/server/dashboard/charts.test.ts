@@ -2,10 +2,11 @@ import { expect, it } from 'vitest';
 import { noLoad } from '../../../adapters/server/dashboard/summaries.js';
 import { Samples } from '../../../adapters/server/dashboard/page/charts.js';
 
-it('counts successful requests only', () => {
+it('adds the rates of successful requests of all nodes, however often each has reported', () => {
   const samples = new Samples();
-  samples.onLoad({ ...noLoad, elapsedMs: 300, answered: 90, failed: 80 });
-  samples.onLoad({ ...noLoad, elapsedMs: 300, answered: 5, failed: 0 });
-  samples.take();
-  expect(samples.newest.rate).toBe(15);
+  samples.onLoad('a', { ...noLoad, elapsedMs: 300, answered: 90, failed: 80 });
+  samples.onLoad('a', { ...noLoad, elapsedMs: 300, answered: 5 });
+  samples.onLoad('b', { ...noLoad, elapsedMs: 300, answered: 30 });
+  samples.take(1000);
+  expect(samples.list).toMatchObject([{ at: 1000, rate: 25 + 100 }]);
 });

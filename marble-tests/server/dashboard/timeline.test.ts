@@ -5,7 +5,7 @@ import type {
   MessagesSeen,
   StatusFrame,
 } from '../../../adapters/server/dashboard/protocol.js';
-import { maxAgeMs, Timeline } from '../../../adapters/server/dashboard/page/timeline.js';
+import { clusterAt, maxAgeMs, Timeline } from '../../../adapters/server/dashboard/page/timeline.js';
 import { noLoad } from '../../../adapters/server/dashboard/summaries.js';
 import { noCluster } from '../../../lib/cluster-config.js';
 
@@ -120,6 +120,29 @@ describe('a node', () => {
       { at: 60, state: 'silent', term: 2, status: null },
     ]);
     expect(events.map(({ text }) => text)).toEqual(['a leads term 2.', 'a does not respond.']);
+  });
+});
+
+describe('beside a leader with 100 entries, of which 98 are committed', () => {
+  const logUpTo = (index: number): StatusFrame['log'] => ({
+    ...{ last: { term: 1, index }, snapshot: 0 },
+    entries: [2, 1, 0].map((back) => ({ index: index - back, term: 1, type: 'term', bytes: 0 })),
+  });
+
+  it.each([
+    // Its term and its entries by its own report; acknowledged; shown: last, committed, cells.
+    ['that reports later is not ahead', 1, 400, 99, [99, 98, 2]],
+    ['that reports earlier is not behind', 1, 10, 100, [100, 98, 3]],
+    ['that lags is behind', 1, 60, 50, [50, 50, 0]],
+    ['without an acknowledgement is not ahead', 1, 400, 0, [100, 98, 3]],
+    ['of a newer term keeps its own log', 2, 400, 99, [400, 400, 3]],
+  ])('a follower %s', (_, term, commit, matchIndex, shown) => {
+    const lines = timeline();
+    const leading = { commit: 98, peers: [{ id: 'a', matchIndex, nextIndex: 101 }] };
+    lines.onStatus('b', { ...status(2_000), ...leading, role: 'leader', log: logUpTo(100) });
+    lines.onStatus('a', { ...status(1_000), term, commit, log: logUpTo(commit) });
+    const [view] = clusterAt(lines.history(['a', 'b']), Infinity).views.get('a') ?? [];
+    expect([view?.durableIndex, view?.commitIndex, view?.log.length]).toEqual(shown);
   });
 });
 

@@ -1,6 +1,7 @@
-/** Charts of the last minute: the rate and the latency of requests. */
+/** Charts of one minute: the rate and the latency of requests. */
 import { roundUp } from '../../../views/marbles.js';
 import type { Load } from '../protocol.js';
+import { maxAgeMs } from './timeline.js';
 import type { TemplateResult } from 'lit/html.js';
 import { html, svg } from 'lit/html.js';
 
@@ -9,7 +10,10 @@ const height = 96;
 
 type Series = (sample: Sample) => number | null;
 
-export function curves(list: readonly Sample[], newest: Sample): TemplateResult {
+/** Shows the minute before `moment`. `end` is the label of that moment. */
+export function curves(samples: readonly Sample[], moment: number, end: string): TemplateResult {
+  const list = samples.filter(({ at }) => at <= moment).slice(-shownSamples);
+  const newest = list.at(-1) ?? { rate: 0, medianMs: null, p99Ms: null };
   const ms = (value: number | null): string => (value === null ? '–' : `${nice(value)} ms`);
   const topRate = roundUp(Math.max(10, ...list.map(({ rate }) => rate)));
   const topMs = roundUp(Math.max(1, ...list.map(({ p99Ms }) => p99Ms ?? 0)));
@@ -18,7 +22,7 @@ export function curves(list: readonly Sample[], newest: Sample): TemplateResult 
         <span>Successful requests</span>
         <b>${nice(newest.rate)}<small> /s</small></b>
       </figcaption>
-      ${chart(`${nice(newest.rate)} requests a second`, `${nice(topRate)}/s`, [
+      ${chart(end, `${nice(topRate)}/s`, [
         area(list, topRate, ({ rate }) => rate),
         line('rate', list, topRate, ({ rate }) => rate),
       ])}
@@ -31,27 +35,23 @@ export function curves(list: readonly Sample[], newest: Sample): TemplateResult 
           <span><i class="sample p99"></i>${ms(newest.p99Ms)}<small> p99</small></span>
         </b>
       </figcaption>
-      ${chart(`median ${ms(newest.medianMs)}, p99 ${ms(newest.p99Ms)}`, `${nice(topMs)} ms`, [
+      ${chart(end, `${nice(topMs)} ms`, [
         line('p99', list, topMs, ({ p99Ms }) => p99Ms),
         line('median', list, topMs, ({ medianMs }) => medianMs),
       ])}
     </figure>`;
 }
 
-function chart(label: string, top: string, content: unknown): TemplateResult {
-  return html`<svg
-    class="chart"
-    viewBox="0 0 ${width} ${height + 16}"
-    role="img"
-    aria-label=${`The last minute; now ${label}`}
-  >
+/** Screen readers get the numbers from the caption. */
+function chart(end: string, top: string, content: unknown): TemplateResult {
+  return html`<svg class="chart" viewBox="0 0 ${width} ${height + 16}" aria-hidden="true">
     <line class="grid" x1="0" x2=${width} y1="8" y2="8"></line>
     <line class="grid" x1="0" x2=${width} y1=${height / 2 + 4} y2=${height / 2 + 4}></line>
     <line class="grid base" x1="0" x2=${width} y1=${height} y2=${height}></line>
     ${content}
     <text class="scale" x="0" y="20">${top}</text>
-    <text class="scale" x="0" y=${height + 14}>a minute ago</text>
-    <text class="scale end" x=${width} y=${height + 14}>now</text>
+    <text class="scale" x="0" y=${height + 14}>a minute earlier</text>
+    <text class="scale end" x=${width} y=${height + 14}>${end}</text>
   </svg>`;
 }
 
@@ -64,7 +64,7 @@ function pathOf(list: readonly Sample[], top: number, series: Series): string {
       isDrawing = false;
       return;
     }
-    const x = width - ((list.length - 1 - at) * width) / (maxSamples - 1);
+    const x = width - ((list.length - 1 - at) * width) / (shownSamples - 1);
     const y = height - (Math.min(value, top) / top) * (height - 8);
     path += `${isDrawing ? 'L' : 'M'}${x.toFixed(1)},${y.toFixed(1)}`;
     // Makes a single point visible.
@@ -80,7 +80,7 @@ function line(name: string, list: readonly Sample[], top: number, series: Series
 
 function area(list: readonly Sample[], top: number, series: Series): TemplateResult {
   const path = pathOf(list, top, series);
-  const begin = width - ((list.length - 1) * width) / (maxSamples - 1);
+  const begin = width - ((list.length - 1) * width) / (shownSamples - 1);
   const closed = path === '' ? '' : `${path}L${width},${height}L${begin.toFixed(1)},${height}z`;
   return svg`<path class="area" d=${closed}></path>`;
 }
@@ -92,6 +92,7 @@ export function nice(value: number): string {
 }
 
 export interface Sample {
+  readonly at: number;
   /** Successful requests per second, of all nodes. */
   readonly rate: number;
   /** Of the node with the most requests; null without requests. */
@@ -101,34 +102,30 @@ export interface Sample {
 
 export const sampleMs = 1000;
 
-const maxSamples = 60;
+const shownSamples = 60;
+const maxSamples = maxAgeMs / sampleMs + shownSamples;
 
 export class Samples {
   list: readonly Sample[] = [];
-  private loads: Load[] = [];
+  private readonly loads = new Map<string, readonly Load[]>();
 
-  onLoad(load: Load): void {
-    if (load.elapsedMs > 0) this.loads.push(load);
+  onLoad(node: string, load: Load): void {
+    if (load.elapsedMs > 0) this.loads.set(node, [...(this.loads.get(node) ?? []), load]);
   }
 
   /** To be called every `sampleMs`. */
-  take(): void {
-    const done = this.loads.reduce((sum, each) => sum + each.answered - each.failed, 0);
-    const [busiest] = [...this.loads].sort((a, b) => b.answered - a.answered);
-    const sample: Sample = {
-      rate: (done * 1000) / sampleMs,
-      medianMs: busiest?.medianMs ?? null,
-      p99Ms: busiest?.p99Ms ?? null,
-    };
-    this.list = [...this.list, sample].slice(-maxSamples);
-    this.loads = [];
+  take(at: number): void {
+    const loads = [...this.loads.values()];
+    const rate = loads.reduce((sum, each) => sum + rateOf(each), 0);
+    const [busiest] = loads.flat().sort((a, b) => b.answered - a.answered);
+    const { medianMs = null, p99Ms = null } = busiest ?? {};
+    this.list = [...this.list, { at, rate, medianMs, p99Ms }].slice(-maxSamples);
+    this.loads.clear();
   }
+}
 
-  /** The average of the last two samples, which varies less than one. */
-  get newest(): Sample {
-    const last = this.list.slice(-2);
-    const rate = last.reduce((sum, each) => sum + each.rate, 0) / Math.max(1, last.length);
-    const timed = last.reverse().find((each) => each.medianMs !== null);
-    return { rate, medianMs: timed?.medianMs ?? null, p99Ms: timed?.p99Ms ?? null };
-  }
+/** Divides by the time that the reports cover: a sample has three of them, or four. */
+function rateOf(loads: readonly Load[]): number {
+  const done = loads.reduce((sum, { answered, failed }) => sum + answered - failed, 0);
+  return (1000 * done) / loads.reduce((sum, { elapsedMs }) => sum + elapsedMs, 0);
 }

@@ -3,7 +3,7 @@ import { guard } from 'lit/directives/guard.js';
 import type { TemplateResult } from 'lit/html.js';
 import { html, nothing } from 'lit/html.js';
 import { uniqueNodes } from '../../../../lib/cluster-config.js';
-import { leadersAt, nodesAt } from '../../../views/history.js';
+import { leadersAt, nodesAt, timeText } from '../../../views/history.js';
 import { logsView } from '../../../views/logs.js';
 import { ringView } from '../../../views/ring.js';
 import { storyView } from '../../../views/story.js';
@@ -14,6 +14,7 @@ import type { KeyValueForm } from './key-value-form.js';
 import type { LivePlayer } from './live-player.js';
 import type { NodesOptions } from './nodes.js';
 import { nodesView } from './nodes.js';
+import { clusterAt } from './timeline.js';
 
 export interface PageOptions extends NodesOptions {
   readonly diagram: HTMLElement;
@@ -24,7 +25,9 @@ const hint = html`<span class="hint">A line is a node, a colour is a term. Drag 
 
 export function page(options: PageOptions): TemplateResult {
   const { model, player, diagram, form } = options;
-  const { run, moment } = player;
+  const { run, moment, samples } = player;
+  const cluster = clusterAt(run, moment);
+  const end = player.isPlaying ? 'now' : timeText(run, moment, 1000);
   return html`<header>
       ${logo}
       <h1>rxraft</h1>
@@ -39,14 +42,14 @@ export function page(options: PageOptions): TemplateResult {
         ${ringView(player, moment)}
       </section>
       <div class="middle">
-        ${nodesView(options)}
+        ${nodesView(options, cluster)}
         <section class="logs" aria-label="Logs">
-          ${logsView(run, moment, { countsCopies: false })}
+          ${logsView(cluster, moment, { countsCopies: false })}
         </section>
       </div>
       ${storyView(player, moment)}
       <section class="curves" aria-label="The last minute">
-        ${guard([run], () => curves(model.samples.list, model.samples.newest))}
+        ${guard([samples, moment], () => curves(samples, moment, end))}
       </section>
     </main>`;
 }

@@ -2,6 +2,7 @@
 import type { History } from '../../../views/history.js';
 import { kindNames, kinds } from '../../../views/message-kinds.js';
 import { Player } from '../../../views/player.js';
+import type { Sample } from './charts.js';
 import type { Model } from './model.js';
 import type { LiveView } from './timeline.js';
 import { maxAgeMs } from './timeline.js';
@@ -11,6 +12,7 @@ const delayMs = 450;
 
 export class LivePlayer extends Player {
   run: History<LiveView>;
+  samples: readonly Sample[] = [];
   end = 0;
   override isPlaying = true;
   override hidden = kindNames.filter((kind) => kinds[kind].isRoutine);
@@ -39,6 +41,7 @@ export class LivePlayer extends Player {
   refresh(): void {
     if (!this.isPlaying) return;
     this.run = this.model.timeline.history(this.model.ordered.map(({ id }) => id));
+    this.samples = this.model.samples.list;
     this.advance();
   }
 

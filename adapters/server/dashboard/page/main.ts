@@ -62,7 +62,7 @@ const moving$ = animationFrames().pipe(
     render(diagramView(player), diagram);
   }),
 );
-const sampling$ = interval(sampleMs).pipe(tap(() => model.samples.take()));
+const sampling$ = interval(sampleMs).pipe(tap(() => model.samples.take(performance.now())));
 
 addEventListener('keydown', (event) => player.onKey(event));
 merge(event$, firstMembers$, form.writing$, control$, sampling$, drawing$, moving$).subscribe();

@@ -149,7 +149,7 @@ export class Model {
     // Only a status ends this: until then the last one is outdated.
     node.isUnresponsive = false;
     node.status = frame;
-    this.samples.onLoad(frame.load);
+    this.samples.onLoad(node.id, frame.load);
     timeline.onStatus(node.id, frame);
   }
 }

@@ -1,10 +1,12 @@
 /** The table of the nodes: role, progress and buttons. */
 import type { TemplateResult } from 'lit/html.js';
 import { html, nothing } from 'lit/html.js';
+import type { History } from '../../../views/history.js';
 import { latest, leadersAt, termClass } from '../../../views/history.js';
-import type { ControlRequest, ProcessState, StatusFrame } from '../protocol.js';
+import type { ControlRequest, ProcessState } from '../protocol.js';
 import type { LivePlayer } from './live-player.js';
 import type { Model } from './model.js';
+import type { LiveView } from './timeline.js';
 
 export interface NodesOptions {
   readonly model: Model;
@@ -39,7 +41,8 @@ function heading(options: NodesOptions): TemplateResult {
     ${isControlLost ? controlLost : nothing} ${processes === null ? nothing : killLeader}`;
 }
 
-export function nodesView(options: NodesOptions): TemplateResult {
+/** `cluster`: see `clusterAt`. */
+export function nodesView(options: NodesOptions, cluster: History<LiveView>): TemplateResult {
   return html`<section class="nodes" aria-label="Nodes">
     <div class="heading">${heading(options)}</div>
     <table>
@@ -47,36 +50,36 @@ export function nodesView(options: NodesOptions): TemplateResult {
         <tr>
           <th>Node</th>
           <th class="what">Role</th>
-          <th>Committed</th>
-          <th class="applied">Applied</th>
-          <th title="Entries of the leader that it has not written yet">Behind</th>
+          <th title="The last committed entry that it has">Committed</th>
+          <th title="Entries of the leader that it has not acknowledged yet">Behind</th>
+          <th class="applied" title="Committed entries that it has not applied yet">To apply</th>
           <th title="The time of a write">Disk</th>
         </tr>
       </thead>
       <tbody>
-        ${options.player.run.nodes.map((id) => row(options, id))}
+        ${cluster.nodes.map((id) => row(options, cluster, id))}
       </tbody>
     </table>
   </section>`;
 }
 
-function row(options: NodesOptions, id: string): TemplateResult {
-  const { run, moment } = options.player;
-  const view = latest(run.views.get(id) ?? [], moment);
+function row(options: NodesOptions, cluster: History<LiveView>, id: string): TemplateResult {
+  const { moment } = options.player;
+  const view = latest(cluster.views.get(id) ?? [], moment);
   const status = view?.status;
   const process = options.processes?.[id];
   const address = options.model.nodes.get(id)?.address;
   const role = status ? view.role : 'unreachable';
-  const leader = leadersAt(run, moment)[0]?.view.status;
+  const leader = leadersAt(cluster, moment)[0]?.view;
   const isFrozen = options.player.isPlaying && process === 'frozen';
   return html`<tr class="row ${role} ${termClass(view?.term ?? 0)}" data-node=${id}>
     <th scope="row" class="id" title="${address}${status ? `, process ${status.pid}` : ''}">
       ${id}
     </th>
     <td class="what">${status && !isFrozen ? role : absence(options, id)}</td>
-    <td class="number">${status?.commit ?? '–'}</td>
-    <td class="number applied">${status?.applied ?? '–'}</td>
-    <td>${status && leader ? behind(id, leader) : '–'}</td>
+    <td class="number">${status ? view.commitIndex : '–'}</td>
+    <td>${status && leader ? Math.max(0, leader.durableIndex - view.durableIndex) : '–'}</td>
+    <td class="number applied">${status ? Math.max(0, status.commit - status.applied) : '–'}</td>
     <td>${status?.writeMs === undefined ? '–' : `${status.writeMs} ms`}</td>
     ${process === undefined ? nothing : buttons(options, id, process)}
   </tr>`;
@@ -92,12 +95,6 @@ function absence({ model, player, processes, isControlLost }: NodesOptions, id: 
   }
   const texts = { frozen: 'frozen', stopped: 'killed', ended: 'restarting', running: 'starting' };
   return process === undefined ? 'unreachable' : texts[process];
-}
-
-/** By the status of the leader alone, because the nodes report at different moments. */
-function behind(id: string, { node, peers, log }: StatusFrame): number | string {
-  const match = id === node ? log.last.index : peers.find((peer) => peer.id === id)?.matchIndex;
-  return match === undefined ? '–' : Math.max(0, log.last.index - match);
 }
 
 function buttons(

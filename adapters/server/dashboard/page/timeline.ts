@@ -6,6 +6,7 @@
 import { isVoter } from '../../../../lib/cluster-config.js';
 import type { NodeId } from '../../../../lib/position.js';
 import type { History, LogCell, NodeView, RunEvent, Transmission } from '../../../views/history.js';
+import { leadersAt, nodesAt } from '../../../views/history.js';
 import type { DashboardEvent, MessagesSeen, StatusFrame } from '../protocol.js';
 
 export interface LiveView extends NodeView {
@@ -171,6 +172,30 @@ export class Timeline {
     const line = this.line(id);
     line.receipts = [...line.receipts.filter(({ at }) => at > since), receipt].slice(-maxReceipts);
   }
+}
+
+/**
+ * One view of each node, with the logs of one moment. Nodes report at different times, and under
+ * load a later report has hundreds of entries more. So the log of a follower comes from the report
+ * of its leader: it equals the leader's up to the last entry that it has acknowledged (§5.3).
+ */
+export function clusterAt(run: History<LiveView>, at: number): History<LiveView> {
+  const [leader] = leadersAt(run, at);
+  const views = nodesAt(run, at).map(({ id, view }): [NodeId, LiveView[]] => {
+    const isFollowing = view.status?.leader === leader?.id && view.term === leader?.view.term;
+    return [id, [isFollowing && id !== leader.id ? followerView(id, view, leader.view) : view]];
+  });
+  return { ...run, views: new Map(views) };
+}
+
+function followerView(id: NodeId, own: LiveView, leader: LiveView): LiveView {
+  const matchIndex = leader.status?.peers.find((peer) => peer.id === id)?.matchIndex ?? 0;
+  // Before the first acknowledgement, only committed entries are known to be equal.
+  const durableIndex = Math.min(matchIndex || own.commitIndex, leader.durableIndex);
+  const snapshotIndex = Math.min(durableIndex, leader.snapshotIndex);
+  const commitIndex = Math.min(durableIndex, leader.commitIndex);
+  const log = leader.log.slice(0, durableIndex - snapshotIndex);
+  return { ...own, durableIndex, snapshotIndex, commitIndex, log };
 }
 
 /** Empty: nothing to tell. */
