@@ -87,9 +87,12 @@ export function diagramView(player: Player, options: DiagramOptions = {}): Templ
     player.moveTo(x.at(event.clientX - stage.getBoundingClientRect().left));
   };
   // A screen reader would announce every change of a value that is playing.
+  const [min, now, max] = isPlaying ? [0, 1, 1] : [begin, at, end].map(Math.round);
   const valueText = isPlaying ? 'playing' : `${clockText(player)}. ${lastMessageText(player)}`;
   return html`<svg
     class="diagram"
+    role="group"
+    aria-label="Diagram"
     width=${width}
     height=${bottom + 24}
     @pointerdown=${scrub}
@@ -107,9 +110,9 @@ export function diagramView(player: Player, options: DiagramOptions = {}): Templ
       tabindex="0"
       aria-label="Time"
       aria-description="Up and down go from message to message. Plus and minus zoom."
-      aria-valuemin=${Math.round(begin)}
-      aria-valuemax=${Math.round(end)}
-      aria-valuenow=${Math.round(at)}
+      aria-valuemin=${min}
+      aria-valuemax=${max}
+      aria-valuenow=${now}
       aria-valuetext=${valueText}
       @keydown=${(event: KeyboardEvent) => onKey(player, event)}
     >

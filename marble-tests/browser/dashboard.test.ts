@@ -108,6 +108,7 @@ describe('the dashboard', () => {
     await page.locator('.diagram .message.append').first().waitFor({ state: 'attached' });
     await page.locator('.diagram .ownWrite').waitFor({ state: 'attached' });
     await page.getByRole('button', { name: 'Get' }).click();
+    await waitForText(page.getByRole('status'), /^“pear <b>&”/);
     await waitForText(answers.first(), /get fruit.*pear <b>&/);
     const { stdout } = await cluster.client(['get', 'fruit']);
     expect(stdout.toString()).toBe('pear <b>&');
@@ -127,6 +128,8 @@ describe('the dashboard', () => {
       new RegExp(`(?!${first})n\\d leads in term \\d+ · 2 of 3 nodes`),
     );
     await waitForText(rowOf(page, first), /killed/);
+    expect(await page.locator(':focus').getAttribute('aria-label')).toBe(`Start ${first}`);
+    await waitForText(page.getByRole('status'), /does not answer: start it/);
     await page.locator('.diagram .message.voteCall').first().waitFor({ state: 'attached' });
     await page.locator('.diagram .message.voteGranted').first().waitFor({ state: 'attached' });
     await waitForText(page.locator('.story'), /does not respond\./);
@@ -335,6 +338,8 @@ describe('the layout', () => {
     await page.getByRole('button', { name: 'still leads' }).click();
     await routine.first().waitFor({ state: 'attached' });
     const time = page.getByRole('slider', { name: 'Time' });
+    // A screen reader would announce each new value.
+    expect(await time.getAttribute('aria-valuenow')).toBe('1');
     await time.press('Home');
     await time.press('ArrowUp');
     const text = /Last message: n\d: .*term \d+.* → n\d/;

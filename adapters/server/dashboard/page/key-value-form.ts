@@ -36,6 +36,7 @@ export class KeyValueForm {
   ) {}
 
   get template(): TemplateResult {
+    const newest = this.entries[0]?.outcome;
     return html`<section class="keys" aria-label="Read and write">
       <h2>Read and write</h2>
       <form @submit=${(event: SubmitEvent) => this.submit(event)}>
@@ -62,14 +63,15 @@ export class KeyValueForm {
             >`,
         )}
       </fieldset>
-      <ol class="answers" aria-live="polite" aria-label="Answers, newest first">
+      <ol class="answers" aria-label="Answers, newest first">
         ${this.entries.map(
           ({ request, outcome }) =>
             html`<li class=${outcome?.outcome ?? 'pending'}>
-              <code>${request}</code> <span>${outcome === null ? '…' : textOf(outcome)}</span>
+              <code>${request}</code> <span>${outcome === null ? '…' : outcomeView(outcome)}</span>
             </li>`,
         )}
       </ol>
+      <p class="hidden" role="status">${newest ? textOf(newest).join(' ') : ''}</p>
     </section>`;
   }
 
@@ -92,18 +94,23 @@ export class KeyValueForm {
   }
 }
 
-function textOf({ outcome, text, node, elapsedMs }: Outcome): TemplateResult {
-  const how = html`<small>${elapsedMs.toFixed(1)} ms, via ${node}</small>`;
+function outcomeView(outcome: Outcome): TemplateResult {
+  const [text, how] = textOf(outcome);
+  return html`${text} <small>${how}</small>`;
+}
+
+function textOf({ outcome, text, node, elapsedMs }: Outcome): [text: string, how?: string] {
+  const how = `${elapsedMs.toFixed(1)} ms, via ${node}`;
   switch (outcome) {
     case 'done':
-      return html`done: stored on a majority of the nodes ${how}`;
+      return ['done: stored on a majority of the nodes', how];
     case 'value':
-      return html`<q>${text}</q> ${how}`;
+      return [`“${text}”`, how];
     case 'missing':
-      return html`key not found ${how}`;
+      return ['key not found', how];
     case 'refused':
-      return html`not done: ${text}`;
+      return [`not done: ${text}`];
     case 'unknown':
-      return html`unknown whether it was done: ${text}`;
+      return [`unknown whether it was done: ${text}`];
   }
 }

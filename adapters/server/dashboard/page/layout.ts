@@ -8,6 +8,7 @@ import { logsView } from '../../../views/logs.js';
 import { ringView } from '../../../views/ring.js';
 import { storyView } from '../../../views/story.js';
 import { logo, timeView } from '../../../views/time.js';
+import type { NodeReport } from '../../monitoring/verdict.js';
 import { verdictOf } from '../../monitoring/verdict.js';
 import { curves } from './charts.js';
 import type { KeyValueForm } from './key-value-form.js';
@@ -28,11 +29,15 @@ export function page(options: PageOptions): TemplateResult {
   const { run, moment, samples } = player;
   const cluster = clusterAt(run, moment);
   const end = player.isPlaying ? 'now' : timeText(run, moment, 1000);
+  const reports = reportsOf(player);
+  const verdict = verdictOf(reports);
+  const spoken = player.isPlaying && nodesAt(run, moment).length > 0 ? verdict : '';
   return html`<header>
       ${logo}
       <h1>rxraft</h1>
-      <p id="headline" aria-live="polite">
-        ${headline(player)} ${player.isPlaying ? nothing : html`<mark>Paused</mark>`}
+      <p id="headline">
+        ${headline(player, reports, verdict)}
+        ${player.isPlaying ? nothing : html`<mark>Paused</mark>`}
       </p>
     </header>
     <main>
@@ -51,18 +56,27 @@ export function page(options: PageOptions): TemplateResult {
       <section class="curves" aria-label="The last minute">
         ${guard([samples, moment], () => curves(samples, moment, end))}
       </section>
-    </main>`;
+    </main>
+    <p class="hidden" role="status">${guard([withoutMeasurements(spoken)], () => spoken)}</p>`;
 }
 
-function headline({ run, moment, isPlaying }: LivePlayer): TemplateResult {
-  const nodes = nodesAt(run, moment);
-  if (nodes.length === 0) return html`${isPlaying ? 'Connecting …' : 'The page was not open yet.'}`;
-  const reports = nodes.flatMap(({ id, view: { status } }) => {
+/** They change several times a second, and a screen reader would repeat the verdict each time. */
+function withoutMeasurements(verdict: string): string {
+  return verdict.replace(/\d+ (ms|%)/g, '');
+}
+
+function reportsOf({ run, moment }: LivePlayer): NodeReport[] {
+  return nodesAt(run, moment).flatMap(({ id, view: { status } }) => {
     if (status === null) return [];
     const voters = uniqueNodes({ ...status.config, nonVoters: [] });
     return { ...status, id, voters, nonVoters: status.config.nonVoters };
   });
-  const verdict = verdictOf(reports);
+}
+
+function headline(player: LivePlayer, reports: NodeReport[], verdict: string): TemplateResult {
+  const { run, moment, isPlaying } = player;
+  const nodes = nodesAt(run, moment);
+  if (nodes.length === 0) return html`${isPlaying ? 'Connecting …' : 'The page was not open yet.'}`;
   // For the verdict, an election ends only when a majority follows the winner.
   const [leader] = verdict.startsWith('No leader') ? [] : leadersAt(run, moment);
   const leads = html`<b>${leader?.id}</b> leads in term <b>${leader?.view.term}</b> · `;

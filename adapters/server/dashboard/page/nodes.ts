@@ -30,7 +30,8 @@ function heading(options: NodesOptions): TemplateResult {
   const killLeader = html`<button
     type="button"
     class="stop"
-    ?disabled=${leader === undefined || isControlLost}
+    ?disabled=${isControlLost}
+    aria-disabled=${leader === undefined}
     @click=${() => {
       if (leader !== undefined) send({ type: 'stop', node: leader });
     }}
@@ -54,6 +55,7 @@ export function nodesView(options: NodesOptions, cluster: History<LiveView>): Te
           <th title="Entries of the leader that it has not acknowledged yet">Behind</th>
           <th class="applied" title="Committed entries that it has not applied yet">To apply</th>
           <th title="The time of a write">Disk</th>
+          ${options.processes && html`<th><span class="hidden">Process</span></th>`}
         </tr>
       </thead>
       <tbody>
@@ -80,7 +82,7 @@ function row(options: NodesOptions, cluster: History<LiveView>, id: string): Tem
     <td class="number">${status ? view.commitIndex : '–'}</td>
     <td>${status && leader ? Math.max(0, leader.durableIndex - view.durableIndex) : '–'}</td>
     <td class="number applied">${status ? Math.max(0, status.commit - status.applied) : '–'}</td>
-    <td>${status?.writeMs === undefined ? '–' : `${status.writeMs} ms`}</td>
+    <td class="disk">${status?.writeMs === undefined ? '–' : `${status.writeMs} ms`}</td>
     ${process === undefined ? nothing : buttons(options, id, process)}
   </tr>`;
 }
@@ -117,6 +119,7 @@ function buttons(
   const freeze = button('freeze', 'Freeze', 'SIGSTOP: suspends the process; its sockets stay open');
   const thaw = button('thaw', 'Thaw', 'SIGCONT: the process continues');
   const start = button('start', 'Start', 'starts a new process with the same data');
-  const shown = { running: [freeze, kill], frozen: [thaw, kill], stopped: start, ended: start };
-  return html`<td class="buttons">${shown[process]}</td>`;
+  const first = { running: freeze, frozen: thaw, stopped: nothing, ended: nothing }[process];
+  // "Kill" and "Start" are one element, so that it keeps the focus.
+  return html`<td class="buttons">${first}${first === nothing ? start : kill}</td>`;
 }
