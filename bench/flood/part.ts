@@ -1,4 +1,4 @@
-/** The latency of a client with a certificate, while an attacker without one floods all nodes. */
+/** The latency of a client with a certificate, while attackers without a valid one flood all nodes. */
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -11,20 +11,23 @@ import { programs, startNodes } from '../cluster/rxraft.js';
 import type { Context, Part } from '../part.js';
 import type { Row } from '../row.js';
 import { rowOf } from '../row.js';
+import { floods } from './floods.js';
 
 const attacker = fileURLToPath(new URL('attacker.js', import.meta.url));
 
 export const floodPart: Part = {
   name: 'flood',
-  about: 'p99 of four clients with a certificate, during ten minutes of floods without one',
+  about: 'p99 of four clients with a certificate, during ten minutes of floods by others',
   run: (context) => inFolder((folder) => measure(folder, context)),
 };
 
 async function measure(folder: string, { effort, progress }: Context): Promise<Row[]> {
-  const certs = join(folder, 'certs');
+  const [certs, wrongCerts] = [join(folder, 'certs'), join(folder, 'wrong')];
   const [rxraft = ''] = programs.keyValue;
   const peers = [1, 2, 3].map((at) => `n${at}=127.0.0.1:${at}`).join();
-  execFileSync(process.execPath, [rxraft, 'certs', certs, '--peers', peers]);
+  for (const each of [certs, wrongCerts]) {
+    execFileSync(process.execPath, [rxraft, 'certs', each, '--peers', peers]);
+  }
   const tls = new Certificates(join(certs, 'operator')).dial();
   const nodes = await startNodes(folder, { flagsOf: (id) => ['--certs', join(certs, id)] });
   const processes = nodes.map((node) => node.process);
@@ -47,15 +50,9 @@ async function measure(folder: string, { effort, progress }: Context): Promise<R
     const usual = await p99Of(seconds);
     const ports = nodes.map((node) => node.address.replace(/.*:/, ''));
     // One process for each flood: a single one would be too slow to do harm.
-    for (const flood of '01234') {
-      processes.push(
-        nodeProcess(process.execPath, [
-          attacker,
-          flood,
-          `${2 * effort.rounds * seconds}`,
-          ...ports,
-        ]),
-      );
+    for (const flood of floods.keys()) {
+      const args = [attacker, wrongCerts, flood, 2 * effort.rounds * seconds, ...ports];
+      processes.push(nodeProcess(process.execPath, args.map(String)));
     }
     const ends = processes.map(({ ended }) => ended.then(() => NaN));
     const flooded: number[] = [];

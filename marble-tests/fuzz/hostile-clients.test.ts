@@ -104,19 +104,30 @@ async function openNodes(): Promise<{ nodes: readonly Run[]; ports: readonly num
   return { nodes, ports: ports.slice(0, 2) };
 }
 
+const hello = (to: string, use: string): string =>
+  JSON.stringify(['rxraft', 2, 'a,b,c', 'c', to, use, '', '']);
+
+/** Sends valid messages whose terms are far apart. Both nodes must find a common term again. */
+async function separateTerms(port = 0): Promise<void> {
+  const random = Random.of(seed, rounds);
+  const votes = [1, 2, 3].map((leap) => {
+    const term = leap * (2 ** 32 - random.below(2 ** 30));
+    return codec.encode({ type: 'requestVoteReply', from: 'c', term, voteGranted: false });
+  });
+  await sendFrames(`ws://127.0.0.1:${port}/peer`, undefined, [hello('a', 'messages'), ...votes]);
+}
+
 async function round(number: number, port: number, to: string): Promise<void> {
   const random = Random.of(seed, number);
   const some = (target: FuzzTarget<Uint8Array>): Uint8Array[] =>
     Array.from({ length: framesEach }, () => target.generate(random));
   const [first = ''] = requests;
   const [client, peer] = ['client', 'peer'].map((path) => `ws://127.0.0.1:${port}/${path}`);
-  const hello = (use: string): string =>
-    JSON.stringify(['rxraft', 2, 'a,b,c', 'c', to, use, '', '']);
   await Promise.all([
     sendFrames(client, keyValueProtocol.name, some(requestsTarget)),
     sendFrames(client, keyValueProtocol.name, some(answersTarget)),
-    sendFrames(peer, undefined, [hello('messages'), ...some(messagesTarget).filter(isInvalid)]),
-    sendFrames(peer, undefined, [hello('snapshot'), ...some(snapshotsTarget)]),
+    sendFrames(peer, undefined, [hello(to, 'messages'), ...some(messagesTarget).filter(isInvalid)]),
+    sendFrames(peer, undefined, [hello(to, 'snapshot'), ...some(snapshotsTarget)]),
     sendFrames(peer, undefined, some(handshakeTarget).map(String)),
     sendBytes(port, mutateBytes(random, Buffer.from(random.pick(requests) ?? first))),
     sendBytes(port, Buffer.from(mutateText(random, random.pick(requests) ?? first))),
@@ -145,6 +156,9 @@ it(`hostile sockets, RXRAFT_SEED=${seed}: the nodes still serve a correct client
     );
     expect(answer).toEqual({ type: 'value', value: new Uint8Array(Buffer.from(`${number}`)) });
   }
+  await separateTerms(ports[0]);
+  for (const node of nodes) await node.waitForOutput(/in term \d{10}/, 60_000);
+  await until('done', async () => (await correct.ask(put('x', 'z'))).type === 'done', 60_000);
   const inputs = rounds * (5 * framesEach + 2);
   console.log(`${inputs.toLocaleString('en')} inputs on ${rounds * 7} sockets`);
   correct.close();
