@@ -211,7 +211,7 @@ class Authority {
     const folder = join(this.folder, name);
     await mkdir(folder, { recursive: true });
     await write(join(folder, 'node.key'), exportKey(keys.privateKey));
-    await write(join(folder, 'node.pem'), certificate.toString('pem'));
+    await write(join(folder, 'node.pem'), `${certificate.toString('pem')}\n`);
     await write(join(folder, authorityFile), this.trusted);
   }
 }

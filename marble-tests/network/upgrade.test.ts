@@ -45,5 +45,8 @@ it('are answered as if they offered nothing, with their bodies, on one connectio
     expected.push(`<GET /${at} none >`);
     await expect.poll(() => output.match(/<.*>/g)).toEqual(expected);
   }
+  // The second request arrives before the reply to the first has ended.
+  socket.write(`GET /a HTTP/1.1\r\n${offer}\r\nGET /b HTTP/1.1\r\n${offer}\r\n`);
+  await expect.poll(() => output).toMatch(/<GET \/a none >.*<GET \/b none >/s);
   socket.destroy();
 });

@@ -1,6 +1,7 @@
 /** One router for all WebSocket paths of an HTTP server. */
-import type { IncomingMessage, Server } from 'node:http';
+import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import type { Duplex } from 'node:stream';
+import { Server as TlsServer } from 'node:tls';
 import { Observable } from 'rxjs';
 import type { WebSocket } from 'ws';
 import { WebSocketServer } from 'ws';
@@ -116,7 +117,22 @@ function ignoreUpgrade(
     if (name.toLowerCase() !== 'upgrade') lines.push(`${name}: ${value}`);
   }
   stream.unshift(Buffer.concat([Buffer.from(`${lines.join('\r\n')}\r\n\r\n`, 'latin1'), head]));
-  server.emit('connection', stream);
+  afterReplies(stream, () => {
+    server.emit(server instanceof TlsServer ? 'secureConnection' : 'connection', stream);
+  });
+}
+
+/**
+ * Waits for the replies to earlier requests: Node would never send a reply that a new parser queues
+ * behind them. `_httpMessage` is the current one, and is not documented.
+ */
+function afterReplies(stream: Duplex & { _httpMessage?: ServerResponse }, next: () => void): void {
+  if (!stream._httpMessage) return next();
+  const ignore = (): void => undefined;
+  stream.on('error', ignore);
+  stream._httpMessage.once('finish', () => {
+    if (!stream.destroyed) afterReplies(stream.off('error', ignore), next);
+  });
 }
 
 /** Rejects a client at a limit. */

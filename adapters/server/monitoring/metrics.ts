@@ -275,6 +275,10 @@ export class NodeMetrics {
 function newProcessRegistry(): Registry {
   const register = new Registry();
   collectDefaultMetrics({ register });
+  // `promtool check metrics` rejects gauges with the names of counters.
+  for (const name of ['handles', 'requests', 'resources']) {
+    register.removeSingleMetric(`nodejs_active_${name}_total`);
+  }
   const collect = function (this: Gauge): void {
     this.set(getHeapStatistics().heap_size_limit);
   };

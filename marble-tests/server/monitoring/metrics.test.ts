@@ -74,6 +74,10 @@ describe('/metrics', () => {
     }
   });
 
+  it('ends only the names of counters with _total, as promtool demands', async () => {
+    expect((await node().text()).match(/^# TYPE \w+_total (?!counter).*/gm)).toBe(null);
+  });
+
   it('counts the log entries of this run, not those of an earlier one', async () => {
     const { metrics, text } = node();
     const position = { term: 1, index: 60 };

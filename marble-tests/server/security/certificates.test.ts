@@ -6,7 +6,7 @@ import { request as httpsRequest } from 'node:https';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { TLSSocket } from 'node:tls';
-import { connect as tlsConnect } from 'node:tls';
+import { createSecureContext, connect as tlsConnect } from 'node:tls';
 import { filter, firstValueFrom } from 'rxjs';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
 import { addAuthority, makeCertificates } from '../../../adapters/cli/certs-command.js';
@@ -477,3 +477,35 @@ function reply(socket: TLSSocket, text: string): Promise<string> {
     socket.write(text);
   });
 }
+
+it('a node ignores an offer of HTTP/2 that a proxy passes on', async () => {
+  await alone();
+  const headers = { connection: 'Upgrade', upgrade: 'h2c' };
+  expect(await get('/status', { ...tlsOf('reader'), headers })).toMatchObject({ status: 200 });
+});
+
+it('a certificate and its key can be joined into one file, as HAProxy needs it', () => {
+  const { cert, key } = tlsOf('reader');
+  const both = [cert, key].map(String).join('');
+  expect(() => createSecureContext({ cert: both, key: both })).not.toThrow();
+});
+
+it('a node delays the 51st TLS handshake of an address without a known client', async () => {
+  await alone();
+  // The limit would allow further handshakes as time passes.
+  const clock = vi.spyOn(performance, 'now').mockReturnValue(performance.now());
+  const port = Number(nodes['a']?.split(':')[1]);
+  const options = { host: '127.0.0.1', port, localAddress: '127.0.0.2', rejectUnauthorized: false };
+  let handshakes = 0;
+  const sockets = Array.from({ length: 60 }, () => tlsConnect(options, () => (handshakes += 1)));
+  try {
+    await Promise.all(sockets.map((socket) => once(socket, 'connect')));
+    await expect.poll(() => handshakes, { timeout: 15_000 }).toBeGreaterThanOrEqual(50);
+    // The node accepts this connection after all others.
+    await dial(tlsOf('operator'));
+    expect(handshakes).toBe(50);
+  } finally {
+    clock.mockRestore();
+    for (const socket of sockets) socket.destroy();
+  }
+});
