@@ -19,6 +19,7 @@ import { stripControlChars, table } from '../server/text.js';
 import type { ClientFlags } from './client-commands.js';
 import { client, tlsOf } from './client-commands.js';
 import { InputError, UsageError } from './input.js';
+import { announceWait } from './output.js';
 
 export function addBackupCommands(program: Command): void {
   client(program, 'backup', 'Write all data of the cluster to a file, while it runs.')
@@ -29,7 +30,8 @@ export function addBackupCommands(program: Command): void {
         const text = 'the file exists: choose another name, or replace it with --force';
         throw new BackupError(path, text);
       }
-      process.stdout.write(`${path}: ${describe(await backUp(path, flags))}\n`);
+      const endWait = announceWait('Waiting for a leader, and for a node to send its data.');
+      process.stdout.write(`${path}: ${describe(await backUp(path, flags).finally(endWait))}\n`);
     });
   program
     .command('verify')

@@ -9,7 +9,8 @@ import { isCertain } from '../rpc/protocol.js';
 import type { DialTls } from '../network/websocket/options.js';
 import { Certificates } from '../server/security/certificates.js';
 import { validateAddress } from '../server/listen.js';
-import { outcomeOf } from './output.js';
+import { wrapped } from '../server/text.js';
+import { announceWait, outcomeOf } from './output.js';
 import type { Command } from 'commander';
 import { InvalidArgumentError, Option } from 'commander';
 
@@ -68,24 +69,19 @@ const quorum = 'a leader and a majority of the nodes';
 /** What a slow request waits for, if not for a quorum. */
 const waitReasons: Partial<Record<Request['type'], string>> = {
   add: 'the new node to catch up',
-  snapshot: 'the snapshot to be on disk',
   transfer: 'another node to take over',
 };
 
 /** Sends a request, prints the answer, and sets the exit code. */
 export async function ask(requested: Request, flags: ClientFlags): Promise<void> {
   const options = { nodes: flags.nodes, timeoutMs: flags.timeout * 1000, tls: tlsOf(flags) };
-  const waiting = setTimeout(() => {
-    if (process.stderr.isTTY)
-      process.stderr.write(
-        `Waiting up to ${flags.timeout} s for ${waitReasons[requested.type] ?? quorum}.\n`,
-      );
-  }, 500);
+  const reason = waitReasons[requested.type] ?? quorum;
+  const endWait = announceWait(`Waiting up to ${flags.timeout} s for ${reason}.`);
   const { exitCode, value, text } = outcomeOf(requested, await request(requested, options));
-  clearTimeout(waiting);
+  endWait();
   if (value !== null) process.stdout.write(value);
   if (value !== null && process.stdout.isTTY) process.stdout.write('\n');
-  if (text !== null) process.stderr.write(`${text}\n`);
+  if (text !== null) process.stderr.write(`${wrapped(text, process.stderr.columns)}\n`);
   process.exitCode = exitCode;
 }
 

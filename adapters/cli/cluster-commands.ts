@@ -6,7 +6,7 @@ import type { ClientFlags } from './client-commands.js';
 import { ask, client, request, tlsOf } from './client-commands.js';
 import type { Request } from '../key-value/protocol.js';
 import { UsageError } from './input.js';
-import { outcomeOf } from './output.js';
+import { announceWait, outcomeOf } from './output.js';
 import type { StatusFlags } from './status.js';
 import { clusterReport, status } from './status.js';
 import { stripControlChars, table } from '../server/text.js';
@@ -40,6 +40,7 @@ export function addClusterCommands(program: Command): void {
     async (flags: ClientFlags) => {
       const tls = tlsOf(flags);
       const timeoutMs = flags.timeout * 1000;
+      const endWait = announceWait('Waiting for the snapshots to be on disk.');
       const { nodes } = await clusterReport(flags.nodes, Math.min(timeoutMs, 1500), tls);
       const lines = await Promise.all(
         nodes.map(async ({ id, address }) => {
@@ -52,6 +53,7 @@ export function addClusterCommands(program: Command): void {
           return [id ?? '?', address, outcome.text ?? ''].map(stripControlChars);
         }),
       );
+      endWait();
       process.stdout.write(`${table(lines)}\n`);
     },
   );

@@ -8,6 +8,7 @@ import { loginPath } from '../server/security/login.js';
 import type { ClientFlags } from './client-commands.js';
 import { client, tlsOf } from './client-commands.js';
 import { InputError, UsageError } from './input.js';
+import { announceWait } from './output.js';
 
 export function addLoginCommand(program: Command): void {
   client(program, 'login', 'Print a link that opens the dashboard in a browser, with your rights.')
@@ -17,9 +18,10 @@ export function addLoginCommand(program: Command): void {
       if (tls === undefined) {
         throw new UsageError('--certs: only a cluster with certificates needs a login');
       }
-      const link = await firstLink(flags, tls);
+      const endWait = announceWait('Waiting for a node to answer.');
+      const link = await firstLink(flags, tls).finally(endWait);
       process.stdout.write(
-        `${link}\n\nIt works once, within 5 minutes. The browser warns of an unknown authority, ` +
+        `${link}\n\nIt works once, within 5 minutes.\nThe browser warns of an unknown authority, ` +
           `unless it trusts ca.pem.\n`,
       );
     });

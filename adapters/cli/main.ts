@@ -29,7 +29,7 @@ import {
 } from './node-options.js';
 import { nodeProcess } from './node-process.js';
 import { start } from './start.js';
-import { stripControlCharsInLines, paintFor } from '../server/text.js';
+import { stripControlCharsInLines, paintFor, wrapped } from '../server/text.js';
 
 interface KeyFlags extends ClientFlags {
   readonly hex?: true;
@@ -149,11 +149,13 @@ function addServerCommands(program: Command): void {
   const nodeCommand = program
     .command('node')
     .description('Run one node of a cluster across several machines.')
+    .addHelpText('before', nodeExample)
     .option('--id <id>', 'id of the node; it can never change')
     .requiredOption('--data <folder>', 'folder for the data of this node only')
     .requiredOption('--listen <host:port>', 'address for clients and other nodes')
     .option('--advertise <host:port>', 'where others reach this node (default: where it listens)')
     .option('--peers <id=host:port,…>', 'start a new cluster with these other nodes')
+    .option('--certs <folder>', 'encrypt all connections; the folder comes from rxraft certs')
     .option('--join <host:port,…>', 'join the running cluster of these nodes', nodeList)
     .option('--alone', 'start a new cluster of one node')
     .option('--discover <domain>', 'start a cluster of the hosts NAME-0, NAME-1, … of this domain')
@@ -168,7 +170,6 @@ function addServerCommands(program: Command): void {
     .option('--trace <file>', 'write every protocol event to this file, as lines of JSON')
     .option('--trace-limit <MiB>', 'keep the newest part of the trace (256)', positiveInteger)
     .option('--allow-host <name,…>', 'names of proxies and services that lead to this node')
-    .option('--certs <folder>', 'encrypt all connections; the folder comes from rxraft certs')
     .option('--tokens <file>', 'also accept clients with these tokens')
     .option('--audit <file>', 'write who has changed what to this file')
     .option('--insecure', 'allow other machines to connect without certificates')
@@ -189,8 +190,13 @@ function addServerCommands(program: Command): void {
   [startCommand, nodeCommand].forEach(addServerOptions);
 }
 
-const examples = `
-Examples:
+const nodeExample = `Example, on the first of three machines, after rxraft certs:
+  $ rxraft node --id n1 --data ./data --certs ./certs/n1 \\
+      --listen 10.0.0.1:7101 \\
+      --peers n1=10.0.0.1:7101,n2=10.0.0.2:7101,n3=10.0.0.3:7101
+`;
+
+const examples = `Examples:
   $ rxraft start                        three nodes on this machine
   $ rxraft put color blue
   $ rxraft get color
@@ -204,7 +210,9 @@ Examples:
   $ rxraft backup today.backup          see also verify, restore and recover
   $ rxraft simulate                     test clusters in virtual time
   $ rxraft lab                          see how Raft works, in a page
+`;
 
+const exitCodesHelp = `
 Exit codes: 0 done, 1 refused or not found, 2 wrong usage,
 3 unknown: the request may or may not have been done.
 `;
@@ -234,7 +242,8 @@ async function main(): Promise<void> {
     .description('A replicated key-value store: durable, linearizable, and fault-tolerant.')
     .version(version())
     .showHelpAfterError('See --help of the command.')
-    .addHelpText('after', examples)
+    .addHelpText('before', examples)
+    .addHelpText('after', exitCodesHelp)
     .exitOverride();
   addServerCommands(program);
   addClientCommands(program);
@@ -256,9 +265,10 @@ async function main(): Promise<void> {
     process.exitCode = error instanceof UsageError ? exitCodes.usage : exitCodes.refused;
     // The message can contain text from the network: strip control characters.
     const cause = stripControlCharsInLines(errorMessage(error));
-    const text = `rxraft: ${paintFor(process.stderr).red(cause)}\n`;
+    const { stderr } = process;
+    const text = `${paintFor(stderr).red(wrapped(`rxraft: ${cause}`, stderr.columns))}\n`;
     // Exit even if sockets are open, so that a supervisor can restart a failed node.
-    process.stderr.write(text, flushAndExit);
+    stderr.write(text, flushAndExit);
   }
 }
 

@@ -1,6 +1,6 @@
 /** Exit codes and messages of the client commands. */
 import type { Answer, Request } from '../key-value/protocol.js';
-import { stripControlChars, printable } from '../server/text.js';
+import { stripControlChars, printable, wrapped } from '../server/text.js';
 
 export const exitCodes = { done: 0, refused: 1, usage: 2, unknown: 3 } as const;
 
@@ -77,6 +77,15 @@ function keyOf(request: Request): string {
 function conflictOf(request: Request): string {
   const condition = request.type === 'command' ? request.command.condition : null;
   return condition === 'absent' ? 'the key exists already' : 'the value is different or missing';
+}
+
+type Terminal = Pick<NodeJS.WriteStream, 'isTTY' | 'columns' | 'write'>;
+
+/** Prints the text on a terminal, unless the returned function is called within half a second. */
+export function announceWait(text: string, stream: Terminal = process.stderr): () => void {
+  const print = () => stream.isTTY && stream.write(`${wrapped(text, stream.columns)}\n`);
+  const timer = setTimeout(print, 500).unref();
+  return () => clearTimeout(timer);
 }
 
 const flushTimeoutMs = 10_000;

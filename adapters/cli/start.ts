@@ -247,14 +247,12 @@ class ProgressReporter {
       `process ${this.pids.get(id)}${id === this.leader ? ', leads' : ''}`,
     ]);
     const nodes = Object.values(members).join(',');
+    const variable = areDefault ? '' : `  export RXRAFT_NODES=${nodes}\n`;
     const commands = [
-      ...(areDefault
-        ? []
-        : [[`export RXRAFT_NODES=${nodes}`, 'needed because these are not the default ports']]),
       ['npx rxraft put color blue', 'returns when a majority has it on disk'],
       ['npx rxraft get color', 'asks any node'],
       ['npx rxraft put color red --if blue', 'compare and set'],
-      ['npx rxraft status', 'shows the leader and the state of each node'],
+      ['npx rxraft status', 'shows the state of each node'],
       [
         `kill -9 ${this.pids.get(this.leader)}`,
         `kills the leader, ${this.leader}: no data is lost`,
@@ -263,7 +261,7 @@ class ProgressReporter {
     print(
       `\n${table(rows)}\n\nDashboard, to watch the cluster and to stop and start nodes:\n\n  ${this.pageUrl}\n`,
     );
-    print(`\nIn another terminal, try:\n\n${table(commands)}\n\n`);
+    print(`\nIn another terminal, try:\n\n${variable}${table(commands)}\n\n`);
     print('Ctrl-C stops the cluster and keeps the data. Events:\n\n');
   }
 

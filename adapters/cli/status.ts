@@ -4,11 +4,11 @@ import type { NodeId } from '../../lib/position.js';
 import type { DialTls } from '../network/websocket/options.js';
 import { askStatus } from '../server/join.js';
 import type { NodeStatus } from '../key-value/protocol.js';
-import { paintFor, stripControlChars, table } from '../server/text.js';
+import { paintFor, stripControlChars, table, wrapped } from '../server/text.js';
 import { newestOf, verdictOf } from '../server/monitoring/verdict.js';
 import type { ClientFlags } from './client-commands.js';
 import { tlsOf } from './client-commands.js';
-import { exitCodes, flushAndExit } from './output.js';
+import { exitCodes, flushAndExit, announceWait } from './output.js';
 
 /** According to the leader; without one, to the node with the highest commit index. */
 export type Membership = 'voter' | 'nonVoter' | 'none';
@@ -53,8 +53,10 @@ export async function status(flags: StatusFlags): Promise<void> {
   const tls = tlsOf(flags);
   const { stdout } = process;
   const isScreen = watch === true && stdout.isTTY;
+  const endWait = announceWait('Waiting for the nodes to answer.');
   const report$ = defer(() => clusterReport(nodes, Math.min(timeout * 1000, 1500), tls)).pipe(
     tap((report) => {
+      endWait();
       const text = json
         ? `${JSON.stringify(report)}\n`
         : formatReport(report, stdout.columns, paintFor(stdout));
@@ -150,11 +152,6 @@ export function formatReport(
       ? paint.red
       : paint.bold;
   return `${color(wrapped(stripControlChars(verdict), width))}\n\n${fitting}\n${below}`;
-}
-
-/** Breaks a text into lines, between words. */
-function wrapped(text: string, width: number): string {
-  return text.replace(new RegExp(`(.{1,${width}})(?: |$)`, 'g'), '$1\n').trimEnd();
 }
 
 /** Which version of the reducer is active, and why a newer one is not. */

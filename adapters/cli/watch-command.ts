@@ -9,7 +9,7 @@ import { watchThroughReconnects } from '../key-value/watch-client.js';
 import type { ClientFlags } from './client-commands.js';
 import { client, tlsOf } from './client-commands.js';
 import { InputError, UsageError, keyOf } from './input.js';
-import { flushAndExit } from './output.js';
+import { announceWait, flushAndExit } from './output.js';
 import { stripControlChars, printable } from '../server/text.js';
 import type { Command } from 'commander';
 import { InvalidArgumentError } from 'commander';
@@ -52,6 +52,7 @@ async function watch(key: Uint8Array, isPrefix: boolean, flags: WatchFlags): Pro
     ...['SIGINT', 'SIGTERM'].map((signal) => fromEvent(process, signal)),
     fromEvent(process.stdout, 'error'),
   );
+  const endWait = announceWait('Waiting for changes. Ctrl-C stops it.');
   let isFirst = true;
   /** Printed since the last answer: while no node answers, print each cause once. */
   const causes = new Set<string>();
@@ -67,7 +68,9 @@ async function watch(key: Uint8Array, isPrefix: boolean, flags: WatchFlags): Pro
     causes.clear();
     const lines = linesOf(answer, json === true, isFirst);
     isFirst = answer.type !== 'current' || answer.isLast;
-    if (lines.length > 0) process.stdout.write(`${lines.join('\n')}\n`);
+    if (lines.length === 0) return;
+    endWait();
+    process.stdout.write(`${lines.join('\n')}\n`);
     if (process.stdout.writableLength > maxBufferedBytes) {
       throw new InputError('the output is not read as fast as the store changes');
     }

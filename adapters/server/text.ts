@@ -36,6 +36,12 @@ export function printable(bytes: Uint8Array): string {
   return bytes.length > 80 ? `${shown}…` : shown === '' ? '(the empty key)' : shown;
 }
 
+/** Breaks a text into lines, between words. Without a width, as for a pipe, it stays as it is. */
+export function wrapped(text: string, width = 0): string {
+  if (width === 0) return text;
+  return text.replace(new RegExp(`(.{1,${width}})(?:[ \n]|$)`, 'g'), '$1\n').trimEnd();
+}
+
 /** Aligns the columns. The last one is not padded. */
 export function table(rows: readonly (readonly string[])[], gap = 2): string {
   const widths: number[] = [];

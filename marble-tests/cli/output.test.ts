@@ -1,8 +1,8 @@
 /** Exit codes, messages, and text that is safe for a terminal. */
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import type { Answer, Request } from '../../adapters/key-value/protocol.js';
 import type { Condition } from '../../adapters/key-value/commands.js';
-import { outcomeOf } from '../../adapters/cli/output.js';
+import { outcomeOf, announceWait } from '../../adapters/cli/output.js';
 import { paintFor, printable, table } from '../../adapters/server/text.js';
 
 const key = Buffer.from('color');
@@ -64,4 +64,14 @@ describe('on a terminal', () => {
     ];
     expect(table(rows)).toBe('a    bb  c\naaa  b   ccc');
   });
+});
+
+it('says what a slow command waits for, only on a terminal, and within its width', () => {
+  vi.useFakeTimers();
+  const terminal = { isTTY: true, columns: 12, write: vi.fn() };
+  announceWait('Waiting for a leader.', terminal);
+  announceWait('In a pipe.', { ...terminal, isTTY: false });
+  announceWait('Answered at once.', terminal)();
+  vi.runAllTimers().useRealTimers();
+  expect(terminal.write.mock.calls).toEqual([['Waiting for\na leader.\n']]);
 });

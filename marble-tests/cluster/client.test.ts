@@ -187,7 +187,7 @@ describe('help and status', () => {
     expect(help.stdout.toString()).toContain('Exit codes: 0 done, 1 refused or not found');
     const none = await new Run([]).ended;
     expect(none.code).toBe(2);
-    expect(none.stderr).toContain('Usage: rxraft');
+    expect(none.stderr).toMatch(/^Examples:.*Usage: rxraft/s);
     expect((await new Run(['--version']).ended).stdout.toString()).toMatch(/^\d+\.\d+\.\d+\n$/);
   });
 
