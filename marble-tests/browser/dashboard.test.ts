@@ -108,6 +108,7 @@ describe('the dashboard', () => {
     await page.locator('.diagram .message.append').first().waitFor({ state: 'attached' });
     await page.locator('.diagram .ownWrite').waitFor({ state: 'attached' });
     await page.getByRole('button', { name: 'Get' }).click();
+    await waitForText(page.getByRole('status'), /^“pear <b>&”/);
     await waitForText(answers.first(), /get fruit.*pear <b>&/);
     const { stdout } = await cluster.client(['get', 'fruit']);
     expect(stdout.toString()).toBe('pear <b>&');
@@ -127,6 +128,8 @@ describe('the dashboard', () => {
       new RegExp(`(?!${first})n\\d leads in term \\d+ · 2 of 3 nodes`),
     );
     await waitForText(rowOf(page, first), /killed/);
+    expect(await page.locator(':focus').getAttribute('aria-label')).toBe(`Start ${first}`);
+    await waitForText(page.getByRole('status'), /does not answer: start it/);
     await page.locator('.diagram .message.voteCall').first().waitFor({ state: 'attached' });
     await page.locator('.diagram .message.voteGranted').first().waitFor({ state: 'attached' });
     await waitForText(page.locator('.story'), /does not respond\./);
@@ -175,7 +178,7 @@ describe('the dashboard', () => {
     }
   });
 
-  it('writes continuously, and draws rate and latency', async () => {
+  it('writes continuously, and draws rate and latency up to the moment that is shown', async () => {
     const page = await open();
     await leaderOf(page);
     await page.getByText('50 per second').click();
@@ -183,6 +186,8 @@ describe('the dashboard', () => {
     await expect.poll(() => curve.getAttribute('d'), { timeout: 60_000 }).toContain('L');
     await page.getByText('off', { exact: true }).click();
     await waitForText(page.locator('figcaption').first(), /\b0 \/s/);
+    await page.getByRole('slider', { name: 'Time' }).press('Home');
+    expect(await curve.getAttribute('d')).toBe('');
   });
 });
 
@@ -333,6 +338,8 @@ describe('the layout', () => {
     await page.getByRole('button', { name: 'still leads' }).click();
     await routine.first().waitFor({ state: 'attached' });
     const time = page.getByRole('slider', { name: 'Time' });
+    // A screen reader would announce each new value.
+    expect(await time.getAttribute('aria-valuenow')).toBe('1');
     await time.press('Home');
     await time.press('ArrowUp');
     const text = /Last message: n\d: .*term \d+.* → n\d/;
