@@ -66,9 +66,11 @@ function operations({ steps }: Plan): string[] {
   });
 }
 
-function call({ type, on, value }: Operation): string {
-  const texts = [on, value].filter((text) => text !== '');
-  const parts = texts.map((text) => (/^(0|[1-9]\d{0,8})$/.test(text) ? text : quoted(text)));
+function call({ type, on, key = '', value }: Operation): string {
+  const parts = [on, key].filter((text) => text !== '').map(quoted);
+  if (type === 'write' || type === 'slowDisk') {
+    parts.push(/^(0|[1-9]\d{0,8})$/.test(value) ? value : quoted(value));
+  }
   return `${type}(${parts.join(', ')})`;
 }
 

@@ -21,6 +21,27 @@ export async function rerun(incident: string): Promise<Run> {
   return recordedRun([incident.includes('{') ? incident : await unpack(incident)]);
 }
 
+/** How much time before and after the shown moment a link or a test includes. */
+const beforeMs = 10_000;
+const afterMs = 1000;
+
+interface Moment {
+  readonly run: Run;
+  readonly at: number;
+  readonly recordings: readonly string[];
+}
+
+/** The incident around a moment of a recorded run. */
+export async function incidentAround({ run, at, recordings }: Moment): Promise<string> {
+  const begin = (run.recordedAt ?? 0) + Math.max(0, at - beforeMs);
+  const end = (run.recordedAt ?? 0) + Math.max(at, beforeMs) + afterMs;
+  const part = await incidentOf(recordings, begin, end);
+  const isViolated = run.events.some((event) => event.mark === 'violation' && event.at <= at);
+  // The cause of a violation can be older. Without it the test would pass despite the bug.
+  const lacksCause = isViolated && (await rerun(part)).violations.length === 0;
+  return lacksCause ? incidentOf(recordings, 0, end) : part;
+}
+
 /**
  * A recording of the turns between two times, in milliseconds since 1970, packed as text. It begins
  * before the first message that was changed, and has the changes.

@@ -2,10 +2,10 @@
  * Runs of the lab in tests. The page `rxraft lab` writes such tests: "Copy as test".
  *
  *     const run = lab({ seed: 1, nodes: 3, until: 900 }, {
- *       300: write('n1', 5),
+ *       300: write('n1', 'x', 5),
  *       400: kill('n1'),
  *     });
- *     expect(run.confirmed).toEqual(['5']);
+ *     expect(run.confirmed).toEqual(['x = 5']);
  */
 import type { Run } from './run/history.js';
 import type { Operation, Plan, StepType } from './run/plan.js';
@@ -17,9 +17,9 @@ export interface LabOptions extends Pick<Plan, 'seed' | 'nodes' | 'until'> {
   readonly broken?: Plan['broken'];
 }
 
-/** A state machine of your own. Commands and states must be JSON. */
+/** A state machine of your own. Each key has its own state. Commands and states must be JSON. */
 export interface LabReducer<State, Command> {
-  /** Gets what `write` was given. A text that is valid JSON arrives as its value. */
+  /** Gets the value of `write`. A text that is valid JSON arrives as its value. */
   readonly reducer: (state: State, command: Command) => { readonly state: State };
   readonly initialState: State;
 }
@@ -29,8 +29,7 @@ export type LabSteps = Readonly<Record<number, Operation | readonly Operation[]>
 
 /**
  * Runs the cluster. Throws a RangeError that names an invalid part. With a reducer, the results of
- * reads and `x` of each view are the state as JSON. The page can't show such a run, because a link
- * has no reducer.
+ * reads are the state of their key as JSON.
  */
 export function lab<State, Command>(
   options: LabOptions & Partial<LabReducer<State, Command>>,
@@ -70,15 +69,15 @@ const operation =
   (on: string): Operation => ({ type, on, value: '' });
 
 /**
- * A client writes x, or sends a command to your reducer. It is connected to this node, which may
- * send it on to the leader.
+ * A client writes a value, or sends it as a command to your reducer. It is connected to this node,
+ * which may send it on to the leader.
  */
-export const write = (on: string, value: unknown): Operation => ({
-  ...{ type: 'write', on },
+export const write = (on: string, key: string, value: unknown): Operation => ({
+  ...{ type: 'write', on, key },
   value: typeof value === 'string' ? value : JSON.stringify(value),
 });
-/** A client reads x. */
-export const read = operation('read');
+/** A client reads a key. */
+export const read = (on: string, key: string): Operation => ({ type: 'read', on, key, value: '' });
 /** The node loses its memory and keeps its disk. */
 export const kill = operation('kill');
 export const start = operation('start');

@@ -1,11 +1,11 @@
 /**
  * A run as the part of an address after `#`:
  *
- *     #1;10.5.1060.716.4;300w3=1;420c125-34
+ *     #1;10.5.1060.716.4;300w3=1;420c125-34;500w1:y=2
  *
  * The version of this format; seed, nodes, end, the moment that is shown, the number of the scene,
  * and the letters of broken rules, if any; then each step: time, letter of the operation, nodes,
- * value.
+ * the key unless it is x, value.
  */
 import type { Plan, Rule, Step, StepType } from './run/plan.js';
 import { planFault, withSteps } from './run/plan.js';
@@ -37,10 +37,14 @@ export function linkTo({ plan, at, scene }: Place): string {
   return `#${[version, head, ...steps.map(encode)].join(';')}`;
 }
 
-function encode({ at, type, on, value }: Step): string {
+function encode({ at, type, on, key = 'x', value }: Step): string {
   const nodes = on.replace(/[n ]/g, '').replace(/\|/g, '-');
-  return `${at}${letters[type]}${nodes}${value === '' ? '' : `=${encodeURIComponent(value)}`}`;
+  const named = key === 'x' ? '' : `:${escaped(key)}`;
+  return `${at}${letters[type]}${nodes}${named}${value === '' ? '' : `=${escaped(value)}`}`;
 }
+
+/** Commands for a shell have the link in single quotes. */
+const escaped = (text: string): string => encodeURIComponent(text).replace(/'/g, '%27');
 
 /** Null: this is no link to a run, or one of a newer version. */
 export function placeOf(link: string): Place | null {
@@ -59,11 +63,12 @@ export function placeOf(link: string): Place | null {
 }
 
 function decode(text: string): Step {
-  const [, at, letter = '', nodes = '', value = ''] =
-    /^(\d+)([a-z])([1-9-]*)(?:=(.*))?$/.exec(text) ?? [];
+  const [, at, letter = '', nodes = '', key = 'x', value = ''] =
+    /^(\d+)([a-z])([1-9-]*)(?::([^=]*))?(?:=(.*))?$/.exec(text) ?? [];
   const groups = nodes.split('-').map((ids) => Array.from(ids, (id) => `n${id}`).join(' '));
   return {
     ...{ at: Number(at), type: keyOf(letters, letter), on: groups.join(' | ') },
+    ...([letters.write, letters.read].includes(letter) && { key: decodeURIComponent(key) }),
     value: decodeURIComponent(value),
   };
 }

@@ -10,13 +10,14 @@ import type { Operation } from '../testing/linearizability/history.js';
 import { marbles } from './as-test.js';
 import { linkTo } from './link.js';
 import type { LogCell, NodeView } from '../views/history.js';
-import type { ClientRequest, Run } from './run/history.js';
+import type { Run } from './run/history.js';
 import { latest } from '../views/history.js';
-import { lastValue } from './run/node.js';
+import { limits } from './run/plan.js';
+import { lastValue } from './run/state-machine.js';
 
 /** For TypeScript: `declare module 'vitest' { interface Matchers<T> extends LabMatchers {} }`. */
 export interface LabMatchers {
-  /** An order of all reads and writes explains what the clients were told. */
+  /** For each key, an order of its reads and writes explains what the clients were told. */
   toBeLinearizable: () => void;
   /** No two nodes have committed different entries at one index. */
   toAgree: () => void;
@@ -31,11 +32,7 @@ interface Outcome {
 
 export const labMatchers = {
   toBeLinearizable: (run: Run): Outcome => {
-    if (run.hasReducer) {
-      const hint = 'compare run.requests instead; run.violations has stale reads';
-      throw new TypeError(`toBeLinearizable knows only the value x, not a reducer: ${hint}`);
-    }
-    const { failures } = checkHistory(run.requests.map(operationOf));
+    const { failures } = checkHistory(operationsOf(run));
     return outcomeOf(run, failures.length === 0, () => failures.map(describeFailure).join('\n'));
   },
   toAgree: (run: Run): Outcome => {
@@ -51,17 +48,45 @@ export const labMatchers = {
 };
 
 function outcomeOf(run: Run, pass: boolean, text: () => string, at = run.plan.until): Outcome {
-  const link = run.hasReducer ? [] : ['', `npx rxraft lab '${linkTo({ ...run, at, scene: 0 })}'`];
-  const message = (): string => [text(), '', ...marbles(run), ...link].join('\n');
+  // A link has no reducer. The run is the same without it, except for the states.
+  const steps = run.plan.steps.map((step, number) =>
+    step.value.length > limits.valueLength ? { ...step, value: `step ${number + 1}` } : step,
+  );
+  const link = linkTo({ plan: { ...run.plan, steps }, at, scene: 0 });
+  const message = (): string =>
+    [text(), '', ...marbles(run), '', `npx rxraft lab '${link}'`].join('\n');
   return { pass, message };
 }
 
-function operationOf(request: ClientRequest, client: number): Operation {
-  const { type, at: call, endedAt, outcome, value } = request;
-  const known = { client, key: 'x', call, return: endedAt } as const;
-  const told = { ...known, outcome: outcome === 'done' ? 'ok' : 'unknown' } as const;
-  if (type === 'write') return { ...told, op: 'put', value };
-  return { ...told, op: 'get', result: value === lastValue.initialState ? null : value };
+/** A command for a reducer counts as a compare-and-set, from the state before to the one after. */
+function operationsOf({ requests, initialState }: Run): Operation[] {
+  const first = {
+    client: 'initial state',
+    call: -2,
+    return: -1,
+    outcome: 'ok',
+    op: 'put',
+  } as const;
+  const keys = [...new Set(requests.map(({ key }) => key))];
+  return [
+    ...keys.map((key) => ({ ...first, key, value: initialState ?? lastValue.initialState })),
+    ...requests.flatMap(
+      ({ type, at, endedAt, key, value, change, outcome }, client): Operation[] => {
+        const isDone = outcome === 'done';
+        const told = {
+          client,
+          key,
+          call: at,
+          return: isDone ? endedAt : null,
+          outcome: isDone ? 'ok' : 'unknown',
+        } as const;
+        if (type === 'read') return [{ ...told, op: 'get', result: value }];
+        if (initialState === null) return [{ ...told, op: 'put', value }];
+        if (change === undefined) return [];
+        return [{ ...told, op: 'cas', expected: change.before, value: change.after }];
+      },
+    ),
+  ];
 }
 
 function disagreement({ views }: Run): string | null {

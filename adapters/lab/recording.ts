@@ -54,7 +54,7 @@ export function recordedRun(texts: readonly string[], before: Run | null = null)
   }
   for (const record of records.values()) record.end(until);
   return {
-    ...{ recordedAt, nodes, messages: messagesOf(lines, recordedAt), hasReducer: false },
+    ...{ recordedAt, nodes, messages: messagesOf(lines, recordedAt), initialState: null },
     plan: { seed: 0, nodes: nodes.length, until, steps: [], broken: [] },
     views: new Map([...records].map(([id, { views }]) => [id, views])),
     events: events.sort((a, b) => a.at - b.at),
@@ -125,7 +125,7 @@ class NodeRecord {
     [this.at, this.term] = [at, term];
     this.onLine[event]?.(line, former);
     const { log, before: snapshotIndex, durableIndex } = this;
-    const view = { role, term, commitIndex, log, snapshotIndex, durableIndex, x: '' };
+    const view = { role, term, commitIndex, log, snapshotIndex, durableIndex };
     this.show({ ...view, at, state: 'up', isVoter: isVoter(config, this.id) });
   }
 

@@ -56,7 +56,7 @@ export const scenes: readonly Scene[] = [
       at: 300,
     },
     { seed: 62, nodes: 5, until: 800 },
-    { 400: write('n2', 1) },
+    { 400: write('n2', 'x', 1) },
   ),
   scene(
     {
@@ -69,10 +69,10 @@ export const scenes: readonly Scene[] = [
     },
     { seed: 62, nodes: 5, until: 1300 },
     {
-      350: write('n2', 1),
-      450: write('n2', 2),
+      350: write('n2', 'x', 1),
+      450: write('n2', 'x', 2),
       500: kill('n2'),
-      850: write('n1', 3),
+      850: write('n1', 'x', 3),
       1000: start('n2'),
     },
   ),
@@ -89,10 +89,10 @@ export const scenes: readonly Scene[] = [
     },
     { seed: 62, nodes: 5, until: 1400 },
     {
-      350: write('n2', 1),
+      350: write('n2', 'x', 1),
       450: cut('n1 n3 n5 | n2 n4'),
-      550: write('n2', 7),
-      880: write('n1', 8),
+      550: write('n2', 'x', 7),
+      880: write('n1', 'x', 8),
       1050: heal(),
     },
   ),
@@ -111,7 +111,7 @@ export const scenes: readonly Scene[] = [
     {
       100: timeOut('n1'),
       250: cut('n1 n2 | n3 n4 n5'),
-      260: write('n1', 1),
+      260: write('n1', 'x', 1),
       300: kill('n1'),
       340: [heal(), start('n1')],
       400: timeOut('n5'),
@@ -142,7 +142,7 @@ export const scenes: readonly Scene[] = [
       at: 430,
     },
     { seed: 62, nodes: 5, until: 1000 },
-    { 300: slowDisk('n1', 200), 400: write('n2', 1), 600: write('n2', 2) },
+    { 300: slowDisk('n1', 200), 400: write('n2', 'x', 1), 600: write('n2', 'x', 2) },
   ),
   scene(
     {
@@ -155,7 +155,7 @@ export const scenes: readonly Scene[] = [
       at: 500,
     },
     { seed: 4, nodes: 3, until: 1200 },
-    { 300: write('n2', 1), 400: add('n4'), 900: remove('n1') },
+    { 300: write('n2', 'x', 1), 400: add('n4'), 900: remove('n1') },
   ),
   scene(
     {
@@ -170,9 +170,9 @@ export const scenes: readonly Scene[] = [
     { seed: 4, nodes: 3, until: 1200 },
     {
       300: kill('n3'),
-      350: write('n2', 1),
-      450: write('n2', 2),
-      550: write('n2', 3),
+      350: write('n2', 'x', 1),
+      450: write('n2', 'x', 2),
+      550: write('n2', 'x', 3),
       700: snapshot('n2'),
       800: start('n3'),
     },

@@ -61,9 +61,9 @@ function operations(
   const groups = `${group.join(' ')} | ${others.join(' ')}`;
   const start = ids.map((id): Operation => ({ type: 'start', on: id, value: '' }));
   return random.oneOf<readonly Operation[]>(
-    [{ type: 'write', on, value: nextValue() }],
-    [{ type: 'write', on, value: nextValue() }],
-    [{ type: 'read', on, value: '' }],
+    [{ type: 'write', on, key: 'x', value: nextValue() }],
+    [{ type: 'write', on, key: 'x', value: nextValue() }],
+    [{ type: 'read', on, key: 'x', value: '' }],
     [{ type: 'kill', on, value: '' }],
     group.map((id) => ({ type: 'kill', on: id, value: '' })),
     start,

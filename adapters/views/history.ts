@@ -27,7 +27,7 @@ export interface LogCell {
    * real cluster.
    */
   readonly kind: 'term' | 'config' | 'command' | 'digest';
-  /** The value of x, the voters, or the digest. */
+  /** A write such as `x = 1`, the voters, or the digest. */
   readonly text: string;
 }
 
@@ -45,8 +45,8 @@ export interface NodeView {
   readonly snapshotIndex: number;
   /** The entries after the snapshot. */
   readonly log: readonly LogCell[];
-  /** The value of x in the state machine. */
-  readonly x: string;
+  /** The state machine of a simulated node, by key. The newest write is last. */
+  readonly values?: ReadonlyMap<string, string>;
   readonly isVoter: boolean;
 }
 
@@ -64,7 +64,7 @@ export interface Transmission {
   /** Set when it should have arrived: the link was cut, or the receiver was down. */
   isLost: boolean;
   readonly summary: MessageSummary;
-  /** The value of x in it. */
+  /** The value that it writes. */
   readonly value?: string | undefined;
 }
 

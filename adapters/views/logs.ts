@@ -77,10 +77,15 @@ function cellView(view: NodeView, index: number): TemplateResult {
   const [, size] = /^of (\d+) bytes$/.exec(entry.text) ?? [];
   const digest = size === undefined ? entry.text.slice(0, 4) : `${size} B`;
   const texts = {
-    ...{ command: `x=${entry.text}`, digest, term: `term ${entry.term}`, config: 'nodes' },
+    ...{
+      command: entry.text.replace(' = ', '='),
+      digest,
+      term: `term ${entry.term}`,
+      config: 'nodes',
+    },
   };
   const title = {
-    command: `x = ${entry.text}, written in term ${entry.term}`,
+    command: `${entry.text}, written in term ${entry.term}`,
     digest: `The command ${entry.text}, written in term ${entry.term}`,
     term: `The leader of term ${entry.term} begins`,
     config: `The nodes of the cluster: ${entry.text}`,

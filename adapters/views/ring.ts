@@ -121,7 +121,9 @@ function nodeView(
   controls?: RingControls,
 ): TemplateResult {
   const state = view.state === 'up' ? roles[view.role] : `is ${view.state}`;
-  const value = run.recordedAt === null ? `x = ${view.x}` : `term ${view.term}`;
+  const newest = [...(view.values ?? [])].at(-1)?.join(' = ') ?? 'empty';
+  const short = newest.length > 9 ? `${newest.slice(0, 8)}…` : newest;
+  const value = run.recordedAt === null ? short : `term ${view.term}`;
   const timer = latest(run.timers.get(id) ?? [], at);
   const isTimed = timer !== undefined && view.state === 'up' && view.role !== 'leader';
   const left = isTimed ? Math.max(0, (timer.until - at) / (timer.until - timer.at)) : 0;

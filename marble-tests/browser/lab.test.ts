@@ -63,20 +63,21 @@ describe('the cluster', () => {
     await expect.poll(() => headline(page).textContent()).toContain('reaches 5 of 5');
   });
 
-  it('writes x where the user says so', async () => {
+  it('writes a key where the user says so', async () => {
     const page = await open('#1;10.3.500.400.0');
-    await page.getByLabel('x =').fill('42');
+    await page.getByLabel('Key').fill('y');
+    await page.getByLabel('Value').fill('42');
     await button(page, 'Write').click();
     await page.getByRole('slider', { name: 'Time' }).press('End');
-    await page.locator('.story').getByText('x = 42 is on 3 of 3 disks').waitFor();
-    await expect.poll(() => page.url()).toMatch(/#1;10\.3\.1100\.1100\.0;400w\d=42$/);
+    await page.locator('.story').getByText('y = 42 is on 3 of 3 disks').waitFor();
+    await expect.poll(() => page.url()).toMatch(/#1;10\.3\.1100\.1100\.0;400w\d:y=42$/);
   });
 });
 
 describe('the past', () => {
   it('changes when a pill is dragged, shows the differences, and comes back', async () => {
     const page = await open(cut);
-    const pill = button(page, /^cut 135\|24/);
+    const pill = button(page, /^cut off n2, n4/);
     const box = await pill.locator('rect').boundingBox();
     if (box === null) throw new Error('the pill is not shown');
     const [x, y] = [box.x + box.width / 2, box.y + box.height / 2];
@@ -115,7 +116,7 @@ describe('a run', () => {
     await page.getByRole('dialog').getByText('This run as a test: copied').waitFor();
     const text = await copied(page);
     expect(text).toContain("450: cut('n1 n3 n5 | n2 n4'),");
-    expect(text).toContain("expect(run.confirmed).toEqual(['1', '8']);");
+    expect(text).toContain("expect(run.confirmed).toEqual(['x = 1', 'x = 8']);");
   });
 
   it('is copied as a picture', async () => {

@@ -25,9 +25,9 @@ afterAll(() => rmSync(folder, { recursive: true }));
 const withQuotes = planOf(
   { seed: 3, nodes: 3, until: 1500, broken: ['majority'] },
   {
-    300: [write('n1', `it's "0"`), write('n2', '007')],
+    300: [write('n1', 'x', `it's "0"`), write('n2', '7', '007'), write('n3', 'y', '')],
     400: cut('n1 | n2 n3'),
-    500: [slowDisk('n1', 20), write('n1', 5)],
+    500: [slowDisk('n1', 20), write('n1', 'x', 5)],
     800: [heal(), kill('n1'), snapshot('n2')],
     900: [start('n1'), add('n4')],
   },
@@ -60,9 +60,9 @@ import { lab, write } from 'rxraft/testing';
 // npx rxraft lab '#1;62.5.800.0.0;400w2=1'
 it('A write', () => {
   const run = lab({ seed: 62, nodes: 5, until: 800 }, {
-    400: write('n2', 1),
+    400: write('n2', 'x', 1),
   });
-  expect(run.confirmed).toEqual(['1']);
+  expect(run.confirmed).toEqual(['x = 1']);
   expect(run.violations).toEqual([]);
 });
 `);

@@ -1,7 +1,7 @@
 /** From an incident to a test, which fails with the core that has the bug, and only with that. */
 import { afterEach, expect, it } from 'vitest';
 import { testOfIncident } from '../../adapters/lab/as-test.js';
-import { incidentOf, rerun, unpack } from '../../adapters/lab/incident.js';
+import { incidentAround, incidentOf, rerun, unpack } from '../../adapters/lab/incident.js';
 import { recordedRun } from '../../adapters/lab/recording.js';
 import type { RunEvent } from '../../adapters/views/history.js';
 import type { Run, SentMessage } from '../../adapters/lab/run/history.js';
@@ -28,20 +28,33 @@ function voteTwice(): void {
 }
 
 /** Two nodes often become candidates at the same time. */
-function recordings(seed: number): string[] {
+function recordings(seed: number, ms = 5000): string[] {
   const cluster = new TracedCluster({ seed, withTimes: true, traced: false, latencyMs: 400 });
-  cluster.run(5000);
+  cluster.run(ms);
   return [...cluster.recordings.values()].map((lines) => lines.join('\n'));
 }
 
+function seedWithTwoLeaders(): number {
+  let seed = 1;
+  while (!recordedRun(recordings(seed)).violations.some(isSplit)) {
+    expect((seed += 1)).toBeLessThan(300);
+  }
+  return seed;
+}
+
+it('shares ten seconds before the moment, and more if a violation needs it', async () => {
+  voteTwice();
+  const texts = recordings(seedWithTwoLeaders(), 20_000);
+  const run = recordedRun(texts);
+  const shared = async (shown: Run): Promise<Run> =>
+    rerun(await incidentAround({ run: shown, at: run.plan.until, recordings: texts }));
+  expect((await shared({ ...run, events: [] })).violations).toEqual([]);
+  expect((await shared(run)).violations.some(isSplit)).toBe(true);
+});
+
 it('a test fails while the bug is there, and passes when it is fixed', async () => {
   voteTwice();
-  let seed = 1;
-  let texts = recordings(seed);
-  while (!recordedRun(texts).violations.some(isSplit)) {
-    expect((seed += 1)).toBeLessThan(300);
-    texts = recordings(seed);
-  }
+  const texts = recordings(seedWithTwoLeaders());
   const incident = await incidentOf(texts, 0, Infinity);
   expect((await rerun(incident)).violations).toContainEqual(expect.stringMatching(/^Two leaders/));
   fixBug();

@@ -1,5 +1,6 @@
 /** A run as a link. */
 import { describe, expect, it } from 'vitest';
+import { planOf, read, write } from '../../adapters/lab/lab.js';
 import { linkTo, placeOf } from '../../adapters/lab/link.js';
 import { scenes } from '../../adapters/lab/scenes.js';
 
@@ -15,6 +16,16 @@ describe('a link', () => {
       expect(new URL(link, 'http://lab/').hash).toBe(link);
     },
   );
+
+  it('has keys, and no quote that would end it in a shell', () => {
+    const plan = planOf(
+      { seed: 1, nodes: 3, until: 9 },
+      { 1: write('n1', 'a;:', "'"), 2: read('n2', 'y') },
+    );
+    const link = linkTo({ plan, at: 0, scene: 0 });
+    expect(link).toBe('#1;1.3.9.0.0;1w1:a%3B%3A=%27;2r2:y');
+    expect(placeOf(link)?.plan).toEqual(plan);
+  });
 
   it('opens if the first version has made it', () => {
     const link = '#1;10.5.1060.716.4.m;300w3=1;420c125-34;505w3=7;705w1=8;860h';

@@ -1,6 +1,7 @@
 /** The matchers for runs of the lab: what they find, and what their errors show. */
 import { describe, expect, it } from 'vitest';
-import { cut, lab, read, write } from '../../adapters/lab/lab.js';
+import { cut, kill, lab, pause, read, resume, write } from '../../adapters/lab/lab.js';
+import { placeOf } from '../../adapters/lab/link.js';
 import type { LabMatchers } from '../../adapters/lab/matchers.js';
 import { labMatchers } from '../../adapters/lab/matchers.js';
 import type { Run } from '../../adapters/lab/run/history.js';
@@ -12,7 +13,10 @@ type Expected = LabMatchers & { readonly not: LabMatchers };
 const expectRun = (run: Run): Expected => expect(run) as unknown as Expected;
 
 describe('a run', () => {
-  const run = lab({ seed: 1, nodes: 3, until: 3000 }, { 1000: write('n1', 5), 1500: read('n2') });
+  const run = lab(
+    { seed: 1, nodes: 3, until: 3000 },
+    { 1000: write('n1', 'x', 5), 1500: read('n2', 'x') },
+  );
   const leader = run.nodes.find((id) => run.views.get(id)?.at(-1)?.role === 'leader') ?? '';
 
   it('of nodes that keep all rules passes', () => {
@@ -23,7 +27,7 @@ describe('a run', () => {
   });
 
   it('may read x before the first write', () => {
-    expectRun(lab({ seed: 1, nodes: 3, until: 900 }, { 500: read('n1') })).toBeLinearizable();
+    expectRun(lab({ seed: 1, nodes: 3, until: 900 }, { 500: read('n1', 'x') })).toBeLinearizable();
   });
 
   it('that fails is shown as diagrams, with the command that opens it', () => {
@@ -38,9 +42,9 @@ describe('a run', () => {
       const broken: Run = lab(
         { seed, nodes: 5, until: 4000, broken: [rule] },
         {
-          ...{ 1000: write('n1', 1), 1200: cut('n1 n2 | n3 n4 n5') },
-          ...{ 1300: [write('n1', 2), write('n4', 3)], 2500: write('n5', 4) },
-          ...{ 3000: [read('n1'), read('n2')], 3500: read('n4') },
+          ...{ 1000: write('n1', 'x', 1), 1200: cut('n1 n2 | n3 n4 n5') },
+          ...{ 1300: [write('n1', 'x', 2), write('n4', 'x', 3)], 2500: write('n5', 'x', 4) },
+          ...{ 3000: [read('n1', 'x'), read('n2', 'x')], 3500: read('n4', 'x') },
         },
       );
       const { pass, message } = labMatchers[matcher](broken);
@@ -54,5 +58,45 @@ describe('a run', () => {
       /^entry \d+ is ".*" of term \d+ on n\d, and ".*" of term \d+ on n\d\n/,
     );
     expect(firstFailure('majority', 'toBeLinearizable')).toMatch(/^no order explains/);
+  });
+});
+
+const counter = {
+  initialState: 0,
+  reducer: (sum: number, { increment }: { increment: number }) => ({ state: sum + increment }),
+};
+
+describe.each([
+  ['values', {}, 1],
+  ['a reducer', counter, { increment: 1 }],
+])('with %s', (_, own, value) => {
+  const options = { seed: 62, nodes: 5, until: 1500, ...own };
+
+  it.each([
+    ['y', false],
+    ['x', true],
+  ])('a former leader has missed a write of y, and answers a read of %s', (key, isRight) => {
+    const run = lab(
+      { ...options, broken: ['read'] },
+      {
+        300: write('n2', 'x', value),
+        450: [cut('n2 | n1 n3 n4 n5'), pause('n2')],
+        900: write('n1', 'y', value),
+        1200: [read('n2', key), resume('n2')],
+      },
+    );
+    const { pass, message } = labMatchers.toBeLinearizable(run);
+    expect([pass, run.violations.length === 0]).toEqual([isRight, isRight]);
+    expect(placeOf(/'(#.*)'$/.exec(message())?.[1] ?? '')?.plan.steps).toHaveLength(6);
+  });
+
+  it('a write with an unknown outcome may take effect', () => {
+    const run = lab(options, {
+      400: write('n2', 'y', value),
+      405: kill('n2'),
+      1000: read('n1', 'y'),
+    });
+    expect(run.requests).toMatchObject([{ outcome: 'unknown' }, { value: '1' }]);
+    expectRun(run).toBeLinearizable();
   });
 });

@@ -21,19 +21,20 @@ import type { Run } from '../../adapters/lab/run/history.js';
 
 const options = { seed: 10, nodes: 5, until: 2000 };
 
-const x = (run: Run): string[] => run.nodes.map((id) => run.views.get(id)?.at(-1)?.x ?? '');
+const x = (run: Run): string[] =>
+  run.nodes.map((id) => run.views.get(id)?.at(-1)?.values?.get('x') ?? '–');
 
 const leaders = (run: Run): (string | null)[] =>
   run.events.filter(({ mark }) => mark === 'leader').map(({ node }) => node);
 
 it('is equal for equal plans', () => {
-  const steps = { 300: write('n1', 1), 400: kill('n2'), 900: start('n2') };
+  const steps = { 300: write('n1', 'x', 1), 400: kill('n2'), 900: start('n2') };
   expect(lab(options, steps)).toEqual(lab(options, steps));
 });
 
 it('does not change before the first step that changes', () => {
-  const before = lab(options, { 300: write('n1', 1), 900: kill('n2') });
-  const after = lab(options, { 300: write('n1', 1), 950: kill('n1') });
+  const before = lab(options, { 300: write('n1', 'x', 1), 900: kill('n2') });
+  const after = lab(options, { 300: write('n1', 'x', 1), 950: kill('n1') });
   const early = ({ messages }: Run): unknown[] =>
     messages.filter(({ arrivesAt }) => arrivesAt < 900);
   expect(early(after).length).toBeGreaterThan(50);
@@ -42,35 +43,40 @@ it('does not change before the first step that changes', () => {
 
 describe('the value of x', () => {
   it.each<readonly [title: string, steps: LabSteps, confirmed: string[], x: string[]]>([
-    ['reaches all nodes', { 300: write('n1', 5) }, ['5'], ['5', '5', '5', '5', '5']],
+    ['reaches all nodes', { 300: write('n1', 'x', 5) }, ['x = 5'], ['5', '5', '5', '5', '5']],
     [
       'survives the leader',
-      { 300: write('n1', 5), 400: kill('n2'), 1500: start('n2') },
-      ['5'],
+      { 300: write('n1', 'x', 5), 400: kill('n2'), 1500: start('n2') },
+      ['x = 5'],
       ['5', '5', '5', '5', '5'],
     ],
     [
       'is not written without a majority',
-      { 250: [kill('n1'), kill('n3'), kill('n4')], 300: write('n2', 5) },
+      { 250: [kill('n1'), kill('n3'), kill('n4')], 300: write('n2', 'x', 5) },
       [],
       ['–', '–', '–', '–', '–'],
     ],
     [
       'is written on the side of a cut that has a majority',
-      { 300: cut('n1 n3 n5 | n2 n4'), 350: write('n2', 7), 900: write('n1', 8), 1300: heal() },
-      ['8'],
+      {
+        300: cut('n1 n3 n5 | n2 n4'),
+        350: write('n2', 'x', 7),
+        900: write('n1', 'x', 8),
+        1300: heal(),
+      },
+      ['x = 8'],
       ['8', '8', '8', '8', '8'],
     ],
     [
       'reaches a paused node when it resumes',
-      { 250: pause('n1'), 300: write('n2', 5), 1000: resume('n1') },
-      ['5'],
+      { 250: pause('n1'), 300: write('n2', 'x', 5), 1000: resume('n1') },
+      ['x = 5'],
       ['5', '5', '5', '5', '5'],
     ],
     [
       'reaches a node that is added, in a snapshot',
-      { 300: write('n1', 5), 400: snapshot('n2'), 500: add('n6') },
-      ['5'],
+      { 300: write('n1', 'x', 5), 400: snapshot('n2'), 500: add('n6') },
+      ['x = 5'],
       ['5', '5', '5', '5', '5', '5'],
     ],
   ])('%s', (_, steps, confirmed, values) => {
@@ -88,13 +94,13 @@ it('changes leaders when the user asks for it', () => {
 });
 
 it('tells a client what it reads', () => {
-  const run = lab(options, { 300: write('n1', 5), 500: read('n3') });
+  const run = lab(options, { 300: write('n1', 'x', 5), 500: read('n3', 'x') });
   expect(run.requests.at(-1)).toMatchObject({ type: 'read', value: '5', outcome: 'done' });
 });
 
 it('waits for slow disks only if a majority has them', () => {
   const duration = (...slow: string[]): number => {
-    const steps = { 250: slow.map((id) => slowDisk(id, 300)), 300: write('n2', 5) };
+    const steps = { 250: slow.map((id) => slowDisk(id, 300)), 300: write('n2', 'x', 5) };
     const [request] = lab(options, steps).requests;
     return (request?.endedAt ?? Infinity) - 300;
   };
@@ -113,6 +119,11 @@ it.each([
   [{ ...options, nodes: 8 }, {}, 'nodes must be from 1 to 7'],
   [options, { 10: kill('n9') }, 'kill at 10: "n9" is no node'],
   [options, { 10: cut('n1') }, 'cut at 10: "n1" is no list of groups'],
+  [
+    options,
+    { 10: read('n1', 'a b') },
+    'read at 10: the key must have 1 to 24 characters, and no space or "="',
+  ],
   [options, { 3000: kill('n1') }, 'kill at 3000: the time must be from 0 to 2000'],
 ])('refuses an invalid plan', (wrong, steps, message) => {
   expect(() => lab(wrong, steps)).toThrow(new RangeError(message));
@@ -124,4 +135,16 @@ it('tells a transfer of the leadership from an election timeout', () => {
     expect.stringContaining('n2 has received nothing'),
     expect.stringContaining('n3 is told to take over'),
   ]);
+});
+
+it('keeps keys apart, also in a snapshot', () => {
+  const run = lab(options, {
+    300: [write('n1', 'x', 1), write('n1', 'y', 'a = b')],
+    600: snapshot('n2'),
+    700: add('n6'),
+    1200: transfer('n6'),
+    1600: ['x', 'y', 'z'].map((key) => read('n6', key)),
+  });
+  expect(leaders(run).at(-1)).toBe('n6');
+  expect(run.requests.slice(2).map(({ value }) => value)).toEqual(['1', 'a = b', '–']);
 });

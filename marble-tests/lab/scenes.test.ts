@@ -28,7 +28,7 @@ it.each<readonly [title: string, isShown: (run: Run) => boolean]>([
   ['The leader dies', (each) => told(each, 'candidate') === 2 && each.confirmed.length === 3],
   [
     'A leader on the wrong side of a cut',
-    (each) => told(each, 'candidate') === 2 && each.confirmed.join() === '1,8',
+    (each) => told(each, 'candidate') === 2 && each.confirmed.join() === 'x = 1,x = 8',
   ],
   ['An old entry on a majority of disks', (each) => told(each, 'replaced') >= 2],
   ['Two candidates', (each) => told(each, 'candidate') === 3 && told(each, 'leader') === 1],

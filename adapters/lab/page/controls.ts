@@ -2,8 +2,9 @@
 import type { TemplateResult } from 'lit/html.js';
 import { html } from 'lit/html.js';
 import { leadersAt } from '../../views/history.js';
+import { read } from '../lab.js';
 import type { Operation } from '../run/plan.js';
-import { limits, nodesOf } from '../run/plan.js';
+import { keyPattern, limits, nodesOf } from '../run/plan.js';
 import type { Model } from './model.js';
 
 interface Choice {
@@ -15,9 +16,8 @@ const simple =
   (type: Operation['type'], value = '') =>
   (on: string): Operation => ({ type, on, value });
 
-/** All but writing, cutting links, and killing and starting nodes, which have their own places. */
-const choices: readonly Choice[] = [
-  { label: 'Read x from', operation: simple('read') },
+/** All but requests, cutting links, and killing and starting nodes, which have their own places. */
+const nodeChoices: readonly Choice[] = [
   {
     label: 'Cut off',
     operation: (on, nodes) => {
@@ -38,10 +38,17 @@ const choices: readonly Choice[] = [
 export function controls(model: Model): TemplateResult {
   const { run } = model;
   const next = String(run.requests.filter(({ type }) => type === 'write').length + 1);
+  const keys = new Set(['x', ...run.requests.map(({ key }) => key)]);
+  const reads = [...keys].map((key): Choice => ({
+    label: `Read ${key} from`,
+    operation: (on) => read(on, key),
+  }));
+  const choices = [...reads, ...nodeChoices];
   const write = (event: SubmitEvent): void => {
     event.preventDefault();
     const value = fieldOf(event, 'value').trim();
-    model.add({ type: 'write', on: leaderOf(model), value: value === '' ? next : value });
+    const key = fieldOf(event, 'key');
+    model.add({ type: 'write', on: leaderOf(model), key, value: value === '' ? next : value });
   };
   const choose = (event: SubmitEvent): void => {
     event.preventDefault();
@@ -55,9 +62,24 @@ export function controls(model: Model): TemplateResult {
   };
   return html`<div class="controls">
     <form @submit=${write}>
-      <label>
-        x = <input name="value" maxlength=${limits.valueLength} placeholder=${next} size="3" />
-      </label>
+      <span>
+        <input
+          name="key"
+          aria-label="Key"
+          value="x"
+          required
+          pattern=${keyPattern.source}
+          size="1"
+        />
+        =
+        <input
+          name="value"
+          aria-label="Value"
+          maxlength=${limits.valueLength}
+          placeholder=${next}
+          size="3"
+        />
+      </span>
       <button>Write</button>
       <button type="button" @click=${heal}>Heal all links</button>
       <button type="button" @click=${addNode} ?disabled=${run.nodes.length >= 9}>Add a node</button>

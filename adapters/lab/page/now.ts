@@ -69,7 +69,7 @@ export function clientsView(requests: readonly ClientRequest[], at: number): Tem
 }
 
 function requestView(request: ClientRequest, at: number): TemplateResult {
-  const { type, value, endedAt } = request;
+  const { type, key, value, endedAt } = request;
   const isOver = endedAt !== null && endedAt <= at;
   const outcome = at < request.at ? 'later' : isOver ? request.outcome : 'waits';
   const texts = {
@@ -78,6 +78,6 @@ function requestView(request: ClientRequest, at: number): TemplateResult {
     done: `done in ${Math.round((endedAt ?? 0) - request.at)} ms`,
     unknown: 'unknown: perhaps written',
   };
-  const what = type === 'write' ? `x = ${value}` : `x? ${isOver ? value : ''}`;
+  const what = type === 'write' ? `${key} = ${value}` : `read ${key}${isOver ? `: ${value}` : ''}`;
   return html`<li class=${outcome}><b>${what}</b> <span>${texts[outcome]}</span></li>`;
 }

@@ -1,36 +1,41 @@
-/** What the user did, as pills above the diagram. Dragging one changes the past. */
+/** The steps of the plan, as pills above the diagram. Dragging one changes the past. */
 import type { TemplateResult } from 'lit/html.js';
 import { html, nothing, svg } from 'lit/html.js';
 import type { Scale } from '../../views/time.js';
 import type { Operation, Plan, Step, StepType } from '../run/plan.js';
-import { limits } from '../run/plan.js';
+import { commandOf, groupsOf, limits, nodesOf } from '../run/plan.js';
 import type { Model } from './model.js';
 
 const rowHeight = 24;
 const pillHeight = 20;
 
-const labels: { readonly [T in StepType]: (on: string, value: string) => string } = {
-  write: (_, value) => `x = ${value}`,
-  read: () => 'x?',
-  kill: (on) => `kill ${on}`,
-  start: (on) => `start ${on}`,
-  pause: (on) => `pause ${on}`,
-  resume: (on) => `resume ${on}`,
-  cut: (on) => `cut ${on.replace(/n/g, '').replace(/ /g, '')}`,
+const labels: { readonly [T in StepType]: (step: Operation, nodes: number) => string } = {
+  write: commandOf,
+  read: ({ key }) => `read ${key}`,
+  kill: ({ on }) => `kill ${on}`,
+  start: ({ on }) => `start ${on}`,
+  pause: ({ on }) => `pause ${on}`,
+  resume: ({ on }) => `resume ${on}`,
+  cut: ({ on }, nodes) => {
+    const groups = groupsOf(on);
+    const names = groups.map((ids) => ids.join(', '));
+    const isSplit = groups.length === 2 && groups.flat().length === nodes;
+    return isSplit ? `cut off ${names[0]}` : `cut ${names.join(' from ')}`;
+  },
   heal: () => 'heal',
-  slowDisk: (on, ms) => (ms === '0' ? `fast disk ${on}` : `slow disk ${on}`),
-  timeOut: (on) => `${on} asks`,
-  transfer: (on) => `lead: ${on}`,
-  add: (on) => `add ${on}`,
-  remove: (on) => `remove ${on}`,
-  snapshot: (on) => `snapshot ${on}`,
+  slowDisk: ({ on, value }) => (value === '0' ? `fast disk ${on}` : `slow disk ${on}`),
+  timeOut: ({ on }) => `${on} asks`,
+  transfer: ({ on }) => `lead: ${on}`,
+  add: ({ on }) => `add ${on}`,
+  remove: ({ on }) => `remove ${on}`,
+  snapshot: ({ on }) => `snapshot ${on}`,
 };
 
 /** Faults look different from requests. */
 const harmful: ReadonlySet<StepType> = new Set(['kill', 'pause', 'cut', 'slowDisk', 'remove']);
 
-function labelOf({ type, on, value }: Operation): string {
-  return labels[type](on, value);
+function labelOf(step: Operation, plan: Plan): string {
+  return labels[step.type](step, nodesOf(plan).length);
 }
 
 interface Pill {
@@ -41,10 +46,10 @@ interface Pill {
 }
 
 /** Each pill is in the first row that has room. */
-function pillsOf({ steps }: Plan, x: Scale): Pill[] {
+function pillsOf(plan: Plan, x: Scale): Pill[] {
   const ends: number[] = [];
-  return steps.map((step) => {
-    const label = labelOf(step);
+  return plan.steps.map((step) => {
+    const label = labelOf(step, plan);
     const width = 18 + 6.6 * label.length;
     const start = x.of(step.at) - width / 2;
     const free = ends.findIndex((end) => end + 3 <= start);
@@ -118,7 +123,7 @@ export function toolsView(model: Model): TemplateResult {
   const { run, before } = model;
   const broken = run.violations.length > 0;
   const isRecorded = run.recordedAt !== null;
-  const advice = isRecorded ? '' : 'Drag what you did, and the history after it changes.';
+  const advice = isRecorded ? '' : 'Drag a step, and the history after it changes.';
   return html`${model.selected === null ? nothing : pillEditor(model, model.selected)}
     ${
       before === null
@@ -151,14 +156,14 @@ function pillEditor(model: Model, step: Step): TemplateResult {
     ${
       step.type === 'write'
         ? html`<label
-            >x =
+            >${step.key} =
             <input
               .value=${step.value}
               maxlength=${limits.valueLength}
               size="3"
               @change=${setValue}
           /></label>`
-        : html`<b>${labelOf(step)}</b>`
+        : html`<b>${labelOf(step, model.plan)}</b>`
     }
     <label>
       at

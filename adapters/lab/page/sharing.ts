@@ -1,7 +1,7 @@
 /** Takes a run away, as a link, a test or a picture, and brings one in, from recordings. */
 import { html, render } from 'lit/html.js';
 import { testOf, testOfIncident } from '../as-test.js';
-import { incidentOf, rerun } from '../incident.js';
+import { incidentAround } from '../incident.js';
 import { scenes } from '../scenes.js';
 import type { Sharing } from './header.js';
 import type { Model } from './model.js';
@@ -14,7 +14,7 @@ export function sharing(model: Model, search: Search): Sharing {
   const notify = (text: string): void => model.tell(text);
   return {
     copyLink: async () => {
-      const link = model.run.recordedAt === null ? model.link : `#${await incident(model)}`;
+      const link = model.run.recordedAt === null ? model.link : `#${await incidentAround(model)}`;
       if (link.length > longestLink) {
         return notify('Too much has happened here for a link. "Copy as test" has no limit.');
       }
@@ -51,28 +51,14 @@ export function sharing(model: Model, search: Search): Sharing {
   };
 }
 
-/** How much time before and after the shown moment a link or a test includes. */
-const beforeMs = 10_000;
-const afterMs = 1000;
-
 /** Programs for chats and mail cut longer ones. */
 const longestLink = 30_000;
-
-async function incident({ run, at, recordings }: Model): Promise<string> {
-  const begin = (run.recordedAt ?? 0) + Math.max(0, at - beforeMs);
-  const end = (run.recordedAt ?? 0) + Math.max(at, beforeMs) + afterMs;
-  const part = await incidentOf(recordings, begin, end);
-  const isViolated = run.events.some((event) => event.mark === 'violation' && event.at <= at);
-  // The cause of a violation can be older. Without it the test would pass despite the bug.
-  const lacksCause = isViolated && (await rerun(part)).violations.length === 0;
-  return lacksCause ? incidentOf(recordings, 0, end) : part;
-}
 
 async function testFor(model: Model): Promise<string> {
   const { run } = model;
   if (run.recordedAt !== null) {
     const title = `The incident of ${new Date(run.recordedAt).toISOString().slice(0, 19)}`;
-    return testOfIncident(run, title, await incident(model));
+    return testOfIncident(run, title, await incidentAround(model));
   }
   const title = scenes[model.scene - 1]?.title ?? 'A run of the lab';
   return testOf(run, title, model.link);

@@ -1,9 +1,11 @@
 /** What must never happen, in words for users. `simulate` checks all invariants of Raft. */
 import type { LogCell } from '../../views/history.js';
+import { commandOf } from './plan.js';
 
 interface Confirmed {
   readonly index: number;
   readonly term: number;
+  readonly key: string;
   readonly value: string;
 }
 
@@ -21,9 +23,9 @@ export class Checks {
 
   constructor(private readonly fail: (node: string, text: string) => void) {}
 
-  /** The index that a read which begins now must see. */
-  get confirmedIndex(): number {
-    return this.confirmed.at(-1)?.index ?? 0;
+  /** The index that a read of the key must see, if it begins now. */
+  confirmedIndex(key: string): number {
+    return this.confirmed.filter((entry) => entry.key === key).at(-1)?.index ?? 0;
   }
 
   /** Election Safety, and Leader Completeness for all that clients were told (Figure 3). */
@@ -39,7 +41,7 @@ export class Checks {
     if (lost === undefined) return;
     this.fail(
       id,
-      `x = ${lost.value} is lost: a client was told that it is written, ` +
+      `${commandOf(lost)} is lost: a client was told that it is written, ` +
         `but ${id} leads without it.`,
     );
   }
@@ -61,18 +63,18 @@ export class Checks {
     }
   }
 
-  onConfirmed(index: number, term: number, value: string): void {
-    this.confirmed.push({ index, term, value });
+  onConfirmed(write: Confirmed): void {
+    this.confirmed.push(write);
     this.confirmed.sort((a, b) => a.index - b.index);
   }
 
   /** Linearizable reads (§8). */
-  onRead(id: string, value: string, index: number, least: number): void {
-    if (index >= least) return;
-    const newer = this.confirmed.find((entry) => entry.index === least)?.value ?? '';
+  onRead(id: string, answer: string, index: number, least: number): void {
+    const newer = this.confirmed.find((entry) => entry.index === least);
+    if (index >= least || newer === undefined) return;
     this.fail(
       id,
-      `${id} answers x = ${value}, but a client was told before that x = ${newer} is written.`,
+      `${id} answers ${answer}, but a client was told before that ${commandOf(newer)} is written.`,
     );
   }
 }
@@ -83,6 +85,6 @@ function isSame(a: LogCell, b: LogCell): boolean {
 
 function nameOf({ kind, text, term }: LogCell): string {
   if (kind === 'term') return `the start of term ${term}`;
-  const names = { digest: 'the command', config: 'the members', command: 'x =' };
-  return `${names[kind]} ${text} (term ${term})`;
+  const names = { digest: 'the command ', config: 'the members ', command: '' };
+  return `${names[kind]}${text} (term ${term})`;
 }

@@ -3,8 +3,10 @@
  * another node.
  */
 import type { LogPosition } from '../../../lib/index.js';
-import type { ClientRequest } from './history.js';
+import type { Change, ClientRequest } from './history.js';
 import type { LabNode } from './node.js';
+import type { Operation } from './plan.js';
+import { commandOf } from './plan.js';
 import { sentences } from './sentences.js';
 import type { World } from './world.js';
 
@@ -22,13 +24,15 @@ export class Clients {
   readonly requests: ClientRequest[] = [];
   /** By the number that the core answers with. */
   private readonly pending = new Map<number, Pending>();
+  /** By term and index, also after the client has given up. */
+  private readonly accepted = new Map<string, ClientRequest>();
   private lastId = 0;
 
   constructor(private readonly world: World) {}
 
-  begin(type: ClientRequest['type'], node: string, value: string): void {
+  begin(type: ClientRequest['type'], { on: node, key = '', value }: Operation): void {
     const at = this.world.time.now;
-    const request: ClientRequest = { type, at, node, value, outcome: 'waits', endedAt: null };
+    const request: ClientRequest = { type, at, node, key, value, outcome: 'waits', endedAt: null };
     this.requests.push(request);
     this.ask(request, node);
   }
@@ -41,11 +45,11 @@ export class Clients {
       return;
     }
     const id = (this.lastId += 1);
-    const leastIndex = this.world.checks.confirmedIndex;
+    const leastIndex = this.world.checks.confirmedIndex(request.key);
     this.pending.set(id, { request, position: null, leastIndex });
     node.handle(
       request.type === 'write'
-        ? { type: 'proposed', proposal: id, commands: [request.value] }
+        ? { type: 'proposed', proposal: id, commands: [commandOf(request)] }
         : { type: 'readRequested', reads: id },
     );
   }
@@ -59,7 +63,9 @@ export class Clients {
 
   onAccepted(id: number, position: LogPosition): void {
     const pending = this.pending.get(id);
-    if (pending !== undefined) pending.position = position;
+    if (pending === undefined) return;
+    pending.position = position;
+    this.accepted.set(`${position.term} ${position.index}`, pending.request);
   }
 
   onRefused(node: LabNode, id: number, leaderId: string | null): void {
@@ -74,16 +80,19 @@ export class Clients {
     this.ask(request, leaderId);
   }
 
-  /** The leader has applied an entry: if a client waits for it, it is told. */
-  onApply(node: LabNode, index: number, term: number): void {
+  /** A node has applied a command. The leader tells the client that waits for it. */
+  onApply(node: LabNode, index: number, term: number, change: Change): void {
+    const write = this.accepted.get(`${term} ${index}`);
+    if (write !== undefined) write.change ??= change;
+    if (node.core?.role !== 'leader') return;
     for (const [id, { request, position }] of this.pending) {
       if (request.node !== node.id || position?.index !== index || position.term !== term) continue;
       this.end(id, 'done');
       const holders = [...this.world.nodes.values()].filter((each) => each.hasOnDisk(position));
       const voters = node.core?.config.voters.length ?? 0;
       const ids = holders.map((each) => each.id);
-      this.world.tell(node, sentences.committed(request.value, ids, voters));
-      this.world.checks.onConfirmed(index, term, request.value);
+      this.world.tell(node, sentences.committed(commandOf(request), ids, voters));
+      this.world.checks.onConfirmed({ ...request, index, term });
     }
   }
 
@@ -91,10 +100,11 @@ export class Clients {
     for (const id of ids) {
       const pending = this.pending.get(id);
       if (pending === undefined) continue;
-      pending.request.value = node.x;
+      pending.request.value = node.stateMachine.read(pending.request.key);
+      const answer = commandOf(pending.request);
       this.end(id, 'done');
-      this.world.tell(node, sentences.hasRead(node.id, node.x));
-      this.world.checks.onRead(node.id, node.x, index, pending.leastIndex);
+      this.world.tell(node, sentences.hasRead(node.id, answer));
+      this.world.checks.onRead(node.id, answer, index, pending.leastIndex);
     }
   }
 
@@ -109,7 +119,7 @@ export class Clients {
         continue;
       }
       this.end(id, 'unknown');
-      this.world.tell(node, sentences.unknown(request.value));
+      this.world.tell(node, sentences.unknown(commandOf(request)));
     }
   }
 

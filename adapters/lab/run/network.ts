@@ -4,7 +4,7 @@ import type { VirtualTime } from '../../testing/simulation/node-time.js';
 import { summaryOf } from '../../views/message-kinds.js';
 import type { SentMessage } from './history.js';
 import type { LabInput, LabNode } from './node.js';
-import { linkOf } from './plan.js';
+import { linkOf, writeOf } from './plan.js';
 
 const latencyMs = { least: 9, jitter: 9 };
 /** How much longer a snapshot takes. */
@@ -72,7 +72,9 @@ export class LabNetwork {
     });
     const isLost = this.cut.has(link);
     const summary = summaryOf(message);
-    const value = message.type === 'appendEntriesCall' ? message.entries.commands?.[0] : undefined;
+    const command =
+      message.type === 'appendEntriesCall' ? message.entries.commands?.[0] : undefined;
+    const value = command && writeOf(command).value;
     const sent = { from, to, sentAt: now, arrivesAt: job.at, isLost, message, summary, value };
     this.messages.push(sent);
     return arrivesAt - now;

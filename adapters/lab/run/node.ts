@@ -12,8 +12,10 @@ import { contains, isVoter, Node, positionedEntries } from '../../../lib/index.j
 import { MemoryDisk } from '../../storage/memory-store.js';
 import type { Job, VirtualTime } from '../../testing/simulation/node-time.js';
 import type { LogCell, NodeView, TimerStart } from '../../views/history.js';
+import type { Change } from './history.js';
 import type { Rule } from './plan.js';
 import { RuleBreakingNode } from './rules.js';
+import type { LabStateMachine } from './state-machine.js';
 
 export type LabInput = Input<string, string>;
 export type LabAction = Action<string, string>;
@@ -27,15 +29,6 @@ const heartbeatMs = 60;
  */
 const coreLimits = { entriesPerMessage: 1, entriesInFlight: 1, trailingEntries: 0 };
 
-/** What the nodes replicate. Commands and states are texts. */
-export interface LabStateMachine {
-  readonly initialState: string;
-  readonly apply: (state: string, command: string) => string;
-}
-
-/** The value of x: a command replaces it. */
-export const lastValue: LabStateMachine = { initialState: '–', apply: (_, command) => command };
-
 export interface NodeOptions {
   readonly id: string;
   readonly stateMachine: LabStateMachine;
@@ -46,9 +39,9 @@ export interface NodeOptions {
   readonly random: (purpose: 'timeout' | 'disk', number: number) => number;
   /** Called with each action that does not concern clock, disk or log. */
   readonly onAction: (node: LabNode, action: LabAction) => void;
-  readonly onApply: (node: LabNode, index: LogIndex, cell: LogCell) => void;
+  readonly onApply: (node: LabNode, index: LogIndex, cell: LogCell, change?: Change) => void;
   /** The log has another entry at the place of a command. */
-  readonly onReplaced: (node: LabNode, value: string) => void;
+  readonly onReplaced: (node: LabNode, command: string) => void;
   readonly onError: (node: LabNode, error: Error) => void;
 }
 
@@ -58,8 +51,7 @@ export class LabNode {
   readonly timers: TimerStart[] = [];
   core: Node<string, string> | null = null;
   diskMs = 0;
-  /** The state of the state machine. */
-  x: string;
+  readonly stateMachine: LabStateMachine;
   private appliedIndex = 0;
   private isPaused = false;
   private backlog: (() => void)[] = [];
@@ -72,7 +64,7 @@ export class LabNode {
 
   constructor(private readonly options: NodeOptions) {
     this.id = options.id;
-    this.x = options.stateMachine.initialState;
+    this.stateMachine = options.stateMachine;
   }
 
   get isUp(): boolean {
@@ -88,7 +80,7 @@ export class LabNode {
       ...(initialVoters === null ? {} : { initialVoters }),
     };
     this.core = broken.length === 0 ? new Node(config) : new RuleBreakingNode(config, broken);
-    this.x = this.options.stateMachine.initialState;
+    this.stateMachine.restore();
     this.appliedIndex = 0;
     this.act(true);
   }
@@ -144,7 +136,8 @@ export class LabNode {
 
   /** The state machine gives its state, and the core compacts its log (§7). */
   takeSnapshot(): void {
-    this.handle({ type: 'snapshotTaken', index: this.appliedIndex, data: this.x });
+    const data = this.stateMachine.snapshot();
+    this.handle({ type: 'snapshotTaken', index: this.appliedIndex, data });
   }
 
   /** The term of an entry, 0 if a snapshot has replaced it, or null beyond the log. */
@@ -186,7 +179,7 @@ export class LabNode {
         this.apply(action.entries);
         return;
       case 'restore':
-        this.x = action.snapshot.data;
+        this.stateMachine.restore(action.snapshot.data);
         this.appliedIndex = action.snapshot.position.index;
         break;
       default:
@@ -211,9 +204,8 @@ export class LabNode {
     for (const { position, entry } of positionedEntries(entries)) {
       if (position.index <= this.appliedIndex) continue;
       this.appliedIndex = position.index;
-      const { stateMachine } = this.options;
-      if (entry.type === 'command') this.x = stateMachine.apply(this.x, entry.command);
-      this.options.onApply(this, position.index, cellOf(position.term, entry));
+      const change = entry.type === 'command' ? this.stateMachine.apply(entry.command) : undefined;
+      this.options.onApply(this, position.index, cellOf(position.term, entry), change);
     }
   }
 
@@ -257,7 +249,8 @@ export class LabNode {
 
   /** Adds a view if something has changed. */
   private record(isLogChanged: boolean): void {
-    const { core, isPaused, x } = this;
+    const { core, isPaused } = this;
+    const { values } = this.stateMachine;
     const last = this.views.at(-1);
     const state = core === null ? 'down' : isPaused ? 'paused' : 'up';
     if (core === null) {
@@ -273,11 +266,11 @@ export class LabNode {
       last.commitIndex === commitIndex &&
       last.durableIndex === durableIndex &&
       last.state === state &&
-      last.x === x;
+      last.values === values;
     // Heartbeats change nothing, and are most of a run.
     if (isSame) return;
     this.views.push({
-      ...{ at: this.options.time.now, state, role, term, commitIndex, durableIndex, log, x },
+      ...{ at: this.options.time.now, state, role, term, commitIndex, durableIndex, log, values },
       snapshotIndex: core.log.snapshotPosition.index,
       isVoter: isVoter(core.config, this.id),
     });

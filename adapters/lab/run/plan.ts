@@ -23,8 +23,19 @@ export interface Operation {
   readonly type: StepType;
   /** A node, such as `n1`, or groups of nodes, such as `n1 n2 | n3`. */
   readonly on: string;
-  /** `write`: the new value of x. `slowDisk`: milliseconds. Else empty. */
+  /** Only `write` and `read` have a key. */
+  readonly key?: string;
+  /** `write`: the new value. `slowDisk`: milliseconds. Else empty. */
   readonly value: string;
+}
+
+/** A write as the logs have it, and as sentences name it. */
+export const commandOf = ({ key, value }: Pick<Operation, 'key' | 'value'>): string =>
+  `${key} = ${value}`;
+
+export function writeOf(command: string): { readonly key: string; readonly value: string } {
+  const end = command.indexOf(' = ');
+  return { key: command.slice(0, end), value: command.slice(end + ' = '.length) };
 }
 
 export interface Step extends Operation {
@@ -62,9 +73,15 @@ export function linkOf(a: string, b: string): string {
   return a < b ? `${a}-${b}` : `${b}-${a}`;
 }
 
+/** The groups of `n1 n2 | n3`, the smallest first. */
+export function groupsOf(groups: string): string[][] {
+  const parts = groups.split(' | ').map((part) => part.split(' '));
+  return parts.sort((a, b) => a.length - b.length);
+}
+
 /** The links between different groups of `n1 n2 | n3`. */
 export function linksBetween(groups: string): string[] {
-  const parts = groups.split('|').map((part) => part.split(' ').filter((id) => id !== ''));
+  const parts = groupsOf(groups);
   return parts.flatMap((part, at) =>
     part.flatMap((a) =>
       parts
@@ -94,6 +111,7 @@ export function withSteps(plan: Plan, steps: readonly Step[]): Plan {
   return { ...plan, steps: [...steps].sort((a, b) => a.at - b.at) };
 }
 
+export const keyPattern = /^[^\s=]{1,24}$/;
 const groupsPattern = /^n[1-9]( n[1-9])*( \| n[1-9]( n[1-9])*)+$/;
 
 /** The reason why a plan is invalid, or null. Plans come from links, which can contain anything. */
@@ -108,7 +126,7 @@ export function planFault(
   if (!isWithin(until, 1, limits.untilMs)) return `until must be from 1 to ${limits.untilMs}`;
   if (steps.length > limits.steps) return `there must be at most ${limits.steps} steps`;
   const ids = nodesOf({ nodes, steps });
-  for (const { at, type, on, value } of steps) {
+  for (const { at, type, on, key = '', value } of steps) {
     const where = `${type} at ${at}`;
     if (!isWithin(at, 0, until)) return `${where}: the time must be from 0 to ${until}`;
     const isLink = type === 'cut' || type === 'heal';
@@ -116,6 +134,9 @@ export function planFault(
       ? groupsPattern.test(on) || (type === 'heal' && on === '')
       : /^n[1-9]$/.test(on) && ids.includes(on);
     if (!isKnown) return `${where}: "${on}" is ${isLink ? 'no list of groups' : 'no node'}`;
+    if ((type === 'write' || type === 'read') && !keyPattern.test(key)) {
+      return `${where}: the key must have 1 to 24 characters, and no space or "="`;
+    }
     if (value.length > valueLength) return `${where}: the value is too long`;
     if (type === 'slowDisk' && !isWithin(Number(value), 0, limits.untilMs)) {
       return `${where}: the duration must be from 0 to ${limits.untilMs}`;

@@ -12,20 +12,22 @@ import type { RunEvent } from '../../views/history.js';
 import type { Run } from './history.js';
 import { changeMembers, leaderOf } from './members.js';
 import { LabNetwork } from './network.js';
-import type { LabAction, LabStateMachine } from './node.js';
-import { LabNode, lastValue } from './node.js';
+import type { LabAction } from './node.js';
+import { LabNode } from './node.js';
 import type { Plan, Step, StepType } from './plan.js';
-import { cutOrHeal, nodesOf } from './plan.js';
+import { commandOf, cutOrHeal, nodesOf } from './plan.js';
 import type { Sentence } from './sentences.js';
 import { sentences } from './sentences.js';
+import type { KeyReducer } from './state-machine.js';
+import { LabStateMachine, lastValue } from './state-machine.js';
 import type { World } from './world.js';
 
 type RoleChange = Extract<LabAction, { type: 'roleChanged' }>;
 
 const streams = { message: 1, timeout: 2, disk: 3 } as const;
 
-export function run(plan: Plan, stateMachine = lastValue): Run {
-  return new Cluster(plan, stateMachine).run();
+export function run(plan: Plan, reducer?: KeyReducer): Run {
+  return new Cluster(plan, reducer).run();
 }
 
 class Cluster implements World {
@@ -40,7 +42,7 @@ class Cluster implements World {
 
   constructor(
     private readonly plan: Plan,
-    private readonly stateMachine: LabStateMachine,
+    private readonly reducer?: KeyReducer,
   ) {
     const { seed, broken } = plan;
     const ids = nodesOf(plan);
@@ -49,17 +51,17 @@ class Cluster implements World {
     this.clients = new Clients(this);
     ids.forEach((id, number) => {
       const node = new LabNode({
-        ...{ id, broken, stateMachine, time: this.time },
+        ...{ id, broken, stateMachine: new LabStateMachine(reducer ?? lastValue), time: this.time },
         initialVoters: initialVoters.includes(id) ? initialVoters : null,
         random: (purpose, count) => Random.of(seed, streams[purpose], number, count).next(),
         onAction: (from, action) => this.onAction(from, action),
-        onApply: (from, index, cell) => {
+        onApply: (from, index, cell, change) => {
           this.checks.onApply(from.id, index, cell);
-          if (from.core?.role === 'leader') this.clients.onApply(from, index, cell.term);
+          if (change !== undefined) this.clients.onApply(from, index, cell.term, change);
         },
-        onReplaced: (from, value) => {
+        onReplaced: (from, command) => {
           const leader = from.core?.leaderId ?? 'the leader';
-          this.tell(from, sentences.replaced(from.id, `x = ${value}`, leader));
+          this.tell(from, sentences.replaced(from.id, command, leader));
         },
         onError: (from, error) => {
           this.fail(from.id, `${from.id} finds a contradiction and stops: ${error.message}.`);
@@ -83,34 +85,34 @@ class Cluster implements World {
     while (!this.isOver) time.step();
     const { requests } = this.clients;
     return {
-      ...{ recordedAt: null, plan, requests, hasReducer: this.stateMachine !== lastValue },
+      ...{ recordedAt: null, plan, requests, initialState: this.reducer?.initialState ?? null },
       ...{ nodes: [...nodes.keys()], messages: this.network.messages },
       views: new Map([...nodes].map(([id, { views }]) => [id, views])),
       timers: new Map([...nodes].map(([id, { timers }]) => [id, timers])),
       ...{ events: this.events, violations: this.violations },
       confirmed: requests
         .filter(({ type, outcome }) => type === 'write' && outcome === 'done')
-        .map(({ value }) => value),
+        .map(commandOf),
     };
   }
 
   private carryOut(step: Step): void {
     const node = this.nodes.get(step.on);
     this.tell(node ?? null, sentences.operation(step));
-    if (node !== undefined) this.effects[step.type]?.(node, step.value);
+    if (node !== undefined) this.effects[step.type]?.(node, step);
     cutOrHeal(this.network.cut, step);
   }
 
   private readonly effects: {
-    readonly [T in StepType]?: (node: LabNode, value: string) => void;
+    readonly [T in StepType]?: (node: LabNode, step: Step) => void;
   } = {
-    write: (node, value) => this.clients.begin('write', node.id, value),
-    read: (node) => this.clients.begin('read', node.id, ''),
+    write: (_, step) => this.clients.begin('write', step),
+    read: (_, step) => this.clients.begin('read', step),
     kill: (node) => this.kill(node),
     start: (node) => node.start(),
     pause: (node) => node.pause(),
     resume: (node) => node.resume(),
-    slowDisk: (node, ms) => (node.diskMs = Number(ms)),
+    slowDisk: (node, { value }) => (node.diskMs = Number(value)),
     timeOut: (node) => node.timeOut(),
     snapshot: (node) => node.takeSnapshot(),
     transfer: (node) => {

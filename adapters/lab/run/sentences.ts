@@ -1,6 +1,7 @@
 /** What happens, in sentences, each with the section of the Raft paper that says so. */
 import type { Mark, RunEvent } from '../../views/history.js';
 import type { Operation, StepType } from './plan.js';
+import { groupsOf } from './plan.js';
 
 export type Sentence = Pick<RunEvent, 'mark' | 'text' | 'section'>;
 
@@ -10,33 +11,39 @@ const sentence = (mark: Mark, text: string, section: string | null = null): Sent
   section,
 });
 
-/** What the user did. */
-const operations: { readonly [T in StepType]: (on: string, value: string) => string } = {
-  write: (on, value) => `You write x = ${value}, to ${on}.`,
-  read: (on) => `You read x from ${on}.`,
-  kill: (on) => `You kill ${on}. It keeps its disk, and loses its memory.`,
-  start: (on) => `You start ${on} again, with what is on its disk.`,
-  pause: (on) => `You pause ${on}. It keeps its memory, and does nothing.`,
-  resume: (on) => `You let ${on} go on, from where it was.`,
-  cut: (on) => {
-    const isLink = /^\S+ \| \S+$/.test(on);
-    return isLink ? `You cut the link ${on.replace('|', '–')}.` : `You cut the network: ${on}.`;
-  },
-  heal: (on) =>
-    on === '' ? 'You heal the network.' : `You heal the link ${on.replace('|', '–')}.`,
-  slowDisk: (on, ms) =>
-    ms === '0'
+/** The steps of a plan. They name no actor: a scene or a link can have made them. */
+const operations: { readonly [T in StepType]: (operation: Operation) => string } = {
+  write: ({ on, key, value }) => `A client asks ${on} to write ${key} = ${value}.`,
+  read: ({ on, key }) => `A client asks ${on} for ${key}.`,
+  kill: ({ on }) => `${on} is killed. It keeps its disk, and loses its memory.`,
+  start: ({ on }) => `${on} starts again, with what is on its disk.`,
+  pause: ({ on }) => `${on} is paused. It keeps its memory, and does nothing.`,
+  resume: ({ on }) => `${on} goes on, from where it was.`,
+  cut: ({ on }) => `The network is cut: ${sides(on, 'can’t reach')}.`,
+  heal: ({ on }) => `The network is healed${on === '' ? '' : `: ${sides(on, 'can reach')}`}.`,
+  slowDisk: ({ on, value }) =>
+    value === '0'
       ? `The disk of ${on} is fast again.`
-      : `Each write to the disk of ${on} takes ${ms} ms.`,
-  timeOut: (on) => `You let the election timer of ${on} run out now.`,
-  transfer: (on) => `You ask the leader to hand over to ${on}.`,
-  add: (on) => `You start a new node, ${on}, and add it to the cluster.`,
-  remove: (on) => `You remove ${on} from the cluster.`,
-  snapshot: (on) => `You let ${on} take a snapshot: it stores x, and deletes the entries before.`,
+      : `Each write to the disk of ${on} takes ${value} ms.`,
+  timeOut: ({ on }) => `The election timer of ${on} runs out early.`,
+  transfer: ({ on }) => `The leader is asked to hand over to ${on}.`,
+  add: ({ on }) => `A new node, ${on}, starts. The leader is asked to add it.`,
+  remove: ({ on }) => `The leader is asked to remove ${on} from the cluster.`,
+  snapshot: ({ on }) =>
+    `${on} takes a snapshot: it stores its values, and deletes the entries before.`,
 };
 
+/** `n2 and n4 can’t reach n1, n3 and n5`. */
+function sides(on: string, verb: string): string {
+  const groups = groupsOf(on);
+  return groups
+    .slice(0, -1)
+    .map((group, at) => `${listed(group)} ${verb} ${listed(groups.slice(at + 1).flat())}`)
+    .join('; ');
+}
+
 export const sentences = {
-  operation: ({ type, on, value }: Operation) => sentence('you', operations[type](on, value)),
+  operation: (step: Operation) => sentence('you', operations[step.type](step)),
 
   candidate: (id: string, term: number) =>
     sentence(
@@ -69,10 +76,10 @@ export const sentences = {
   removed: (id: string) =>
     sentence('follower', `${id} is no member any more, and stops leading.`, '§6'),
 
-  committed: (value: string, holders: readonly string[], voters: number) =>
+  committed: (write: string, holders: readonly string[], voters: number) =>
     sentence(
       'committed',
-      `x = ${value} is on ${holders.length} of ${voters} disks, and a majority is enough: ` +
+      `${write} is on ${holders.length} of ${voters} disks, and a majority is enough: ` +
         'it is committed, and the client is told.',
       '§5.3',
     ),
@@ -85,14 +92,10 @@ export const sentences = {
 
   redirected: (from: string, to: string) =>
     sentence('client', `${from} does not lead. The client goes on to ${to}.`, '§8'),
-  unknown: (value: string) =>
-    sentence(
-      'client',
-      `The client of x = ${value} is told: unknown. It may still be written.`,
-      '§8',
-    ),
-  hasRead: (id: string, value: string) =>
-    sentence('client', `${id} still leads, a majority says, and answers: x = ${value}.`, '§8'),
+  unknown: (write: string) =>
+    sentence('client', `The client of ${write} is told: unknown. It may still be written.`, '§8'),
+  hasRead: (id: string, answer: string) =>
+    sentence('client', `${id} still leads, a majority says, and answers: ${answer}.`, '§8'),
 
   learner: (id: string, nodes: readonly string[]) =>
     sentence('members', `${id} sends its log to ${listed(nodes)}, which has no vote yet.`, '§6'),

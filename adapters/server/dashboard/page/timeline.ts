@@ -43,7 +43,7 @@ const maxDelayMs = 3000;
 
 const unknownNode: LiveView = {
   ...{ at: -Infinity, state: 'silent', role: 'follower', term: 0, isVoter: true, status: null },
-  ...{ commitIndex: 0, durableIndex: 0, snapshotIndex: 0, log: [], x: '' },
+  ...{ commitIndex: 0, durableIndex: 0, snapshotIndex: 0, log: [] },
 };
 
 export class Timeline {
