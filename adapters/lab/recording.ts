@@ -1,6 +1,7 @@
 /** A run from the recordings or traces of real nodes. The page shows it like a simulated one. */
 import { isVoter } from '../../lib/index.js';
 import { isRecording, traceOfRecordings } from '../trace/replay.js';
+import { slowWriteMs, withCauses } from './run/causes.js';
 import { Checks } from './run/checks.js';
 import type { LogCell, NodeView, RunEvent } from '../views/history.js';
 import type { Run } from './run/history.js';
@@ -18,9 +19,6 @@ const turningPoints: ReadonlySet<string> = new Set(['start', 'becomeCandidate', 
 
 /** A running voter writes lines more often: it receives heartbeats, or asks for votes. */
 const silentMs = 1500;
-
-/** Slower writes to the disk are reported. */
-const slowWriteMs = 200;
 
 /** A view has this many entries of a log, the newest. */
 const shownEntries = 32;
@@ -53,14 +51,14 @@ export function recordedRun(texts: readonly string[], before: Run | null = null)
     check(checks, line);
   }
   for (const record of records.values()) record.end(until);
-  return {
+  return withCauses({
     ...{ recordedAt, nodes, messages: messagesOf(lines, recordedAt), initialState: null },
     plan: { seed: 0, nodes: nodes.length, until, steps: [], broken: [] },
     views: new Map([...records].map(([id, { views }]) => [id, views])),
     events: events.sort((a, b) => a.at - b.at),
     violations: events.flatMap(({ mark, text }) => (mark === 'violation' ? [text] : [])),
     ...{ timers: new Map(), requests: [], confirmed: [] },
-  };
+  });
 }
 
 function turningPointOf(lines: readonly TraceLine[]): number {

@@ -17,6 +17,7 @@ import type { Plan } from './run/plan.js';
 
 export interface Scene {
   readonly title: string;
+  readonly summary: string;
   readonly text: string;
   readonly task: string;
   readonly plan: Plan;
@@ -24,16 +25,16 @@ export interface Scene {
   readonly at: number;
 }
 
-const scene = (
-  words: Pick<Scene, 'title' | 'text' | 'task' | 'at'>,
-  options: LabOptions,
-  steps: LabSteps = {},
-): Scene => ({ ...words, plan: planOf(options, steps) });
+const scene = (words: Omit<Scene, 'plan'>, options: LabOptions, steps: LabSteps = {}): Scene => ({
+  ...words,
+  plan: planOf(options, steps),
+});
 
 export const scenes: readonly Scene[] = [
   scene(
     {
       title: 'An election',
+      summary: 'A majority of the nodes elects one leader.',
       text:
         'Five nodes keep copies of a value, x, so that it survives crashes. One leads, to put ' +
         'the writes in order. A node whose timer (the ring) runs out starts a numbered ' +
@@ -47,6 +48,7 @@ export const scenes: readonly Scene[] = [
   scene(
     {
       title: 'A write',
+      summary: 'A write counts when a majority has it on disk.',
       text:
         'The leader sends a new value to all. Waiting for all five would let one crash stop ' +
         'everything, so three disks are enough: the value is committed. Only two nodes can ' +
@@ -61,6 +63,7 @@ export const scenes: readonly Scene[] = [
   scene(
     {
       title: 'The leader dies',
+      summary: 'A cluster survives the loss of its leader.',
       text:
         'The others notice by the silence, and elect one of themselves. What was committed is ' +
         'still there. The old leader comes back as a follower, and gets what it has missed.',
@@ -79,6 +82,7 @@ export const scenes: readonly Scene[] = [
   scene(
     {
       title: 'A leader on the wrong side of a cut',
+      summary: 'Only the side with a majority can go on.',
       text:
         'n2 and n4 are cut off. Neither side can tell whether the other has crashed, so each ' +
         'has a leader for a while. But only three nodes are a majority of five, so only their ' +
@@ -99,9 +103,10 @@ export const scenes: readonly Scene[] = [
   scene(
     {
       title: 'An old entry on a majority of disks',
+      summary: 'Counting disks commits only entries of the leader’s own term (Figure 8).',
       text:
-        'An exception to scene 2: a majority of disks is enough only for an entry of the ' +
-        'current term. x = 1 is from term 1. The last entry of n5 has a newer term, so n5 is ' +
+        'This is an exception to scene 2. ' +
+        'x = 1 is from term 1. The last entry of n5 has a newer term, so n5 is ' +
         'not behind: it can win, and replace x = 1. A leader commits old entries only ' +
         'together with a new one.',
       task: 'Switch off “Count only entries of your own term”, and read what goes wrong.',
@@ -122,6 +127,7 @@ export const scenes: readonly Scene[] = [
   scene(
     {
       title: 'Two candidates',
+      summary: 'An election can end without a winner.',
       text:
         'Two nodes ask for votes at the same moment, and each gets two of four. That is no ' +
         'majority, so there is no leader. All wait for a random time, and the first to wake ' +
@@ -135,6 +141,7 @@ export const scenes: readonly Scene[] = [
   scene(
     {
       title: 'A slow disk',
+      summary: 'A slow minority delays no write.',
       text:
         'A node answers only when the data is on its disk. The disk of n1 takes 200 ms for a ' +
         'write. The other four are a majority without it, so clients notice nothing.',
@@ -147,6 +154,7 @@ export const scenes: readonly Scene[] = [
   scene(
     {
       title: 'A new member',
+      summary: 'Members change while the cluster runs.',
       text:
         'A new node first gets the log, and has no vote. Then the majority of the old members ' +
         'and that of the new ones must both agree, until the change is committed. So there ' +
@@ -160,6 +168,7 @@ export const scenes: readonly Scene[] = [
   scene(
     {
       title: 'A snapshot',
+      summary: 'A snapshot replaces the beginning of a log.',
       text:
         'Logs can’t grow without end. A snapshot stores the value of x, in place of all ' +
         'entries before. n3 was away for too long: the entries that it needs are deleted, so ' +

@@ -99,7 +99,11 @@ function keyOf({ node, from = node, leaderTerm, message }: TraceLine): string {
   return message === undefined ? `snapshot ${from} ${leaderTerm}` : JSON.stringify(message);
 }
 
-function messageOf({ node, leaderTerm = 0, message }: TraceLine): SentMessage['message'] {
+function messageOf({
+  node,
+  leaderTerm = 0,
+  message,
+}: TraceLine): NonNullable<SentMessage['message']> {
   if (message === undefined) return { type: 'snapshot', from: node, term: leaderTerm };
   if (message.type !== 'appendEntriesCall') return message;
   const { after, list } = message.entries;

@@ -93,20 +93,40 @@ export interface RunEvent {
   readonly section: string | null;
 }
 
-/** The last element that begins at `at` or before, by binary search. */
+/** The last element that begins at `at` or before. */
 export function latest<T extends { readonly at: number }>(
   list: readonly T[],
   at: number,
 ): T | undefined {
+  return list[countWhile(list, (each) => each.at <= at) - 1];
+}
+
+/** The messages that were sent in this time, including both ends. */
+export function sentBetween(
+  { messages }: Pick<History, 'messages'>,
+  from: number,
+  to: number,
+): Transmission[] {
+  const first = countWhile(messages, ({ sentAt }) => sentAt < from);
+  return messages.slice(
+    first,
+    countWhile(messages, ({ sentAt }) => sentAt <= to),
+  );
+}
+
+/** A binary search in a sorted list. */
+function countWhile<T>(list: readonly T[], isBefore: (each: T) => boolean): number {
   let low = 0;
   let high = list.length;
   while (low < high) {
     const middle = (low + high) >>> 1;
-    if ((list[middle] as T).at <= at) low = middle + 1;
+    if (isBefore(list[middle] as T)) low = middle + 1;
     else high = middle;
   }
-  return list[low - 1];
+  return low;
 }
+
+export const lastIndexOf = ({ snapshotIndex, log }: NodeView): number => snapshotIndex + log.length;
 
 export interface NodeAt<View = NodeView> {
   readonly id: string;

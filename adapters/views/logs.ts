@@ -2,7 +2,7 @@
 import type { TemplateResult } from 'lit/html.js';
 import { html } from 'lit/html.js';
 import type { History, LogCell, NodeAt, NodeView } from './history.js';
-import { nodesAt, termClass } from './history.js';
+import { lastIndexOf, nodesAt, termClass } from './history.js';
 
 /**
  * Shows the newest entries. `countsCopies` needs the logs of exactly one moment, which live nodes
@@ -51,8 +51,6 @@ function roleOf({ state, role, isVoter }: NodeView): string {
 function entryAt(view: NodeView, index: number): LogCell | undefined {
   return view.log[index - view.snapshotIndex - 1];
 }
-
-const lastIndexOf = ({ snapshotIndex, log }: NodeView): number => snapshotIndex + log.length;
 
 function cellsView(view: NodeView, indexes: readonly number[]): unknown {
   const last = lastIndexOf(view);

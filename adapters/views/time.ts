@@ -3,7 +3,7 @@ import { guard } from 'lit/directives/guard.js';
 import type { TemplateResult } from 'lit/html.js';
 import { html, nothing, svg } from 'lit/html.js';
 import type { History, Transmission } from './history.js';
-import { termClass, timeText } from './history.js';
+import { sentBetween, termClass, timeText } from './history.js';
 import { marbles, messagesText } from './marbles.js';
 import type { MessageKind } from './message-kinds.js';
 import { kindNames, kinds } from './message-kinds.js';
@@ -144,12 +144,10 @@ function clockText({ run, at, isPlaying }: Player): string {
 }
 
 function lastMessageText({ run, at, hidden }: Player): string {
-  let last: Transmission[] = [];
-  for (const message of run.messages) {
-    if (message.sentAt > at) break;
-    if (hidden.includes(message.summary.kind)) continue;
-    if (message.sentAt === last[0]?.sentAt) last.push(message);
-    else last = [message];
+  const last: Transmission[] = [];
+  for (const message of sentBetween(run, -Infinity, at).reverse()) {
+    if (message.sentAt < (last[0]?.sentAt ?? -Infinity)) break;
+    if (!hidden.includes(message.summary.kind)) last.unshift(message);
   }
   return last.length === 0 ? '' : `Last message: ${messagesText(last)}`;
 }

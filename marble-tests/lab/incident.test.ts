@@ -106,7 +106,7 @@ it('shows what would have happened if a message had been lost, or had arrived', 
   const run = recordedRun(texts);
   const elected = run.events.find(({ mark }) => mark === 'leader');
   const isVote = ({ to, message }: SentMessage): boolean =>
-    message.type === 'requestVoteReply' && to === elected?.node && message.term === elected.term;
+    message?.type === 'requestVoteReply' && to === elected?.node && message.term === elected.term;
   const votes = run.messages.filter(isVote);
   const lost = [...texts, ...change(run, 'lost', votes)];
   const without = recordedRun(lost, run);
@@ -133,7 +133,7 @@ it('a changed history breaks no rule, also if nodes restart later', () => {
     const texts = [...cluster.recordings.values()].map((lines) => lines.join('\n'));
     const run = recordedRun(texts);
     const votes = run.messages.filter(
-      ({ to, message }) => to === leader && message.type === 'requestVoteReply',
+      ({ to, message }) => to === leader && message?.type === 'requestVoteReply',
     );
     const changed = recordedRun([...texts, ...change(run, 'lost', votes.slice(0, 2))], run);
     expect(changed.violations, `seed ${seed}`).toEqual([]);

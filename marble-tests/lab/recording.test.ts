@@ -37,6 +37,7 @@ describe('a run from traces', () => {
       new RegExp(`${first} deletes the command \\w{8}, .* of ${second}\\.`),
     );
     expect(sentences).toContain(`The trace of ${second} ends here.`);
+    expect(sentences).toContain(`The leader ${second} is silent, so `);
     expect(run.violations).toEqual([]);
   });
 

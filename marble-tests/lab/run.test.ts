@@ -148,3 +148,16 @@ it('keeps keys apart, also in a snapshot', () => {
   expect(leaders(run).at(-1)).toBe('n6');
   expect(run.requests.slice(2).map(({ value }) => value)).toEqual(['1', 'a = b', '–']);
 });
+
+it.each([
+  ['The leader n2 is down, so n', [kill('n2')]],
+  ['The leader n2 is paused, so n', [pause('n2')]],
+  ['Messages of the leader n2 are lost, so n', [cut('n2 | n1 n3 n4 n5')]],
+  ['The disk of n2 takes 900 ms for a write, so n2 stops', [slowDisk('n2', 900)]],
+  [/The disk of n2 takes 900 ms for a write, so n\d asks/, [slowDisk('n2', 900)]],
+  [/The disk of n2 takes over \d+ ms/, [slowDisk('n2', 9000)]],
+  ['n2 has reached no majority', [slowDisk('n2', 900), cut('n2 | n1 n3 n4 n5')]],
+])('names a cause: %s', (sentence, faults) => {
+  const { events } = lab({ ...options, seed: 62 }, { 400: [...faults, write('n2', 'x', 1)] });
+  expect(events.map(({ text }) => text).join('\n')).toMatch(sentence);
+});

@@ -50,3 +50,13 @@ describe('a slow network', () => {
     expect(answers).toBeGreaterThan(70);
   });
 });
+
+it('the slow network reaches the methods of a class', async () => {
+  class Client {
+    readonly #value = 5;
+    get(): Promise<number> {
+      return Promise.resolve(this.#value);
+    }
+  }
+  expect(await overSlowNetwork(new Client(), { random: Random.of(1) }).get()).toBe(5);
+});

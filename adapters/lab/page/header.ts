@@ -80,7 +80,7 @@ export function headerView(model: Model, sharing: Sharing): TemplateResult {
       scene === undefined
         ? nothing
         : html`<div class="lesson">
-            <p>${scene.text}</p>
+            <p><b>${scene.summary}</b> ${scene.text}</p>
             <p class="task"><b>Try:</b> ${scene.task}</p>
           </div>`
     }`;

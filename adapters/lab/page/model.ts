@@ -15,6 +15,7 @@ import { scenes } from '../scenes.js';
 
 /** How long a run goes on after the last thing that a user does. */
 const consequencesMs = 700;
+const warmUpRuns = 6;
 
 export class Model extends Player {
   run: Run;
@@ -42,6 +43,16 @@ export class Model extends Player {
     this.run = run(place.plan);
     this.at = place.at;
     this.scene = place.scene;
+    this.warmUp();
+  }
+
+  /** The first runs take twice as long, until the browser has optimized the code. */
+  private warmUp(count = warmUpRuns): void {
+    if (count === 0) return;
+    setTimeout(() => {
+      if (this.run.recordedAt === null && this.before === null) run({ ...this.plan, seed: count });
+      this.warmUp(count - 1);
+    }, 20);
   }
 
   get end(): number {
@@ -59,6 +70,7 @@ export class Model extends Player {
 
   open({ plan, at, scene }: Place): void {
     this.show(run(plan), at, scene);
+    this.warmUp();
   }
 
   /** Scene 0: the run is not of the course. */
@@ -122,7 +134,7 @@ export class Model extends Player {
 
   /** Shows what a real cluster would have done if this message had arrived, or had been lost. */
   changeMessage({ from, to, sentAt, isLost, message }: SentMessage): void {
-    if (message.type === 'snapshot') return;
+    if (message === undefined || message.type === 'snapshot') return;
     const { run, at, spanMs } = this;
     const change: MessageChange = {
       ...{ change: isLost ? 'arrives' : 'lost', from, to, message: textOfMessage(message) },

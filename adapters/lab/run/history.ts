@@ -5,7 +5,8 @@ import type { SnapshotMessage } from '../../views/message-kinds.js';
 import type { Plan } from './plan.js';
 
 export interface SentMessage extends Transmission {
-  readonly message: Message<string> | SnapshotMessage;
+  /** Only a recorded run keeps it. */
+  readonly message?: Message<string> | SnapshotMessage;
 }
 
 /** The state of a key around a command. */

@@ -55,7 +55,7 @@ export class LabNetwork {
   private transmit(
     from: string,
     to: string,
-    message: SentMessage['message'],
+    message: NonNullable<SentMessage['message']>,
     factor: number,
     input: LabInput,
   ): number {
@@ -75,7 +75,7 @@ export class LabNetwork {
     const command =
       message.type === 'appendEntriesCall' ? message.entries.commands?.[0] : undefined;
     const value = command && writeOf(command).value;
-    const sent = { from, to, sentAt: now, arrivesAt: job.at, isLost, message, summary, value };
+    const sent = { from, to, sentAt: now, arrivesAt: job.at, isLost, summary, value };
     this.messages.push(sent);
     return arrivesAt - now;
   }

@@ -12,6 +12,7 @@ import { contains, isVoter, Node, positionedEntries } from '../../../lib/index.j
 import { MemoryDisk } from '../../storage/memory-store.js';
 import type { Job, VirtualTime } from '../../testing/simulation/node-time.js';
 import type { LogCell, NodeView, TimerStart } from '../../views/history.js';
+import { lastIndexOf } from '../../views/history.js';
 import type { Change } from './history.js';
 import type { Rule } from './plan.js';
 import { RuleBreakingNode } from './rules.js';
@@ -54,7 +55,7 @@ export class LabNode {
   readonly stateMachine: LabStateMachine;
   private appliedIndex = 0;
   private isPaused = false;
-  private backlog: (() => void)[] = [];
+  private backlog: LabInput[] = [];
   private readonly disk = new MemoryDisk<string, string>();
   /** What the election timer does next, and when. */
   private timer: { due: 'minimumElapsed' | 'timedOut'; at: number; timeoutAt: number } | null =
@@ -104,28 +105,22 @@ export class LabNode {
     this.isPaused = false;
     this.record(false);
     // Messages first, then the timer: some of them may be of a leader.
-    for (const work of this.backlog.splice(0)) work();
+    for (const input of this.backlog.splice(0)) this.handle(input);
     this.onAlarm();
   }
 
-  /** Runs work now, or when the node resumes. Not at all if it is down. */
-  enter(work: () => void): void {
-    if (this.isPaused) this.backlog.push(work);
-    else if (this.isUp) work();
-  }
-
+  /** Handles an input now, or when the node resumes. Not at all if it is down. */
   handle(input: LabInput): void {
-    const { core } = this;
-    this.enter(() => {
-      // A restarted node gets no answers to its former self.
-      if (core === null || this.core !== core) return;
-      try {
-        core.handle(input);
-        this.act(input.type === 'persisted');
-      } catch (error) {
-        this.options.onError(this, error as Error);
-      }
-    });
+    if (this.isPaused) {
+      this.backlog.push(input);
+      return;
+    }
+    try {
+      this.core?.handle(input);
+      this.act(false);
+    } catch (error) {
+      this.options.onError(this, error as Error);
+    }
   }
 
   /** Lets the election timer elapse now. */
@@ -163,6 +158,8 @@ export class LabNode {
         this.perform(action);
         if (this.core !== core) return;
       }
+      // A node that breaks rules gives itself inputs.
+      if (!core.isMoreDue && this.options.broken.length === 0) break;
     }
     this.record(isLogChanged);
   }
@@ -270,7 +267,14 @@ export class LabNode {
     // Heartbeats change nothing, and are most of a run.
     if (isSame) return;
     this.views.push({
-      ...{ at: this.options.time.now, state, role, term, commitIndex, durableIndex, log, values },
+      at: this.options.time.now,
+      state,
+      role,
+      term,
+      commitIndex,
+      durableIndex,
+      log,
+      values,
       snapshotIndex: core.log.snapshotPosition.index,
       isVoter: isVoter(core.config, this.id),
     });
@@ -278,15 +282,21 @@ export class LabNode {
 
   private cells(core: Node<string, string>, last: NodeView | undefined): readonly LogCell[] {
     const { snapshotPosition, lastPosition } = core.log;
-    const entries = core.log.slice(snapshotPosition.index, lastPosition.index);
-    const cells = [...positionedEntries(entries)].map((each) =>
-      cellOf(each.position.term, each.entry),
+    // Logs with the same term at an index are equal up to there (§5.3).
+    const isExtended =
+      last?.snapshotIndex === snapshotPosition.index &&
+      last.state !== 'down' &&
+      this.termAt(lastIndexOf(last)) === last.log.at(-1)?.term;
+    const kept = isExtended ? last.log : [];
+    const entries = core.log.slice(snapshotPosition.index + kept.length, lastPosition.index);
+    const cells = Array.from(positionedEntries(entries), ({ position, entry }) =>
+      cellOf(position.term, entry),
     );
+    if (isExtended) return kept.concat(cells);
     const shift = snapshotPosition.index - (last?.snapshotIndex ?? 0);
-    last?.log.forEach((old, at) => {
-      const cell = cells[at - shift];
-      if (old.kind !== 'command' || cell === undefined || cell.term === old.term) return;
-      this.options.onReplaced(this, old.text);
+    last?.log.forEach(({ kind, term, text }, at) => {
+      const isReplaced = (cells[at - shift]?.term ?? term) !== term;
+      if (kind === 'command' && isReplaced) this.options.onReplaced(this, text);
     });
     return cells;
   }

@@ -6,6 +6,8 @@ import type { ClusterConfig, NodeId } from '../../../lib/index.js';
 import { isVoter } from '../../../lib/index.js';
 import { Random } from '../../testing/simulation/faults.js';
 import { VirtualTime } from '../../testing/simulation/node-time.js';
+import { sentBetween } from '../../views/history.js';
+import { withCauses } from './causes.js';
 import { Checks } from './checks.js';
 import { Clients } from './clients.js';
 import type { RunEvent } from '../../views/history.js';
@@ -27,7 +29,7 @@ type RoleChange = Extract<LabAction, { type: 'roleChanged' }>;
 const streams = { message: 1, timeout: 2, disk: 3 } as const;
 
 export function run(plan: Plan, reducer?: KeyReducer): Run {
-  return new Cluster(plan, reducer).run();
+  return withCauses(new Cluster(plan, reducer).run());
 }
 
 class Cluster implements World {
@@ -183,7 +185,7 @@ class Cluster implements World {
     const { id } = node;
     const before = node.views.at(-1);
     if (role === 'candidate') {
-      const isTold = this.network.messages.some(
+      const isTold = sentBetween(this.network, this.time.now - 1000, Infinity).some(
         ({ to, arrivesAt, summary }) =>
           arrivesAt === this.time.now && to === id && summary.kind === 'timeoutNow',
       );
@@ -207,7 +209,8 @@ class Cluster implements World {
 
   /** The nodes whose votes have reached a candidate. */
   private votersFor(id: string, term: number): string[] {
-    const votes = this.network.messages.filter(
+    const since = this.nodes.get(id)?.views.find((view) => view.term === term)?.at ?? 0;
+    const votes = sentBetween(this.network, since, Infinity).filter(
       ({ to, isLost, arrivesAt, summary }) =>
         to === id &&
         summary.kind === 'voteGranted' &&

@@ -13,10 +13,11 @@ export interface SlowNetworkOptions {
   readonly scheduler?: SchedulerLike;
 }
 
-type Methods = Readonly<Record<string, (...values: never[]) => Promise<unknown>>>;
-
-/** The same methods, called over the network. The service gets calls in another order. */
-export function overSlowNetwork<Service extends Methods>(
+/**
+ * The same methods, called over the network. The service gets calls in another order. It can be an
+ * instance of a class. Call only methods that return promises.
+ */
+export function overSlowNetwork<Service extends object>(
   service: Service,
   { random, maximumMs = 10, loss = 0, scheduler = asyncScheduler }: SlowNetworkOptions,
 ): Service {
@@ -25,14 +26,16 @@ export function overSlowNetwork<Service extends Methods>(
     await firstValueFrom(timer(random.next() * maximumMs, scheduler));
     if (isLost) throw new Error('the connection was lost');
   };
-  const methods = Object.entries(service).map(([name, method]) => {
-    const call = async (...values: never[]): Promise<unknown> => {
-      await pass();
-      const answer = await method.apply(service, values);
-      await pass();
-      return answer;
-    };
-    return [name, call];
+  return new Proxy({} as Service, {
+    get: (_, name) => {
+      const method: unknown = Reflect.get(service, name);
+      if (typeof method !== 'function') return method;
+      return async (...values: unknown[]): Promise<unknown> => {
+        await pass();
+        const answer: unknown = await method.apply(service, values);
+        await pass();
+        return answer;
+      };
+    },
   });
-  return Object.fromEntries(methods) as Service;
 }
