@@ -3,7 +3,7 @@ import type { TemplateResult } from 'lit/html.js';
 import { nothing, svg } from 'lit/html.js';
 import type { History, Mark, NodeView, Transmission } from './history.js';
 import { termClass, timeText } from './history.js';
-import { describe, kinds } from './message-kinds.js';
+import { describe, kindNames, kinds } from './message-kinds.js';
 import type { Player } from './player.js';
 
 /** The time to draw, and where. `from` is at x = 0. */
@@ -30,12 +30,14 @@ const arrivalDot = 'm-2 0a2 2 0 1 0 4 0a2 2 0 1 0-4 0';
 export function marbles(player: Player, area: Area, before: History | null): unknown {
   const { run, hidden } = player;
   const hasRoutine = area.to - area.from <= maxRoutineMs;
+  const shown = new Set(
+    kindNames.filter((kind) => (hasRoutine || !kinds[kind].isRoutine) && !hidden.includes(kind)),
+  );
   const messages = run.messages.filter(
     ({ from, to, sentAt, arrivesAt, summary: { kind } }) =>
+      shown.has(kind) &&
       arrivesAt >= area.from &&
       sentAt <= area.to &&
-      (hasRoutine || !kinds[kind].isRoutine) &&
-      !hidden.includes(kind) &&
       run.nodes.includes(from) &&
       run.nodes.includes(to),
   );
@@ -116,7 +118,7 @@ export function messageShape({
   value = '',
 }: Transmission): TemplateResult {
   return svg`<g class="message ${kind} ${termClass(term)}"><path d=${kinds[kind].shape} />
-    <text y="3.5">${value.length > 2 ? '…' : value}</text></g>`;
+    ${value && svg`<text y="3.5">${value.length > 2 ? '…' : value}</text>`}</g>`;
 }
 
 /** Describes messages. Equal ones share a sentence. */

@@ -9,17 +9,17 @@ import type { Model } from './model.js';
 const rowHeight = 24;
 const pillHeight = 20;
 
-const labels: { readonly [T in StepType]: (step: Operation, nodes: number) => string } = {
+const labels: { readonly [T in StepType]: (step: Operation, plan: Plan) => string } = {
   write: commandOf,
   read: ({ key }) => `read ${key}`,
   kill: ({ on }) => `kill ${on}`,
   start: ({ on }) => `start ${on}`,
   pause: ({ on }) => `pause ${on}`,
   resume: ({ on }) => `resume ${on}`,
-  cut: ({ on }, nodes) => {
+  cut: ({ on }, plan) => {
     const groups = groupsOf(on);
     const names = groups.map((ids) => ids.join(', '));
-    const isSplit = groups.length === 2 && groups.flat().length === nodes;
+    const isSplit = groups.length === 2 && groups.flat().length === nodesOf(plan).length;
     return isSplit ? `cut off ${names[0]}` : `cut ${names.join(' from ')}`;
   },
   heal: () => 'heal',
@@ -35,7 +35,7 @@ const labels: { readonly [T in StepType]: (step: Operation, nodes: number) => st
 const harmful: ReadonlySet<StepType> = new Set(['kill', 'pause', 'cut', 'slowDisk', 'remove']);
 
 function labelOf(step: Operation, plan: Plan): string {
-  return labels[step.type](step, nodesOf(plan).length);
+  return labels[step.type](step, plan);
 }
 
 interface Pill {

@@ -1,6 +1,7 @@
 /** The network of the lab: each message takes 9 to 18 ms, and a cut link loses it. */
 import type { Message, Snapshot } from '../../../lib/index.js';
 import type { VirtualTime } from '../../testing/simulation/node-time.js';
+import type { MessageSummary } from '../../views/message-kinds.js';
 import { summaryOf } from '../../views/message-kinds.js';
 import type { SentMessage } from './history.js';
 import type { LabInput, LabNode } from './node.js';
@@ -14,20 +15,24 @@ interface Route {
   readonly link: string;
   /** When the last message arrives: links keep their order. */
   lastAt: number;
+  readonly receiver: LabNode | undefined;
+  readonly random: () => number;
+  /** Of the last message. Heartbeats share one, which saves garbage collections. */
+  summary: MessageSummary | null;
 }
 
 export class LabNetwork {
   readonly messages: SentMessage[] = [];
   readonly cut = new Set<string>();
   /** By sender and receiver. Building a key for each message would be the slowest part of a run. */
-  private readonly routes: Record<string, Record<string, Route>> = {};
+  private readonly routes = new Map<string, Map<string, Route>>();
   private readonly transfers = new Set<string>();
 
   constructor(
     private readonly nodes: ReadonlyMap<string, LabNode>,
     private readonly time: VirtualTime,
-    /** From 0 to 1, for a message that is sent now. */
-    private readonly random: (from: string, to: string) => number,
+    /** The result returns a number from 0 to 1, for a message that is sent now. */
+    private readonly random: (from: string, to: string) => () => number,
   ) {}
 
   send(from: string, to: string, message: Message<string>): void {
@@ -60,18 +65,17 @@ export class LabNetwork {
     input: LabInput,
   ): number {
     const { now } = this.time;
-    const route = ((this.routes[from] ??= {})[to] ??= { link: linkOf(from, to), lastAt: 0 });
-    const delayMs = factor * (latencyMs.least + latencyMs.jitter * this.random(from, to));
+    const route = this.routes.get(from)?.get(to) ?? this.addRoute(from, to);
+    const delayMs = factor * (latencyMs.least + latencyMs.jitter * route.random());
     const arrivesAt = Math.max(now + delayMs, route.lastAt);
     route.lastAt = arrivesAt;
-    const { link } = route;
+    const { link, receiver } = route;
     const job = this.time.after(arrivesAt - now, () => {
-      const node = this.nodes.get(to);
-      sent.isLost ||= this.cut.has(link) || node?.isUp !== true;
-      if (!sent.isLost) node?.handle(input);
+      sent.isLost ||= this.cut.has(link) || receiver?.isUp !== true;
+      if (!sent.isLost) receiver?.handle(input);
     });
     const isLost = this.cut.has(link);
-    const summary = summaryOf(message);
+    const summary = (route.summary = shared(route.summary, summaryOf(message)));
     const command =
       message.type === 'appendEntriesCall' ? message.entries.commands?.[0] : undefined;
     const value = command && writeOf(command).value;
@@ -79,4 +83,17 @@ export class LabNetwork {
     this.messages.push(sent);
     return arrivesAt - now;
   }
+
+  private addRoute(from: string, to: string): Route {
+    const [link, receiver] = [linkOf(from, to), this.nodes.get(to)];
+    const route = { link, receiver, random: this.random(from, to), lastAt: 0, summary: null };
+    this.routes.set(from, new Map(this.routes.get(from)).set(to, route));
+    return route;
+  }
+}
+
+function shared(last: MessageSummary | null, next: MessageSummary): MessageSummary {
+  return last?.kind === next.kind && last.term === next.term && last.index === next.index
+    ? last
+    : next;
 }

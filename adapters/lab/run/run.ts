@@ -75,7 +75,7 @@ class Cluster implements World {
     this.network = new LabNetwork(this.nodes, this.time, (from, to) => {
       // By the time, not by a count: a change of the plan then leaves other messages as they were.
       const link = ids.indexOf(from) * 16 + ids.indexOf(to);
-      return Random.of(seed, streams.message, link, Math.round(this.time.now)).next();
+      return () => Random.of(seed, streams.message, link, Math.round(this.time.now)).next();
     });
   }
 
