@@ -74,9 +74,10 @@ function cellView(view: NodeView, index: number): TemplateResult {
   // A recording has the sizes of commands, a trace has digests.
   const [, size] = /^of (\d+) bytes$/.exec(entry.text) ?? [];
   const digest = size === undefined ? entry.text.slice(0, 4) : `${size} B`;
+  const write = entry.text.replace(' = ', '=');
   const texts = {
     ...{
-      command: entry.text.replace(' = ', '='),
+      command: write.length > 7 ? `…${write.slice(-5)}` : write,
       digest,
       term: `term ${entry.term}`,
       config: 'nodes',

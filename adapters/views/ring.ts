@@ -122,7 +122,7 @@ function nodeView(
 ): TemplateResult {
   const state = view.state === 'up' ? roles[view.role] : `is ${view.state}`;
   const newest = [...(view.values ?? [])].at(-1)?.join(' = ') ?? 'empty';
-  const short = newest.length > 9 ? `${newest.slice(0, 8)}…` : newest;
+  const short = newest.length > 8 ? `…${newest.slice(-6)}` : newest;
   const value = run.recordedAt === null ? short : `term ${view.term}`;
   const timer = latest(run.timers.get(id) ?? [], at);
   const isTimed = timer !== undefined && view.state === 'up' && view.role !== 'leader';

@@ -12,6 +12,7 @@ interface StoryEvent extends RunEvent {
 }
 
 const paper = 'https://raft.github.io/raft.pdf';
+const thesis = 'https://github.com/ongardie/dissertation';
 
 /** With `before`, it shows what a change of the past has added and removed. */
 export function storyView(player: Player, at: number, before: History | null = null): unknown {
@@ -44,7 +45,11 @@ function listView(player: Player, at: number, events: readonly StoryEvent[]): Te
           ${
             event.section === null
               ? nothing
-              : html`<a href=${paper} target="_blank" rel="noreferrer" title="The Raft paper"
+              : html`<a
+                  href=${event.section.startsWith('thesis') ? thesis : paper}
+                  target="_blank"
+                  rel="noreferrer"
+                  title="The source"
                   >${event.section}</a
                 >`
           }

@@ -63,6 +63,13 @@ describe('the cluster', () => {
     await expect.poll(() => headline(page).textContent()).toContain('reaches 5 of 5');
   });
 
+  it('shows a click at once, also between two milliseconds', async () => {
+    const page = await open('#1;62.5.660.300.0');
+    await page.getByRole('slider', { name: 'Time' }).press('ArrowRight');
+    await button(page, 'Kill n1').click();
+    await expect.poll(() => headline(page).textContent()).toContain('reaches 4 of 5');
+  });
+
   it('writes a key where the user says so', async () => {
     const page = await open('#1;10.3.500.400.0');
     await page.getByLabel('Key').fill('y');
@@ -99,6 +106,7 @@ describe('the past', () => {
     await button(page, /^x = 7, at 560 ms/).waitFor();
     await page.keyboard.press('Delete');
     await expect.poll(() => page.url()).not.toContain('w2=7');
+    expect(await page.locator('.head:focus').count()).toBe(1);
   });
 });
 

@@ -108,6 +108,11 @@ it('waits for slow disks only if a majority has them', () => {
   expect(duration('n1', 'n3', 'n4')).toBeGreaterThan(300);
 });
 
+it('takes the vote from a removed follower', () => {
+  const run = lab({ ...options, seed: 62 }, { 400: remove('n1') });
+  expect(run.views.get('n1')?.at(-1)?.isVoter).toBe(false);
+});
+
 it('gives a new member a vote, and takes it from a removed one', () => {
   const run = lab(options, { 300: add('n6'), 900: remove('n2'), 1200: kill('n1') });
   const isVoter = run.nodes.map((id) => run.views.get(id)?.at(-1)?.isVoter);

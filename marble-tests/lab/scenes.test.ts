@@ -45,6 +45,9 @@ it.each<readonly [title: string, isShown: (run: Run) => boolean]>([
 it('shows the harm when the rule of a scene is broken', () => {
   const lost = runOf('A leader on the wrong side of a cut', ['majority']);
   expect(lost.violations.join()).toMatch(/x = 7/);
+  expect(lost.events.map(({ text }) => text).join()).toContain(
+    '2 of 5 disks, which is no majority',
+  );
   const replaced = runOf('An old entry on a majority of disks', ['term']);
   expect(replaced.violations.join()).toMatch(/copies differ/);
 });

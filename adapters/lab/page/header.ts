@@ -81,7 +81,7 @@ export function headerView(model: Model, sharing: Sharing): TemplateResult {
         ? nothing
         : html`<div class="lesson">
             <p><b>${scene.summary}</b> ${scene.text}</p>
-            <p class="task"><b>Try:</b> ${scene.task}</p>
+            <p class="task"><b>Try:</b> ${scene.task.replaceAll(' = ', '\u00a0=\u00a0')}</p>
           </div>`
     }`;
 }

@@ -102,7 +102,7 @@ export class Model extends Player {
   /** Opens a run that breaks, at the moment when it does. */
   openHarm(plan: Plan, runs: number): void {
     this.open({ plan, at: 0, scene: 0 });
-    this.notice = `Found in run ${runs}, and made as short as possible: ${this.run.violations[0]}`;
+    this.notice = `Found in run ${runs}, and shortened: ${this.run.violations[0]}`;
     this.moveTo(this.run.events.find(({ mark }) => mark === 'violation')?.at ?? 0);
   }
 
@@ -149,7 +149,8 @@ export class Model extends Player {
   add(operation: Operation): void {
     const { plan } = this;
     if (plan.steps.length >= limits.steps) return;
-    const step = { at: Math.round(this.at), ...operation };
+    this.at = Math.ceil(this.at);
+    const step = { at: this.at, ...operation };
     const until = Math.min(limits.untilMs, Math.max(plan.until, step.at + consequencesMs));
     this.selected = null;
     this.change(withSteps({ ...plan, until }, [...plan.steps, step]));

@@ -71,12 +71,14 @@ export function pillsView(model: Model, x: Scale): { height: number; content: un
       aria-label="${label}, at ${step.at} ms. Arrow keys move it, Delete removes it."
       @pointerdown=${(event: PointerEvent) => drag(model, step, x, event)}
       @keydown=${(event: KeyboardEvent) => onKey(model, step, event)}>
-      <line y1=${pillHeight} y2=${height + 4 - top} />
       <rect x=${-width / 2} width=${width} height=${pillHeight} rx=${pillHeight / 2} />
       <text y="14">${label}</text>
     </g>`;
   });
-  return { height, content };
+  const stems = pills.map(
+    ({ step, row }) => `M${x.of(step.at)} ${(row + 1) * rowHeight}V${height + 4}`,
+  );
+  return { height, content: [svg`<path class="stems" d=${stems.join('')} />`, content] };
 }
 
 /** Follows the pointer until it is released, wherever that is. */
@@ -107,11 +109,17 @@ function onKey(model: Model, step: Step, event: KeyboardEvent): void {
   const move = moves[event.key];
   const isRemoved = event.key === 'Delete' || event.key === 'Backspace';
   if (event.key === 'Enter' || event.key === ' ') model.select(step);
-  else if (isRemoved) model.replace(step, null);
+  else if (isRemoved) remove(model, step);
   else if (move === undefined) return;
   else model.replace(step, { ...step, at: within(model, step.at + move) });
   event.preventDefault();
   event.stopPropagation();
+}
+
+/** The focus would be lost with the pill. */
+function remove(model: Model, step: Step): void {
+  model.replace(step, null);
+  document.querySelector<SVGElement>('.diagram .head')?.focus({ preventScroll: true });
 }
 
 function within({ plan }: Model, at: number): number {
@@ -176,6 +184,6 @@ function pillEditor(model: Model, step: Step): TemplateResult {
       />
       ms
     </label>
-    <button @click=${() => model.replace(step, null)}>Delete</button>
+    <button @click=${() => remove(model, step)}>Delete</button>
   </span>`;
 }

@@ -1,18 +1,10 @@
 /** One node of the lab: the real core, with a simulated clock, disk and state machine. */
-import type {
-  Action,
-  Input,
-  LogEntries,
-  LogEntry,
-  LogIndex,
-  LogPosition,
-  Role,
-} from '../../../lib/index.js';
+import type { Action, Input, LogEntries, LogIndex, LogPosition, Role } from '../../../lib/index.js';
 import { contains, isVoter, Node, positionedEntries } from '../../../lib/index.js';
 import { MemoryDisk } from '../../storage/memory-store.js';
 import type { Job, VirtualTime } from '../../testing/simulation/node-time.js';
 import type { LogCell, NodeView, TimerStart } from '../../views/history.js';
-import { lastIndexOf } from '../../views/history.js';
+import { cellOf, cellsOf, replacedCells } from './cells.js';
 import type { Change } from './history.js';
 import type { Rule } from './plan.js';
 import { RuleBreakingNode } from './rules.js';
@@ -54,6 +46,8 @@ export class LabNode {
   diskMs = 0;
   readonly stateMachine: LabStateMachine;
   private appliedIndex = 0;
+  /** The entry that has removed this node. A removed follower gets only a notice of it. */
+  private removalIndex = 0;
   private isPaused = false;
   private backlog: LabInput[] = [];
   private readonly disk = new MemoryDisk<string, string>();
@@ -115,9 +109,11 @@ export class LabNode {
       this.backlog.push(input);
       return;
     }
+    const isRemoval = input.type === 'received' && input.message.type === 'removalNotice';
+    if (isRemoval) this.removalIndex = input.message.position.index;
     try {
       this.core?.handle(input);
-      this.act(false);
+      this.act(isRemoval);
     } catch (error) {
       this.options.onError(this, error as Error);
     }
@@ -254,7 +250,7 @@ export class LabNode {
       if (last !== undefined) this.views.push({ ...last, at: this.options.time.now, state });
       return;
     }
-    const log = isLogChanged || last === undefined ? this.cells(core, last) : last.log;
+    const log = isLogChanged || last === undefined ? cellsOf(core, last) : last.log;
     const { role, currentTerm: term, commitIndex, durableIndex } = core;
     const isSame =
       last?.log === log &&
@@ -266,7 +262,7 @@ export class LabNode {
       last.values === values;
     // Heartbeats change nothing, and are most of a run.
     if (isSame) return;
-    this.views.push({
+    const view: NodeView = {
       at: this.options.time.now,
       state,
       role,
@@ -276,37 +272,9 @@ export class LabNode {
       log,
       values,
       snapshotIndex: core.log.snapshotPosition.index,
-      isVoter: isVoter(core.config, this.id),
-    });
+      isVoter: isVoter(core.config, this.id) && core.log.lastPosition.index >= this.removalIndex,
+    };
+    this.views.push(view);
+    for (const { text } of replacedCells(last ?? view, view)) this.options.onReplaced(this, text);
   }
-
-  private cells(core: Node<string, string>, last: NodeView | undefined): readonly LogCell[] {
-    const { snapshotPosition, lastPosition } = core.log;
-    // Logs with the same term at an index are equal up to there (§5.3).
-    const isExtended =
-      last?.snapshotIndex === snapshotPosition.index &&
-      last.state !== 'down' &&
-      this.termAt(lastIndexOf(last)) === last.log.at(-1)?.term;
-    const kept = isExtended ? last.log : [];
-    const entries = core.log.slice(snapshotPosition.index + kept.length, lastPosition.index);
-    const cells = Array.from(positionedEntries(entries), ({ position, entry }) =>
-      cellOf(position.term, entry),
-    );
-    if (isExtended) return kept.concat(cells);
-    const shift = snapshotPosition.index - (last?.snapshotIndex ?? 0);
-    last?.log.forEach(({ kind, term, text }, at) => {
-      const isReplaced = (cells[at - shift]?.term ?? term) !== term;
-      if (kind === 'command' && isReplaced) this.options.onReplaced(this, text);
-    });
-    return cells;
-  }
-}
-
-function cellOf(term: number, entry: LogEntry<string>): LogCell {
-  if (entry.type === 'command') return { term, kind: 'command', text: entry.command };
-  if (entry.type === 'term') return { term, kind: 'term', text: '' };
-  const { voters, newVoters, nonVoters } = entry.config;
-  const parts = [voters, newVoters].filter((ids) => ids.length > 0).map((ids) => ids.join(' '));
-  const others = nonVoters.length > 0 ? ` + ${nonVoters.join(' ')}` : '';
-  return { term, kind: 'config', text: parts.join(' → ') + others };
 }

@@ -79,7 +79,10 @@ export const sentences = {
   committed: (write: string, holders: readonly string[], voters: number) =>
     sentence(
       'committed',
-      `${write} is on ${holders.length} of ${voters} disks, and a majority is enough: ` +
+      `${write} is on ${holders.length} of ${voters} disks, ` +
+        (2 * holders.length > voters
+          ? 'and a majority is enough: '
+          : 'which is no majority, but ') +
         'it is committed, and the client is told.',
       '§5.3',
     ),
@@ -95,7 +98,7 @@ export const sentences = {
   unknown: (write: string) =>
     sentence('client', `The client of ${write} is told: unknown. It may still be written.`, '§8'),
   hasRead: (id: string, answer: string) =>
-    sentence('client', `${id} still leads, a majority says, and answers: ${answer}.`, '§8'),
+    sentence('client', `${id} answers the client: ${answer}.`, '§8'),
 
   learner: (id: string, nodes: readonly string[]) =>
     sentence('members', `${id} sends its log to ${listed(nodes)}, which has no vote yet.`, '§6'),

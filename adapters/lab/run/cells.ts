@@ -1,0 +1,35 @@
+/** The log of a simulated node, as the views show it. */
+import type { LogEntry, Node } from '../../../lib/index.js';
+import { positionedEntries } from '../../../lib/index.js';
+import type { LogCell, NodeView } from '../../views/history.js';
+import { lastIndexOf } from '../../views/history.js';
+
+/** Reuses the cells of the last view if the log has only grown. */
+export function cellsOf({ log }: Node<string, string>, last: NodeView | undefined): LogCell[] {
+  const first = log.snapshotPosition.index;
+  // Logs with the same term at an index are equal up to there (§5.3).
+  const hasGrown =
+    last?.snapshotIndex === first &&
+    log.positionAt(lastIndexOf(last))?.term === last.log.at(-1)?.term;
+  const kept = hasGrown ? last.log : [];
+  const entries = positionedEntries(log.slice(first + kept.length, log.lastPosition.index));
+  return kept.concat(Array.from(entries, ({ position, entry }) => cellOf(position.term, entry)));
+}
+
+/** The commands of the last view whose places have other entries in the next. */
+export function replacedCells(last: NodeView, next: NodeView): LogCell[] {
+  if (last.log[0] === next.log[0]) return [];
+  const shift = next.snapshotIndex - last.snapshotIndex;
+  return last.log.filter(
+    ({ kind, term }, at) => kind === 'command' && (next.log[at - shift]?.term ?? term) !== term,
+  );
+}
+
+export function cellOf(term: number, entry: LogEntry<string>): LogCell {
+  if (entry.type === 'command') return { term, kind: 'command', text: entry.command };
+  if (entry.type === 'term') return { term, kind: 'term', text: '' };
+  const { voters, newVoters, nonVoters } = entry.config;
+  const parts = [voters, newVoters].filter((ids) => ids.length > 0).map((ids) => ids.join(' '));
+  const others = nonVoters.length > 0 ? ` + ${nonVoters.join(' ')}` : '';
+  return { term, kind: 'config', text: parts.join(' → ') + others };
+}
