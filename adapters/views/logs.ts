@@ -2,7 +2,7 @@
 import type { TemplateResult } from 'lit/html.js';
 import { html } from 'lit/html.js';
 import type { History, LogCell, NodeAt, NodeView } from './history.js';
-import { nodesAt, termClass } from './history.js';
+import { lastIndexOf, nodesAt, termClass } from './history.js';
 
 /**
  * Shows the newest entries. `countsCopies` needs the logs of exactly one moment, which live nodes
@@ -52,8 +52,6 @@ function entryAt(view: NodeView, index: number): LogCell | undefined {
   return view.log[index - view.snapshotIndex - 1];
 }
 
-const lastIndexOf = ({ snapshotIndex, log }: NodeView): number => snapshotIndex + log.length;
-
 function cellsView(view: NodeView, indexes: readonly number[]): unknown {
   const last = lastIndexOf(view);
   if (last === 0 || indexes.includes(last)) return indexes.map((index) => cellView(view, index));
@@ -76,11 +74,17 @@ function cellView(view: NodeView, index: number): TemplateResult {
   // A recording has the sizes of commands, a trace has digests.
   const [, size] = /^of (\d+) bytes$/.exec(entry.text) ?? [];
   const digest = size === undefined ? entry.text.slice(0, 4) : `${size} B`;
+  const write = entry.text.replace(' = ', '=');
   const texts = {
-    ...{ command: `x=${entry.text}`, digest, term: `term ${entry.term}`, config: 'nodes' },
+    ...{
+      command: write.length > 7 ? `…${write.slice(-5)}` : write,
+      digest,
+      term: `term ${entry.term}`,
+      config: 'nodes',
+    },
   };
   const title = {
-    command: `x = ${entry.text}, written in term ${entry.term}`,
+    command: `${entry.text}, written in term ${entry.term}`,
     digest: `The command ${entry.text}, written in term ${entry.term}`,
     term: `The leader of term ${entry.term} begins`,
     config: `The nodes of the cluster: ${entry.text}`,

@@ -28,7 +28,7 @@ it.each<readonly [title: string, isShown: (run: Run) => boolean]>([
   ['The leader dies', (each) => told(each, 'candidate') === 2 && each.confirmed.length === 3],
   [
     'A leader on the wrong side of a cut',
-    (each) => told(each, 'candidate') === 2 && each.confirmed.join() === '1,8',
+    (each) => told(each, 'candidate') === 2 && each.confirmed.join() === 'x = 1,x = 8',
   ],
   ['An old entry on a majority of disks', (each) => told(each, 'replaced') >= 2],
   ['Two candidates', (each) => told(each, 'candidate') === 3 && told(each, 'leader') === 1],
@@ -45,6 +45,9 @@ it.each<readonly [title: string, isShown: (run: Run) => boolean]>([
 it('shows the harm when the rule of a scene is broken', () => {
   const lost = runOf('A leader on the wrong side of a cut', ['majority']);
   expect(lost.violations.join()).toMatch(/x = 7/);
+  expect(lost.events.map(({ text }) => text).join()).toContain(
+    '2 of 5 disks, which is no majority',
+  );
   const replaced = runOf('An old entry on a majority of disks', ['term']);
   expect(replaced.violations.join()).toMatch(/copies differ/);
 });

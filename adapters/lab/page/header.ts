@@ -80,8 +80,8 @@ export function headerView(model: Model, sharing: Sharing): TemplateResult {
       scene === undefined
         ? nothing
         : html`<div class="lesson">
-            <p>${scene.text}</p>
-            <p class="task"><b>Try:</b> ${scene.task}</p>
+            <p><b>${scene.summary}</b> ${scene.text}</p>
+            <p class="task"><b>Try:</b> ${scene.task.replaceAll(' = ', '\u00a0=\u00a0')}</p>
           </div>`
     }`;
 }

@@ -1,36 +1,41 @@
-/** What the user did, as pills above the diagram. Dragging one changes the past. */
+/** The steps of the plan, as pills above the diagram. Dragging one changes the past. */
 import type { TemplateResult } from 'lit/html.js';
 import { html, nothing, svg } from 'lit/html.js';
 import type { Scale } from '../../views/time.js';
 import type { Operation, Plan, Step, StepType } from '../run/plan.js';
-import { limits } from '../run/plan.js';
+import { commandOf, groupsOf, limits, nodesOf } from '../run/plan.js';
 import type { Model } from './model.js';
 
 const rowHeight = 24;
 const pillHeight = 20;
 
-const labels: { readonly [T in StepType]: (on: string, value: string) => string } = {
-  write: (_, value) => `x = ${value}`,
-  read: () => 'x?',
-  kill: (on) => `kill ${on}`,
-  start: (on) => `start ${on}`,
-  pause: (on) => `pause ${on}`,
-  resume: (on) => `resume ${on}`,
-  cut: (on) => `cut ${on.replace(/n/g, '').replace(/ /g, '')}`,
+const labels: { readonly [T in StepType]: (step: Operation, plan: Plan) => string } = {
+  write: commandOf,
+  read: ({ key }) => `read ${key}`,
+  kill: ({ on }) => `kill ${on}`,
+  start: ({ on }) => `start ${on}`,
+  pause: ({ on }) => `pause ${on}`,
+  resume: ({ on }) => `resume ${on}`,
+  cut: ({ on }, plan) => {
+    const groups = groupsOf(on);
+    const names = groups.map((ids) => ids.join(', '));
+    const isSplit = groups.length === 2 && groups.flat().length === nodesOf(plan).length;
+    return isSplit ? `cut off ${names[0]}` : `cut ${names.join(' from ')}`;
+  },
   heal: () => 'heal',
-  slowDisk: (on, ms) => (ms === '0' ? `fast disk ${on}` : `slow disk ${on}`),
-  timeOut: (on) => `${on} asks`,
-  transfer: (on) => `lead: ${on}`,
-  add: (on) => `add ${on}`,
-  remove: (on) => `remove ${on}`,
-  snapshot: (on) => `snapshot ${on}`,
+  slowDisk: ({ on, value }) => (value === '0' ? `fast disk ${on}` : `slow disk ${on}`),
+  timeOut: ({ on }) => `${on} asks`,
+  transfer: ({ on }) => `lead: ${on}`,
+  add: ({ on }) => `add ${on}`,
+  remove: ({ on }) => `remove ${on}`,
+  snapshot: ({ on }) => `snapshot ${on}`,
 };
 
 /** Faults look different from requests. */
 const harmful: ReadonlySet<StepType> = new Set(['kill', 'pause', 'cut', 'slowDisk', 'remove']);
 
-function labelOf({ type, on, value }: Operation): string {
-  return labels[type](on, value);
+function labelOf(step: Operation, plan: Plan): string {
+  return labels[step.type](step, plan);
 }
 
 interface Pill {
@@ -41,10 +46,10 @@ interface Pill {
 }
 
 /** Each pill is in the first row that has room. */
-function pillsOf({ steps }: Plan, x: Scale): Pill[] {
+function pillsOf(plan: Plan, x: Scale): Pill[] {
   const ends: number[] = [];
-  return steps.map((step) => {
-    const label = labelOf(step);
+  return plan.steps.map((step) => {
+    const label = labelOf(step, plan);
     const width = 18 + 6.6 * label.length;
     const start = x.of(step.at) - width / 2;
     const free = ends.findIndex((end) => end + 3 <= start);
@@ -66,12 +71,14 @@ export function pillsView(model: Model, x: Scale): { height: number; content: un
       aria-label="${label}, at ${step.at} ms. Arrow keys move it, Delete removes it."
       @pointerdown=${(event: PointerEvent) => drag(model, step, x, event)}
       @keydown=${(event: KeyboardEvent) => onKey(model, step, event)}>
-      <line y1=${pillHeight} y2=${height + 4 - top} />
       <rect x=${-width / 2} width=${width} height=${pillHeight} rx=${pillHeight / 2} />
       <text y="14">${label}</text>
     </g>`;
   });
-  return { height, content };
+  const stems = pills.map(
+    ({ step, row }) => `M${x.of(step.at)} ${(row + 1) * rowHeight}V${height + 4}`,
+  );
+  return { height, content: [svg`<path class="stems" d=${stems.join('')} />`, content] };
 }
 
 /** Follows the pointer until it is released, wherever that is. */
@@ -102,11 +109,17 @@ function onKey(model: Model, step: Step, event: KeyboardEvent): void {
   const move = moves[event.key];
   const isRemoved = event.key === 'Delete' || event.key === 'Backspace';
   if (event.key === 'Enter' || event.key === ' ') model.select(step);
-  else if (isRemoved) model.replace(step, null);
+  else if (isRemoved) remove(model, step);
   else if (move === undefined) return;
   else model.replace(step, { ...step, at: within(model, step.at + move) });
   event.preventDefault();
   event.stopPropagation();
+}
+
+/** The focus would be lost with the pill. */
+function remove(model: Model, step: Step): void {
+  model.replace(step, null);
+  document.querySelector<SVGElement>('.diagram .head')?.focus({ preventScroll: true });
 }
 
 function within({ plan }: Model, at: number): number {
@@ -118,7 +131,7 @@ export function toolsView(model: Model): TemplateResult {
   const { run, before } = model;
   const broken = run.violations.length > 0;
   const isRecorded = run.recordedAt !== null;
-  const advice = isRecorded ? '' : 'Drag what you did, and the history after it changes.';
+  const advice = isRecorded ? '' : 'Drag a step, and the history after it changes.';
   return html`${model.selected === null ? nothing : pillEditor(model, model.selected)}
     ${
       before === null
@@ -151,14 +164,14 @@ function pillEditor(model: Model, step: Step): TemplateResult {
     ${
       step.type === 'write'
         ? html`<label
-            >x =
+            >${step.key} =
             <input
               .value=${step.value}
               maxlength=${limits.valueLength}
               size="3"
               @change=${setValue}
           /></label>`
-        : html`<b>${labelOf(step)}</b>`
+        : html`<b>${labelOf(step, model.plan)}</b>`
     }
     <label>
       at
@@ -171,6 +184,6 @@ function pillEditor(model: Model, step: Step): TemplateResult {
       />
       ms
     </label>
-    <button @click=${() => model.replace(step, null)}>Delete</button>
+    <button @click=${() => remove(model, step)}>Delete</button>
   </span>`;
 }

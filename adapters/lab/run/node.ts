@@ -1,19 +1,14 @@
 /** One node of the lab: the real core, with a simulated clock, disk and state machine. */
-import type {
-  Action,
-  Input,
-  LogEntries,
-  LogEntry,
-  LogIndex,
-  LogPosition,
-  Role,
-} from '../../../lib/index.js';
+import type { Action, Input, LogEntries, LogIndex, LogPosition, Role } from '../../../lib/index.js';
 import { contains, isVoter, Node, positionedEntries } from '../../../lib/index.js';
 import { MemoryDisk } from '../../storage/memory-store.js';
 import type { Job, VirtualTime } from '../../testing/simulation/node-time.js';
 import type { LogCell, NodeView, TimerStart } from '../../views/history.js';
+import { cellOf, cellsOf, replacedCells } from './cells.js';
+import type { Change } from './history.js';
 import type { Rule } from './plan.js';
 import { RuleBreakingNode } from './rules.js';
+import type { LabStateMachine } from './state-machine.js';
 
 export type LabInput = Input<string, string>;
 export type LabAction = Action<string, string>;
@@ -27,15 +22,6 @@ const heartbeatMs = 60;
  */
 const coreLimits = { entriesPerMessage: 1, entriesInFlight: 1, trailingEntries: 0 };
 
-/** What the nodes replicate. Commands and states are texts. */
-export interface LabStateMachine {
-  readonly initialState: string;
-  readonly apply: (state: string, command: string) => string;
-}
-
-/** The value of x: a command replaces it. */
-export const lastValue: LabStateMachine = { initialState: '–', apply: (_, command) => command };
-
 export interface NodeOptions {
   readonly id: string;
   readonly stateMachine: LabStateMachine;
@@ -46,9 +32,9 @@ export interface NodeOptions {
   readonly random: (purpose: 'timeout' | 'disk', number: number) => number;
   /** Called with each action that does not concern clock, disk or log. */
   readonly onAction: (node: LabNode, action: LabAction) => void;
-  readonly onApply: (node: LabNode, index: LogIndex, cell: LogCell) => void;
+  readonly onApply: (node: LabNode, index: LogIndex, cell: LogCell, change?: Change) => void;
   /** The log has another entry at the place of a command. */
-  readonly onReplaced: (node: LabNode, value: string) => void;
+  readonly onReplaced: (node: LabNode, command: string) => void;
   readonly onError: (node: LabNode, error: Error) => void;
 }
 
@@ -58,11 +44,12 @@ export class LabNode {
   readonly timers: TimerStart[] = [];
   core: Node<string, string> | null = null;
   diskMs = 0;
-  /** The state of the state machine. */
-  x: string;
+  readonly stateMachine: LabStateMachine;
   private appliedIndex = 0;
+  /** The entry that has removed this node. A removed follower gets only a notice of it. */
+  private removalIndex = 0;
   private isPaused = false;
-  private backlog: (() => void)[] = [];
+  private backlog: LabInput[] = [];
   private readonly disk = new MemoryDisk<string, string>();
   /** What the election timer does next, and when. */
   private timer: { due: 'minimumElapsed' | 'timedOut'; at: number; timeoutAt: number } | null =
@@ -72,7 +59,7 @@ export class LabNode {
 
   constructor(private readonly options: NodeOptions) {
     this.id = options.id;
-    this.x = options.stateMachine.initialState;
+    this.stateMachine = options.stateMachine;
   }
 
   get isUp(): boolean {
@@ -88,7 +75,7 @@ export class LabNode {
       ...(initialVoters === null ? {} : { initialVoters }),
     };
     this.core = broken.length === 0 ? new Node(config) : new RuleBreakingNode(config, broken);
-    this.x = this.options.stateMachine.initialState;
+    this.stateMachine.restore();
     this.appliedIndex = 0;
     this.act(true);
   }
@@ -112,28 +99,24 @@ export class LabNode {
     this.isPaused = false;
     this.record(false);
     // Messages first, then the timer: some of them may be of a leader.
-    for (const work of this.backlog.splice(0)) work();
+    for (const input of this.backlog.splice(0)) this.handle(input);
     this.onAlarm();
   }
 
-  /** Runs work now, or when the node resumes. Not at all if it is down. */
-  enter(work: () => void): void {
-    if (this.isPaused) this.backlog.push(work);
-    else if (this.isUp) work();
-  }
-
+  /** Handles an input now, or when the node resumes. Not at all if it is down. */
   handle(input: LabInput): void {
-    const { core } = this;
-    this.enter(() => {
-      // A restarted node gets no answers to its former self.
-      if (core === null || this.core !== core) return;
-      try {
-        core.handle(input);
-        this.act(input.type === 'persisted');
-      } catch (error) {
-        this.options.onError(this, error as Error);
-      }
-    });
+    if (this.isPaused) {
+      this.backlog.push(input);
+      return;
+    }
+    const isRemoval = input.type === 'received' && input.message.type === 'removalNotice';
+    if (isRemoval) this.removalIndex = input.message.position.index;
+    try {
+      this.core?.handle(input);
+      this.act(isRemoval);
+    } catch (error) {
+      this.options.onError(this, error as Error);
+    }
   }
 
   /** Lets the election timer elapse now. */
@@ -144,7 +127,8 @@ export class LabNode {
 
   /** The state machine gives its state, and the core compacts its log (§7). */
   takeSnapshot(): void {
-    this.handle({ type: 'snapshotTaken', index: this.appliedIndex, data: this.x });
+    const data = this.stateMachine.snapshot();
+    this.handle({ type: 'snapshotTaken', index: this.appliedIndex, data });
   }
 
   /** The term of an entry, 0 if a snapshot has replaced it, or null beyond the log. */
@@ -170,6 +154,8 @@ export class LabNode {
         this.perform(action);
         if (this.core !== core) return;
       }
+      // A node that breaks rules gives itself inputs.
+      if (!core.isMoreDue && this.options.broken.length === 0) break;
     }
     this.record(isLogChanged);
   }
@@ -186,7 +172,7 @@ export class LabNode {
         this.apply(action.entries);
         return;
       case 'restore':
-        this.x = action.snapshot.data;
+        this.stateMachine.restore(action.snapshot.data);
         this.appliedIndex = action.snapshot.position.index;
         break;
       default:
@@ -211,9 +197,8 @@ export class LabNode {
     for (const { position, entry } of positionedEntries(entries)) {
       if (position.index <= this.appliedIndex) continue;
       this.appliedIndex = position.index;
-      const { stateMachine } = this.options;
-      if (entry.type === 'command') this.x = stateMachine.apply(this.x, entry.command);
-      this.options.onApply(this, position.index, cellOf(position.term, entry));
+      const change = entry.type === 'command' ? this.stateMachine.apply(entry.command) : undefined;
+      this.options.onApply(this, position.index, cellOf(position.term, entry), change);
     }
   }
 
@@ -257,14 +242,15 @@ export class LabNode {
 
   /** Adds a view if something has changed. */
   private record(isLogChanged: boolean): void {
-    const { core, isPaused, x } = this;
+    const { core, isPaused } = this;
+    const { values } = this.stateMachine;
     const last = this.views.at(-1);
     const state = core === null ? 'down' : isPaused ? 'paused' : 'up';
     if (core === null) {
       if (last !== undefined) this.views.push({ ...last, at: this.options.time.now, state });
       return;
     }
-    const log = isLogChanged || last === undefined ? this.cells(core, last) : last.log;
+    const log = isLogChanged || last === undefined ? cellsOf(core, last) : last.log;
     const { role, currentTerm: term, commitIndex, durableIndex } = core;
     const isSame =
       last?.log === log &&
@@ -273,37 +259,22 @@ export class LabNode {
       last.commitIndex === commitIndex &&
       last.durableIndex === durableIndex &&
       last.state === state &&
-      last.x === x;
+      last.values === values;
     // Heartbeats change nothing, and are most of a run.
     if (isSame) return;
-    this.views.push({
-      ...{ at: this.options.time.now, state, role, term, commitIndex, durableIndex, log, x },
+    const view: NodeView = {
+      at: this.options.time.now,
+      state,
+      role,
+      term,
+      commitIndex,
+      durableIndex,
+      log,
+      values,
       snapshotIndex: core.log.snapshotPosition.index,
-      isVoter: isVoter(core.config, this.id),
-    });
+      isVoter: isVoter(core.config, this.id) && core.log.lastPosition.index >= this.removalIndex,
+    };
+    this.views.push(view);
+    for (const { text } of replacedCells(last ?? view, view)) this.options.onReplaced(this, text);
   }
-
-  private cells(core: Node<string, string>, last: NodeView | undefined): readonly LogCell[] {
-    const { snapshotPosition, lastPosition } = core.log;
-    const entries = core.log.slice(snapshotPosition.index, lastPosition.index);
-    const cells = [...positionedEntries(entries)].map((each) =>
-      cellOf(each.position.term, each.entry),
-    );
-    const shift = snapshotPosition.index - (last?.snapshotIndex ?? 0);
-    last?.log.forEach((old, at) => {
-      const cell = cells[at - shift];
-      if (old.kind !== 'command' || cell === undefined || cell.term === old.term) return;
-      this.options.onReplaced(this, old.text);
-    });
-    return cells;
-  }
-}
-
-function cellOf(term: number, entry: LogEntry<string>): LogCell {
-  if (entry.type === 'command') return { term, kind: 'command', text: entry.command };
-  if (entry.type === 'term') return { term, kind: 'term', text: '' };
-  const { voters, newVoters, nonVoters } = entry.config;
-  const parts = [voters, newVoters].filter((ids) => ids.length > 0).map((ids) => ids.join(' '));
-  const others = nonVoters.length > 0 ? ` + ${nonVoters.join(' ')}` : '';
-  return { term, kind: 'config', text: parts.join(' → ') + others };
 }
