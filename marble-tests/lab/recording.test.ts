@@ -68,6 +68,21 @@ describe('a run from traces', () => {
     expect(sentences).toMatch(/The disk of \w has taken \d{3} ms for a write\./);
   });
 
+  it('names the disk of a leader as the cause of an election', () => {
+    const cluster = new TracedCluster({ withTimes: true, traced: false });
+    const leader = cluster.leader();
+    cluster.run(300);
+    cluster.disks.get(leader)?.hold();
+    cluster.propose(leader);
+    cluster.run(3000);
+    cluster.disks.get(leader)?.release();
+    cluster.run(500);
+    const run = recordedRun([...cluster.recordings.values()].map((lines) => lines.join('\n')));
+    expect(sentencesOf(run).join()).toMatch(
+      new RegExp(`The disk of ${leader} takes 3000 ms for a write, so \\w asks`),
+    );
+  });
+
   it('is joined from the files of several nodes, which may begin and end in a line', () => {
     const { lines } = incident()[2];
     const of = (id: string): string =>

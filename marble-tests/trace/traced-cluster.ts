@@ -72,7 +72,7 @@ export class TracedCluster {
   /** The actions of all nodes, in order. */
   readonly actions: (readonly [string, Action<Block, State>])[] = [];
   private readonly time = new VirtualTimeScheduler();
-  private readonly disks = new Map<string, MemoryDisk<Block, State>>();
+  readonly disks = new Map<string, MemoryDisk<Block, State>>();
   private readonly running = new Map<string, Running>();
   private readonly network;
   private away: readonly string[] = [];
