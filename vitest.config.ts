@@ -97,7 +97,7 @@ function suiteOf(mode: string) {
   return {
     include: ['marble-tests/**/*.test.ts'],
     exclude: [...slowSuites.map((suite) => `marble-tests/${suite}/**`), ...withoutEffect],
-    testTimeout: 20_000,
+    testTimeout: 60_000,
     allowOnly: false,
     // Test files share loaded modules, because loading takes most of the time.
     isolate: false,

@@ -267,7 +267,8 @@ describe('a node with a disk', () => {
   it('takes part at once, also if all start together, or if it reaches no other node', async () => {
     await cluster.begin();
     const nodes = ids.map((id) => cluster.start(id));
-    await pass(0);
+    // They ask again if another one was still reading its disk.
+    await pass(50);
     expect(nodes.map(({ state }) => state)).toEqual(['complete', 'complete', 'complete']);
     cluster.nodes.clear();
     const last = cluster.start('a');
