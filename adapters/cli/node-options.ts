@@ -163,7 +163,7 @@ function listOf(
 }
 
 /** Holds more than an hour of an idle node. */
-const recordingBytes = 64 << 20;
+const recordingBytes = 32 << 20;
 
 function recordOf({
   record,

@@ -25,7 +25,7 @@ import type { RaftConfig } from '../../lib/config.js';
 import type { Input } from '../../lib/input.js';
 import { Node } from '../../lib/node.js';
 import type { State } from '../../lib/state.js';
-import { PackedJson, unpackJson } from './text-writer.js';
+import { PackedJson, unpackedLength, unpackJson } from './text-writer.js';
 import type { RecordedInput } from './turn-text.js';
 import { withSizes, writeInput, writeSummary } from './turn-text.js';
 
@@ -40,8 +40,8 @@ export interface RecorderOptions {
    */
   readonly delayMs?: number;
   /**
-   * The characters after which the whole state is written again. A recording can be read only from
-   * there on, so a file that was cut has lost up to this. Default 4 Mi.
+   * The unpacked characters after which the whole state is written again. A recording can be read
+   * only from there on, so a file that was cut has lost up to this. Default 4 Mi.
    */
   readonly stateEvery?: number;
   /** Returns texts for the command of a log entry. Default: contents are not recorded. */
@@ -147,7 +147,7 @@ export class Recorder {
     if (this.isOver) return;
     try {
       const line = makeLine();
-      this.characters += line.length;
+      this.characters += unpackedLength(line);
       this.options.write(line);
     } catch {
       this.isOver = true;

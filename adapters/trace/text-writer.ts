@@ -103,3 +103,16 @@ export function unpackJson({ packed, templates, constants }: Packed): string {
   }
   return json;
 }
+
+/** An estimate of the length of a line after `unpackJson`. Other lines have their own length. */
+export function unpackedLength(line: string): number {
+  return line.length + (line.startsWith('{"packed":') ? 6 * line.indexOf('",') : 0);
+}
+
+/** The last lines of a text that have at most this length when they are unpacked. */
+export function lastLines(text: string, maxLength: number): string {
+  let left = maxLength;
+  const newestFirst = text.split('\n').reverse();
+  const kept = newestFirst.filter((line) => (left -= unpackedLength(line)) >= 0);
+  return kept.reverse().join('\n');
+}

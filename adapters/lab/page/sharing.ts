@@ -1,5 +1,6 @@
 /** Takes a run away, as a link, a test or a picture, and brings one in, from recordings. */
 import { html, render } from 'lit/html.js';
+import { lastLines } from '../../trace/text-writer.js';
 import { testOf, testOfIncident } from '../as-test.js';
 import { incidentAround } from '../incident.js';
 import { scenes } from '../scenes.js';
@@ -43,7 +44,7 @@ export function sharing(model: Model, search: Search): Sharing {
       const texts = files.map((file) => file.slice(-longestFile).text());
       Promise.all(texts)
         .then((all) => {
-          model.openRecordings(all);
+          model.openRecordings(all.map((text) => lastLines(text, longestFile)));
           search.stop();
         })
         .catch((error: unknown) => notify((error as Error).message));
