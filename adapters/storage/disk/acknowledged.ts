@@ -12,7 +12,7 @@ import { join } from 'node:path';
 import type { LogIndex } from '../../../lib/position.js';
 import { crc32 } from '../../codec/checksum.js';
 import { numberBytes, readNumber } from '../records.js';
-import { writeWhole } from './folder.js';
+import { fileMode, writeWhole } from './folder.js';
 
 const fileName = 'acknowledged';
 
@@ -61,7 +61,7 @@ export class Acknowledged {
 
   /** Writes and syncs the first numbers. */
   static async open(folder: string, noted: Noted): Promise<Acknowledged> {
-    const file = await open(join(folder, fileName), 'a+').then(async (made) => {
+    const file = await open(join(folder, fileName), 'a+', fileMode).then(async (made) => {
       await made.close();
       return open(join(folder, fileName), 'r+');
     });
