@@ -51,7 +51,7 @@ async function measure(folder: string, { effort, progress }: Context): Promise<R
     const ports = nodes.map((node) => node.address.replace(/.*:/, ''));
     // One process for each flood: a single one would be too slow to do harm.
     for (const flood of floods.keys()) {
-      const args = [attacker, wrongCerts, flood, 2 * effort.rounds * seconds, ...ports];
+      const args = [attacker, wrongCerts, flood, 60 + 2 * effort.rounds * seconds, ...ports];
       processes.push(nodeProcess(process.execPath, args.map(String)));
     }
     const ends = processes.map(({ ended }) => ended.then(() => NaN));
