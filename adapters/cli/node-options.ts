@@ -162,7 +162,7 @@ function listOf(
   return items;
 }
 
-/** Holds more than an hour of an idle node. */
+/** `rxraft replay` keeps all turns of a recording in memory. */
 const recordingBytes = 32 << 20;
 
 function recordOf({

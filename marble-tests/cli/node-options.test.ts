@@ -60,7 +60,7 @@ describe('a node', () => {
     const limited = nodeOptions({ ...flags, trace: 't', traceLimit: 2 });
     expect(limited.trace).toEqual({ path: resolve('t'), limitBytes: 2 << 20 });
     const recorded = nodeOptions({ ...flags, record: 'r' }).record;
-    expect(recorded).toEqual({ path: resolve('r'), limitBytes: 64 << 20 });
+    expect(recorded).toEqual({ path: resolve('r'), limitBytes: 32 << 20 });
     expect(() => nodeOptions({ ...flags, record: '' })).toThrow('--record: give the file');
     for (const wrong of [{ trace: '' }, { traceLimit: 2 }]) {
       expect(() => nodeOptions({ ...flags, ...wrong })).toThrow('--trace: give the file to write');
