@@ -1,6 +1,7 @@
-/** The latency of a client with a certificate, while attackers without a valid one flood all nodes. */
+/** The latency of a client with a certificate, while others flood all nodes. */
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
+import { setTimeout } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { askStatus } from '../../adapters/server/start/join.js';
 import { Certificates } from '../../adapters/server/security/certificates.js';
@@ -53,6 +54,8 @@ async function measure(folder: string, { effort, progress }: Context): Promise<R
     for (const flood of floods.keys()) {
       const args = [attacker, wrongCerts, flood, 60 + 2 * effort.rounds * seconds, ...ports];
       processes.push(nodeProcess(process.execPath, args.map(String)));
+      // The start of a process takes CPU time that an attacker on another machine would not.
+      await setTimeout(1000);
     }
     const ends = processes.map(({ ended }) => ended.then(() => NaN));
     const flooded: number[] = [];

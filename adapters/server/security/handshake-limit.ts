@@ -10,6 +10,9 @@ import { addressOf } from '../../network/websocket/fair-limit.js';
 const burst = 50;
 const perSecond = 5;
 
+/** The pause between two handshakes of these addresses, which take turns. */
+const gapMs = 20;
+
 /** Further connections stay open for this long, because most clients reconnect at once. */
 const holdMs = 60_000;
 
@@ -21,11 +24,16 @@ interface Bucket {
   filledAt: number;
   /** Each function begins the handshake of a connection that waits. */
   readonly waiting: Set<() => void>;
+  /** Those of them that have a token. */
+  readonly admitted: Set<() => void>;
 }
 
 export class HandshakeLimit {
   private readonly known = new Set<string>();
   private readonly buckets = new Map<string, Bucket>();
+  /** The buckets with admitted connections, in the order of their turns. */
+  private readonly queue = new Set<Bucket>();
+  private isPausing = false;
 
   constructor(private readonly now = () => performance.now()) {}
 
@@ -54,18 +62,33 @@ export class HandshakeLimit {
   private admit(socket: Socket, beginHandshake: () => void): void {
     if (this.isKnown(socket)) return beginHandshake();
     const bucket = this.bucketOf(addressOf(socket));
-    if (bucket.tokens >= 1) {
-      bucket.tokens -= 1;
-      return beginHandshake();
-    }
     const timer = setTimeout(() => socket.destroy(), holdMs);
     const begin = (): void => {
       clearTimeout(timer);
       bucket.waiting.delete(begin);
+      bucket.admitted.delete(begin);
       if (!socket.destroyed) beginHandshake();
     };
     bucket.waiting.add(begin);
     socket.on('error', () => undefined).once('close', begin);
+    if (bucket.tokens < 1) return;
+    bucket.tokens -= 1;
+    bucket.admitted.add(begin);
+    this.queue.add(bucket);
+    if (!this.isPausing) this.beginNext();
+  }
+
+  private beginNext(): void {
+    this.isPausing = false;
+    for (const bucket of this.queue) {
+      this.queue.delete(bucket);
+      const [begin] = bucket.admitted;
+      if (begin === undefined) continue;
+      this.queue.add(bucket);
+      this.isPausing = true;
+      setTimeout(() => this.beginNext(), gapMs).unref();
+      return begin();
+    }
   }
 
   private bucketOf(address: string): Bucket {
@@ -74,6 +97,7 @@ export class HandshakeLimit {
       tokens: burst,
       filledAt: now,
       waiting: new Set(),
+      admitted: new Set(),
     };
     bucket.tokens = Math.min(burst, bucket.tokens + ((now - bucket.filledAt) / 1000) * perSecond);
     bucket.filledAt = now;
