@@ -60,7 +60,7 @@ async function make(folder: string, { peers, ...flags }: CertificateFlags): Prom
     `1. Copy ${join(folder, first)} to the host of ${first}, and so on. Start each node with\n` +
     `   its folder: rxraft node --certs FOLDER …\n` +
     `2. For the other commands: export RXRAFT_CERTS=${join(folder, operator.name)}\n` +
-    `3. Keep ${join(folder, 'ca.key')} off the nodes: it can sign a certificate with any name and rights.\n`
+    `3. Keep ${join(folder, 'ca.key')} off the nodes: it can sign any certificate.\n`
   );
 }
 

@@ -13,7 +13,7 @@ export type RecordedInput = Input<number, null>;
 
 type SizeOf<C> = (command: C) => number;
 
-/** Writes a `RecordedInput`. The inputs that each request causes have templates, which is faster. */
+/** Writes a `RecordedInput`. Frequent inputs have templates, which is faster. */
 export function writeInput<C>(json: TextWriter, input: Input<C>, sizeOf: SizeOf<C>): void {
   switch (input.type) {
     case 'persisted':
@@ -153,7 +153,7 @@ function writeAction(text: TextWriter, action: Action): void {
   }
 }
 
-function writePersist(text: TextWriter, action: StorageAction<unknown, unknown>): void {
+function writePersist(text: TextWriter, action: StorageAction): void {
   const { sequence, hardState, entries, snapshot } = action;
   text.add`write ${sequence}:`;
   if (hardState) text.add` vote ${hardState.currentTerm} ${hardState.votedFor ?? 'none'}`;

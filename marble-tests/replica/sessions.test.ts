@@ -1,6 +1,6 @@
 /** The limits of kept request ids, which depend only on the log (E13). */
 import { lastValueFrom, Subject } from 'rxjs';
-import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { assert, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { OutcomeUnknown } from '../../adapters/errors.js';
 import { numberOf, RequestIds } from '../../adapters/replica/command-log.js';
 import {
@@ -11,7 +11,7 @@ import {
   rememberedClients,
   rememberedWords,
 } from '../../adapters/replica/state/sessions.js';
-import type { ReplicaNode } from '../../adapters/replica/node.js';
+import { ReplicaNode } from '../../adapters/replica/node.js';
 import { DecodeError } from '../../adapters/codec/values.js';
 import { ReplicaCluster, settled } from './replica-cluster.js';
 
@@ -137,7 +137,8 @@ it.each([
     ...{ initialState: 0, reducer: (count) => ({ state: count + 1, result: count }) },
     ...{ electionTimeoutMs: { minimum: hourMs, jitter: hourMs }, heartbeatMs: hourMs / 4 },
   });
-  const member = cluster.node('c').requests as ReplicaNode;
+  const member = cluster.node('c').requests;
+  assert(member instanceof ReplicaNode);
   if (isOlder) vi.spyOn(member, 'status').mockReturnValue({ ...member.status(), logFormat: 3 });
   const counts = [];
   for (const hours of [3, 23.9, 1.2]) {

@@ -10,7 +10,6 @@ import type { Failure } from '../../adapters/rpc/protocol.js';
 import { isFailure } from '../../adapters/rpc/protocol.js';
 import { reply } from '../../adapters/testing/alphabet.js';
 import { emptyEntries } from '../../lib/entries.js';
-import type { AppendEntriesReply } from '../../lib/message.js';
 import type { LogPosition } from '../../lib/position.js';
 
 const ids = ['a', 'b', 'c'];
@@ -310,7 +309,7 @@ it.each([
   await cluster.begin();
   const last = { term: 2, index: 5 };
   for (const each of [{ ...reply('c', 2, { last }), ...changed }, reply('c', 2)]) {
-    cluster.nodes.get('a:1')?.check.disks.onReply(each as AppendEntriesReply, last);
+    cluster.nodes.get('a:1')?.check.disks.onReply(each, last);
   }
   cluster.start('a');
   await pass(0);

@@ -6,7 +6,6 @@ import { lastValueFrom, of } from 'rxjs';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import type { DiskStore, SnapshotFile } from '../../../adapters/storage/disk/disk-store.js';
 import { diskStore } from '../../../adapters/storage/disk/disk-store.js';
-import type { SnapshotFiles } from '../../../adapters/storage/disk/snapshot-files.js';
 import type { Bytes } from '../../../adapters/testing/storage-model.js';
 import { clusterOf } from '../../../lib/cluster-config.js';
 import { readSnapshot, writeSnapshot } from './byte-snapshots.js';
@@ -122,7 +121,7 @@ it.each([
       syncBuiltinESMExports();
     });
     const writer = store.snapshots.create();
-    (store.snapshots as SnapshotFiles).logBytes += logBytes;
+    Object.assign(store.snapshots, { logBytes });
     for (let piece = 0; piece < 2; piece += 1) await writer.write(new Uint8Array(1 << 20));
     expect(pause).toHaveBeenCalledTimes(pauses);
     await store.close();
