@@ -1,6 +1,7 @@
 /**
- * A node loads this before its program, with `node --import`. Its connections to other nodes then go
- * through its links, which listen on the host in the variable `LINKS`, each on the port of its node.
+ * A node loads this before its program, with `node --import`. Its connections to other nodes then
+ * go through its links, which listen on the host in the variable `LINKS`, each on the port of its
+ * node.
  * So no address that nodes tell each other bypasses a link.
  */
 import net from 'node:net';

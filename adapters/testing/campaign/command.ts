@@ -156,8 +156,8 @@ function describeViolation(violation: Violation, run: SimulationOptions): string
   return [
     `VIOLATION, seed ${seed}: ${rule}`,
     `to reproduce: ${command.join(' ')}`,
-    `The shortest history found has ${reproduction.steps} steps with faults, ${decisions.length} faults ` +
-      `and requests, and ${history.length} events. Its end:`,
+    `The shortest history found has ${reproduction.steps} steps with faults, ` +
+      `${decisions.length} faults and requests, and ${history.length} events. Its end:`,
     ...['', diagram, '', ''],
   ].join('\n');
 }
