@@ -112,13 +112,19 @@ it('a node with an empty disk is found by the others when all of them have moved
 
 it('a node that moves before it has its data again is found by the leader', async () => {
   const three = await Three.start();
-  const other = ((await three.leader()) + 1) % 3;
+  const leader = await three.leader();
+  const other = (leader + 1) % 3;
   await three.kill(other);
   three.lose(other);
+  await until('a write without it', async () => (await three.put(leader, 'barrier')) === 204);
+  const status = await fetch(`http://${three.addresses[leader]}/status`);
+  const { term, commit } = (await status.json()) as { term: number; commit: number };
   // As if it had been killed after it began to get its data.
-  writeFileSync(join(three.disk(other), 'lost-1-1'), '');
+  writeFileSync(join(three.disk(other), `lost-${term}-${commit}`), '');
   const [moved] = await freeAddresses(1);
-  await three.start(other, moved).waitForOutput(/ has all data up to entry 1$/m);
+  await three
+    .start(other, moved)
+    .waitForOutput(new RegExp(` has all data up to entry ${commit}$`, 'm'));
 });
 
 describe('an empty disk', () => {
