@@ -136,6 +136,8 @@ export class HostedNode {
     const refusal = this.security.refuse(who, request, isForwarded);
     if (refusal !== null) return Promise.resolve(refusal);
     if (request.type === 'start') return Promise.resolve(this.diskCheck.answer(request));
+    // That node has marked its disk as lost, so its earlier acknowledgements no longer apply.
+    if (request.type === 'barrier') this.diskCheck.disks.peerLogs.delete(request.id);
     return this.node.answer(request, isForwarded, who);
   }
 
