@@ -141,8 +141,10 @@ describe('a follower that is far behind', () => {
     const address = followers[0]?.address ?? '';
     const follower = new LoadClient([address]);
     for (const i of [0, 200, 399]) {
-      const value = new Uint8Array(Buffer.from(`value ${i}${padding}`));
-      expect(await follower.ask(get(`key ${i}`, true))).toEqual({ type: 'value', value });
+      const answer = await follower.ask(get(`key ${i}`, true));
+      // As text: comparing the bytes one by one can block this process until a ping fails.
+      const text = answer.type === 'value' ? Buffer.from(answer.value).toString() : answer;
+      expect(text).toBe(`value ${i}${padding}`);
     }
     client.close();
     follower.close();

@@ -23,7 +23,7 @@ describe('a cluster on this machine', () => {
 
   it('prints commands that work', async () => {
     const lines = cluster.run.output.split('\n').map((line) => line.replace(/ +# .*$/, '').trim());
-    expect(lines).not.toMatch(/^.{81}/m);
+    expect(lines.filter((line) => line.length > 80)).toEqual([]);
     expect(lines).toContain(`export RXRAFT_NODES=${cluster.nodes.join(',')}`);
     const commands = lines.filter((line) => line.startsWith('npx rxraft '));
     expect(commands).toEqual([

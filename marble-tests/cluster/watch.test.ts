@@ -48,10 +48,12 @@ describe('watch', () => {
     const again = await Cluster.start({ folder, ports });
     const args = ['watch', '--nodes', again.nodes.join(','), '--from', '1', '--json'];
     const watch = new Run(args);
-    await watch.waitForOutput(/"key":"b"/);
+    await watch.waitForOutput(/"complete"/);
     watch.kill('SIGINT');
     const { code, stdout } = await watch.ended;
     const lines = stdout.toString().trim().split('\n');
+    // The keys come in any order.
+    lines.splice(1, 2, ...lines.slice(1, 3).sort());
     expect(code).toBe(0);
     expect(lines.map((line) => JSON.parse(line) as object)).toMatchObject([
       { type: 'compacted' },
