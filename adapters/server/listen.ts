@@ -24,6 +24,9 @@ export class ListenError extends Error {
   }
 }
 
+/** Connections that the system queues. Beyond them, a client waits a second and more to retry. */
+const backlog = 4096;
+
 /**
  * Resolves with a server that listens and does not handle requests yet. Rejects with a ListenError.
  * With `tls` it is an HTTPS server.
@@ -46,7 +49,7 @@ export function listen(address: string, tls?: TlsOptions): Promise<Server> {
   return new Promise((resolve, reject) => {
     const target = parseAddress(address);
     server.once('error', (error) => reject(new ListenError(address, error)));
-    server.listen(target.port, target.host, () => {
+    server.listen(target.port, target.host, backlog, () => {
       server.removeAllListeners('error');
       // Continue after an error such as too many open files.
       server.on('error', () => undefined);

@@ -53,8 +53,7 @@ type Ask = (client: number, key: number) => Promise<void>;
 export async function runLoad(address: string, load: Load, tls?: DialTls): Promise<Measured> {
   const connections = await Promise.all(
     Array.from({ length: Math.min(load.clients, maxConnections) }, () =>
-      // During a flood, a new connection queues behind thousands of others.
-      connect(address, nodeProtocol(), { tls, connectTimeoutMs: 30_000 }),
+      connect(address, nodeProtocol(), { tls }),
     ),
   );
   const value = new Uint8Array(load.valueBytes).fill(1);

@@ -72,7 +72,7 @@ describe.each([
       if (isSecure) expect(await statusOf('GET', '/kv/x')).toBe(404);
       expect(node.output.split('\n').length).toBeLessThan(30);
       // The limit is a rate, so a slow machine can't make this fail.
-      expect(counts.handshake).toBeLessThanOrEqual(50 + (5 * (performance.now() - begin)) / 1000);
+      expect(counts.handshake).toBeLessThanOrEqual(11 + (3 * (performance.now() - begin)) / 1000);
     },
   );
 });

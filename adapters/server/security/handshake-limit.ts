@@ -7,33 +7,31 @@ import type { Server, Socket } from 'node:net';
 import { addressOf } from '../../network/websocket/fair-limit.js';
 
 /** A token bucket for each address. It is enough for health checks. */
-const burst = 50;
-const perSecond = 5;
+const burst = 10;
+const perSecond = 2;
 
-/** The pause between two handshakes of these addresses, which take turns. */
-const gapMs = 20;
+/** The pause between two handshakes with a token, and between two without. */
+const gapMs = { withToken: 20, withoutToken: 1000 };
 
-/** Further connections stay open for this long, because most clients reconnect at once. */
+/**
+ * A connection waits for at most one to two times this long, because most clients reconnect at
+ * once. The time is random, so that they don't all return at the same moment.
+ */
 const holdMs = 60_000;
 
 /** Beyond this number, the oldest address is dropped. */
 const maxAddresses = 10_000;
 
 interface Bucket {
-  tokens: number;
-  filledAt: number;
-  /** Each function begins the handshake of a connection that waits. */
-  readonly waiting: Set<() => void>;
-  /** Those of them that have a token. */
-  readonly admitted: Set<() => void>;
+  readonly tokens: number;
+  readonly filledAt: number;
 }
 
 export class HandshakeLimit {
   private readonly known = new Set<string>();
   private readonly buckets = new Map<string, Bucket>();
-  /** The buckets with admitted connections, in the order of their turns. */
-  private readonly queue = new Set<Bucket>();
-  private isPausing = false;
+  private readonly withToken = new HandshakeQueue(gapMs.withToken);
+  private readonly withoutToken = new HandshakeQueue(gapMs.withoutToken);
 
   constructor(private readonly now = () => performance.now()) {}
 
@@ -55,54 +53,68 @@ export class HandshakeLimit {
     const address = addressOf(socket);
     this.known.delete(address);
     dropOldest(this.known.add(address));
-    for (const begin of this.buckets.get(address)?.waiting ?? []) begin();
+    this.withToken.release(address);
+    this.withoutToken.release(address);
     this.buckets.delete(address);
   }
 
   private admit(socket: Socket, beginHandshake: () => void): void {
     if (this.isKnown(socket)) return beginHandshake();
-    const bucket = this.bucketOf(addressOf(socket));
-    const timer = setTimeout(() => socket.destroy(), holdMs);
-    const begin = (): void => {
+    const queue = this.takeToken(addressOf(socket)) ? this.withToken : this.withoutToken;
+    queue.add(socket, beginHandshake);
+  }
+
+  /** The bucket can go below zero, so an address gets no token until it connects less often. */
+  private takeToken(address: string): boolean {
+    const now = this.now();
+    const { tokens, filledAt } = this.buckets.get(address) ?? { tokens: burst, filledAt: now };
+    const filled = Math.min(burst, tokens + ((now - filledAt) / 1000) * perSecond);
+    dropOldest(this.buckets.set(address, { tokens: Math.max(-burst, filled - 1), filledAt: now }));
+    return filled >= 1;
+  }
+}
+
+/**
+ * Begins one handshake after each pause. Addresses take turns. Of each, the newest connection is
+ * first, because the clients of older ones may have given up.
+ */
+class HandshakeQueue {
+  /** By address, in the order of their turns. Each function begins a handshake. */
+  private readonly waiting = new Map<string, Set<() => void>>();
+  private isPausing = false;
+
+  constructor(private readonly pauseMs: number) {}
+
+  add(socket: Socket, beginHandshake: () => void): void {
+    const address = addressOf(socket);
+    const own = this.waiting.get(address) ?? new Set();
+    const timer = setTimeout(() => socket.destroy(), holdMs * (1 + Math.random()));
+    const leave = (): void => {
       clearTimeout(timer);
-      bucket.waiting.delete(begin);
-      bucket.admitted.delete(begin);
+      socket.off('close', leave);
+      own.delete(leave);
+      if (own.size === 0) this.waiting.delete(address);
       if (!socket.destroyed) beginHandshake();
     };
-    bucket.waiting.add(begin);
-    socket.on('error', () => undefined).once('close', begin);
-    if (bucket.tokens < 1) return;
-    bucket.tokens -= 1;
-    bucket.admitted.add(begin);
-    this.queue.add(bucket);
+    this.waiting.set(address, own.add(leave));
+    socket.on('error', () => undefined).on('close', leave);
     if (!this.isPausing) this.beginNext();
   }
 
-  private beginNext(): void {
-    this.isPausing = false;
-    for (const bucket of this.queue) {
-      this.queue.delete(bucket);
-      const [begin] = bucket.admitted;
-      if (begin === undefined) continue;
-      this.queue.add(bucket);
-      this.isPausing = true;
-      setTimeout(() => this.beginNext(), gapMs).unref();
-      return begin();
-    }
+  /** Begins all handshakes of an address. */
+  release(address: string): void {
+    for (const begin of this.waiting.get(address) ?? []) begin();
   }
 
-  private bucketOf(address: string): Bucket {
-    const now = this.now();
-    const bucket = this.buckets.get(address) ?? {
-      tokens: burst,
-      filledAt: now,
-      waiting: new Set(),
-      admitted: new Set(),
-    };
-    bucket.tokens = Math.min(burst, bucket.tokens + ((now - bucket.filledAt) / 1000) * perSecond);
-    bucket.filledAt = now;
-    dropOldest(this.buckets.set(address, bucket));
-    return bucket;
+  private beginNext(): void {
+    const [next] = this.waiting;
+    this.isPausing = next !== undefined;
+    if (next === undefined) return;
+    const [address, own] = next;
+    this.waiting.delete(address);
+    this.waiting.set(address, own);
+    setTimeout(() => this.beginNext(), this.pauseMs).unref();
+    [...own].at(-1)?.();
   }
 }
 
