@@ -135,9 +135,9 @@ export class HostedNode {
   ): Promise<NodeAnswer | Failure> {
     const refusal = this.security.refuse(who, request, isForwarded);
     if (refusal !== null) return Promise.resolve(refusal);
-    if (request.type === 'start') return Promise.resolve(this.diskCheck.answer(request));
+    if (request.type === 'start') return Promise.resolve(this.diskCheck.exchange.answer(request));
     // That node has marked its disk as lost, so its earlier acknowledgements no longer apply.
-    if (request.type === 'barrier') this.diskCheck.disks.peerLogs.delete(request.id);
+    if (request.type === 'barrier') this.diskCheck.exchange.disks.peerLogs.delete(request.id);
     return this.node.answer(request, isForwarded, who);
   }
 
@@ -239,7 +239,7 @@ export class HostedNode {
   /** Asks for the status. A node that has not joined yet also gets the address of this one. */
   private async find(address: string): Promise<NodeStatus | null> {
     const status = await this.others.statusAt(address);
-    if (status?.term === 0) await this.diskCheck.announce(address);
+    if (status?.term === 0) await this.diskCheck.exchange.announce(address);
     return status;
   }
 
@@ -248,7 +248,7 @@ export class HostedNode {
     this.feed?.onInput(input);
     if (input.type !== 'received' || input.message.type !== 'appendEntriesReply') return;
     const own = { term: this.node.tracker.current.term, index: this.feed?.lastIndex ?? 0 };
-    this.diskCheck.disks.onReply(input.message, own);
+    this.diskCheck.exchange.disks.onReply(input.message, own);
   }
 
   private onAction(action: Action<Bytes, SnapshotFile>): void {
@@ -262,7 +262,7 @@ export class HostedNode {
       const { role, term, leaderId } = this.node.tracker.current;
       const last = lastPosition(action.entries);
       const isOfLeader = role === 'follower' && leaderId !== null && last.term === term;
-      if (isOfLeader) this.diskCheck.disks.onApplied(leaderId, last);
+      if (isOfLeader) this.diskCheck.exchange.disks.onApplied(leaderId, last);
     } else if (action.type === 'restore') {
       const { index } = action.snapshot.position;
       if (index > this.startIndex) onEvent?.({ type: 'snapshotInstalled', index });

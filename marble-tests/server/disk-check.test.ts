@@ -102,7 +102,7 @@ class Cluster {
     if (node === undefined || isCut) return new Error('refused');
     const received = protocol.requestOf(protocol.fieldsOfRequest(request));
     if (received.type === 'start') {
-      const answer = node.check.answer(received);
+      const answer = node.check.exchange.answer(received);
       if (isFailure(answer)) return answer;
       return protocol.answerOf(protocol.fieldsOfAnswer(answer));
     }
@@ -226,7 +226,7 @@ describe('a node with an empty disk', () => {
     await cluster.begin();
     cluster.disks.set('c', new Disk());
     cluster.disk('c').lost = { term: 1, index: 1 };
-    const starts = vi.spyOn(cluster.nodes.get('a:1')?.check ?? expect.fail(), 'answer');
+    const starts = vi.spyOn(cluster.nodes.get('a:1')?.check.exchange ?? expect.fail(), 'answer');
     cluster.isolated = 'c';
     const c = cluster.start('c');
     await pass(1500);
@@ -309,7 +309,7 @@ it.each([
   await cluster.begin();
   const last = { term: 2, index: 5 };
   for (const each of [{ ...reply('c', 2, { last }), ...changed }, reply('c', 2)]) {
-    cluster.nodes.get('a:1')?.check.disks.onReply(each, last);
+    cluster.nodes.get('a:1')?.check.exchange.disks.onReply(each, last);
   }
   cluster.start('a');
   await pass(0);
@@ -320,7 +320,7 @@ it.each([
 
 it('a leader that lacks a committed entry starts with one other node, but needs the entry', async () => {
   await cluster.begin();
-  cluster.nodes.get('a:1')?.check.disks.onApplied('c', { term: 1, index: 5 });
+  cluster.nodes.get('a:1')?.check.exchange.disks.onApplied('c', { term: 1, index: 5 });
   cluster.nodes.delete('b:1');
   const c = cluster.start('c');
   await pass(0);

@@ -16,7 +16,6 @@
  *    lacks an entry that it has committed as the leader, it votes only for nodes that have that.
  *    It does not wait for nodes that are down, because any majority must be able to start.
  */
-import { randomInt } from 'node:crypto';
 import type { Observable } from 'rxjs';
 import {
   defer,
@@ -31,44 +30,24 @@ import {
   takeUntil,
   timer,
 } from 'rxjs';
-import { ConfigError } from '../../../lib/config.js';
 import { lastIndex } from '../../../lib/entries.js';
 import type { LogIndex, LogPosition, NodeId, Term } from '../../../lib/position.js';
 import { origin } from '../../../lib/position.js';
-import type { NodeAnswer, NodeRequest, NodeStart } from '../../replica/protocol.js';
-import type { Failure } from '../../rpc/protocol.js';
 import type { DiskStore } from '../../storage/disk/disk-store.js';
 import { StoreError } from '../../storage/disk/disk-store.js';
-import { KnownDisks } from './known-disks.js';
+import type { Peer, StartExchangeOptions } from './start-exchange.js';
+import { answerTimeoutMs, StartExchange } from './start-exchange.js';
 
 type Store = DiskStore<Uint8Array>;
 
-export interface DiskCheckOptions {
-  readonly id: NodeId;
-  /** Where others reach this node. */
-  readonly address: string;
+export interface DiskCheckOptions extends StartExchangeOptions {
   /** Of the store, or those of a new cluster if it is empty. */
   readonly initialVoters: () => readonly NodeId[];
   readonly openStore: () => Promise<Store>;
-  /** The address of each other node that this one knows, with its id if that is known. */
-  readonly others: () => ReadonlyMap<string, NodeId | null>;
-  readonly addressOf: (id: NodeId) => string | undefined;
   /** Asks the known nodes for the addresses of others. */
   readonly findNodes: () => Promise<void>;
-  /** Called with the id and the address of a node that starts, or that waits for its log. */
-  readonly onFound: (node: Pick<NodeStart, 'id' | 'address'>) => void;
-  /** The term of this node since it takes part; 0 before. */
-  readonly currentTerm: () => Term;
-  /** Of the last log entry of this node since it takes part; 0 before. */
-  readonly lastIndex: () => LogIndex;
   /** The index of each entry that is applied. */
   readonly applied$: Observable<LogIndex>;
-  /** Asks the node at an address. Never rejects. */
-  readonly ask: (
-    address: string,
-    request: NodeRequest,
-    timeoutMs: number,
-  ) => Promise<NodeAnswer | Failure | Error>;
   readonly stop$: Observable<unknown>;
   readonly onEvent: (event: DiskEvent) => void;
 }
@@ -84,13 +63,8 @@ export type DiskEvent =
   /** The node has all entries up to this one. */
   | { readonly type: 'diskCaughtUp'; readonly index: LogIndex };
 
-type Peer = Extract<NodeAnswer, { type: 'started' }>;
-
 /** A `lostPosition`: the disk must be opened again with it. */
 type Decision = 'takePart' | LogPosition;
-
-/** With an intact disk, don't wait long for others that hang. */
-const answerTimeoutMs = { ownDisk: 500, lostDisk: 2000 };
 
 /** The longest wait for a node that still reads its disk, which may hang. */
 const loadingTimeoutMs = 10_000;
@@ -107,43 +81,13 @@ const reportAfterMs = 3000;
 const announceMs = 1000;
 
 export class DiskCheck {
-  readonly disks = new KnownDisks();
-  private readonly run = randomInt(2 ** 48 - 1);
-  /** What the disk had when it was opened. Null before. */
-  private stored: Pick<NodeStart, 'generation' | 'term' | 'lastIndex'> | null = null;
-  /** The nodes that have reported term 0 since this one got its present disk. */
-  private readonly unused = new Set<NodeId>();
+  readonly exchange: StartExchange;
   /** Rule 2 applies, whatever the others know about the disk. */
   private hasBarrier = false;
-  /** In this round of questions, another node was still reading its disk. */
-  private isPeerLoading = false;
   private hasReported = false;
 
-  constructor(private readonly options: DiskCheckOptions) {}
-
-  /** Answers another node that starts. */
-  answer(start: NodeStart): NodeAnswer | Failure {
-    const { id, addressOf, onFound } = this.options;
-    const { self } = this;
-    const knownAddress = addressOf(start.id) ?? null;
-    if (start.term > 0) onFound(start);
-    if (self === null) {
-      return { type: 'refused', reason: 'noLeader', text: `${id} still reads its disk` };
-    }
-    const isOutdated = this.disks.isOutdated(start);
-    const missing = this.disks.missingCommit(start);
-    this.remember(start, knownAddress === start.address);
-    return { type: 'started', ...self, isOutdated, knownAddress, missing };
-  }
-
-  /**
-   * Tells another node where this one is. A node without a log knows only the addresses in its
-   * options, which may be old.
-   */
-  async announce(address: string): Promise<void> {
-    const { self } = this;
-    if (self === null || self.term === 0) return;
-    await this.options.ask(address, { type: 'start', ...self }, answerTimeoutMs.ownDisk);
+  constructor(private readonly options: DiskCheckOptions) {
+    this.exchange = new StartExchange(options);
   }
 
   /**
@@ -171,14 +115,14 @@ export class DiskCheck {
     const { currentTerm: term, generation, entries, lostPosition = origin } = store.recovered;
     // A node with a `lostPosition` votes as if it had the entries up to there.
     const index = Math.max(entries === null ? 0 : lastIndex(entries), lostPosition.index);
-    this.stored = { term, generation, lastIndex: index };
-    this.disks.peerLogs = store.peerLogs;
+    this.exchange.stored = { term, generation, lastIndex: index };
+    this.exchange.disks.peerLogs = store.peerLogs;
     const begin = performance.now();
     let isLost = term === 0 || store.isOutdated;
     const askAll = async (): Promise<Decision | null> => {
       const { ownDisk, lostDisk } = answerTimeoutMs;
       const [peers] = await Promise.all([
-        this.askOthers(isLost ? lostDisk : ownDisk),
+        this.exchange.askOthers(isLost ? lostDisk : ownDisk),
         // Members may have changed: this node refuses the messages of those that it does not know.
         isLost ? this.options.findNodes() : null,
       ]);
@@ -188,7 +132,8 @@ export class DiskCheck {
         await store.setLostPosition(origin);
       }
       if (!isLost) {
-        const mustWait = this.isPeerLoading && performance.now() - begin < loadingTimeoutMs;
+        const mustWait =
+          this.exchange.isPeerLoading && performance.now() - begin < loadingTimeoutMs;
         return mustWait ? null : (this.missingCommit(peers) ?? 'takePart');
       }
       if (term === 0 && this.isNewCluster(peers)) return 'takePart';
@@ -221,66 +166,13 @@ export class DiskCheck {
     const end$ = merge(caughtUp$.pipe(endWith(null)), stop$);
     const announcing$ = interval(announceMs).pipe(takeUntil(end$));
     announcing$.subscribe(() => {
-      for (const address of others().keys()) void this.announce(address);
+      for (const address of others().keys()) void this.exchange.announce(address);
     });
     caughtUp$.subscribe(() => {
       onEvent({ type: 'diskCaughtUp', index });
       // If that fails, the next start tries it again.
       setLostPosition(null).catch(() => undefined);
     });
-  }
-
-  /** This node. Null until its disk has been read. */
-  private get self(): NodeStart | null {
-    const { run, stored, options } = this;
-    if (stored === null) return null;
-    const { id, address } = options;
-    const term = Math.max(stored.term, options.currentTerm());
-    const lastIndex = Math.max(stored.lastIndex, options.lastIndex());
-    return { id, run, address, generation: stored.generation, term, lastIndex };
-  }
-
-  /** `isExpected`: the node has the known address of its id, so the id is not a mistake. */
-  private remember(start: NodeStart, isExpected: boolean): void {
-    this.disks.onStart(start);
-    if (start.term === 0 && isExpected) this.unused.add(start.id);
-  }
-
-  /** Tells all other nodes that this one starts. Throws a ConfigError. */
-  private async askOthers(timeoutMs: number): Promise<readonly Peer[]> {
-    const { id, address: own, others } = this.options;
-    const addresses = others();
-    this.isPeerLoading = false;
-    const peers = await this.askEach(addresses, timeoutMs);
-    // The others may reach a node with this id elsewhere.
-    const elsewhere = new Map<string, NodeId>();
-    for (const { knownAddress } of peers) {
-      if (knownAddress === null || knownAddress === own || addresses.has(knownAddress)) continue;
-      elsewhere.set(knownAddress, id);
-    }
-    const all = [...peers, ...(await this.askEach(elsewhere, timeoutMs))];
-    const twin = all.find((peer) => peer.id === id && peer.run !== this.run);
-    if (twin === undefined) return peers.filter((peer) => peer.id !== id);
-    const text = `two nodes have the id ${id}: one runs at ${twin.address}, and this one at ${own}`;
-    throw new ConfigError('id', `${text}. Stop one of them, or give it another id`);
-  }
-
-  /** The answers. Their `address` is where this node has reached them. */
-  private async askEach(
-    addresses: ReadonlyMap<string, NodeId | null>,
-    timeoutMs: number,
-  ): Promise<readonly Peer[]> {
-    const { self } = this;
-    if (self === null) return [];
-    const answers = [...addresses].map(async ([address, id]) => {
-      const answer = await this.options.ask(address, { type: 'start', ...self }, timeoutMs);
-      if (!('type' in answer)) return [];
-      if (answer.type === 'refused' && answer.reason === 'noLeader') this.isPeerLoading = true;
-      if (answer.type !== 'started') return [];
-      if (answer.id !== self.id) this.remember(answer, answer.id === id);
-      return [{ ...answer, address }];
-    });
-    return (await Promise.all(answers)).flat();
   }
 
   /** Each leader must have a committed entry anyway (§5.4), so this prevents no election. */
@@ -294,7 +186,7 @@ export class DiskCheck {
   /** No node that this one knows can have voted before. */
   private isNewCluster(peers: readonly Peer[]): boolean {
     const { initialVoters } = this.options;
-    const isUnused = ({ id, term }: Peer): boolean => term === 0 || this.unused.has(id);
+    const isUnused = ({ id, term }: Peer): boolean => term === 0 || this.exchange.unused.has(id);
     return initialVoters().length > 0 && this.missing.length === 0 && peers.every(isUnused);
   }
 
@@ -315,7 +207,7 @@ export class DiskCheck {
   /** The other initial voters that have not reported term 0. */
   private get missing(): readonly NodeId[] {
     const { id, initialVoters } = this.options;
-    return initialVoters().filter((voter) => voter !== id && !this.unused.has(voter));
+    return initialVoters().filter((voter) => voter !== id && !this.exchange.unused.has(voter));
   }
 
   /** Each node forwards the request to the leader. The first answer counts. */
@@ -331,7 +223,7 @@ export class DiskCheck {
     const barrier = await Promise.any(answers).catch(() => null);
     if (barrier?.isMember === true) {
       const { index } = barrier;
-      onEvent({ type: 'diskReplaced', wasEmpty: this.stored?.term === 0, index });
+      onEvent({ type: 'diskReplaced', wasEmpty: this.exchange.stored?.term === 0, index });
     }
     return barrier;
   }
@@ -339,7 +231,7 @@ export class DiskCheck {
   private reportWaiting(peers: readonly Peer[]): void {
     if (this.hasReported) return;
     this.hasReported = true;
-    const isNew = this.stored?.term === 0 && peers.every(({ term }) => term === 0);
+    const isNew = this.exchange.stored?.term === 0 && peers.every(({ term }) => term === 0);
     this.options.onEvent({ type: 'waitingForNodes', missing: isNew ? this.missing : [] });
   }
 }

@@ -198,7 +198,7 @@ export const disks: readonly Mutant[] = [
     name: 'a leader does not note what followers acknowledge',
     failure: 'G11',
     file: 'adapters/server/host.ts',
-    before: 'this.diskCheck.disks.onReply(input.message, own);',
+    before: 'this.diskCheck.exchange.disks.onReply(input.message, own);',
     after: '',
     scenario: 'a disk that was rolled back',
   },

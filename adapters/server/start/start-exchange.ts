@@ -1,0 +1,127 @@
+/**
+ * A node that starts tells the others its address, and what its disk has. Each answers with the
+ * same about itself, and says whether it knows a newer state of that disk.
+ */
+import { randomInt } from 'node:crypto';
+import { ConfigError } from '../../../lib/config.js';
+import type { LogIndex, NodeId, Term } from '../../../lib/position.js';
+import type { NodeAnswer, NodeRequest, NodeStart } from '../../replica/protocol.js';
+import type { Failure } from '../../rpc/protocol.js';
+import { KnownDisks } from './known-disks.js';
+
+export interface StartExchangeOptions {
+  readonly id: NodeId;
+  /** Where others reach this node. */
+  readonly address: string;
+  /** The address of each other node that this one knows, with its id if that is known. */
+  readonly others: () => ReadonlyMap<string, NodeId | null>;
+  readonly addressOf: (id: NodeId) => string | undefined;
+  /** Called with the id and the address of a node that starts, or that waits for its log. */
+  readonly onFound: (node: Pick<NodeStart, 'id' | 'address'>) => void;
+  /** The term of this node since it takes part; 0 before. */
+  readonly currentTerm: () => Term;
+  /** Of the last log entry of this node since it takes part; 0 before. */
+  readonly lastIndex: () => LogIndex;
+  /** Asks the node at an address. Never rejects. */
+  readonly ask: (
+    address: string,
+    request: NodeRequest,
+    timeoutMs: number,
+  ) => Promise<NodeAnswer | Failure | Error>;
+}
+
+export type Peer = Extract<NodeAnswer, { type: 'started' }>;
+
+/** With an intact disk, don't wait long for others that hang. */
+export const answerTimeoutMs = { ownDisk: 500, lostDisk: 2000 };
+
+export class StartExchange {
+  readonly disks = new KnownDisks();
+  private readonly run = randomInt(2 ** 48 - 1);
+  /** What the disk had when it was opened. Null before. */
+  stored: Pick<NodeStart, 'generation' | 'term' | 'lastIndex'> | null = null;
+  /** The nodes that have reported term 0 since this one got its present disk. */
+  readonly unused = new Set<NodeId>();
+  /** In this round of questions, another node was still reading its disk. */
+  isPeerLoading = false;
+
+  constructor(private readonly options: StartExchangeOptions) {}
+
+  /** Answers another node that starts. */
+  answer(start: NodeStart): NodeAnswer | Failure {
+    const { id, addressOf, onFound } = this.options;
+    const { self } = this;
+    const knownAddress = addressOf(start.id) ?? null;
+    if (start.term > 0) onFound(start);
+    if (self === null) {
+      return { type: 'refused', reason: 'noLeader', text: `${id} still reads its disk` };
+    }
+    const isOutdated = this.disks.isOutdated(start);
+    const missing = this.disks.missingCommit(start);
+    this.remember(start, knownAddress === start.address);
+    return { type: 'started', ...self, isOutdated, knownAddress, missing };
+  }
+
+  /**
+   * Tells another node where this one is. A node without a log knows only the addresses in its
+   * options, which may be old.
+   */
+  async announce(address: string): Promise<void> {
+    const { self } = this;
+    if (self === null || self.term === 0) return;
+    await this.options.ask(address, { type: 'start', ...self }, answerTimeoutMs.ownDisk);
+  }
+
+  /** This node. Null until its disk has been read. */
+  private get self(): NodeStart | null {
+    const { run, stored, options } = this;
+    if (stored === null) return null;
+    const { id, address } = options;
+    const term = Math.max(stored.term, options.currentTerm());
+    const lastIndex = Math.max(stored.lastIndex, options.lastIndex());
+    return { id, run, address, generation: stored.generation, term, lastIndex };
+  }
+
+  /** `isExpected`: the node has the known address of its id, so the id is not a mistake. */
+  private remember(start: NodeStart, isExpected: boolean): void {
+    this.disks.onStart(start);
+    if (start.term === 0 && isExpected) this.unused.add(start.id);
+  }
+
+  /** Tells all other nodes that this one starts. Throws a ConfigError. */
+  async askOthers(timeoutMs: number): Promise<readonly Peer[]> {
+    const { id, address: own, others } = this.options;
+    const addresses = others();
+    this.isPeerLoading = false;
+    const peers = await this.askEach(addresses, timeoutMs);
+    // The others may reach a node with this id elsewhere.
+    const elsewhere = new Map<string, NodeId>();
+    for (const { knownAddress } of peers) {
+      if (knownAddress === null || knownAddress === own || addresses.has(knownAddress)) continue;
+      elsewhere.set(knownAddress, id);
+    }
+    const all = [...peers, ...(await this.askEach(elsewhere, timeoutMs))];
+    const twin = all.find((peer) => peer.id === id && peer.run !== this.run);
+    if (twin === undefined) return peers.filter((peer) => peer.id !== id);
+    const text = `two nodes have the id ${id}: one runs at ${twin.address}, and this one at ${own}`;
+    throw new ConfigError('id', `${text}. Stop one of them, or give it another id`);
+  }
+
+  /** The answers. Their `address` is where this node has reached them. */
+  private async askEach(
+    addresses: ReadonlyMap<string, NodeId | null>,
+    timeoutMs: number,
+  ): Promise<readonly Peer[]> {
+    const { self } = this;
+    if (self === null) return [];
+    const answers = [...addresses].map(async ([address, id]) => {
+      const answer = await this.options.ask(address, { type: 'start', ...self }, timeoutMs);
+      if (!('type' in answer)) return [];
+      if (answer.type === 'refused' && answer.reason === 'noLeader') this.isPeerLoading = true;
+      if (answer.type !== 'started') return [];
+      if (answer.id !== self.id) this.remember(answer, answer.id === id);
+      return [{ ...answer, address }];
+    });
+    return (await Promise.all(answers)).flat();
+  }
+}
