@@ -9,7 +9,7 @@ export type Term = number;
 /** The index of an entry in the log. The first entry has index 1; 0 is before the first entry. */
 export type LogIndex = number;
 
-/** The id of a node: 1 to 64 characters, unique within its cluster, and never reused. */
+/** The id of a node: 1 to 64 characters, unique within its cluster. */
 export type NodeId = string;
 
 /** Changes with every start of a node, so that a leader notices a node that has lost entries. */

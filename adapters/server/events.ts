@@ -31,6 +31,7 @@ export const warningEvents: readonly HostEvent['type'][] = [
   'contactsUnreachable',
   'peerUnreachable',
   'waitingForNodes',
+  'copyUnconfirmed',
   'diskReplaced',
   'certificateExpires',
   'certsRefused',
@@ -66,6 +67,11 @@ export function describeEvent(event: HostEvent, folder: string): string | null {
       return event.missing.length > 0
         ? `waits for ${event.missing.join(' and ')}: a new cluster begins when all its nodes run`
         : `waits for the leader of the other nodes: ${folder} lacks data that they have`;
+    case 'copyUnconfirmed':
+      return (
+        `waits for ${event.missing.join(' and ')}: ${folder} is a copy, and may be out of date. ` +
+        'If it has all that the node wrote, delete the file "identity" in it and restart'
+      );
     case 'diskReplaced':
       return (
         `gets its data from the other nodes up to entry ${event.index}, because ${folder} ` +

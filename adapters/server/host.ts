@@ -54,8 +54,9 @@ export class HostedNode {
   private initialVoters: readonly NodeId[] | undefined;
   private server: Server | null = null;
   private closePort: (() => Promise<void>) | null = null;
-  /** Why the node does not take part yet. Null: it does. */
+  /** Why the node does not take part yet, or lacks data. Null: neither. */
   private startupNotice: string | null = 'is starting';
+  private isRefilling = false;
   private startIndex: LogIndex = 0;
   private snapshots: SnapshotStore<SnapshotFile> | null = null;
 
@@ -114,8 +115,9 @@ export class HostedNode {
       applied$: tracker.applied$,
       ask: (each, request, timeoutMs) => others.ask(each, request, timeoutMs),
       onEvent: (event) => {
-        if (event.type === 'waitingForNodes')
-          this.startupNotice = describeEvent(event, 'its folder');
+        this.isRefilling = event.type === 'diskReplaced';
+        this.startupNotice =
+          event.type === 'diskCaughtUp' ? null : describeEvent(event, 'its folder');
         onEvent?.(event);
       },
     });
@@ -136,9 +138,12 @@ export class HostedNode {
     const refusal = this.security.refuse(who, request, isForwarded);
     if (refusal !== null) return Promise.resolve(refusal);
     if (request.type === 'start') return Promise.resolve(this.diskCheck.exchange.answer(request));
-    // That node has marked its disk as lost, so its earlier acknowledgements no longer apply.
-    if (request.type === 'barrier') this.diskCheck.exchange.disks.peerLogs.delete(request.id);
-    return this.node.answer(request, isForwarded, who);
+    const answer = this.node.answer(request, isForwarded, who);
+    if (request.type === 'barrier') {
+      const { disks } = this.diskCheck.exchange;
+      void answer.then(({ type }) => type === 'barrier' && disks.onBarrier(request.id));
+    }
+    return answer;
   }
 
   /** Resolves when the node and its server have ended. Rejects with the error that ended them. */
@@ -169,8 +174,8 @@ export class HostedNode {
     this.others.cluster = cluster;
     const store = await this.diskCheck.open();
     if (store === null) return null;
-    this.startupNotice = null;
     const { recovered } = store;
+    if (!this.isRefilling) this.startupNotice = null;
     // Release the recovered entries after the first apply: the core has them by then.
     const applied$ = this.node.tracker.applied$.pipe(take(1));
     applied$.subscribe(() => Object.assign(recovered, { entries: null }));

@@ -33,6 +33,11 @@ const isReady = async (address = ''): Promise<boolean> =>
     () => false,
   );
 
+/** Leaves out the lock: a socket can't be copied. */
+function copyFiles(from: string, to: string): void {
+  cpSync(from, to, { recursive: true, filter: (path) => !path.includes('lock-') });
+}
+
 /** Three processes, each with its command line. */
 class Three {
   readonly folder = temporaryFolder();
@@ -172,9 +177,7 @@ describe('an empty disk', () => {
 it('an older copy of a disk is recognized, and a second node with the same id ends', async () => {
   const three = await Three.start();
   await three.kill(1);
-  // The lock is a socket, which can't be copied.
-  const filter = (path: string): boolean => !path.includes('lock-');
-  cpSync(three.disk(1), join(three.folder, 'copy'), { recursive: true, filter });
+  copyFiles(three.disk(1), join(three.folder, 'copy'));
   three.start(1);
   await three.ready(1);
   const [elsewhere = ''] = await freeAddresses(1);
@@ -186,8 +189,28 @@ it('an older copy of a disk is recognized, and a second node with the same id en
 
   await three.kill(1);
   three.lose(1);
-  cpSync(join(three.folder, 'copy'), three.disk(1), { recursive: true });
+  copyFiles(join(three.folder, 'copy'), three.disk(1));
   three.start(1);
   await three.runs[1]?.waitForOutput(/n2 gets its data .*n2 is out of date/);
   await three.runs[1]?.waitForOutput(/n2 has all data up to entry \d+/);
+});
+
+it('restored files do not vote while the node that knows a newer state is down (G11)', async () => {
+  const three = await Three.start();
+  const leader = await three.leader();
+  const [restored, behind] = [(leader + 1) % 3, (leader + 2) % 3];
+  await three.kill(behind);
+  three.runs[restored]?.kill('SIGSTOP');
+  copyFiles(three.disk(restored), join(three.folder, 'copy'));
+  three.runs[restored]?.kill('SIGCONT');
+  await until('a write', async () => (await three.put(leader, 'order')) === 204);
+  await three.kill(leader, restored);
+  three.lose(restored);
+  copyFiles(join(three.folder, 'copy'), three.disk(restored));
+  three.start(behind);
+  await three.start(restored).waitForOutput(/waits for n\d.* is a copy/);
+  expect(await isReady(three.addresses[behind])).toBe(false);
+  three.start(leader);
+  await three.ready(0, 1, 2);
+  expect((await fetch(`http://${three.addresses[restored]}/kv/order`)).status).toBe(200);
 });

@@ -91,7 +91,11 @@ async function moveAll(cluster: Cluster): Promise<void> {
   if (random.chance(0.5)) members.forEach(giveNewAddress);
   const addresses = shuffled(cluster).map(({ address }) => address);
   const nodes = Object.fromEntries(members.map(({ id }, at) => [id, addresses[at] ?? '']));
-  for (const member of members) member.nodes = nodes;
+  for (const member of members) {
+    member.nodes = nodes;
+    // The files are copied to new machines.
+    member.folder.inode += 1;
+  }
   await restart(cluster, ...members);
 }
 
@@ -99,15 +103,16 @@ async function moveAll(cluster: Cluster): Promise<void> {
  * Two nodes commit entries. One loses them with its disk, and then reaches only the third node: if
  * these two elect a leader, the entries are lost (G11).
  */
-async function replaceDisk(cluster: Cluster, by: 'empty' | 'old'): Promise<void> {
+async function replaceDisk(cluster: Cluster, by: 'empty' | 'old' | 'copied'): Promise<void> {
   const [member, complete, behind] = shuffled(cluster);
-  const folder = by === 'old' ? member.folder.copy() : new Folder();
+  const folder = by === 'empty' ? new Folder() : member.folder.copy();
+  if (by === 'copied') folder.inode += 1;
   // The third node can only recognize a copy from before the last start.
   if (by === 'old') await restart(cluster, member);
   cluster.sockets.isolated = behind.id;
   await cluster.applied(10, [member, complete]);
   cluster.end(member, 'kill');
-  cluster.note(`${member.id} gets an ${by} disk, and reaches only ${behind.id}`);
+  cluster.note(`${member.id} gets its ${by} disk, and reaches only ${behind.id}`);
   member.folder = folder;
   cluster.sockets.isolated = complete.id;
   for (let starts = 0; starts < 2; starts += 1) {
@@ -238,6 +243,7 @@ export const changes = {
   'a move of all nodes': moveAll,
   'an empty disk': (cluster) => replaceDisk(cluster, 'empty'),
   'an old disk': (cluster) => replaceDisk(cluster, 'old'),
+  'an old copy of the files': (cluster) => replaceDisk(cluster, 'copied'),
   'a disk that was rolled back': rollBackDisk,
   'a leader that was rolled back': rollBackLeader,
   'a kill of the leader': (cluster) => replaceLeader(cluster, 'kill'),

@@ -32,7 +32,11 @@ export const systemError = (code: string): Error => Object.assign(new Error(code
 export class Folder {
   private durable: ReadonlyMap<string, File>;
 
-  constructor(public files = new Map<string, File>()) {
+  /** `inode`: of all its files. */
+  constructor(
+    public files = new Map<string, File>(),
+    public inode = 1,
+  ) {
     this.durable = new Map(files);
   }
 
@@ -52,8 +56,12 @@ export class Folder {
     for (const file of this.files.values()) file.bytes = file.durable;
   }
 
+  /** A snapshot of the file system. */
   copy(): Folder {
-    return new Folder(new Map([...this.files].map(([name, file]) => [name, { ...file }])));
+    return new Folder(
+      new Map([...this.files].map(([name, file]) => [name, { ...file }])),
+      this.inode,
+    );
   }
 }
 
@@ -70,6 +78,7 @@ export class Files {
     system.replace(fs.promises, {
       mkdir: (path: string) => this.call('other', path, () => undefined),
       readdir: (path: string) => this.call('other', path, ({ files }) => [...files.keys()]),
+      stat: (path: string) => this.call('other', path, ({ inode }) => ({ ino: inode })),
       readFile: (path: string) => this.call('read', path, (folder, name) => folder.get(name).bytes),
       rm: (path: string) => this.call('remove', path, ({ files }, name) => files.delete(name)),
       rename: (path: string, to: string) =>
@@ -97,7 +106,7 @@ export class Files {
     const file = folder.get(basename(path));
     const resize = (size: number) => (file.bytes = Buffer.concat([file.bytes], size));
     const sync = () => call('sync', () => (file.durable = file.bytes));
-    if (has(constants.O_TRUNC)) resize(0);
+    if (has(constants.O_TRUNC) || flags === 'w') resize(0);
     return {
       ...{ close, sync, datasync: sync },
       stat: () => call('other', () => ({ size: file.bytes.length })),

@@ -23,6 +23,7 @@ class Disk {
   lost: LogPosition | null = null;
   /** Of the last log entry. */
   index = 0;
+  isCopy = false;
   readonly peerLogs = new Map();
 
   copy(): Disk {
@@ -46,6 +47,8 @@ class Disk {
       peerLogs,
       isOutdated,
       setLostPosition,
+      isCopy: async () => this.isCopy,
+      saveIdentity: async () => void (this.isCopy = false),
       close: async () => undefined,
     } as never;
   }
@@ -120,6 +123,7 @@ class TestNode {
   readonly stop$ = new Subject<void>();
   /** How often it has asked for the addresses of new members. */
   searches = 0;
+  openings = 0;
   state: 'waits' | 'recovers' | 'complete' | 'stopped' | Error = 'waits';
 
   constructor(
@@ -135,7 +139,7 @@ class TestNode {
     );
     this.check = new DiskCheck({
       ...{ initialVoters: () => ids, applied$: this.applied$, stop$: this.stop$ },
-      openStore: async () => disk.open(),
+      openStore: async () => (++this.openings > 5 ? expect.fail('an endless loop') : disk.open()),
       others: () => others,
       addressOf,
       findNodes: async () => void (this.searches += 1),
@@ -325,6 +329,45 @@ it('a leader that lacks a committed entry starts with one other node, but needs 
   const c = cluster.start('c');
   await pass(0);
   expect([c.state, c.disk.lost]).toEqual(['recovers', { term: 1, index: 5 }]);
+});
+
+describe('a node whose files were copied', () => {
+  beforeEach(async () => {
+    await cluster.begin();
+    cluster.disk('c').isCopy = true;
+  });
+
+  it('waits until all voters have answered, and only once (G11)', async () => {
+    cluster.nodes.delete('b:1');
+    const c = cluster.start('c');
+    await pass(60_000);
+    expect([c.state, c.events]).toEqual(['waits', [{ type: 'copyUnconfirmed', missing: ['b'] }]]);
+    cluster.start('b');
+    await pass(1000);
+    expect([c.state, c.disk.isCopy]).toEqual(['complete', false]);
+  });
+
+  it('asks the leader if another node has more entries', async () => {
+    cluster.disk('a').index += 1;
+    const c = cluster.start('c');
+    await pass(1000);
+    expect(c.state).toBe('recovers');
+  });
+
+  it('takes part without a leader if the others are copies, too', async () => {
+    cluster.disk('a').index += 1;
+    const nodes = ids.map((id) =>
+      cluster.start(id, {}, Object.assign(cluster.disk(id), { isCopy: true })),
+    );
+    await pass(12_000);
+    expect(nodes.map(({ state }) => state)).not.toContain('waits');
+  });
+
+  it('does not wait for a voter if the others have a leader', async () => {
+    const c = cluster.start('c', { others: () => new Map([['a:1', 'a']]) });
+    await pass(1000);
+    expect(c.state).toBe('recovers');
+  });
 });
 
 it('a node waits for one that still reads its disk, but at most ten seconds', async () => {

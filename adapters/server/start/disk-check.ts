@@ -14,7 +14,8 @@
  *    win, because a majority of the other nodes has it.
  * 3. The disk has data, and no node that answers knows it as an older copy: see `KnownDisks`. If it
  *    lacks an entry that it has committed as the leader, it votes only for nodes that have that.
- *    It does not wait for nodes that are down, because any majority must be able to start.
+ *    It does not wait for nodes that are down, because any majority must be able to start. But if
+ *    its files were copied, it needs the answers of all voters, and prefers rule 2 if one is ahead.
  */
 import type { Observable } from 'rxjs';
 import {
@@ -30,6 +31,7 @@ import {
   takeUntil,
   timer,
 } from 'rxjs';
+import { uniqueNodes } from '../../../lib/cluster-config.js';
 import { lastIndex } from '../../../lib/entries.js';
 import type { LogIndex, LogPosition, NodeId, Term } from '../../../lib/position.js';
 import { origin } from '../../../lib/position.js';
@@ -58,6 +60,8 @@ export type DiskEvent =
    * or, if there are none, for the leader of the others.
    */
   | { readonly type: 'waitingForNodes'; readonly missing: readonly NodeId[] }
+  /** The folder is a copy. The node waits for these voters, which may know a newer state of it. */
+  | { readonly type: 'copyUnconfirmed'; readonly missing: readonly NodeId[] }
   /** The disk was empty, or an older copy. The node gets all entries up to this one again. */
   | { readonly type: 'diskReplaced'; readonly wasEmpty: boolean; readonly index: LogIndex }
   /** The node has all entries up to this one. */
@@ -68,6 +72,9 @@ type Decision = 'takePart' | LogPosition;
 
 /** The longest wait for a node that still reads its disk, which may hang. */
 const loadingTimeoutMs = 10_000;
+
+/** How long a copy waits for a leader while all voters answer: they may be copies, too. */
+const copyTimeoutMs = 10_000;
 
 const barrierTimeoutMs = 2000;
 
@@ -84,7 +91,7 @@ export class DiskCheck {
   readonly exchange: StartExchange;
   /** Rule 2 applies, whatever the others know about the disk. */
   private hasBarrier = false;
-  private hasReported = false;
+  private reported: DiskEvent['type'] | null = null;
 
   constructor(private readonly options: DiskCheckOptions) {
     this.exchange = new StartExchange(options);
@@ -97,15 +104,17 @@ export class DiskCheck {
   async open(): Promise<Store | null> {
     for (;;) {
       const store = await this.options.openStore();
-      let decision: Decision | null = null;
+      let takesPart = false;
       try {
-        decision = await this.decide(store);
-        if (decision !== null && decision !== 'takePart') await store.setLostPosition(decision);
+        const decision = await this.decide(store);
+        if (decision === null) return null;
+        if (decision === 'takePart') await store.saveIdentity();
+        else await store.setLostPosition(decision);
+        takesPart = decision === 'takePart';
       } finally {
-        if (decision !== 'takePart') await store.close();
+        if (!takesPart) await store.close();
       }
-      if (decision === null) return null;
-      if (decision !== 'takePart') continue;
+      if (!takesPart) continue;
       this.watchProgress(store);
       return store;
     }
@@ -117,21 +126,30 @@ export class DiskCheck {
     const index = Math.max(entries === null ? 0 : lastIndex(entries), lostPosition.index);
     this.exchange.stored = { term, generation, lastIndex: index };
     this.exchange.disks.peerLogs = store.peerLogs;
+    const mustAnswer = !this.hasBarrier && (await store.isCopy()) ? this.otherVoters(store) : [];
     const begin = performance.now();
+    let allAnswerSince = begin;
     let isLost = term === 0 || store.isOutdated;
     const askAll = async (): Promise<Decision | null> => {
       const { ownDisk, lostDisk } = answerTimeoutMs;
+      const mayBeLost = isLost || mustAnswer.length > 0;
       const [peers] = await Promise.all([
-        this.exchange.askOthers(isLost ? lostDisk : ownDisk),
+        this.exchange.askOthers(mayBeLost ? lostDisk : ownDisk),
         // Members may have changed: this node refuses the messages of those that it does not know.
-        isLost ? this.options.findNodes() : null,
+        mayBeLost ? this.options.findNodes() : null,
       ]);
       if (!isLost && !this.hasBarrier && peers.some(({ isOutdated }) => isOutdated)) {
         isLost = true;
         // After a restart, its generation would look like a new one.
         await store.setLostPosition(origin);
       }
-      if (!isLost) {
+      const silent = mustAnswer.filter((voter) => !peers.some(({ id }) => id === voter));
+      if (silent.length > 0) allAnswerSince = performance.now();
+      const isBehind = peers.some((peer) => peer.term > term || peer.lastIndex > index);
+      // The others may have lost the newest acknowledgements of this node in a crash.
+      const prefersBarrier =
+        mustAnswer.length > 0 && isBehind && performance.now() - allAnswerSince < copyTimeoutMs;
+      if (!isLost && silent.length === 0 && !prefersBarrier) {
         const mustWait =
           this.exchange.isPeerLoading && performance.now() - begin < loadingTimeoutMs;
         return mustWait ? null : (this.missingCommit(peers) ?? 'takePart');
@@ -141,7 +159,9 @@ export class DiskCheck {
       if (unusedTerm !== null) return { term: unusedTerm, index: 0 };
       const barrier = await this.barrier(peers);
       this.hasBarrier = barrier !== null;
-      if (barrier === null && performance.now() - begin > reportAfterMs) this.reportWaiting(peers);
+      if (barrier === null && performance.now() - begin > reportAfterMs) {
+        this.reportWaiting(peers, isLost ? [] : silent);
+      }
       return barrier;
     };
     const { minimum, maximum } = retryDelayMs;
@@ -173,6 +193,13 @@ export class DiskCheck {
       // If that fails, the next start tries it again.
       setLostPosition(null).catch(() => undefined);
     });
+  }
+
+  private otherVoters({ recovered: { entries, snapshot } }: Store): readonly NodeId[] {
+    const { id, initialVoters } = this.options;
+    const config = entries?.configs.at(-1)?.config ?? snapshot?.config;
+    const voters = config ? uniqueNodes({ ...config, nonVoters: [] }) : initialVoters();
+    return voters.filter((voter) => voter !== id);
   }
 
   /** Each leader must have a committed entry anyway (§5.4), so this prevents no election. */
@@ -228,11 +255,15 @@ export class DiskCheck {
     return barrier;
   }
 
-  private reportWaiting(peers: readonly Peer[]): void {
-    if (this.hasReported) return;
-    this.hasReported = true;
+  /** `silent`: the voters that a copy waits for. */
+  private reportWaiting(peers: readonly Peer[], silent: readonly NodeId[]): void {
     const isNew = this.exchange.stored?.term === 0 && peers.every(({ term }) => term === 0);
-    this.options.onEvent({ type: 'waitingForNodes', missing: isNew ? this.missing : [] });
+    const event: DiskEvent =
+      silent.length > 0
+        ? { type: 'copyUnconfirmed', missing: silent }
+        : { type: 'waitingForNodes', missing: isNew ? this.missing : [] };
+    if (event.type !== this.reported) this.options.onEvent(event);
+    this.reported = event.type;
   }
 }
 

@@ -40,6 +40,11 @@ export class KnownDisks {
     this.advance(leader, { term, index, wasLeader: true });
   }
 
+  /** A majority without the node has all committed entries, so its earlier log is not needed. */
+  onBarrier(id: NodeId): void {
+    this.peerLogs.delete(id);
+  }
+
   isOutdated(node: NodeStart): boolean {
     const { id, run, generation } = node;
     const start = this.starts.get(id);

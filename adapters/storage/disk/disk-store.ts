@@ -6,7 +6,7 @@ import { rm } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { validateNodeId } from '../../../lib/cluster-config.js';
 import { ConfigError, recoveredOf } from '../../../lib/config.js';
-import type { LogIndex, LogPosition, NodeId } from '../../../lib/position.js';
+import type { LogPosition, NodeId } from '../../../lib/position.js';
 import { origin, samePosition } from '../../../lib/position.js';
 import type { Codec } from '../../codec/values.js';
 import { storeOf } from '../group-commit.js';
@@ -26,6 +26,7 @@ import {
   syncFolder,
   writeLostPosition,
 } from './folder.js';
+import { isCopy, saveIdentity } from './identity.js';
 import type { SnapshotFile } from './log-blocks.js';
 import { recoverLog } from './log-recovery.js';
 import { SnapshotFiles } from './snapshot-files.js';
@@ -63,6 +64,10 @@ export interface DiskStore<C> extends Store<C, SnapshotFile> {
    * with a StoreError.
    */
   readonly setLostPosition: (position: LogPosition | null) => Promise<void>;
+  /** Whether the files were copied since the last `saveIdentity`. Rejects with a StoreError. */
+  readonly isCopy: () => Promise<boolean>;
+  /** Makes this folder the original. Rejects with a StoreError. */
+  readonly saveIdentity: () => Promise<void>;
 }
 
 /**
@@ -158,11 +163,15 @@ async function openStore<C>(
       await release();
     },
   });
-  const noteCommitted = (index: LogIndex): void => acknowledged.note({ commitIndex: index });
-  const setLostPosition = (position: LogPosition | null): Promise<void> =>
-    writeLostPosition(folder, position).catch((error: unknown) => {
-      throw storeErrorOf(folder, error);
-    });
-  const isOutdated = lostPosition !== null && samePosition(lostPosition, origin);
-  return { ...store, snapshots, peerLogs, noteCommitted, isOutdated, setLostPosition };
+  const fail = (error: unknown): never => {
+    throw storeErrorOf(folder, error);
+  };
+  return {
+    ...{ ...store, snapshots, peerLogs },
+    noteCommitted: (index) => acknowledged.note({ commitIndex: index }),
+    isOutdated: lostPosition !== null && samePosition(lostPosition, origin),
+    setLostPosition: (position) => writeLostPosition(folder, position).catch(fail),
+    isCopy: () => isCopy(folder).catch(fail),
+    saveIdentity: () => saveIdentity(folder).catch(fail),
+  };
 }

@@ -195,6 +195,14 @@ export const disks: readonly Mutant[] = [
     scenario: 'an old disk',
   },
   {
+    name: 'copied files vote while the nodes that know them are down',
+    failure: 'G11',
+    file: 'adapters/server/start/disk-check.ts',
+    before: '!isLost && silent.length === 0 && !prefersBarrier',
+    after: '!isLost',
+    scenario: 'an old copy of the files',
+  },
+  {
     name: 'a leader does not note what followers acknowledge',
     failure: 'G11',
     file: 'adapters/server/host.ts',
