@@ -100,8 +100,8 @@ export class StateDiffers extends Error {
   constructor(readonly index: number) {
     super(
       `the other nodes have another state at log entry ${index}: the reducer is not ` +
-        'deterministic, or this node ran another program. Start it again on an empty folder: it ' +
-        'gets their state',
+        'deterministic, or this node ran another program. To get their state, run ' +
+        '"rxraft resync --data FOLDER", and start it again',
     );
   }
 }

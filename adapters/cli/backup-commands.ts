@@ -1,4 +1,4 @@
-/** The commands for the loss of all nodes, or of a majority. */
+/** The commands for the loss of data: on one node, on a majority, or on all. */
 import { randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { readdir } from 'node:fs/promises';
@@ -14,7 +14,7 @@ import { maxNameLength } from '../network/network.js';
 import type { BackupHead } from '../server/backup.js';
 import { BackupError, receiveBackup, verifyBackup, withBackup } from '../server/backup.js';
 import type { StoppedNode } from '../server/new-cluster.js';
-import { withStoppedNode, writeNewCluster } from '../server/new-cluster.js';
+import { setDataAside, withStoppedNode, writeNewCluster } from '../server/new-cluster.js';
 import { stripControlChars, table } from '../server/text.js';
 import type { ClientFlags } from './client-commands.js';
 import { client, tlsOf } from './client-commands.js';
@@ -41,6 +41,17 @@ export function addBackupCommands(program: Command): void {
       const { head, bytes } = await verifyBackup(path);
       const size = `${(bytes / 1e6).toFixed(1)} MB`;
       process.stdout.write(`${path}: complete, ${size}, ${describe(head)}\n`);
+    });
+  program
+    .command('resync')
+    .description('Make a stopped node get all data from the others again.')
+    .requiredOption('--data <folder>', 'folder of the node; its files are kept in a subfolder')
+    .action(async ({ data }: { readonly data: string }) => {
+      const copy = await setDataAside(resolve(data));
+      process.stdout.write(
+        'Start the node again: it gets the data from the leader of the other nodes.\n' +
+          `When it has all data, delete its old files in\n${copy}\n`,
+      );
     });
   newCluster(program, 'restore', 'Make a new cluster of one node from a backup.')
     .argument('<file>')

@@ -214,3 +214,18 @@ it('restored files do not vote while the node that knows a newer state is down (
   await three.ready(0, 1, 2);
   expect((await fetch(`http://${three.addresses[restored]}/kv/order`)).status).toBe(200);
 });
+
+it('after rxraft resync, a node with a damaged log gets the data of the others', async () => {
+  const three = await Three.start();
+  await until('a write', async () => (await three.put(1, 'order')) === 204);
+  const resync = () => new Run(['resync', '--data', three.disk(1)]).ended;
+  expect((await resync()).stderr).toContain('another process');
+  await three.kill(1);
+  writeFileSync(join(three.disk(1), 'log-0000000001'), 'damaged');
+  expect((await three.start(1).ended).stderr).toContain(`rxraft resync --data ${three.disk(1)}`);
+  const kept = (await resync()).stdout.trim().split('\n').at(-1) ?? '';
+  expect(readFileSync(join(kept, 'log-0000000001'), 'utf8')).toBe('damaged');
+  three.start(1);
+  await three.waitUntilFull(1);
+  expect((await fetch(`http://${three.addresses[1]}/kv/order?stale`)).status).toBe(200);
+});

@@ -39,7 +39,7 @@ it('a node with another state than the majority ends, and says where', async () 
   await settled(cluster.node('a').dispatch(5));
   const ended = settled(lastValueFrom(cluster.node('b').status$));
   await pass();
-  const text = expect.stringMatching(/another state at log entry \d+: .* empty folder/) as string;
+  const text = expect.stringMatching(/another state at log entry \d+: .*rxraft resync/) as string;
   expect(await ended).toMatchObject({ name: 'StateDiffers', message: text });
   expect(await settled(cluster.node('a').dispatch(5))).toBe(10);
   expect(warnings).toEqual([]);

@@ -195,6 +195,13 @@ describe('a node with an empty disk', () => {
     expect(a.state).toBe('complete');
   });
 
+  it('begins no new cluster after rxraft resync', async () => {
+    cluster.disk('a').lost = { term: 0, index: 0 };
+    const a = cluster.start('a', { initialVoters: () => ['a'], others: () => new Map() });
+    await pass(1000);
+    expect(a.state).toBe('waits');
+  });
+
   it('waits for a leader if another node has voted, and recovers (G11)', async () => {
     await cluster.begin();
     for (const lost of ['b:1', 'c:1']) cluster.nodes.delete(lost);

@@ -154,8 +154,9 @@ export class DiskCheck {
           this.exchange.isPeerLoading && performance.now() - begin < loadingTimeoutMs;
         return mustWait ? null : (this.missingCommit(peers) ?? 'takePart');
       }
-      if (term === 0 && this.isNewCluster(peers)) return 'takePart';
-      const unusedTerm = term === 0 ? this.unusedTerm(peers) : null;
+      const mayBeNew = term === 0 && !store.isOutdated;
+      if (mayBeNew && this.isNewCluster(peers)) return 'takePart';
+      const unusedTerm = mayBeNew ? this.unusedTerm(peers) : null;
       if (unusedTerm !== null) return { term: unusedTerm, index: 0 };
       const barrier = await this.barrier(peers);
       this.hasBarrier = barrier !== null;
@@ -267,13 +268,13 @@ export class DiskCheck {
   }
 }
 
-/** Adds to the error of a damaged folder that the node can start again on an empty one. */
+/** Adds to the error of a damaged folder that the node can get its data from the others. */
 export function withHint(error: unknown, folder: string): unknown {
   if (!(error instanceof StoreError)) return error;
   const { reason, location } = error;
   if (reason !== 'damaged' && reason !== 'missing' && reason !== 'gap') return error;
   const text =
-    `data is damaged or missing. If other nodes have it, move ${folder} away and start this node ` +
-    'again: it gets the data from them. Otherwise restore a backup';
+    `data is damaged or missing. If other nodes have it, run "rxraft resync --data ${folder}", ` +
+    'and start this node again. Otherwise restore a backup';
   return new StoreError(reason, location, text, { cause: error });
 }
