@@ -33,7 +33,7 @@ const retryDelayMs = 500;
 /**
  * Runs `work` while this node is the leader. It starts when the state has everything that earlier
  * leaders have acknowledged. When the leadership ends, an Observable is unsubscribed, and the
- * `signal` of an async function is aborted.
+ * `signal` of an async function is aborted. A node of priority 0 never runs it.
  *
  * A leader that is cut off learns of its successor only after some heartbeats, and works on until
  * then. Pass the term to other systems, and refuse a lower term there than one seen before.
@@ -50,7 +50,7 @@ export function whileLeader<T>(
   const lead = (term: Term): Observable<T> =>
     caughtUp(node).pipe(switchMap(() => cancellable((signal) => work({ term, signal }))));
   return node.status$.pipe(
-    map(({ role, term }) => (role === 'leader' ? term : null)),
+    map(({ role, term, priority }) => (role === 'leader' && priority !== 0 ? term : null)),
     distinctUntilChanged(),
     switchMap((term) => (term === null ? EMPTY : lead(term))),
   );

@@ -141,7 +141,7 @@ export function replicaOn<State, Command, Result, S>(
     },
     role$: part(status$, ({ role }) => role),
     leader$: part(status$, ({ leaderId }) => leaderId),
-    isLeader$: part(status$, ({ role }) => role === 'leader'),
+    isLeader$: part(status$, ({ role, priority }) => role === 'leader' && priority !== 0),
     status$: status$.asObservable(),
     select: (selector, isEqual) => part(state$, selector, isEqual),
     dispatch,

@@ -10,6 +10,8 @@ import type { LogIndex, NodeId, Term } from '../../lib/position.js';
 export interface ReplicaStatus {
   readonly id: NodeId;
   readonly role: Role;
+  /** The option of the same name. */
+  readonly priority: number;
   readonly term: Term;
   /** The leader of that term, if it is known. */
   readonly leaderId: NodeId | null;
@@ -52,9 +54,12 @@ export class StatusTracker {
   /** The commit index that the leader sent last: this node may still lack entries up to it. */
   leaderCommitIndex: LogIndex = 0;
 
-  constructor(private readonly id: NodeId) {
+  constructor(
+    private readonly id: NodeId,
+    priority = 1,
+  ) {
     this.current = {
-      ...{ id, role: 'follower', term: 0, leaderId: null },
+      ...{ id, priority, role: 'follower', term: 0, leaderId: null },
       ...{ commitIndex: 0, appliedIndex: 0, version: 1, config: noCluster, isRemoved: false },
       snapshotFault: null,
     };

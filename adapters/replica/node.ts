@@ -90,11 +90,10 @@ export class ReplicaNode<S = Bytes> {
     if (!(timeoutMs >= 0 && timeoutMs <= maxDelayMs)) {
       throw new ConfigError('timeoutMs', `${timeoutMs} is not from 0 to ${maxDelayMs}`);
     }
-    priorityOf({ priority: options.priority ?? 1 });
     this.timeoutMs = timeoutMs;
     const { scheduler = turnScheduler } = options;
     this.scheduler = scheduler ?? asyncScheduler;
-    this.tracker = new StatusTracker(id);
+    this.tracker = new StatusTracker(id, priorityOf({ priority: options.priority ?? 1 }));
     this.replicated = new ReplicatedState(application, this.recent, (at) => this.checks.begin(at));
     this.saved = new SavedState(this.replicated, (fault) => {
       if (this.isOver) return;

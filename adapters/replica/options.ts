@@ -157,8 +157,11 @@ export interface ReducerOptions<State, Command, Result> extends VersionedReducer
   /** The recording also has each command of up to 4 KiB, which may be secret. Default false. */
   readonly recordValues?: boolean;
   /**
-   * A leader hands over to a voter of a higher priority (thesis §3.10). A node of priority 0 leads
-   * only while no other node can. An integer from 0. Default 1.
+   * A leader hands over to a voter of a higher priority (thesis §3.10). An integer from 0.
+   * Default 1.
+   *
+   * With 0, `isLeader$` stays false, and `whileLeader` and the recipes built on it never run here.
+   * The node takes the role of the leader only if no other can, to pass on its entries.
    */
   readonly priority?: number;
 }

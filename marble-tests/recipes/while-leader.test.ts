@@ -42,6 +42,28 @@ describe('whileLeader', () => {
     }),
   );
 
+  it(
+    'never runs on a node of priority 0, even if that has to lead',
+    marbles((m) => {
+      const { node } = new ReplicaCluster({
+        reducer: add,
+        initialState: 0,
+        priority: 0,
+        ...timing,
+      });
+      const roles: string[] = [];
+      node('a').role$.subscribe((role) => roles.push(role));
+      m.expect(
+        whileLeader(node('a'), () => of('w')),
+        '^ 60ms !',
+      ).toBeObservable('');
+      m.expect(node('a').isLeader$, '^ 60ms !').toBeObservable('f', { f: false });
+      m.expect(m.cold('50ms x').pipe(map(() => roles.at(-1)))).toBeObservable('50ms l', {
+        l: 'leader',
+      });
+    }),
+  );
+
   it('aborts the signal of an async function when the leadership ends, not when it is done', () => {
     const aborted: boolean[] = [];
     marbles((m) => {
