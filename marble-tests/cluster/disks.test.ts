@@ -223,7 +223,11 @@ it('after rxraft resync, a node with a damaged log gets the data of the others',
   await three.kill(1);
   writeFileSync(join(three.disk(1), 'log-0000000001'), 'damaged');
   expect((await three.start(1).ended).stderr).toContain(`rxraft resync --data ${three.disk(1)}`);
-  const kept = (await resync()).stdout.trim().split('\n').at(-1) ?? '';
+  const kept =
+    String((await resync()).stdout)
+      .trim()
+      .split('\n')
+      .at(-1) ?? '';
   expect(readFileSync(join(kept, 'log-0000000001'), 'utf8')).toBe('damaged');
   three.start(1);
   await three.waitUntilFull(1);
