@@ -22,8 +22,12 @@ export async function rerun(incident: string): Promise<Run> {
 }
 
 /** How much time before and after the shown moment a link or a test includes. */
-const beforeMs = 10_000;
-const afterMs = 1000;
+const spanMs = { before: 10_000, beforeIfBusy: 2000, after: 1000 };
+
+/** A run with more messages is that of a busy cluster. */
+const busyMessages = 10_000;
+
+export const isBusy = (run: Run): boolean => run.messages.length > busyMessages;
 
 interface Moment {
   readonly run: Run;
@@ -33,8 +37,9 @@ interface Moment {
 
 /** The incident around a moment of a recorded run. */
 export async function incidentAround({ run, at, recordings }: Moment): Promise<string> {
+  const beforeMs = isBusy(run) ? spanMs.beforeIfBusy : spanMs.before;
   const begin = (run.recordedAt ?? 0) + Math.max(0, at - beforeMs);
-  const end = (run.recordedAt ?? 0) + Math.max(at, beforeMs) + afterMs;
+  const end = (run.recordedAt ?? 0) + Math.max(at, beforeMs) + spanMs.after;
   const part = await incidentOf(recordings, begin, end);
   const isViolated = run.events.some((event) => event.mark === 'violation' && event.at <= at);
   // The cause of a violation can be older. Without it the test would pass despite the bug.

@@ -270,7 +270,7 @@ function* linesOf(text: string): Generator<Line> {
     let parsed: Partial<RecordedState & { node: NodeId; turns: readonly RecordedTurn[] }>;
     try {
       const json = each.startsWith('{"packed":') ? unpackJson(JSON.parse(each) as Packed) : each;
-      parsed = Object(JSON.parse(json, withGaps)) as typeof parsed;
+      parsed = Object(JSON.parse(json, hasGaps.test(json) ? withGaps : undefined)) as typeof parsed;
     } catch {
       continue;
     }
@@ -287,6 +287,9 @@ function* linesOf(text: string): Generator<Line> {
     }
   }
 }
+
+/** `withGaps` makes parsing several times slower, and few lines need it. */
+const hasGaps = /"commands":\[[\d,]*null/;
 
 /** Entries without a command are null in JSON. */
 function withGaps(key: string, value: unknown): unknown {

@@ -108,11 +108,3 @@ export function unpackJson({ packed, templates, constants }: Packed): string {
 export function unpackedLength(line: string): number {
   return line.length + (line.startsWith('{"packed":') ? 6 * line.indexOf('",') : 0);
 }
-
-/** The last lines of a text that have at most this length when they are unpacked. */
-export function lastLines(text: string, maxLength: number): string {
-  let left = maxLength;
-  const newestFirst = text.split('\n').reverse();
-  const kept = newestFirst.filter((line) => (left -= unpackedLength(line)) >= 0);
-  return kept.reverse().join('\n');
-}

@@ -2,7 +2,7 @@
 import type { Browser, BrowserContextOptions, Locator, Page } from 'playwright';
 import { chromium as driver } from 'playwright';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
-import { rerun } from '../../adapters/lab/incident.js';
+import { rerun, unpack } from '../../adapters/lab/incident.js';
 import { cleanUp, Run, temporaryFolder } from '../cluster/cluster.js';
 import { TracedCluster } from '../trace/traced-cluster.js';
 import { chromium } from './chromium.js';
@@ -189,6 +189,8 @@ describe('the files of a real cluster', () => {
     const lose = votes.getByRole('button', { name: 'Lose it' }).first();
     const isGone = async (): Promise<number> => page.locator('.gone').count();
     while ((await isGone()) === 0) await lose.click();
+    const inAddress = () => unpack(new URL(page.url()).hash).catch(() => '');
+    await expect.poll(inAddress).toContain('"change":"lost"');
     await button(page, 'Undo').click();
     await expect.poll(isGone).toBe(0);
     await lose.waitFor();

@@ -6,7 +6,7 @@ import { faultKinds, simulate } from '../../adapters/testing/index.js';
 import { Recorder } from '../../adapters/trace/recorder.js';
 import { replay, traceOfRecordings } from '../../adapters/trace/replay.js';
 import type { Packed } from '../../adapters/trace/text-writer.js';
-import { lastLines, PackedJson, unpackJson } from '../../adapters/trace/text-writer.js';
+import { PackedJson, unpackJson } from '../../adapters/trace/text-writer.js';
 import { raft } from '../../lib/index.js';
 import { replayNodes } from './replay.js';
 
@@ -113,8 +113,6 @@ it('has the same turns in packed lines, with all fields of their inputs', async 
     );
   const turns = [...replay([text])].filter(({ recorded }) => recorded !== null);
   expect(text).toMatch(/^\{"packed":/m);
-  expect(lastLines(text, 7 * text.length)).toBe(text);
-  expect(lastLines(text, text.length).length).toBeLessThan(text.length);
   expect(turns.filter(({ isDifferent }) => isDifferent)).toEqual([]);
   expect(withoutValues(turns.map(({ inputs }) => inputs))).toEqual(
     withoutValues(added.mock.calls.map(([inputs]) => inputs)),

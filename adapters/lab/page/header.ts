@@ -59,6 +59,7 @@ export function headerView(model: Model, sharing: Sharing): TemplateResult {
         <button title="See what a real cluster did" @click=${() => chooseRecordings(sharing)}>
           Open recordings
         </button>
+        ${momentsView(model)}
         <button @click=${() => sharing.copyPicture()}>Copy picture</button>
         ${
           isRecorded
@@ -85,6 +86,26 @@ export function headerView(model: Model, sharing: Sharing): TemplateResult {
           </div>`
     }`;
 }
+
+/** Offers the other elections and starts that the open files have. */
+function momentsView(model: Model): TemplateResult | typeof nothing {
+  const { files } = model;
+  if (files === null || files.moments.length < 2) return nothing;
+  const choose = (event: Event): void => {
+    const list = event.target as HTMLSelectElement;
+    try {
+      model.openFiles(files, Number(list.value));
+    } catch {
+      model.tell('The recordings begin too late to show this moment.');
+    }
+  };
+  return html`<select aria-label="Election or start to show" @change=${choose}>
+    <option selected disabled>Other elections</option>
+    ${files.moments.map((at) => html`<option value=${at}>${timeOf(at)}</option>`)}
+  </select>`;
+}
+
+const timeOf = (at: number): string => new Date(at).toUTCString().slice(5).replace('GMT', 'UTC');
 
 function chooseRecordings(sharing: Sharing): void {
   const input = document.createElement('input');

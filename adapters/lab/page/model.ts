@@ -1,11 +1,12 @@
 /** The state of the page: a plan, its run, and the moment that is shown. */
 import type { Place } from '../link.js';
-import { isIncident } from '../incident.js';
+import { incidentAround, isBusy, isIncident } from '../incident.js';
 import { linkTo, placeOf } from '../link.js';
 import type { Run, SentMessage } from '../run/history.js';
 import type { Operation, Plan, Step } from '../run/plan.js';
 import { limits, withSteps } from '../run/plan.js';
 import { run } from '../run/run.js';
+import type { RecordedFiles } from '../../trace/excerpt.js';
 import { textOfMessage } from '../../trace/turn-text.js';
 import type { MessageChange } from '../../trace/replay.js';
 import { isRecording } from '../../trace/replay.js';
@@ -29,6 +30,8 @@ export class Model extends Player {
   isDragging = false;
   /** What the nodes of a real cluster have recorded. Empty for a simulated run, and for traces. */
   recordings: readonly string[] = [];
+  /** The files that `recordings` are an excerpt of. */
+  files: RecordedFiles | null = null;
   private incident = '#';
   /** A sentence for the user, such as "Copied". */
   notice = '';
@@ -63,7 +66,7 @@ export class Model extends Player {
     return this.run.plan;
   }
 
-  /** For a recorded run, the link that it was opened from, or `#`. */
+  /** `#` for a trace, and for the files of a busy cluster. */
   get link(): string {
     return this.run.recordedAt === null ? linkTo(this) : this.incident;
   }
@@ -83,15 +86,35 @@ export class Model extends Player {
     this.spanMs = Infinity;
     this.isPlaying = false;
     this.notice = '';
+    this.incident = '#';
+    if (run.recordedAt === null) this.files = null;
     this.onChange();
   }
 
-  /** Opens files of real nodes, at the first violation. Throws a RangeError. */
+  /** Shows the time around one of the moments of the files. Throws a RangeError. */
+  openFiles(files: RecordedFiles, moment?: number): void {
+    this.openRecordings(files.excerpt(moment));
+    this.files = files;
+    void this.packIncident();
+  }
+
+  private async packIncident(): Promise<void> {
+    const { run, recordings } = this;
+    // For a busy cluster this takes seconds, so it waits for "Copy link".
+    if (recordings.length === 0 || isBusy(run)) return;
+    const incident = await incidentAround(this);
+    if (this.run !== run) return;
+    this.incident = `#${incident}`;
+    this.onChange();
+  }
+
+  /** Opens recordings at the first violation, or else at the last election. Throws a RangeError. */
   openRecordings(texts: readonly string[], link = '#'): void {
     const run = recordedRun(texts);
-    const harm = run.events.find(({ mark }) => mark === 'violation')?.at ?? 0;
-    this.incident = link;
-    this.show(run, harm, 0, texts.some(isRecording) ? texts : []);
+    const marked = (mark: string) => run.events.filter((event) => event.mark === mark);
+    const { at = 0 } = marked('violation')[0] ?? marked('leader').at(-1) ?? {};
+    this.show(run, at, 0, texts.some(isRecording) ? texts : []);
+    [this.incident, this.files] = [link, null];
   }
 
   /** Opens a scene of the course, from 1. */
@@ -143,6 +166,7 @@ export class Model extends Player {
     const recordings = [...this.recordings, JSON.stringify(change)];
     this.show(recordedRun(recordings, run), at, 0, recordings);
     [this.before, this.spanMs] = [run, spanMs];
+    void this.packIncident();
   }
 
   /** Does something at the moment that is shown. */
@@ -183,6 +207,7 @@ export class Model extends Player {
   undo(): void {
     const { at, scene, before, recordings } = this;
     if (before !== null) this.show(before, at, scene, recordings.slice(0, -1));
+    void this.packIncident();
   }
 }
 

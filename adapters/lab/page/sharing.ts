@@ -1,6 +1,6 @@
 /** Takes a run away, as a link, a test or a picture, and brings one in, from recordings. */
 import { html, render } from 'lit/html.js';
-import { lastLines } from '../../trace/text-writer.js';
+import { RecordedFiles } from '../../trace/excerpt.js';
 import { testOf, testOfIncident } from '../as-test.js';
 import { incidentAround } from '../incident.js';
 import { scenes } from '../scenes.js';
@@ -21,7 +21,7 @@ export function sharing(model: Model, search: Search): Sharing {
       }
       const { href } = new URL(link, location.href);
       navigator.clipboard.writeText(href).then(
-        () => notify('The link to this run is copied.'),
+        () => notify(`The link to this run is copied.${link.length > longLink ? mayBeCut : ''}`),
         () => showText('The link to this run', href),
       );
     },
@@ -41,10 +41,11 @@ export function sharing(model: Model, search: Search): Sharing {
       );
     },
     openRecordings: (files) => {
+      notify('Reading the recordings …');
       const texts = files.map((file) => file.slice(-longestFile).text());
       Promise.all(texts)
         .then((all) => {
-          model.openRecordings(all.map((text) => lastLines(text, longestFile)));
+          model.openFiles(new RecordedFiles(all));
           search.stop();
         })
         .catch((error: unknown) => notify((error as Error).message));
@@ -52,8 +53,10 @@ export function sharing(model: Model, search: Search): Sharing {
   };
 }
 
-/** Programs for chats and mail cut longer ones. */
-const longestLink = 30_000;
+/** Browsers limit the length of an address. */
+const longestLink = 1_000_000;
+const longLink = 30_000;
+const mayBeCut = ' It is long: chats and mail may cut it.';
 
 async function testFor(model: Model): Promise<string> {
   const { run } = model;
