@@ -36,10 +36,10 @@ export const scenes: readonly Scene[] = [
       title: 'An election',
       summary: 'A majority of the nodes elects one leader.',
       text:
-        'Five nodes keep copies of a value, x, so that it survives crashes. One leads, to put ' +
-        'the writes in order. A node whose timer (the ring) runs out starts a numbered ' +
-        'election, a term. Each node votes once in a term, so only one can get a majority: 3 ' +
-        'of 5 votes.',
+        'With Raft, five computers (nodes) keep equal copies of a value, x. One leads, and puts ' +
+        'the writes in order; the others follow. When the ring around a node runs out, it ' +
+        'starts an election. Its number is called the term. Each node votes once in a term, so ' +
+        'only one can get a majority: 3 of 5 votes.',
       task: 'Press Play. Then click the leader to kill it, and see who is next.',
       at: 0,
     },
@@ -52,8 +52,8 @@ export const scenes: readonly Scene[] = [
       text:
         'The leader sends a new value to all. Waiting for all five would let one crash stop ' +
         'everything, so three disks are enough: the value is committed. Only two nodes can ' +
-        'lack it, and the next leader needs three votes. Nodes refuse a candidate that is ' +
-        'behind them.',
+        'lack it, and the next leader needs three votes. So one of its voters has the value, and ' +
+        'votes only for a node that has it, too.',
       task: 'Kill two followers, and press Play. When x = 1 is done, kill a third one, and write.',
       at: 300,
     },
@@ -67,7 +67,9 @@ export const scenes: readonly Scene[] = [
       text:
         'The others notice by the silence, and elect one of themselves. What was committed is ' +
         'still there. The old leader comes back as a follower, and gets what it has missed.',
-      task: 'Drag “kill n2” to the left until x = 2 is “unknown”. Is it still in the logs later?',
+      task:
+        'Drag “kill n2” to just after “x = 2”, and press Play. The client gets no answer, but ' +
+        'the next leader may have x = 2, and commit it. Look at the logs.',
       at: 520,
     },
     { seed: 62, nodes: 5, until: 1300 },
@@ -103,13 +105,14 @@ export const scenes: readonly Scene[] = [
   scene(
     {
       title: 'An old entry on a majority of disks',
-      summary: 'Counting disks commits only entries of the leader’s own term (Figure 8).',
+      summary: 'Advanced: an unfinished write of an earlier term is not safe yet.',
       text:
-        'This is an exception to scene 2. ' +
-        'x = 1 is from term 1. The last entry of n5 has a newer term, so n5 is ' +
-        'not behind: it can win, and replace x = 1. A leader commits old entries only ' +
-        'together with a new one.',
-      task: 'Switch off “Count only entries of your own term”, and read what goes wrong.',
+        'Four disks have x = 1, but it was not committed in term 1. The log of n5 ends with a ' +
+        'newer term, so n5 can still win, and replace it. Therefore a leader commits old writes ' +
+        'only with an entry of its own term (Figure 8 of the Raft paper).',
+      task:
+        'Switch off “Count only entries of your own term”. Now n1 commits x = 1, and n5 ' +
+        'commits another entry in its place.',
       at: 612,
     },
     { seed: 3, nodes: 5, until: 1400 },

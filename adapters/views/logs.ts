@@ -37,8 +37,9 @@ export function logsView(run: History, at: number, { countsCopies = true } = {})
     </table>
     <p class="key">
       <span><i class="cell committed t1"></i>committed</span>
-      <span><i class="cell open t1"></i>may still be replaced</span>
+      <span><i class="cell open t1"></i>not known to be committed: may be replaced</span>
       <span ?hidden=${!countsCopies}><i class="cell open unwritten t1"></i>not on disk yet</span>
+      <span ?hidden=${run.recordedAt !== null}>“nodes”: the members. “term”: a new leader.</span>
     </p>`;
 }
 

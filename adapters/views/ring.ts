@@ -121,7 +121,7 @@ function nodeView(
   controls?: RingControls,
 ): TemplateResult {
   const state = view.state === 'up' ? roles[view.role] : `is ${view.state}`;
-  const newest = [...(view.values ?? [])].at(-1)?.join(' = ') ?? 'empty';
+  const newest = [...(view.values ?? [])].at(-1)?.join(' = ') ?? 'no value';
   const short = newest.length > 8 ? `…${newest.slice(-6)}` : newest;
   const value = run.recordedAt === null ? short : `term ${view.term}`;
   const timer = latest(run.timers.get(id) ?? [], at);

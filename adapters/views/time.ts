@@ -30,7 +30,9 @@ export function timeView(player: Player, diagram: unknown, tools: unknown): Temp
     player.moveTo(end + (target as HTMLInputElement).valueAsNumber * 1000);
   return html`<section class="time" aria-label="Time">
     <div class="bar">
-      <button class="play" @click=${() => player.play()}>${isPlaying ? 'Pause' : 'Play'}</button>
+      <button class="play strong" @click=${() => player.play()}>
+        ${isPlaying ? 'Pause' : 'Play'}
+      </button>
       <span class="clock">${clockText(player)}</span>
       <button aria-label="Show more time" @click=${() => player.zoom(1 / 2)}>−</button>
       <button aria-label="Show less time" @click=${() => player.zoom(2)}>+</button>

@@ -216,6 +216,13 @@ describe('the files of a real cluster', () => {
   });
 });
 
+it('goes on to the harm that a switched rule does in this run', async () => {
+  const page = await open();
+  await page.getByLabel('Scene', { exact: true }).selectOption('5');
+  await page.getByRole('switch', { name: 'Count only entries' }).click();
+  await page.locator('.story .violation.current').waitFor();
+});
+
 it('finds the harm of a broken rule, in a worker', async () => {
   const page = await open();
   await page.getByRole('switch', { name: 'One vote in a term' }).click();

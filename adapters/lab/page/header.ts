@@ -72,7 +72,7 @@ export function headerView(model: Model, sharing: Sharing): TemplateResult {
           isRecorded && model.recordings.length === 0
             ? nothing
             : html`<button @click=${() => sharing.copyLink()}>Copy link</button>
-                <button class="strong" @click=${() => sharing.copyTest()}>Copy as test</button>`
+                <button @click=${() => sharing.copyTest()}>Copy as test</button>`
         }
       </div>
     </header>

@@ -60,6 +60,8 @@ export function rulesView(model: Model, search: Search): TemplateResult {
   const toggle = (rule: Rule): void => {
     const others = broken.filter((each) => each !== rule);
     model.change({ ...model.plan, broken: broken.includes(rule) ? others : [...broken, rule] });
+    const harm = model.run.events.find(({ mark }) => mark === 'violation');
+    if (harm !== undefined && harm.at > model.at) model.moveTo(harm.at);
   };
   return html`<section class="rules" aria-label="Break the rules">
     <h2>Break the rules</h2>
