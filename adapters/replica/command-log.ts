@@ -199,7 +199,8 @@ export class RequestIds {
   private readonly client = randomInteger();
   private last = 0;
   private answered = 0;
-  private readonly pending = new Set<number>();
+  /** Numbers that have ended before an earlier one. */
+  private readonly ended = new Set<number>();
 
   /** Calls `send` with a new id. It may repeat the command until its promise settles. */
   async use<T>(send: (requestId: Uint8Array) => Promise<T>): Promise<T> {
@@ -214,12 +215,17 @@ export class RequestIds {
   /** The command may be repeated with the id until `end` is called. */
   next(): { readonly requestId: Uint8Array; readonly end: () => void } {
     const number = (this.last += 1);
-    this.pending.add(number);
-    while (!this.pending.has(this.answered + 1)) this.answered += 1;
     idNumbers.setFloat64(0, this.client);
     idNumbers.setFloat64(8, number);
     idNumbers.setFloat64(16, this.answered);
-    return { requestId: idBytes.slice(), end: () => this.pending.delete(number) };
+    return { requestId: idBytes.slice(), end: () => this.end(number) };
+  }
+
+  private end(number: number): void {
+    if (number > this.answered + 1) this.ended.add(number);
+    if (number !== this.answered + 1) return;
+    do this.answered += 1;
+    while (this.ended.delete(this.answered + 1));
   }
 }
 

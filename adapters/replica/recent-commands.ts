@@ -19,8 +19,22 @@ export const maxBytes = 8 << 20;
 /** The memory of a byte array, without its bytes. */
 const bytesPerCommand = 128;
 
-interface Kept extends CommandBatch {
-  readonly commands: (Uint8Array | null)[];
+/** Most clients read only the newest batches. Older ones are kept as `Ranges`. */
+const newestBatches = 8;
+
+type Commands = (Uint8Array | null)[];
+
+/**
+ * Commands that share a buffer, as the offset and the length of each; -1 stands for null. An object
+ * for each command would live long enough to fill the old generation of the heap.
+ */
+interface Ranges {
+  readonly buffer: ArrayBufferLike;
+  readonly ranges: readonly number[];
+}
+
+interface Kept extends Omit<CommandBatch, 'commands'> {
+  commands: Commands | Ranges;
   bytes: number;
 }
 
@@ -30,6 +44,8 @@ export class RecentCommands {
   /** All commands after this index are kept. */
   startIndex: LogIndex = 0;
   private batches: Kept[] = [];
+  /** Those of the newest batch. */
+  private commands: Commands = [];
   private first = 0;
   private bytes = 0;
   private isEnded = false;
@@ -38,11 +54,14 @@ export class RecentCommands {
   add({ term, index, offset }: CommandPosition, command: Uint8Array | null): void {
     let batch = this.batches.at(-1);
     if (batch?.index !== index) {
-      batch = { term, index, commands: [], bytes: 16 };
+      const older = this.batches.at(-newestBatches);
+      if (older !== undefined) older.commands = compacted(older.commands);
+      this.commands = [];
+      batch = { term, index, commands: this.commands, bytes: 16 };
       this.batches.push(batch);
       this.bytes += batch.bytes;
     }
-    batch.commands[offset] = command;
+    this.commands[offset] = command;
     const bytes = bytesPerCommand + (command?.length ?? 0);
     batch.bytes += bytes;
     this.bytes += bytes;
@@ -52,6 +71,7 @@ export class RecentCommands {
   /** A snapshot has replaced the log up to `index`. */
   reset(index: LogIndex): void {
     this.batches = [];
+    this.commands = [];
     this.first = this.bytes = 0;
     this.startIndex = index;
   }
@@ -69,7 +89,9 @@ export class RecentCommands {
     for (let bytes = 0; end < this.batches.length && bytes < byteLimit; end += 1) {
       bytes += this.batches[end]?.bytes ?? 0;
     }
-    return this.batches.slice(low, end);
+    return this.batches
+      .slice(low, end)
+      .map((each) => ({ ...each, commands: expanded(each.commands) }));
   }
 
   /** More commands are applied. */
@@ -122,4 +144,26 @@ export class RecentCommands {
     this.batches = this.batches.slice(this.first);
     this.first = 0;
   }
+}
+
+function compacted(commands: Commands | Ranges): Commands | Ranges {
+  if (!Array.isArray(commands) || commands.length < 2) return commands;
+  const buffer = commands.find(Boolean)?.buffer;
+  if (buffer === undefined) return commands;
+  const ranges = new Array<number>(2 * commands.length);
+  let at = 0;
+  for (const command of commands) {
+    if (command && command.buffer !== buffer) return commands;
+    ranges[at++] = command?.byteOffset ?? -1;
+    ranges[at++] = command?.length ?? -1;
+  }
+  return { buffer, ranges };
+}
+
+function expanded(commands: Commands | Ranges): Commands {
+  if (Array.isArray(commands)) return commands;
+  const { buffer, ranges } = commands;
+  return Array.from({ length: ranges.length / 2 }, (_, at) =>
+    ranges[2 * at] === -1 ? null : new Uint8Array(buffer, ranges[2 * at], ranges[2 * at + 1]),
+  );
 }

@@ -3,6 +3,7 @@ import type { SchedulerLike } from 'rxjs';
 import { Observable } from 'rxjs';
 import { turnScheduler } from '../clock/turn-scheduler.js';
 import { ConnectionLost } from '../errors.js';
+import { TransientMap } from '../state-machine/pending.js';
 import type { Failure, Protocol, Typed } from './protocol.js';
 import { decodeAnswer, encodeBatch, encodeRequest, maxBatch } from './protocol.js';
 
@@ -25,7 +26,7 @@ export class RequestManager<Request, Answer extends Typed> {
   isOpen = true;
   /** Bytes of the requests that wait for the end of the turn. */
   pendingBytes = 0;
-  private readonly listeners = new Map<number, Listener<Answer>>();
+  private readonly listeners = new TransientMap<number, Listener<Answer>>();
   private unsent = new Map<number, Uint8Array>();
   private lastId = 0;
 
@@ -111,7 +112,7 @@ export class RequestManager<Request, Answer extends Typed> {
   }
 
   private clear(): void {
-    this.unsent.clear();
+    this.unsent = new Map();
     this.pendingBytes = 0;
   }
 }

@@ -129,3 +129,18 @@ describe('recent commands', () => {
     expect(recent.startIndex).toBe(2 * maxBatches);
   });
 });
+
+it('older commands are kept unchanged, whether or not they share a buffer', () => {
+  const shared = Uint8Array.of(1, 2, 3, 4);
+  const kinds = [
+    [shared.subarray(1, 3), null, shared.subarray(3), shared.subarray(0, 0)],
+    [shared, Uint8Array.of(9)],
+    [null, null],
+  ];
+  const batches = Array.from({ length: 10 }, () => kinds).flat();
+  const recent = new RecentCommands();
+  batches.forEach((commands, at) => {
+    commands.forEach((command, offset) => recent.add({ term: 1, index: at + 1, offset }, command));
+  });
+  expect(recent.after(0, Infinity).map(({ commands }) => commands)).toEqual(batches);
+});

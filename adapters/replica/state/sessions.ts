@@ -5,6 +5,7 @@
  */
 import { DecodeError, pack, unpackList } from '../../codec/message-pack.js';
 import { OutcomeUnknown } from '../../errors.js';
+import { TransientMap } from '../../state-machine/pending.js';
 import type { RequestId } from '../command-log.js';
 import { isCount, numberOf } from '../command-log.js';
 
@@ -33,7 +34,7 @@ interface Session {
   answered: number;
   /** The number of expiries since its last command. */
   idleHours: number;
-  readonly answers: Map<number, Answer>;
+  readonly answers: TransientMap<number, Answer>;
 }
 
 type Client = string | number;
@@ -121,7 +122,11 @@ class Sessions {
 
   /** Returns the session of a client, and makes it the newest one. */
   touch(client: Client, answered: number): Session {
-    const session = this.sessions.get(client) ?? { answered, idleHours: 0, answers: new Map() };
+    const session = this.sessions.get(client) ?? {
+      answered,
+      idleHours: 0,
+      answers: new TransientMap(),
+    };
     if (client !== this.newest) {
       this.sessions.delete(client);
       this.sessions.set(client, session);
