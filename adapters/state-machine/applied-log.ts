@@ -264,7 +264,7 @@ export class AppliedLog<State, Command, Result, Batch, Data> {
   private snapshotIsDue(): boolean {
     const { entries, bytes, ms } = this.settings.snapshotEvery;
     const memory = this.bytesSinceSnapshot + this.commandsSinceSnapshot * commandBytes;
-    if (memory < this.lastSnapshotBytes / 3) return false;
+    if (memory < this.lastSnapshotBytes / 4) return false;
     if (this.entriesSinceSnapshot >= entries || this.bytesSinceSnapshot >= bytes) return true;
     return ms < Infinity && this.commandsSinceSnapshot > 0 && this.now() - this.snapshotAt >= ms;
   }

@@ -784,9 +784,9 @@ describe('snapshots', () => {
     expect(inputs).toStrictEqual([{ type: 'snapshotTaken', index: 3, data: [4, 5, 1] }]);
   });
 
-  it('wait until the log has a third of the bytes of the last snapshot', () => {
+  it('wait until the log has a quarter of the bytes of the last snapshot', () => {
     const { say, inputs } = playing({
-      ...{ snapshotEvery: { entries: 1 }, sizeOf: () => 10, sizeOfSnapshot: () => 1260 },
+      ...{ snapshotEvery: { entries: 1 }, sizeOf: () => 10, sizeOfSnapshot: () => 1680 },
     });
     say(apply(origin, entry(1)), apply(at(1, 0), entry(2)));
     expect(inputs).toHaveLength(1);

@@ -3,6 +3,7 @@ import { randomBytes } from 'node:crypto';
 import { constants } from 'node:fs';
 import type { FileHandle } from 'node:fs/promises';
 import { open, rm } from 'node:fs/promises';
+import { setTimeout } from 'node:timers/promises';
 import type { StorageAction } from '../../../lib/action.js';
 import type { Codec } from '../../codec/values.js';
 import { invalidWrite } from '../group-commit.js';
@@ -16,6 +17,9 @@ import type { SnapshotFiles } from './snapshot-files.js';
 
 /** A longer batch becomes several records, so that no step takes long. */
 const maxRecordBytes = 1 << 20;
+
+/** A write waits for a snapshot at most this long: a leader with a silent disk steps down. */
+const waitMs = { step: 2, longest: 50 };
 
 type Actions<C> = readonly StorageAction<C, SnapshotFile>[];
 
@@ -49,8 +53,11 @@ export class DiskLog<C> {
 
   /** Resolves when all actions survive a power loss. Rejects with a StoreError. */
   async write(actions: Actions<C>): Promise<void> {
-    const { folder, writer, content } = this.options;
+    const { folder, writer, content, snapshots } = this.options;
     const before = content.snapshot;
+    for (let ms = 0; snapshots.isBehindLog && ms < waitMs.longest; ms += waitMs.step) {
+      await setTimeout(waitMs.step);
+    }
     try {
       if (writer.isFull) {
         await this.rotate();

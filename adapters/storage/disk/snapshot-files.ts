@@ -24,6 +24,9 @@ const minSpeedup = 16;
 
 const maxPauseMs = 100;
 
+/** While a snapshot is written, the log may grow by these bytes, and by this part of it. */
+const logGrowth = { bytes: 64 << 20, part: 1 / 6 };
+
 interface Finished {
   readonly digest: string;
   /** The log refers to one that was finished later. */
@@ -58,6 +61,12 @@ export class SnapshotFiles implements SnapshotStore<SnapshotFile> {
     if (this.writers === null) void writer.abort();
     else this.writers.add(writer);
     return writer;
+  }
+
+  /** The log grows too fast for a snapshot that is being written, and stays in memory till then. */
+  get isBehindLog(): boolean {
+    for (const writer of this.writers ?? []) if (writer.isBehindLog) return true;
+    return false;
   }
 
   /** Gives up the snapshots that are being written. Resolves when nothing is left of them. */
@@ -166,6 +175,13 @@ class FileWriter implements SnapshotWriter<SnapshotFile> {
   ) {
     this.logStart = logBytes();
     this.path = join(folder, `${nameOf(randomBytes(8).toString('hex'))}.part`);
+  }
+
+  get isBehindLog(): boolean {
+    // A transfer that was interrupted keeps its writer, to be resumed.
+    const isActive = performance.now() - this.resumedAt < 10 * maxPauseMs;
+    const logged = this.logBytes() - this.logStart;
+    return isActive && logged > logGrowth.bytes + logGrowth.part * this.bytes;
   }
 
   async write(piece: Uint8Array): Promise<void> {

@@ -127,3 +127,26 @@ it.each([
     await store.close();
   },
 );
+
+it.each([
+  ['is ahead of a snapshot', 70 << 20, 0, true],
+  ['has grown little', 10 << 20, 0, false],
+  ['is ahead of an interrupted transfer', 70 << 20, 2000, false],
+])('whether a write waits if the log %s', async (_, logBytes, idleMs, waits) => {
+  const store = await diskStore(optionsAt(newFolder()));
+  const pause = vi.spyOn(timers, 'setTimeout');
+  const now = vi.spyOn(performance, 'now').mockReturnValue(0);
+  syncBuiltinESMExports();
+  onTestFinished(() => {
+    vi.restoreAllMocks();
+    syncBuiltinESMExports();
+  });
+  store.snapshots.create();
+  Object.assign(store.snapshots, { logBytes });
+  now.mockReturnValue(idleMs);
+  const hardState = { currentTerm: 1, votedFor: null };
+  const write = { type: 'persist', sequence: 1, hardState, entries: null, snapshot: null } as const;
+  await lastValueFrom(of(write).pipe(store.storage));
+  expect(pause.mock.calls.length > 0).toBe(waits);
+  await store.close();
+});
