@@ -35,6 +35,9 @@ export function addClusterCommands(program: Command): void {
     .action(async (id: string | undefined, flags: ClientFlags) => {
       if (id !== undefined) refuse(validateNodeId(id));
       await ask({ type: 'transfer', to: id ?? null }, flags);
+      if (id !== undefined || process.exitCode !== 0) return;
+      const { leader } = await clusterReport(flags.nodes, 500, tlsOf(flags));
+      process.stderr.write(`${stripControlChars(leader ?? 'another node')} leads\n`);
     });
   client(program, 'snapshot', 'Make all nodes take a snapshot of the store now.').action(
     async (flags: ClientFlags) => {

@@ -53,7 +53,7 @@ function isKeyRequest({ type }: Request): boolean {
 
 function doneText(request: Request): string | null {
   if (request.type === 'add') return `${request.id} is a voter at ${request.address}`;
-  if (request.type === 'transfer') return `${request.to ?? 'another node'} leads`;
+  if (request.type === 'transfer') return request.to === null ? null : `${request.to} leads`;
   return request.type === 'remove' ? `${request.id} is not a member any more` : null;
 }
 

@@ -25,6 +25,11 @@ it('is the same on the command line and on every node', async () => {
   }
 });
 
+it('rxraft transfer names the new leader', async () => {
+  const { stderr } = await cluster.client(['transfer']);
+  expect(stderr).toMatch(/^n\d leads\n$/);
+});
+
 it('names a node that is paused 90 % of the time, within 10 seconds', async () => {
   const { leader, followers } = await cluster.live();
   const [{ id, pid } = leader] = followers;

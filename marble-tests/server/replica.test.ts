@@ -400,3 +400,17 @@ it('a node that waits for others says so in a warning, and in its verdict', asyn
   const response = await fetch(`http://${nodes['a'] ?? ''}/status`);
   expect(await response.json()).toMatchObject({ verdict: `No cluster yet: ${text}.` });
 });
+
+it('followers connect to each other before an election needs it', async () => {
+  const connected = new Set<string>();
+  // Priority 0 keeps them from asking for votes, which would connect them as well.
+  start('a');
+  start('b', { priority: 0 });
+  start('c', {
+    priority: 0,
+    onEvent: (each) => {
+      if (each.type === 'network' && each.event.type === 'connected') connected.add(each.event.to);
+    },
+  });
+  await expect.poll(() => [...connected].sort(), { timeout: 10_000 }).toEqual(['a', 'b']);
+});
