@@ -70,7 +70,7 @@ export function describeEvent(event: HostEvent, folder: string): string | null {
     case 'copyUnconfirmed':
       return (
         `waits for ${event.missing.join(' and ')}: ${folder} is a copy, and may be out of date. ` +
-        'If it has all that the node wrote, delete the file "identity" in it and restart'
+        'If you copied it after the node last stopped, delete identity-* in it, and restart'
       );
     case 'diskReplaced':
       return (

@@ -106,7 +106,7 @@ export class Files {
     const file = folder.get(basename(path));
     const resize = (size: number) => (file.bytes = Buffer.concat([file.bytes], size));
     const sync = () => call('sync', () => (file.durable = file.bytes));
-    if (has(constants.O_TRUNC) || flags === 'w') resize(0);
+    if (has(constants.O_TRUNC)) resize(0);
     return {
       ...{ close, sync, datasync: sync },
       stat: () => call('other', () => ({ size: file.bytes.length })),

@@ -14,8 +14,9 @@
  *    win, because a majority of the other nodes has it.
  * 3. The disk has data, and no node that answers knows it as an older copy: see `KnownDisks`. If it
  *    lacks an entry that it has committed as the leader, it votes only for nodes that have that.
- *    It does not wait for nodes that are down, because any majority must be able to start. But if
- *    its files were copied, it needs the answers of all voters, and prefers rule 2 if one is ahead.
+ *    It does not wait for nodes that are down, because any majority must be able to start.
+ *    But copied files wait until rule 2 applies, or all voters answer. If one of these is ahead,
+ *    the node first tries rule 2 for `copyTimeoutMs`.
  */
 import type { Observable } from 'rxjs';
 import {
@@ -126,13 +127,14 @@ export class DiskCheck {
     const index = Math.max(entries === null ? 0 : lastIndex(entries), lostPosition.index);
     this.exchange.stored = { term, generation, lastIndex: index };
     this.exchange.disks.peerLogs = store.peerLogs;
-    const mustAnswer = !this.hasBarrier && (await store.isCopy()) ? this.otherVoters(store) : [];
+    const requiredVoters =
+      !this.hasBarrier && (await store.isCopy()) ? this.otherVoters(store) : [];
     const begin = performance.now();
-    let allAnswerSince = begin;
+    let lastSilenceAt = begin;
     let isLost = term === 0 || store.isOutdated;
     const askAll = async (): Promise<Decision | null> => {
       const { ownDisk, lostDisk } = answerTimeoutMs;
-      const mayBeLost = isLost || mustAnswer.length > 0;
+      const mayBeLost = isLost || requiredVoters.length > 0;
       const [peers] = await Promise.all([
         this.exchange.askOthers(mayBeLost ? lostDisk : ownDisk),
         // Members may have changed: this node refuses the messages of those that it does not know.
@@ -143,12 +145,12 @@ export class DiskCheck {
         // After a restart, its generation would look like a new one.
         await store.setLostPosition(origin);
       }
-      const silent = mustAnswer.filter((voter) => !peers.some(({ id }) => id === voter));
-      if (silent.length > 0) allAnswerSince = performance.now();
+      const silent = requiredVoters.filter((voter) => !peers.some(({ id }) => id === voter));
+      if (silent.length > 0) lastSilenceAt = performance.now();
       const isBehind = peers.some((peer) => peer.term > term || peer.lastIndex > index);
       // The others may have lost the newest acknowledgements of this node in a crash.
       const prefersBarrier =
-        mustAnswer.length > 0 && isBehind && performance.now() - allAnswerSince < copyTimeoutMs;
+        requiredVoters.length > 0 && isBehind && performance.now() - lastSilenceAt < copyTimeoutMs;
       if (!isLost && silent.length === 0 && !prefersBarrier) {
         const mustWait =
           this.exchange.isPeerLoading && performance.now() - begin < loadingTimeoutMs;
@@ -214,7 +216,8 @@ export class DiskCheck {
   /** No node that this one knows can have voted before. */
   private isNewCluster(peers: readonly Peer[]): boolean {
     const { initialVoters } = this.options;
-    const isUnused = ({ id, term }: Peer): boolean => term === 0 || this.exchange.unused.has(id);
+    const isUnused = ({ id, term }: Peer): boolean =>
+      term === 0 || this.exchange.nodesAtTermZero.has(id);
     return initialVoters().length > 0 && this.missing.length === 0 && peers.every(isUnused);
   }
 
@@ -235,7 +238,9 @@ export class DiskCheck {
   /** The other initial voters that have not reported term 0. */
   private get missing(): readonly NodeId[] {
     const { id, initialVoters } = this.options;
-    return initialVoters().filter((voter) => voter !== id && !this.exchange.unused.has(voter));
+    return initialVoters().filter(
+      (voter) => voter !== id && !this.exchange.nodesAtTermZero.has(voter),
+    );
   }
 
   /** Each node forwards the request to the leader. The first answer counts. */

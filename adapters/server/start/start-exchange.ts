@@ -41,7 +41,7 @@ export class StartExchange {
   /** What the disk had when it was opened. Null before. */
   stored: Pick<NodeStart, 'generation' | 'term' | 'lastIndex'> | null = null;
   /** The nodes that have reported term 0 since this one got its present disk. */
-  readonly unused = new Set<NodeId>();
+  readonly nodesAtTermZero = new Set<NodeId>();
   /** In this round of questions, another node was still reading its disk. */
   isPeerLoading = false;
 
@@ -85,7 +85,7 @@ export class StartExchange {
   /** `isExpected`: the node has the known address of its id, so the id is not a mistake. */
   private remember(start: NodeStart, isExpected: boolean): void {
     this.disks.onStart(start);
-    if (start.term === 0 && isExpected) this.unused.add(start.id);
+    if (start.term === 0 && isExpected) this.nodesAtTermZero.add(start.id);
   }
 
   /** Tells all other nodes that this one starts. Throws a ConfigError. */

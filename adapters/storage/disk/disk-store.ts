@@ -26,7 +26,7 @@ import {
   syncFolder,
   writeLostPosition,
 } from './folder.js';
-import { isCopy, saveIdentity } from './identity.js';
+import { isCopy, saveIdentity } from './copy-detection.js';
 import type { SnapshotFile } from './log-blocks.js';
 import { recoverLog } from './log-recovery.js';
 import { SnapshotFiles } from './snapshot-files.js';
@@ -172,6 +172,6 @@ async function openStore<C>(
     isOutdated: lostPosition !== null && samePosition(lostPosition, origin),
     setLostPosition: (position) => writeLostPosition(folder, position).catch(fail),
     isCopy: () => isCopy(folder).catch(fail),
-    saveIdentity: () => saveIdentity(folder).catch(fail),
+    saveIdentity: () => saveIdentity(folder, generation).catch(fail),
   };
 }

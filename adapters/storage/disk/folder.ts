@@ -7,7 +7,7 @@ import { StoreError } from '../store.js';
 
 /** The files of a store. Names of segments sort by their numbers. */
 export const storeFile =
-  /^(log-\d{10}|snapshot-[0-9a-f]+(\.part)?|acknowledged|identity|lost-\d+-\d+|lock-[0-9a-f]+)$/;
+  /^(log-\d{10}|snapshot-[0-9a-f]+(\.part)?|acknowledged|(lost|identity)-[\d-]+|lock-[0-9a-f]+)$/;
 
 /**
  * Rejects with a StoreError 'foreign' if the folder contains files, but no store. A `lost+found`

@@ -1,8 +1,17 @@
-import { cpSync, mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  copyFileSync,
+  cpSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { isCopy, saveIdentity } from '../../../adapters/storage/disk/identity.js';
+import { isCopy, saveIdentity } from '../../../adapters/storage/disk/copy-detection.js';
 
 it('a folder keeps its identity when it is written or renamed, but not when it is copied', async () => {
   const parent = mkdtempSync(join(tmpdir(), 'rxraft-'));
@@ -10,11 +19,15 @@ it('a folder keeps its identity when it is written or renamed, but not when it i
   const [first, renamed, copy] = [join(parent, 'a'), join(parent, 'b'), join(parent, 'c')];
   mkdirSync(first);
   writeFileSync(join(first, 'acknowledged'), '1');
-  await saveIdentity(first);
+  await saveIdentity(first, 1);
   writeFileSync(join(first, 'acknowledged'), '2');
   renameSync(first, renamed);
   cpSync(renamed, copy, { recursive: true, preserveTimestamps: true });
   expect([await isCopy(renamed), await isCopy(copy)]).toEqual([false, true]);
-  rmSync(join(copy, 'identity'));
-  expect(await isCopy(copy)).toBe(false);
+  await saveIdentity(renamed, 2);
+  // Keeps the inodes, as `cp` does.
+  for (const name of readdirSync(copy)) copyFileSync(join(copy, name), join(renamed, name));
+  expect(await isCopy(renamed)).toBe(true);
+  await saveIdentity(renamed, 3);
+  expect(await isCopy(renamed)).toBe(false);
 });

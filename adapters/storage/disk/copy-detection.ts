@@ -1,0 +1,46 @@
+/**
+ * Tells a folder from a copy of it, by an empty file `identity-INODE-CREATED-GENERATION`.
+ *
+ * New files have another inode number or creation time. If the files of an earlier run are written
+ * over the present ones, the folder has two identities. A snapshot of a whole file system changes
+ * neither, so it is not noticed here.
+ */
+import { open, readdir, rename, rm, stat } from 'node:fs/promises';
+import { join } from 'node:path';
+import { fileMode, syncFolder } from './folder.js';
+
+/** False if the folder has no identity. */
+export async function isCopy(folder: string): Promise<boolean> {
+  const [name, ...others] = await identitiesIn(folder);
+  if (name === undefined) return false;
+  const [, savedInode, savedCreated] = name.split('-');
+  const { inode, created } = await originOf(folder);
+  const areTimesKnown = savedCreated !== '0' && created !== '0';
+  return others.length > 0 || inode !== savedInode || (areTimesKnown && created !== savedCreated);
+}
+
+/** Call it at each start. */
+export async function saveIdentity(folder: string, generation: number): Promise<void> {
+  const { inode, created } = await originOf(folder);
+  const path = join(folder, `identity-${inode}-${created}-${generation}`);
+  const [name, ...others] = await identitiesIn(folder);
+  for (const each of others) await rm(join(folder, each));
+  // A rename, because a crash must not leave two identities.
+  if (name === undefined) await (await open(path, 'a', fileMode)).close();
+  else await rename(join(folder, name), path);
+  await syncFolder(folder);
+}
+
+async function identitiesIn(folder: string): Promise<string[]> {
+  return (await readdir(folder)).filter((name) => name.startsWith('identity-'));
+}
+
+/** `created` is 0 if it is not known. */
+async function originOf(folder: string): Promise<{ inode: string; created: string }> {
+  // This file changes with each write, so `rsync` replaces it when it restores an older state.
+  const { ino, birthtimeMs } = await stat(join(folder, 'acknowledged'));
+  // Where Node can't get creation times, it reports the time of the last change instead.
+  const parent = await stat(folder);
+  const isKnown = birthtimeMs > 0 && parent.birthtimeMs !== parent.ctimeMs;
+  return { inode: `${ino}`, created: `${isKnown ? Math.floor(birthtimeMs) : 0}` };
+}
