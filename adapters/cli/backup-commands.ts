@@ -14,7 +14,8 @@ import { maxNameLength } from '../network/network.js';
 import type { BackupHead } from '../server/backup.js';
 import { BackupError, receiveBackup, verifyBackup, withBackup } from '../server/backup.js';
 import type { StoppedNode } from '../server/new-cluster.js';
-import { setDataAside, withStoppedNode, writeNewCluster } from '../server/new-cluster.js';
+import { withStoppedNode, writeNewCluster } from '../server/new-cluster.js';
+import { setDataAside } from '../server/resync.js';
 import { stripControlChars, table } from '../server/text.js';
 import type { ClientFlags } from './client-commands.js';
 import { client, tlsOf } from './client-commands.js';
@@ -50,7 +51,8 @@ export function addBackupCommands(program: Command): void {
       const copy = await setDataAside(resolve(data));
       process.stdout.write(
         'Start the node again: it gets the data from the leader of the other nodes.\n' +
-          `When it has all data, delete its old files in\n${copy}\n`,
+          'When it has all data, delete the folder below, which has its old files.\n' +
+          `To undo this instead, use that folder as the one of the node.\n${copy}\n`,
       );
     });
   newCluster(program, 'restore', 'Make a new cluster of one node from a backup.')

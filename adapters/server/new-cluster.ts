@@ -2,10 +2,8 @@
  * Makes a new cluster of one node from the state of another cluster: from a backup, or from what a
  * node has left in its folder.
  *
- * It has another name, so that the members of the old cluster can't connect to it. The old
- * files are kept, as they are by `setDataAside`.
+ * It has another name, so that the members of the old cluster can't connect to it.
  */
-import { existsSync } from 'node:fs';
 import { link, mkdir, readdir, rename, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { lastValueFrom, of } from 'rxjs';
@@ -14,7 +12,6 @@ import { clusterOf } from '../../lib/cluster-config.js';
 import type { LogEntries } from '../../lib/entries.js';
 import { appendEntries, lastTerm } from '../../lib/entries.js';
 import type { LogIndex, LogPosition, NodeId } from '../../lib/position.js';
-import { origin } from '../../lib/position.js';
 import { writeSnapshot } from '../codec/snapshot-store.js';
 import { byteCodec } from '../codec/values.js';
 import type { Pieces } from '../replica/application.js';
@@ -23,13 +20,7 @@ import { initialSnapshot } from '../replica/state/replicated-state.js';
 import { readAcknowledged } from '../storage/disk/acknowledged.js';
 import { diskStore, ownerOf } from '../storage/disk/disk-store.js';
 import { lockFolder } from '../storage/disk/folder-lock.js';
-import {
-  segmentPath,
-  segmentsIn,
-  storeFile,
-  syncFolder,
-  writeLostPosition,
-} from '../storage/disk/folder.js';
+import { segmentPath, segmentsIn, storeFile, syncFolder } from '../storage/disk/folder.js';
 import { recoverLog } from '../storage/disk/log-recovery.js';
 import { SnapshotFiles } from '../storage/disk/snapshot-files.js';
 import { StoreError } from '../storage/store.js';
@@ -106,7 +97,9 @@ function entriesOfOne({ id, entries }: NewCluster): LogEntries<Bytes> {
 }
 
 /** Links the files of a store into a new subfolder, if there are any. */
-async function keepOldFiles(folder: string): Promise<{ old: string[]; copy: string | null }> {
+export async function keepOldFiles(
+  folder: string,
+): Promise<{ old: string[]; copy: string | null }> {
   const isData = (name: string): boolean => storeFile.test(name) && !name.startsWith('lock-');
   const old = (await readdir(folder)).filter(isData);
   if (old.length === 0) return { old, copy: null };
@@ -116,26 +109,6 @@ async function keepOldFiles(folder: string): Promise<{ old: string[]; copy: stri
   await syncFolder(copy);
   await syncFolder(folder);
   return { old, copy };
-}
-
-/**
- * Moves the files of a stopped node into a subfolder, and resolves with its path. They may be
- * damaged. Rejects with a StoreError if the node runs, or has no data.
- */
-export async function setDataAside(folder: string): Promise<string> {
-  if (!existsSync(folder)) throw noData(folder);
-  const lock = await lockFolder(folder);
-  try {
-    const { old, copy } = await keepOldFiles(folder);
-    if (copy === null) throw noData(folder);
-    // If this is interrupted, the node must not vote with the files that are left.
-    await writeLostPosition(folder, origin);
-    for (const name of old) if (!name.startsWith('lost-')) await rm(join(folder, name));
-    await syncFolder(folder);
-    return copy;
-  } finally {
-    await lock.release();
-  }
 }
 
 /** Each step leaves a folder that has the old store or the new one, or that no node accepts. */
@@ -194,7 +167,7 @@ export async function withStoppedNode<T>(
   }
 }
 
-function noData(folder: string): StoreError {
+export function noData(folder: string): StoreError {
   const text = 'it has no data of a node: give the folder that the node had as --data';
   return new StoreError('missing', folder, text);
 }

@@ -233,3 +233,13 @@ it('after rxraft resync, a node with a damaged log gets the data of the others',
   await three.waitUntilFull(1);
   expect((await fetch(`http://${three.addresses[1]}/kv/order?stale`)).status).toBe(200);
 });
+
+it('rxraft resync refuses the folder of a node that has no others', async () => {
+  const [address = ''] = await freeAddresses(1);
+  const data = ['--data', temporaryFolder()];
+  const node = new Run(['node', '--alone', '--id', 'n1', '--listen', address, ...data]);
+  await until('it is ready', () => isReady(address));
+  node.kill('SIGTERM');
+  await node.ended;
+  expect((await new Run(['resync', ...data]).ended).stderr).toContain('it must keep its data');
+});

@@ -1,0 +1,35 @@
+/** Empties the folder of a stopped node, so that it gets the data of the others at its start. */
+import { existsSync } from 'node:fs';
+import { readdir, rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import { origin } from '../../lib/position.js';
+import { lockFolder } from '../storage/disk/folder-lock.js';
+import { syncFolder, writeLostPosition } from '../storage/disk/folder.js';
+import { StoreError } from '../storage/store.js';
+import { keepOldFiles, noData, withStoppedNode } from './new-cluster.js';
+
+/**
+ * Moves the files of a stopped node into a subfolder, and resolves with its path. They may be
+ * damaged. Rejects with a StoreError if the node runs, has no data, or is needed for a majority.
+ */
+export async function setDataAside(folder: string): Promise<string> {
+  const names = existsSync(folder) ? await readdir(folder) : [];
+  if (!names.some((name) => /^(log-|snapshot-|acknowledged)/.test(name))) throw noData(folder);
+  const node = await withStoppedNode(folder, async (each) => each).catch(() => null);
+  if (node?.config.voters.includes(node.id) === true && node.config.voters.length < 3) {
+    const text = 'the other nodes are no majority without this one, so it must keep its data';
+    throw new StoreError('failed', folder, text);
+  }
+  const lock = await lockFolder(folder);
+  try {
+    const { old, copy } = await keepOldFiles(folder);
+    if (copy === null) throw noData(folder);
+    // If this is interrupted, the node must not vote with the files that are left.
+    await writeLostPosition(folder, origin);
+    for (const name of old) if (!name.startsWith('lost-')) await rm(join(folder, name));
+    await syncFolder(folder);
+    return copy;
+  } finally {
+    await lock.release();
+  }
+}
