@@ -62,7 +62,8 @@ export interface Replica<State, Command, Result> {
   /**
    * Whether this node leads. For a few heartbeats, two nodes can lead. The older one can't commit,
    * but its effects outside of the log need the term as a fencing token. The state of a new leader
-   * can still lack commands: `whileLeader` of `rxraft/recipes` waits for them.
+   * can still lack commands: `whileLeader` of `rxraft/recipes` waits for them. Always false with
+   * `priority: 0`.
    */
   readonly isLeader$: Observable<boolean>;
   readonly status$: Observable<ReplicaStatus>;

@@ -42,6 +42,8 @@ type Bytes = Uint8Array;
  */
 const followAfterHandOverMs = 150;
 
+const priorityNotice = 'leads with priority 0, so no jobs run: if this lasts, use rxraft transfer';
+
 export class HostedNode {
   readonly node: ReplicaNode<SnapshotFile>;
   readonly security: Security;
@@ -54,9 +56,9 @@ export class HostedNode {
   private initialVoters: readonly NodeId[] | undefined;
   private server: Server | null = null;
   private closePort: (() => Promise<void>) | null = null;
-  /** Why the node does not take part yet, or lacks data. Null: neither. */
+  /** The notice in the status while the node starts or catches up; otherwise null. */
   private startupNotice: string | null = 'is starting';
-  private isRefilling = false;
+  private isCatchingUp = false;
   private startIndex: LogIndex = 0;
   private snapshots: SnapshotStore<SnapshotFile> | null = null;
 
@@ -115,7 +117,7 @@ export class HostedNode {
       applied$: tracker.applied$,
       ask: (each, request, timeoutMs) => others.ask(each, request, timeoutMs),
       onEvent: (event) => {
-        this.isRefilling = event.type === 'diskReplaced';
+        this.isCatchingUp = event.type === 'diskReplaced';
         this.startupNotice =
           event.type === 'diskCaughtUp' ? null : describeEvent(event, 'its folder');
         onEvent?.(event);
@@ -175,7 +177,7 @@ export class HostedNode {
     const store = await this.diskCheck.open();
     if (store === null) return null;
     const { recovered } = store;
-    if (!this.isRefilling) this.startupNotice = null;
+    if (!this.isCatchingUp) this.startupNotice = null;
     // Release the recovered entries after the first apply: the core has them by then.
     const applied$ = this.node.tracker.applied$.pipe(take(1));
     applied$.subscribe(() => Object.assign(recovered, { entries: null }));
@@ -207,9 +209,10 @@ export class HostedNode {
   }
 
   private identity(address: string, application: Application): NodeIdentity {
-    const { snapshotFault: fault } = this.node.tracker.current;
+    const { snapshotFault: fault, role, priority } = this.node.tracker.current;
     const notice =
       this.startupNotice ??
+      (role === 'leader' && priority === 0 ? priorityNotice : null) ??
       (fault === null ? application.notice : `can't take snapshots: ${fault}`);
     const { pausedPart: paused, writeMs } = this.metrics;
     return { address, pid: process.pid, cluster: this.others.cluster, notice, paused, writeMs };

@@ -414,3 +414,9 @@ it('followers connect to each other before an election needs it', async () => {
   });
   await expect.poll(() => [...connected].sort(), { timeout: 10_000 }).toEqual(['a', 'b']);
 });
+
+it('the verdict names a leader of priority 0', async () => {
+  await start('a', { initialVoters: ['a'], priority: 0, timeoutMs: 30_000 }).dispatch(1);
+  const response = await fetch(`http://${nodes['a'] ?? ''}/status`);
+  expect(await response.text()).toContain('a leads with priority 0, so no jobs run');
+});
