@@ -38,8 +38,8 @@ export const scenes: readonly Scene[] = [
       text:
         'With Raft, five computers (nodes) keep equal copies of a value, x. One leads, and puts ' +
         'the writes in order; the others follow. When the ring around a node runs out, it ' +
-        'starts an election. Its number is called the term. Each node votes once in a term, so ' +
-        'only one can get a majority: 3 of 5 votes.',
+        'starts an election. Each election has a number, the term. Each node votes once in a ' +
+        'term, so only one can get a majority: 3 of 5 votes.',
       task: 'Press Play. Then click the leader to kill it, and see who is next.',
       at: 0,
     },

@@ -20,7 +20,7 @@ export const maxBytes = 8 << 20;
 const bytesPerCommand = 128;
 
 /** Most clients read only the newest batches. Older ones are kept as `Ranges`. */
-const newestBatches = 8;
+const uncompactedBatches = 8;
 
 type Commands = (Uint8Array | null)[];
 
@@ -44,8 +44,7 @@ export class RecentCommands {
   /** All commands after this index are kept. */
   startIndex: LogIndex = 0;
   private batches: Kept[] = [];
-  /** Those of the newest batch. */
-  private commands: Commands = [];
+  private newestCommands: Commands = [];
   private first = 0;
   private bytes = 0;
   private isEnded = false;
@@ -54,14 +53,14 @@ export class RecentCommands {
   add({ term, index, offset }: CommandPosition, command: Uint8Array | null): void {
     let batch = this.batches.at(-1);
     if (batch?.index !== index) {
-      const older = this.batches.at(-newestBatches);
+      const older = this.batches.at(-uncompactedBatches);
       if (older !== undefined) older.commands = compacted(older.commands);
-      this.commands = [];
-      batch = { term, index, commands: this.commands, bytes: 16 };
+      this.newestCommands = [];
+      batch = { term, index, commands: this.newestCommands, bytes: 16 };
       this.batches.push(batch);
       this.bytes += batch.bytes;
     }
-    this.commands[offset] = command;
+    this.newestCommands[offset] = command;
     const bytes = bytesPerCommand + (command?.length ?? 0);
     batch.bytes += bytes;
     this.bytes += bytes;
@@ -71,7 +70,7 @@ export class RecentCommands {
   /** A snapshot has replaced the log up to `index`. */
   reset(index: LogIndex): void {
     this.batches = [];
-    this.commands = [];
+    this.newestCommands = [];
     this.first = this.bytes = 0;
     this.startIndex = index;
   }

@@ -3,7 +3,7 @@ import type { SchedulerLike } from 'rxjs';
 import { Observable } from 'rxjs';
 import { turnScheduler } from '../clock/turn-scheduler.js';
 import { ConnectionLost } from '../errors.js';
-import { TransientMap } from '../state-machine/pending.js';
+import { TransientMap } from '../state-machine/transient-map.js';
 import type { Failure, Protocol, Typed } from './protocol.js';
 import { decodeAnswer, encodeBatch, encodeRequest, maxBatch } from './protocol.js';
 

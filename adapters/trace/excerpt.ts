@@ -5,7 +5,10 @@
 import { isRecording } from './replay.js';
 import { unpackedLength } from './text-writer.js';
 
-/** Changes of roles within this time count as one event. An excerpt goes on for this long. */
+/** Changes of roles within this time count as one moment. */
+const electionMs = 2000;
+
+/** An excerpt goes on for at most this long after its moment. */
 const aftermathMs = 10_000;
 
 interface Line {
@@ -23,7 +26,7 @@ export class RecordedFiles {
   /** Of all files, in the order of their times. */
   private readonly lines: readonly Line[];
 
-  /** `maxLength`: about the characters of an excerpt, when it is unpacked. */
+  /** `maxLength`: the approximate length of an unpacked excerpt. */
   constructor(
     texts: readonly string[],
     private readonly maxLength = 16 << 20,
@@ -33,14 +36,14 @@ export class RecordedFiles {
     const times = this.lines.filter(({ text }) => changesRole.test(text)).map(({ at }) => at);
     const moments: number[] = [];
     for (const at of times.reverse()) {
-      if ((moments[0] ?? Infinity) - at > aftermathMs) moments.unshift(at);
+      if ((moments[0] ?? Infinity) - at > electionMs) moments.unshift(at);
     }
     this.moments = moments;
   }
 
   /** The end, if the files fit into one excerpt, or have no moment. Otherwise the last moment. */
   private get defaultMoment(): number {
-    const fits = firstBeyond(this.lines, this.maxLength) === undefined;
+    const fits = timeAtLength(this.lines, this.maxLength) === undefined;
     return fits ? Infinity : (this.moments.at(-1) ?? Infinity);
   }
 
@@ -48,9 +51,9 @@ export class RecordedFiles {
   excerpt(moment = this.defaultMoment): string[] {
     const { lines, maxLength } = this;
     const after = lines.filter(({ at }) => at > moment && at <= moment + aftermathMs);
-    const end = firstBeyond(after, maxLength / 4) ?? moment + aftermathMs;
+    const end = timeAtLength(after, maxLength / 4) ?? moment + aftermathMs;
     const before = lines.filter(({ at }) => at <= end).reverse();
-    const begin = firstBeyond(before, maxLength) ?? -Infinity;
+    const begin = timeAtLength(before, maxLength) ?? -Infinity;
     return this.files.map((file) => {
       const from = this.beginOf(file, begin);
       return file.flatMap(({ at, text }) => (at >= from && at <= end ? [text] : [])).join('\n');
@@ -89,7 +92,7 @@ function nodeOf(line: string): string | null {
 }
 
 /** The time of the first line that exceeds the length. */
-function firstBeyond(lines: readonly Line[], maxLength: number): number | undefined {
+function timeAtLength(lines: readonly Line[], maxLength: number): number | undefined {
   let left = maxLength;
   return lines.find(({ text }) => (left -= unpackedLength(text)) < 0)?.at;
 }

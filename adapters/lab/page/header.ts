@@ -95,8 +95,8 @@ function momentsView(model: Model): TemplateResult | typeof nothing {
     const list = event.target as HTMLSelectElement;
     try {
       model.openFiles(files, Number(list.value));
-    } catch {
-      model.tell('The recordings begin too late to show this moment.');
+    } catch (error) {
+      model.tell(`This moment can’t be shown. ${(error as Error).message}`);
     }
   };
   return html`<select aria-label="Election or start to show" @change=${choose}>

@@ -199,7 +199,7 @@ export class Model extends Player {
   }
 
   /** Shows no differences any more. */
-  keep(): void {
+  hideDifferences(): void {
     this.before = null;
     this.onChange();
   }

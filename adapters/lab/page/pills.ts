@@ -138,7 +138,7 @@ export function toolsView(model: Model): TemplateResult {
         ? html`<span class="hint">Drag the time. ${advice}</span>`
         : html`<span class="changed">The history has changed.</span>
             <button @click=${() => model.undo()}>Undo</button>
-            <button @click=${() => model.keep()}>Hide differences</button>`
+            <button @click=${() => model.hideDifferences()}>Hide differences</button>`
     }
     <p class="checks ${broken ? 'broken' : ''}" role="status">
       ${

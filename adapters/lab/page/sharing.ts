@@ -16,12 +16,13 @@ export function sharing(model: Model, search: Search): Sharing {
   return {
     copyLink: async () => {
       const link = model.run.recordedAt === null ? model.link : `#${await incidentAround(model)}`;
-      if (link.length > longestLink) {
+      if (link.length > maxLinkLength) {
         return notify('Too much has happened here for a link. "Copy as test" has no limit.');
       }
       const { href } = new URL(link, location.href);
       navigator.clipboard.writeText(href).then(
-        () => notify(`The link to this run is copied.${link.length > longLink ? mayBeCut : ''}`),
+        () =>
+          notify(`The link to this run is copied.${link.length > warnLinkLength ? mayBeCut : ''}`),
         () => showText('The link to this run', href),
       );
     },
@@ -54,8 +55,8 @@ export function sharing(model: Model, search: Search): Sharing {
 }
 
 /** Browsers limit the length of an address. */
-const longestLink = 1_000_000;
-const longLink = 30_000;
+const maxLinkLength = 1_000_000;
+const warnLinkLength = 30_000;
 const mayBeCut = ' It is long: chats and mail may cut it.';
 
 async function testFor(model: Model): Promise<string> {

@@ -5,7 +5,7 @@
  */
 import { DecodeError, pack, unpackList } from '../../codec/message-pack.js';
 import { OutcomeUnknown } from '../../errors.js';
-import { TransientMap } from '../../state-machine/pending.js';
+import { TransientMap } from '../../state-machine/transient-map.js';
 import type { RequestId } from '../command-log.js';
 import { isCount, numberOf } from '../command-log.js';
 

@@ -14,8 +14,8 @@ const perSecond = 2;
 const gapMs = { withToken: 20, withoutToken: 1000 };
 
 /**
- * A connection waits for at most one to two times this long, because most clients reconnect at
- * once. The time is random, so that they don't all return at the same moment.
+ * A waiting connection is closed after this time, or up to twice that: closing it sooner only
+ * causes a reconnect. The time is random, so that clients don't all return at the same moment.
  */
 const holdMs = 60_000;
 
@@ -75,8 +75,8 @@ export class HandshakeLimit {
 }
 
 /**
- * Begins one handshake after each pause. Addresses take turns. Of each, the newest connection is
- * first, because the clients of older ones may have given up.
+ * Begins one handshake after each pause. Addresses take turns. Each begins with its newest
+ * connection, because the clients of older ones may have given up.
  */
 class HandshakeQueue {
   /** By address, in the order of their turns. Each function begins a handshake. */
@@ -89,15 +89,15 @@ class HandshakeQueue {
     const address = addressOf(socket);
     const own = this.waiting.get(address) ?? new Set();
     const timer = setTimeout(() => socket.destroy(), holdMs * (1 + Math.random()));
-    const leave = (): void => {
+    const dequeue = (): void => {
       clearTimeout(timer);
-      socket.off('close', leave);
-      own.delete(leave);
+      socket.off('close', dequeue);
+      own.delete(dequeue);
       if (own.size === 0) this.waiting.delete(address);
       if (!socket.destroyed) beginHandshake();
     };
-    this.waiting.set(address, own.add(leave));
-    socket.on('error', () => undefined).on('close', leave);
+    this.waiting.set(address, own.add(dequeue));
+    socket.on('error', () => undefined).on('close', dequeue);
     if (!this.isPausing) this.beginNext();
   }
 

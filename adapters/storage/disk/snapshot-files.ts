@@ -24,8 +24,8 @@ const minSpeedup = 16;
 
 const maxPauseMs = 100;
 
-/** While a snapshot is written, the log may grow by these bytes, and by this part of it. */
-const logGrowth = { bytes: 64 << 20, part: 1 / 6 };
+/** While a snapshot is written, the log may grow by `bytes` plus a `fraction` of its size. */
+const logGrowth = { bytes: 64 << 20, fraction: 1 / 6 };
 
 interface Finished {
   readonly digest: string;
@@ -63,7 +63,7 @@ export class SnapshotFiles implements SnapshotStore<SnapshotFile> {
     return writer;
   }
 
-  /** The log grows too fast for a snapshot that is being written, and stays in memory till then. */
+  /** Whether the log grows too fast. It stays in memory until the current snapshot is complete. */
   get isBehindLog(): boolean {
     for (const writer of this.writers ?? []) if (writer.isBehindLog) return true;
     return false;
@@ -181,7 +181,7 @@ class FileWriter implements SnapshotWriter<SnapshotFile> {
     // A transfer that was interrupted keeps its writer, to be resumed.
     const isActive = performance.now() - this.resumedAt < 10 * maxPauseMs;
     const logged = this.logBytes() - this.logStart;
-    return isActive && logged > logGrowth.bytes + logGrowth.part * this.bytes;
+    return isActive && logged > logGrowth.bytes + logGrowth.fraction * this.bytes;
   }
 
   async write(piece: Uint8Array): Promise<void> {
