@@ -10,6 +10,7 @@ import { byteCodec } from '../../adapters/codec/values.js';
 import type { Answer } from '../../adapters/key-value/protocol.js';
 import { keyValueProtocol } from '../../adapters/key-value/protocol.js';
 import { messageCodec } from '../../adapters/codec/messages.js';
+import { askStatus } from '../../adapters/server/start/join.js';
 import { Random } from '../../adapters/testing/simulation/faults.js';
 import { cleanUp, freePorts, Run, temporaryFolder, until } from '../cluster/cluster.js';
 import { get, LoadClient, put } from '../cluster/load.js';
@@ -107,14 +108,20 @@ async function openNodes(): Promise<{ nodes: readonly Run[]; ports: readonly num
 const hello = (to: string, use: string): string =>
   JSON.stringify(['rxraft', 2, 'a,b,c', 'c', to, use, '', '']);
 
-/** Sends valid messages whose terms are far apart. Both nodes must find a common term again. */
-async function separateTerms(port = 0): Promise<void> {
+/** Raises the term of the first node in leaps, while the other one stands still. */
+async function separateTerms(port = 0, other?: Run): Promise<void> {
   const random = Random.of(seed, rounds);
-  const votes = [1, 2, 3].map((leap) => {
-    const term = leap * (2 ** 32 - random.below(2 ** 30));
-    return codec.encode({ type: 'requestVoteReply', from: 'c', term, voteGranted: false });
-  });
-  await sendFrames(`ws://127.0.0.1:${port}/peer`, undefined, [hello('a', 'messages'), ...votes]);
+  other?.kill('SIGSTOP');
+  const isFarAhead = async (): Promise<boolean> => {
+    const status = await askStatus(`127.0.0.1:${port}`, 5000);
+    if (status instanceof Error) return false;
+    if (status.term > 2 ** 34) return true;
+    const term = status.term + 2 ** 32 - random.below(2 ** 30);
+    const vote = codec.encode({ type: 'requestVoteReply', from: 'c', term, voteGranted: false });
+    await sendFrames(`ws://127.0.0.1:${port}/peer`, undefined, [hello('a', 'messages'), vote]);
+    return false;
+  };
+  await until('the terms are far apart', isFarAhead, 60_000).finally(() => other?.kill('SIGCONT'));
 }
 
 async function round(number: number, port: number, to: string): Promise<void> {
@@ -156,8 +163,8 @@ it(`hostile sockets, RXRAFT_SEED=${seed}: the nodes still serve a correct client
     );
     expect(answer).toEqual({ type: 'value', value: new Uint8Array(Buffer.from(`${number}`)) });
   }
-  await separateTerms(ports[0]);
-  for (const node of nodes) await node.waitForOutput(/in term \d{10}/, 60_000);
+  await separateTerms(ports[0], nodes[1]);
+  for (const node of nodes) await node.waitForOutput(/in term \d{11}/, 60_000);
   await until('done', async () => (await correct.ask(put('x', 'z'))).type === 'done', 60_000);
   const inputs = rounds * (5 * framesEach + 2);
   console.log(`${inputs.toLocaleString('en')} inputs on ${rounds * 7} sockets`);
