@@ -81,10 +81,10 @@ function conflictOf(request: Request): string {
 
 type Terminal = Pick<NodeJS.WriteStream, 'isTTY' | 'columns' | 'write'>;
 
-/** Prints the text on a terminal, unless the returned function is called within half a second. */
+/** Prints the text on a terminal, unless the returned function is called within 300 ms. */
 export function announceWait(text: string, stream: Terminal = process.stderr): () => void {
   const print = () => stream.isTTY && stream.write(`${wrapped(text, stream.columns)}\n`);
-  const timer = setTimeout(print, 500).unref();
+  const timer = setTimeout(print, 300).unref();
   return () => clearTimeout(timer);
 }
 
