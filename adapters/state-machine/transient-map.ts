@@ -5,7 +5,8 @@
  */
 export class TransientMap<Key, Value> {
   private map = new Map<Key, Value>();
-  private added = 0;
+  /** Hidden, so that maps with equal entries compare as equal. */
+  #added = 0;
 
   get size(): number {
     return this.map.size;
@@ -16,10 +17,10 @@ export class TransientMap<Key, Value> {
   }
 
   set(key: Key, value: Value): void {
-    this.added += 1;
-    if (this.added > 16 * (this.map.size + 1)) {
+    this.#added += 1;
+    if (this.#added > 16 * (this.map.size + 1)) {
       this.map = new Map(this.map);
-      this.added = 0;
+      this.#added = 0;
     }
     this.map.set(key, value);
   }
