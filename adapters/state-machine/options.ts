@@ -93,8 +93,8 @@ export interface StateMachineOptions<
 
 /**
  * A snapshot is taken after this many entries or bytes of batches, or with the next command after
- * this many milliseconds, whichever comes first. But not before the log has a quarter of the size of
- * the last snapshot: a large state would be written again and again for a few commands. Infinity
+ * this many milliseconds, whichever comes first. But not before the log has a quarter of the size
+ * of the last snapshot: a large state would be written again and again for a few commands. Infinity
  * disables a condition.
  */
 export interface SnapshotPolicy {

@@ -23,7 +23,7 @@ const status = v.strictObject({
   ...{ role, term: count, leader: v.nullable(id), commit: count, applied: count, keys: count },
   members: v.record(id, v.pipe(v.string(), v.minLength(1))),
   config: v.strictObject({ voters: ids, newVoters: ids, nonVoters: ids }),
-  ...{ paused: ms, writeMs: ms },
+  ...{ paused: ms, writeMs: ms, notice: v.optional(v.string()) },
   log: v.strictObject({
     last: v.strictObject({ term: count, index: count }),
     snapshot: count,
