@@ -45,7 +45,8 @@ export function recordedRun(texts: readonly string[], before: Run | null = null)
   const nodes = [...new Set(lines.map(({ node }) => node))].sort();
   const events: RunEvent[] = [];
   const checks = new Checks((id, text) => records.get(id)?.tell(sentences.violation(text)));
-  const records = new Map(nodes.map((id) => [id, new NodeRecord(id, { recordedAt, events })]));
+  const recording: Recording = { recordedAt, events, checks };
+  const records = new Map(nodes.map((id) => [id, new NodeRecord(id, recording)]));
   for (const line of lines) {
     records.get(line.node)?.add(line);
     check(checks, line);
@@ -84,6 +85,7 @@ const endOf = ({ recordedAt, plan }: Run): number => (recordedAt ?? 0) + plan.un
 interface Recording {
   readonly recordedAt: number;
   readonly events: RunEvent[];
+  readonly checks: Checks;
 }
 
 type OnLine = (line: TraceLine, former: NodeView | undefined) => void;
@@ -199,9 +201,10 @@ class NodeRecord {
 
   private replaceEntries({ after, list }: TracedEntries): void {
     const kept = this.log.slice(0, Math.max(0, after.index - this.before));
-    for (const { kind, text } of this.log.slice(kept.length)) {
-      const what = `the command ${text}`;
-      if (kind === 'digest') this.tell(sentences.replaced(this.id, what, this.leader));
+    for (const [place, cell] of this.log.entries()) {
+      if (place < kept.length || cell.kind !== 'digest') continue;
+      const wasCommitted = this.recording.checks.wasApplied(cell, this.before + place + 1);
+      this.tell(sentences.replaced(this.id, `the command ${cell.text}`, this.leader, wasCommitted));
     }
     this.log = [...kept, ...list.slice(-shownEntries).map(cellOf)].slice(-shownEntries);
     this.before = after.index + list.length - this.log.length;

@@ -77,7 +77,7 @@ export function messagesOf(lines: readonly TraceLine[], recordedAt: number): Sen
   // Only a node whose trace has begun, and goes on, shows whether a message has reached it.
   const begun = new Set<string>();
   const ends = new Map(lines.map(({ node, at }) => [node, at]));
-  return lines.flatMap((line) => {
+  const messages = lines.flatMap((line) => {
     begun.add(line.node);
     if (!line.event.startsWith('send') || line.at < recordedAt) return [];
     const [from, sentAt, key] = [line.node, line.at - recordedAt, keyOf(line)];
@@ -92,6 +92,24 @@ export function messagesOf(lines: readonly TraceLine[], recordedAt: number): Sen
       return { from, to: id, sentAt, arrivesAt, isLost: arrival === undefined, message, summary };
     });
   });
+  return withoutReplacedCalls(messages);
+}
+
+/**
+ * A leader does not send a call that has only a commit index if the next call follows soon: see
+ * `batchCommitNotifications`. The network has not lost such a call.
+ */
+function withoutReplacedCalls(messages: readonly SentMessage[]): SentMessage[] {
+  const missingByLink = new Map<string, SentMessage>();
+  const replaced = new Set<SentMessage>();
+  for (const sent of messages) {
+    if (sent.message?.type !== 'appendEntriesCall') continue;
+    const link = `${sent.from} ${sent.to}`;
+    const missing = missingByLink.get(link);
+    if (missing !== undefined && sent.sentAt < missing.arrivesAt) replaced.add(missing);
+    if (sent.isLost && sent.message.entries.length === 0) missingByLink.set(link, sent);
+  }
+  return messages.filter((sent) => !replaced.has(sent));
 }
 
 /** Equal for the sender and the receiver of a message. */

@@ -37,7 +37,7 @@ export function logsView(run: History, at: number, { countsCopies = true } = {})
     </table>
     <p class="key">
       <span><i class="cell committed t1"></i>committed</span>
-      <span><i class="cell open t1"></i>not known to be committed: may be replaced</span>
+      <span><i class="cell open t1"></i>not known to be committed</span>
       <span ?hidden=${!countsCopies}><i class="cell open unwritten t1"></i>not on disk yet</span>
       <span ?hidden=${run.recordedAt !== null}
         >“nodes” lists the members, “term” marks a new leader</span

@@ -207,6 +207,24 @@ describe('the files of a real cluster', () => {
     await other.locator('.story').getByText(`${leader} leads term 1`).waitFor();
   });
 
+  it('offer each of their elections', async () => {
+    const cluster = new TracedCluster({ withTimes: true });
+    const first = cluster.leader();
+    cluster.run(70_000);
+    cluster.crash(first);
+    cluster.run(3000);
+    const page = await open();
+    const chooser = page.waitForEvent('filechooser');
+    await button(page, 'Open recordings').click();
+    const buffer = Buffer.from(cluster.lines.join('\n'));
+    await (await chooser).setFiles([{ name: 'all', mimeType: '', buffer }]);
+    const story = page.locator('.story');
+    await story.getByText(`${cluster.leader()} leads term`).waitFor();
+    expect(await story.getByText(`${first} leads term 1`).count()).toBe(0);
+    await page.getByLabel('Election or start to show').selectOption({ index: 1 });
+    await story.getByText(`${first} leads term 1`).waitFor();
+  });
+
   it('must be recordings', async () => {
     const page = await open();
     const chooser = page.waitForEvent('filechooser');

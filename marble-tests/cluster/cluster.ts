@@ -107,7 +107,9 @@ export class Run {
   }
 
   async waitForOutput(text: RegExp, timeoutMs?: number): Promise<void> {
-    await until(`${text} in:\n${this.output}`, async () => text.test(this.output), timeoutMs);
+    await until(String(text), async () => text.test(this.output), timeoutMs).catch((cause) => {
+      throw new Error(`${text} is not in the output:\n${this.output}`, { cause });
+    });
   }
 }
 

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { afterEach, describe, expect, it } from 'vitest';
 import type { ClusterReport } from '../../adapters/cli/status.js';
 import type { ProcessResult } from './cluster.js';
-import { cleanUp, Cluster, freePorts, Run, temporaryFolder, until } from './cluster.js';
+import { cleanUp, Cluster, freePorts, Run, temporaryFolder, until, untilReady } from './cluster.js';
 import { Load } from './load.js';
 
 afterEach(cleanUp);
@@ -139,16 +139,24 @@ describe('a node that was stopped while all others were replaced', () => {
     const away = await add(3, [n1]);
     away.kill('SIGTERM');
     await away.ended;
-    await add(4, [n1]);
+    const fourth = await add(4, [n1]);
     expect((await ask([n4], 'remove', 'n1')).code).toBe(0);
-    await add(5, [n4]);
+    const fifth = await add(5, [n4]);
     expect((await ask([n5], 'remove', 'n2')).code).toBe(0);
     await Promise.all([first.ended, second.ended]);
 
+    // Members that find the node while it still reads its disk would give it their addresses.
+    for (const run of [fourth, fifth]) run.kill('SIGSTOP');
     const lost = start(3, '--join', n1);
+    await until('n3 takes part', async () => {
+      const { nodes: reported } = await reportOf([n3]);
+      return reported.some((node) => node.reachable && node.term > 0);
+    });
+    for (const run of [fourth, fifth]) run.kill('SIGCONT');
     await lost.waitForOutput(
       /rejected the connection of the node "n.": .* restart this node with --join/,
     );
+    await untilReady([n4, n5]);
     const { leader, nodes: reported } = await reportOf([n3, n4, n5]);
     expect(['n4', 'n5']).toContain(leader);
     expect(reported.find(({ id }) => id === leader)).toMatchObject({ membership: 'voter' });

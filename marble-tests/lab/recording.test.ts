@@ -2,6 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import { recordedRun } from '../../adapters/lab/recording.js';
 import type { Run } from '../../adapters/lab/run/history.js';
+import { partsOf } from '../../adapters/lab/trace-lines.js';
 import type { ClusterOptions } from '../trace/traced-cluster.js';
 import { TracedCluster } from '../trace/traced-cluster.js';
 
@@ -60,6 +61,23 @@ describe('a run from traces', () => {
     const other = ['a', 'b', 'c'].filter((id) => id !== first && id !== second).join();
     expect(lost.every(({ from, to }) => from !== other || to !== other)).toBe(true);
     expect(messages.filter(({ sentAt, isLost }) => isLost && sentAt < 100)).toEqual([]);
+  });
+
+  it('does not show a commit update as lost if the next call has replaced it', () => {
+    const cluster = new TracedCluster({ withTimes: true });
+    const leader = cluster.leader();
+    cluster.run(300);
+    cluster.propose(leader);
+    cluster.run(300);
+    const lines = cluster.lines.flatMap((line) => {
+      const [parsed] = partsOf(line);
+      if (parsed?.event !== 'send' || parsed.message?.type !== 'appendEntriesCall') return [line];
+      const entries = { ...parsed.message.entries, list: [] };
+      const message = { ...parsed.message, entries, commitIndex: 99 };
+      return [JSON.stringify({ ...parsed, message }), line];
+    });
+    expect(lines.length).toBeGreaterThan(cluster.lines.length);
+    expect(recordedRun([lines.join('\n')]).messages.filter(({ isLost }) => isLost)).toEqual([]);
   });
 
   it('names slow disks', () => {

@@ -28,6 +28,14 @@ it.each<readonly [rule: Rule, harm: RegExp]>([
   expect(found && run(found).violations.join()).toMatch(harm);
 });
 
+it('shows an old entry as committed if the leader has counted it', () => {
+  const { views, events } = run({ ...(scenes[4]?.plan as Plan), broken: ['term'] });
+  const counted = views.get('n1')?.find(({ values }) => values?.get('x') === '1');
+  expect(counted?.commitIndex).toBe(3);
+  const story = events.map(({ text }) => text).join('\n');
+  expect(story).toContain('n3 deletes x = 1, although it was committed');
+});
+
 it('finds nothing while all rules are kept', () => {
   expect(search([], 300)).toBeNull();
 });

@@ -102,8 +102,10 @@ export class Model extends Player {
     const { run, recordings } = this;
     // For a busy cluster this takes seconds, so it waits for "Copy link".
     if (recordings.length === 0 || isBusy(run)) return;
-    const incident = await incidentAround(this);
-    if (this.run !== run) return;
+    const incident = await incidentAround(this).catch(({ message }: Error) =>
+      this.tell(`This moment can’t be shared. ${message}`),
+    );
+    if (incident === undefined || this.run !== run) return;
     this.incident = `#${incident}`;
     this.onChange();
   }

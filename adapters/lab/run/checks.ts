@@ -63,6 +63,11 @@ export class Checks {
     }
   }
 
+  wasApplied(cell: LogCell, index: number): boolean {
+    const known = this.applied.get(index);
+    return known !== undefined && isSame(known.cell, cell);
+  }
+
   onConfirmed(write: Confirmed): void {
     this.confirmed.push(write);
     this.confirmed.sort((a, b) => a.index - b.index);

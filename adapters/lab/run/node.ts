@@ -34,7 +34,7 @@ export interface NodeOptions {
   readonly onAction: (node: LabNode, action: LabAction) => void;
   readonly onApply: (node: LabNode, index: LogIndex, cell: LogCell, change?: Change) => void;
   /** The log has another entry at the place of a command. */
-  readonly onReplaced: (node: LabNode, command: string) => void;
+  readonly onReplaced: (node: LabNode, command: LogCell, index: LogIndex) => void;
   readonly onError: (node: LabNode, error: Error) => void;
 }
 
@@ -251,7 +251,9 @@ export class LabNode {
       return;
     }
     const log = isLogChanged || last === undefined ? cellsOf(core, last) : last.log;
-    const { role, currentTerm: term, commitIndex, durableIndex } = core;
+    const { role, currentTerm: term, durableIndex } = core;
+    // A node that breaks a rule applies entries that its core has not committed.
+    const commitIndex = Math.max(core.commitIndex, this.appliedIndex);
     const isSame =
       last?.log === log &&
       last.role === role &&
@@ -275,6 +277,9 @@ export class LabNode {
       isVoter: isVoter(core.config, this.id) && core.log.lastPosition.index >= this.removalIndex,
     };
     this.views.push(view);
-    for (const { text } of replacedCells(last ?? view, view)) this.options.onReplaced(this, text);
+    if (last === undefined) return;
+    for (const cell of replacedCells(last, view)) {
+      this.options.onReplaced(this, cell, last.snapshotIndex + last.log.indexOf(cell) + 1);
+    }
   }
 }

@@ -61,9 +61,10 @@ class Cluster implements World {
           this.checks.onApply(from.id, index, cell);
           if (change !== undefined) this.clients.onApply(from, index, cell.term, change);
         },
-        onReplaced: (from, command) => {
+        onReplaced: (from, command, index) => {
           const leader = from.core?.leaderId ?? 'the leader';
-          this.tell(from, sentences.replaced(from.id, command, leader));
+          const wasCommitted = this.checks.wasApplied(command, index);
+          this.tell(from, sentences.replaced(from.id, command.text, leader, wasCommitted));
         },
         onError: (from, error) => {
           this.fail(from.id, `${from.id} finds a contradiction and stops: ${error.message}.`);

@@ -86,10 +86,11 @@ export const sentences = {
         'it is committed, and the client is told.',
       '§5.3',
     ),
-  replaced: (id: string, what: string, leader: string) =>
+  replaced: (id: string, what: string, leader: string, wasCommitted: boolean) =>
     sentence(
       'replaced',
-      `${id} deletes ${what}, which was never committed, and takes the entries of ${leader}.`,
+      `${id} deletes ${what}, ${wasCommitted ? 'although it was' : 'which was never'} ` +
+        `committed, and takes the entries of ${leader}.`,
       '§5.3',
     ),
 
