@@ -250,8 +250,8 @@ export interface KeyValueClient<Key, Value> {
   ) => Observable<'done' | 'conflict'>;
   /**
    * Emits each change exactly once, also when nodes are lost. Each subscription has its own
-   * connection. Completes when the client is closed. Errors with NotApplied for an invalid key, and
-   * with DecodeError for bytes that the codec can't read.
+   * connection. Completes when the client is closed. Errors with NotApplied for an invalid key or a
+   * missing right, and with DecodeError for bytes that the codec can't read.
    *
    *     watch$           --w-c---c-l---w--c-    w watching, c changes, l lost
    */

@@ -14,7 +14,7 @@ import {
   timer,
 } from 'rxjs';
 import type { LogIndex } from '../../lib/position.js';
-import { errorMessage } from '../errors.js';
+import { errorMessage, NotApplied } from '../errors.js';
 import type { Answer, Request, WatchAnswer } from './protocol.js';
 
 /** The part of a connection that a watch uses. */
@@ -49,9 +49,12 @@ export interface Lost {
   readonly cause: string;
 }
 
+/** Another node would refuse the watch, too. */
+class Forbidden extends NotApplied {}
+
 /**
  * Watches on one node after the other. Never completes; errors when no node has answered within
- * `timeoutMs`. Unsubscribing closes the connection.
+ * `timeoutMs`, or if the client lacks the right. Unsubscribing closes the connection.
  *
  *     a node           --w-c---c-#
  *     the next one                 --w--c-
@@ -81,7 +84,7 @@ export function watchThroughReconnects(options: FollowOptions): Observable<Watch
     const onLost = (error: unknown): Observable<Lost> => {
       nodeIndex += 1;
       failures += 1;
-      if (scheduler.now() - answeredAt > timeoutMs) throw error;
+      if (error instanceof Forbidden || scheduler.now() - answeredAt > timeoutMs) throw error;
       const pause$ = timer(retryDelayMs(failures), scheduler).pipe(ignoreElements());
       return pause$.pipe(startWith({ type: 'lost' as const, cause: errorMessage(error) }));
     };
@@ -101,6 +104,7 @@ function watchAnswer(answer: Answer): WatchAnswer {
     case 'current':
       return answer;
     case 'refused':
+      throw answer.reason === 'forbidden' ? new Forbidden(answer.text) : new Error(answer.text);
     case 'unknown':
       throw new Error(answer.text);
     default:

@@ -69,6 +69,11 @@ describe('a watch through reconnects', () => {
     expect(closed).toContain('a');
   });
 
+  it('fails at once if it is forbidden', async () => {
+    const { answers$ } = following([[{ type: 'refused', reason: 'forbidden', text: 'no right' }]]);
+    await expect(firstValueFrom(answers$)).rejects.toThrow('no right');
+  });
+
   it('requests the current values again if they were incomplete', async () => {
     const piece: WatchAnswer = { type: 'current', index: 7, isLast: false, values: [] };
     const { answers$, asked } = following(
