@@ -20,7 +20,7 @@ export const maxBytes = 8 << 20;
 const bytesPerCommand = 128;
 
 /** Most clients read only the newest batches. Older ones are kept as `Ranges`. */
-const uncompactedBatches = 8;
+const newestBatches = 8;
 
 type Commands = (Uint8Array | null)[];
 
@@ -53,8 +53,8 @@ export class RecentCommands {
   add({ term, index, offset }: CommandPosition, command: Uint8Array | null): void {
     let batch = this.batches.at(-1);
     if (batch?.index !== index) {
-      const older = this.batches.at(-uncompactedBatches);
-      if (older !== undefined) older.commands = compacted(older.commands);
+      const older = this.batches.at(-newestBatches);
+      if (older !== undefined) older.commands = asRanges(older.commands);
       this.newestCommands = [];
       batch = { term, index, commands: this.newestCommands, bytes: 16 };
       this.batches.push(batch);
@@ -145,7 +145,7 @@ export class RecentCommands {
   }
 }
 
-function compacted(commands: Commands | Ranges): Commands | Ranges {
+function asRanges(commands: Commands | Ranges): Commands | Ranges {
   if (!Array.isArray(commands) || commands.length < 2) return commands;
   const buffer = commands.find(Boolean)?.buffer;
   if (buffer === undefined) return commands;

@@ -164,7 +164,7 @@ export class VersionedState<State, Command, Result> {
     throw new ReducerVersionError(
       version,
       `the log needs version ${version} of the reducer, and this program has ${own}: start a ` +
-        'program that has it. The data of this node is intact',
+        'program that has it. No data is lost',
     );
   }
 

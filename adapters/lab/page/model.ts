@@ -66,7 +66,7 @@ export class Model extends Player {
     return this.run.plan;
   }
 
-  /** `#` for a trace, and for the files of a busy cluster. */
+  /** The fragment of the address. Only `#` for traces, and for recordings of a busy cluster. */
   get link(): string {
     return this.run.recordedAt === null ? linkTo(this) : this.incident;
   }

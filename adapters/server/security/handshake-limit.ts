@@ -10,8 +10,8 @@ import { addressOf } from '../../network/websocket/fair-limit.js';
 const burst = 10;
 const perSecond = 2;
 
-/** The pause between two handshakes with a token, and between two without. */
-const gapMs = { withToken: 20, withoutToken: 1000 };
+/** The pause between two handshakes: of addresses within their rate, and of the others. */
+const gapMs = { withinRate: 20, overRate: 1000 };
 
 /**
  * A waiting connection is closed after this time, or up to twice that: closing it sooner only
@@ -30,8 +30,8 @@ interface Bucket {
 export class HandshakeLimit {
   private readonly known = new Set<string>();
   private readonly buckets = new Map<string, Bucket>();
-  private readonly withToken = new HandshakeQueue(gapMs.withToken);
-  private readonly withoutToken = new HandshakeQueue(gapMs.withoutToken);
+  private readonly withinRate = new HandshakeQueue(gapMs.withinRate);
+  private readonly overRate = new HandshakeQueue(gapMs.overRate);
 
   constructor(private readonly now = () => performance.now()) {}
 
@@ -53,14 +53,14 @@ export class HandshakeLimit {
     const address = addressOf(socket);
     this.known.delete(address);
     dropOldest(this.known.add(address));
-    this.withToken.release(address);
-    this.withoutToken.release(address);
+    this.withinRate.release(address);
+    this.overRate.release(address);
     this.buckets.delete(address);
   }
 
   private admit(socket: Socket, beginHandshake: () => void): void {
     if (this.isKnown(socket)) return beginHandshake();
-    const queue = this.takeToken(addressOf(socket)) ? this.withToken : this.withoutToken;
+    const queue = this.takeToken(addressOf(socket)) ? this.withinRate : this.overRate;
     queue.add(socket, beginHandshake);
   }
 

@@ -18,7 +18,7 @@ import type { SnapshotFiles } from './snapshot-files.js';
 /** A longer batch becomes several records, so that no step takes long. */
 const maxRecordBytes = 1 << 20;
 
-/** A write waits for a snapshot at most this long: a leader with a silent disk steps down. */
+/** A write waits for a snapshot at most this long: a leader steps down if its disk hangs. */
 const waitMs = { step: 2, longest: 50 };
 
 type Actions<C> = readonly StorageAction<C, SnapshotFile>[];

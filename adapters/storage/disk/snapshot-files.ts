@@ -24,7 +24,7 @@ const minSpeedup = 16;
 
 const maxPauseMs = 100;
 
-/** While a snapshot is written, the log may grow by `bytes` plus a `fraction` of its size. */
+/** During a snapshot, the log may grow by `bytes` plus a `fraction` of the snapshot's size. */
 const logGrowth = { bytes: 64 << 20, fraction: 1 / 6 };
 
 interface Finished {
