@@ -50,9 +50,10 @@ export function addBackupCommands(program: Command): void {
     .action(async ({ data }: { readonly data: string }) => {
       const copy = await setDataAside(resolve(data));
       process.stdout.write(
-        'Start the node again: it gets the data from the leader of the other nodes.\n' +
-          'When it has all data, delete the folder below, which has its old files.\n' +
-          `To undo this instead, use that folder as the one of the node.\n${copy}\n`,
+        'Start the node again: it gets the data from the other nodes. They must be a\n' +
+          'majority without it, so resync only one node at a time. If they are not,\n' +
+          'start it with the folder below as --data, or restore a backup.\n' +
+          `That folder has the old files. Delete it when the node has all data.\n${copy}\n`,
       );
     });
   newCluster(program, 'restore', 'Make a new cluster of one node from a backup.')

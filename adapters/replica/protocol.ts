@@ -87,6 +87,8 @@ export type NodeAnswer =
   | ({
       readonly type: 'started';
       readonly isOutdated: boolean;
+      /** Its generation was used before the asked node restarted. */
+      readonly mayBeCopy?: boolean;
       /** A committed entry that it lacks. Not sent for an outdated disk. */
       readonly missing?: LogPosition | null;
       readonly knownAddress: string | null;
@@ -275,8 +277,8 @@ function fieldsOfAnswer(answer: NodeAnswer): readonly unknown[] {
     case 'snapshotTaken':
       return [9, answer.index];
     case 'started': {
-      const { isOutdated, missing, knownAddress } = answer;
-      const disk = isOutdated || !missing ? isOutdated : [missing.term, missing.index];
+      const { isOutdated, missing, mayBeCopy = false, knownAddress } = answer;
+      const disk = isOutdated || [missing?.term ?? null, missing?.index ?? null, mayBeCopy];
       return [20, disk, knownAddress, ...fieldsOfStart(answer)];
     }
     case 'barrier':
@@ -298,9 +300,14 @@ function answerOf([kind, first, ...fields]: readonly unknown[]): NodeAnswer {
   }
   if (kind === 8 && typeof first === 'string') return { type: 'status', status: statusOf(first) };
   if (kind === 20 && (second === null || isAddress(second))) {
-    const [term, index] = Array.isArray(first) ? (first as unknown[]) : [];
+    const [term, index, mayBeCopy] = Array.isArray(first) ? (first as unknown[]) : [];
     const missing = isIndex(term) && isIndex(index) && { missing: { term, index } };
-    const started = { isOutdated: first === true, ...missing, knownAddress: second };
+    const started = {
+      isOutdated: first === true,
+      ...missing,
+      ...(mayBeCopy === true && { mayBeCopy }),
+      knownAddress: second,
+    };
     return { type: 'started', ...started, ...startOf(fields.slice(1)) };
   }
   if (isIndex(first)) {

@@ -4,6 +4,7 @@ import type { LogIndex, NodeId, Term } from '../../lib/position.js';
 import type { NetworkEvent } from '../network/network.js';
 import { protocolVersion } from '../network/websocket/handshake.js';
 import type { UnreachablePeer } from '../replica/address-book.js';
+import { conflictNotice } from './monitoring/verdict.js';
 import type { DiskEvent } from './start/disk-check.js';
 import type { SecurityEvent } from './security/security.js';
 
@@ -22,6 +23,8 @@ export type HostEvent =
     }
   /** The node was far behind, and received the leader's snapshot instead of log entries. */
   | { readonly type: 'snapshotInstalled'; readonly index: LogIndex }
+  /** The log of the leader conflicts with entries that this node knows to be committed. */
+  | { readonly type: 'logConflict' }
   | DiskEvent
   | SecurityEvent
   | { readonly type: 'network'; readonly event: NetworkEvent };
@@ -33,6 +36,7 @@ export const warningEvents: readonly HostEvent['type'][] = [
   'waitingForNodes',
   'copyUnconfirmed',
   'diskReplaced',
+  'logConflict',
   'certificateExpires',
   'certsRefused',
   'auditEnded',
@@ -55,6 +59,8 @@ export function describeEvent(event: HostEvent, folder: string): string | null {
       return `follows ${event.leaderId} in term ${event.currentTerm}`;
     case 'snapshotInstalled':
       return `was far behind and installed the leader's snapshot up to entry ${event.index}`;
+    case 'logConflict':
+      return conflictNotice;
     case 'auditEnded':
       return `stopped the audit log: can't write ${event.path} (${event.cause})`;
     case 'certificateExpires': {
@@ -68,10 +74,7 @@ export function describeEvent(event: HostEvent, folder: string): string | null {
         ? `waits for ${event.missing.join(' and ')}: a new cluster begins when all its nodes run`
         : `waits for the leader of the other nodes: ${folder} lacks data that they have`;
     case 'copyUnconfirmed':
-      return (
-        `waits for ${event.missing.join(' and ')}: ${folder} is a copy, and may be out of date. ` +
-        'If you copied it after the node last stopped, delete identity-* in it, and restart'
-      );
+      return `waits for ${event.missing.join(' and ')}: ${folder} may be an old copy`;
     case 'diskReplaced':
       return (
         `gets its data from the other nodes up to entry ${event.index}, because ${folder} ` +
@@ -121,6 +124,7 @@ function reasonText(reason: string): string {
   if (reason === 'certificate') {
     return 'its certificate is not for this id. Start each node with its own --certs';
   }
+  if (reason === 'cluster') return 'it belongs to another cluster. Check the addresses and --data';
   if (reason === 'version') {
     return `the other node does not support protocol ${protocolVersion}. Upgrade the older node`;
   }

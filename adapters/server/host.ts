@@ -29,6 +29,7 @@ import { describeEvent } from './events.js';
 import { findCluster } from './start/join.js';
 import { listen, parseAddress } from './listen.js';
 import { NodeMetrics } from './monitoring/metrics.js';
+import { conflictNotice } from './monitoring/verdict.js';
 import { Security } from './security/security.js';
 import type { HostOptions } from './options.js';
 import { OtherNodes } from './other-nodes.js';
@@ -59,6 +60,7 @@ export class HostedNode {
   /** The notice in the status while the node starts or catches up; otherwise null. */
   private startupNotice: string | null = 'is starting';
   private isCatchingUp = false;
+  private hasLogConflict = false;
   private startIndex: LogIndex = 0;
   private snapshots: SnapshotStore<SnapshotFile> | null = null;
 
@@ -211,7 +213,7 @@ export class HostedNode {
   private identity(address: string, application: Application): NodeIdentity {
     const { snapshotFault: fault, role, priority } = this.node.tracker.current;
     const notice =
-      this.startupNotice ??
+      (this.hasLogConflict ? conflictNotice : this.startupNotice) ??
       (role === 'leader' && priority === 0 ? priorityNotice : null) ??
       (fault === null ? application.notice : `can't take snapshots: ${fault}`);
     const { pausedPart: paused, writeMs } = this.metrics;
@@ -266,6 +268,11 @@ export class HostedNode {
     if (action.type === 'roleChanged') {
       const { role, currentTerm, leaderId } = action;
       onEvent?.({ type: 'roleChanged', role, currentTerm, leaderId });
+    } else if (action.type === 'dropped' && action.reason === 'contradiction') {
+      if (!this.hasLogConflict) onEvent?.({ type: 'logConflict' });
+      this.hasLogConflict = true;
+    } else if (action.type === 'committed') {
+      this.hasLogConflict = false;
     } else if (action.type === 'apply') {
       const { role, term, leaderId } = this.node.tracker.current;
       const last = lastPosition(action.entries);

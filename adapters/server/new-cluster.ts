@@ -19,6 +19,7 @@ import { packBatch } from '../replica/command-log.js';
 import { initialSnapshot } from '../replica/state/replicated-state.js';
 import { readAcknowledged } from '../storage/disk/acknowledged.js';
 import { diskStore, ownerOf } from '../storage/disk/disk-store.js';
+import { markAsCopy } from '../storage/disk/copy-detection.js';
 import { lockFolder } from '../storage/disk/folder-lock.js';
 import { segmentPath, segmentsIn, storeFile, syncFolder } from '../storage/disk/folder.js';
 import { recoverLog } from '../storage/disk/log-recovery.js';
@@ -106,7 +107,8 @@ export async function keepOldFiles(
   const copy = join(folder, `old-${new Date().toISOString().replaceAll(':', '-')}`);
   await mkdir(copy);
   for (const name of old) await link(join(folder, name), join(copy, name));
-  await syncFolder(copy);
+  // Hard links look like the original files, but are out of date once the node has run again.
+  await markAsCopy(copy);
   await syncFolder(folder);
   return { old, copy };
 }

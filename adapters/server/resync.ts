@@ -17,7 +17,7 @@ export async function setDataAside(folder: string): Promise<string> {
   if (!names.some((name) => /^(log-|snapshot-|acknowledged)/.test(name))) throw noData(folder);
   const node = await withStoppedNode(folder, async (each) => each).catch(() => null);
   if (node?.config.voters.includes(node.id) === true && node.config.voters.length < 3) {
-    const text = 'the other nodes are no majority without this one, so it must keep its data';
+    const text = 'the cluster has no majority without this node, so it must keep its data';
     throw new StoreError('failed', folder, text);
   }
   const lock = await lockFolder(folder);

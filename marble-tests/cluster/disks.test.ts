@@ -2,12 +2,21 @@
  * Disks that are lost, or replaced by an older copy, while acknowledged writes depend on them. The
  * nodes print what "When a disk dies" in docs/OPERATING.md says.
  */
-import { cpSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  cpSync,
+  mkdirSync,
+  readFileSync,
+  readdirSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterEach, describe, expect, it } from 'vitest';
+import { isCopy } from '../../adapters/storage/disk/copy-detection.js';
 import { freeAddresses } from '../free-addresses.js';
-import { cleanUp, Run, temporaryFolder, until } from './cluster.js';
+import { cleanUp, Run, stopAll, temporaryFolder, until } from './cluster.js';
 import { Load } from './load.js';
 
 afterEach(cleanUp);
@@ -90,6 +99,11 @@ class Three {
   async put(at: number, key: string): Promise<number> {
     const options = { method: 'PUT', body: 'paid' };
     return (await fetch(`http://${this.addresses[at]}/kv/${key}`, options)).status;
+  }
+
+  async verdict(at: number): Promise<string> {
+    const response = await fetch(`http://${this.addresses[at]}/status`);
+    return ((await response.json()) as { readonly verdict: string }).verdict;
   }
 
   async leader(): Promise<number> {
@@ -208,11 +222,56 @@ it('restored files do not vote while the node that knows a newer state is down (
   three.lose(restored);
   copyFiles(join(three.folder, 'copy'), three.disk(restored));
   three.start(behind);
-  await three.start(restored).waitForOutput(/waits for n\d.* is a copy/);
+  await three.start(restored).waitForOutput(/waits for n\d.* may be an old copy/);
   expect(await isReady(three.addresses[behind])).toBe(false);
   three.start(leader);
   await three.ready(0, 1, 2);
   expect((await fetch(`http://${three.addresses[restored]}/kv/order`)).status).toBe(200);
+});
+
+/** Moves n2 to a copy of its folder, writes without n3, kills all, and brings the original back. */
+async function undoMove(three: Three): Promise<void> {
+  const original = join(three.folder, 'original');
+  await three.kill(1);
+  renameSync(three.disk(1), original);
+  copyFiles(original, three.disk(1));
+  three.start(1);
+  await three.ready(0, 1, 2);
+  await stopAll(three.runs.slice(2));
+  for (const key of ['a', 'b', 'c', 'd', 'order']) {
+    await until('a write', async () => (await three.put(0, key)) === 204);
+  }
+  await stopAll(three.runs.slice(0, 2));
+  rmSync(three.disk(1), { recursive: true });
+  renameSync(original, three.disk(1));
+}
+
+it('the folder from before a move does not vote against later writes (G11)', async () => {
+  const three = await Three.start();
+  await undoMove(three);
+  await three.start(2).waitForOutput(/listens/);
+  await three.start(1).waitForOutput(/waits for n1/);
+  await until('a verdict', async () => /^No quorum: .* Start n1/.test(await three.verdict(2)));
+  three.start(0);
+  await three.ready(0, 1, 2);
+  expect((await fetch(`http://${three.addresses[1]}/kv/order`)).status).toBe(200);
+});
+
+it('a node reports that the others have lost committed entries', async () => {
+  const three = await Three.start();
+  await undoMove(three);
+  // Now n3 knows nothing about the disk of n2.
+  for (const name of readdirSync(three.disk(2))) {
+    if (/^(acknowledged|identity)/.test(name)) rmSync(join(three.disk(2), name));
+  }
+  for (const at of [1, 2]) three.start(at);
+  await three.ready(1, 2);
+  // The new leader needs a later term than that of n1.
+  for (let term = 0; term < 3; term += 1) {
+    await new Run(['transfer', '--nodes', three.addresses.slice(1).join()]).ended;
+  }
+  await three.start(0).waitForOutput(/n1 has committed entries that the leader lacks/);
+  expect(await three.verdict(1)).toContain('n1 has committed entries that the leader lacks');
 });
 
 it('after rxraft resync, a node with a damaged log gets the data of the others', async () => {
@@ -229,6 +288,7 @@ it('after rxraft resync, a node with a damaged log gets the data of the others',
       .split('\n')
       .at(-1) ?? '';
   expect(readFileSync(join(kept, 'log-0000000001'), 'utf8')).toBe('damaged');
+  expect(await isCopy(kept)).toBe(true);
   three.start(1);
   await three.waitUntilFull(1);
   expect((await fetch(`http://${three.addresses[1]}/kv/order?stale`)).status).toBe(200);

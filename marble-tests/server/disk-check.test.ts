@@ -48,6 +48,8 @@ class Disk {
       isOutdated,
       setLostPosition,
       isCopy: async () => this.isCopy,
+      markAsCopy: async () => void (this.isCopy = true),
+      savePeerLogs: () => undefined,
       saveIdentity: async () => void (this.isCopy = false),
       close: async () => undefined,
     } as never;
@@ -336,6 +338,34 @@ it('a leader that lacks a committed entry starts with one other node, but needs 
   const c = cluster.start('c');
   await pass(0);
   expect([c.state, c.disk.lost]).toEqual(['recovers', { term: 1, index: 5 }]);
+});
+
+describe('after a restart of the node that has seen a later start', () => {
+  it('a disk that was rolled back waits for the others, however often it starts', async () => {
+    await cluster.begin();
+    const rolledBack = cluster.disk('c').copy();
+    cluster.start('c');
+    await pass(100);
+    cluster.nodes.clear();
+    cluster.start('a');
+    for (let start = 0; start < 3; start += 1) {
+      const c = cluster.start('c', {}, rolledBack);
+      await pass(60_000);
+      expect(c.state).toBe('waits');
+      c.stop$.next();
+    }
+  });
+
+  it('forged starts do not stop the cluster for good', async () => {
+    await cluster.begin();
+    const forged = { run: 1, generation: 2 ** 50, term: 1, lastIndex: 1 };
+    for (const { check } of cluster.nodes.values()) {
+      for (const id of ids) check.exchange.answer({ ...forged, id, address: addressOf(id) });
+    }
+    const nodes = ids.map((id) => cluster.start(id));
+    await pass(1000);
+    expect(nodes.map(({ state }) => state)).toEqual(['complete', 'complete', 'complete']);
+  });
 });
 
 describe('a node whose files were copied', () => {

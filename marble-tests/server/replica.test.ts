@@ -398,7 +398,7 @@ it('a node that waits for others says so in a warning, and in its verdict', asyn
   const text = 'a waits for b and c: a new cluster begins when all its nodes run';
   expect(warning).toBe(text);
   const response = await fetch(`http://${nodes['a'] ?? ''}/status`);
-  expect(await response.json()).toMatchObject({ verdict: `No cluster yet: ${text}.` });
+  expect(await response.json()).toMatchObject({ verdict: `Not ready: ${text}.` });
 });
 
 it('followers connect to each other before an election needs it', async () => {

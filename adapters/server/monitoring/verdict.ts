@@ -28,13 +28,18 @@ const maxWriteMs = 100;
 /** The maximum number of nodes to name: a report can have any number. */
 const maxNamed = 5;
 
+/** The notice of a node that can't follow, because it would have to delete committed entries. */
+export const conflictNotice =
+  'has committed entries that the leader lacks, so a node has run on old files: see "When a ' +
+  'disk dies" in OPERATING.md';
+
 /** `reports`: of all nodes that answer. */
 export function verdictOf(reports: readonly NodeReport[]): string {
   if (reports.length === 0) return 'No node answers: start the nodes, or check their addresses.';
   const newest = newestOf(reports);
   const notices = noticesOf(reports);
   if (newest === null) {
-    if (notices.length > 0) return `No cluster yet: ${notices.join(' ')}`;
+    if (notices.length > 0) return `Not ready: ${notices.join(' ')}`;
     return `No cluster yet: add ${named(reports.map(({ id }) => id))} with rxraft add.`;
   }
   const { voters, nonVoters } = newest;
@@ -47,6 +52,14 @@ export function verdictOf(reports: readonly NodeReport[]): string {
     const verbs = [answering === 1 ? 'answers' : 'answer', needed === 1 ? 'is' : 'are'] as const;
     const rest = needed - answering;
     return `No quorum: ${count} ${verbs[0]}, ${needed} ${verbs[1]} needed. ${start(silent, rest)}.`;
+  }
+  const blocked = reports.filter((each) => voters.includes(each.id) && blockerOf(each) !== null);
+  const able = answering - blocked.length;
+  if (able < needed) {
+    const text = `No quorum: ${able} of ${voters.length} nodes can take part, ${needed} are needed.`;
+    const causes = noticesOf(blocked).join(' ');
+    if (silent.length > 0) return `${text} Start ${named(silent)}. ${causes}`;
+    return `${text} ${causes} If this lasts, see rxraft recover.`;
   }
   const leader = leaderOf(reports);
   const following = voters.filter((id) => id === leader || byId.get(id)?.leader === leader);
@@ -92,9 +105,14 @@ function problemOf(id: NodeId, report: NodeReport | undefined, leader: NodeId): 
   if (writeMs > maxWriteMs) {
     return `is slow: its disk needs ${Number(writeMs.toPrecision(2))} ms for a write`;
   }
-  // It has not taken part yet.
-  if (report.term === 0 && report.notice !== undefined) return report.notice;
+  const blocker = blockerOf(report);
+  if (blocker !== null) return blocker;
   return report.leader === leader ? null : `does not follow ${leader}: check the network`;
+}
+
+/** Why a node that answers takes no part in the cluster, or null. */
+function blockerOf({ term, notice }: NodeReport): string | null {
+  return term === 0 || notice === conflictNotice ? (notice ?? null) : null;
 }
 
 function outlook(spare: number): string {

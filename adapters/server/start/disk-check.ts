@@ -15,8 +15,7 @@
  * 3. The disk has data, and no node that answers knows it as an older copy: see `KnownDisks`. If it
  *    lacks an entry that it has committed as the leader, it votes only for nodes that have that.
  *    It does not wait for nodes that are down, because any majority must be able to start.
- *    But copied files wait until rule 2 applies, or all voters answer. If one of these is ahead,
- *    the node first tries rule 2 for `copyTimeoutMs`.
+ *    But a folder that may be a copy waits for rule 2, or for all voters: see `CopyCheck`.
  */
 import type { Observable } from 'rxjs';
 import {
@@ -38,6 +37,7 @@ import type { LogIndex, LogPosition, NodeId, Term } from '../../../lib/position.
 import { origin } from '../../../lib/position.js';
 import type { DiskStore } from '../../storage/disk/disk-store.js';
 import { StoreError } from '../../storage/disk/disk-store.js';
+import { CopyCheck } from './copy-check.js';
 import type { Peer, StartExchangeOptions } from './start-exchange.js';
 import { answerTimeoutMs, StartExchange } from './start-exchange.js';
 
@@ -61,7 +61,7 @@ export type DiskEvent =
    * or, if there are none, for the leader of the others.
    */
   | { readonly type: 'waitingForNodes'; readonly missing: readonly NodeId[] }
-  /** The folder is a copy. The node waits for these voters, which may know a newer state of it. */
+  /** The folder may be a copy. The node waits for these voters, which may know a newer state. */
   | { readonly type: 'copyUnconfirmed'; readonly missing: readonly NodeId[] }
   /** The disk was empty, or an older copy. The node gets all entries up to this one again. */
   | { readonly type: 'diskReplaced'; readonly wasEmpty: boolean; readonly index: LogIndex }
@@ -73,9 +73,6 @@ type Decision = 'takePart' | LogPosition;
 
 /** The longest wait for a node that still reads its disk, which may hang. */
 const loadingTimeoutMs = 10_000;
-
-/** How long a copy waits for a leader while all voters answer: they may be copies, too. */
-const copyTimeoutMs = 10_000;
 
 const barrierTimeoutMs = 2000;
 
@@ -126,15 +123,14 @@ export class DiskCheck {
     // A node with a `lostPosition` votes as if it had the entries up to there.
     const index = Math.max(entries === null ? 0 : lastIndex(entries), lostPosition.index);
     this.exchange.stored = { term, generation, lastIndex: index };
-    this.exchange.disks.peerLogs = store.peerLogs;
-    const requiredVoters =
-      !this.hasBarrier && (await store.isCopy()) ? this.otherVoters(store) : [];
+    this.exchange.disks.store = store;
+    const copyCheck = new CopyCheck(this.otherVoters(store), this.exchange.stored);
     const begin = performance.now();
-    let lastSilenceAt = begin;
+    let isCopy = !this.hasBarrier && (await store.isCopy());
     let isLost = term === 0 || store.isOutdated;
     const askAll = async (): Promise<Decision | null> => {
       const { ownDisk, lostDisk } = answerTimeoutMs;
-      const mayBeLost = isLost || requiredVoters.length > 0;
+      const mayBeLost = isLost || isCopy;
       const [peers] = await Promise.all([
         this.exchange.askOthers(mayBeLost ? lostDisk : ownDisk),
         // Members may have changed: this node refuses the messages of those that it does not know.
@@ -145,13 +141,11 @@ export class DiskCheck {
         // After a restart, its generation would look like a new one.
         await store.setLostPosition(origin);
       }
-      const silent = requiredVoters.filter((voter) => !peers.some(({ id }) => id === voter));
-      if (silent.length > 0) lastSilenceAt = performance.now();
-      const isBehind = peers.some((peer) => peer.term > term || peer.lastIndex > index);
-      // The others may have lost the newest acknowledgements of this node in a crash.
-      const prefersBarrier =
-        requiredVoters.length > 0 && isBehind && performance.now() - lastSilenceAt < copyTimeoutMs;
-      if (!isLost && silent.length === 0 && !prefersBarrier) {
+      if (!isCopy && !this.hasBarrier && peers.some(({ mayBeCopy }) => mayBeCopy)) {
+        isCopy = true;
+        await store.markAsCopy();
+      }
+      if (!isLost && !(isCopy && copyCheck.mustWait(peers))) {
         const mustWait =
           this.exchange.isPeerLoading && performance.now() - begin < loadingTimeoutMs;
         return mustWait ? null : (this.missingCommit(peers) ?? 'takePart');
@@ -163,7 +157,7 @@ export class DiskCheck {
       const barrier = await this.barrier(peers);
       this.hasBarrier = barrier !== null;
       if (barrier === null && performance.now() - begin > reportAfterMs) {
-        this.reportWaiting(peers, isLost ? [] : silent);
+        this.reportWaiting(peers, isLost ? [] : copyCheck.silentVoters);
       }
       return barrier;
     };

@@ -8,21 +8,35 @@ import type { AppendEntriesReply } from '../../../lib/message.js';
 import type { LogPosition, NodeId } from '../../../lib/position.js';
 import type { NodeStart } from '../../replica/protocol.js';
 import type { PeerLog } from '../../storage/disk/acknowledged.js';
+import type { DiskStore } from '../../storage/disk/disk-store.js';
+
+const emptyLog: PeerLog = { term: 0, index: 0, wasLeader: false };
 
 /** Limits `starts`, because a client can send any node id. */
 const maxNodes = 1000;
 
+type Start = Pick<NodeStart, 'run' | 'generation'>;
+
 export class KnownDisks {
-  /** The store saves this map. */
-  peerLogs = new Map<NodeId, PeerLog>();
+  store: Pick<DiskStore<never>, 'peerLogs' | 'savePeerLogs'> = {
+    peerLogs: new Map(),
+    savePeerLogs: () => undefined,
+  };
   /** The newest start of each other node, only in memory. */
-  private readonly starts = new Map<NodeId, Pick<NodeStart, 'run' | 'generation'>>();
+  private readonly starts = new Map<NodeId, Start>();
 
   onStart({ id, run, generation }: NodeStart): void {
     const known = this.starts.get(id);
     const isNewer =
       known === undefined ? this.starts.size < maxNodes : known.generation < generation;
     if (isNewer) this.starts.set(id, { run, generation });
+  }
+
+  saveStart({ id, run, generation }: NodeStart): void {
+    const log = this.store.peerLogs.get(id) ?? emptyLog;
+    if (generation <= (log.start?.generation ?? 0)) return;
+    this.store.peerLogs.set(id, { ...log, start: { run, generation } });
+    this.store.savePeerLogs();
   }
 
   /**
@@ -40,16 +54,23 @@ export class KnownDisks {
     this.advance(leader, { term, index, wasLeader: true });
   }
 
-  /** A majority without the node has all committed entries, so its earlier log is not needed. */
+  /** Forgets what the node has acknowledged: a majority of the others has all committed entries. */
   onBarrier(id: NodeId): void {
-    this.peerLogs.delete(id);
+    const log = this.store.peerLogs.get(id);
+    if (log !== undefined) this.store.peerLogs.set(id, { ...log, ...emptyLog });
   }
 
   isOutdated(node: NodeStart): boolean {
-    const { id, run, generation } = node;
-    const start = this.starts.get(id);
-    if (start !== undefined && start.run !== run && start.generation >= generation) return true;
+    if (reusesGeneration(node, this.starts.get(node.id))) return true;
     return this.lackedBy(node)?.wasLeader === false;
+  }
+
+  /**
+   * A saved start is no proof of an outdated disk. If it were, forged starts could stop a cluster
+   * for good.
+   */
+  mayBeCopy(node: NodeStart): boolean {
+    return reusesGeneration(node, this.store.peerLogs.get(node.id)?.start);
   }
 
   /**
@@ -62,14 +83,20 @@ export class KnownDisks {
   }
 
   private lackedBy({ id, term, lastIndex: index }: NodeStart): PeerLog | null {
-    const log = this.peerLogs.get(id);
+    const log = this.store.peerLogs.get(id);
     return log !== undefined && isBefore({ term, index }, log) ? log : null;
   }
 
   private advance(id: NodeId, log: PeerLog): void {
-    const known = this.peerLogs.get(id);
-    if (known === undefined || isBefore(known, log)) this.peerLogs.set(id, log);
+    const known = this.store.peerLogs.get(id);
+    if (known === undefined || isBefore(known, log)) {
+      this.store.peerLogs.set(id, { ...known, ...log });
+    }
   }
+}
+
+function reusesGeneration({ run, generation }: Start, start: Start | undefined): boolean {
+  return start !== undefined && start.run !== run && start.generation >= generation;
 }
 
 /** The term decides first: the leader of a later term may remove acknowledged entries (§5.3). */

@@ -58,8 +58,9 @@ export class StartExchange {
     }
     const isOutdated = this.disks.isOutdated(start);
     const missing = this.disks.missingCommit(start);
+    const mayBeCopy = this.disks.mayBeCopy(start);
     this.remember(start, knownAddress === start.address);
-    return { type: 'started', ...self, isOutdated, knownAddress, missing };
+    return { type: 'started', ...self, isOutdated, mayBeCopy, knownAddress, missing };
   }
 
   /**
@@ -85,6 +86,8 @@ export class StartExchange {
   /** `isExpected`: the node has the known address of its id, so the id is not a mistake. */
   private remember(start: NodeStart, isExpected: boolean): void {
     this.disks.onStart(start);
+    const isKnown = this.options.addressOf(start.id) !== undefined;
+    if (start.term > 0 && isKnown) this.disks.saveStart(start);
     if (start.term === 0 && isExpected) this.nodesAtTermZero.add(start.id);
   }
 

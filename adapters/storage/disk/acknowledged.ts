@@ -26,6 +26,8 @@ export interface PeerLog {
   readonly term: Term;
   readonly index: LogIndex;
   readonly wasLeader: boolean;
+  /** The newest start of that node. `run` is a random number. */
+  readonly start?: { readonly run: number; readonly generation: number };
 }
 
 export interface Noted {

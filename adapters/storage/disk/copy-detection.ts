@@ -9,19 +9,25 @@ import { open, readdir, rename, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fileMode, syncFolder } from './folder.js';
 
-/** False if the folder has no identity. */
+/** Whether the files were copied since `saveIdentity`. False if that was never called. */
 export async function isCopy(folder: string): Promise<boolean> {
   const [name, ...others] = await identitiesIn(folder);
   if (name === undefined) return false;
   const [, savedInode, savedCreated] = name.split('-');
-  const { inode, created } = await originOf(folder);
+  const { inode, created } = await fileIdOf(folder);
   const areTimesKnown = savedCreated !== '0' && created !== '0';
   return others.length > 0 || inode !== savedInode || (areTimesKnown && created !== savedCreated);
 }
 
-/** Call it at each start. */
+/** Adds an identity that matches no file. */
+export async function markAsCopy(folder: string): Promise<void> {
+  await (await open(join(folder, 'identity-0-0-0'), 'a', fileMode)).close();
+  await syncFolder(folder);
+}
+
+/** Makes this folder the original. Call it at each start, so that each run has its own identity. */
 export async function saveIdentity(folder: string, generation: number): Promise<void> {
-  const { inode, created } = await originOf(folder);
+  const { inode, created } = await fileIdOf(folder);
   const path = join(folder, `identity-${inode}-${created}-${generation}`);
   const [name, ...others] = await identitiesIn(folder);
   for (const each of others) await rm(join(folder, each));
@@ -36,7 +42,7 @@ async function identitiesIn(folder: string): Promise<string[]> {
 }
 
 /** `created` is 0 if it is not known. */
-async function originOf(folder: string): Promise<{ inode: string; created: string }> {
+async function fileIdOf(folder: string): Promise<{ inode: string; created: string }> {
   // This file changes with each write, so `rsync` replaces it when it restores an older state.
   const { ino, birthtimeMs } = await stat(join(folder, 'acknowledged'));
   // Where Node can't get creation times, it reports the time of the last change instead.

@@ -26,7 +26,7 @@ import {
   syncFolder,
   writeLostPosition,
 } from './folder.js';
-import { isCopy, saveIdentity } from './copy-detection.js';
+import { isCopy, markAsCopy, saveIdentity } from './copy-detection.js';
 import type { SnapshotFile } from './log-blocks.js';
 import { recoverLog } from './log-recovery.js';
 import { SnapshotFiles } from './snapshot-files.js';
@@ -56,6 +56,8 @@ export interface DiskStore<C> extends Store<C, SnapshotFile> {
    * A crash may lose the newest changes.
    */
   readonly peerLogs: Map<NodeId, PeerLog>;
+  /** Saves `peerLogs` soon, also without a write. */
+  readonly savePeerLogs: () => void;
   /** The last call was `setLostPosition(origin)`. */
   readonly isOutdated: boolean;
   /**
@@ -66,6 +68,8 @@ export interface DiskStore<C> extends Store<C, SnapshotFile> {
   readonly setLostPosition: (position: LogPosition | null) => Promise<void>;
   /** Whether the files were copied since the last `saveIdentity`. Rejects with a StoreError. */
   readonly isCopy: () => Promise<boolean>;
+  /** Makes `isCopy` true. Rejects with a StoreError. */
+  readonly markAsCopy: () => Promise<void>;
   /** Makes this folder the original. Rejects with a StoreError. */
   readonly saveIdentity: () => Promise<void>;
 }
@@ -168,10 +172,12 @@ async function openStore<C>(
   };
   return {
     ...{ ...store, snapshots, peerLogs },
+    savePeerLogs: () => acknowledged.note({}),
     noteCommitted: (index) => acknowledged.note({ commitIndex: index }),
     isOutdated: lostPosition !== null && samePosition(lostPosition, origin),
     setLostPosition: (position) => writeLostPosition(folder, position).catch(fail),
     isCopy: () => isCopy(folder).catch(fail),
+    markAsCopy: () => markAsCopy(folder).catch(fail),
     saveIdentity: () => saveIdentity(folder, generation).catch(fail),
   };
 }

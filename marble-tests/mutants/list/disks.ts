@@ -198,7 +198,7 @@ export const disks: readonly Mutant[] = [
     name: 'copied files vote while the nodes that know them are down',
     failure: 'G11',
     file: 'adapters/server/start/disk-check.ts',
-    before: '!isLost && silent.length === 0 && !prefersBarrier',
+    before: '!isLost && !(isCopy && copyCheck.mustWait(peers))',
     after: '!isLost',
     scenario: 'an old copy of the files',
   },

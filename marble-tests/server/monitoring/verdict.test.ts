@@ -1,7 +1,7 @@
 /** The first sentence of `rxraft status`, `/status` and the dashboard. */
 import { describe, expect, it } from 'vitest';
 import type { NodeReport } from '../../../adapters/server/monitoring/verdict.js';
-import { verdictOf } from '../../../adapters/server/monitoring/verdict.js';
+import { conflictNotice, verdictOf } from '../../../adapters/server/monitoring/verdict.js';
 
 /**
  * A cluster with the voters n1 to n`count`. The leader n1 and its followers answer, except for
@@ -25,6 +25,7 @@ const works1 = 'The cluster works, but the loss of 1 more node stops it.';
 const works2 = 'The cluster works, and survives the loss of 1 more node.';
 const elects = 'are electing one. If this lasts, check the network between them.';
 const alone = { role: 'candidate', leader: null } as const;
+const waiting = { term: 0, leader: null, notice: 'waits' };
 
 describe('the verdict on a cluster', () => {
   it.each<[string, NodeReport[]]>([
@@ -67,6 +68,17 @@ describe('the verdict on a cluster', () => {
     [
       `n2 is starting. ${works1}`,
       cluster(3, { n2: { term: 0, leader: null, notice: 'is starting' } }),
+    ],
+
+    [`n2 ${conflictNotice}. ${works1}`, cluster(3, { n2: { notice: conflictNotice } })],
+    [
+      `No quorum: 1 of 3 nodes can take part, 2 are needed. Start n3. n2 ${conflictNotice}.`,
+      cluster(3, { n2: { notice: conflictNotice }, n3: null }),
+    ],
+    [
+      'No quorum: 1 of 3 nodes can take part, 2 are needed. n2 waits. ' +
+        'If this lasts, see rxraft recover.',
+      cluster(3, { n1: alone, n2: waiting, n3: waiting }),
     ],
 
     ['No node answers: start the nodes, or check their addresses.', []],
