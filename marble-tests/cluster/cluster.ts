@@ -107,7 +107,8 @@ export class Run {
   }
 
   async waitForOutput(text: RegExp, timeoutMs?: number): Promise<void> {
-    await until(String(text), async () => text.test(this.output), timeoutMs).catch((cause) => {
+    const found = until(String(text), async () => text.test(this.output), timeoutMs);
+    await found.catch((cause: unknown) => {
       throw new Error(`${text} is not in the output:\n${this.output}`, { cause });
     });
   }

@@ -1,4 +1,5 @@
 /** The state of the page: a plan, its run, and the moment that is shown. */
+import { errorMessage } from '../../errors.js';
 import type { Place } from '../link.js';
 import { incidentAround, isBusy, isIncident } from '../incident.js';
 import { linkTo, placeOf } from '../link.js';
@@ -102,8 +103,8 @@ export class Model extends Player {
     const { run, recordings } = this;
     // For a busy cluster this takes seconds, so it waits for "Copy link".
     if (recordings.length === 0 || isBusy(run)) return;
-    const incident = await incidentAround(this).catch(({ message }: Error) =>
-      this.tell(`This moment can’t be shared. ${message}`),
+    const incident = await incidentAround(this).catch((error: unknown) =>
+      this.tell(`This moment can’t be shared. ${errorMessage(error)}`),
     );
     if (incident === undefined || this.run !== run) return;
     this.incident = `#${incident}`;

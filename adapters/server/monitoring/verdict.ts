@@ -56,7 +56,8 @@ export function verdictOf(reports: readonly NodeReport[]): string {
   const blocked = reports.filter((each) => voters.includes(each.id) && blockerOf(each) !== null);
   const able = answering - blocked.length;
   if (able < needed) {
-    const text = `No quorum: ${able} of ${voters.length} nodes can take part, ${needed} are needed.`;
+    const ableCount = `${able} of ${voters.length} nodes`;
+    const text = `No quorum: ${ableCount} can take part, ${needed} are needed.`;
     const causes = noticesOf(blocked).join(' ');
     if (silent.length > 0) return `${text} Start ${named(silent)}. ${causes}`;
     return `${text} ${causes} If this lasts, see rxraft recover.`;

@@ -6,7 +6,7 @@ import type { NodeStart } from '../../replica/protocol.js';
 const leaderTimeoutMs = 10_000;
 
 export class CopyCheck {
-  /** The voters that did not answer in the last round. They may know a newer state of the folder. */
+  /** The voters that did not answer in the last round. They may know of a newer folder. */
   silentVoters: readonly NodeId[] = [];
   private allAnswerSince = performance.now();
 
