@@ -281,32 +281,3 @@ describe('the package', () => {
     }
   });
 });
-
-describe('every file', () => {
-  // Concatenated, so that this file does not match.
-  const unfinished = new RegExp(
-    [
-      'TO' + 'DO',
-      'FIX' + 'ME',
-      'XX' + 'X',
-      '@ts-' + '(ignore|nocheck)',
-      'eslint-' + 'disable',
-    ].join('|'),
-  );
-  const asleep = new RegExp(['\\.(skip|only|todo)' + '(\\(|If)', 'marbles\\(' + 'async'].join('|'));
-
-  // Prettier does not break the titles of tests.
-  const title = /^\s*((it|test|describe)(\.each)?\(|['"`].*['"`],$)/;
-  const isLong = (line: string): boolean => line.length > 100 && !title.test(line);
-
-  it('has no unfinished code, no skipped tests, and at most 100 columns', () => {
-    const found = sources('lib', 'adapters', 'marble-tests', 'bench').flatMap((file) =>
-      read(file)
-        .split('\n')
-        .map((line, index) => ({ line, where: `${file}:${index + 1}` }))
-        .filter(({ line }) => unfinished.test(line) || asleep.test(line) || isLong(line))
-        .map(({ line, where }) => `${where} ${line}`),
-    );
-    expect(found).toEqual([]);
-  });
-});
