@@ -18,8 +18,11 @@ export function openSocket(
   options: ClientOptions,
 ): WebSocket {
   const scheme = tls === undefined ? 'ws' : 'wss';
+  // Masks protect proxies from scripts in browsers. With a mask of zeros, neither side copies or
+  // changes the bytes, and one buffer can be sent to all peers.
+  const unmasked = { ...options, generateMask: () => undefined };
   // As an object, because the types of `ws` differ from those of `node:tls`.
-  const all = { ...options, ...(tls as object | undefined) };
+  const all = { ...unmasked, ...(tls as object | undefined) };
   return new WebSocket(`${scheme}://${target}`, protocols, all);
 }
 

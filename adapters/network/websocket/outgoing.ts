@@ -45,9 +45,6 @@ export function dial(
     const socket = openSocket(`${address}${announcingPath(settings.address)}`, [], tls?.dial(to), {
       perMessageDeflate: false,
       maxPayload: maxControlFrameBytes,
-      // Masks protect proxies from scripts in browsers. With a mask of zeros, `ws` neither copies
-      // nor changes the bytes, so that one buffer is sent to all peers.
-      generateMask: () => undefined,
     });
     let wire: Socket | undefined;
     const fail = (cause: string): void => subscriber.error(new Error(cause));
