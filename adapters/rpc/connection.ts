@@ -8,7 +8,7 @@ import { errorMessage, ConnectionLost } from '../errors.js';
 import { DecodeError } from '../codec/values.js';
 import { RequestManager } from './request-manager.js';
 import type { Failure, Protocol, Typed } from './protocol.js';
-import { clientPath } from './protocol.js';
+import { clientPath, clientQuery } from './protocol.js';
 
 /** The part of `WebSocket` that a connection uses. */
 export interface WebSocketLike {
@@ -52,7 +52,7 @@ export function clientUrl(address: string, cluster?: string): string {
     throw new TypeError(`${JSON.stringify(address)} is not an address: use host:port or a URL`);
   }
   if (url.pathname === '/') url.pathname = clientPath;
-  if (cluster !== undefined) url.searchParams.set('cluster', cluster);
+  url.search = clientQuery(cluster, url.search);
   return url.href;
 }
 

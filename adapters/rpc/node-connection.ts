@@ -10,7 +10,7 @@ import type { Identity } from './identity.js';
 import { encodeIdentity } from './identity.js';
 import { RequestManager } from './request-manager.js';
 import type { Failure, Protocol, Typed } from './protocol.js';
-import { clientPath } from './protocol.js';
+import { clientPath, clientQuery } from './protocol.js';
 
 export interface ConnectOptions {
   /** Name of the cluster. Nodes of another cluster refuse the connection. Default: any cluster. */
@@ -56,9 +56,9 @@ export function connect<Request, Answer extends Typed>(
   options: ConnectOptions = {},
 ): Promise<Connection<Request, Answer>> {
   const { cluster, connectTimeoutMs = 1500, tls } = options;
-  const query = cluster === undefined ? '' : `?cluster=${encodeURIComponent(cluster)}`;
+  const query = clientQuery(cluster);
   return new Promise((resolve, reject) => {
-    const socket = openSocket(`${address}${clientPath}${query}`, [protocol.name], tls, {
+    const socket = openSocket(`${address}${clientPath}?${query}`, [protocol.name], tls, {
       perMessageDeflate: false,
       maxPayload: protocol.maxAnswerBytes ?? protocol.maxFrameBytes,
       followRedirects: false,

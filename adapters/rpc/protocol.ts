@@ -7,6 +7,7 @@
  *     node      [id, 0, …fields]             an answer; answers come in any order
  *     node      [id, 1, reason, text]        refused: certainly not done
  *     node      [id, 2, text]                unknown: done or not done
+ *     node      [bytes, bytes, …]            a batch of encoded answers, if the client asked for it
  *
  * All frames are MessagePack, on WebSockets at the path `/client`. Raft messages use another path
  * and format. The name of the WebSocket subprotocol is the version.
@@ -25,7 +26,27 @@ import {
 
 export const clientPath = '/client';
 
-/** Requests in one frame. A longer batch closes its connection. */
+/**
+ * The query of a client's URL. `cluster`: nodes of other clusters refuse the connection. `batches`:
+ * the client reads batches of answers. Older clients don't, and older nodes send none.
+ */
+export function clientQuery(cluster: string | undefined, others = ''): string {
+  const query = new URLSearchParams(others);
+  query.set('batches', '1');
+  if (cluster !== undefined) query.set('cluster', cluster);
+  return query.toString();
+}
+
+/** Reads what `clientQuery` has written into a URL. */
+export function parseClientQuery(url = ''): {
+  readonly cluster: string | null;
+  readonly readsBatches: boolean;
+} {
+  const query = new URLSearchParams(url.split('?')[1]);
+  return { cluster: query.get('cluster'), readsBatches: query.has('batches') };
+}
+
+/** Requests or answers in one frame. A longer batch of requests closes its connection. */
 export const maxBatch = 1024;
 
 /** The requests and answers of an application, and how they are encoded. */
@@ -134,10 +155,30 @@ export interface Received<Request> {
   readonly bytes: number;
 }
 
-/** One frame for 1 to `maxBatch` encoded requests. */
-export function encodeBatch(requests: readonly Uint8Array[]): Uint8Array {
-  const [first] = requests;
-  return requests.length === 1 && first !== undefined ? first : pack(requests);
+/** One frame for 1 to `maxBatch` encoded requests or answers. */
+export function encodeBatch(items: readonly Uint8Array[]): Uint8Array {
+  const first = items[0];
+  return items.length === 1 && first !== undefined ? first : pack(items);
+}
+
+/** The length of the header of a MessagePack list or byte string. */
+const headerBytes = 5;
+
+/** Splits encoded requests or answers into as few batches as possible. A long one stays alone. */
+export function batchesOf(items: readonly Uint8Array[], maxBytes: number): Uint8Array[][] {
+  const batches: Uint8Array[][] = [];
+  let batch: Uint8Array[] = [];
+  let length = Infinity;
+  for (const item of items) {
+    if (batch.length === maxBatch || length + headerBytes + item.length > maxBytes) {
+      batch = [];
+      batches.push(batch);
+      length = headerBytes;
+    }
+    batch.push(item);
+    length += headerBytes + item.length;
+  }
+  return batches;
 }
 
 /**
@@ -180,12 +221,37 @@ export function encodeAnswer<Request, Answer extends Typed>(
   return pack([id, 0, ...protocol.fieldsOfAnswer(answer)]);
 }
 
+export interface RpcAnswer<Answer> {
+  /** Of the request. */
+  readonly id: number;
+  readonly answer: Answer | Failure;
+}
+
+/** The answers of a frame, in order. Throws a DecodeError. */
+export function decodeAnswers<Request, Answer extends Typed>(
+  protocol: Protocol<Request, Answer>,
+  frame: Uint8Array,
+): readonly RpcAnswer<Answer>[] {
+  const list = unpackList(frame);
+  if (!(list[0] instanceof Uint8Array)) return [answerOf(protocol, list)];
+  return list.map((bytes) => {
+    if (bytes instanceof Uint8Array) return decodeAnswer(protocol, bytes);
+    throw new DecodeError('a batch has an item that is not the bytes of an answer');
+  });
+}
+
 /** Throws a DecodeError. */
 export function decodeAnswer<Request, Answer extends Typed>(
   protocol: Protocol<Request, Answer>,
-  frame: Uint8Array,
-): { readonly id: number; readonly answer: Answer | Failure } {
-  const [id, kind, ...fields] = unpackList(frame);
+  bytes: Uint8Array,
+): RpcAnswer<Answer> {
+  return answerOf(protocol, unpackList(bytes));
+}
+
+function answerOf<Request, Answer extends Typed>(
+  protocol: Protocol<Request, Answer>,
+  [id, kind, ...fields]: readonly unknown[],
+): RpcAnswer<Answer> {
   if (!isId(id)) throw new DecodeError('an answer without an id');
   if (kind === 0) return { id, answer: protocol.answerOf(fields) };
   const [first, second] = fields;

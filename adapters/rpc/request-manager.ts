@@ -5,7 +5,7 @@ import { turnScheduler } from '../clock/turn-scheduler.js';
 import { ConnectionLost } from '../errors.js';
 import { TransientMap } from '../state-machine/transient-map.js';
 import type { Failure, Protocol, Typed } from './protocol.js';
-import { decodeAnswer, encodeBatch, encodeRequest, maxBatch } from './protocol.js';
+import { batchesOf, decodeAnswers, encodeBatch, encodeRequest } from './protocol.js';
 
 export interface RequestManagerOptions {
   readonly address: string;
@@ -65,8 +65,9 @@ export class RequestManager<Request, Answer extends Typed> {
   }
 
   onFrame(frame: Uint8Array): void {
-    const { id, answer } = decodeAnswer(this.protocol, frame);
-    this.listeners.get(id)?.(answer, id);
+    for (const { id, answer } of decodeAnswers(this.protocol, frame)) {
+      this.listeners.get(id)?.(answer, id);
+    }
   }
 
   /** Pending requests fail with a ConnectionLost of this cause. */
@@ -106,35 +107,13 @@ export class RequestManager<Request, Answer extends Typed> {
   }
 
   private flush(): void {
-    const requests = [...this.unsent.values()];
+    const batches = batchesOf([...this.unsent.values()], this.protocol.maxFrameBytes);
     this.clear();
-    if (requests.length > 0) this.options.send(batchesOf(requests, this.protocol.maxFrameBytes));
+    if (batches.length > 0) this.options.send(batches.map(encodeBatch));
   }
 
   private clear(): void {
     this.unsent = new Map();
     this.pendingBytes = 0;
   }
-}
-
-/** The length of the header of a MessagePack list or byte string. */
-const headerBytes = 5;
-
-/** Packs the requests into as few frames as the limits allow. */
-function batchesOf(requests: readonly Uint8Array[], maxBytes: number): Uint8Array[] {
-  const frames: Uint8Array[] = [];
-  let batch: Uint8Array[] = [];
-  let length = headerBytes;
-  for (const request of requests) {
-    const isFull = batch.length >= maxBatch || length + headerBytes + request.length > maxBytes;
-    if (isFull && batch.length > 0) {
-      frames.push(encodeBatch(batch));
-      batch = [];
-      length = headerBytes;
-    }
-    batch.push(request);
-    length += headerBytes + request.length;
-  }
-  frames.push(encodeBatch(batch));
-  return frames;
 }

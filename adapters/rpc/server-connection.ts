@@ -6,7 +6,13 @@ import { clientOf, isAnonymous } from '../network/websocket/fair-limit.js';
 import type { Identity } from './identity.js';
 import { decodeIdentity } from './identity.js';
 import type { RpcRequest, Failure, Protocol, Received, Typed } from './protocol.js';
-import { decodeRequests, encodeAnswer } from './protocol.js';
+import {
+  batchesOf,
+  decodeRequests,
+  encodeAnswer,
+  encodeBatch,
+  parseClientQuery,
+} from './protocol.js';
 import type { IncomingHttpHeaders, IncomingMessage } from 'node:http';
 import {
   asyncScheduler,
@@ -23,6 +29,9 @@ import type { WebSocket } from 'ws';
 
 /** Memory that each buffered answer needs in addition to its bytes: a bit more than measured. */
 const answerOverheadBytes = 640;
+
+/** Long answers gain nothing from sharing a frame, and would be copied again. */
+const maxBatchBytes = 64 << 10;
 
 /** Memory that the notice for a dropped answer needs until it is sent. */
 const noticeBytes = 1024;
@@ -42,7 +51,10 @@ export interface Usage {
 }
 
 export class ServerConnection<Request, Answer extends Typed> {
-  private isCorked = false;
+  /** The encoded answers of this turn. */
+  private unsent: Uint8Array[] = [];
+  /** 0: each answer has its own frame. */
+  private readonly batchBytes: number;
   /** Bytes of buffered answers, with their overhead. */
   private unreadBytes = 0;
   /** Bytes of answers that were dropped since the buffer was last empty. */
@@ -59,6 +71,8 @@ export class ServerConnection<Request, Answer extends Typed> {
     private readonly who: Identity,
   ) {
     this.client = clientOf(who, request.socket);
+    const { readsBatches } = parseClientQuery(request.url);
+    this.batchBytes = readsBatches ? Math.min(maxBatchBytes, this.maxAnswerBytes) : 0;
     const { pingMs = 10_000 } = options;
     const heartbeat = pulse(socket, request.socket, {
       pingMs,
@@ -181,7 +195,7 @@ export class ServerConnection<Request, Answer extends Typed> {
   }
 
   private send(id: number, answer: Answer | Failure): void {
-    const { socket, client, usage, limits } = this;
+    const { socket, limits } = this;
     if (socket.readyState !== socket.OPEN) return;
     let frame = this.frameOf(id, answer);
     if (this.unreadBytes === 0) {
@@ -192,14 +206,31 @@ export class ServerConnection<Request, Answer extends Typed> {
       if (this.droppedBytes > 4 * limits.unreadBytes) return socket.terminate();
       frame = this.frameOf(id, answerDropped(frame.length));
     }
-    this.cork();
-    const bytes = frame.length + answerOverheadBytes;
+    if (this.unsent.length === 0) process.nextTick(() => this.flush());
+    this.unsent.push(frame);
+    this.addUnread(frame.length + answerOverheadBytes);
+  }
+
+  /** Sends all answers of one turn in one write. */
+  private flush(): void {
+    const batches = batchesOf(this.unsent, this.batchBytes);
+    this.unsent = [];
+    this.request.socket.cork();
+    for (const batch of batches) {
+      const bytes = batch.reduce((sum, { length }) => sum + length + answerOverheadBytes, 0);
+      this.socket.send(encodeBatch(batch), () => this.addUnread(-bytes));
+    }
+    this.request.socket.uncork();
+  }
+
+  private addUnread(bytes: number): void {
     this.unreadBytes += bytes;
-    usage.answerBytes.add(client, bytes);
-    socket.send(frame, () => {
-      this.unreadBytes -= bytes;
-      usage.answerBytes.add(client, -bytes);
-    });
+    this.usage.answerBytes.add(this.client, bytes);
+  }
+
+  private get maxAnswerBytes(): number {
+    const { protocol } = this.options;
+    return protocol.maxAnswerBytes ?? protocol.maxFrameBytes;
   }
 
   /** If the answer can't be encoded, the outcome is unknown: the request may have been done. */
@@ -207,25 +238,13 @@ export class ServerConnection<Request, Answer extends Typed> {
     const { protocol } = this.options;
     try {
       const frame = encodeAnswer(protocol, id, answer);
-      const limit = protocol.maxAnswerBytes ?? protocol.maxFrameBytes;
+      const limit = this.maxAnswerBytes;
       if (frame.length <= limit) return frame;
       const text = `the answer has ${frame.length} bytes, and the limit is ${limit}`;
       return encodeAnswer(protocol, id, { type: 'unknown', text });
     } catch (error) {
       return encodeAnswer(protocol, id, { type: 'unknown', text: errorMessage(error) });
     }
-  }
-
-  /** Sends all answers of one turn in one write. */
-  private cork(): void {
-    if (this.isCorked) return;
-    this.isCorked = true;
-    const wire = this.request.socket;
-    wire.cork();
-    process.nextTick(() => {
-      this.isCorked = false;
-      wire.uncork();
-    });
   }
 }
 

@@ -7,7 +7,7 @@ import { anonymous, unidentified } from './identity.js';
 import type { RpcServerOptions, Usage } from './server-connection.js';
 import { defaultLimits, ServerConnection } from './server-connection.js';
 import type { Typed } from './protocol.js';
-import { clientPath } from './protocol.js';
+import { clientPath, parseClientQuery } from './protocol.js';
 
 /**
  * Serves while it is subscribed; never emits or completes. Unsubscribing closes all connections.
@@ -41,7 +41,7 @@ export function rpcServer<Request, Answer extends Typed>(
 }
 
 function refusalOf<Request, Answer extends Typed>(
-  { headers, url = '' }: IncomingMessage,
+  { headers, url }: IncomingMessage,
   { cluster, protocol, refusePage }: RpcServerOptions<Request, Answer>,
 ): string | null {
   const fault = headers.origin === undefined ? null : refusePage(headers);
@@ -50,7 +50,7 @@ function refusalOf<Request, Answer extends Typed>(
   if (!protocols.includes(protocol.name)) {
     return `400 Bad Request: this node speaks ${protocol.name}. Use a client of the same version`;
   }
-  const wanted = new URLSearchParams(url.split('?')[1]).get('cluster');
+  const wanted = parseClientQuery(url).cluster;
   if (wanted !== null && wanted !== cluster()) {
     return `409 Conflict: this node belongs to the cluster ${cluster()}, not to ${wanted}`;
   }

@@ -9,7 +9,6 @@
  *     node floor.js follower <file> <port>
  */
 import { fdatasync, openSync, write } from 'node:fs';
-import type { IncomingMessage } from 'node:http';
 import { createServer } from 'node:http';
 import { WebSocket, WebSocketServer } from 'ws';
 import { KeyValueApplication } from '../../adapters/key-value/application.js';
@@ -18,7 +17,7 @@ import { packBatch, unpackBatch } from '../../adapters/replica/command-log.js';
 import type { NodeRequest } from '../../adapters/replica/protocol.js';
 import { nodeProtocol } from '../../adapters/replica/protocol.js';
 import type { RpcRequest } from '../../adapters/rpc/protocol.js';
-import { decodeRequests, encodeAnswer } from '../../adapters/rpc/protocol.js';
+import { decodeRequests, encodeAnswer, encodeBatch } from '../../adapters/rpc/protocol.js';
 
 const [, , role = '', file = '', port = '', ...followers] = process.argv;
 
@@ -70,23 +69,16 @@ class Disk {
   }
 }
 
-/** Sends all frames of a turn with one write. */
-function corked(socket: WebSocket, tcpSocket: IncomingMessage['socket'] | null) {
-  let isCorked = false;
-  return (frame: Uint8Array): void => {
-    if (!isCorked && tcpSocket !== null) {
-      isCorked = true;
-      tcpSocket.cork();
-      process.nextTick(() => {
-        isCorked = false;
-        tcpSocket.uncork();
-      });
-    }
-    socket.send(frame);
+type Send = (bytes: Uint8Array) => void;
+
+/** Sends all answers of a turn in one frame. */
+function batching(socket: WebSocket): Send {
+  const unsent: Uint8Array[] = [];
+  return (answer) => {
+    if (unsent.length === 0) process.nextTick(() => socket.send(encodeBatch(unsent.splice(0))));
+    unsent.push(answer);
   };
 }
-
-type Send = ReturnType<typeof corked>;
 
 interface Batch {
   readonly commands: readonly LogItem[];
@@ -149,7 +141,7 @@ class Leader {
   }
 }
 
-function serve(onSocket: (socket: WebSocket, request: IncomingMessage) => void): void {
+function serve(onSocket: (socket: WebSocket) => void): void {
   const server = createServer();
   const sockets = new WebSocketServer({ server, perMessageDeflate: false });
   sockets.on('connection', onSocket);
@@ -169,8 +161,8 @@ function lead(): void {
     socket.on('open', () => {
       open += 1;
       if (open < sockets.length) return;
-      serve((client, request) => {
-        const send = corked(client, request.socket);
+      serve((client) => {
+        const send = batching(client);
         client.on('message', (data) => leader.onRequest(send, data as Buffer));
         client.on('error', () => undefined);
       });

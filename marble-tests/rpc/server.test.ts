@@ -11,6 +11,7 @@ import { rpcServer } from '../../adapters/rpc/server.js';
 import type { RpcRequest } from '../../adapters/rpc/protocol.js';
 import {
   decodeAnswer,
+  decodeAnswers,
   encodeBatch,
   encodeRequest as encode,
   maxBatch,
@@ -185,6 +186,25 @@ describe('a batch', () => {
     // Separate frames would have a mask of four bytes and a header of two bytes each.
     const alone = batch(...requests).reduce((sum, each) => sum + each.length, 0);
     expect(bytes).toBeLessThan(alone + 100 * 4 + 400);
+  });
+
+  it.each([
+    ['one frame', '/client?batches=1', 1, [[1, 2, 3]]],
+    ['a frame each, for an older client', '/client', 1, [[1], [2], [3]]],
+    ['frames of at most 64 KiB', '/client?batches=1', 30_000, [[1, 2], [3]]],
+    ['a frame each, if they are long', '/client?batches=1', 100_000, [[1], [2], [3]]],
+  ])('gets its answers in %s', async (_, path, valueBytes, expected) => {
+    await open({ answer: async () => ({ type: 'value', value: new Uint8Array(valueBytes) }) });
+    const socket = new WebSocket(`ws://${address}${path}`, protocol.name);
+    sockets.push(socket);
+    await once(socket, 'open');
+    const frames: number[][] = [];
+    socket.on('message', (frame: Buffer) => {
+      frames.push(decodeAnswers(protocol, frame).map(({ id }) => id));
+    });
+    socket.send(encodeBatch(batch(get, get, get)));
+    await expect.poll(() => frames.flat().length).toBe(3);
+    expect(frames).toEqual(expected);
   });
 
   it('with an invalid request is refused as a whole, and the error names the request', async () => {

@@ -6,7 +6,7 @@ import { keyValueProtocol } from '../../../adapters/key-value/protocol.js';
 import { packBatch, unpackBatch } from '../../../adapters/replica/command-log.js';
 import { nodeProtocol } from '../../../adapters/replica/protocol.js';
 import { ReplicatedState } from '../../../adapters/replica/state/replicated-state.js';
-import { decodeAnswer, decodeRequests } from '../../../adapters/rpc/protocol.js';
+import { decodeAnswer, decodeAnswers, decodeRequests } from '../../../adapters/rpc/protocol.js';
 import type { FuzzTarget } from '../target.js';
 import { outcomeOf, forBytes, Violation } from '../target.js';
 import { pack, packMutated } from '../packed.js';
@@ -103,7 +103,7 @@ export const answersTarget: FuzzTarget<Uint8Array> = {
   generate: (random) => packMutated(random, answers),
   run: (frame) =>
     outcomeOf(() => {
-      outcomeOf(() => decodeAnswer(keyValueProtocol, frame), DecodeError);
+      outcomeOf(() => decodeAnswers(keyValueProtocol, frame), DecodeError);
       const { answer } = decodeAnswer(protocol, frame);
       if (answer.type !== 'entries') return;
       if (!answer.batches.every(({ index, term }) => isIndex(index) && isIndex(term))) {
