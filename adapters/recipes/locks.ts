@@ -7,6 +7,7 @@
  */
 import { ConfigError } from '../../lib/config.js';
 import { maxDelayMs } from '../clock/turn-scheduler.js';
+import { commandsPerEntry } from '../state-machine/options.js';
 import { lockHolders } from './lock-holders.js';
 import type { ReplicaPart, Slice } from './slices.js';
 import { requireStorableName } from './slices.js';
@@ -63,9 +64,6 @@ export type LockCommand =
 
 /** The token, or null when another owner holds the lock. */
 export type LockResult = number | null;
-
-/** The most commands in one log entry: `maxBatchCommands` of the state machine. */
-const commandsPerEntry = 4096;
 
 export const locks: Slice<Locks, LockCommand, LockResult> = {
   initialState: {},

@@ -13,6 +13,9 @@ export interface CommandPosition extends LogPosition {
   readonly offset: number;
 }
 
+/** Offsets are below this number, so `index * commandsPerEntry + offset` only grows. */
+export const commandsPerEntry = 4096;
+
 /**
  * Returns the next state and the result of a command. It runs on every node, and again after a
  * restart, and must be deterministic: no clock, no randomness, no I/O, no order that differs
@@ -39,7 +42,7 @@ export interface StateMachineLimits {
   readonly maxPending: number;
   /** Bytes of pending commands, by `sizeOf`. Default 64 MiB. */
   readonly maxPendingBytes: number;
-  /** Commands in one batch. Default 4,096. */
+  /** Commands in one batch. Default and maximum 4,096. */
   readonly maxBatchCommands: number;
   /** Bytes of the commands in one batch, by `sizeOf`. One command always fits. Default 1 MiB. */
   readonly maxBatchBytes: number;
@@ -123,7 +126,7 @@ export const defaultLimits: StateMachineLimits = Object.freeze({
   maxCommandBytes: 4 << 20,
   maxPending: 65_536,
   maxPendingBytes: 64 << 20,
-  maxBatchCommands: 4096,
+  maxBatchCommands: commandsPerEntry,
   maxBatchBytes: 1 << 20,
 });
 
@@ -138,6 +141,10 @@ export function stateMachineSettings<State, Command, Result, Batch, Data>(
   const policy = snapshotEveryOf(options.snapshotEvery);
   const { entries = 65_536, bytes = 64 << 20, ms = Infinity } = policy;
   atLeastOne({ ...limits });
+  if (limits.maxBatchCommands > commandsPerEntry) {
+    const text = `it is ${limits.maxBatchCommands}, but must be at most ${commandsPerEntry}`;
+    throw new ConfigError('maxBatchCommands', text);
+  }
   atLeastOne({ 'snapshotEvery.entries': entries, 'snapshotEvery.bytes': bytes });
   atLeastOne({ 'snapshotEvery.ms': ms });
   return {

@@ -979,6 +979,8 @@ describe('the options', () => {
     ['load', { save: (state) => state }],
     ['maxPending', { limits: { maxPending: 0 } }],
     ['maxBatchBytes', { limits: { maxBatchBytes: NaN } }],
+    // Fencing tokens could repeat.
+    ['maxBatchCommands', { limits: { maxBatchCommands: 4097 } }],
     ['snapshotEvery.entries', { snapshotEvery: { entries: 0 } }],
     ['snapshotEvery', { snapshotEvery: 100 as never }],
   ];
