@@ -20,8 +20,8 @@ import type { State } from './state.js';
 import { continueTransfer, endTransfer } from './transfer.js';
 
 /**
- * The number of election timeouts that a node of priority 0 waits for another leader. It may be the
- * only node with all committed entries, so it must not wait longer.
+ * A node of priority 0 skips this many election timeouts, so that another node can win. Then it
+ * starts a pre-vote, because it may be the only node with all committed entries.
  */
 const skippedTimeouts = 3;
 
@@ -78,7 +78,7 @@ export function followLeader<C, S>(state: State<C, S>, from: NodeId, term: Term)
 
 /**
  * Handles a message with a term above `termLimit`: raises the term to the limit, and ignores the
- * message. After a few timeouts both nodes have the same term.
+ * message. Each election timeout raises the limit, so the node catches up step by step.
  */
 export function raiseTermToLimit<C, S>(state: State<C, S>, from: NodeId): void {
   if (state.termLimit > state.currentTerm) becomeFollower(state, state.termLimit, null);
@@ -129,7 +129,10 @@ export function countVotes<C, S>(state: State<C, S>): void {
   if (hasQuorum(state.log.latestConfig, (id) => state.votes.has(id))) becomeLeader(state);
 }
 
-/** "If election timeout elapses: start new election" (§5.2). A leader sends a heartbeat instead. */
+/**
+ * "If election timeout elapses: start new election" (§5.2), beginning with a pre-vote. A leader
+ * sends a heartbeat instead, or steps down if it has lost its quorum.
+ */
 export function onTimedOut<C, S>(state: State<C, S>): void {
   state.timerDue = true;
   state.renewTermLimit();
@@ -167,8 +170,8 @@ function mayCampaign<C, S>(state: State<C, S>): boolean {
 
 /**
  * "A candidate only increments its term if it first learns from a majority of the cluster that they
- * would be willing to grant the candidate their votes" (thesis §9.6). Until then a candidate of an
- * earlier election remains one, and its late votes count.
+ * would be willing to grant the candidate their votes" (thesis §9.6). A candidate keeps its role
+ * during the pre-vote, so late votes for its current term still count.
  */
 function startPreVote<C, S>(state: State<C, S>): void {
   loseLeader(state);
@@ -190,7 +193,10 @@ function endPreVote<C, S>(state: State<C, S>): void {
   state.preVoting = state.campaignDue = false;
 }
 
-/** Starts the election at a quorum, in a term above those of the voters: they refuse older ones. */
+/**
+ * Counts a pre-vote, and starts the election once a quorum has granted one. The new term is above
+ * every term in the replies, because voters refuse older terms.
+ */
 function countPreVote<C, S>(state: State<C, S>, from: NodeId): void {
   state.preVotes.add(from);
   if (!hasQuorum(state.log.latestConfig, (id) => state.preVotes.has(id))) return;
@@ -243,7 +249,7 @@ export function onMinimumElapsed<C, S>(state: State<C, S>): void {
   state.leaderAlive = false;
 }
 
-/** True for a leader, and for a node with a recent message of one. */
+/** True if this node leads, or has recently received a message from a leader. */
 export function isLeaderAlive<C, S>(state: State<C, S>): boolean {
   return state.leaderAlive || state.role === 'leader';
 }
@@ -255,8 +261,8 @@ export function isDisruptive<C, S>(state: State<C, S>, call: RequestVoteCall): b
 
 /**
  * Grants "at most one vote per term, on a first-come-first-served basis" (§5.2), and only if "the
- * candidate's log is at least as up-to-date" (§5.4.1). The candidate may be of a configuration that
- * this node does not have yet.
+ * candidate's log is at least as up-to-date" (§5.4.1). The candidate need not be a member: this
+ * node's configuration may be out of date.
  *
  * "If a server receives a RequestVote request within the minimum election timeout of hearing from a
  * current leader, it does not update its term or grant its vote" (§6), unless that leader asked the

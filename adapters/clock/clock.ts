@@ -30,8 +30,8 @@ export interface ClockOptions {
   /** Its `now()` must be monotonic. Default `turnScheduler`. */
   readonly scheduler?: SchedulerLike;
   /**
-   * Called when the timer fires, with its delay in milliseconds: how long the event loop was
-   * blocked. If it throws, the stream errors.
+   * Called when the timer fires, with the milliseconds by which it is late: how long the event loop
+   * was blocked. If it throws, the stream errors.
    */
   readonly onLateness?: (latenessMs: number) => void;
 }
@@ -43,8 +43,8 @@ export interface ClockOptions {
  *     actions             f-f---------l----|
  *     inputs              ------m--t----t--|
  *
- * Each `setElectionTimeout` replaces the one before. Before a timeout is emitted, the node has
- * handled the input that was waiting, which may still move the deadline. Completes when its actions
+ * Each `setElectionTimeout` replaces the one before. The clock waits two turns of the event loop
+ * before it emits, so that a queued heartbeat can still reset the timer. Completes when its actions
  * complete. Throws a ConfigError for invalid durations.
  */
 export function clock(options: ClockOptions = {}): OperatorFunction<ClockAction, ClockInput> {

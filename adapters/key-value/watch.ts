@@ -17,7 +17,7 @@ const pairBytes = 256;
 /** The number of keys that are compared in one turn of the event loop. */
 const keysPerTurn = 8192;
 
-/** While no watched key changes, the client gets the index after this many entries. */
+/** Sends the current index after this many entries without a change of a watched key. */
 const maxUnreportedEntries = 1000;
 
 /** A node that can't report changes ends the watch after this many answers without a change. */
@@ -111,7 +111,7 @@ function isWatched(key: Uint8Array, { key: watched, isPrefix }: WatchRequest): b
   return Buffer.compare(key.subarray(0, watched.length), watched) === 0;
 }
 
-/** Yields the watched values as they are now, or were a moment ago. Returns their index. */
+/** Yields the watched values, and returns their index. A prefix may reuse an older view. */
 async function* currentValues(
   store: SnapshotMap,
   { recent, appliedIndex: index }: NodeView,

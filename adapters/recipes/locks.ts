@@ -50,8 +50,8 @@ export type Locks = Readonly<Record<string, HeldLock>>;
 
 export type LockCommand =
   /**
-   * Takes the lock, or renews it for its holder. `expired`: the last renewal of a holder whose
-   * lease is over on the node of the caller.
+   * Takes the lock, or renews it for its holder. `expired`: the `renewed` of a lease that has
+   * expired by the caller's clock. If it still matches, the lock counts as free.
    */
   | {
       readonly type: 'acquire';
@@ -168,7 +168,9 @@ export function lock(
   options: LockOptions = {},
 ): Observable<number> {
   const { owner = r.id, leaseMs: forMs = 10_000 } = options;
-  if (!isLease(forMs)) throw new ConfigError('leaseMs', `${forMs} is not from 1 to ${maxDelayMs}`);
+  if (!isLease(forMs)) {
+    throw new ConfigError('leaseMs', `must be above 0 and at most ${maxDelayMs}, not ${forMs}`);
+  }
   const { scheduler } = r;
   return defer(() => {
     let token: number | null = null;
@@ -185,17 +187,17 @@ export function lock(
     };
     /** Emits the token, or null. Failed requests are repeated by the next tick. */
     const acquire = (expired: number): Observable<LockResult> => {
-      let asked = 0;
+      let sentAt = 0;
       return holders.released$.pipe(
         switchMap(() => {
-          asked = scheduler.now();
+          sentAt = scheduler.now();
           const request = r.dispatch({ type: 'acquire', name, owner, forMs, expired });
           return holders.track(request, releaseLateGrant);
         }),
         tap((granted) => {
           // A new token means that another owner may have held the lock since.
           const isKept = granted !== null && (token === null || granted === token);
-          until = isKept ? asked + forMs : 0;
+          until = isKept ? sentAt + forMs : 0;
           token = granted ?? token;
         }),
         catchError(() => EMPTY),
@@ -206,7 +208,7 @@ export function lock(
       (state) => (Object.hasOwn(state, name) ? state[name] : undefined),
       (a, b) => a?.renewed === b?.renewed,
     );
-    /** Emits when the lock can be taken: the last renewal of its holder, or 0 if it is free. */
+    /** Emits 0 if the lock is free or this owner holds it, else `renewed` when the lease ends. */
     const free$ = holder$.pipe(
       switchMap((held) => {
         if (held === undefined || held.owner === owner) return of(0);

@@ -3,7 +3,7 @@
  *
  * "If the client's first choice is not the leader, that server will reject the client's request and
  * supply information about the most recent leader it has heard from" (§8). This node forwards the
- * request instead, but only once: a node that does not lead refuses forwarded requests.
+ * request instead, over one hop at most: a node that does not lead refuses forwarded requests.
  */
 import type { Observable, SchedulerLike } from 'rxjs';
 import {
@@ -45,13 +45,13 @@ export interface ForwardingOptions<Request, Answer extends Typed> {
    * Answers the requests that every node can answer. Null: only the leader can. Never rejects.
    */
   readonly answerLocally: (request: Request) => Answer | Promise<Answer | Failure> | null;
-  /** Answers a request on the leader. Rejects like its state machine. */
+  /** Answers a request on the leader. Passes errors of the state machine to `receiver.reject`. */
   readonly answerAsLeader: (request: Request, receiver: Receiver<Answer>) => void;
   /** The leader that this node knows. Must replay the latest value. */
   readonly leader$: Observable<NodeId | null>;
   /** Connects to another node. */
   readonly connect: (id: NodeId) => Promise<Connection<Request, Answer>>;
-  /** Time limit of a request that waits for a leader, including all retries. Default 3,000. */
+  /** How long to wait for a leader and retry. Does not end a running attempt. Default 3,000. */
   readonly timeoutMs?: number;
   /** Delay between two tries with the same leader. Default 20. */
   readonly retryDelayMs?: number;
@@ -77,7 +77,7 @@ type Attempt<Answer> = Answer | Failure | 'retry';
 interface LeaderConnection<Request, Answer extends Typed> {
   readonly leaderId: NodeId;
   readonly opened$: Observable<Connection<Request, Answer>>;
-  /** The same as `opened$`, but errors as soon as another node leads. */
+  /** Like `opened$`, but errors if `disconnect` is called before the connection is open. */
   readonly connection$: AsyncSubject<Connection<Request, Answer>>;
   /** Null until the connection is open. */
   open: Connection<Request, Answer> | null;
@@ -133,7 +133,7 @@ class Forwarder<Request, Answer extends Typed> implements Forwarding<Request, An
   ): void {
     const { id, protocol } = this.options;
     const deadline = this.scheduler.now() + this.timeoutMs;
-    /** Set if an earlier try may have been done. */
+    /** Set if an earlier attempt may have applied the command. */
     let unknownOutcome: Failure | null = null;
     const onAttempt = (attempt: Attempt<Answer>): void => {
       if (attempt !== 'retry') {
@@ -231,8 +231,8 @@ class Forwarder<Request, Answer extends Typed> implements Forwarding<Request, An
   }
 
   /**
-   * Emits true when another leader is known, or after `retryDelayMs`: the known one may not be
-   * ready yet. Emits false when the time is over.
+   * Emits true when the next attempt is due: at a new leader, after `retryDelayMs` if a leader is
+   * known, or at the deadline. Emits false if the deadline has passed, or the node has ended.
    */
   private nextAttempt$(deadline: number): Observable<boolean> {
     const remainingMs = deadline - this.scheduler.now();
@@ -277,6 +277,6 @@ function attemptFailure(error: unknown): Failure | 'retry' {
 }
 
 function noLeader(id: NodeId): Failure {
-  const text = `${id} knows no leader: a majority of the nodes must run and reach each other`;
+  const text = `${id} reaches no leader: a majority of the nodes must run and reach each other`;
   return { type: 'refused', reason: 'noLeader', text };
 }

@@ -99,7 +99,7 @@ export function storeOf<C, S>(options: {
   };
   const storage: OperatorFunction<StorageAction<C, S>, StorageInput> = (action$) =>
     defer(() => {
-      if (used) throw new StoreError('locked', where, 'a store serves one run: open a new one');
+      if (used) throw new StoreError('locked', where, 'the store was already used: open a new one');
       used = true;
       return action$.pipe(groupCommit((batch) => (inFlight = write(batch))));
     });

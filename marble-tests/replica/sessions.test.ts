@@ -9,7 +9,7 @@ import {
   maxIdleHours,
   rememberedBytes,
   rememberedClients,
-  rememberedWords,
+  maxErrorLength,
 } from '../../adapters/replica/state/sessions.js';
 import { ReplicaNode } from '../../adapters/replica/node.js';
 import { DecodeError } from '../../adapters/codec/values.js';
@@ -62,8 +62,8 @@ it('removes the same ids on all nodes, also if error messages differ (E13)', () 
 it('shortens long error messages without cutting a character', () => {
   const answered = new SessionTable();
   answered.add('a', answer('no '.repeat(1000)));
-  answered.add('b', answer(`${'x'.repeat(rememberedWords - 1)}\u{1f600}`));
-  expect(answered.find('a')?.result).toBe('no '.repeat(1000).slice(0, rememberedWords));
+  answered.add('b', answer(`${'x'.repeat(maxErrorLength - 1)}\u{1f600}`));
+  expect(answered.find('a')?.result).toBe('no '.repeat(1000).slice(0, maxErrorLength));
   expect(copyOf(answered)).toEqual(answered);
 });
 

@@ -28,7 +28,7 @@ export class FairLimit {
     return true;
   }
 
-  /** Adds also beyond the limit. A negative amount is given back. */
+  /** Adds `amount` without checking the limit. Pass a negative amount to release it. */
   add(client: string, amount: number): void {
     const own = (this.amounts.get(client) ?? 0) + amount;
     this.total += amount;
@@ -49,15 +49,15 @@ export function isAnonymous({ name, role }: Named): boolean {
 
 /**
  * What counts as one client of a `FairLimit`: the name in its certificate or token, from any
- * address. On a node without certificates, where all are anonymous, its address.
+ * address. An anonymous client counts by its address.
  */
 export function clientOf(who: Named, socket: Pick<Socket, 'remoteAddress'>): string {
   return isAnonymous(who) ? addressOf(socket) : `${who.role} ${who.name}`;
 }
 
 /**
- * The address of a client, for `FairLimit`. Of an IPv6 address, it is the first half, the network:
- * a client can usually choose the rest.
+ * Returns the address of a client, for `FairLimit`. For IPv6 it returns the /64 prefix, because a
+ * client can usually choose the rest.
  */
 export function addressOf({ remoteAddress = '' }: Pick<Socket, 'remoteAddress'>): string {
   const address = remoteAddress.replace(/^::ffff:(?=\d+\.)/, '');
@@ -78,10 +78,10 @@ export const refusalDelayMs = 1000;
 /** Files that the log, the snapshots, and connections to other nodes need. */
 const reservedFiles = 64;
 
-/** Connections beyond the share of their address. */
+/** How many connections the server accepts from addresses that have used up their share. */
 const spareConnections = 32;
 
-/** Even if the process may open more files: each connection needs memory. */
+/** Caps connections even if the process may open more files, because each one needs memory. */
 const maxConnections = 16_384;
 
 /**
@@ -97,8 +97,8 @@ export function isSpare(socket: Socket): boolean {
   return spares.has(keyOf(socket));
 }
 
-/** Another node uses this connection: it is not closed for newer ones. */
-export function useSpare(socket: Socket): void {
+/** Marks a connection as a peer's, so that `closeOldest` skips it. */
+export function markAsPeer(socket: Socket): void {
   spares.delete(keyOf(socket));
 }
 
@@ -117,16 +117,16 @@ export function limitConnections(server: Server, maxFiles = maxOpenFiles()): Rea
     // The router of WebSockets emits a connection again to ignore an upgrade.
     if (open.has(socket)) return;
     open.add(socket);
-    const [address, end] = [addressOf(socket), keyOf(socket)];
+    const [address, key] = [addressOf(socket), keyOf(socket)];
     const isWithin = limit.take(address);
     if (!isWithin) {
       beyond.add(socket);
-      spares.add(end);
+      spares.add(key);
       if (beyond.size > spareConnections) closeOldest(beyond);
     }
     socket.once('close', () => {
       open.delete(socket);
-      spares.delete(end);
+      spares.delete(key);
       if (isWithin) limit.add(address, -1);
       else beyond.delete(socket);
     });

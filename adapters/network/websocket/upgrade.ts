@@ -7,7 +7,14 @@ import type { WebSocket } from 'ws';
 import { WebSocketServer } from 'ws';
 import { closeCode, peerPath } from './connection.js';
 import type { Named } from './fair-limit.js';
-import { addressOf, clientOf, FairLimit, isSpare, useSpare, refusalDelayMs } from './fair-limit.js';
+import {
+  addressOf,
+  clientOf,
+  FairLimit,
+  isSpare,
+  markAsPeer,
+  refusalDelayMs,
+} from './fair-limit.js';
 
 export interface AcceptedSocket {
   readonly socket: WebSocket;
@@ -51,7 +58,7 @@ export function acceptSockets(
     const remove = addRoute(server, path, (request, stream, head) => {
       const refusal = refuse(request);
       if (refusal !== null) return reject(stream, refusal);
-      if (path === peerPath) useSpare(request.socket);
+      if (path === peerPath) markAsPeer(request.socket);
       const who = identify?.(request);
       const client = who ? clientOf(who, request.socket) : addressOf(request.socket);
       if (isSpare(request.socket) || !limit.take(client)) return rejectLater(stream);

@@ -9,7 +9,7 @@ import { TransientMap } from '../../state-machine/transient-map.js';
 import type { RequestId } from '../command-log.js';
 import { isCount, numberOf } from '../command-log.js';
 
-/** The leader logs an expiry each hour. A session ends after more than this many without use. */
+/** A session ends after more idle hours than this. The leader logs one expiry per hour. */
 export const maxIdleHours = 24;
 
 /** Limits for each kind of request ids. They must be the same on all nodes. */
@@ -20,7 +20,7 @@ export const rememberedBytes = 16 << 20;
  * The maximum length of a remembered error. Every error counts as this many bytes: messages differ
  * between versions of Node, but the table must drop the same answers on all nodes.
  */
-export const rememberedWords = 256;
+export const maxErrorLength = 256;
 
 export interface Answer {
   /** Hash of the command, to detect another command with the same id. */
@@ -74,9 +74,9 @@ export class SessionTable {
   }
 
   /**
-   * The answers in the order of the log, as they are now: `[client, answered, number, digest,
-   * result, client, …]` in each piece. A row with the number 0 ends an idle or empty session.
-   * Its field `digest` holds `idleHours`.
+   * Encodes the table as it is now, session by session. A piece is a flat list of rows `client,
+   * answered, number, digest, result`. The last row of an idle or empty session has the number 0,
+   * and holds `idleHours` in `digest`.
    */
   pieces(): Iterable<Uint8Array> {
     const copies = [...this.customIds.sessions, ...this.generatedIds.sessions].map(
@@ -212,13 +212,13 @@ function* packed(sessions: readonly Kept[]): Generator<Uint8Array> {
 }
 
 function sizeOf({ result }: Answer): number {
-  return typeof result === 'string' ? rememberedWords : result.length;
+  return typeof result === 'string' ? maxErrorLength : result.length;
 }
 
-/** Shortens an error so that it survives encoding: a lone surrogate would come back as U+FFFD. */
+/** Shortens an error message, and replaces lone surrogates with U+FFFD, as encoding would. */
 function truncate(result: Answer['result']): Answer['result'] {
   if (typeof result !== 'string') return result;
-  return result.slice(0, rememberedWords).replace(/\p{Surrogate}/gu, '\ufffd');
+  return result.slice(0, maxErrorLength).replace(/\p{Surrogate}/gu, '\ufffd');
 }
 
 /** FNV-1a with 32 bits. It detects mistakes, not attacks. */

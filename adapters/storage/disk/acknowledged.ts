@@ -2,9 +2,9 @@
  * The file `acknowledged` has the number of a record that was acknowledged, and the index of an
  * entry that was committed.
  *
- * Damage in the middle of the log is noticed, because a valid record follows. At its end, damage
- * looks like a write that was never completed: this number shows the difference. The index lets a
- * restarted node apply what it knows to be committed.
+ * Recovery detects damage in the middle of the log, because a valid record follows. Damage at the
+ * end looks like an incomplete write, unless the record number shows that it was acknowledged. The
+ * index lets a restarted node apply what it knows to be committed.
  *
  * The file also says how long the logs of other nodes were, to recognize older copies of them.
  */
@@ -26,7 +26,7 @@ export interface PeerLog {
   readonly term: Term;
   readonly index: LogIndex;
   readonly wasLeader: boolean;
-  /** The newest start of that node. `run` is a random number. */
+  /** The latest known start of that node. `run` is a random id of that start. */
   readonly start?: { readonly run: number; readonly generation: number };
 }
 
@@ -120,5 +120,5 @@ export class Acknowledged {
   }
 }
 
-/** Older numbers protect less of the log, but are never wrong. */
+/** Ignores a failed write: the older numbers stay valid, and only cover less of the log. */
 const ignore = (): void => undefined;

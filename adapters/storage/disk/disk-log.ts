@@ -28,7 +28,7 @@ export interface DiskLogOptions<C> {
   readonly commands: Codec<C>;
   /** Without commands. */
   readonly content: LogContent<Uint8Array>;
-  readonly writer: LogWriter;
+  readonly writer: SegmentWriter;
   readonly snapshots: SnapshotFiles;
 }
 
@@ -149,7 +149,7 @@ export class DiskLog<C> {
 const synchronous = process.platform === 'linux' ? constants.O_DSYNC : 0;
 
 /** Appends records to the newest segment, and begins the next one when it is full. */
-export class LogWriter {
+export class SegmentWriter {
   /** What `append` writes next. */
   readonly record = new RecordBuilder();
   /** Zeros were written up to this position of the segment. */
@@ -163,8 +163,8 @@ export class LogWriter {
   ) {}
 
   /** Continues after the end. Syncs what an earlier run may have written without a sync. */
-  static async open(folder: string, segmentBytes: number, end: LogEnd): Promise<LogWriter> {
-    if (end.number === 0) return new LogWriter(folder, segmentBytes, end, null);
+  static async open(folder: string, segmentBytes: number, end: LogEnd): Promise<SegmentWriter> {
+    if (end.number === 0) return new SegmentWriter(folder, segmentBytes, end, null);
     const file = await open(segmentPath(folder, end.segment), constants.O_RDWR | synchronous);
     try {
       await file.sync();
@@ -172,7 +172,7 @@ export class LogWriter {
       await file.close();
       throw error;
     }
-    return new LogWriter(folder, segmentBytes, end, file);
+    return new SegmentWriter(folder, segmentBytes, end, file);
   }
 
   /** The number of the last record. */

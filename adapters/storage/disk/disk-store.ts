@@ -15,7 +15,7 @@ import type { SnapshotStore } from '../../codec/snapshot-store.js';
 import type { Store } from '../store.js';
 import type { PeerLog } from './acknowledged.js';
 import { Acknowledged, readAcknowledged } from './acknowledged.js';
-import { DiskLog, LogWriter } from './disk-log.js';
+import { DiskLog, SegmentWriter } from './disk-log.js';
 import { lockFolder } from './folder-lock.js';
 import {
   makeFolder,
@@ -134,7 +134,7 @@ async function openStore<C>(
   await snapshots.begin(snapshot?.data ?? null);
 
   // The checks are done. Nothing above this line writes to the log.
-  const writer = await LogWriter.open(folder, segmentBytes, end);
+  const writer = await SegmentWriter.open(folder, segmentBytes, end);
   const log = new DiskLog({
     folder,
     commands,
