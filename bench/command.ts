@@ -8,6 +8,7 @@ import {
   nodesPart,
   readsPart,
   recordPart,
+  selectPart,
   valuesPart,
 } from './cluster/part.js';
 import { corePart } from './core/part.js';
@@ -36,7 +37,7 @@ interface Options {
 
 export const parts: readonly Part[] = [
   ...[corePart, operatorPart, clusterPart, readsPart, valuesPart, nodesPart],
-  ...[dispatchPart, recordPart, growthPart, startPart, sizePart, floodPart],
+  ...[dispatchPart, selectPart, recordPart, growthPart, startPart, sizePart, floodPart],
 ];
 
 /** Throws an Error for an unknown name. */

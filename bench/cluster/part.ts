@@ -32,6 +32,17 @@ type Start = (folder: string, context: Context) => Promise<ClusterContender | nu
 
 const rxraft: Start = (folder) => rxraftCluster(folder);
 
+const replicas =
+  (name: string, ...flags: string[]): Start =>
+  async (folder) => {
+    const options = { program: programs.replica, flagsOf: () => flags };
+    const cluster = await rxraftCluster(folder, name, options);
+    return {
+      ...cluster,
+      load: (load) => cluster.load({ ...load, work: 'dispatch', seconds: load.seconds || 1 }),
+    };
+  };
+
 const withClients = (clients: number, aims: Case['aims'], load: Partial<Load> = {}): Case => {
   return { name: `${clients} client${clients === 1 ? '' : 's'}`, load: { clients, ...load }, aims };
 };
@@ -109,20 +120,26 @@ export const dispatchPart: Part = {
   name: 'dispatch',
   about: 'commands of a replica() with an OrderedMap, beside puts',
   run: (context) => {
-    const replicas: Start = async (folder) => {
-      const cluster = await rxraftCluster(folder, 'dispatch', { program: programs.replica });
-      return {
-        ...cluster,
-        load: (load) => cluster.load({ ...load, work: 'dispatch', seconds: load.seconds || 1 }),
-      };
-    };
     const cases = [1, 64].map((clients) => withClients(clients, { put: { perSecond: 0.8 } }));
     return compare(
       context,
       'dispatch',
-      [replicas, (folder) => rxraftCluster(folder, 'put')],
+      [replicas('dispatch'), (folder) => rxraftCluster(folder, 'put')],
       cases,
     );
+  },
+};
+
+export const selectPart: Part = {
+  name: 'select',
+  about: 'commands for a million records, with 1,000 subscribers on each node and without',
+  run: (context) => {
+    const keys = 1_000_000 * context.effort.share;
+    const records = `--records=${keys}`;
+    const starts = [replicas('selected', records, '--subscribers=1000'), replicas('none', records)];
+    return compare(context, 'select', starts, [
+      withClients(64, { none: { perSecond: 0.97 } }, { keys }),
+    ]);
   },
 };
 
