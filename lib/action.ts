@@ -132,8 +132,8 @@ export type Refusal =
   /** A non-voter that is to become a voter is too far behind (thesis §4.2.1). Try again later. */
   | 'notCaughtUp'
   /**
-   * The configuration has no voter, an invalid or repeated id, or other current voters than the
-   * cluster.
+   * The configuration has no voter, has an invalid or repeated id, or changes nothing. Or its
+   * `voters` are not the current voters; for a new cluster, they lack this node.
    */
   | 'invalidConfig'
   /** The node already has a log, a term or a vote, so no cluster can be created on it. */

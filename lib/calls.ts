@@ -16,7 +16,7 @@ import type { State } from './state.js';
  *
  * Entries are sent before earlier ones are acknowledged. The entries between `acknowledged` and
  * `next` are in flight. When a call is lost, the follower refuses the next one, and `next` goes
- * back once: refusals of calls sent before that are stale.
+ * back. The leader then ignores refusals of the calls that it had already sent.
  */
 export class Peer {
   match: LogIndex = 0;

@@ -29,9 +29,9 @@ export function advanceCommit<C, S>(state: State<C, S>): void {
 }
 
 /**
- * The last index that a quorum has on disk. Entries before an uncommitted configuration can also be
- * committed by the quorum of the configuration before: until the newer one is committed, it
- * overlaps with every quorum that can elect a leader.
+ * The last index that a quorum has on disk. While the latest configuration is uncommitted, a quorum
+ * of the previous configuration can also commit the entries before it. Such a quorum still overlaps
+ * with every quorum that can elect a leader.
  */
 function quorumIndex<C, S>(state: State<C, S>): LogIndex {
   const { log } = state;

@@ -1,7 +1,8 @@
 /**
- * Log compaction (§7): snapshots taken by this node, and snapshots installed by a leader. The log
- * is compacted, and the snapshot restored and acknowledged, only when it is durable. Storage drops
- * all entries that the snapshot covers; the log in memory keeps the last of them.
+ * Log compaction (§7): snapshots taken by this node, and snapshots installed by a leader. Only a
+ * durable snapshot lets the node compact its log, restore the state, or acknowledge it. Storage
+ * drops all entries that the snapshot covers; after the node's own snapshot, the log in memory
+ * keeps the newest of them.
  */
 import { validateConfig } from './cluster-config.js';
 import { raiseTermToLimit, followLeader } from './election.js';

@@ -61,9 +61,9 @@ export interface Recovered<C = unknown, S = unknown> {
   readonly commitIndex?: LogIndex;
   /**
    * After the disk has lost votes or entries: the position of an entry that the other nodes have
-   * committed since. The node votes only for candidates that have this entry, and is a candidate
-   * only when it has it. Otherwise a leader could lack committed entries. The term must be at most
-   * `currentTerm`. Default: the origin.
+   * committed since. The node votes only for candidates that have this entry, and starts no
+   * election until its own log has the entry. Otherwise a leader could lack committed entries. The
+   * term must be at most `currentTerm`. Default: the origin.
    */
   readonly lostPosition?: LogPosition;
 }
@@ -83,11 +83,11 @@ export interface RaftConfig<C = unknown, S = unknown> extends Partial<Recovered<
    */
   readonly announceCommits?: boolean;
   /**
-   * A leader hands over to a voter of a higher priority as soon as that has the log. A node of
-   * priority 0 votes, but leads only while no other node can. An integer from 0. Default 1.
+   * A leader hands over to a voter of a higher priority as soon as that voter has caught up. A node
+   * of priority 0 votes, but leads only while no other node can. An integer from 0. Default 1.
    *
-   * It belongs to the node, not to the cluster: a restart or the input `priorityChanged` can change
-   * it. Two nodes that disagree about it do no harm.
+   * The priority belongs to the node, not to the cluster: a restart or the input `priorityChanged`
+   * can change it. Two nodes that disagree about it do no harm.
    */
   readonly priority?: number;
   /** The size of a command in bytes. Must always return the same number for the same command. */
@@ -95,8 +95,8 @@ export interface RaftConfig<C = unknown, S = unknown> extends Partial<Recovered<
 }
 
 /**
- * The limit for received messages. Entries without commands take almost no bytes, so a small
- * message could otherwise claim any number of them.
+ * The maximum number of entries in a received message. Entries without commands take almost no
+ * bytes, so a small message could otherwise claim any number of them.
  */
 export const maxEntriesPerMessage = 1 << 20;
 

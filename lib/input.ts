@@ -59,9 +59,9 @@ export type StateMachineInput<C = unknown, S = unknown> =
       readonly voters: readonly NodeId[];
     }
   /**
-   * Hand the leadership over to `target`, or to the voter that is ready soonest if it is null
-   * (thesis §3.10). Meanwhile the leader accepts no proposals. Answered by `transferred` or
-   * `rejected`.
+   * Hand the leadership over to `target` (thesis §3.10). If it is null, the leader prefers a voter
+   * that is caught up, then the highest priority, then the longest log. Meanwhile the leader
+   * accepts no proposals. Answered by `transferred` or `rejected`.
    */
   | {
       readonly type: 'transferLeadership';

@@ -12,7 +12,7 @@ import type { LogIndex, LogPosition, Term } from './position.js';
 import { origin } from './position.js';
 
 export class Log<C> {
-  /** Entries up to it are compacted. Not after the position of the snapshot. */
+  /** The last compacted position. It is at or before the position of the newest snapshot. */
   base: LogPosition = origin;
   lastIndex: LogIndex = 0;
   lastTerm: Term = 0;
@@ -138,7 +138,10 @@ export class Log<C> {
     if (skip === 0) this.shared = entries;
   }
 
-  /** Appends entries without commands. Without columns only the index changes. */
+  /**
+   * Appends entries without commands. If the log stores no commands or sizes, only `lastIndex`
+   * changes.
+   */
   private pushEmpty(count: number): void {
     if (this.commands === null && this.bytes === null) this.lastIndex += count;
     else for (let more = count; more > 0; more -= 1) this.push(undefined);

@@ -62,7 +62,8 @@ function refusalOfConfig<C, S>(state: State<C, S>, config: ClusterConfig): Refus
   if (isJointConsensus(latestConfig) || log.latestConfigIndex > state.commitIndex) {
     return 'changeInProgress';
   }
-  if (validateConfig(config) !== null || !isChange(latestConfig, config)) return 'invalidConfig';
+  if (validateConfig(config) !== null || !isValidChange(latestConfig, config))
+    return 'invalidConfig';
   const promoted = latestConfig.nonVoters.filter((id) => config.newVoters.includes(id));
   // A node that has acknowledged nothing may not even be running, however short the log is.
   const least = Math.max(1, log.lastIndex - state.limits.promotionLag);
@@ -70,8 +71,8 @@ function refusalOfConfig<C, S>(state: State<C, S>, config: ClusterConfig): Refus
   return null;
 }
 
-/** The current voters must stay until the joint configuration is committed. */
-function isChange(from: ClusterConfig, to: ClusterConfig): boolean {
+/** True if `to` keeps the current `voters`, and has different new voters or non-voters. */
+function isValidChange(from: ClusterConfig, to: ClusterConfig): boolean {
   if (!sameIds(from.voters, to.voters)) return false;
   if (isJointConsensus(to)) return !sameIds(to.voters, to.newVoters);
   return !sameIds(from.nonVoters, to.nonVoters);
@@ -109,7 +110,7 @@ export function onConfigCommitted<C, S>(state: State<C, S>): void {
   }
   state.handledConfigIndex = latestConfigIndex;
   const position = log.positionAt(latestConfigIndex);
-  state.answerDue = true;
+  state.repliesDue = true;
   for (const id of uniqueNodes(log.previousConfig)) {
     if (id !== state.id && !isMember(latestConfig, id)) state.noticesDue.set(id, position);
   }

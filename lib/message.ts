@@ -19,7 +19,9 @@ export type Message<C = unknown> =
 /** All messages but AppendEntries. */
 export type RareMessage = Exclude<Message, AppendEntriesCall | AppendEntriesReply>;
 
-/** Checks that all numbers are safe integers. Comparisons would not reject NaN. */
+/**
+ * Checks that all numbers are safe integers. The comparisons in the handlers would let NaN pass.
+ */
 export function hasSafeNumbers(message: RareMessage): boolean {
   const { isSafeInteger } = Number;
   if (!isSafeInteger(message.term)) return false;

@@ -1,7 +1,7 @@
 /**
  * One node of a cluster, without I/O, clock or randomness. `handle` takes an input, `take` returns
- * the actions that follow. `raft(config)` uses only these two; the other methods are for code that
- * drives a node without streams.
+ * the actions that follow. `raft(config)` uses only these two and `isMoreDue`; the other methods
+ * are for code that drives a node without streams.
  */
 import type { Action, Refusal, Role } from './action.js';
 import type { ClusterConfig } from './cluster-config.js';
@@ -68,7 +68,10 @@ export interface LogView<C> {
   configAt(index: LogIndex): ClusterConfig;
   /** True if the log has an entry with this term at this index. */
   contains(position: LogPosition): boolean;
-  /** A copy of the entries after `from`, up to `to`. Throws an InvariantError outside the log. */
+  /**
+   * The entries after `from`, up to `to`. Actions may share the result, so do not change it. Throws
+   * an InvariantError outside the log.
+   */
   slice(from: LogIndex, to: LogIndex): LogEntries<C>;
 }
 
@@ -172,8 +175,8 @@ export class Node<C = unknown, S = unknown> {
   }
 
   /**
-   * True if `take` returns more without further input: a window has room, or entries can be
-   * applied.
+   * True if `take` returns more without further input: a window has room, entries can be applied,
+   * or the target of a transfer is ready.
    */
   get isMoreDue(): boolean {
     return isMoreDue(this.state);
@@ -265,7 +268,7 @@ export class Node<C = unknown, S = unknown> {
     const isReply = message.type === 'requestVoteReply' || message.type === 'preVoteReply';
     const term = keepsTerm ? 0 : message.term;
     if (!this.accepts(message.from, term, hasSafeNumbers(message), isReply)) return;
-    state.answerDue = true;
+    state.repliesDue = true;
     switch (message.type) {
       case 'preVoteCall':
         onPreVoteCall(state, message);

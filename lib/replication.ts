@@ -13,7 +13,7 @@ import type { AppendEntriesCall, AppendEntriesReply } from './message.js';
 import type { LogIndex, LogPosition } from './position.js';
 import type { State } from './state.js';
 
-/** The number of leaders of older terms that get a reply in one turn. */
+/** At most this many leaders of older terms get a reply in one turn. */
 const maxStaleLeaders = 64;
 
 /**
@@ -56,7 +56,7 @@ export function onAppendEntriesCall<C, S>(state: State<C, S>, call: AppendEntrie
     if (!older) state.refusalDue = { round: call.round, prevPosition: entries.prevPosition };
     return;
   }
-  if (conflict <= lastIndex(entries)) takeEntries(state, entries, conflict - 1);
+  if (conflict <= lastIndex(entries)) appendNewEntries(state, entries, conflict - 1);
   // "The index of the last new entry" (Figure 2) is the last entry of this call. Entries after it
   // in the log may be of another leader.
   const established = lastIndex(entries);
@@ -71,7 +71,7 @@ function isStale<C, S>(state: State<C, S>, call: AppendEntriesCall<C>): boolean 
   state.drop(call.from, 'staleTerm');
   if (state.termUpdatesDue.has(call.from) || state.termUpdatesDue.size < maxStaleLeaders) {
     state.termUpdatesDue.add(call.from);
-    state.answerDue = true;
+    state.repliesDue = true;
   }
   return true;
 }
@@ -120,7 +120,7 @@ function firstConflict<C, S>(state: State<C, S>, entries: LogEntries<C>): LogInd
  * "If an existing entry conflicts with a new one (same index but different terms), delete the
  * existing entry and all that follow it. Append any new entries not already in the log" (Figure 2).
  */
-function takeEntries<C, S>(state: State<C, S>, entries: LogEntries<C>, keep: LogIndex): void {
+function appendNewEntries<C, S>(state: State<C, S>, entries: LogEntries<C>, keep: LogIndex): void {
   if (keep < state.log.lastIndex) {
     ensure(keep >= state.commitIndex, () => `committed entries after index ${keep} would be cut`);
     state.log.cutAfter(keep);
@@ -152,7 +152,7 @@ export function onAppendEntriesReply<C, S>(state: State<C, S>, reply: AppendEntr
     state.drop(reply.from, 'staleTerm');
     return;
   }
-  if (reply.round > state.round || !isPossible(state, reply)) {
+  if (reply.round > state.round || !isValidReply(state, reply)) {
     state.drop(reply.from, 'invalid');
     return;
   }
@@ -176,7 +176,7 @@ export function onAppendEntriesReply<C, S>(state: State<C, S>, reply: AppendEntr
 }
 
 /** A follower can only acknowledge an entry that the leader has. */
-function isPossible<C, S>(state: State<C, S>, reply: AppendEntriesReply): boolean {
+function isValidReply<C, S>(state: State<C, S>, reply: AppendEntriesReply): boolean {
   const { lastPosition, refused } = reply;
   if (refused || lastPosition.index <= state.log.base.index) return true;
   return state.log.contains(lastPosition);
@@ -211,9 +211,9 @@ function onAcknowledged<C, S>(
 /**
  * "The leader decrements nextIndex and retries the AppendEntries RPC. Eventually nextIndex will
  * reach a point where the leader and follower logs match" (§5.3). The follower's hint and
- * `lastNotAfter` each skip a whole conflicting term. If both give a position of the same term, both
- * logs have all entries of that term up to the lower one, so they match (Log Matching) and entries
- * are sent.
+ * `lastNotAfter` each skip a whole conflicting term. If the two positions have the same term, the
+ * logs match up to the lower position (Log Matching), so the leader stops probing and sends
+ * entries.
  */
 function onRefused<C, S>(state: State<C, S>, peer: Peer, hint: LogPosition): void {
   const { log } = state;

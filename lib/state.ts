@@ -43,8 +43,8 @@ export interface Transfer {
   readonly target: NodeId;
   /** Heartbeats since it began. */
   heartbeats: number;
-  /** The target must be asked to take over, as soon as it has the whole log. */
-  isCallDue: boolean;
+  /** Send TimeoutNow as soon as the target has the whole log. */
+  mustSendTimeoutNow: boolean;
 }
 
 /** A read that waits for a round of heartbeats (§8), then for `index` to be applied. */
@@ -156,10 +156,10 @@ export class State<C, S> {
   /** There are entries or commit updates to send. */
   callsDue = false;
   acknowledgeDue = false;
-  /** The newest AppendEntries call that did not fit, to be refused. */
+  /** The newest AppendEntries call that failed the consistency check, to be refused. */
   refusalDue: { readonly round: number; readonly prevPosition: LogPosition } | null = null;
-  /** True if the tables below may have replies. Other turns skip the tables. */
-  answerDue = false;
+  /** True if the four collections below may have replies. `take` skips them otherwise. */
+  repliesDue = false;
   /** Replies to single nodes: votes, the current term for stale leaders, and removal notices. */
   readonly preVotesDue = new Map<NodeId, number>();
   readonly votesDue = new Map<NodeId, Term>();
@@ -203,9 +203,9 @@ export class State<C, S> {
   }
 
   /**
-   * Terms are safe integers, and no election is possible after the last one. Each election timeout
-   * releases 1 / 2^21 of the remaining terms, at first 2^32. A hostile peer needs millions of
-   * timeouts to use them up, however many messages it sends.
+   * Terms are safe integers, and no election is possible after the last one. Each timeout allows 1
+   * / 2^21 of the remaining terms, at first 2^32. A hostile peer needs millions of timeouts to use
+   * them up, however many messages it sends.
    */
   renewTermLimit(): void {
     const left = Number.MAX_SAFE_INTEGER - this.currentTerm;
@@ -218,8 +218,8 @@ export class State<C, S> {
   }
 
   /**
-   * Whether a log that ends here is "at least as up-to-date" (§5.4.1) as that of this node, and as
-   * the one that it had on a lost disk.
+   * True if a log that ends at `lastPosition` is "at least as up-to-date" (§5.4.1) as this node's
+   * log, and as `lostPosition`.
    */
   isUpToDate(lastPosition: LogPosition): boolean {
     const { log, lostPosition } = this;

@@ -1,6 +1,7 @@
 /**
- * Creates the pending actions from the state. `render…` functions only read the state, so that
- * `Node.pending` has no effect; `settle…` functions clear the flags afterwards.
+ * Creates the pending actions from the state. `render…` functions write only scratch fields
+ * (`applyTo`, `sendFrom`, `sendTo`), so that `Node.pending` has no effect; `settle…` functions
+ * clear the flags afterwards.
  *
  * Rare parts are separate functions behind a flag, which keeps the common path small enough to
  * inline.
@@ -109,7 +110,7 @@ function settleRole<C, S>(state: State<C, S>): void {
 
 function renderMessages<C, S>(state: State<C, S>, actions: Action<C, S>[]): void {
   if (state.campaignDue) renderCampaign(state, actions);
-  if (state.answerDue) renderAnswers(state, actions);
+  if (state.repliesDue) renderReplies(state, actions);
   const { leaderId, refusalDue } = state;
   if (leaderId !== null) {
     if (refusalDue !== null) actions.push(refusalOf(state, leaderId, refusalDue));
@@ -148,7 +149,7 @@ function acknowledgementOf<C, S>(state: State<C, S>, to: NodeId): Action<C, S> {
 }
 
 /** Votes, replies to stale leaders, and removal notices. */
-function renderAnswers<C, S>(state: State<C, S>, actions: Action<C, S>[]): void {
+function renderReplies<C, S>(state: State<C, S>, actions: Action<C, S>[]): void {
   const { id: from, currentTerm: term } = state;
   // A leader may have appeared since the request.
   const preVotes = isLeaderAlive(state) ? [] : state.preVotesDue;
@@ -170,16 +171,16 @@ function renderAnswers<C, S>(state: State<C, S>, actions: Action<C, S>[]): void 
 
 function settleMessages<C, S>(state: State<C, S>): void {
   state.campaignDue = false;
-  if (state.answerDue) settleAnswers(state);
+  if (state.repliesDue) settleReplies(state);
   state.refusalDue = null;
   if (state.acknowledgeDue) state.acknowledgedIndex = acknowledgedIndex(state);
   state.acknowledgeDue = false;
-  if (state.transfer !== null && isTimeoutNowDue(state)) state.transfer.isCallDue = false;
+  if (state.transfer !== null && isTimeoutNowDue(state)) state.transfer.mustSendTimeoutNow = false;
   if (state.callsDue && state.role === 'leader') settleCalls(state);
 }
 
-function settleAnswers<C, S>(state: State<C, S>): void {
-  state.answerDue = false;
+function settleReplies<C, S>(state: State<C, S>): void {
+  state.repliesDue = false;
   state.preVotesDue.clear();
   state.votesDue.clear();
   state.termUpdatesDue.clear();

@@ -13,7 +13,7 @@ import { isJointConsensus } from './cluster-config.js';
 import type { NodeId } from './position.js';
 import type { State } from './state.js';
 
-/** Starts a transfer, or returns the reason why not. Null: to the voter that is ready soonest. */
+/** Starts a transfer, or returns the reason why not. If `wanted` is null, `bestTarget` chooses. */
 export function onTransferLeadership<C, S>(
   state: State<C, S>,
   proposal: number,
@@ -24,7 +24,7 @@ export function onTransferLeadership<C, S>(
   const target = wanted === null ? bestTarget(state) : state.peer(wanted);
   if (target === null || target === undefined) return 'noTarget';
   if (!isNextVoter(state.log.latestConfig, target.id)) return 'noTarget';
-  state.transfer = { proposal, target: target.id, heartbeats: 0, isCallDue: true };
+  state.transfer = { proposal, target: target.id, heartbeats: 0, mustSendTimeoutNow: true };
   return null;
 }
 
@@ -33,7 +33,10 @@ function isNextVoter(config: ClusterConfig, id: NodeId): boolean {
   return (isJointConsensus(config) ? config.newVoters : config.voters).includes(id);
 }
 
-/** A voter that is ready, of the highest priority, and with the longest log, in this order. */
+/**
+ * The best voter to take over. Prefers a ready one, then the highest priority, then the longest
+ * log.
+ */
 export function bestTarget<C, S>(state: State<C, S>): Peer | null {
   const voters = state.peers.filter(({ id }) => isNextVoter(state.log.latestConfig, id));
   const compare = (a: Peer, b: Peer): number =>
@@ -43,7 +46,7 @@ export function bestTarget<C, S>(state: State<C, S>): Peer | null {
   return voters.sort(compare)[0] ?? null;
 }
 
-/** It has answered lately, and lacks few entries. */
+/** True if the peer has answered recently, and lacks at most `promotionLag` entries. */
 function isReady<C, S>({ log, limits, lastQuorumRound }: State<C, S>, peer: Peer): boolean {
   return peer.ackRound >= lastQuorumRound && log.lastIndex - peer.match <= limits.promotionLag;
 }
@@ -57,13 +60,13 @@ function preferBetter<C, S>(state: State<C, S>): void {
   if (target === null || target.priority <= state.priority) return;
   if (target.wasPreferred || !isReady(state, target)) return;
   target.wasPreferred = true;
-  state.transfer = { proposal: null, target: target.id, heartbeats: 0, isCallDue: true };
+  state.transfer = { proposal: null, target: target.id, heartbeats: 0, mustSendTimeoutNow: true };
 }
 
 /** True if the target has the whole log, and this node has applied it. */
 export function isTimeoutNowDue<C, S>(state: State<C, S>): boolean {
   const { transfer, log, appliedIndex, role, hardStateDurable } = state;
-  if (transfer?.isCallDue !== true || role !== 'leader' || !hardStateDurable) return false;
+  if (transfer?.mustSendTimeoutNow !== true || role !== 'leader' || !hardStateDurable) return false;
   return appliedIndex === log.lastIndex && state.peer(transfer.target)?.match === log.lastIndex;
 }
 
@@ -78,7 +81,7 @@ export function continueTransfer<C, S>(state: State<C, S>): void {
     preferBetter(state);
     return;
   }
-  transfer.isCallDue = true;
+  transfer.mustSendTimeoutNow = true;
   transfer.heartbeats += 1;
   if (transfer.heartbeats >= state.limits.maxHeartbeatsWithoutQuorum) endTransfer(state, null);
 }

@@ -58,8 +58,8 @@ export interface JobOptions {
    */
   readonly atLeastOnce?: boolean;
   /**
-   * How many missed firings run later, from 0 to 100. Older ones are skipped, and no longer
-   * repeated. Use 0 if the numbers have gaps. Default 10.
+   * How many missed firings run later, from 0 to 100. Older ones are skipped, even if they ran and
+   * failed. Use 0 if the numbers have gaps. Default 10.
    */
   readonly catchUp?: number;
   /** Receives the error of each failed run. Default `console.warn`. */
@@ -73,9 +73,9 @@ type Work<T> = (firing: number, signal: AbortSignal) => ObservableInput<T>;
  * only the leader subscribes to it. When the leadership ends, the runs are cancelled as those of
  * `whileLeader` are.
  *
- * Number the firings one by one, the same on all nodes, such as the minutes since 1970. So those
- * that were missed, because there was no leader or no node, run with the next one. Begin the
- * schedule with the present number, so that a new leader does not wait for the next one.
+ * Number the firings consecutively and alike on all nodes, for example by the minutes since 1970.
+ * Firings that were missed while there was no leader then run with the next firing. Emit the
+ * current number at once, so that a new leader does not wait for the next firing.
  *
  * A failed run does not end the schedule. Completes and errors with `firing$` of the leader. Throws
  * a ConfigError for an invalid `catchUp`.
@@ -164,7 +164,7 @@ class JobRuns<T> {
       this.options.onError(error, firing);
       return this.latest - firing > this.options.catchUp ? EMPTY : this.backOff(failures);
     };
-    // The next leader repeats only firings that follow a known one.
+    // Mark the firing before the very first: the next leader repeats only firings after a mark.
     const begin$ = this.known.length === 0 ? this.mark(firing - 1) : EMPTY;
     return concat(
       begin$.pipe(ignoreElements()),

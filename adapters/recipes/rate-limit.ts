@@ -110,7 +110,7 @@ export function rateLease(
       .subscribe(isGranted$);
     return isGranted$;
   };
-  // Repeated: concurrent calls wait for the same lease, and can use it up.
+  // Try again after each granted lease: concurrent calls wait for the same one, and can use it up.
   const permit$ = defer(() => {
     if (current.take()) return of(true);
     return (leasing$ ?? lease()).pipe(filter((isGranted) => !isGranted));

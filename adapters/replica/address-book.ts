@@ -1,7 +1,8 @@
 /**
  * The addresses of the nodes, as one node knows them. Nodes can move: each announces its present
- * address to the peers that it connects to, and the leader logs it for all. A node that can't be
- * reached is tried at each address that it may have, and this one asks the others where it is.
+ * address to the peers that it connects to, and the leader logs it for all. If a peer is
+ * unreachable, this node tries each of its known addresses, and asks the other nodes for a newer
+ * one.
  */
 import { validateNodeId } from '../../lib/cluster-config.js';
 import { lastIndex, positionedEntries } from '../../lib/entries.js';
@@ -41,18 +42,18 @@ export interface AddressBookOptions {
   readonly ledMembers: () => readonly NodeId[];
   /** Writes an address to the log. */
   readonly logAddress: (item: MemberAddress) => Promise<unknown>;
-  /** Called once for each node that can't be reached for `unreachableMs`. */
+  /** Called once per outage when a node has been unreachable for `unreachableMs`. */
   readonly onUnreachable?: ((peer: UnreachablePeer) => void) | undefined;
   /** Default 5,000. */
   readonly unreachableMs?: number;
-  /** The shortest time between two rounds of questions. Default 1,000. */
+  /** The shortest time between two rounds of `refresh`. Default 1,000. */
   readonly retryDelayMs?: number;
 }
 
 export class AddressBook {
   /**
-   * The addresses in the log on disk. After a restart this node must reach the others to learn how
-   * much of it is committed, so these count until the log is applied.
+   * The addresses in the log on disk. They are used until that log is applied, because a restarted
+   * node must reach the others to learn its commit index.
    */
   private stored: ReadonlyMap<NodeId, string | null> = new Map();
   private storedIndex: LogIndex = 0;
@@ -61,13 +62,13 @@ export class AddressBook {
    * property of every object.
    */
   private readonly given: ReadonlyMap<NodeId, string>;
-  /** What each node has said of itself since the start of this one. */
+  /** The address that each node has announced since this node started. */
   private readonly announced = new Map<NodeId, string>();
-  /** What others have said of a node, if this one did not know it. */
+  /** For each node, the last reported address that was new to this node. */
   private readonly reported = new Map<NodeId, string>();
   /** Where a node was reached last, or is tried next. */
   private readonly next = new Map<NodeId, string>();
-  /** Since when a node can't be reached. Infinity: that was reported. */
+  /** When each node became unreachable. Infinity after `onUnreachable` was called for it. */
   private readonly lostSince = new Map<NodeId, number>();
   private isLogging = false;
   private askedAt = -Infinity;
@@ -77,7 +78,7 @@ export class AddressBook {
     this.given = new Map(Object.entries(nodes));
     const own = this.given.get(id);
     const all = [...this.given.values(), ...contacts];
-    // On loopback, with other nodes elsewhere, this one is behind a proxy that it does not know.
+    // Announce a loopback address only if all nodes have one: otherwise a proxy is in front of it.
     if (own !== undefined && (!isLocal(own) || all.every(isLocal))) this.announced.set(id, own);
   }
 
@@ -168,7 +169,10 @@ export class AddressBook {
     if (!isLocal(address) || all.every(isLocal)) this.reported.set(id, address);
   }
 
-  /** As the leader: logs where members have moved, so that nodes find each other without it. */
+  /**
+   * As the leader: logs the new addresses of members, so that they can find each other when the
+   * leader is down.
+   */
   logMoves(): void {
     const { applied, ledMembers, logAddress } = this.options;
     if (this.isLogging) return;
@@ -202,13 +206,13 @@ export class AddressBook {
     const all = this.addressesOf(id);
     this.tryNext(id, all[(all.indexOf(address) + 1) % all.length] ?? address);
     void this.refresh();
-    // A node that refuses the connection is reported as such.
+    // A node that refuses the connection is reachable, so don't report it here.
     if (now - since < unreachableMs || cause.startsWith('refused')) return;
     this.lostSince.set(id, Infinity);
     onUnreachable?.({ id, addresses: all.length > 0 ? all : [address], cause });
   }
 
-  /** Unless the node is connected. */
+  /** Sets the address for the next attempt, if the connection to the node is lost. */
   private tryNext(id: NodeId, address: string): void {
     if (this.lostSince.has(id)) this.next.set(id, address);
   }

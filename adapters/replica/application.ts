@@ -63,8 +63,9 @@ export interface Application {
    */
   refuseFull?(command: Uint8Array): string | null;
   /**
-   * The checksum of the state as it is at the call, piece by piece: the last one counts. Null: the
-   * state can't be compared. Default: the states of the nodes are not compared.
+   * Yields a running checksum after each piece of the state as it is at the call. The last value is
+   * the checksum of the state. Null: the state can't be compared. Default: the states of the nodes
+   * are not compared.
    */
   checksums?(): Iterable<number | null>;
   /** Tells the developer of a mistake in the application. */
@@ -138,7 +139,7 @@ export class ReducerApplication<State, Command, Result> implements Application {
     this.slowReducer = new SlowReducerWarning(warn);
   }
 
-  /** As the newest version of the reducer has it. */
+  /** The state, migrated to the newest version of the reducer. */
   get state(): State {
     return this.versions.migrated();
   }
@@ -234,13 +235,16 @@ function* checksumsOf(
   }
 }
 
-/** Most commands take longer: there are fewer than 500 a second. */
+/** A command is slow from this time on: it limits the node to 500 commands a second. */
 const slowMs = 2;
 
-/** More slow commands than fast ones by this number: one pause for garbage collection is normal. */
+/**
+ * Warn when slow commands outnumber fast ones by this many. A single slow command may be a pause
+ * for garbage collection.
+ */
 const slowCommands = 20;
 
-/** A copy of fewer entries takes less time. */
+/** Copying fewer entries than this can't explain a slow reducer. */
 const manyEntries = 1000;
 
 /** Warns once when a reducer is slow, and names the collection that it probably copies. */
@@ -249,7 +253,9 @@ export class SlowReducerWarning {
 
   constructor(private readonly warn: (text: string) => void) {}
 
-  /** Call it for each command, with the time that the reducer took, and the state it returned. */
+  /**
+   * Call it for each command, with the time that the reducer took, and the state that it received.
+   */
   onApplied(ms: number, state: unknown): void {
     if (ms < slowMs) {
       this.slow = Math.max(this.slow - 1, 0);

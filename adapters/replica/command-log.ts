@@ -57,7 +57,10 @@ export function sizeOfItem(item: LogItem): number {
   return 16 + ('id' in item ? 3 * (item.id.length + (item.address?.length ?? 0)) : 0);
 }
 
-/** `[version, requestId, command, id, address, null, switch, null, null, …]`: a pair for each. */
+/**
+ * Packs the format version, then two fields per item: `requestId, command`; `id, address`; `null,
+ * version` for a switch; `null, null` for a check; `null, true` for an expiry.
+ */
 export function packBatch(items: readonly LogItem[], pool?: BytePool): Uint8Array {
   const fields: [number, ...unknown[]] = [commandsVersion];
   const add = (version: number, first: unknown, second: unknown): void => {
@@ -105,7 +108,7 @@ export function batchCodec(pool: BytePool): Codec<Uint8Array> {
     encode: (batch) => batch,
     decode: (batch) => {
       unpackBatch(batch);
-      // A part would keep its whole frame in memory.
+      // Copy unless the batch is most of its frame: a view keeps the whole frame in memory.
       const fillsMostOfFrame =
         batch.length > Math.max(maxPooledBytes, 0.9 * batch.buffer.byteLength);
       return fillsMostOfFrame ? batch : pool.copy(batch);
@@ -132,7 +135,9 @@ export function unpackBatch(batch: Uint8Array | undefined): readonly LogItem[] {
   return items;
 }
 
-/** Whether a batch can have addresses, by its first bytes: the log may have many long batches. */
+/**
+ * False if a batch has only commands. Reads only the version, because decoding a whole log is slow.
+ */
 export function mayHaveAddresses(batch: Uint8Array): boolean {
   const [head = 0] = batch;
   // The version follows the head of a MessagePack array: up to 15 fields, up to 65,535, or more.
@@ -202,7 +207,7 @@ export class RequestIds {
   /** Numbers that have ended before an earlier one. */
   private readonly ended = new Set<number>();
 
-  /** Calls `send` with a new id. It may repeat the command until its promise settles. */
+  /** Calls `send` with a new id. `send` may repeat the command until its promise settles. */
   async use<T>(send: (requestId: Uint8Array) => Promise<T>): Promise<T> {
     const { requestId, end } = this.next();
     try {
@@ -229,7 +234,9 @@ export class RequestIds {
   }
 }
 
-/** Invalid numbers could not be read again from a snapshot. */
+/**
+ * True if the id is three safe integers from 0. A snapshot with other numbers could not be read.
+ */
 function isNumbered(id: Uint8Array): boolean {
   if (id.length !== numberedIdBytes) return false;
   const { client, number, answered } = numberOf(id);
@@ -246,14 +253,14 @@ function randomInteger(): number {
   return high * 2 ** 20 + (low >>> 12);
 }
 
-/** The client that sent a command, the number of the command, and the last number it needs not. */
+/** Splits a request id into the client, the number of the command, and `answered`. */
 export function numberOf(id: RequestId): {
   readonly client: string | number;
   readonly number: number;
   /** The client has the answers up to this number. */
   readonly answered: number;
 } {
-  // A text is the only command of its client.
+  // A text id counts as a client of its own, with one command.
   if (typeof id === 'string') return { client: id, number: 1, answered: 0 };
   idBytes.set(id);
   return {

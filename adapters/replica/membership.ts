@@ -1,8 +1,8 @@
 /**
- * Changes of members (§6), made by the leader, one after the other and each to its end.
+ * Membership changes (§6). The leader completes one change before it starts the next.
  *
- * "New servers join the cluster as non-voting members", and vote when they have caught up. All that
- * join and leave do so in one step, by joint consensus. The addresses of the members are logged
+ * "New servers join the cluster as non-voting members", and vote when they have caught up. One
+ * joint consensus adds and removes all voters of a change. The addresses of the members are logged
  * before the configuration that needs them.
  */
 import type { Observable } from 'rxjs';
@@ -57,8 +57,8 @@ export interface MembershipOptions {
   /** Between two tries. Default 50. */
   readonly retryDelayMs?: number | undefined;
   /**
-   * A voter that sends nothing for this time counts as down; for four times this where the leader
-   * is the only voter. Default 1,500.
+   * A voter that sends nothing for this time counts as down. If the leader is the only voter, it
+   * waits four times as long. Default 1,500.
    */
   readonly idleTimeoutMs?: number;
 }
@@ -72,8 +72,9 @@ export class MembershipChanger {
   constructor(private readonly options: MembershipOptions) {}
 
   /**
-   * Makes a change, as the leader. A change that was made already resolves, and a repetition of the
-   * current one resolves with it. Rejects with a ChangeRefused, or as the state machine does.
+   * Makes a change, as the leader. Also resolves if the change was made before. A call that repeats
+   * the running change waits for that change. Rejects with a ChangeRefused, or as the state machine
+   * does.
    */
   async change(change: MembershipChange): Promise<void> {
     const name = nameOf(change);
@@ -135,7 +136,7 @@ export class MembershipChanger {
 
   private async remove(id: NodeId, config: ClusterConfig): Promise<void> {
     if (!isMember(config, id)) {
-      // Its address stays until the next change, so that a repetition resolves.
+      // A removed node keeps its address until the next change, so a repeated removal succeeds.
       if (this.options.addresses().has(id)) return;
       const members = uniqueNodes(config).join(', ');
       throw new ChangeRefused('unknownNode', `${id} is not a member: the members are ${members}`);
@@ -154,8 +155,8 @@ export class MembershipChanger {
   }
 
   /**
-   * `waiting`: other non-voters, which stay members. `check` runs when the new voters are members,
-   * and so answer the leader.
+   * `waiting`: other non-voters, which stay members. `check` runs after the joining nodes were
+   * added as non-voters, because only members get heartbeats to answer.
    */
   private async makeVoters(
     voters: readonly NodeId[],
@@ -212,7 +213,7 @@ export class MembershipChanger {
       scan((left, from) => left.filter((each) => each !== from), voters),
       filter((left) => (silent = left).length < voters.length / 2),
     );
-    // A leader that is the only voter reads without a heartbeat: the others answer the next one.
+    // If the leader is the only voter, a read sends no heartbeat: wait for the next regular one.
     const isAlone = config.voters.length === 1;
     const late$ = timer(isAlone ? 4 * idleTimeoutMs : idleTimeoutMs).pipe(map(() => null));
     const enough = this.whileLeading(merge(enough$, late$));
@@ -278,7 +279,10 @@ export class MembershipChanger {
     );
   }
 
-  /** The same for a change that the log has taken: the next leader may complete it. */
+  /**
+   * Waits as `settled` does, for a change that is in the log. Rejects with OutcomeUnknown if the
+   * leadership ends, because the next leader may complete the change.
+   */
   private async completed(): Promise<void> {
     const lost = new OutcomeUnknown('the leadership ended before the change was complete');
     const { lost$ } = this;

@@ -131,15 +131,15 @@ export class NodeRequests {
       return { type: 'result', result };
     });
     const propose = (): void => stateMachine.requests.dispatch(command, answer);
-    if (application.versions?.logged === 0) this.nameVersion().then(propose, receiver.reject);
+    if (application.versions?.logged === 0) this.logVersion().then(propose, receiver.reject);
     else propose();
   }
 
   /**
-   * A log begins with version 1 of the reducer. The program of this new cluster lacks it, so the
-   * log must name another version before the first command.
+   * Logs the oldest version of the reducer that this program has, before the first command. A new
+   * log begins with version 1, which this program lacks.
    */
-  private async nameVersion(): Promise<void> {
+  private async logVersion(): Promise<void> {
     const { application, stateMachine } = this.options;
     // The log may have commands that are not applied yet.
     await stateMachine.read();
@@ -168,7 +168,10 @@ export class NodeRequests {
     }
   }
 
-  /** The entry changes nothing: it repeats the address of this node. */
+  /**
+   * Commits an entry, and answers with a committed position at or after it. The entry changes
+   * nothing: it repeats the address of this node.
+   */
   private async logBarrier(asking: NodeId): Promise<NodeAnswer> {
     const { id, stateMachine, memberAddresses } = this.options;
     const { tracker } = this.node;

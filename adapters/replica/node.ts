@@ -178,12 +178,12 @@ export class ReplicaNode<S = Bytes> {
     return !this.isOver && !this.hasHandedOver;
   }
 
-  /** The loaded part of the snapshot that is being loaded, from 0 to 1. Null if there is none. */
+  /** The progress of loading a snapshot, from 0 to 1. Null if none is being loaded. */
   get loaded(): number | null {
     return this.saved.loaded;
   }
 
-  /** As the leader: resolves when a majority has confirmed it. */
+  /** Resolves when a majority has confirmed that this node leads. */
   confirm(): Promise<unknown> {
     return this.stateMachine.read();
   }
@@ -307,12 +307,13 @@ export class ReplicaNode<S = Bytes> {
       clock: pipe(
         this.options.clock ?? clock({ scheduler: this.scheduler }),
         tap(() => {
+          // Stops a node that would otherwise run without end in virtual time.
           if (!countTimeout()) this.stop$.next();
         }),
         delayWhen(() => this.saved.ready$),
       ),
       storage: pipe(
-        // Further commands wait for this write anyway. As one entry, they need fewer messages.
+        // Hold new commands until this write is durable: as one entry, they need fewer messages.
         tap(() => {
           if (scheduler !== null && this.tracker.current.role === 'leader') requests.hold();
         }),

@@ -56,8 +56,8 @@ export interface ObserveOptions<State, Command, Result> extends Omit<
    */
   readonly reconnectDelayMs?: { readonly minimum: number; readonly maximum: number };
   /**
-   * A node that sends nothing for this time is lost; it sends something every 5,000. Default
-   * 15,000.
+   * Reconnect if a node sends nothing for this time. An idle node sends an update every 5 seconds.
+   * Default 15,000.
    */
   readonly idleTimeoutMs?: number;
   /**
@@ -152,7 +152,7 @@ class Follower<State, Command, Result> {
     this.decoder = this.newDecoder();
     this.state$ = defer(() => this.updates()).pipe(
       timeout({ each: idleTimeoutMs, scheduler }),
-      // In a list: a state can be any value.
+      // An array of one state or none: a state can be any value, so no value can mean "none".
       map((update) => (this.onUpdate(update) ? [this.versions.migrated()] : [])),
       retry({ resetOnSuccess: true, delay: (error, tries) => this.onLost(error, tries) }),
       mergeAll(),

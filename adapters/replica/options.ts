@@ -21,8 +21,8 @@ export interface DispatchOptions {
   /**
    * A text of 1 to 128 characters that no other command has, such as a UUID. The command is applied
    * once, however often and on whichever node it is dispatched; each promise gets the first result.
-   * Only a program that repeats a command after its own restart needs it: by default each call has
-   * its own id, under which it is repeated when a node is lost, up to `timeoutMs`. The nodes
+   * Set it only if the program repeats a command after its own restart. By default each call gets
+   * its own id, and is retried with that id for up to `timeoutMs` when a node is lost. The nodes
    * drop an id after a day, or earlier beyond 10,000 ids or 16 MiB of results. A command that is
    * repeated after that is applied again.
    */
@@ -82,8 +82,8 @@ export interface Replica<State, Command, Result> {
    * durable and applied. Without a leader it waits for one, up to `timeoutMs`. Rejects with a
    * RequestError, whose `outcome` is `notApplied` (NotLeader, Overloaded, NotApplied), `failed`
    * (CommandFailed: the reducer threw, on all nodes alike), or `unknown` (OutcomeUnknown: no answer
-   * came in time, so read the state). Operators such as `switchMap` take the promise in virtual
-   * time as well.
+   * came in time, so read the state). The promise also works in virtual time if an operator such as
+   * `switchMap` subscribes to it.
    */
   readonly dispatch: (command: Command, options?: DispatchOptions) => Promise<Result>;
   /**
@@ -150,8 +150,8 @@ export interface ReducerOptions<State, Command, Result> extends VersionedReducer
    */
   readonly trace?: (line: string) => void;
   /**
-   * Receives what the core of the node gets, for `rxraft replay` and the lab, as a line of JSON
-   * about every 200 ms: see `Recorder`. `traceFile({ path }).write` keeps the lines in a file. If
+   * Receives the inputs of the core as a line of JSON about every 200 ms. `rxraft replay` and the
+   * lab read these lines: see `Recorder`. `traceFile({ path }).write` keeps the lines in a file. If
    * it throws, the recording ends.
    */
   readonly record?: (line: string) => void;
@@ -184,7 +184,10 @@ export interface NodeOptions<S = Bytes> {
   readonly application: Application;
   /** For the bytes of log entries. Default: each has its own buffer. */
   readonly pool?: BytePool;
-  /** A stopping leader stays a follower this long, and forwards requests. Default 0. */
+  /**
+   * After its handover, a stopping leader stays a follower this long, and forwards requests. Both
+   * together take at most a second. Default 0.
+   */
   readonly followAfterHandOverMs?: number;
   /**
    * The voters of a new cluster, the same on each of them: see `raft`. `[]` on a node that will be
@@ -239,6 +242,6 @@ export interface CustomReplicaOptions<State, Command, Result>
   extends
     ReducerOptions<State, Command, Result>,
     Pick<NodeOptions, 'initialVoters' | 'network' | 'clock' | 'connect' | 'scheduler'> {
-  /** The node closes it when it has stopped. Snapshots are in it as a whole. */
+  /** The node closes it when it has stopped. It holds each snapshot as one byte array. */
   readonly store: Store<Uint8Array, Uint8Array> | Promise<Store<Uint8Array, Uint8Array>>;
 }

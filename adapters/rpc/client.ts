@@ -33,8 +33,8 @@ export interface RpcClientOptions extends DialOptions {
 
 export interface RpcClient<Request, Answer extends Typed> {
   /**
-   * Never rejects. Until the timeout it retries, with the next node, what was certainly not done. A
-   * request that may have been done is retried only if it is repeatable.
+   * Never rejects. If a request was certainly not done, retries it on the next node until the
+   * timeout. A request that may have been done is retried only if it is repeatable.
    */
   ask(request: Request): Promise<Answer | Failure>;
   /** Ends all pending requests. An open client keeps a Node process alive. */
@@ -122,7 +122,7 @@ class RetryingClient<Request, Answer extends Typed> implements RpcClient<Request
       const remainingMs = deadline - performance.now();
       // A timer can fire within the last millisecond: too late for another node.
       if (remainingMs < 1) break;
-      // The next nodes may answer at once.
+      // After a switch to the next node, delay only when each node was tried once.
       const others = this.urlIndex === asked ? 0 : this.urls.length - 1;
       if (tries >= others) await this.delayRetry(tries - others, remainingMs, tries === 0);
     }

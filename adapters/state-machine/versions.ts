@@ -34,10 +34,10 @@ export interface VersionedReducer<State, Command, Result> {
   readonly version?: number;
   /**
    * Converts the state of `previous` into one of this version. It must be deterministic like the
-   * reducer, and must not throw for any state. Before this version is active, it runs for each
-   * state that the program reads. The leader tries it first: if it throws, the version before stays
-   * active, and `rxraft status` says why. If it passes that test, but throws at the activation, the
-   * nodes end, and need a corrected program. Default: the state as it is.
+   * reducer, and must not throw for any state. Until this version is active, `migrate` runs for
+   * each state that the program reads. The leader tries it before the activation: if it throws, the
+   * version before stays active, and `rxraft status` says why. If it passes that test, but throws
+   * at the activation, the nodes end, and need a corrected program. Default: the state as it is.
    */
   readonly migrate?: (state: never) => State;
   /**
@@ -137,7 +137,8 @@ export class VersionedState<State, Command, Result> {
 
   /**
    * Activates a version. Throws a ReducerVersionError if this program lacks it, or if `migrate`
-   * throws: the node must end, because a corrected `migrate` would not throw here on other nodes.
+   * throws. The node must then end: if it skipped the activation, its state would differ from that
+   * of nodes with a corrected `migrate`.
    */
   switchTo(version: number): void {
     this.require(version);

@@ -18,7 +18,10 @@ import type { SnapshotFiles } from './snapshot-files.js';
 /** A longer batch becomes several records, so that no step takes long. */
 const maxRecordBytes = 1 << 20;
 
-/** A write waits for a snapshot at most this long: a leader steps down if its disk hangs. */
+/**
+ * A write waits while the log grows too fast for a running snapshot. The wait is short, because a
+ * leader steps down if its disk hangs.
+ */
 const waitMs = { step: 2, longest: 50 };
 
 type Actions<C> = readonly StorageAction<C, SnapshotFile>[];
@@ -69,9 +72,9 @@ export class DiskLog<C> {
     }
     const { snapshot } = content;
     if (snapshot === null || snapshot === before) return;
-    // Now, because the next write can have a snapshot that is not durable yet.
+    // Choose the segments now: the next write can add a snapshot that is not durable yet.
     const covered = content.takeCovered();
-    // What stays because of an error is deleted when the store is opened the next time.
+    // If the deletion fails, the store deletes the files when it is opened the next time.
     const deletion = this.deleting.then(() => this.delete(covered, snapshot.data));
     this.deleting = deletion.catch(() => undefined);
   }
@@ -88,7 +91,10 @@ export class DiskLog<C> {
     if (number > 0) content.close(segment);
   }
 
-  /** All that a reader has to know of the segments before. */
+  /**
+   * Adds the head and the snapshot to the record, so that recovery does not need them from earlier
+   * segments.
+   */
   private addHead(): void {
     const { head, snapshot, last } = this.options.content;
     const { record } = this.options.writer;
@@ -137,7 +143,7 @@ export class DiskLog<C> {
     }
   }
 
-  /** The oldest first: what remains after a crash is the end of the log. */
+  /** Deletes the oldest segment first, so that a crash leaves no gap in the log. */
   private async delete(segments: readonly number[], snapshot: SnapshotFile): Promise<void> {
     const { folder, snapshots } = this.options;
     for (const segment of segments) await rm(segmentPath(folder, segment));
@@ -145,7 +151,10 @@ export class DiskLog<C> {
   }
 }
 
-/** Saves a call of `fdatasync`. On macOS, only that call reaches the disk. */
+/**
+ * On Linux, `O_DSYNC` saves a call of `fdatasync`. On macOS the flag does not flush the disk's
+ * cache, so the call is needed.
+ */
 const synchronous = process.platform === 'linux' ? constants.O_DSYNC : 0;
 
 /** Appends records to the newest segment, and begins the next one when it is full. */

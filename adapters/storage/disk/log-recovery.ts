@@ -50,7 +50,7 @@ export async function recoverLog<C>(
 ): Promise<RecoveredLog<C>> {
   const { folder } = options;
   const segments = await segmentsIn(folder);
-  // Segments are deleted in order, but a power loss can undo any of the deletions.
+  // Read only the segments after the last gap: a power loss can undo the deletion of any old one.
   let start = segments.length;
   while (start > 1 && segments[start - 2] === (segments[start - 1] ?? 0) - 1) start -= 1;
   const live = segments.slice(start - 1);
@@ -113,7 +113,7 @@ class LogRecovery<C> {
   end: LogEnd;
   /** The blocks of a batch whose last record was not read yet. */
   private blocks: Block<C>[] = [];
-  private paused = performance.now();
+  private resumedAt = performance.now();
 
   constructor(
     private readonly options: LogOptions<C>,
@@ -159,9 +159,9 @@ class LogRecovery<C> {
 
   /** Lets other work run every few milliseconds. */
   private async pause(): Promise<void> {
-    if (performance.now() - this.paused < maxStepMs) return;
+    if (performance.now() - this.resumedAt < maxStepMs) return;
     await setImmediate();
-    this.paused = performance.now();
+    this.resumedAt = performance.now();
   }
 
   private decode(body: Uint8Array): void {

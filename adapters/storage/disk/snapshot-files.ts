@@ -19,7 +19,10 @@ const rowBytes = 8;
 /** Syncing this much at a time keeps the disk free for the log. */
 const bytesPerSync = 1 << 20;
 
-/** A snapshot pauses only while it grows this many times as fast as the log, which is in memory. */
+/**
+ * A snapshot pauses only while it grows at least this many times as fast as the log. The log stays
+ * in memory until the snapshot is complete.
+ */
 const minSpeedup = 16;
 
 const maxPauseMs = 100;
@@ -29,14 +32,17 @@ const logGrowth = { bytes: 64 << 20, fraction: 1 / 6 };
 
 interface Finished {
   readonly digest: string;
-  /** The log refers to one that was finished later. */
+  /** True if the log has referred to a snapshot that was finished after this one. */
   readonly isSkipped: boolean;
 }
 
 export class SnapshotFiles implements SnapshotStore<SnapshotFile> {
   /** The bytes that were written to the log in this run. */
   logBytes = 0;
-  /** To which the log does not refer yet. Two snapshots of the same state share a file. */
+  /**
+   * Complete snapshots that the log does not refer to yet. Two snapshots of the same state share a
+   * file.
+   */
   private finished: Finished[] = [];
   private inUse: string | null = null;
   private changing: Promise<unknown> = Promise.resolve();
@@ -108,8 +114,8 @@ export class SnapshotFiles implements SnapshotStore<SnapshotFile> {
   }
 
   /**
-   * The log refers to this snapshot, or to none, when the store is opened. Throws a StoreError
-   * unless it is there and has its size.
+   * Sets the snapshot that the log refers to when the store is opened. Throws a StoreError if its
+   * file is missing or its table is damaged.
    */
   async begin(snapshot: SnapshotFile | null): Promise<void> {
     if (snapshot === null) return;
@@ -120,9 +126,10 @@ export class SnapshotFiles implements SnapshotStore<SnapshotFile> {
   }
 
   /**
-   * The log refers to this snapshot from now on. Deletes the one before it, and those that were
-   * skipped twice: a snapshot of the leader and an own one can be finished in the other order than
-   * the log refers to them. A file that is being read stays until it is closed.
+   * The log refers to this snapshot from now on. Deletes the previous one, and those that were
+   * skipped twice. A snapshot that was skipped once stays, because the log can refer to the
+   * leader's snapshot and this node's in another order than they were finished. A file that is
+   * being read stays until it is closed.
    */
   use({ digest }: SnapshotFile): Promise<void> {
     return this.change(async () => {
@@ -223,7 +230,10 @@ class FileWriter implements SnapshotWriter<SnapshotFile> {
     this.onEnd();
   }
 
-  /** Leaves half of the time of the disk and the CPU to the log, if that is in use. */
+  /**
+   * While the log is being written, pauses as long as the last step took. This leaves half of the
+   * disk and CPU time to the log.
+   */
   private async pause(): Promise<void> {
     const logged = this.logBytes() - this.logStart;
     if (logged > 0 && logged * minSpeedup < this.bytes) {

@@ -79,7 +79,7 @@ export const edges: readonly Mutant[] = [
     name: 'an acknowledgement beyond the leader’s log is accepted',
     failure: 'H8',
     file: 'lib/replication.ts',
-    before: 'if (reply.round > state.round || !isPossible(state, reply)) {',
+    before: 'if (reply.round > state.round || !isValidReply(state, reply)) {',
     after: 'if (reply.round > state.round) {',
     test: {
       file: 'lib/calls.test.ts',

@@ -164,8 +164,8 @@ export const membership: readonly Mutant[] = [
     name: 'a change to no voters is accepted',
     failure: 'S17, D16',
     file: 'lib/membership.ts',
-    before: 'if (validateConfig(config) !== null || !isChange(latestConfig, config)) return',
-    after: 'if (!isChange(latestConfig, config)) return',
+    before: 'if (validateConfig(config) !== null || !isValidChange(latestConfig, config))',
+    after: 'if (!isValidChange(latestConfig, config))',
     test: {
       file: 'lib/membership.test.ts',
       title: 'D16: with %s',
@@ -176,8 +176,8 @@ export const membership: readonly Mutant[] = [
     name: 'a change that changes nothing is accepted',
     failure: 'S17',
     file: 'lib/membership.ts',
-    before: 'if (validateConfig(config) !== null || !isChange(latestConfig, config)) return',
-    after: 'if (validateConfig(config) !== null) return',
+    before: 'if (validateConfig(config) !== null || !isValidChange(latestConfig, config))',
+    after: 'if (validateConfig(config) !== null)',
     test: {
       file: 'lib/membership.test.ts',
       title: 'D16: with %s',
@@ -189,7 +189,7 @@ export const membership: readonly Mutant[] = [
     failure: 'S10',
     file: 'lib/membership.ts',
     before: 'if (validateConfig(config) !== null || !config.voters.includes(state.id)) return',
-    after: 'if (validateConfig(config) !== null) return',
+    after: 'if (validateConfig(config) !== null)',
     test: {
       file: 'lib/membership.test.ts',
       title: 'S10, D16: is refused without the node itself, without voters, and with a repeated id',

@@ -49,8 +49,8 @@ export const replication: readonly Mutant[] = [
     name: 'an old message truncates the log without a conflict',
     failure: 'B5, J7',
     file: 'lib/replication.ts',
-    before: 'if (conflict <= lastIndex(entries)) takeEntries(state, entries, conflict - 1);',
-    after: 'takeEntries(state, entries, conflict - 1);',
+    before: 'if (conflict <= lastIndex(entries)) appendNewEntries(state, entries, conflict - 1);',
+    after: 'appendNewEntries(state, entries, conflict - 1);',
   },
   {
     name: 'an acknowledgement of the last index, not of the last matching one',
