@@ -138,11 +138,12 @@ class LogRecovery<C> {
       const record = await reader.recordAt(position);
       if (record === null) break;
       const follows = record.number === link.number + 1 && record.previous === link.checksum;
-      if (!follows && (position > 0 || segment > this.first)) {
-        // Each segment was begun at the end of the one before it.
-        throw damaged(placeIn(folder, position > 0 ? segment : before.segment, before.position));
-      }
       const place = placeIn(folder, segment, position);
+      if (!follows && position > 0) throw damaged(place);
+      // Each segment was begun at the end of the one before it.
+      if (!follows && segment > this.first) {
+        throw damaged(placeIn(folder, before.segment, before.position));
+      }
       decoded(() => this.decode(record.body), place);
       await this.pause();
       const { number, checksum, isLast } = record;

@@ -117,6 +117,15 @@ describe('the log', () => {
     expect(await readFile(path)).toEqual(bad);
   });
 
+  it('is refused with the offset of a record that is missing', async () => {
+    const folder = await written(newFolder(), history.slice(0, 4), { segmentBytes: 1 << 16 });
+    const path = join(folder, 'log-0000000001');
+    const bytes = await readFile(path);
+    const second = bytes.indexOf('rxl', 1);
+    await writeFile(path, bytes.copyWithin(second, bytes.indexOf('rxl', second + 1)));
+    await expect(openAt(folder)).rejects.toThrow(`${path}, offset ${second}: `);
+  });
+
   it('is opened after a torn write, also if a client has put a record into its value', async () => {
     const { bytes: record } = new RecordBuilder().seal(1, { number: 1e9, checksum: 0 }, true);
     const command = Buffer.concat([record, Buffer.alloc(5000, 1)]);
