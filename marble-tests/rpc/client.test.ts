@@ -88,6 +88,21 @@ it('pauses before it asks the same node again', async () => {
   expect(await outcome).toBeInstanceOf(OutcomeUnknown);
 });
 
+it('does not pause after it was closed', async () => {
+  let isAsked = false;
+  const silent = await serve(() => {
+    isAsked = true;
+    return null;
+  });
+  const reconnectDelayMs = { minimum: 600_000, maximum: 600_000 };
+  const options = { webSocket, reconnectDelayMs, timeoutMs: 600_000 };
+  const { dispatch, close } = client<string, number>([silent], options);
+  const outcome = dispatch('x').catch((error: unknown) => error);
+  await expect.poll(() => isAsked).toBe(true);
+  close();
+  expect(await outcome).toBeInstanceOf(OutcomeUnknown);
+});
+
 it('does not pause if that node then closes the connection, because it stops', async () => {
   const stopping = await serve((_, socket) => {
     setTimeout(() => socket.close(), 20);
