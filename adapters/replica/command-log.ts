@@ -138,7 +138,8 @@ export function unpackBatch(batch: Uint8Array | undefined): readonly LogItem[] {
 /**
  * False if a batch has only commands. Reads only the version, because decoding a whole log is slow.
  */
-export function mayHaveAddresses(batch: Uint8Array): boolean {
+export function mayHaveAddresses(batch: Uint8Array | undefined): boolean {
+  if (batch === undefined) return false;
   const [head = 0] = batch;
   // The version follows the head of a MessagePack array: up to 15 fields, up to 65,535, or more.
   const version = batch[head === 0xdd ? 5 : head === 0xdc ? 3 : 1];

@@ -48,6 +48,12 @@ describe('an address', () => {
     }
   });
 
+  it('is found behind an entry without a batch, which a faulty leader has sent', () => {
+    const log = logOf(address('n4', 4), address('n3', 3));
+    const commands = [undefined, undefined, log.commands?.[2]];
+    expect(addressBook({ log: { ...log, commands } }).addressOf('n3')).toBe(at(3));
+  });
+
   it('is found in the recovered log, also if it is not committed', () => {
     const log = logOf(address('n3', 3), { id: 'n2', address: null });
     let appliedIndex = 0;
