@@ -160,10 +160,10 @@ export class NodeRequests {
       return { type: 'membersChanged' };
     } catch (error) {
       if (!(error instanceof Refused) || error.reason === 'transferring') throw error;
+      const noVoter = to === null ? 'the cluster has no other voter' : `${to} is not a voter`;
+      const late = to === null ? 'no other node took over: one' : `${to} did not take over: it`;
       const text =
-        error.reason === 'noTarget'
-          ? `${to ?? 'another node'} is not a voter of the cluster`
-          : `${to ?? 'no other node'} did not take over: it must run, and have the newest entries`;
+        error.reason === 'noTarget' ? noVoter : `${late} must run, and have the newest entries`;
       return { type: 'changeRefused', reason: 'notTransferred', text };
     }
   }
