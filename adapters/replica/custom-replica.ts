@@ -143,7 +143,7 @@ export function replicaOn<State, Command, Result, S>(
     leader$: part(status$, ({ leaderId }) => leaderId),
     isLeader$: part(status$, ({ role, priority }) => role === 'leader' && priority !== 0),
     status$: status$.asObservable(),
-    select: (selector, isEqual) => part(state$, selector, isEqual),
+    select: (selector, isEqual) => part(current$, () => selector(application.state), isEqual),
     dispatch,
     dispatch$: (command, how) => defer(() => dispatch(command, how)),
     read: (selector, how = {}) =>
