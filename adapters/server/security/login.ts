@@ -13,6 +13,12 @@ const minuteMs = 60_000;
 const linkMs = 5 * minuteMs;
 const sessionMs = 12 * 60 * minuteMs;
 
+/** A client, and the request in which it has sent its certificate or token. */
+export interface Authenticated {
+  readonly who: Identity;
+  readonly request: IncomingMessage;
+}
+
 export class Logins {
   private readonly links = new Secrets();
   private readonly sessions = new Secrets();
@@ -24,27 +30,30 @@ export class Logins {
   }
 
   /** Who has logged in with this browser, or null. */
-  identify({ headers }: IncomingMessage): Identity | null {
+  identify({ headers, socket }: IncomingMessage): Identity | null {
     const cookies = (headers.cookie ?? '').split(';').map((each) => each.trim());
     const own = cookies.find((each) => each.startsWith(`${this.cookie}=`));
-    return own === undefined ? null : this.sessions.find(own.slice(this.cookie.length + 1));
+    const owner = own === undefined ? null : this.sessions.find(own.slice(this.cookie.length + 1));
+    return owner && { ...owner.who, address: socket.remoteAddress ?? '' };
   }
 
-  /** Ends all links and sessions. */
-  clear(): void {
-    this.links.clear();
-    this.sessions.clear();
+  /** Ends the links and sessions of clients that have lost rights. */
+  revoke(isRevoked: (owner: Authenticated) => boolean): void {
+    this.links.revoke(isRevoked);
+    this.sessions.revoke(isRevoked);
   }
 
   /**
    * Replies to a POST with the path of a link for `who`, and to a GET of that path with a cookie.
    * Null: the request is for another path.
    */
-  reply(method: string, { path, query }: Target, who: Identity | null): Reply | null {
+  reply(request: IncomingMessage, { path, query }: Target, who: Identity | null): Reply | null {
+    const { method } = request;
     if (path !== loginPath) return null;
     if (method === 'POST') {
       if (who === null) return errorReply(401, 'unidentified', unidentified);
-      return jsonReply(200, { path: `${loginPath}?code=${this.links.add(who, linkMs)}` });
+      const code = this.links.add({ who, request }, linkMs);
+      return jsonReply(200, { path: `${loginPath}?code=${code}` });
     }
     if (method !== 'GET') {
       return errorReply(405, 'noSuchMethod', `${loginPath} supports only GET, POST`, {
@@ -75,29 +84,29 @@ const maxOfClient = 20;
 /** Random texts, each of which stands for a client for some time. */
 class Secrets {
   /** By digest, in the order of their end. */
-  private readonly owners = new Map<string, { readonly who: Identity; readonly endMs: number }>();
+  private readonly owners = new Map<string, Authenticated & { readonly endMs: number }>();
 
-  add(who: Identity, validMs: number): string {
+  add({ who, request }: Authenticated, validMs: number): string {
     const secret = randomBytes(24).toString('base64url');
     const own = [...this.owners].filter(([, owner]) => owner.who.name === who.name);
     if (own.length >= maxOfClient) this.owners.delete(own[0]?.[0] ?? '');
-    this.owners.set(digestOf(secret), { who, endMs: performance.now() + validMs });
+    this.owners.set(digestOf(secret), { who, request, endMs: performance.now() + validMs });
     return secret;
   }
 
-  find(secret: string): Identity | null {
+  find(secret: string): Authenticated | null {
     const found = this.owners.get(digestOf(secret));
-    return found !== undefined && performance.now() < found.endMs ? found.who : null;
+    return found !== undefined && performance.now() < found.endMs ? found : null;
   }
 
-  clear(): void {
-    this.owners.clear();
+  revoke(isRevoked: (owner: Authenticated) => boolean): void {
+    for (const [digest, owner] of this.owners) if (isRevoked(owner)) this.owners.delete(digest);
   }
 
-  take(secret: string): Identity | null {
-    const who = this.find(secret);
+  take(secret: string): Authenticated | null {
+    const owner = this.find(secret);
     this.owners.delete(digestOf(secret));
-    return who;
+    return owner;
   }
 }
 

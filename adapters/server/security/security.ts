@@ -17,6 +17,7 @@ import type { AuditLabels } from './audit.js';
 import { AuditLog } from './audit.js';
 import { Certificates } from './certificates.js';
 import { HandshakeLimit } from './handshake-limit.js';
+import type { Authenticated } from './login.js';
 import { Logins } from './login.js';
 import type { Authorize } from './rights.js';
 import { refuseRequest } from './rights.js';
@@ -71,7 +72,7 @@ export class Security {
   private warnedAt = -Infinity;
   private lastFault = '';
   /** Open connections, each with its last request. */
-  private readonly connections = new Map<Socket, { request: IncomingMessage; who: Identity }>();
+  private readonly connections = new Map<Socket, Authenticated>();
 
   /** Throws a ConfigError. */
   constructor(
@@ -111,11 +112,8 @@ export class Security {
 
   /** Replies to a browser that logs in, and makes links for it. Null: the path is another one. */
   readonly login = (request: IncomingMessage, target: Target): Reply | null => {
-    const { logins, tls, tokens } = this;
-    if (logins === undefined || tls === undefined) return null;
     // Not by a session, which could renew itself.
-    const who = tokens?.identify(request) ?? tls.identify(request);
-    return logins.reply(request.method ?? '', target, who);
+    return this.logins?.reply(request, target, this.byCredentials(request)) ?? null;
   };
 
   /** Returns the answer to a request that the client may not make, or null. */
@@ -152,8 +150,12 @@ export class Security {
   }
 
   private authenticate(request: IncomingMessage): Identity | null {
-    const known = this.tokens?.identify(request) ?? this.tls?.identify(request);
-    return known ?? this.logins?.identify(request) ?? null;
+    return this.byCredentials(request) ?? this.logins?.identify(request) ?? null;
+  }
+
+  /** The owner of the token, or else of the certificate. */
+  private byCredentials(request: IncomingMessage): Identity | null {
+    return this.tokens?.identify(request) ?? this.tls?.identify(request) ?? null;
   }
 
   private check(server: Server): void {
@@ -186,12 +188,13 @@ export class Security {
     rules.onEvent({ type: 'certificateExpires', until });
   }
 
-  /** Closes the connections of clients that have lost rights. They may connect again. */
+  /** Ends the sessions and connections of clients that have lost rights. */
   private closeRevoked(isAll: boolean): void {
-    if (isAll) this.logins?.clear();
+    const isRevoked = (before: Identity, now: Identity | null): boolean =>
+      isAll || JSON.stringify(now) !== JSON.stringify(before);
+    this.logins?.revoke(({ who, request }) => isRevoked(who, this.byCredentials(request)));
     for (const [socket, { request, who }] of this.connections) {
-      const isSame = JSON.stringify(this.authenticate(request)) === JSON.stringify(who);
-      if (isAll || !isSame) socket.destroy();
+      if (isRevoked(who, this.authenticate(request))) socket.destroy();
     }
   }
 }

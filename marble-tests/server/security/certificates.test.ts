@@ -8,7 +8,17 @@ import { join } from 'node:path';
 import type { TLSSocket } from 'node:tls';
 import { createSecureContext, connect as tlsConnect } from 'node:tls';
 import { filter, firstValueFrom } from 'rxjs';
-import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
+import {
+  afterAll,
+  afterEach,
+  beforeAll,
+  beforeEach,
+  describe,
+  expect,
+  it,
+  onTestFinished,
+  vi,
+} from 'vitest';
 import { addAuthority, makeCertificates } from '../../../adapters/cli/certs-command.js';
 import { openSocket, peerPath } from '../../../adapters/network/websocket/connection.js';
 import { encodeHello } from '../../../adapters/network/websocket/handshake.js';
@@ -468,6 +478,43 @@ describe('a browser', () => {
     expect((await link({ headers: { cookie: pair } } as never)).status).toBe(401);
     expect((await ask(pair)).status).toBe(200);
     expect((await ask(`${pair}x`)).status).toBe(401);
+  });
+
+  /** The headers of a browser that has logged in with a link of this client. */
+  async function session(tls: DialTls): Promise<{ cookie: string }> {
+    const { path } = JSON.parse((await link(tls)).body) as { readonly path: string };
+    const [cookie = ''] = [(await get(path)).headers['set-cookie'] ?? ''].flat();
+    return { cookie: cookie.split(';')[0] ?? '' };
+  }
+
+  it('loses its session and its links with the token or certificate that made them', async () => {
+    vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval', 'Date'] });
+    onTestFinished(() => void vi.useRealTimers());
+    const tokens = join(folder, 'tokens');
+    await writeFile(tokens, 'secret-of-the-shop shop write\nsecret-of-the-bank bank read\n');
+    await alone({ tokens });
+    // Without its token, the session must not get the rights of the certificate.
+    const shop = tlsOf('operator', certs, 'secret-of-the-shop');
+    const clients = [shop, tlsOf('.', certs, 'secret-of-the-bank'), tlsOf('reader')];
+    const sessions = await Promise.all(clients.map(session));
+    const { path } = JSON.parse((await link(shop)).body) as { readonly path: string };
+    const statuses = async (): Promise<unknown> => {
+      await vi.advanceTimersByTimeAsync(60_000);
+      const replies = await Promise.all(sessions.map((headers) => get('/status', { headers })));
+      return replies.map(({ status }) => status);
+    };
+    expect(await statuses()).toEqual([200, 200, 200]);
+    await writeFile(tokens, 'secret-of-the-bank bank read\n');
+    expect(await statuses()).toEqual([401, 200, 200]);
+    expect((await get(path)).status).toBe(403);
+    vi.setSystemTime(Date.now() + 366 * 24 * 3600_000);
+    expect(await statuses()).toEqual([401, 200, 401]);
+  });
+
+  it('has its own address, not that of the client that made the link', async () => {
+    await alone({ onRequest: (_, response, who) => response.end(`${who.name} ${who.address}`) });
+    const browser = { headers: await session(tlsOf('reader')), localAddress: '127.0.0.2' };
+    expect((await get('/shop', browser)).body).toBe('reader 127.0.0.2');
   });
 });
 
