@@ -204,7 +204,12 @@ function authorizer<Command>(
     if (request.type === 'dispatch') return { type: 'dispatch', command: decode(request.command) };
     return { type: neededRole[request.type] === 'admin' ? 'administer' : 'read' };
   };
-  return (who, request) => (authorize(who, simplified(request)) ? null : refusal(who));
+  return (who, request) => {
+    const isAllowed: unknown = authorize(who, simplified(request));
+    // A promise is truthy, so it would allow every request.
+    if (isAllowed instanceof Promise) return 'authorize must return a boolean, not a promise';
+    return isAllowed ? null : refusal(who);
+  };
 }
 
 /** A batch and its header must fit into a frame, because a longer one could not be replicated. */

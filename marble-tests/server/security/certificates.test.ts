@@ -249,6 +249,15 @@ describe('a client', () => {
     expect(await running[0]?.dispatch(5)).toBe(6);
   });
 
+  it('is refused by an async authorize, whose promise is not a yes', async () => {
+    await alone({ authorize: (async () => false) as never });
+    const answer = await (await dial(tlsOf('writer'))).ask(add);
+    expect(answer).toMatchObject({
+      reason: 'forbidden',
+      text: expect.stringContaining('promise') as string,
+    });
+  });
+
   it('can have a token', async () => {
     const tokens = join(folder, 'tokens');
     await writeFile(tokens, '# comment\n\nsecret-of-the-shop  shop  write\n');
