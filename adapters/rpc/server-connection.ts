@@ -117,7 +117,7 @@ export class ServerConnection<Request, Answer extends Typed> {
       requestBytes.add(client, -bytes);
       if (answer === null) return;
       const isRefused = this.options.protocol.isRead(request) && this.isOverAnswerLimit();
-      this.send(id, isRefused ? overloaded('unread answers') : answer);
+      this.send(id, isRefused ? this.overloaded('unread answers') : answer);
     };
     try {
       this.answerTo(asked, who).then(onAnswer, (error: unknown) => onAnswer(failed(error)));
@@ -134,7 +134,7 @@ export class ServerConnection<Request, Answer extends Typed> {
 
   private refuse(id: number, who: Identity): void {
     const { socket } = this;
-    this.send(id, overloaded('requests'));
+    this.send(id, this.overloaded('requests'));
     // The connection of a forwarding node also has the requests of other clients.
     if (socket.isPaused || who !== this.who) return;
     socket.pause();
@@ -156,8 +156,8 @@ export class ServerConnection<Request, Answer extends Typed> {
 
   private async sendAll(id: number, stream: AsyncIterable<Answer>): Promise<Failure | null> {
     const { socket, client, usage } = this;
-    if (this.isOverAnswerLimit()) return overloaded('unread answers');
-    if (!usage.watches.take(client)) return overloaded('watches');
+    if (this.isOverAnswerLimit()) return this.overloaded('unread answers');
+    if (!usage.watches.take(client)) return this.overloaded('watches');
     try {
       for await (const answer of stream) {
         this.send(id, answer);
@@ -170,6 +170,12 @@ export class ServerConnection<Request, Answer extends Typed> {
     } finally {
       usage.watches.add(client, -1);
     }
+  }
+
+  private overloaded(what: string): Failure {
+    this.options.onRefused?.('overloaded');
+    const text = `limit reached: ${what} at this node; try again later`;
+    return { type: 'refused', reason: 'overloaded', text };
   }
 
   /** Whether this client has its share of the unread answers of all clients. */
@@ -257,11 +263,6 @@ function answerDropped(bytes: number): Failure {
   return { type: 'unknown', text };
 }
 
-function overloaded(what: string): Failure {
-  const text = `limit reached: ${what} at this node; try again later`;
-  return { type: 'refused', reason: 'overloaded', text };
-}
-
 /** Limits for the clients of a node. One client can take half of each: see `FairLimit`. */
 export interface RpcServerLimits {
   /** Open connections. Beyond the limit, new ones are refused. Default 8,192. */
@@ -313,6 +314,8 @@ export interface RpcServerOptions<Request, Answer extends Typed> {
   /** Who has opened a connection; null refuses it. Default: every client has all rights. */
   readonly identify?: (request: IncomingMessage) => Identity | null;
   readonly limits?: Partial<RpcServerLimits>;
+  /** Called for each unknown client, and each request that is refused at a limit. */
+  readonly onRefused?: (reason: 'unidentified' | 'overloaded') => void;
   /** Returns why a web page may not connect, or null if it may. */
   readonly refusePage: (headers: IncomingHttpHeaders) => string | null;
   /** Ping interval. A client that does not react within one interval is lost. Default 10,000. */

@@ -25,8 +25,11 @@ export function rpcServer<Request, Answer extends Typed>(
     answerBytes: new FairLimit(limits.answerBytes),
     watches: new FairLimit(limits.watches),
   };
-  const refuse = (request: IncomingMessage): string | null =>
-    identify(request) === null ? `401 Unauthorized: ${unidentified}` : refusalOf(request, options);
+  const refuse = (request: IncomingMessage): string | null => {
+    if (identify(request) !== null) return refusalOf(request, options);
+    options.onRefused?.('unidentified');
+    return `401 Unauthorized: ${unidentified}`;
+  };
   return acceptSockets(server, {
     ...{ path: clientPath, maxPayload: options.protocol.maxFrameBytes },
     ...{ maxSockets: limits.clients, identify, refuse },

@@ -140,7 +140,10 @@ export class HostedNode {
     isForwarded: boolean,
   ): Promise<NodeAnswer | Failure> {
     const refusal = this.security.refuse(who, request, isForwarded);
-    if (refusal !== null) return Promise.resolve(refusal);
+    if (refusal !== null) {
+      this.metrics.onRefused('forbidden');
+      return Promise.resolve(refusal);
+    }
     if (request.type === 'start') return Promise.resolve(this.diskCheck.exchange.answer(request));
     const answer = this.node.answer(request, isForwarded, who);
     if (request.type === 'barrier') {

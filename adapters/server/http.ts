@@ -22,6 +22,7 @@ import {
   notReady,
   overloaded,
   overloadedStatus,
+  refusalReply,
   sendReply,
   statusReply,
   unknownStatus,
@@ -84,6 +85,8 @@ export interface HttpOptions extends AccessRules {
   readonly route?: Route | undefined;
   /** Handles all other paths. The dashboard is then at `/dashboard/` only. */
   readonly onRequest?: OnRequest | undefined;
+  /** Called for each request that the server refuses: see `Reply`. */
+  readonly onRefused?: (reason: string) => void;
   readonly limits?: Partial<HttpLimits>;
 }
 
@@ -171,6 +174,7 @@ class HttpHandler {
     const reply = await this.replyTo(request, response, who, reserve).catch((error: unknown) =>
       errorReply(500, 'failed', errorMessage(error)),
     );
+    if (reply?.refusal !== undefined) this.options.onRefused?.(reply.refusal);
     if (reply?.status === overloadedStatus && !isClosed) {
       release();
       await firstValueFrom(race(timer(this.limits.refusalDelayMs), fromEvent(response, 'close')));
@@ -219,7 +223,7 @@ class HttpHandler {
     const { path, query } = target;
     // Supervisors and load balancers send no host name, or any.
     const refusal = healthPaths.includes(path) ? null : refusePage(headers, options);
-    if (refusal !== null) return errorReply(403, 'origin', refusal);
+    if (refusal !== null) return refusalReply(403, 'origin', refusal);
     if (isSpare(request.socket) && !nodePaths.includes(path)) {
       return overloaded('too many connections of this address');
     }
@@ -227,11 +231,15 @@ class HttpHandler {
     if (login !== null) return login;
     // Supervisors and load balancers have no certificate.
     if (who === null && !healthPaths.includes(path)) {
-      return errorReply(401, 'unidentified', unidentified, { 'www-authenticate': 'Bearer' });
+      return refusalReply(401, 'unidentified', unidentified, { 'www-authenticate': 'Bearer' });
     }
     if (!this.isOwn(path) && options.onRequest !== undefined && who !== null) {
       if (who.role === 'read' && !reads.includes(method)) {
-        return errorReply(403, 'forbidden', `${who.name} has the role read: ${method} needs write`);
+        return refusalReply(
+          403,
+          'forbidden',
+          `${who.name} has the role read: ${method} needs write`,
+        );
       }
       options.onRequest(request, response, who);
       return null;
@@ -259,7 +267,7 @@ class HttpHandler {
     if (path === '/metrics') return metricsReply(await options.metrics());
     if (isRoute && who !== null) {
       const navigation = refuseNavigation(headers);
-      if (navigation !== null) return errorReply(403, 'origin', navigation);
+      if (navigation !== null) return refusalReply(403, 'origin', navigation);
       const body = await bodyOf(request, response, route.maxBodyBytes, reserve);
       if ('status' in body) return body;
       const asked = { who, method, rest: path.slice(route.path.length), query, headers, body };

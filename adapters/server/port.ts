@@ -42,6 +42,7 @@ export function servePort(server: Server, host: Host, options: HostOptions): () 
   const serving = merge(
     serveHttp(server, {
       ...{ ...access, identify, login, onRequest, route: route?.(host) },
+      onRefused: metrics.onRefused,
       status: () => node.status(),
       isKnown: ({ socket }) => handshakes.isKnown(socket),
       verdict: () => others.verdict(),
@@ -59,6 +60,7 @@ export function servePort(server: Server, host: Host, options: HostOptions): () 
       protocol: nodeProtocol((command) => node.validate(command)),
       refusePage: (headers) => refusePage(headers, access),
       identify,
+      onRefused: metrics.onRefused,
       answer: (request, isForwarded, who) => host.answer(request, who, isForwarded),
       watch: (request, signal, who) => {
         const answers = node.watch(request, signal);

@@ -9,6 +9,8 @@ export interface Reply {
   readonly status: number;
   readonly headers?: Readonly<Record<string, string>>;
   readonly body?: Uint8Array | string;
+  /** Why the server has refused the request, for `/metrics`. The node counts its own refusals. */
+  readonly refusal?: string;
 }
 
 export function jsonReply(status: number, content: object, space?: number): Reply {
@@ -27,6 +29,12 @@ export function errorReply(
   return { ...reply, headers: { ...reply.headers, ...headers } };
 }
 
+/** The reply to a client that lacks rights, or has reached a limit. */
+export const refusalReply: typeof errorReply = (status, reason, message, headers) => ({
+  ...errorReply(status, reason, message, headers),
+  refusal: reason,
+});
+
 export const malformed = (message: string): Reply => errorReply(400, 'malformed', message);
 
 export const retrySoon = { 'retry-after': '1' };
@@ -34,7 +42,7 @@ export const retrySoon = { 'retry-after': '1' };
 export const overloadedStatus = 429;
 
 export const overloaded = (message: string): Reply =>
-  errorReply(overloadedStatus, 'overloaded', message, retrySoon);
+  refusalReply(overloadedStatus, 'overloaded', message, retrySoon);
 
 export const notReady = (reason: string, message: string): Reply =>
   errorReply(503, reason, message, retrySoon);

@@ -319,11 +319,17 @@ describe('a limit', () => {
     ['bytes', { requestBytes: encodeRequest({ id: 1, forwarded: false, request: get }).length }],
   ])('on %s refuses new requests until one is answered', async (_, limits) => {
     const waiting: ((answer: Answer) => void)[] = [];
-    await open({ limits, answer: () => new Promise((resolve) => waiting.push(resolve)) });
+    const onRefused = vi.fn();
+    await open({
+      limits,
+      onRefused,
+      answer: () => new Promise((resolve) => waiting.push(resolve)),
+    });
     const client = await connectClient();
     const first = client.ask(get);
     await expect.poll(() => waiting.length).toBe(1);
     expect(await client.ask(get)).toMatchObject({ type: 'refused', reason: 'overloaded' });
+    expect(onRefused.mock.calls).toEqual([['overloaded']]);
     waiting[0]?.(done);
     expect(await first).toEqual(done);
     const next = client.ask(get);

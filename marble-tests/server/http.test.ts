@@ -483,11 +483,12 @@ describe('a limit', () => {
   it('on requests refuses new ones until one is answered', async () => {
     const waiting: ((answer: Answer) => void)[] = [];
     const answer = (): Promise<Answer> => new Promise((resolve) => waiting.push(resolve));
-    await open(answer, { limits: { requests: 1 } });
+    const counted: string[] = [];
+    await open(answer, { limits: { requests: 1 }, onRefused: (reason) => counted.push(reason) });
     const first = ask('GET', '/kv/k');
     await expect.poll(() => waiting.length).toBe(1);
     const refused = await ask('GET', '/kv/k');
-    expect([refused.status, refused.reason]).toEqual([429, 'overloaded']);
+    expect([refused.status, refused.reason, counted]).toEqual([429, 'overloaded', ['overloaded']]);
     waiting[0]?.({ type: 'done' });
     expect((await first).status).toBe(204);
     const next = ask('GET', '/kv/k');

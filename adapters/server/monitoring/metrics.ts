@@ -145,6 +145,9 @@ export class NodeMetrics {
     return (answer) => this.onAnswer(isWrite, begin, answer);
   }
 
+  /** Counts a request that was refused before it reached the node. */
+  readonly onRefused = (reason: string): void => this.refused.inc({ reason });
+
   onAction(action: Action<Uint8Array, SnapshotFile>): void {
     switch (action.type) {
       case 'persist':

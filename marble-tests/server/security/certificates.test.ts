@@ -443,6 +443,21 @@ it('a new address can open more connections at once than it could without a cert
   expect(clients.every(({ isOpen }) => isOpen)).toBe(true);
 });
 
+it('/metrics counts the requests that were refused before they reached the log', async () => {
+  await alone({ onRequest: (_, response) => response.end() });
+  await get('/status');
+  await dial(withoutCertificate(tlsOf('reader'))).catch(() => undefined);
+  await get('/status', { ...tlsOf('reader'), headers: { origin: 'https://other.example' } });
+  await get('/shop', tlsOf('reader'), 'POST');
+  await (await dial(tlsOf('reader'))).ask(add);
+  const { body } = await get('/metrics', tlsOf('reader'));
+  expect(body.match(/(?<=^rxraft_server_requests_refused_total).*/gm)).toEqual([
+    '{reason="unidentified"} 2',
+    '{reason="origin"} 1',
+    '{reason="forbidden"} 2',
+  ]);
+});
+
 describe('the audit log', () => {
   it('has who has asked for which change, and its outcome, but no values', async () => {
     const path = join(folder, 'audit');
