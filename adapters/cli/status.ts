@@ -2,6 +2,7 @@
 import { defer, fromEvent, lastValueFrom, merge, repeat, takeUntil, tap } from 'rxjs';
 import type { NodeId } from '../../lib/position.js';
 import type { DialTls } from '../network/websocket/options.js';
+import { isAccessFault } from '../rpc/node-connection.js';
 import { askStatus } from '../server/start/join.js';
 import type { NodeStatus } from '../key-value/protocol.js';
 import { paintFor, stripControlChars, table, wrapped } from '../server/text.js';
@@ -114,11 +115,11 @@ export async function clusterReport(
     const state = { keys, bytes, reducer, address, membership, reachable: true } as const;
     return { id, pid, role, term, commit, applied, ...state };
   });
-  const isCertMissing = nodes.every((node) => !node.reachable && node.error.includes('--certs'));
-  const verdict = isCertMissing
-    ? 'No node answers without a certificate: use --certs.'
-    : verdictOf(statuses);
-  return { verdict, leader: leaderOf(nodes), nodes: nodes.sort(byId) };
+  nodes.sort(byId);
+  const denial = nodes.flatMap((node) => (node.reachable ? [] : node.error)).find(isAccessFault);
+  const isDenied = statuses.length === 0 && denial !== undefined;
+  const verdict = isDenied ? `No access to ${denial}.` : verdictOf(statuses);
+  return { verdict, leader: leaderOf(nodes), nodes };
 }
 
 /** The columns that do not fit into `width` are left out, from the right. */

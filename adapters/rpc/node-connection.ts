@@ -100,8 +100,16 @@ export function connect<Request, Answer extends Typed>(
   });
 }
 
-/** Says what to do if only one side uses certificates. */
+/** Whether a node runs, but a certificate or a token keeps a client from connecting to it. */
+export function isAccessFault(cause: string): boolean {
+  return cause.includes('certificate');
+}
+
+/** Says what to do if the certificates of the two sides don't match. */
 function withHint(cause: string, isSecure: boolean): string {
+  if (/^(self.signed|unable to (verify|get))/.test(cause)) {
+    return 'its certificate is from another authority: use the folders of one rxraft certs';
+  }
   if (isSecure && /wrong version number|packet length too long/.test(cause)) {
     return 'this node has no certificates: leave out --certs';
   }

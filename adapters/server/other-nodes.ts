@@ -4,7 +4,7 @@ import type { NodeId } from '../../lib/position.js';
 import type { ReplicaNode } from '../replica/node.js';
 import type { NodeAnswer, NodeRequest, NodeStatus } from '../replica/protocol.js';
 import { nodeProtocol } from '../replica/protocol.js';
-import { connect } from '../rpc/node-connection.js';
+import { connect, isAccessFault } from '../rpc/node-connection.js';
 import type { Failure } from '../rpc/protocol.js';
 import type { SnapshotFile } from '../storage/disk/disk-store.js';
 import { askNode, askStatus } from './start/join.js';
@@ -26,6 +26,8 @@ export class OtherNodes {
   readonly contacts: Set<string>;
   /** The verdict in progress, which concurrent requests share. */
   private pendingVerdict: Promise<string> | null = null;
+  /** The nodes whose certificate was reported as a fault. */
+  private readonly reported = new Set<NodeId>();
 
   constructor(
     private readonly options: HostOptions,
@@ -78,12 +80,21 @@ export class OtherNodes {
     return connect(this.addressOf(id) ?? '', nodeProtocol(), options);
   }
 
-  ask(
+  /** Reports a wrong certificate once: a node that starts would otherwise wait without a reason. */
+  async ask(
     address: string,
     request: NodeRequest,
     timeoutMs: number,
   ): Promise<NodeAnswer | Failure | Error> {
-    return askNode(address, request, timeoutMs, this.cluster, this.tls?.dial());
+    const answer = await askNode(address, request, timeoutMs, this.cluster, this.tls?.dial());
+    if (!(answer instanceof Error) || !isAccessFault(answer.message)) return answer;
+    const id = this.all().get(address) ?? null;
+    if (id !== null && !this.reported.has(id)) {
+      this.reported.add(id);
+      const cause = answer.message.replace(`${address}: `, '');
+      this.options.onEvent?.({ type: 'peerUnreachable', id, addresses: [address], cause });
+    }
+    return answer;
   }
 
   async statusAt(address: string): Promise<NodeStatus | null> {

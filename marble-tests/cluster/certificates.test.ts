@@ -66,9 +66,15 @@ it('the commands of the manual start a cluster in which each client has its righ
   expect((await run(['put', 'shop/1', 'x'], bearer)).stderr).toContain('has the role read');
   const none = { RXRAFT_CERTS: '' };
   expect((await run(['get', 'shop/1'], none)).stderr).toContain('this client needs --certs');
-  expect((await run(['status'], none)).stdout.toString()).toMatch(
-    /^No node answers without a cert/,
-  );
+  await run(['certs', 'other', '--peers', 'n1=127.0.0.1:1']);
+  for (const [given, cause] of [
+    [none, 'this client needs --certs'],
+    [{ ...bearer, RXRAFT_TOKEN: 'wrong' }, 'needs a certificate or a token'],
+    [{ RXRAFT_CERTS: 'other/operator' }, 'is from another authority'],
+  ] as const) {
+    const { stdout } = await run(['status', '--json'], given);
+    expect(stdout.toString()).toMatch(new RegExp(`^{"verdict":"No access to [^"]*${cause}`));
+  }
 
   // As a browser does: the cookie comes with the link.
   const [link = ''] = (await run(argumentsOf(login))).stdout.toString().split('\n');

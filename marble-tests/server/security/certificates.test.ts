@@ -178,6 +178,15 @@ describe('nodes with certificates', () => {
     expect(events).toContainEqual({ type: 'network', event: refused });
   });
 
+  it('say so if a new node has the certificate of another authority', async () => {
+    const warnings: string[] = [];
+    start('a');
+    start('b', { certs: join(foreign, 'b'), onWarning: (text) => warnings.push(text) });
+    await expect
+      .poll(() => warnings.join('\n'), { timeout: 20_000 })
+      .toMatch(/b can't reach a at .*: its certificate is from another authority/);
+  });
+
   it('refuse to start with the certificate of another node', () => {
     expect(() => start('a', { certs: join(certs, 'b') })).toThrow(
       /has the certificate of b, but needs that of the node a/,
