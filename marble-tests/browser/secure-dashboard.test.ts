@@ -42,5 +42,8 @@ it('shows all nodes by way of one, with the rights of the link', async () => {
   expect(new Set(sockets)).toEqual(new Set([new URL(link).host]));
   await page.getByRole('button', { name: 'Put', exact: true }).click();
   await page.locator('.answers li', { hasText: 'guest has the role read' }).first().waitFor();
+  // The other nodes still run, so the page must not tell the user to start them.
+  nodes[addresses.indexOf(new URL(link).host)]?.kill('SIGKILL');
+  await page.locator('#headline', { hasText: /No connection to .* rxraft login/ }).waitFor();
   await context.close();
 });

@@ -20,17 +20,23 @@ import { clusterAt } from './timeline.js';
 export interface PageOptions extends NodesOptions {
   readonly diagram: HTMLElement;
   readonly form: KeyValueForm;
+  /** See `ConnectionOptions`. */
+  readonly secureHost: string | null;
 }
 
 const hint = html`<span class="hint">A line is a node, a colour is a term. Drag to go back.</span>`;
 
 export function page(options: PageOptions): TemplateResult {
-  const { model, player, diagram, form } = options;
+  const { model, player, diagram, form, secureHost } = options;
   const { run, moment, samples } = player;
   const cluster = clusterAt(run, moment);
   const end = player.isPlaying ? 'now' : timeText(run, moment, 1000);
   const reports = reportsOf(player);
-  const verdict = verdictOf(reports);
+  // The other nodes may run. A node that restarts has no sessions any more.
+  const verdict =
+    secureHost !== null && reports.length === 0
+      ? `No connection to ${secureHost}: if this lasts, get a new link with rxraft login.`
+      : verdictOf(reports);
   const spoken = player.isPlaying && nodesAt(run, moment).length > 0 ? verdict : '';
   return html`<header>
       ${logo}

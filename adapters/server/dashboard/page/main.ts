@@ -29,7 +29,7 @@ let isControlLost = false;
 
 function draw(): void {
   player.refresh();
-  const options = { model, player, diagram, form, processes, isControlLost, send };
+  const options = { model, player, diagram, form, secureHost, processes, isControlLost, send };
   render(page(options), document.getElementById('page') ?? document.body);
   render(diagramView(player), diagram);
   document.title = model.leader === null ? 'rxraft' : `${model.leader.id} leads · rxraft`;
