@@ -53,7 +53,7 @@ export function client(program: Command, name: string, description: string): Com
     .addOption(
       new Option('--nodes <host:port,…>', 'nodes to ask, in this order')
         .env('RXRAFT_NODES')
-        .default(defaultNodes, defaultNodes.join(','))
+        .default(defaultNodes, defaultNodes.join(', '))
         .argParser(nodeList),
     )
     .addOption(

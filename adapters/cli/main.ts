@@ -190,26 +190,26 @@ function addServerCommands(program: Command): void {
   [startCommand, nodeCommand].forEach(addServerOptions);
 }
 
-const nodeExample = `Example, on the first of three machines, after rxraft certs:
+const nodeExample = `Example, for the first of three machines:
   $ rxraft node --id n1 --data ./data --certs ./certs/n1 \\
-      --listen 10.0.0.1:7101 \\
-      --peers n1=10.0.0.1:7101,n2=10.0.0.2:7101,n3=10.0.0.3:7101
+    --listen 10.0.0.1:7101 --peers \\
+    n1=10.0.0.1:7101,n2=10.0.0.2:7101,n3=10.0.0.3:7101
 `;
 
 const examples = `Examples:
-  $ rxraft start                        three nodes on this machine
+  $ rxraft start                      three local nodes
   $ rxraft put color blue
   $ rxraft get color
-  $ rxraft put color red --if blue      compare and set
+  $ rxraft put color red --if blue    compare and set
   $ rxraft put picture --file cat.png
   $ rxraft status
-  $ rxraft add n4 127.0.0.1:7104        add a node; first start it with --join
+  $ rxraft add n4 127.0.0.1:7104      after node --join
   $ rxraft remove n2
-  $ rxraft certs ./certs --peers …      make certificates for several hosts
-  $ rxraft watch --prefix user/         print changes until Ctrl-C
-  $ rxraft backup today.backup          see also verify, restore and recover
-  $ rxraft simulate                     test clusters in virtual time
-  $ rxraft lab                          see how Raft works, in a page
+  $ rxraft certs ./certs --peers …    for several hosts
+  $ rxraft watch --prefix user/       print changes
+  $ rxraft backup today.backup        see also restore
+  $ rxraft simulate                   test in virtual time
+  $ rxraft lab                        see how Raft works
 `;
 
 const exitCodesHelp = `
@@ -241,6 +241,7 @@ async function main(): Promise<void> {
   const program = new Command('rxraft')
     .description('A replicated key-value store: durable, linearizable, and fault-tolerant.')
     .version(version())
+    .configureHelp({ minWidthToWrap: 20 })
     .showHelpAfterError('See --help of the command.')
     .addHelpText('before', examples)
     .addHelpText('after', exitCodesHelp)

@@ -239,3 +239,12 @@ describe('hostile frames of clients and peers', () => {
     expect(after.leader.term).toBe(before.leader.term);
   });
 });
+
+it.each(['', 'node', 'put', 'certs'])('the help of rxraft %s fits 60 columns', async (name) => {
+  const terminal = 'Object.assign(process.stdout,{isTTY:true,columns:60})';
+  const env = { NODE_OPTIONS: `--import=data:text/javascript,${terminal}` };
+  const { stdout } = await new Run([name, '--help'].filter(Boolean), { env }).ended;
+  const lines = stdout.toString().split('\n');
+  expect(lines.length).toBeGreaterThan(10);
+  expect(lines.filter((line) => line.length > 60)).toEqual([]);
+});
