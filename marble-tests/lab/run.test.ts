@@ -142,6 +142,11 @@ it('tells a transfer of the leadership from an election timeout', () => {
   ]);
 });
 
+it('shows a log without the entries that its own snapshot has replaced', () => {
+  const { views } = lab(options, { 300: write('n1', 'x', 1), 600: snapshot('n2') });
+  expect(views.get('n2')?.at(-1)).toMatchObject({ snapshotIndex: 3, log: [] });
+});
+
 it('keeps keys apart, also in a snapshot', () => {
   const run = lab(options, {
     300: [write('n1', 'x', 1), write('n1', 'y', 'a = b')],

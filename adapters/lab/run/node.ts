@@ -113,7 +113,8 @@ export class LabNode {
     if (isRemoval) this.removalIndex = input.message.position.index;
     try {
       this.core?.handle(input);
-      this.act(isRemoval);
+      // A snapshot compacts the log when it is on disk.
+      this.act(isRemoval || input.type === 'persisted');
     } catch (error) {
       this.options.onError(this, error as Error);
     }
