@@ -9,7 +9,7 @@ import { checkHistory, describeFailure } from '../testing/linearizability/checke
 import type { Operation } from '../testing/linearizability/history.js';
 import { marbles } from './as-test.js';
 import { linkTo } from './link.js';
-import type { LogCell, NodeView } from '../views/history.js';
+import { isDisagreement } from './run/checks.js';
 import type { Run } from './run/history.js';
 import { latest } from '../views/history.js';
 import { limits } from './run/plan.js';
@@ -19,7 +19,7 @@ import { lastValue } from './run/state-machine.js';
 export interface LabMatchers {
   /** For each key, an order of its reads and writes explains what the clients were told. */
   toBeLinearizable: () => void;
-  /** No two nodes have committed different entries at one index. */
+  /** No two nodes have applied different entries at one index, at any time of the run. */
   toAgree: () => void;
   /** The node leads at this moment, in milliseconds. Default: the end of the run. */
   toLead: (id: string, moment?: { readonly at: number }) => void;
@@ -36,8 +36,8 @@ export const labMatchers = {
     return outcomeOf(run, failures.length === 0, () => failures.map(describeFailure).join('\n'));
   },
   toAgree: (run: Run): Outcome => {
-    const fault = disagreement(run);
-    return outcomeOf(run, fault === null, () => fault ?? 'all nodes have committed the same');
+    const fault = run.violations.find(isDisagreement);
+    return outcomeOf(run, fault === undefined, () => fault ?? 'all nodes have applied the same');
   },
   toLead: (run: Run, id: string, { at } = { at: run.plan.until }): Outcome => {
     const { role, state } = latest(run.views.get(id) ?? [], at) ?? {};
@@ -87,27 +87,4 @@ function operationsOf({ requests, initialState }: Run): Operation[] {
       },
     ),
   ];
-}
-
-function disagreement({ views }: Run): string | null {
-  const committed = new Map<number, readonly [id: string, cell: LogCell]>();
-  for (const [id, list] of views) {
-    for (const [index, cell] of cellsOf(list.at(-1))) {
-      const [other, known] = committed.get(index) ?? [id, cell];
-      if (known.term !== cell.term || known.text !== cell.text) {
-        const texts = [known, cell].map(({ term, text }) => `"${text}" of term ${term}`);
-        return `entry ${index} is ${texts[0]} on ${other}, and ${texts[1]} on ${id}`;
-      }
-      committed.set(index, [other, known]);
-    }
-  }
-  return null;
-}
-
-/** The committed entries, by index, except those that a snapshot has replaced. */
-function cellsOf(view: NodeView | undefined): readonly (readonly [number, LogCell])[] {
-  if (view === undefined) return [];
-  const { log, snapshotIndex, commitIndex } = view;
-  const cells = log.map((cell, at) => [snapshotIndex + at + 1, cell] as const);
-  return cells.filter(([index]) => index <= commitIndex);
 }

@@ -1,6 +1,6 @@
 /** The matchers for runs of the lab: what they find, and what their errors show. */
 import { describe, expect, it } from 'vitest';
-import { cut, kill, lab, pause, read, resume, write } from '../../adapters/lab/lab.js';
+import { cut, kill, lab, pause, read, resume, start, write } from '../../adapters/lab/lab.js';
 import { placeOf } from '../../adapters/lab/link.js';
 import type { LabMatchers } from '../../adapters/lab/matchers.js';
 import { labMatchers } from '../../adapters/lab/matchers.js';
@@ -55,9 +55,18 @@ describe('a run', () => {
 
   it('of nodes that need no majority has other entries, and other reads', () => {
     expect(firstFailure('majority', 'toAgree')).toMatch(
-      /^entry \d+ is ".*" of term \d+ on n\d, and ".*" of term \d+ on n\d\n/,
+      /^The copies differ for good: entry \d+ is .* on n\d, and .* on n\d\.\n/,
     );
     expect(firstFailure('majority', 'toBeLinearizable')).toMatch(/^no order explains/);
+  });
+
+  it('does not agree, even if the nodes with other entries have restarted since', () => {
+    const restarts = ['n2', 'n4'].flatMap((id) => [kill(id), start(id)]);
+    const split = lab(
+      { seed: 62, nodes: 5, until: 1000, broken: ['majority'] },
+      { 450: cut('n1 n3 n5 | n2 n4'), 550: write('n2', 'x', 7), 990: restarts },
+    );
+    expectRun(split).not.toAgree();
   });
 });
 

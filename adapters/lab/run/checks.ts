@@ -14,6 +14,11 @@ interface Applied {
   readonly cell: LogCell;
 }
 
+const copiesDiffer = 'The copies differ for good';
+
+/** Whether a violation is one of State Machine Safety. */
+export const isDisagreement = (violation: string): boolean => violation.startsWith(copiesDiffer);
+
 export class Checks {
   private readonly leaders = new Map<number, string>();
   private readonly applied = new Map<number, Applied>();
@@ -57,8 +62,7 @@ export class Checks {
       const [one, other] = [known.cell, cell].map(nameOf);
       this.fail(
         node,
-        `The copies differ for good: entry ${index} is ${one} on ${known.node}, ` +
-          `and ${other} on ${node}.`,
+        `${copiesDiffer}: entry ${index} is ${one} on ${known.node}, ` + `and ${other} on ${node}.`,
       );
     }
   }
