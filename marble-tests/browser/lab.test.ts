@@ -108,6 +108,13 @@ describe('the past', () => {
     await expect.poll(() => page.url()).not.toContain('w2=7');
     expect(await page.locator('.head:focus').count()).toBe(1);
   });
+
+  it('loses the steps of a node with the step that adds it, so that the link opens', async () => {
+    const page = await open('#1;4.3.1200.500.0;300w2=1;400a4;700k4');
+    await button(page, /^add n4/).press('Delete');
+    await expect.poll(() => new URL(page.url()).hash).not.toContain('400a4');
+    expect(new URL(page.url()).hash).toBe('#1;4.3.1200.500.0;300w2=1');
+  });
 });
 
 describe('a run', () => {
