@@ -32,7 +32,11 @@ const shownEntries = 32;
 export function recordedRun(texts: readonly string[], before: Run | null = null): Run {
   const recordings = texts.filter(isRecording);
   const traces = texts.filter((text) => !isRecording(text));
-  const traced = [...traces.flatMap((text) => text.split('\n')), ...traceOfRecordings(recordings)];
+  const differences: Pick<TraceLine, 'at' | 'node' | 'term'>[] = [];
+  const replayed = traceOfRecordings(recordings, ({ at, node }) =>
+    differences.push({ at, node: node.id, term: node.currentTerm }),
+  );
+  const traced = [...traces.flatMap((text) => text.split('\n')), ...replayed];
   const all = ofLastCluster(traced.flatMap(partsOf).sort((a, b) => a.at - b.at));
   const end = before === null ? turningPointOf(all) + aftermathMs : endOf(before);
   const lines = all.filter(({ at }) => at <= end);
@@ -44,6 +48,11 @@ export function recordedRun(texts: readonly string[], before: Run | null = null)
   const until = before?.plan.until ?? Math.max(1, last.at - recordedAt);
   const nodes = [...new Set(lines.map(({ node }) => node))].sort();
   const events: RunEvent[] = [];
+  const [difference] = differences;
+  if (difference !== undefined && difference.at <= last.at) {
+    const at = Math.max(0, difference.at - recordedAt);
+    events.push({ ...difference, at, ...sentences.differs(difference.node) });
+  }
   const checks = new Checks((id, text) => records.get(id)?.tell(sentences.violation(text)));
   const recording: Recording = { recordedAt, events, checks };
   const records = new Map(nodes.map((id) => [id, new NodeRecord(id, recording)]));

@@ -297,14 +297,21 @@ function withGaps(key: string, value: unknown): unknown {
   return value.map((size: number | null) => size ?? undefined);
 }
 
-/** The lines that `traced` would have written. The digest of a command is its size. */
-export function traceOfRecordings(recordings: readonly string[]): string[] {
+/**
+ * The lines that `traced` would have written. The digest of a command is its size. `onDifferent`
+ * gets each turn from which a node differs from its recording.
+ */
+export function traceOfRecordings(
+  recordings: readonly string[],
+  onDifferent?: (turn: ReplayedTurn) => void,
+): string[] {
   const lines: string[] = [];
   const traces = new Map<ReplayedNode, Trace<number, null>>();
   let at = 0;
   for (const turn of replay(recordings)) {
     const { node, isStart } = turn;
     at = turn.at;
+    if (turn.isDifferent) onDifferent?.(turn);
     if (turn.recorded === null) {
       const write = (line: string): void => void lines.push(line);
       const digest = (size: number): string => `of ${size} bytes`;

@@ -81,6 +81,7 @@ export type Mark =
   | 'snapshot'
   | 'members'
   | 'client'
+  | 'differs'
   | 'violation';
 
 export interface RunEvent {

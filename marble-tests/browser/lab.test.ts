@@ -198,6 +198,8 @@ describe('the files of a real cluster', () => {
     while ((await isGone()) === 0) await lose.click();
     const inAddress = () => unpack(new URL(page.url()).hash).catch(() => '');
     await expect.poll(inAddress).toContain('"change":"lost"');
+    const changed = await open(new URL(page.url()).hash);
+    await changed.locator('.notice').getByText('no longer acts as recorded').waitFor();
     await button(page, 'Undo').click();
     await expect.poll(isGone).toBe(0);
     await lose.waitFor();

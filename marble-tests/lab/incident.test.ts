@@ -71,6 +71,20 @@ it('a test fails while the bug is there, and passes when it is fixed', async () 
   expect(received.length).toBeGreaterThan(5);
 });
 
+it('says where the core of the page first acts differently than the recorded one', () => {
+  voteTwice();
+  const texts = recordings(seedWithTwoLeaders());
+  expect(differencesOf(recordedRun(texts))).toEqual([]);
+  fixBug();
+  const first = [...replay(texts)].find(({ isDifferent }) => isDifferent);
+  const run = recordedRun(texts);
+  const at = (first?.at ?? 0) - (run.recordedAt ?? 0);
+  expect(differencesOf(run)).toMatchObject([{ node: first?.node.id, at }]);
+});
+
+const differencesOf = ({ events }: Run): RunEvent[] =>
+  events.filter(({ mark }) => mark === 'differs');
+
 const isSplit = (text: string): boolean => text.startsWith('Two leaders');
 
 it('has the restarts of its time, and nothing from before', async () => {

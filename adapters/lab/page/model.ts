@@ -11,6 +11,7 @@ import type { RecordedFiles } from '../../trace/excerpt.js';
 import { textOfMessage } from '../../trace/turn-text.js';
 import type { MessageChange } from '../../trace/replay.js';
 import { isRecording } from '../../trace/replay.js';
+import { timeText } from '../../views/history.js';
 import { Player } from '../../views/player.js';
 import { recordedRun } from '../recording.js';
 import { scenes } from '../scenes.js';
@@ -118,6 +119,10 @@ export class Model extends Player {
     const { at = 0 } = marked('violation')[0] ?? marked('leader').at(-1) ?? {};
     this.show(run, at, 0, texts.some(isRecording) ? texts : []);
     [this.incident, this.files] = [link, null];
+    const [difference] = marked('differs');
+    if (difference !== undefined) {
+      this.notice = `At ${timeText(run, difference.at)} UTC, ${difference.text}`;
+    }
   }
 
   /** Opens a scene of the course, from 1. */

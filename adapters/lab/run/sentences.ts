@@ -127,6 +127,12 @@ export const sentences = {
   traceEnds: (id: string) => sentence('follower', `The trace of ${id} ends here.`),
   slowWrite: (id: string, ms: number) =>
     sentence('slowDisk', `The disk of ${id} has taken ${Math.round(ms)} ms for a write.`),
+  differs: (id: string) =>
+    sentence(
+      'differs',
+      `${id} no longer acts as recorded, so what follows did not happen this way. ` +
+        'A message was changed, or another version of rxraft made the recording.',
+    ),
 
   violation: (text: string) => sentence('violation', text),
 } as const;
