@@ -162,10 +162,10 @@ export const scenes: readonly Scene[] = [
         'A new node first gets the log, and has no vote. Then the majority of the old members ' +
         'and that of the new ones must both agree, until the change is committed. So there ' +
         'are never two majorities that know nothing of each other.',
-      task: 'Kill the leader in the middle of the change.',
-      at: 500,
+      task: 'The change is under way. Kill the leader, and press Play: the next one ends it.',
+      at: 510,
     },
-    { seed: 4, nodes: 3, until: 1200 },
+    { seed: 5, nodes: 3, until: 1200 },
     { 300: write('n2', 'x', 1), 400: add('n4'), 900: remove('n1') },
   ),
   scene(

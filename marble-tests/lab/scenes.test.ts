@@ -1,7 +1,9 @@
 /** The course shows what its texts say. */
 import { expect, it } from 'vitest';
+import { kill } from '../../adapters/lab/lab.js';
 import type { Run } from '../../adapters/lab/run/history.js';
 import { run } from '../../adapters/lab/run/run.js';
+import type { Scene } from '../../adapters/lab/scenes.js';
 import { scenes } from '../../adapters/lab/scenes.js';
 
 const told = ({ events }: Run, mark: string): number =>
@@ -40,6 +42,14 @@ it.each<readonly [title: string, isShown: (run: Run) => boolean]>([
   // A change of the core changes all runs.
   if (!isShown(shown)) throw new Error(`choose another seed: ${seedFor(shown, isShown)}`);
   expect(shown.violations).toEqual([]);
+});
+
+it('a new leader ends the change of members if the user kills the leader at once', () => {
+  const { plan, at } = scenes[7] as Scene;
+  const { events } = run({ ...plan, steps: [...plan.steps, { at, ...kill('n2') }] });
+  expect(events.map(({ text }) => text).join('\n')).toMatch(
+    /n2 begins to change[^]*n2 is killed[^]*ends the change: the members are n1, n2, n3 and n4/,
+  );
 });
 
 it('shows the harm when the rule of a scene is broken', () => {
