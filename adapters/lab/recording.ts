@@ -171,7 +171,7 @@ class NodeRecord {
       this.tell(sentences[term === this.transferTerm ? 'takesOver' : 'candidate'](this.id, term));
     },
     becomeLeader: ({ term, config }) => {
-      this.tell(sentences.leader(this.id, term, [...this.votes], config.voters.length));
+      this.tell(sentences.leader(this.id, term, [...this.votes], config.voters));
     },
     becomeFollower: ({ term, leader, config }, former) => {
       this.leader = leader ?? 'the leader';

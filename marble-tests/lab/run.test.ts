@@ -147,6 +147,14 @@ it('shows a log without the entries that its own snapshot has replaced', () => {
   expect(views.get('n2')?.at(-1)).toMatchObject({ snapshotIndex: 3, log: [] });
 });
 
+it.each<readonly [sentence: string, steps: LabSteps]>([
+  ['n3 leads term 2, with 2 of 3 votes', { 400: add('n4'), 510: kill('n2') }],
+  ['x = 1 is on 3 of 3 disks', { 400: [slowDisk('n2', 60), add('n4')], 491: write('n2', 'x', 1) }],
+])('does not count a node that is still joining: %s', (sentence, steps) => {
+  const { events } = lab({ seed: 5, nodes: 3, until: 1000 }, steps);
+  expect(events.map(({ text }) => text).join('\n')).toContain(sentence);
+});
+
 it('keeps keys apart, also in a snapshot', () => {
   const run = lab(options, {
     300: [write('n1', 'x', 1), write('n1', 'y', 'a = b')],

@@ -88,10 +88,9 @@ export class Clients {
     for (const [id, { request, position }] of this.pending) {
       if (request.node !== node.id || position?.index !== index || position.term !== term) continue;
       this.end(id, 'done');
-      const holders = [...this.world.nodes.values()].filter((each) => each.hasOnDisk(position));
-      const voters = node.core?.config.voters.length ?? 0;
-      const ids = holders.map((each) => each.id);
-      this.world.tell(node, sentences.committed(commandOf(request), ids, voters));
+      const { voters } = node.core.config;
+      const holders = voters.filter((each) => this.world.nodes.get(each)?.hasOnDisk(position));
+      this.world.tell(node, sentences.committed(commandOf(request), holders, voters.length));
       this.world.checks.onConfirmed({ ...request, index, term });
     }
   }

@@ -194,10 +194,7 @@ class Cluster implements World {
     }
     if (role === 'leader') {
       const voters = node.core?.config.voters ?? [];
-      this.tell(
-        node,
-        sentences.leader(id, currentTerm, this.votersFor(id, currentTerm), voters.length),
-      );
+      this.tell(node, sentences.leader(id, currentTerm, this.votersFor(id, currentTerm), voters));
       this.checks.onLeader(id, currentTerm, (index) => node.termAt(index));
     } else if (before?.role === 'leader' && before.state !== 'down') {
       const isNewer = currentTerm > before.term;

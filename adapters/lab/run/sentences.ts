@@ -58,12 +58,14 @@ export const sentences = {
       `${id} is told to take over. It asks all for their votes in term ${term}.`,
       'thesis §3.10',
     ),
-  leader: (id: string, term: number, votes: readonly string[], voters: number) =>
-    sentence(
+  leader: (id: string, term: number, granted: readonly string[], voters: readonly string[]) => {
+    const votes = granted.filter((each) => voters.includes(each));
+    return sentence(
       'leader',
-      `${id} leads term ${term}, with ${votes.length} of ${voters} votes: ${listed(votes)}.`,
+      `${id} leads term ${term}, with ${votes.length} of ${voters.length} votes: ${listed(votes)}.`,
       '§5.2',
-    ),
+    );
+  },
   newerTerm: (id: string, term: number) =>
     sentence('follower', `${id} learns of term ${term}, and stops leading.`, '§5.1'),
   lostMajority: (id: string) =>
