@@ -115,6 +115,12 @@ describe('the past', () => {
     await expect.poll(() => new URL(page.url()).hash).not.toContain('400a4');
     expect(new URL(page.url()).hash).toBe('#1;4.3.1200.500.0;300w2=1');
   });
+
+  it('adds a node with an id that the run does not have', async () => {
+    const page = await open('#1;4.3.1200.500.0;400a5');
+    await button(page, 'Add a node').click();
+    await expect.poll(() => new URL(page.url()).hash, { timeout: 10_000 }).toContain('500a4');
+  });
 });
 
 describe('a run', () => {

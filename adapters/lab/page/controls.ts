@@ -58,7 +58,9 @@ export function controls(model: Model): TemplateResult {
   const heal = (): void => model.add({ type: 'heal', on: '', value: '' });
   const addNode = (): void => {
     const ids = nodesOf(model.plan);
-    model.add({ type: 'add', on: `n${ids.length + 1}`, value: '' });
+    let number = 1;
+    while (ids.includes(`n${number}`)) number += 1;
+    model.add({ type: 'add', on: `n${number}`, value: '' });
   };
   return html`<div class="controls">
     <form @submit=${write}>

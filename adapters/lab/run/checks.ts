@@ -62,7 +62,7 @@ export class Checks {
       const [one, other] = [known.cell, cell].map(nameOf);
       this.fail(
         node,
-        `${copiesDiffer}: entry ${index} is ${one} on ${known.node}, ` + `and ${other} on ${node}.`,
+        `${copiesDiffer}: entry ${index} is ${one} on ${known.node}, and ${other} on ${node}.`,
       );
     }
   }
