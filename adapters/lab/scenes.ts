@@ -40,7 +40,7 @@ export const scenes: readonly Scene[] = [
         'the writes in order; the others follow. When the ring around a node runs out, it ' +
         'starts an election. Each election has a number, the term. Each node votes once in a ' +
         'term, so only one can get a majority: 3 of 5 votes.',
-      task: 'Press Play. Then click the leader to kill it, and see who is next.',
+      task: 'Press Play. Click the leader to kill it, and press Play again to see who is next.',
       at: 0,
     },
     { seed: 62, nodes: 5, until: 700 },
@@ -51,10 +51,10 @@ export const scenes: readonly Scene[] = [
       summary: 'A write counts when a majority has it on disk.',
       text:
         'The leader sends a new value to all. Waiting for all five would let one crash stop ' +
-        'everything, so three disks are enough: the value is committed. Only two nodes can ' +
-        'lack it, and the next leader needs three votes. So one of its voters has the value, and ' +
-        'votes only for a node that has it, too.',
-      task: 'Kill two followers, and press Play. When x = 1 is done, kill a third one, and write.',
+        'everything, so three disks are enough: the value is committed. Any two groups of three ' +
+        'share a node, so every election includes a node with the value. That node refuses to ' +
+        'vote for one that lacks the value.',
+      task: 'Kill two followers, and press Play. Then kill a third one, write, and press Play.',
       at: 300,
     },
     { seed: 62, nodes: 5, until: 800 },
@@ -68,8 +68,8 @@ export const scenes: readonly Scene[] = [
         'The others notice by the silence, and elect one of themselves. What was committed is ' +
         'still there. The old leader comes back as a follower, and gets what it has missed.',
       task:
-        'Drag “kill n2” to just after “x = 2”, and press Play. The client gets no answer, but ' +
-        'the next leader may have x = 2, and commit it. Look at the logs.',
+        'Drag “kill n2” to about 460 ms, and press Play. The client gets no answer, but the ' +
+        'next leader commits x = 2.',
       at: 520,
     },
     { seed: 62, nodes: 5, until: 1300 },

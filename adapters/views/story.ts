@@ -61,7 +61,7 @@ function listView(player: Player, at: number, events: readonly StoryEvent[]): Te
 
 function changeOf({ change }: StoryEvent): TemplateResult | typeof nothing {
   if (change === null) return nothing;
-  return change === 'new' ? html`<em>new</em> ` : html`<em>no longer</em> `;
+  return change === 'new' ? html`<em>new</em> ` : html`<em>before your change</em> `;
 }
 
 /** All events, and those that no longer happen. Some milliseconds don't matter. */

@@ -76,7 +76,7 @@ function requestView(request: ClientRequest, at: number): TemplateResult {
     later: 'not asked yet',
     waits: `waits for ${Math.round(at - request.at)} ms`,
     done: `done in ${Math.round((endedAt ?? 0) - request.at)} ms`,
-    unknown: 'unknown: perhaps written',
+    unknown: 'no answer',
   };
   const what = type === 'write' ? `${key} = ${value}` : `read ${key}${isOver ? `: ${value}` : ''}`;
   return html`<li class=${outcome}><b>${what}</b> <span>${texts[outcome]}</span></li>`;
