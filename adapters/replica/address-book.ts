@@ -160,13 +160,18 @@ export class AddressBook {
   }
 
   /**
-   * Adds the address that a starting node has sent. It is tried when the others fail. Ignores
-   * unknown nodes, such as removed ones, and the loopback address of a node behind a proxy.
+   * Adds the address that a starting node has sent. The status has it, so that nodes that wait for
+   * each other can meet. Ignores unknown nodes, such as removed ones, and the loopback address of a
+   * node behind a proxy.
    */
   onFound(id: NodeId, address: string): void {
     const all = this.addressesOf(id);
-    if (all.length === 0 || all.includes(address) || !isReachable(address)) return;
-    if (!isLocal(address) || all.every(isLocal)) this.reported.set(id, address);
+    if (id === this.options.id || all.length === 0 || !isReachable(address)) return;
+    if (isLocal(address) && !all.every(isLocal)) return;
+    // Otherwise it may be a second node with the same id.
+    const isDown = !this.next.has(id) || this.lostSince.has(id);
+    if (isDown) this.announced.set(id, address);
+    else if (!all.includes(address)) this.reported.set(id, address);
   }
 
   /**

@@ -1,4 +1,5 @@
 /** Clusters whose nodes listen on all addresses, or move to other ones. */
+import { cpSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, expect, it } from 'vitest';
 import { freeAddresses } from '../free-addresses.js';
@@ -14,8 +15,13 @@ function nodesIn(folder: string): (id: string, listen: string, ...args: string[]
     run('node', '--id', id, '--data', join(folder, id), '--listen', listen, ...args);
 }
 
-it.each(['--peers', '--join'])('all nodes move to the addresses in %s', async (option) => {
-  const start = nodesIn(temporaryFolder());
+it.each([
+  ['--peers', 'their folders'],
+  ['--join', 'their folders'],
+  ['--join', 'copies'],
+])('all nodes move to the addresses in %s, with %s', async (option, data) => {
+  const folder = temporaryFolder();
+  const start = nodesIn(folder);
   const addresses = await freeAddresses(7);
   const [before, after, fourth = ''] = [addresses.slice(0, 3), addresses.slice(3, 6), addresses[6]];
   const peersOf = (nodes: readonly string[]): string =>
@@ -33,7 +39,9 @@ it.each(['--peers', '--join'])('all nodes move to the addresses in %s', async (o
 
   // With --join, the address of one node is enough.
   const value = option === '--peers' ? peersOf(after) : (after[0] ?? '');
-  const moved = after.map((node, at) => start(`n${at + 1}`, node, option, value));
+  const newFolder = data === 'copies' ? temporaryFolder() : folder;
+  if (newFolder !== folder) cpSync(folder, newFolder, { recursive: true });
+  const moved = after.map((node, at) => nodesIn(newFolder)(`n${at + 1}`, node, option, value));
   await untilReady(after);
   await stopAll(moved.slice(0, 1));
   await untilReady(after.slice(1));

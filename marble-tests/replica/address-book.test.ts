@@ -157,6 +157,14 @@ describe('a node that has moved', () => {
     expect(far.dialAddressOf('n2')).toBe('b:1');
   });
 
+  it('and waits at its start is reported there, unless a node with its id is connected', () => {
+    const book = addressBook({ applied: () => applied });
+    book.onEvent({ type: 'connected', to: 'n3', address: at(13) });
+    const ids = ['n1', 'n2', 'n3'];
+    for (const id of ids) book.onFound(id, at(2));
+    expect(ids.map((id) => book.addressOf(id))).toEqual([at(1), at(2), at(13)]);
+  });
+
   it('is logged by the leader', async () => {
     const logged: MemberAddress[] = [];
     let members: string[] = [];
