@@ -223,7 +223,8 @@ export function lock(
         ),
       ),
       exhaustMap((expired) => acquire(expired)),
-      filter((granted) => granted !== null),
+      // If the answer came after the end of the lease, another owner may have the lock by now.
+      filter((granted): granted is number => granted !== null && scheduler.now() < until),
       take(1),
     );
     // After a suspension this tick can come before the timer that ends the lease.

@@ -177,6 +177,16 @@ describe('a lock', () => {
     expect(sent).toEqual(['0 acquire', '4 release']);
   });
 
+  it('is requested again if its grant arrives after the end of the lease', () => {
+    const sent = draw([12], {
+      holder: 'y--------',
+      until: ' ^-----!',
+      lock: '  ----t--',
+      suspendedAt: 1,
+    });
+    expect(sent).toEqual(['0 acquire', '3 acquire', '6 release']);
+  });
+
   it('is requested again after an error', () => {
     const sent = draw(['refused', 12], {
       holder: 'y--------',
