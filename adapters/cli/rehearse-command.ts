@@ -21,7 +21,7 @@ export function addRehearseCommand(program: Command): void {
     .command('rehearse')
     .description('Compare a new reducer with the old one, on a copy of the data of a node.')
     .requiredOption('--data <folder>', 'the copy')
-    .requiredOption('--reducer <file>', 'module that exports reducer, initialState and previous')
+    .requiredOption('--reducer <file>', 'module with reducer, initialState, version and previous')
     .action(async ({ data, reducer }: RehearseFlags) => {
       const options = await optionsIn(reducer);
       const rehearsal = await withStoppedNode(resolve(data), ({ state }) =>
@@ -44,8 +44,14 @@ async function optionsIn(path: string): Promise<RehearsalOptions> {
   }
 }
 
-export function formatRehearsal({ commands, difference }: Rehearsal): string {
-  if (difference === null) return `The reducers do the same with all ${commands} commands.\n`;
+export function formatRehearsal({ commands, comparesStates, difference }: Rehearsal): string {
+  if (difference === null) {
+    if (comparesStates) return `The reducers do the same with all ${commands} commands.\n`;
+    return (
+      `The reducers give the same results for all ${commands} commands.\n` +
+      'Their states were not compared, because the new version has migrate.\n'
+    );
+  }
   const { index, command, outcomes } = difference;
   const rows = [
     ['  command', textOf(command)],

@@ -2,6 +2,7 @@
  * Applies a copy of a log twice: with the versions of the reducer that were active, and with the
  * newest one. So a new reducer can be compared with the old one before it is deployed.
  */
+import { ConfigError } from '../../lib/config.js';
 import { positionedEntries } from '../../lib/entries.js';
 import type { LogIndex } from '../../lib/position.js';
 import { checksumOf } from '../codec/checksum.js';
@@ -36,6 +37,11 @@ export interface Difference {
 export interface Rehearsal {
   /** The number of commands in the log after the last snapshot. */
   readonly commands: number;
+  /**
+   * False with `migrate`: a state that is converted at the end can lack what the newest version
+   * would have kept all the time.
+   */
+  readonly comparesStates: boolean;
   readonly difference: Difference | null;
 }
 
@@ -45,8 +51,8 @@ interface Step {
 }
 
 /**
- * Rejects with a ConfigError for an invalid reducer, and with a ReducerVersionError if it lacks a
- * version that the log needs, or if `migrate` throws.
+ * Rejects with a ConfigError for a reducer that is invalid or has no new version, and with a
+ * ReducerVersionError if it lacks a version that the log needs, or if `migrate` throws.
  */
 export async function rehearse(
   { pieces, entries }: StoppedNode['state'],
@@ -60,6 +66,7 @@ export async function rehearse(
     }
   }
   const commands = steps.filter(({ item }) => 'command' in item).length;
+  const comparesStates = options.migrate === undefined;
   const begin = async (): Promise<Comparison> => {
     const comparison = new Comparison(options);
     await comparison.restore(pieces);
@@ -67,11 +74,10 @@ export async function rehearse(
   };
   const differsAfter = async (count: number): Promise<boolean> => {
     const comparison = await begin();
-    return (
-      steps.slice(0, count).some((step) => comparison.apply(step)) || comparison.statesDiffer()
-    );
+    const resultsDiffer = steps.slice(0, count).some((step) => comparison.apply(step));
+    return resultsDiffer || (comparesStates && comparison.statesDiffer());
   };
-  if (!(await differsAfter(steps.length))) return { commands, difference: null };
+  if (!(await differsAfter(steps.length))) return { commands, comparesStates, difference: null };
   // Comparing the states after each command would take too long.
   let [equal, different] = [0, steps.length];
   while (different - equal > 1) {
@@ -81,7 +87,7 @@ export async function rehearse(
   }
   const comparison = await begin();
   for (const step of steps.slice(0, equal)) comparison.apply(step);
-  return { commands, difference: comparison.describe(steps[equal] as Step) };
+  return { commands, comparesStates, difference: comparison.describe(steps[equal] as Step) };
 }
 
 class Comparison {
@@ -90,7 +96,7 @@ class Comparison {
   private readonly after: ReducerApplication<unknown, unknown, unknown>;
   private readonly states: readonly [ReplicatedState, ReplicatedState];
 
-  constructor(private readonly options: RehearsalOptions) {
+  constructor(options: RehearsalOptions) {
     this.codecs = codecsOf(options.codecs);
     this.before = new ReducerApplication(options, this.codecs);
     this.after = new ReducerApplication(options, this.codecs);
@@ -99,7 +105,12 @@ class Comparison {
 
   async restore(pieces: StoppedNode['state']['pieces']): Promise<void> {
     for (const state of this.states) (await state.restore(pieces))();
-    this.after.versions.switchTo(this.after.versions.newest);
+    const { active, newest } = this.after.versions;
+    if (active === newest) {
+      const hint = 'give the new reducer the next version, and export the old one as previous';
+      throw new ConfigError('version', `${newest} is active in this data already: ${hint}`);
+    }
+    this.after.versions.switchTo(newest);
   }
 
   /** Returns whether the results differ. */
@@ -108,12 +119,8 @@ class Comparison {
     return before !== after;
   }
 
-  /**
-   * Call it last: it activates the newest version. A state that `migrate` converts only now can
-   * lack what the newest version would have kept all the time, so such states are not compared.
-   */
+  /** Call it last: it activates the newest version. */
   statesDiffer(): boolean {
-    if (this.options.migrate !== undefined) return false;
     this.before.versions.switchTo(this.after.versions.newest);
     return checksumOf(this.before.snapshot()) !== checksumOf(this.after.snapshot());
   }

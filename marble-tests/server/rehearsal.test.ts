@@ -33,7 +33,6 @@ async function compare(reducer: Sum, more: Partial<RehearsalOptions> = {}): Prom
 describe('a rehearsal', () => {
   it('finds no difference between reducers that do the same', async () => {
     const rehearsal = await compare((sum, by) => ({ state: by + sum, result: null }));
-    expect(rehearsal).toEqual({ commands: 9, difference: null });
     expect(formatRehearsal(rehearsal)).toBe('The reducers do the same with all 9 commands.\n');
   });
 
@@ -64,6 +63,15 @@ describe('a rehearsal', () => {
   it('does not compare states that the new version has converted', async () => {
     const more = { initialState: 1, migrate: (sum: number) => sum + 1 };
     const doubled: Sum = (sum, by) => ({ state: sum + 2 * by, result: null });
-    expect(await compare(doubled, more)).toMatchObject({ difference: null });
+    expect(formatRehearsal(await compare(doubled, more))).toBe(
+      'The reducers give the same results for all 9 commands.\n' +
+        'Their states were not compared, because the new version has migrate.\n',
+    );
+  });
+
+  it('refuses a reducer with the version that is active already', async () => {
+    const doubled: Sum = (sum, by) => ({ state: sum + 2 * by, result: null });
+    const rehearsal = compare(doubled, { version: 1, previous: undefined as never });
+    await expect(rehearsal).rejects.toThrow('version: 1 is active in this data already');
   });
 });
