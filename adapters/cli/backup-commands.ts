@@ -51,9 +51,10 @@ export function addBackupCommands(program: Command): void {
       const copy = await setDataAside(resolve(data));
       process.stdout.write(
         'Start the node again: it gets the data from the other nodes. They must be a\n' +
-          'majority without it, so resync only one node at a time. If they are not,\n' +
-          'start it with the folder below as --data, or restore a backup.\n' +
-          `That folder has the old files. Delete it when the node has all data.\n${copy}\n`,
+          'majority without it, so resync only one node at a time.\n' +
+          'The folder below has the old files. Delete it when the node has all data.\n' +
+          'To undo this before the node prints "gets its data", delete identity-* in that\n' +
+          `folder, and start the node with it as --data.\n${copy}\n`,
       );
     });
   newCluster(program, 'restore', 'Make a new cluster of one node from a backup.')

@@ -294,6 +294,19 @@ it('after rxraft resync, a node with a damaged log gets the data of the others',
   expect((await fetch(`http://${three.addresses[1]}/kv/order?stale`)).status).toBe(200);
 });
 
+it('rxraft resync can be undone as it says, if the others are no majority', async () => {
+  const three = await Three.start();
+  await three.kill(1, 2);
+  const output = String((await new Run(['resync', '--data', three.disk(1)]).ended).stdout);
+  await three.start(1).waitForOutput(/waits for the leader/);
+  await three.kill(1);
+  expect(output).toContain('delete identity-*');
+  const kept = output.trim().split('\n').at(-1) ?? '';
+  for (const name of readdirSync(kept)) if (name.startsWith('identity-')) rmSync(join(kept, name));
+  three.start(1, undefined, kept);
+  await three.ready(0, 1);
+});
+
 it('rxraft resync refuses the folder of a node that has no others', async () => {
   const [address = ''] = await freeAddresses(1);
   const data = ['--data', temporaryFolder()];
