@@ -146,11 +146,7 @@ export class HostedNode {
     }
     if (request.type === 'start') return Promise.resolve(this.diskCheck.exchange.answer(request));
     const answer = this.node.answer(request, isForwarded, who);
-    if (request.type === 'barrier') {
-      const { disks } = this.diskCheck.exchange;
-      void answer.then(({ type }) => type === 'barrier' && disks.onBarrier(request.id));
-    }
-    return answer;
+    return request.type === 'barrier' ? this.diskCheck.answerBarrier(request.id, answer) : answer;
   }
 
   /** Resolves when the node and its server have ended. Rejects with the error that ended them. */

@@ -9,6 +9,7 @@ import { nodeProtocol } from '../../adapters/replica/protocol.js';
 import type { Failure } from '../../adapters/rpc/protocol.js';
 import { isFailure } from '../../adapters/rpc/protocol.js';
 import { reply } from '../../adapters/testing/alphabet.js';
+import { clusterOf } from '../../lib/cluster-config.js';
 import { emptyEntries } from '../../lib/entries.js';
 import type { LogPosition } from '../../lib/position.js';
 
@@ -24,6 +25,8 @@ class Disk {
   /** Of the last log entry. */
   index = 0;
   isCopy = false;
+  /** Of its snapshot. */
+  voters: readonly string[] | null = null;
   readonly peerLogs = new Map();
 
   copy(): Disk {
@@ -38,6 +41,7 @@ class Disk {
       ...{ currentTerm: this.term, generation: this.generation },
       entries: emptyEntries({ term: Math.min(this.term, this.index), index: this.index }),
       ...(index > 0 && { lostPosition: this.lost }),
+      ...(this.voters && { snapshot: { config: clusterOf(this.voters) } }),
     };
     const isOutdated = this.lost !== null && term === 0;
     const setLostPosition = async (position: Disk['lost']) => void (this.lost = position);
@@ -331,6 +335,20 @@ it.each([
   expect(c.state).toBe(state);
 });
 
+it.each<[NodeAnswer | Failure, boolean]>([
+  [{ type: 'barrier', term: 1, index: 6, isMember: true }, false],
+  [{ type: 'refused', reason: 'noLeader', text: '' }, true],
+])('after the answer %j to a barrier, its disk is outdated: %s', async (answer, isOutdated) => {
+  await cluster.begin();
+  const { check } = cluster.nodes.get('a:1') ?? expect.fail();
+  const last = { term: 1, index: 5 };
+  check.exchange.disks.onReply(reply('c', 1, { last }), last);
+  expect(await check.answerBarrier('c', Promise.resolve(answer))).toBe(answer);
+  // Earlier versions report the index of their empty log.
+  const start = { id: 'c', address: 'c:1', run: 1, generation: 6000, term: 1, lastIndex: 0 };
+  expect(check.exchange.answer(start)).toMatchObject({ isOutdated });
+});
+
 it('a leader that lacks a committed entry starts with one other node, but needs the entry', async () => {
   await cluster.begin();
   cluster.nodes.get('a:1')?.check.exchange.disks.onApplied('c', { term: 1, index: 5 });
@@ -338,6 +356,16 @@ it('a leader that lacks a committed entry starts with one other node, but needs 
   const c = cluster.start('c');
   await pass(0);
   expect([c.state, c.disk.lost]).toEqual(['recovers', { term: 1, index: 5 }]);
+});
+
+it('a node that starts drops the saved positions of removed members', async () => {
+  await cluster.begin();
+  const disk = Object.assign(cluster.disk('a'), { voters: ids });
+  for (const id of ['b', 'removed']) disk.peerLogs.set(id, { term: 1, index: 1 });
+  cluster.nodes.clear();
+  cluster.start('a');
+  await pass(0);
+  expect([...disk.peerLogs.keys()]).toEqual(['b']);
 });
 
 describe('after a restart of the node that has seen a later start', () => {

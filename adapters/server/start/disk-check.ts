@@ -31,10 +31,13 @@ import {
   takeUntil,
   timer,
 } from 'rxjs';
+import type { ClusterConfig } from '../../../lib/cluster-config.js';
 import { uniqueNodes } from '../../../lib/cluster-config.js';
 import { lastIndex } from '../../../lib/entries.js';
 import type { LogIndex, LogPosition, NodeId, Term } from '../../../lib/position.js';
 import { origin } from '../../../lib/position.js';
+import type { NodeAnswer } from '../../replica/protocol.js';
+import type { Failure } from '../../rpc/protocol.js';
 import type { DiskStore } from '../../storage/disk/disk-store.js';
 import { StoreError } from '../../storage/disk/disk-store.js';
 import { CopyCheck } from './copy-check.js';
@@ -118,13 +121,28 @@ export class DiskCheck {
     }
   }
 
+  /**
+   * Passes on the leader's answer to a node that has asked for a barrier. Earlier versions lack
+   * `hasBarrier`: they would ask again as long as this node reports their disk as outdated.
+   */
+  async answerBarrier(
+    id: NodeId,
+    pending: Promise<NodeAnswer | Failure>,
+  ): Promise<NodeAnswer | Failure> {
+    const answer = await pending;
+    if (answer.type === 'barrier') this.exchange.disks.onBarrier(id);
+    return answer;
+  }
+
   private async decide(store: Store): Promise<Decision | null> {
     const { currentTerm: term, generation, entries, lostPosition = origin } = store.recovered;
     // A node with a `lostPosition` votes as if it had the entries up to there.
     const index = Math.max(entries === null ? 0 : lastIndex(entries), lostPosition.index);
     this.exchange.stored = { term, generation, lastIndex: index };
+    const config = entries?.configs.at(-1)?.config ?? store.recovered.snapshot?.config;
     this.exchange.disks.store = store;
-    const copyCheck = new CopyCheck(this.otherVoters(store), this.exchange.stored);
+    if (config) this.exchange.disks.keepOnly(uniqueNodes(config));
+    const copyCheck = new CopyCheck(this.otherVoters(config), this.exchange.stored);
     const begin = performance.now();
     let isCopy = !this.hasBarrier && (await store.isCopy());
     let isLost = term === 0 || store.isOutdated;
@@ -192,9 +210,8 @@ export class DiskCheck {
     });
   }
 
-  private otherVoters({ recovered: { entries, snapshot } }: Store): readonly NodeId[] {
+  private otherVoters(config: ClusterConfig | undefined): readonly NodeId[] {
     const { id, initialVoters } = this.options;
-    const config = entries?.configs.at(-1)?.config ?? snapshot?.config;
     const voters = config ? uniqueNodes({ ...config, nonVoters: [] }) : initialVoters();
     return voters.filter((voter) => voter !== id);
   }

@@ -60,6 +60,12 @@ export class KnownDisks {
     if (log !== undefined) this.store.peerLogs.set(id, { ...log, ...emptyLog });
   }
 
+  /** Drops what is saved about removed members. */
+  keepOnly(members: readonly NodeId[]): void {
+    const { peerLogs } = this.store;
+    for (const id of peerLogs.keys()) if (!members.includes(id)) peerLogs.delete(id);
+  }
+
   isOutdated(node: NodeStart): boolean {
     if (reusesGeneration(node, this.starts.get(node.id))) return true;
     return this.lackedBy(node)?.wasLeader === false;
