@@ -72,7 +72,11 @@ export const changes: readonly Mutant[] = [
     file: 'adapters/replica/address-book.ts',
     before: "return this.onAnnounced(event.from, event.address ?? '');",
     after: 'return;',
-    scenario: 'a rolling move',
+    test: {
+      file: 'replica/address-book.test.ts',
+      title: 'announces its new address, for this node and for others',
+    },
+    because: 'guarded',
   },
   {
     name: 'the leader does not log a new address',
