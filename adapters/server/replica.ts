@@ -206,9 +206,10 @@ function authorizer<Command>(
   };
   return (who, request) => {
     const isAllowed: unknown = authorize(who, simplified(request));
-    // A promise is truthy, so it would allow every request.
-    if (isAllowed instanceof Promise) return 'authorize must return a boolean, not a promise';
-    return isAllowed ? null : refusal(who);
+    // Only true allows: a promise or an Observable of false is truthy.
+    if (!(isAllowed instanceof Promise)) return isAllowed === true ? null : refusal(who);
+    isAllowed.catch(() => undefined);
+    return 'authorize must return a boolean, not a promise';
   };
 }
 

@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { TLSSocket } from 'node:tls';
 import { createSecureContext, connect as tlsConnect } from 'node:tls';
-import { filter, firstValueFrom } from 'rxjs';
+import { filter, firstValueFrom, of } from 'rxjs';
 import {
   afterAll,
   afterEach,
@@ -258,12 +258,16 @@ describe('a client', () => {
     expect(await running[0]?.dispatch(5)).toBe(6);
   });
 
-  it('is refused by an async authorize, whose promise is not a yes', async () => {
-    await alone({ authorize: (async () => false) as never });
+  it.each([
+    ['a promise', async () => false, 'promise'],
+    ['a rejected promise', () => Promise.reject(new Error('no database')), 'promise'],
+    ['an Observable', () => of(false), 'does not allow'],
+  ])('is refused if authorize returns %s', async (_, authorize, text) => {
+    await alone({ authorize: authorize as never });
     const answer = await (await dial(tlsOf('writer'))).ask(add);
     expect(answer).toMatchObject({
       reason: 'forbidden',
-      text: expect.stringContaining('promise') as string,
+      text: expect.stringContaining(text) as string,
     });
   });
 
