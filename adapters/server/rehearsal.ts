@@ -38,8 +38,8 @@ export interface Rehearsal {
   /** The number of commands in the log after the last snapshot. */
   readonly commands: number;
   /**
-   * False with `migrate`: a state that is converted at the end can lack what the newest version
-   * would have kept all the time.
+   * False if the new version has `migrate`: migrating at the end can give another state than
+   * running the new version from the start.
    */
   readonly comparesStates: boolean;
   readonly difference: Difference | null;
@@ -66,10 +66,11 @@ export async function rehearse(
     }
   }
   const commands = steps.filter(({ item }) => 'command' in item).length;
+  const switches = steps.flatMap(({ item }) => ('version' in item ? item.version : []));
   const comparesStates = options.migrate === undefined;
   const begin = async (): Promise<Comparison> => {
     const comparison = new Comparison(options);
-    await comparison.restore(pieces);
+    await comparison.restore(pieces, switches);
     return comparison;
   };
   const differsAfter = async (count: number): Promise<boolean> => {
@@ -103,12 +104,16 @@ class Comparison {
     this.states = [new ReplicatedState(this.before), new ReplicatedState(this.after)];
   }
 
-  async restore(pieces: StoppedNode['state']['pieces']): Promise<void> {
+  /** `switches`: the versions that the log activates after the snapshot. */
+  async restore(pieces: StoppedNode['state']['pieces'], switches: number[]): Promise<void> {
     for (const state of this.states) (await state.restore(pieces))();
     const { active, newest } = this.after.versions;
-    if (active === newest) {
+    if (active === newest || switches.includes(newest)) {
       const hint = 'give the new reducer the next version, and export the old one as previous';
-      throw new ConfigError('version', `${newest} is active in this data already: ${hint}`);
+      throw new ConfigError(
+        'version',
+        `${newest} is active in this data already, or has no previous: ${hint}`,
+      );
     }
     this.after.versions.switchTo(newest);
   }

@@ -3,6 +3,7 @@ import { describe, expect, it } from 'vitest';
 import type { LogEntries } from '../../lib/entries.js';
 import { appendEntries, emptyEntries } from '../../lib/entries.js';
 import { formatRehearsal } from '../../adapters/cli/rehearse-command.js';
+import type { LogItem } from '../../adapters/replica/command-log.js';
 import { packBatch } from '../../adapters/replica/command-log.js';
 import { ReducerApplication, codecsOf } from '../../adapters/replica/application.js';
 import { ReplicatedState } from '../../adapters/replica/state/replicated-state.js';
@@ -14,7 +15,11 @@ const add: Sum = (sum, by) => ({ state: sum + by, result: null });
 const previous = { initialState: 0, reducer: add };
 
 /** Compares with `add`, on a log that adds 1 to 9 after a snapshot of the sum 100. */
-async function compare(reducer: Sum, more: Partial<RehearsalOptions> = {}): Promise<Rehearsal> {
+async function compare(
+  reducer: Sum,
+  more: Partial<RehearsalOptions> = {},
+  lastItems: readonly LogItem[] = [],
+): Promise<Rehearsal> {
   const codecs = codecsOf<unknown, unknown>();
   const application = new ReducerApplication<unknown, unknown, unknown>(
     { initialState: 100, reducer: add as never },
@@ -23,7 +28,10 @@ async function compare(reducer: Sum, more: Partial<RehearsalOptions> = {}): Prom
   let entries: LogEntries<Uint8Array> = emptyEntries({ index: 10, term: 1 });
   for (let by = 1; by <= 9; by += 1) {
     const item = { requestId: null, command: codecs.commands.encode(by) };
-    entries = appendEntries(entries, { type: 'command', command: packBatch([item]) });
+    entries = appendEntries(entries, {
+      type: 'command',
+      command: packBatch(by < 9 ? [item] : [item, ...lastItems]),
+    });
   }
   const pieces = [...new ReplicatedState(application).snapshot()];
   const options = { version: 2, initialState: 0, reducer: reducer as never, previous, ...more };
@@ -73,5 +81,9 @@ describe('a rehearsal', () => {
     const doubled: Sum = (sum, by) => ({ state: sum + 2 * by, result: null });
     const rehearsal = compare(doubled, { version: 1, previous: undefined as never });
     await expect(rehearsal).rejects.toThrow('version: 1 is active in this data already');
+  });
+
+  it('refuses a version that was activated after the snapshot', async () => {
+    await expect(compare(add, {}, [{ version: 2 }])).rejects.toThrow('version: 2 is active');
   });
 });
