@@ -50,8 +50,8 @@ export type Locks = Readonly<Record<string, HeldLock>>;
 
 export type LockCommand =
   /**
-   * Takes the lock, or renews it for its holder. `expired`: the `renewed` of a lease that has
-   * expired by the caller's clock. If it still matches, the lock counts as free.
+   * Takes the lock, or renews it for its holder. `expired`: the value of `renewed` that the caller
+   * saw unchanged for a whole lease. If it still matches, the lock is free.
    */
   | {
       readonly type: 'acquire';
@@ -195,9 +195,7 @@ export function lock(
           return holders.track(request, releaseLateGrant);
         }),
         tap((granted) => {
-          // A new token means that another owner may have held the lock since.
-          const isKept = granted !== null && (token === null || granted === token);
-          until = isKept ? sentAt + forMs : 0;
+          until = granted === null ? 0 : sentAt + forMs;
           token = granted ?? token;
         }),
         catchError(() => EMPTY),
@@ -231,6 +229,7 @@ export function lock(
     const renewal$ = tick$.pipe(
       exhaustMap(() => (scheduler.now() < until ? acquire(0) : of(null))),
     );
+    /** Errors when the lease ends, or at a new token: another owner may have held the lock. */
     const lost$ = (granted: number): Observable<never> =>
       renewal$.pipe(
         startWith(granted),

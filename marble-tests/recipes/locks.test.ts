@@ -177,8 +177,8 @@ describe('a lock', () => {
     expect(sent).toEqual(['0 acquire', '4 release']);
   });
 
-  it('is requested again if its grant arrives after the end of the lease', () => {
-    const sent = draw([12], {
+  it.each([12, 11])('is requested again if the token %i arrives after its lease', (late) => {
+    const sent = draw([late, 12], {
       holder: 'y--------',
       until: ' ^-----!',
       lock: '  ----t--',
