@@ -194,9 +194,9 @@ export class AddressBook {
   }
 
   private onAnnounced(id: NodeId, address: string): void {
-    if (!isReachable(address) || this.announced.get(id) === address) return;
+    if (!isReachable(address)) return;
+    if (this.announced.get(id) !== address) this.tryNext(id, address);
     this.announced.set(id, address);
-    this.tryNext(id, address);
     this.logMoves();
   }
 

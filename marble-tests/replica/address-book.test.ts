@@ -165,6 +165,15 @@ describe('a node that has moved', () => {
     expect(ids.map((id) => book.addressOf(id))).toEqual([at(1), at(2), at(13)]);
   });
 
+  it('is logged when it connects, also if it has sent the address at its start', () => {
+    const logged: MemberAddress[] = [];
+    const logAddress = async (item: MemberAddress) => logged.push(item);
+    const book = addressBook({ applied: () => applied, ledMembers: () => ['n3'], logAddress });
+    book.onFound('n3', at(23));
+    book.onEvent({ type: 'accepted', from: 'n3', address: at(23) });
+    expect(logged).toEqual([address('n3', 23)]);
+  });
+
   it('is logged by the leader', async () => {
     const logged: MemberAddress[] = [];
     let members: string[] = [];
