@@ -203,8 +203,8 @@ export class State<C, S> {
   }
 
   /**
-   * Terms are safe integers, and no election is possible after the last one. Each timeout allows 1
-   * / 2^21 of the remaining terms, at first 2^32. A hostile peer needs millions of timeouts to use
+   * Terms are safe integers, and no election is possible after the last one. Each timeout allows
+   * 2^-21 of the remaining terms, at first 2^32. A hostile peer needs millions of timeouts to use
    * them up, however many messages it sends.
    */
   renewTermLimit(): void {

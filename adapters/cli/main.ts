@@ -203,7 +203,7 @@ const examples = `Examples:
   $ rxraft put color red --if blue    compare and set
   $ rxraft put picture --file cat.png
   $ rxraft status
-  $ rxraft add n4 127.0.0.1:7104      after node --join
+  $ rxraft add n4 127.0.0.1:7104      n4 runs with --join
   $ rxraft remove n2
   $ rxraft certs ./certs --peers …    for several hosts
   $ rxraft watch --prefix user/       print changes

@@ -162,7 +162,7 @@ export const scenes: readonly Scene[] = [
         'A new node first gets the log, and has no vote. Then the majority of the old members ' +
         'and that of the new ones must both agree, until the change is committed. So there ' +
         'are never two majorities that know nothing of each other.',
-      task: 'The change is under way. Kill the leader, and press Play: the next one ends it.',
+      task: 'The change is under way. Kill the leader, and press Play: the next one completes it.',
       at: 510,
     },
     { seed: 5, nodes: 3, until: 1200 },

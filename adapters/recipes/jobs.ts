@@ -164,7 +164,7 @@ class JobRuns<T> {
       this.options.onError(error, firing);
       return this.latest - firing > this.options.catchUp ? EMPTY : this.backOff(failures);
     };
-    // Mark the firing before the very first: the next leader repeats only firings after a mark.
+    // A new leader repeats only firings after a mark, so first mark the previous one as done.
     const begin$ = this.known.length === 0 ? this.mark(firing - 1) : EMPTY;
     return concat(
       begin$.pipe(ignoreElements()),

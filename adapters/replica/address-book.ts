@@ -78,7 +78,7 @@ export class AddressBook {
     this.given = new Map(Object.entries(nodes));
     const own = this.given.get(id);
     const all = [...this.given.values(), ...contacts];
-    // Announce a loopback address only if all nodes have one: otherwise a proxy is in front of it.
+    // Announce a loopback address only if all nodes have one: otherwise it is behind a proxy.
     if (own !== undefined && (!isLocal(own) || all.every(isLocal))) this.announced.set(id, own);
   }
 
@@ -160,15 +160,15 @@ export class AddressBook {
   }
 
   /**
-   * Adds the address that a starting node has sent. The status has it, so that nodes that wait for
-   * each other can meet. Ignores unknown nodes, such as removed ones, and the loopback address of a
-   * node behind a proxy.
+   * Records the address that a starting node has sent. The status reports it, so nodes that wait at
+   * their start can find each other. Ignores unknown nodes, such as removed ones, and the loopback
+   * address of a node behind a proxy.
    */
   onFound(id: NodeId, address: string): void {
     const all = this.addressesOf(id);
     if (id === this.options.id || all.length === 0 || !isReachable(address)) return;
     if (isLocal(address) && !all.every(isLocal)) return;
-    // Otherwise it may be a second node with the same id.
+    // If the node is connected, the sender may be a second node with its id.
     const isDown = !this.next.has(id) || this.lostSince.has(id);
     if (isDown) this.announced.set(id, address);
     else if (!all.includes(address)) this.reported.set(id, address);

@@ -122,7 +122,7 @@ class RetryingClient<Request, Answer extends Typed> implements RpcClient<Request
       const remainingMs = deadline - performance.now();
       // A timer can fire within the last millisecond: too late for another node.
       if (remainingMs < 1 || this.isClosed) break;
-      // After a switch to the next node, delay only when each node was tried once.
+      // Try each node once before the first delay.
       const others = this.urlIndex === asked ? 0 : this.urls.length - 1;
       if (tries >= others) await this.delayRetry(tries - others, remainingMs, tries === 0);
     }

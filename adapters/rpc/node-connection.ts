@@ -100,7 +100,7 @@ export function connect<Request, Answer extends Typed>(
   });
 }
 
-/** Whether a node runs, but a certificate or a token keeps a client from connecting to it. */
+/** True if the cause of a failed connection may be a certificate or a token. */
 export function isAccessFault(cause: string): boolean {
   return cause.includes('certificate');
 }

@@ -30,8 +30,8 @@ export const clientPath = '/client';
  * The query of a client's URL. `cluster`: nodes of other clusters refuse the connection. `batches`:
  * the client reads batches of answers. Older clients don't, and older nodes send none.
  */
-export function clientQuery(cluster: string | undefined, others = ''): string {
-  const query = new URLSearchParams(others);
+export function clientQuery(cluster: string | undefined, existingQuery = ''): string {
+  const query = new URLSearchParams(existingQuery);
   query.set('batches', '1');
   if (cluster !== undefined) query.set('cluster', cluster);
   return query.toString();
@@ -164,7 +164,10 @@ export function encodeBatch(items: readonly Uint8Array[]): Uint8Array {
 /** The length of the header of a MessagePack list or byte string. */
 const headerBytes = 5;
 
-/** Splits encoded requests or answers into as few batches as possible. A long one stays alone. */
+/**
+ * Splits encoded requests or answers into as few batches as possible. An item above `maxBytes` gets
+ * its own batch.
+ */
 export function batchesOf(items: readonly Uint8Array[], maxBytes: number): Uint8Array[][] {
   const batches: Uint8Array[][] = [];
   let batch: Uint8Array[] = [];
@@ -222,7 +225,7 @@ export function encodeAnswer<Request, Answer extends Typed>(
 }
 
 export interface RpcAnswer<Answer> {
-  /** Of the request. */
+  /** The id of the request. */
   readonly id: number;
   readonly answer: Answer | Failure;
 }

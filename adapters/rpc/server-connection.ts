@@ -31,7 +31,7 @@ import type { WebSocket } from 'ws';
 const answerOverheadBytes = 640;
 
 /** Long answers gain nothing from sharing a frame, and would be copied again. */
-const maxBatchBytes = 64 << 10;
+const maxAnswerBatchBytes = 64 << 10;
 
 /** Memory that the notice for a dropped answer needs until it is sent. */
 const noticeBytes = 1024;
@@ -53,7 +53,7 @@ export interface Usage {
 export class ServerConnection<Request, Answer extends Typed> {
   /** The encoded answers of this turn. */
   private unsent: Uint8Array[] = [];
-  /** 0: each answer has its own frame. */
+  /** The maximum bytes of a batch. 0 if the client can't read batches. */
   private readonly batchBytes: number;
   /** Bytes of buffered answers, with their overhead. */
   private unreadBytes = 0;
@@ -72,7 +72,7 @@ export class ServerConnection<Request, Answer extends Typed> {
   ) {
     this.client = clientOf(who, request.socket);
     const { readsBatches } = parseClientQuery(request.url);
-    this.batchBytes = readsBatches ? Math.min(maxBatchBytes, this.maxAnswerBytes) : 0;
+    this.batchBytes = readsBatches ? Math.min(maxAnswerBatchBytes, this.maxAnswerBytes) : 0;
     const { pingMs = 10_000 } = options;
     const heartbeat = pulse(socket, request.socket, {
       pingMs,

@@ -80,7 +80,10 @@ export class OtherNodes {
     return connect(this.addressOf(id) ?? '', nodeProtocol(), options);
   }
 
-  /** Reports a wrong certificate once: a node that starts would otherwise wait without a reason. */
+  /**
+   * Asks the node at an address. Reports a wrong certificate once per node, so that the operator
+   * sees why the start waits.
+   */
   async ask(
     address: string,
     request: NodeRequest,

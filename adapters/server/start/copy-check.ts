@@ -6,7 +6,7 @@ import type { NodeStart } from '../../replica/protocol.js';
 const leaderTimeoutMs = 10_000;
 
 export class CopyCheck {
-  /** The voters that did not answer in the last round. They may know of a newer folder. */
+  /** The voters that did not answer in the last round. They may know that the folder is old. */
   silentVoters: readonly NodeId[] = [];
   private allAnswerSince = performance.now();
 

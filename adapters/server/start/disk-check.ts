@@ -122,8 +122,8 @@ export class DiskCheck {
   }
 
   /**
-   * Passes on the leader's answer to a node that has asked for a barrier. Earlier versions lack
-   * `hasBarrier`: they would ask again as long as this node reports their disk as outdated.
+   * Returns the leader's answer. After a barrier, drops what that node had acknowledged: an older
+   * rxraft would otherwise request barriers without end.
    */
   async answerBarrier(
     id: NodeId,
@@ -141,7 +141,7 @@ export class DiskCheck {
     this.exchange.stored = { term, generation, lastIndex: index };
     const config = entries?.configs.at(-1)?.config ?? store.recovered.snapshot?.config;
     this.exchange.disks.store = store;
-    if (config) this.exchange.disks.keepOnly(uniqueNodes(config));
+    if (config) this.exchange.disks.dropNonMembers(uniqueNodes(config));
     const copyCheck = new CopyCheck(this.otherVoters(config), this.exchange.stored);
     const begin = performance.now();
     let isCopy = !this.hasBarrier && (await store.isCopy());

@@ -61,7 +61,7 @@ export class KnownDisks {
   }
 
   /** Drops what is saved about removed members. */
-  keepOnly(members: readonly NodeId[]): void {
+  dropNonMembers(members: readonly NodeId[]): void {
     const { peerLogs } = this.store;
     for (const id of peerLogs.keys()) if (!members.includes(id)) peerLogs.delete(id);
   }

@@ -19,7 +19,7 @@ import type { SnapshotFiles } from './snapshot-files.js';
 const maxRecordBytes = 1 << 20;
 
 /**
- * A write waits while the log grows too fast for a running snapshot. The wait is short, because a
+ * If the log grows too fast for a running snapshot, a write waits. The wait is short, because a
  * leader steps down if its disk hangs.
  */
 const waitMs = { step: 2, longest: 50 };

@@ -32,7 +32,7 @@ export function page(options: PageOptions): TemplateResult {
   const cluster = clusterAt(run, moment);
   const end = player.isPlaying ? 'now' : timeText(run, moment, 1000);
   const reports = reportsOf(player);
-  // The other nodes may run. A node that restarts has no sessions any more.
+  // The page has lost only its own node, whose restart ends all sessions.
   const verdict =
     secureHost !== null && reports.length === 0
       ? `No connection to ${secureHost}: if this lasts, get a new link with rxraft login.`
