@@ -1,4 +1,8 @@
-/** The latency of a client with a certificate, while others flood all nodes. */
+/**
+ * The latency of a client with a certificate, while others flood all nodes. The attackers also take
+ * processor time from the nodes, which attackers on other machines would not. So the baseline is a
+ * second cluster on this machine, which they don't attack.
+ */
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
@@ -8,6 +12,7 @@ import { Certificates } from '../../adapters/server/security/certificates.js';
 import { runLoad, smallValues } from '../cluster/load.js';
 import { eventually, nodeProcess } from '../cluster/node-process.js';
 import { inFolder } from '../cluster/part.js';
+import type { RxraftNode } from '../cluster/rxraft.js';
 import { programs, startNodes } from '../cluster/rxraft.js';
 import type { Context, Part } from '../part.js';
 import type { Row } from '../row.js';
@@ -30,42 +35,47 @@ async function measure(folder: string, { effort, progress }: Context): Promise<R
     execFileSync(process.execPath, [rxraft, 'certs', each, '--peers', peers]);
   }
   const tls = new Certificates(join(certs, 'operator')).dial();
-  const nodes = await startNodes(folder, { flagsOf: (id) => ['--certs', join(certs, id)] });
-  const processes = nodes.map((node) => node.process);
-  const findLeader = () =>
+  const start = (name: string): Promise<RxraftNode[]> =>
+    startNodes(join(folder, name), { flagsOf: (id) => ['--certs', join(certs, id)] });
+  const [nodes, bystanders] = [await start('attacked'), await start('bystander')];
+  const processes = [...nodes, ...bystanders].map((node) => node.process);
+  const findLeader = (among: readonly RxraftNode[]) =>
     eventually(async () => {
       const all = await Promise.all(
-        nodes.map(({ address }) => askStatus(address, 1500, undefined, tls)),
+        among.map(({ address }) => askStatus(address, 1500, undefined, tls)),
       );
       return (
         all.flatMap((each) => ('role' in each && each.role === 'leader' ? each : []))[0] ?? null
       );
     });
   try {
-    const { address, term } = await findLeader();
-    const p99Of = async (seconds: number): Promise<number> =>
+    const [attacked, bystander] = [await findLeader(nodes), await findLeader(bystanders)];
+    const seconds = 20 * effort.share;
+    const p99Of = async ({ address }: { readonly address: string }): Promise<number> =>
       (await runLoad(address, { ...smallValues, work: 'put', clients: 4, seconds }, tls)).p99Ms;
-    const seconds = 40 * effort.share;
     progress('without a flood');
-    await p99Of(10);
-    const usual = await p99Of(seconds);
+    for (const each of [attacked, bystander]) await p99Of(each);
+    const idleMachine = await p99Of(attacked);
     const ports = nodes.map((node) => node.address.replace(/.*:/, ''));
     // One process for each flood: a single one would be too slow to do harm.
     for (const flood of floods.keys()) {
-      const args = [attacker, wrongCerts, flood, 60 + 2 * effort.rounds * seconds, ...ports];
+      const args = [attacker, wrongCerts, flood, 60 + 4 * effort.rounds * seconds, ...ports];
       processes.push(nodeProcess(process.execPath, args.map(String)));
       // The start of a process takes CPU time that an attacker on another machine would not.
       await setTimeout(1000);
     }
     const ends = processes.map(({ ended }) => ended.then(() => NaN));
     const flooded: number[] = [];
+    const usual: number[] = [];
     while (flooded.length < effort.rounds) {
       progress(`round ${flooded.length + 1} of ${effort.rounds}`);
-      flooded.push(await Promise.race([p99Of(seconds), ...ends]));
+      flooded.push(await Promise.race([p99Of(attacked), ...ends]));
+      usual.push(await Promise.race([p99Of(bystander), ...ends]));
     }
     const more = {
       'worst round, ms': Math.max(...flooded),
-      elections: (await findLeader()).term - term,
+      'before the flood, ms': idleMachine,
+      elections: (await findLeader(nodes)).term - attacked.term,
     };
     const heading = {
       part: 'flood',
@@ -74,7 +84,7 @@ async function measure(folder: string, { effort, progress }: Context): Promise<R
       aim: { of: 'ratio', least: 0.5 },
       more,
     } as const;
-    return [rowOf(heading, flooded, { name: 'no flood', values: flooded.map(() => usual) })];
+    return [rowOf(heading, flooded, { name: 'not attacked', values: usual })];
   } finally {
     for (const each of processes) each.kill();
   }
