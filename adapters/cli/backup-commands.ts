@@ -53,8 +53,8 @@ export function addBackupCommands(program: Command): void {
         'Start the node again: it gets the data from the other nodes. They must be a\n' +
           'majority without it, so resync only one node at a time.\n' +
           'The folder below has the old files. Delete it when the node has all data.\n' +
-          'You can undo this until the node prints "gets its data": stop the node, delete\n' +
-          `identity-* in that folder, and start the node with it as --data.\n${copy}\n`,
+          'You can undo this until the node prints "gets its data": stop the node,\n' +
+          `delete identity-* in that folder, and start the node with it as --data.\n${copy}\n`,
       );
     });
   newCluster(program, 'restore', 'Make a new cluster of one node from a backup.')
