@@ -55,6 +55,12 @@ export function toJointConsensus(
   };
 }
 
+/** The configuration in which this voter is a non-voter. A leader can propose it in one step. */
+export function toDemoted(config: ClusterConfig, id: NodeId): ClusterConfig {
+  const voters = config.voters.filter((each) => each !== id);
+  return { voters, newVoters: [], nonVoters: [...config.nonVoters, id] };
+}
+
 /** C_new: the configuration after a joint one is committed. */
 export function toFinalConfig(config: ClusterConfig): ClusterConfig {
   return { voters: config.newVoters, newVoters: [], nonVoters: config.nonVoters };

@@ -78,6 +78,7 @@ export {
   isJointConsensus,
   isMember,
   isVoter,
+  toDemoted,
   toFinalConfig,
   toJointConsensus,
   uniqueNodes,

@@ -44,7 +44,7 @@ export type NetworkInput<C = unknown, S = unknown> =
 export type StateMachineInput<C = unknown, S = unknown> =
   /** Append commands to the log, one after another. Answered by `accepted` or `rejected`. */
   | { readonly type: 'proposed'; readonly proposal: number; readonly commands: readonly C[] }
-  /** Change the members; see `toJointConsensus`. Answered by `accepted` or `rejected`. */
+  /** Change the members: `toJointConsensus`, `toDemoted`. Answered by `accepted` or `rejected`. */
   | {
       readonly type: 'configProposed';
       readonly proposal: number;

@@ -39,7 +39,7 @@ function refusalOfCluster<C, S>(state: State<C, S>, config: ClusterConfig): Refu
   return null;
 }
 
-/** A membership change on the leader: a joint configuration, or a change of non-voters only. */
+/** A membership change on the leader: a joint configuration, a demotion, or other non-voters. */
 export function onConfigProposed<C, S>(
   state: State<C, S>,
   config: ClusterConfig,
@@ -71,11 +71,22 @@ function refusalOfConfig<C, S>(state: State<C, S>, config: ClusterConfig): Refus
   return null;
 }
 
-/** True if `to` keeps the current `voters`, and has different new voters or non-voters. */
+/** True if `to` is a demotion, or keeps the `voters` and has other new voters or non-voters. */
 function isValidChange(from: ClusterConfig, to: ClusterConfig): boolean {
-  if (!sameIds(from.voters, to.voters)) return false;
+  if (!sameIds(from.voters, to.voters)) return isDemotion(from, to);
   if (isJointConsensus(to)) return !sameIds(to.voters, to.newVoters);
   return !sameIds(from.nonVoters, to.nonVoters);
+}
+
+/**
+ * True if exactly one voter becomes a non-voter. That needs no joint consensus: if a single server
+ * is removed, "any majority of the old cluster overlaps with any majority of the new cluster"
+ * (thesis §4.1).
+ */
+function isDemotion(from: ClusterConfig, to: ClusterConfig): boolean {
+  const kept = from.voters.filter((id) => !to.nonVoters.includes(id));
+  const isSingle = kept.length === from.voters.length - 1;
+  return isSingle && sameIds(kept, to.voters) && !isJointConsensus(to);
 }
 
 /**

@@ -1,7 +1,7 @@
 /** Membership changes by joint consensus (§6). */
 import { describe, expect, it } from 'vitest';
 import type { ClusterConfig } from '../../lib/index.js';
-import { clusterOf, raft, toFinalConfig, toJointConsensus } from '../../lib/index.js';
+import { clusterOf, raft, toFinalConfig, toDemoted, toJointConsensus } from '../../lib/index.js';
 import { marbles } from '../marbles.js';
 import type { TestInput, TestAction } from './alphabet.js';
 import {
@@ -246,6 +246,9 @@ describe('a change is refused', () => {
     ['the same voters once more', { newVoters: ['c', 'b', 'a'] }],
     ['other voters without a joint configuration', { voters: ['a', 'b'] }],
     ['other voters beside new ones', { voters: ['a', 'b', 'd'], newVoters: ['a', 'd'] }],
+    ['two demotions at once', { voters: ['a'], nonVoters: ['b', 'c'] }],
+    ['a demotion and a new voter', { voters: ['a', 'b', 'd'], nonVoters: ['c'] }],
+    ['a demotion beside new voters', { voters: ['a', 'b'], newVoters: ['a'], nonVoters: ['c'] }],
     ['no voters', { voters: [], newVoters: ['a'] }],
     ['an id twice', { newVoters: ['a', 'b', 'b'] }],
     ['no id at all', { newVoters: ['a', ''] }],
@@ -273,6 +276,21 @@ describe('a change is refused', () => {
     expect(cluster.node('a')).toMatchObject({ role: 'follower', config: abc });
     expect(cluster.commands('a')).toEqual(['x']);
   });
+});
+
+it('a demotion is one entry, and the non-voter no longer counts (thesis §4.1)', () => {
+  const node = leading(quiet, 'b');
+  settle(node, ...have(2, 1, 'b'));
+  const config = toDemoted(abc, 'c');
+  expect(config).toEqual({ voters: ['a', 'b'], newVoters: [], nonVoters: ['c'] });
+  settle(node, configProposed(1, config));
+  settle(node, ...have(3, 2, 'c'));
+  expect(node.commitIndex).toBe(2);
+  const actions = settle(node, ...have(3, 2, 'b'));
+  expect(node).toMatchObject({ commitIndex: 3, config });
+  expect(only(actions, 'sendMessage').map(({ message }) => message.type)).not.toContain(
+    'removalNotice',
+  );
 });
 
 describe('a change of the non-voters only', () => {

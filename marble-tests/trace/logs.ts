@@ -78,6 +78,12 @@ function isStep(from: Config, to: Config): boolean {
   if (from.newVoters.length > 0) {
     return sameConfig(to, { ...from, voters: from.newVoters, newVoters: [] });
   }
+  // A single voter may become a non-voter (thesis §4.1).
+  const demoted = from.voters.find((id) => to.nonVoters.includes(id));
+  if (demoted !== undefined) {
+    const voters = from.voters.filter((id) => id !== demoted);
+    return sameConfig(to, { voters, newVoters: [], nonVoters: to.nonVoters });
+  }
   return (
     to.voters.length > 0 && sameConfig({ ...to, newVoters: [], nonVoters: from.nonVoters }, from)
   );

@@ -1,6 +1,6 @@
 /** Injects the faults that happen at some moment: partitions, crashes, pauses, early timeouts … */
 import type { ClusterConfig } from '../../../lib/index.js';
-import { isJointConsensus, isVoter, toJointConsensus } from '../../../lib/index.js';
+import { isJointConsensus, isVoter, toDemoted, toJointConsensus } from '../../../lib/index.js';
 import type { ReplicatedApplication } from './application.js';
 import type { Clients, SimulatedMember } from './clients.js';
 import { Random } from './faults.js';
@@ -256,7 +256,7 @@ function isPossible(kind: EventKind, { running, time }: SimulatedMember<unknown,
   return running !== null && (kind !== 'pause' || !time.isPaused);
 }
 
-/** Adds or removes a non-voter, or adds or removes one or two voters. */
+/** Adds or removes a non-voter, demotes a voter, or adds or removes one or two voters. */
 export function changedConfig(
   config: ClusterConfig,
   id: string,
@@ -269,6 +269,7 @@ export function changedConfig(
     const others = nonVoters.filter((each) => each !== id);
     return { ...config, nonVoters: nonVoters.includes(id) ? others : [...nonVoters, id] };
   }
+  if (voters.includes(id) && random.chance(0.3)) return toDemoted(config, id);
   const both = [...new Set([id, second])];
   return toJointConsensus(
     config,

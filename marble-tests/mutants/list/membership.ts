@@ -208,4 +208,16 @@ export const membership: readonly Mutant[] = [
     },
     because: 'honest',
   },
+  {
+    name: 'two voters become non-voters in one step',
+    failure: 'D16',
+    file: 'lib/membership.ts',
+    before: 'return isSingle && sameIds',
+    after: 'return sameIds',
+    test: {
+      file: 'lib/membership.test.ts',
+      title: 'D16: with %s',
+    },
+    because: 'honest',
+  },
 ];
