@@ -63,8 +63,11 @@ export interface MembershipOptions {
   readonly idleTimeoutMs?: number;
 }
 
+type Change = (config: ClusterConfig) => Promise<void>;
+
 export class MembershipChanger {
-  private current: { readonly name: string; readonly end: Promise<void> } | null = null;
+  /** A change of `adjust` has no name. */
+  private current: { readonly name: string | null; readonly end: Promise<void> } | null = null;
   private deadline = 0;
   /** Errors as soon as this node has lost its role since the change began. */
   private lost$: Observable<never> = NEVER;
@@ -77,7 +80,29 @@ export class MembershipChanger {
    * does.
    */
   async change(change: MembershipChange): Promise<void> {
-    const name = nameOf(change);
+    return this.runAlone(nameOf(change), (config) => {
+      if (change.type === 'add') return this.add(change.id, change.address, config);
+      if (change.type === 'remove') return this.remove(change.id, config);
+      const check = (): Promise<void> => this.checkMajority(change.voters, config);
+      return this.makeVoters(change.voters, [], config, check);
+    });
+  }
+
+  /**
+   * Proposes a change that no operator has asked for, once. Other changes wait for it. `change`
+   * returns null if there is nothing to do.
+   */
+  adjust(change: (config: ClusterConfig) => ClusterConfig | null): Promise<void> {
+    return this.runAlone(null, async (config) => {
+      const next = change(config);
+      if (next === null) return;
+      await this.options.stateMachine.changeConfig(next);
+      await this.completed();
+    });
+  }
+
+  private async runAlone(name: string | null, change: Change): Promise<void> {
+    while (this.current?.name === null) await this.current.end.catch(() => undefined);
     if (this.current?.name === name) return this.current.end;
     if (this.current !== null) throw inProgress(this.current.name);
     const end = this.run(change);
@@ -89,7 +114,7 @@ export class MembershipChanger {
     }
   }
 
-  private async run(change: MembershipChange): Promise<void> {
+  private async run(change: Change): Promise<void> {
     const { id, leader$, timeoutMs = 8000 } = this.options;
     this.deadline = performance.now() + timeoutMs;
     const lost$ = new ReplaySubject<never>(1);
@@ -104,12 +129,7 @@ export class MembershipChanger {
       .subscribe(lost$);
     try {
       const { config } = await this.settled(inProgress('an earlier change'));
-      if (change.type === 'add') await this.add(change.id, change.address, config);
-      else if (change.type === 'remove') await this.remove(change.id, config);
-      else {
-        const check = (): Promise<void> => this.checkMajority(change.voters, config);
-        await this.makeVoters(change.voters, [], config, check);
-      }
+      await change(config);
     } finally {
       watch.unsubscribe();
     }
@@ -317,6 +337,6 @@ function notTaken(reason: Refused['reason']): ChangeRefused {
 }
 
 function notCaughtUp(who: string): ChangeRefused {
-  const text = `${who} is a non-voter, and too far behind: try again later`;
+  const text = `${who} is a non-voter, and too far behind: it votes when it has caught up`;
   return new ChangeRefused('notCaughtUp', text);
 }

@@ -1,5 +1,5 @@
 /** The answers of a node to clients and to other nodes: its own, or those of the leader. */
-import { isMember } from '../../lib/cluster-config.js';
+import type { Observable } from 'rxjs';
 import type { NodeId } from '../../lib/position.js';
 import type { Receiver } from '../clock/virtual-time.js';
 import { converting } from '../clock/virtual-time.js';
@@ -18,6 +18,8 @@ import { MembershipChanger } from './membership.js';
 import type { StatusTracker } from './node-status.js';
 import type { MembershipChange, NodeAnswer, NodeRequest, NodeStatus } from './protocol.js';
 import { nodeProtocol } from './protocol.js';
+import type { RejoinOptions } from './rejoin.js';
+import { logBarrier, promoteNonVoters } from './rejoin.js';
 import type { Snapshots } from './state/snapshots.js';
 
 interface NodeParts {
@@ -45,6 +47,9 @@ export class NodeRequests {
   private readonly forwarding: Forwarding<NodeRequest, NodeAnswer>;
   private readonly requestIds = new RequestIds();
   private readonly membership: MembershipChanger;
+  private readonly rejoin: RejoinOptions;
+  /** Makes non-voters voters while it is subscribed. */
+  readonly promotions$: Observable<never>;
 
   constructor(
     private readonly node: NodeParts,
@@ -56,6 +61,8 @@ export class NodeRequests {
       ...{ id, config$, leader$, sender$, askStatus, stateMachine, addresses: memberAddresses },
       addressOf: (each) => node.addresses.addressOf(each),
     });
+    this.rejoin = { ...options, tracker: node.tracker, membership: this.membership };
+    this.promotions$ = promoteNonVoters(this.rejoin);
     this.forwarding = forwarding({
       ...{ id, connect, leader$, scheduler, protocol: nodeProtocol() },
       ...(timeoutMs !== undefined && { timeoutMs }),
@@ -111,7 +118,7 @@ export class NodeRequests {
       case 'transfer':
         return settle(this.transfer(request.to), receiver);
       case 'barrier':
-        return settle(this.logBarrier(request.id), receiver);
+        return settle(logBarrier(request.id, this.rejoin), receiver);
       case 'query':
         return requests.read(converting(receiver, () => this.query(request.query)));
       default:
@@ -166,21 +173,6 @@ export class NodeRequests {
         error.reason === 'noTarget' ? noVoter : `${late} must run, and have the newest entries`;
       return { type: 'changeRefused', reason: 'notTransferred', text };
     }
-  }
-
-  /**
-   * Commits an entry, and answers with a committed position at or after it. The entry changes
-   * nothing: it repeats the address of this node.
-   */
-  private async logBarrier(asking: NodeId): Promise<NodeAnswer> {
-    const { id, stateMachine, memberAddresses } = this.options;
-    const { tracker } = this.node;
-    const { term } = tracker.current;
-    await stateMachine.dispatch({ id, address: memberAddresses().get(id) ?? null });
-    // Otherwise the term of the last entry is not known.
-    if (tracker.current.term !== term) throw new NotApplied('the term has changed: try again');
-    const index = stateMachine.appliedIndex;
-    return { type: 'barrier', term, index, isMember: isMember(tracker.current.config, asking) };
   }
 
   private async changeAsLeader(change: MembershipChange): Promise<NodeAnswer> {

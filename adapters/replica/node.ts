@@ -341,7 +341,7 @@ export class ReplicaNode<S = Bytes> {
         onAction?.(action);
       }),
       ignoreElements(),
-      takeUntil(merge(this.checks.run$, this.expiry$)),
+      takeUntil(merge(this.checks.run$, this.expiry$, this.requests.promotions$)),
     );
     return lastValueFrom(end$, { defaultValue: undefined });
   }

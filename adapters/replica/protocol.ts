@@ -50,7 +50,7 @@ export type NodeRequest =
   | { readonly type: 'transfer'; readonly to: NodeId | null }
   /** Another node starts, and has not taken part yet: see `server/start/disk-check.ts`. */
   | ({ readonly type: 'start' } & NodeStart)
-  /** Logs an entry now, for a node that has lost its disk. */
+  /** For a node that has lost its disk: logs an entry now, and makes the node a non-voter. */
   | { readonly type: 'barrier'; readonly id: NodeId }
   | MembershipChange;
 

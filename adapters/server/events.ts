@@ -81,7 +81,7 @@ export function describeEvent(event: HostEvent, folder: string): string | null {
         (event.wasEmpty ? 'was empty' : 'is out of date')
       );
     case 'diskCaughtUp':
-      return `has all data up to entry ${event.index}`;
+      return `has all data up to entry ${event.index}, and is a voter`;
     case 'network':
       return lineOfNetwork(event.event);
   }

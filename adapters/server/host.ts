@@ -117,6 +117,7 @@ export class HostedNode {
       currentTerm: () => tracker.current.term,
       lastIndex: () => this.feed?.lastIndex ?? 0,
       applied$: tracker.applied$,
+      isVoter: () => tracker.isVoter,
       ask: (each, request, timeoutMs) => others.ask(each, request, timeoutMs),
       onEvent: (event) => {
         this.isCatchingUp = event.type === 'diskReplaced';

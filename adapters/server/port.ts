@@ -51,6 +51,7 @@ export function servePort(server: Server, host: Host, options: HostOptions): () 
         unreadinessOf({
           ...{ id, leader: () => tracker.leader$.value, applied: () => node.appliedIndex },
           loaded: () => node.loaded,
+          isVoter: () => tracker.isVoter,
           committed: () => tracker.leaderCommitIndex,
           read: () => node.confirm(),
         }),

@@ -143,7 +143,7 @@ it('a node that moves before it has its data again is found by the leader', asyn
   const [moved] = await freeAddresses(1);
   await three
     .start(other, moved)
-    .waitForOutput(new RegExp(` has all data up to entry ${commit}$`, 'm'));
+    .waitForOutput(new RegExp(` has all data up to entry ${commit}, and is a voter$`, 'm'));
 });
 
 describe('an empty disk', () => {

@@ -166,6 +166,35 @@ async function rollBackLeader(cluster: Cluster): Promise<void> {
   await cluster.wait(4000);
 }
 
+/**
+ * A node on an empty disk is a non-voter until it has caught up, also if the leader changes or an
+ * operator brings its own disk back meanwhile.
+ */
+async function rejoin(cluster: Cluster, then: 'catch up' | 'new leader' | 'own disk') {
+  const member = cluster.any();
+  const others = cluster.others(member);
+  const isNonVoter = ({ status }: Member): boolean =>
+    status?.config.nonVoters.includes(member.id) ?? false;
+  const { folder } = member;
+  await cluster.down(member);
+  member.folder = new Folder();
+  cluster.start(member);
+  await cluster.until('the node is a non-voter', () => others.some(isNonVoter));
+  const demotedAt = Math.max(...others.map(({ status }) => status?.commitIndex ?? 0));
+  if (then === 'new leader') cluster.end(cluster.leader ?? cluster.any(member), 'kill');
+  if (then === 'own disk') {
+    await cluster.down(member);
+    member.folder = folder;
+  }
+  for (const each of cluster.members) cluster.start(each);
+  await cluster.until('the others have the change', () => others.every(isNonVoter));
+  await cluster.until('the node becomes a voter', () =>
+    others.some((each) => each.status?.role === 'leader' && !isNonVoter(each)),
+  );
+  const hasData = (member.status?.appliedIndex ?? 0) >= demotedAt;
+  cluster.hold(hasData, `${member.id} becomes a voter before it has caught up`);
+}
+
 /** The other nodes repeat the requests that are under way, so none of theirs fails. */
 async function replaceLeader(cluster: Cluster, how: 'kill' | 'stop' | 'transfer'): Promise<void> {
   const { program, system } = cluster;
@@ -244,6 +273,9 @@ export const changes = {
   'an empty disk': (cluster) => replaceDisk(cluster, 'empty'),
   'an old disk': (cluster) => replaceDisk(cluster, 'old'),
   'an old copy of the files': (cluster) => replaceDisk(cluster, 'copied'),
+  'a return as a non-voter': (cluster) => rejoin(cluster, 'catch up'),
+  'a new leader for a non-voter': (cluster) => rejoin(cluster, 'new leader'),
+  'a volume that is mounted late': (cluster) => rejoin(cluster, 'own disk'),
   'a disk that was rolled back': rollBackDisk,
   'a leader that was rolled back': rollBackLeader,
   'a kill of the leader': (cluster) => replaceLeader(cluster, 'kill'),

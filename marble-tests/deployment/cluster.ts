@@ -128,12 +128,14 @@ export class Cluster {
     return this.until('the node ends', () => members.every(({ process }) => !process.isAlive));
   }
 
-  /** Starts all nodes, and waits until each has applied a new command. */
+  /** Starts all nodes, and waits until each has applied a new command and is a voter. */
   async recover(): Promise<void> {
     this.hasClients = true;
     this.sockets.isolated = null;
     for (const member of this.members) this.start(member);
     await this.applied(1, this.members);
+    const hasAllVoters = ({ status }: Member): boolean => status?.config.voters.length === 3;
+    await this.until('all nodes are voters', () => this.members.every(hasAllVoters));
     await this.until('a node leads', () => this.leader !== undefined);
   }
 

@@ -130,6 +130,7 @@ class TestNode {
   /** How often it has asked for the addresses of new members. */
   searches = 0;
   openings = 0;
+  isVoter = true;
   state: 'waits' | 'recovers' | 'complete' | 'stopped' | Error = 'waits';
 
   constructor(
@@ -150,6 +151,7 @@ class TestNode {
       addressOf,
       findNodes: async () => void (this.searches += 1),
       onFound: () => undefined,
+      isVoter: () => this.isVoter,
       currentTerm: () => disk.term,
       lastIndex: () => disk.index,
       ask: (to, request) => cluster.ask(this, to, request),
@@ -226,8 +228,11 @@ describe('a node with an empty disk', () => {
     expect(c.disk.term).toBe(1);
     const { index = 0 } = c.disk.lost ?? {};
     c.applied$.next(index - 1);
-    expect(c.disk.lost?.index).toBe(index);
+    c.isVoter = false;
     c.applied$.next(index);
+    expect(c.disk.lost?.index).toBe(index);
+    c.isVoter = true;
+    c.applied$.next(index + 2);
     expect(c.disk.lost).toBe(null);
     const events = [
       { type: 'diskReplaced', wasEmpty: true, index },

@@ -8,6 +8,7 @@ export interface Progress {
   /** How much of a snapshot is loaded, from 0 to 1. Null: none is being loaded. */
   readonly loaded: () => number | null;
   readonly leader: () => NodeId | null;
+  readonly isVoter: () => boolean;
   /** The commit index that the leader sent last. */
   readonly committed: () => LogIndex;
   readonly applied: () => LogIndex;
@@ -16,18 +17,20 @@ export interface Progress {
 }
 
 /**
- * Null if the node is ready: it knows a leader, and has applied the entries that the leader had
- * committed at its last message. Otherwise the reason. Waits up to `timeoutMs`, because under load
- * a node is always slightly behind. Never rejects.
+ * Null if the node is ready: it knows a leader, is a voter, and has applied the entries that the
+ * leader had committed at its last message. Otherwise the reason. Waits up to `timeoutMs`, because
+ * under load a node is always slightly behind. Never rejects.
  */
 export function unreadinessOf(progress: Progress, timeoutMs = 1000): Promise<string | null> {
-  const { id, leader, loaded, committed, applied, read } = progress;
+  const { id, leader, isVoter, loaded, committed, applied, read } = progress;
   const share = loaded();
   if (share !== null) {
     return Promise.resolve(`${id} is loading its state: ${Math.floor(share * 100)} % done`);
   }
   const leaderId = leader();
   if (leaderId === null) return Promise.resolve(`${id} knows no leader`);
+  // A rolling restart waits for this answer, and must not stop a voter before this node is one.
+  if (!isVoter()) return Promise.resolve(`${id} is not a voter`);
   const target = committed();
   const isLeader = leaderId === id;
   const caughtUp$ = timer(0, 20).pipe(

@@ -8,10 +8,11 @@
  * 1. The disk is empty, and each other initial voter has since reported the term 0. So there was no
  *    candidate that this node could have voted for. A new cluster therefore begins when all its
  *    nodes have run, and from then on needs a majority.
- * 2. The leader has committed a new entry, the barrier, without this node. The node starts in the
- *    leader's term, and votes only for nodes that have the barrier (`lostPosition`): they have all
- *    committed entries. A candidate that has an old vote of this node lacks the barrier, and can't
- *    win, because a majority of the other nodes has it.
+ * 2. The leader has committed a new entry, the barrier, without this node, and has made the node a
+ *    non-voter: see `replica/rejoin.ts`. The node starts in the leader's term. A candidate with an
+ *    older configuration may still ask for its vote. So it votes only for nodes that have the
+ *    barrier (`lostPosition`): they have all committed entries. A candidate that has an old vote of
+ *    this node lacks the barrier, and can't win, because a majority of the other nodes has it.
  * 3. The disk has data, and no node that answers knows it as an older copy: see `KnownDisks`. If it
  *    lacks an entry that it has committed as the leader, it votes only for nodes that have that.
  *    It does not wait for nodes that are down, because any majority must be able to start.
@@ -54,6 +55,8 @@ export interface DiskCheckOptions extends StartExchangeOptions {
   readonly findNodes: () => Promise<void>;
   /** The index of each entry that is applied. */
   readonly applied$: Observable<LogIndex>;
+  /** Whether the newest configuration has this node as a voter. */
+  readonly isVoter: () => boolean;
   readonly stop$: Observable<unknown>;
   readonly onEvent: (event: DiskEvent) => void;
 }
@@ -68,7 +71,7 @@ export type DiskEvent =
   | { readonly type: 'copyUnconfirmed'; readonly missing: readonly NodeId[] }
   /** The disk was empty, or an older copy. The node gets all entries up to this one again. */
   | { readonly type: 'diskReplaced'; readonly wasEmpty: boolean; readonly index: LogIndex }
-  /** The node has all entries up to this one. */
+  /** The node has all entries up to this one, and is a voter. */
   | { readonly type: 'diskCaughtUp'; readonly index: LogIndex };
 
 /** A `lostPosition`: the disk must be opened again with it. */
@@ -191,10 +194,10 @@ export class DiskCheck {
 
   private watchProgress({ recovered: { lostPosition }, setLostPosition }: Store): void {
     if (lostPosition === undefined) return void setLostPosition(null).catch(() => undefined);
-    const { applied$, onEvent, others, stop$ } = this.options;
+    const { applied$, isVoter, onEvent, others, stop$ } = this.options;
     const { index } = lostPosition;
     const caughtUp$ = applied$.pipe(
-      filter((applied) => applied >= index),
+      filter((applied) => applied >= index && isVoter()),
       take(1),
     );
     // Until then it can't be a candidate, so it never connects to the others: they must find it.

@@ -226,4 +226,32 @@ export const disks: readonly Mutant[] = [
     after: 'new Map()',
     scenario: 'a disk that was rolled back',
   },
+  {
+    name: 'a node on an empty disk stays a voter',
+    failure: 'G11',
+    file: 'adapters/replica/rejoin.ts',
+    before: 'config.voters.includes(asking) ? toDemoted(config, asking) : null',
+    after: 'config.voters.length < 0 ? toDemoted(config, asking) : null',
+    scenario: 'a return as a non-voter',
+  },
+  {
+    name: 'a non-voter never gets its vote back',
+    failure: 'G11',
+    file: 'adapters/replica/node.ts',
+    before: ', this.requests.promotions$',
+    after: '',
+    scenario: 'a volume that is mounted late',
+  },
+  {
+    name: 'a non-voter gets its vote before it has applied the log',
+    failure: 'D14',
+    file: 'adapters/replica/rejoin.ts',
+    before: ' || status.applied < index',
+    after: '',
+    test: {
+      file: 'replica/rejoin.test.ts',
+      title: 'becomes a voter only when it has applied the change that made it a non-voter',
+    },
+    because: 'slow',
+  },
 ];

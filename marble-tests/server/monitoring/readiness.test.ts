@@ -8,6 +8,7 @@ const follower: Progress = {
   id: 'n1',
   leader: () => 'n2',
   loaded: () => null,
+  isVoter: () => true,
   committed: () => 7,
   applied: () => 7,
   read: () => Promise.reject(new Error('it does not lead')),
@@ -23,6 +24,10 @@ describe('a node', () => {
 
   it('is not ready without a leader', async () => {
     expect(await unreadinessOf({ ...follower, leader: () => null })).toBe('n1 knows no leader');
+  });
+
+  it('is not ready while it is a non-voter', async () => {
+    expect(await unreadinessOf({ ...follower, isVoter: () => false })).toBe('n1 is not a voter');
   });
 
   it('is not ready while it loads a snapshot, and says how far it is', async () => {
