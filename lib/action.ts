@@ -140,7 +140,7 @@ export type Refusal =
   | 'notPristine'
   /** The leadership is being transferred. Try again soon, at the next leader. */
   | 'transferring'
-  /** The target of the transfer is not another voter, or the cluster has no other voter. */
+  /** No other voter can take over, or the node that would have to lead has priority `'never'`. */
   | 'noTarget'
   /** No other node took over within about an election timeout, so this one may still lead. */
   | 'transferTimedOut';

@@ -6,6 +6,7 @@
  * does not depose a leader that works.
  */
 import { isMember, isVoter } from './cluster-config.js';
+import { neverLeads } from './config.js';
 import type {
   PreVoteCall,
   PreVoteReply,
@@ -149,6 +150,7 @@ export function onTimedOut<C, S>(state: State<C, S>): void {
   state.leaderAlive = false;
   const hadLeader = state.leaderId !== null;
   state.timeoutsWithoutLeader = hadLeader ? 1 : state.timeoutsWithoutLeader + 1;
+  if (state.priority === neverLeads) loseLeader(state);
   if (!mayCampaign(state)) return;
   if (state.priority > 0 || state.timeoutsWithoutLeader > skippedTimeouts) startPreVote(state);
   else loseLeader(state);
@@ -163,6 +165,7 @@ function mayCampaign<C, S>(state: State<C, S>): boolean {
   const { log, commitIndex } = state;
   if (state.currentTerm === Number.MAX_SAFE_INTEGER) return false;
   if (state.removedAt !== null || state.installing) return false;
+  if (state.priority === neverLeads) return false;
   if (!state.isUpToDate(log.lastPosition)) return false;
   if (state.isVoter) return true;
   return log.latestConfigIndex > commitIndex && isVoter(log.previousConfig, state.id);

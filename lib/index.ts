@@ -52,6 +52,7 @@ export {
   ConfigError,
   defaultLimits,
   type Limits,
+  type Priority,
   type RaftConfig,
   type Recovered,
 } from './config.js';

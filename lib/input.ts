@@ -2,6 +2,7 @@
  * Inputs: what adapters tell the core, as answers to its actions or on their own.
  */
 import type { ClusterConfig } from './cluster-config.js';
+import type { Priority } from './config.js';
 import type { Message } from './message.js';
 import type { LogIndex, NodeId, Term } from './position.js';
 import type { Snapshot } from './snapshot.js';
@@ -69,7 +70,7 @@ export type StateMachineInput<C = unknown, S = unknown> =
       readonly target: NodeId | null;
     }
   /** Change the `priority`. A stopping leader sets 0, so that its successor does not hand back. */
-  | { readonly type: 'priorityChanged'; readonly priority: number }
+  | { readonly type: 'priorityChanged'; readonly priority: Priority }
   /** Request a linearizable read (§8). Answered by `readReady` or `readRefused`. */
   | { readonly type: 'readRequested'; readonly reads: number }
   /** The state of the state machine as of `index`, for log compaction (§7). */

@@ -14,6 +14,7 @@ import {
   toFinalConfig,
   uniqueNodes,
 } from './cluster-config.js';
+import { neverLeads } from './config.js';
 import { becomeCandidate, becomeFollower } from './election.js';
 import type { RemovalNotice } from './message.js';
 import type { LogPosition, NodeId } from './position.js';
@@ -35,6 +36,7 @@ export function onClusterProposed<C, S>(
 
 function refusalOfCluster<C, S>(state: State<C, S>, config: ClusterConfig): Refusal | null {
   if (!state.isPristine) return 'notPristine';
+  if (state.priority === neverLeads) return 'noTarget';
   if (validateConfig(config) !== null || !config.voters.includes(state.id)) return 'invalidConfig';
   return null;
 }
@@ -64,6 +66,8 @@ function refusalOfConfig<C, S>(state: State<C, S>, config: ClusterConfig): Refus
   }
   if (validateConfig(config) !== null || !isValidChange(latestConfig, config))
     return 'invalidConfig';
+  const voters = isJointConsensus(config) ? config.newVoters : config.voters;
+  if (voters.every((id) => state.peer(id)?.priority === neverLeads)) return 'noTarget';
   const promoted = latestConfig.nonVoters.filter((id) => config.newVoters.includes(id));
   // A node that has acknowledged nothing may not even be running, however short the log is.
   const least = Math.max(1, log.lastIndex - state.limits.promotionLag);

@@ -111,7 +111,7 @@ export interface AppendEntriesReply {
   readonly round: number;
   /** Changes when the follower restarts. */
   readonly generation: NodeGeneration;
-  /** The follower's priority as a leader: see `RaftConfig`. */
+  /** The follower's priority as a leader: see `RaftConfig`. -1 stands for `'never'`. */
   readonly priority: number;
   /** The call's term is older, or the follower's log does not contain `prevPosition`. */
   readonly refused: boolean;

@@ -8,8 +8,8 @@
  */
 import type { Refusal } from './action.js';
 import type { Peer } from './calls.js';
-import type { ClusterConfig } from './cluster-config.js';
 import { isJointConsensus } from './cluster-config.js';
+import { neverLeads } from './config.js';
 import type { NodeId } from './position.js';
 import type { State } from './state.js';
 
@@ -23,14 +23,16 @@ export function onTransferLeadership<C, S>(
   if (state.transfer !== null) return 'transferring';
   const target = wanted === null ? bestTarget(state) : state.peer(wanted);
   if (target === null || target === undefined) return 'noTarget';
-  if (!isNextVoter(state.log.latestConfig, target.id)) return 'noTarget';
+  if (!canTakeOver(state, target)) return 'noTarget';
   state.transfer = { proposal, target: target.id, heartbeats: 0, mustSendTimeoutNow: true };
   return null;
 }
 
-/** A voter that remains one after a membership change. */
-function isNextVoter(config: ClusterConfig, id: NodeId): boolean {
-  return (isJointConsensus(config) ? config.newVoters : config.voters).includes(id);
+/** A voter that may lead, and remains a voter after a membership change. */
+function canTakeOver<C, S>({ log }: State<C, S>, { id, priority }: Peer): boolean {
+  const config = log.latestConfig;
+  const voters = isJointConsensus(config) ? config.newVoters : config.voters;
+  return voters.includes(id) && priority !== neverLeads;
 }
 
 /**
@@ -38,7 +40,7 @@ function isNextVoter(config: ClusterConfig, id: NodeId): boolean {
  * log.
  */
 export function bestTarget<C, S>(state: State<C, S>): Peer | null {
-  const voters = state.peers.filter(({ id }) => isNextVoter(state.log.latestConfig, id));
+  const voters = state.peers.filter((peer) => canTakeOver(state, peer));
   const compare = (a: Peer, b: Peer): number =>
     Number(isReady(state, b)) - Number(isReady(state, a)) ||
     b.priority - a.priority ||

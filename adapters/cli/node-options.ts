@@ -2,6 +2,7 @@
 import { InvalidArgumentError } from 'commander';
 import { hostname } from 'node:os';
 import { resolve } from 'node:path';
+import type { Priority } from '../../lib/config.js';
 import { validateNodeId } from '../../lib/cluster-config.js';
 import type { NodeId } from '../../lib/position.js';
 import { maxVoters } from '../replica/protocol.js';
@@ -55,7 +56,7 @@ export interface NodeFlags extends TraceFlags {
   readonly snapshotEvery?: number;
   readonly snapshotInterval?: number;
   readonly snapshotRate?: number;
-  readonly priority?: number;
+  readonly priority?: Priority;
   readonly maxState?: number;
   readonly insecure?: true;
   readonly certs?: string;

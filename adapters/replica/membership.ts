@@ -63,6 +63,8 @@ export interface MembershipOptions {
   readonly idleTimeoutMs?: number;
 }
 
+const noLeaderLeft = 'all remaining voters have priority never: add a node that may lead first';
+
 type Change = (config: ClusterConfig) => Promise<void>;
 
 export class MembershipChanger {
@@ -272,6 +274,7 @@ export class MembershipChanger {
         return;
       } catch (error) {
         if (!(error instanceof Refused)) throw error;
+        if (error.reason === 'noTarget') throw new ChangeRefused('lastVoter', noLeaderLeft);
         const refusal = error.reason === 'notCaughtUp' ? notCaughtUp(who) : notTaken(error.reason);
         if (performance.now() >= this.deadline) throw refusal;
         await this.whileLeading(timer(this.options.retryDelayMs ?? 50));

@@ -167,7 +167,10 @@ export class NodeRequests {
       return { type: 'membersChanged' };
     } catch (error) {
       if (!(error instanceof Refused) || error.reason === 'transferring') throw error;
-      const noVoter = to === null ? 'the cluster has no other voter' : `${to} is not a voter`;
+      const noVoter =
+        to === null
+          ? 'the cluster has no other voter that may lead'
+          : `${to} is not a voter, or has priority never`;
       const late = to === null ? 'no other node took over: one' : `${to} did not take over: it`;
       const text =
         error.reason === 'noTarget' ? noVoter : `${late} must run, and have the newest entries`;

@@ -4,6 +4,7 @@ import { BehaviorSubject, distinctUntilChanged, EMPTY, map, Subject, switchMap }
 import type { Action, Role } from '../../lib/action.js';
 import type { ClusterConfig } from '../../lib/cluster-config.js';
 import { isMember, noCluster } from '../../lib/cluster-config.js';
+import type { Priority } from '../../lib/config.js';
 import type { NetworkInput } from '../../lib/input.js';
 import type { LogIndex, NodeId, Term } from '../../lib/position.js';
 
@@ -11,7 +12,7 @@ export interface ReplicaStatus {
   readonly id: NodeId;
   readonly role: Role;
   /** The option of the same name. */
-  readonly priority: number;
+  readonly priority: Priority;
   readonly term: Term;
   /** The leader of that term, if it is known. */
   readonly leaderId: NodeId | null;
@@ -56,7 +57,7 @@ export class StatusTracker {
 
   constructor(
     private readonly id: NodeId,
-    priority = 1,
+    priority: Priority = 1,
   ) {
     this.current = {
       ...{ id, priority, role: 'follower', term: 0, leaderId: null },

@@ -84,7 +84,8 @@ export class ReplicaNode<S = Bytes> {
   fault: Error | null = null;
 
   constructor(readonly options: NodeOptions<S>) {
-    const { id, application, timeoutMs = 5000 } = options;
+    const { id, application, timeoutMs = 5000, priority = 1 } = options;
+    priorityOf({ priority });
     const fault = validateNodeId(id);
     if (fault !== null) throw new ConfigError('id', fault);
     if (!(timeoutMs >= 0 && timeoutMs <= maxDelayMs)) {
@@ -93,7 +94,7 @@ export class ReplicaNode<S = Bytes> {
     this.timeoutMs = timeoutMs;
     const { scheduler = turnScheduler } = options;
     this.scheduler = scheduler ?? asyncScheduler;
-    this.tracker = new StatusTracker(id, priorityOf({ priority: options.priority ?? 1 }));
+    this.tracker = new StatusTracker(id, priority);
     this.replicated = new ReplicatedState(application, this.recent, (at) => this.checks.begin(at));
     this.saved = new SavedState(this.replicated, (fault) => {
       if (this.isOver) return;

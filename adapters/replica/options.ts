@@ -1,5 +1,6 @@
 /** The interface of a replica, its options, and those of its node. */
 import type { Observable, OperatorFunction, SchedulerLike } from 'rxjs';
+import type { Priority } from '../../lib/config.js';
 import type { Action, ClockAction, NetworkAction, Role } from '../../lib/action.js';
 import type { ClockInput, Input, NetworkInput } from '../../lib/input.js';
 import type { NodeId } from '../../lib/position.js';
@@ -163,8 +164,11 @@ export interface ReducerOptions<State, Command, Result> extends VersionedReducer
    *
    * With 0, `isLeader$` stays false, and `whileLeader` and the recipes built on it never run here.
    * The node takes the role of the leader only if no other can, to pass on its entries.
+   *
+   * With `'never'` it does not take that role at all. If a failure leaves the newest entries only
+   * on such nodes, the cluster has no leader until the failed node returns. 0 avoids that.
    */
-  readonly priority?: number;
+  readonly priority?: Priority;
 }
 
 /** The part of the status that a node does not know by itself. */
@@ -230,7 +234,7 @@ export interface NodeOptions<S = Bytes> {
   readonly trace?: ((line: string) => void) | null | undefined;
   readonly record?: ((line: string) => void) | undefined;
   readonly recordValues?: boolean | undefined;
-  readonly priority?: number | undefined;
+  readonly priority?: Priority | undefined;
   /** Observes all actions, and the inputs of network and disk, in their order. */
   readonly onAction?: (action: Action<Bytes, S>) => void;
   readonly onInput?: (input: Input<Bytes, S>) => void;

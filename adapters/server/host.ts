@@ -44,6 +44,7 @@ type Bytes = Uint8Array;
 const followAfterHandOverMs = 150;
 
 const priorityNotice = 'leads with priority 0, so no jobs run: if this lasts, use rxraft transfer';
+const neverNotice = 'has priority never: if no other node can lead, restart it with priority 0';
 
 export class HostedNode {
   readonly node: ReplicaNode<SnapshotFile>;
@@ -211,10 +212,11 @@ export class HostedNode {
   }
 
   private identity(address: string, application: Application): NodeIdentity {
-    const { snapshotFault: fault, role, priority } = this.node.tracker.current;
+    const { snapshotFault: fault, role, priority, leaderId } = this.node.tracker.current;
     const notice =
       (this.hasLogConflict ? conflictNotice : this.startupNotice) ??
       (role === 'leader' && priority === 0 ? priorityNotice : null) ??
+      (leaderId === null && priority === 'never' ? neverNotice : null) ??
       (fault === null ? application.notice : `can't take snapshots: ${fault}`);
     const { pausedPart: paused, writeMs } = this.metrics;
     return { address, pid: process.pid, cluster: this.others.cluster, notice, paused, writeMs };

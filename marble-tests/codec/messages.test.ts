@@ -66,7 +66,7 @@ const message: fc.Arbitrary<Message<Uint8Array>> = fc.oneof(
       ...common,
       round: natural,
       generation: natural,
-      priority: natural,
+      priority: fc.oneof(natural, fc.constant(-1)),
       refused: fc.boolean(),
       lastPosition: position,
     },
@@ -171,7 +171,8 @@ describe('messageCodec', () => {
       for (const at of [2, 3, 4, 5, 7, 8]) {
         const fields: unknown[] = [4, 'a', 1, 2, 3, 1, true, 4, 5];
         expect(decoded(frame(pack(fields)))).toBeDefined();
-        fields[at] = each;
+        // The priority -1 means `'never'`.
+        fields[at] = at === 5 && each === -1 ? -2 : each;
         expect(decoded(frame(pack(fields)))).toBeUndefined();
       }
     }

@@ -242,6 +242,27 @@ async function prefer(cluster: Cluster): Promise<void> {
   member.priority = 1;
 }
 
+/** A node that never leads has the newest entries, and the only other node with them is lost. */
+async function neverLead(cluster: Cluster): Promise<void> {
+  const [member, complete, behind] = shuffled(cluster);
+  member.priority = 'never';
+  await restart(cluster, member);
+  await cluster.ask({ type: 'transfer', to: member.id }, member);
+  await cluster.ask({ type: 'transfer', to: complete.id }, member);
+  await cluster.until('the transfer succeeds', () => cluster.leader === complete);
+  cluster.sockets.isolated = behind.id;
+  await cluster.applied(10, [member, complete]);
+  cluster.sockets.isolated = complete.id;
+  await cluster.wait(8000);
+  // What the manual advises.
+  await cluster.down(member);
+  member.priority = 0;
+  cluster.start(member);
+  await cluster.until('another node takes over', () => behind.status?.role === 'leader');
+  member.priority = 1;
+  await restart(cluster, member);
+}
+
 /** Faults that do not wait for each other, during an upgrade and the move of one node. */
 async function overlap(cluster: Cluster): Promise<void> {
   const { members, random, sockets } = cluster;
@@ -282,5 +303,6 @@ export const changes = {
   'a stop of the leader': (cluster) => replaceLeader(cluster, 'stop'),
   'a transfer': (cluster) => replaceLeader(cluster, 'transfer'),
   'a preferred leader': prefer,
+  'a node that never leads': neverLead,
   'overlapping faults': overlap,
 } satisfies Record<string, (cluster: Cluster) => Promise<void>>;

@@ -3,6 +3,7 @@ import type { NodeRequest } from '../../adapters/replica/protocol.js';
 import { askNode } from '../../adapters/server/start/join.js';
 import type { HostEvent, ReplicaStatus } from '../../adapters/server/replica.js';
 import { replica } from '../../adapters/server/replica.js';
+import type { Priority } from '../../lib/config.js';
 import { Log } from '../../lib/log.js';
 import { Files, Folder, folderPath } from './files.js';
 import type { Running } from './program.js';
@@ -17,7 +18,7 @@ export class Member {
   // What the next start uses.
   folder = new Folder();
   version = 1;
-  priority = 1;
+  priority: Priority = 1;
   /** The option `nodes`. It can have old addresses of the others. */
   nodes: Readonly<Record<string, string>> = { a: 'a:1', b: 'b:1', c: 'c:1' };
   // Since the last start.
@@ -92,7 +93,10 @@ export class Cluster {
         },
       });
       member.running.status$.subscribe({
-        next: (status) => (member.status = member.process.isAlive ? status : null),
+        next: (status) => {
+          member.status = member.process.isAlive ? status : null;
+          this.hold(priority !== 'never' || status.role === 'follower', `${id} must never lead`);
+        },
         error: (error: unknown) => {
           const isExpected = member.expectedError?.test(String(error)) ?? false;
           this.hold(isExpected, `${id} ends with ${String(error)}`);

@@ -248,6 +248,38 @@ describe('a priority', () => {
   });
 });
 
+describe('a node that never leads', () => {
+  it('votes, but starts no election after timeouts or on request of the leader', () => {
+    const node = started({ ...one, priority: 'never' });
+    const actions = settle(node, received(call('b', 1, { prev: at(1, 1) })));
+    expect(sentTo(actions, 'b')).toMatchObject([{ priority: -1 }]);
+    expect(sent(settle(node, received(timeoutNow('b', 1))))).toEqual([]);
+    for (let timeouts = 0; timeouts < 10; timeouts += 1) {
+      expect(sent(settle(node, timedOut))).toEqual([]);
+      expect(node.leaderId).toBeNull();
+    }
+    expect(sentTo(settle(node, received(voteCall('c', 2, at(1, 1)))), 'c')).toEqual([vote('a', 2)]);
+  });
+
+  it('does not create a cluster', () => {
+    const node = started({ id: 'a', priority: 'never' });
+    const actions = settle(node, { type: 'clusterProposed', proposal: 1, voters: ['a'] });
+    expect(actions).toEqual([rejected(1, 'noTarget')]);
+  });
+
+  it.each<[string, TestInput]>([
+    ['the target of a transfer', transferLeadership(1, 'b')],
+    ['chosen for a transfer', transferLeadership(1)],
+    ['left without a voter that may lead', configProposed(1, { ...abc, newVoters: ['b', 'c'] })],
+  ])('is not %s', (_, input) => {
+    const node = leader();
+    for (const id of ['b', 'c']) {
+      settle(node, received(reply(id, 2, { round: 1, last: at(2, 2), priority: -1 })));
+    }
+    expect(settle(node, input)).toEqual([rejected(1, 'noTarget', 'a')]);
+  });
+});
+
 it('D8: a leader that has removed itself asks a voter to take over', () => {
   const cluster = new ManualCluster();
   cluster.elect('a');

@@ -415,6 +415,18 @@ it('followers connect to each other before an election needs it', async () => {
   await expect.poll(() => [...connected].sort(), { timeout: 10_000 }).toEqual(['a', 'b']);
 });
 
+it('a node that never leads is not left as the only voter, and is in the verdict', async () => {
+  const options = { initialVoters: ['a', 'b'], timeoutMs: 30_000 };
+  const [a, b] = [start('a', options), start('b', { ...options, priority: 'never' })] as const;
+  await b.dispatch(1);
+  await expect(b.changeVoters(['b'])).rejects.toThrow('all remaining voters have priority never');
+  await a.stop();
+  await b.stop();
+  for (const id of ['a', 'b']) start(id, { ...options, priority: 'never' });
+  const verdict = async (): Promise<string> => (await fetch(`http://${nodes['b']}/status`)).text();
+  await expect.poll(verdict, { timeout: 10_000 }).toMatch(/No leader: .* a has priority never/);
+});
+
 it('the verdict names a leader of priority 0', async () => {
   await start('a', { initialVoters: ['a'], priority: 0, timeoutMs: 30_000 }).dispatch(1);
   const response = await fetch(`http://${nodes['a'] ?? ''}/status`);

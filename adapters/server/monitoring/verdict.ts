@@ -66,7 +66,7 @@ export function verdictOf(reports: readonly NodeReport[]): string {
   const following = voters.filter((id) => id === leader || byId.get(id)?.leader === leader);
   if (leader === null || following.length < needed) {
     const advice = 'If this lasts, check the network between them.';
-    return `No leader: ${count} are electing one. ${advice}`;
+    return [`No leader: ${count} are electing one. ${advice}`, ...notices].join(' ');
   }
 
   const problems = new Map<NodeId, string>();

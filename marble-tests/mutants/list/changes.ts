@@ -174,4 +174,12 @@ export const changes: readonly Mutant[] = [
     after: 'end()',
     scenario: 'a stop of the leader',
   },
+  {
+    name: 'a node that must never lead starts an election',
+    failure: 'priority',
+    file: 'lib/election.ts',
+    before: 'if (state.priority === neverLeads) return false;',
+    after: '',
+    scenario: 'a node that never leads',
+  },
 ];
