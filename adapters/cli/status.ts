@@ -11,8 +11,11 @@ import type { ClientFlags } from './client-commands.js';
 import { tlsOf } from './client-commands.js';
 import { exitCodes, flushAndExit, announceWait } from './output.js';
 
-/** As the leader reports it, or else the node with the highest commit index. */
-export type Membership = 'voter' | 'nonVoter' | 'none';
+/**
+ * As the leader reports it, or else the node with the highest commit index. `unknown`: no node that
+ * answers knows the members, for example because all still wait to start.
+ */
+export type Membership = 'voter' | 'nonVoter' | 'none' | 'unknown';
 
 type NodeState = Omit<NodeStatus, 'leader' | 'members' | 'cluster' | 'voters' | 'nonVoters'>;
 
@@ -181,13 +184,14 @@ function sizeOf({ bytes }: Pick<NodeStatus, 'bytes'>): string {
 
 /** Only voters have a role of Raft to show. */
 function roleOf({ membership, role }: { membership: Membership; role: string }): string {
-  return membership === 'voter' ? role : membership === 'nonVoter' ? 'non-voter' : 'not a member';
+  return { voter: role, nonVoter: 'non-voter', none: 'not a member', unknown: 'waits' }[membership];
 }
 
 function membershipIn(statuses: readonly NodeStatus[]): (id: NodeId | null) => Membership {
   const newest = newestOf(statuses);
   return (id) => {
-    if (id === null || newest === null) return 'none';
+    if (newest === null) return 'unknown';
+    if (id === null) return 'none';
     if (newest.voters.includes(id)) return 'voter';
     return newest.nonVoters.includes(id) ? 'nonVoter' : 'none';
   };

@@ -3,7 +3,7 @@
  * address and a DNS, as in a container.
  */
 import { randomInt } from 'node:crypto';
-import { readFileSync, writeFileSync } from 'node:fs';
+import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterEach, expect, it } from 'vitest';
@@ -86,6 +86,10 @@ class Network {
     return runs;
   }
 
+  emptyVolume(name: string): void {
+    rmSync(join(this.folder, name), { recursive: true });
+  }
+
   private ipOf(name: string): string {
     return this.hosts.get(name) ?? '';
   }
@@ -138,4 +142,31 @@ it('a StatefulSet grows and shrinks as docs/OPERATING.md says', async () => {
     expect((await network.run('client', all).ended).code).toBe(0);
   }
   expect((await fourth.ended).code).toBe(0);
+});
+
+it('a StatefulSet is restored from a backup as docs/OPERATING.md says', async () => {
+  const containers = podsOf(read('examples/kubernetes.yaml'));
+  const network = new Network();
+  const client = async (...args: string[]): Promise<string> => {
+    const all = [...args, '--nodes', 'rxraft-0.rxraft:7101'];
+    const { code, stdout, stderr } = await network.run('client', all).ended;
+    expect(code, stderr).toBe(0);
+    return stdout.toString();
+  };
+  const runs = await network.startAll(containers);
+  const file = join(temporaryFolder(), 'backup');
+  await client('put', 'color', 'blue');
+  await client('backup', file);
+  await stopAll(runs);
+  for (const name of Object.keys(containers)) network.emptyVolume(name);
+
+  const [, restore = '', flag = ''] = /`rxraft (restore FILE .*?)`. Add `(.*?)`/.exec(manual) ?? [];
+  const restored = network.run('rxraft-0.rxraft', restore.replace('FILE', file).split(' '));
+  expect((await restored.ended).code).toBe(0);
+  for (const [name, args] of Object.entries(containers)) {
+    await network.start(name, [...args, ...flag.split(' ')]).waitForOutput(/listens on/);
+  }
+  for (const id of ['rxraft-1', 'rxraft-2']) await client('add', id, `${id}.rxraft:7101`);
+  expect(await client('get', 'color')).toBe('blue');
+  await expect.poll(() => client('status'), { timeout: 20_000 }).toMatch(/^Healthy/);
 });
