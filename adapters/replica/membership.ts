@@ -92,12 +92,14 @@ export class MembershipChanger {
 
   /**
    * Proposes a change that no operator has asked for, once. Other changes wait for it. `change`
-   * returns null if there is nothing to do.
+   * returns null if there is nothing to do. Refuses to demote a voter that the others need for a
+   * majority.
    */
   adjust(change: (config: ClusterConfig) => ClusterConfig | null): Promise<void> {
     return this.runAlone(null, async (config) => {
       const next = change(config);
       if (next === null) return;
+      if (!isJointConsensus(next)) await this.checkMajority(next.voters, config);
       await this.options.stateMachine.changeConfig(next);
       await this.completed();
     });

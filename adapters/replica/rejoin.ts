@@ -33,7 +33,7 @@ const progressIntervalMs = 100;
 /**
  * Commits an entry, the barrier, and then makes the asking node a non-voter. Answers with a
  * committed position at or after both. The barrier changes nothing: it repeats the address of this
- * node. It comes first because it shows that the other voters are a majority.
+ * node.
  */
 export async function logBarrier(asking: NodeId, options: RejoinOptions): Promise<NodeAnswer> {
   const { tracker, membership, stateMachine, memberAddresses } = options;

@@ -195,6 +195,16 @@ async function rejoin(cluster: Cluster, then: 'catch up' | 'new leader' | 'own d
   cluster.hold(hasData, `${member.id} becomes a voter before it has caught up`);
 }
 
+/** A node's request for a barrier arrives when it has its own disk again, and is needed. */
+async function askLate(cluster: Cluster): Promise<void> {
+  const [member, other, lost] = shuffled(cluster);
+  await cluster.ask({ type: 'transfer', to: other.id }, other);
+  await cluster.down(lost);
+  await cluster.applied(1, [member, other]);
+  await cluster.ask({ type: 'barrier', id: member.id }, other);
+  await cluster.applied(10, [member, other]);
+}
+
 /** The other nodes repeat the requests that are under way, so none of theirs fails. */
 async function replaceLeader(cluster: Cluster, how: 'kill' | 'stop' | 'transfer'): Promise<void> {
   const { program, system } = cluster;
@@ -297,6 +307,7 @@ export const changes = {
   'a return as a non-voter': (cluster) => rejoin(cluster, 'catch up'),
   'a new leader for a non-voter': (cluster) => rejoin(cluster, 'new leader'),
   'a volume that is mounted late': (cluster) => rejoin(cluster, 'own disk'),
+  'a late request for a barrier': askLate,
   'a disk that was rolled back': rollBackDisk,
   'a leader that was rolled back': rollBackLeader,
   'a kill of the leader': (cluster) => replaceLeader(cluster, 'kill'),

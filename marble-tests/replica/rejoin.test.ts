@@ -47,6 +47,11 @@ class Leader {
     this.tracker.onAction({ type: 'committed', commitIndex: (this.appliedIndex += 1) });
   }
 
+  /** The heartbeats of a read get an answer. */
+  async read(): Promise<void> {
+    this.tracker.sender$.next('b');
+  }
+
   async changeConfig(config: ClusterConfig): Promise<void> {
     this.configs.push(config);
     this.tracker.onAction({ type: 'configChanged', config, index: this.lastIndex + 1 });
