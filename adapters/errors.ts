@@ -160,7 +160,7 @@ export type ChangeRefusalReason =
   | 'notCaughtUp'
   /** There is no such member, and none was removed recently. */
   | 'unknownNode'
-  /** The last voter that may lead can't be removed. */
+  /** The change would leave no voter that may lead. */
   | 'lastVoter'
   /** The node did not take over the leadership in time. */
   | 'notTransferred'

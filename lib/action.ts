@@ -140,7 +140,10 @@ export type Refusal =
   | 'notPristine'
   /** The leadership is being transferred. Try again soon, at the next leader. */
   | 'transferring'
-  /** No other voter can take over, or the node that would have to lead has priority `'never'`. */
+  /**
+   * No node can take over: the target of a transfer is not another voter that may lead, or a change
+   * would leave only voters of priority `'never'`.
+   */
   | 'noTarget'
   /** No other node took over within about an election timeout, so this one may still lead. */
   | 'transferTimedOut';

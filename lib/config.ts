@@ -71,7 +71,7 @@ export interface Recovered<C = unknown, S = unknown> {
 export type Priority = number | 'never';
 
 /** The priority `'never'` as a number, in the state and in messages. */
-export const neverLeads = -1;
+export const neverPriority = -1;
 
 export interface RaftConfig<C = unknown, S = unknown> extends Partial<Recovered<C, S>> {
   readonly id: NodeId;
@@ -91,8 +91,9 @@ export interface RaftConfig<C = unknown, S = unknown> extends Partial<Recovered<
    * A leader hands over to a voter of a higher priority as soon as that voter has caught up. A node
    * of priority 0 votes, but leads only while no other node can. An integer from 0. Default 1.
    *
-   * With `'never'` the node votes, and starts no election. If only such nodes have the newest
-   * entries after a failure, there is no leader until a node with these entries returns (§5.4.1).
+   * With `'never'` the node votes, and starts no election. If it has newer entries than the other
+   * running nodes, they can't get its vote (§5.4.1). The cluster can then stay without a leader
+   * until you set its priority to 0.
    *
    * The priority belongs to the node, not to the cluster: a restart or the input `priorityChanged`
    * can change it. Two nodes that disagree about it do no harm.
@@ -190,9 +191,9 @@ export function recoveredOf<C, S>(config: RaftConfig<C, S>): Recovered<C, S> {
 
 /** Validates the priority, adds its default, and converts it to a number. */
 export function priorityOf({ priority = 1 }: Pick<RaftConfig, 'priority'>): number {
-  if (priority === 'never') return neverLeads;
+  if (priority === 'never') return neverPriority;
   if (Number.isSafeInteger(priority) && priority >= 0) return priority;
-  throw new ConfigError('priority', `must be an integer from 0 or 'never', but is ${priority}`);
+  throw new ConfigError('priority', `must be 'never' or an integer from 0, but is ${priority}`);
 }
 
 /** Validates the first configuration of a new cluster. */

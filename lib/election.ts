@@ -6,7 +6,7 @@
  * does not depose a leader that works.
  */
 import { isMember, isVoter } from './cluster-config.js';
-import { neverLeads } from './config.js';
+import { neverPriority } from './config.js';
 import type {
   PreVoteCall,
   PreVoteReply,
@@ -150,7 +150,6 @@ export function onTimedOut<C, S>(state: State<C, S>): void {
   state.leaderAlive = false;
   const hadLeader = state.leaderId !== null;
   state.timeoutsWithoutLeader = hadLeader ? 1 : state.timeoutsWithoutLeader + 1;
-  if (state.priority === neverLeads) loseLeader(state);
   if (!mayCampaign(state)) return;
   if (state.priority > 0 || state.timeoutsWithoutLeader > skippedTimeouts) startPreVote(state);
   else loseLeader(state);
@@ -165,10 +164,17 @@ function mayCampaign<C, S>(state: State<C, S>): boolean {
   const { log, commitIndex } = state;
   if (state.currentTerm === Number.MAX_SAFE_INTEGER) return false;
   if (state.removedAt !== null || state.installing) return false;
-  if (state.priority === neverLeads) return false;
   if (!state.isUpToDate(log.lastPosition)) return false;
   if (state.isVoter) return true;
   return log.latestConfigIndex > commitIndex && isVoter(log.previousConfig, state.id);
+}
+
+/**
+ * A node of priority `'never'` stops after the pre-vote. It still asks for pre-votes, because that
+ * tells the others that it runs, and gets it the notice if it was removed.
+ */
+function mayLead<C, S>(state: State<C, S>): boolean {
+  return state.priority !== neverPriority && mayCampaign(state);
 }
 
 /**
@@ -204,7 +210,7 @@ function countPreVote<C, S>(state: State<C, S>, from: NodeId): void {
   state.preVotes.add(from);
   if (!hasQuorum(state.log.latestConfig, (id) => state.preVotes.has(id))) return;
   if (state.preVoteTerm > state.currentTerm) becomeFollower(state, state.preVoteTerm, null);
-  if (mayCampaign(state)) becomeCandidate(state);
+  if (mayLead(state)) becomeCandidate(state);
 }
 
 /**
@@ -239,7 +245,7 @@ export function onPreVoteReply<C, S>(state: State<C, S>, reply: PreVoteReply): v
  * starts a new election" (thesis §3.10). The leader has requested it, so it needs no pre-vote.
  */
 export function onTimeoutNow<C, S>(state: State<C, S>, { from, term }: TimeoutNow): void {
-  if (term !== state.currentTerm || from !== state.leaderId || !mayCampaign(state)) {
+  if (term !== state.currentTerm || from !== state.leaderId || !mayLead(state)) {
     state.drop(from, 'obsolete');
     return;
   }

@@ -14,7 +14,7 @@ import {
   toFinalConfig,
   uniqueNodes,
 } from './cluster-config.js';
-import { neverLeads } from './config.js';
+import { neverPriority } from './config.js';
 import { becomeCandidate, becomeFollower } from './election.js';
 import type { RemovalNotice } from './message.js';
 import type { LogPosition, NodeId } from './position.js';
@@ -36,12 +36,15 @@ export function onClusterProposed<C, S>(
 
 function refusalOfCluster<C, S>(state: State<C, S>, config: ClusterConfig): Refusal | null {
   if (!state.isPristine) return 'notPristine';
-  if (state.priority === neverLeads) return 'noTarget';
+  if (state.priority === neverPriority) return 'noTarget';
   if (validateConfig(config) !== null || !config.voters.includes(state.id)) return 'invalidConfig';
   return null;
 }
 
-/** A membership change on the leader: a joint configuration, a demotion, or other non-voters. */
+/**
+ * A membership change on the leader: a joint configuration, a demotion, or a change of the
+ * non-voters.
+ */
 export function onConfigProposed<C, S>(
   state: State<C, S>,
   config: ClusterConfig,
@@ -67,7 +70,7 @@ function refusalOfConfig<C, S>(state: State<C, S>, config: ClusterConfig): Refus
   if (validateConfig(config) !== null || !isValidChange(latestConfig, config))
     return 'invalidConfig';
   const voters = isJointConsensus(config) ? config.newVoters : config.voters;
-  if (voters.every((id) => state.peer(id)?.priority === neverLeads)) return 'noTarget';
+  if (voters.every((id) => state.peer(id)?.priority === neverPriority)) return 'noTarget';
   const promoted = latestConfig.nonVoters.filter((id) => config.newVoters.includes(id));
   // A node that has acknowledged nothing may not even be running, however short the log is.
   const least = Math.max(1, log.lastIndex - state.limits.promotionLag);
@@ -88,9 +91,9 @@ function isValidChange(from: ClusterConfig, to: ClusterConfig): boolean {
  * (thesis §4.1).
  */
 function isDemotion(from: ClusterConfig, to: ClusterConfig): boolean {
-  const kept = from.voters.filter((id) => !to.nonVoters.includes(id));
-  const isSingle = kept.length === from.voters.length - 1;
-  return isSingle && sameIds(kept, to.voters) && !isJointConsensus(to);
+  const remaining = from.voters.filter((id) => !to.nonVoters.includes(id));
+  const demotesOne = remaining.length === from.voters.length - 1;
+  return demotesOne && sameIds(remaining, to.voters) && !isJointConsensus(to);
 }
 
 /**

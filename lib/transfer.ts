@@ -9,7 +9,7 @@
 import type { Refusal } from './action.js';
 import type { Peer } from './calls.js';
 import { isJointConsensus } from './cluster-config.js';
-import { neverLeads } from './config.js';
+import { neverPriority } from './config.js';
 import type { NodeId } from './position.js';
 import type { State } from './state.js';
 
@@ -32,7 +32,7 @@ export function onTransferLeadership<C, S>(
 function canTakeOver<C, S>({ log }: State<C, S>, { id, priority }: Peer): boolean {
   const config = log.latestConfig;
   const voters = isJointConsensus(config) ? config.newVoters : config.voters;
-  return voters.includes(id) && priority !== neverLeads;
+  return voters.includes(id) && priority !== neverPriority;
 }
 
 /**

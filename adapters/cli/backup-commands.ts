@@ -147,7 +147,7 @@ function warning(folder: string, { id, cluster, last, config, writtenAt }: Stopp
   const rows = [
     ['  node', id],
     ['  cluster', cluster],
-    ['  members', uniqueNodes(config).join(', ')],
+    ['  voters', uniqueNodes({ ...config, nonVoters: [] }).join(', ')],
     ['  last entry', `${last.index}, of term ${last.term}`],
     ['  written', writtenAt.toISOString()],
   ];
@@ -155,7 +155,7 @@ function warning(folder: string, { id, cluster, last, config, writtenAt }: Stopp
 
 ${table(rows.map((row) => row.map(stripControlChars)))}
 
-Go on only if a majority of the members is lost for good. If they can run again, start them instead.
+Go on only if half of the voters or more are lost for good. If they can run, start them instead.
 All writes that are not in this folder will be lost, even acknowledged ones. If several folders
 are left, recover the one whose last entry has the highest term, and of those the highest index.
 The node becomes a new cluster of one. Other members can't join that with their old data.

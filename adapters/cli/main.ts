@@ -160,8 +160,10 @@ function addServerCommands(program: Command): void {
     .option('--alone', 'start a new cluster of one node')
     .option('--discover <domain>', 'start a cluster of the hosts NAME-0, NAME-1, … of this domain')
     .option('--expect <nodes>', 'how many hosts start the cluster of --discover', positiveInteger)
-    .option('--priority <number>', 'prefer higher priorities as leader (1), or never', (text) =>
-      text === 'never' ? text : integerAtLeast(0)(text),
+    .option(
+      '--priority <number>',
+      'the highest priority leads (1); "never": do not lead',
+      (text) => (text === 'never' ? text : integerAtLeast(0)(text)),
     )
     .option('--record <file>', 'keep the newest events of the node, for replay and the lab')
     .option('--record-values', 'also record keys and values')

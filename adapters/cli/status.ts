@@ -184,7 +184,9 @@ function sizeOf({ bytes }: Pick<NodeStatus, 'bytes'>): string {
 
 /** Only voters have a role of Raft to show. */
 function roleOf({ membership, role }: { membership: Membership; role: string }): string {
-  return { voter: role, nonVoter: 'non-voter', none: 'not a member', unknown: 'waits' }[membership];
+  return { voter: role, nonVoter: 'non-voter', none: 'not a member', unknown: 'waiting' }[
+    membership
+  ];
 }
 
 function membershipIn(statuses: readonly NodeStatus[]): (id: NodeId | null) => Membership {

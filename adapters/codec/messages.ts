@@ -6,7 +6,7 @@
  * The header is one flat list, `[kind, from, term, …]`. A decoded message is built from its fields,
  * so no key comes from another node.
  */
-import { neverLeads } from '../../lib/config.js';
+import { neverPriority } from '../../lib/config.js';
 import { validateNodeId } from '../../lib/cluster-config.js';
 import type { LogEntries } from '../../lib/entries.js';
 import { lastIndex, termAt, truncate } from '../../lib/entries.js';
@@ -137,7 +137,7 @@ function messageOf<C>(
         term,
         round: naturalOf(round),
         generation: naturalOf(generation),
-        priority: priority === neverLeads ? neverLeads : naturalOf(priority),
+        priority: priority === neverPriority ? neverPriority : naturalOf(priority),
         refused: booleanOf(refused),
         lastPosition: positionOf(indexTerm, index),
       };

@@ -63,12 +63,13 @@ export interface MembershipOptions {
   readonly idleTimeoutMs?: number;
 }
 
-const noLeaderLeft = 'all remaining voters have priority never: add a node that may lead first';
+const onlyNeverVotersText =
+  'all remaining voters have priority never: add a node that may lead first';
 
 type Change = (config: ClusterConfig) => Promise<void>;
 
 export class MembershipChanger {
-  /** A change of `adjust` has no name. */
+  /** The name is null for an automatic change. */
   private current: { readonly name: string | null; readonly end: Promise<void> } | null = null;
   private deadline = 0;
   /** Errors as soon as this node has lost its role since the change began. */
@@ -82,7 +83,7 @@ export class MembershipChanger {
    * does.
    */
   async change(change: MembershipChange): Promise<void> {
-    return this.runAlone(nameOf(change), (config) => {
+    return this.runExclusively(nameOf(change), (config) => {
       if (change.type === 'add') return this.add(change.id, change.address, config);
       if (change.type === 'remove') return this.remove(change.id, config);
       const check = (): Promise<void> => this.checkMajority(change.voters, config);
@@ -91,21 +92,21 @@ export class MembershipChanger {
   }
 
   /**
-   * Proposes a change that no operator has asked for, once. Other changes wait for it. `change`
-   * returns null if there is nothing to do. Refuses to demote a voter that the others need for a
-   * majority.
+   * Proposes a demotion or a promotion, without retries. The change of an operator waits for it.
+   * `change` returns null if there is nothing to do. Rejects unless a majority of the `voters` that
+   * it returns is up.
    */
-  adjust(change: (config: ClusterConfig) => ClusterConfig | null): Promise<void> {
-    return this.runAlone(null, async (config) => {
+  changeAutomatically(change: (config: ClusterConfig) => ClusterConfig | null): Promise<void> {
+    return this.runExclusively(null, async (config) => {
       const next = change(config);
       if (next === null) return;
-      if (!isJointConsensus(next)) await this.checkMajority(next.voters, config);
+      await this.checkMajority(next.voters, config);
       await this.options.stateMachine.changeConfig(next);
       await this.completed();
     });
   }
 
-  private async runAlone(name: string | null, change: Change): Promise<void> {
+  private async runExclusively(name: string | null, change: Change): Promise<void> {
     while (this.current?.name === null) await this.current.end.catch(() => undefined);
     if (this.current?.name === name) return this.current.end;
     if (this.current !== null) throw inProgress(this.current.name);
@@ -276,7 +277,7 @@ export class MembershipChanger {
         return;
       } catch (error) {
         if (!(error instanceof Refused)) throw error;
-        if (error.reason === 'noTarget') throw new ChangeRefused('lastVoter', noLeaderLeft);
+        if (error.reason === 'noTarget') throw new ChangeRefused('lastVoter', onlyNeverVotersText);
         const refusal = error.reason === 'notCaughtUp' ? notCaughtUp(who) : notTaken(error.reason);
         if (performance.now() >= this.deadline) throw refusal;
         await this.whileLeading(timer(this.options.retryDelayMs ?? 50));
@@ -342,6 +343,6 @@ function notTaken(reason: Refused['reason']): ChangeRefused {
 }
 
 function notCaughtUp(who: string): ChangeRefused {
-  const text = `${who} is a non-voter, and too far behind: it votes when it has caught up`;
+  const text = `${who} must catch up as a non-voter first. No voter was removed: try again later`;
   return new ChangeRefused('notCaughtUp', text);
 }

@@ -19,7 +19,7 @@ import type { StatusTracker } from './node-status.js';
 import type { MembershipChange, NodeAnswer, NodeRequest, NodeStatus } from './protocol.js';
 import { nodeProtocol } from './protocol.js';
 import type { RejoinOptions } from './rejoin.js';
-import { logBarrier, promoteNonVoters } from './rejoin.js';
+import { commitBarrierAndDemote, promoteNonVoters } from './rejoin.js';
 import type { Snapshots } from './state/snapshots.js';
 
 interface NodeParts {
@@ -118,7 +118,7 @@ export class NodeRequests {
       case 'transfer':
         return settle(this.transfer(request.to), receiver);
       case 'barrier':
-        return settle(logBarrier(request.id, this.rejoin), receiver);
+        return settle(commitBarrierAndDemote(request.id, this.rejoin), receiver);
       case 'query':
         return requests.read(converting(receiver, () => this.query(request.query)));
       default:

@@ -67,11 +67,6 @@ export class StatusTracker {
     this.status$ = new BehaviorSubject(this.current);
   }
 
-  /** False for a new voter until the joint consensus (§6) that adds it is committed. */
-  get isVoter(): boolean {
-    return this.current.config.voters.includes(this.id);
-  }
-
   /** Subscribes to `source$` during each leadership of this node. */
   whileLeader<T>(source$: Observable<T>): Observable<T> {
     return this.leader$.pipe(

@@ -85,6 +85,7 @@ export class ReplicaNode<S = Bytes> {
 
   constructor(readonly options: NodeOptions<S>) {
     const { id, application, timeoutMs = 5000, priority = 1 } = options;
+    // Throws a ConfigError now, not when the core starts.
     priorityOf({ priority });
     const fault = validateNodeId(id);
     if (fault !== null) throw new ConfigError('id', fault);

@@ -165,8 +165,8 @@ export interface ReducerOptions<State, Command, Result> extends VersionedReducer
    * With 0, `isLeader$` stays false, and `whileLeader` and the recipes built on it never run here.
    * The node takes the role of the leader only if no other can, to pass on its entries.
    *
-   * With `'never'` it does not take that role at all. If a failure leaves the newest entries only
-   * on such nodes, the cluster has no leader until the failed node returns. 0 avoids that.
+   * With `'never'` the node never leads. If it has newer entries than the other running nodes, the
+   * cluster can stay without a leader until you restart the node with priority 0.
    */
   readonly priority?: Priority;
 }

@@ -17,7 +17,7 @@ import { statusOf } from './state/version-switch.js';
 
 export interface RejoinOptions extends Pick<VersionSwitchOptions, 'connect'> {
   readonly tracker: StatusTracker;
-  readonly membership: Pick<MembershipChanger, 'adjust'>;
+  readonly membership: Pick<MembershipChanger, 'changeAutomatically'>;
   readonly stateMachine: Pick<
     StateMachine<unknown, MemberAddress, unknown>,
     'dispatch' | 'appliedIndex'
@@ -35,14 +35,17 @@ const progressIntervalMs = 100;
  * committed position at or after both. The barrier changes nothing: it repeats the address of this
  * node.
  */
-export async function logBarrier(asking: NodeId, options: RejoinOptions): Promise<NodeAnswer> {
+export async function commitBarrierAndDemote(
+  asking: NodeId,
+  options: RejoinOptions,
+): Promise<NodeAnswer> {
   const { tracker, membership, stateMachine, memberAddresses } = options;
   const { id, term } = tracker.current;
   await stateMachine.dispatch({ id, address: memberAddresses().get(id) ?? null });
-  // The node sends its request through each other node, so its demotion may be under way.
+  // The request arrives once per peer. If an earlier copy began the demotion, wait for its commit.
   const { config: newest, isCommitted } = tracker.config$.value;
   if (asking !== id && (isVoter(newest, asking) || !isCommitted)) {
-    await membership.adjust((config) =>
+    await membership.changeAutomatically((config) =>
       config.voters.includes(asking) ? toDemoted(config, asking) : null,
     );
   }
@@ -54,7 +57,7 @@ export async function logBarrier(asking: NodeId, options: RejoinOptions): Promis
 
 /**
  * While this node leads, makes each non-voter a voter once it has applied the newest configuration.
- * A non-voter that is down costs nothing. Emits nothing.
+ * Only a message from the non-voter starts a check. Emits nothing.
  */
 export function promoteNonVoters(options: RejoinOptions): Observable<never> {
   const { tracker, membership, connect, scheduler } = options;
@@ -62,20 +65,20 @@ export function promoteNonVoters(options: RejoinOptions): Observable<never> {
     const status = await statusOf(id, connect);
     if (status === null || status.applied < index) return;
     await membership
-      .adjust((config) =>
+      .changeAutomatically((config) =>
         config.nonVoters.includes(id) ? toJointConsensus(config, [id], []) : null,
       )
       // The next message of the non-voter starts another try.
       .catch(() => undefined);
   };
-  const tries$ = (id: NodeId, index: LogIndex): Observable<void> =>
+  const attempts$ = (id: NodeId, index: LogIndex): Observable<void> =>
     tracker.sender$.pipe(
       filter((from) => from === id),
       auditTime(progressIntervalMs, scheduler),
       exhaustMap(() => promote(id, index)),
     );
   return tracker.whileLeader(tracker.config$).pipe(
-    switchMap(({ config, index }) => merge(...config.nonVoters.map((id) => tries$(id, index)))),
+    switchMap(({ config, index }) => merge(...config.nonVoters.map((id) => attempts$(id, index)))),
     ignoreElements(),
   );
 }

@@ -44,7 +44,7 @@ type Bytes = Uint8Array;
 const followAfterHandOverMs = 150;
 
 const priorityNotice = 'leads with priority 0, so no jobs run: if this lasts, use rxraft transfer';
-const neverNotice = 'has priority never: if no other node can lead, restart it with priority 0';
+const neverNotice = 'has priority never: if this lasts, restart all such nodes with priority 0';
 
 export class HostedNode {
   readonly node: ReplicaNode<SnapshotFile>;
@@ -118,7 +118,7 @@ export class HostedNode {
       currentTerm: () => tracker.current.term,
       lastIndex: () => this.feed?.lastIndex ?? 0,
       applied$: tracker.applied$,
-      isVoter: () => tracker.isVoter,
+      config: () => tracker.current.config,
       ask: (each, request, timeoutMs) => others.ask(each, request, timeoutMs),
       onEvent: (event) => {
         this.isCatchingUp = event.type === 'diskReplaced';

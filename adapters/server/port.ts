@@ -51,7 +51,7 @@ export function servePort(server: Server, host: Host, options: HostOptions): () 
         unreadinessOf({
           ...{ id, leader: () => tracker.leader$.value, applied: () => node.appliedIndex },
           loaded: () => node.loaded,
-          isVoter: () => tracker.isVoter,
+          isVoter: () => tracker.current.config.voters.includes(id),
           committed: () => tracker.leaderCommitIndex,
           read: () => node.confirm(),
         }),

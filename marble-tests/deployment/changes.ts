@@ -273,6 +273,25 @@ async function neverLead(cluster: Cluster): Promise<void> {
   await restart(cluster, member);
 }
 
+/** A node that can't be a candidate gets a new address while it reaches no other node. */
+async function moveUnseen(cluster: Cluster, who: 'never leads' | 'non-voter'): Promise<void> {
+  const member = cluster.any(cluster.leader);
+  if (who === 'never leads') member.priority = 'never';
+  else {
+    await cluster.ask({ type: 'barrier', id: member.id }, member);
+    await cluster.until('the node is a non-voter', () => member.status?.config.voters.length === 2);
+  }
+  await cluster.wait(20);
+  cluster.end(member, 'kill');
+  giveNewAddress(member);
+  cluster.sockets.isolated = member.id;
+  cluster.start(member);
+  await cluster.wait(4000);
+  await logAddress(cluster);
+  member.priority = 1;
+  await restart(cluster, member);
+}
+
 /** Faults that do not wait for each other, during an upgrade and the move of one node. */
 async function overlap(cluster: Cluster): Promise<void> {
   const { members, random, sockets } = cluster;
@@ -305,7 +324,7 @@ export const changes = {
   'an old disk': (cluster) => replaceDisk(cluster, 'old'),
   'an old copy of the files': (cluster) => replaceDisk(cluster, 'copied'),
   'a return as a non-voter': (cluster) => rejoin(cluster, 'catch up'),
-  'a new leader for a non-voter': (cluster) => rejoin(cluster, 'new leader'),
+  'a change of leader while a node is a non-voter': (cluster) => rejoin(cluster, 'new leader'),
   'a volume that is mounted late': (cluster) => rejoin(cluster, 'own disk'),
   'a late request for a barrier': askLate,
   'a disk that was rolled back': rollBackDisk,
@@ -315,5 +334,7 @@ export const changes = {
   'a transfer': (cluster) => replaceLeader(cluster, 'transfer'),
   'a preferred leader': prefer,
   'a node that never leads': neverLead,
+  'a move of a node that never leads': (cluster) => moveUnseen(cluster, 'never leads'),
+  'a move of a non-voter': (cluster) => moveUnseen(cluster, 'non-voter'),
   'overlapping faults': overlap,
 } satisfies Record<string, (cluster: Cluster) => Promise<void>>;

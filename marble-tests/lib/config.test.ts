@@ -61,8 +61,8 @@ describe('a ConfigError has the invalid field and the reason', () => {
     [notStart, { currentTerm: 1, snapshot, entries: logOf(1, 1, 1) }],
     [notStart, { currentTerm: 2, snapshot, entries: commandsAfter(at(2, 2), ['x']) }],
     ['lostPosition: must be a position up to the current term', { lostPosition: at(1, 1) }],
-    ["priority: must be an integer from 0 or 'never', but is -1", { priority: -1 }],
-    ["priority: must be an integer from 0 or 'never', but is 0.5", { priority: 0.5 }],
+    ["priority: must be 'never' or an integer from 0, but is -1", { priority: -1 }],
+    ["priority: must be 'never' or an integer from 0, but is 0.5", { priority: 0.5 }],
     [
       'limits.entriesPerMessage: must be at most 1048576',
       { limits: { entriesPerMessage: 1 << 21 } },

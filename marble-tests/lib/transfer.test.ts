@@ -254,10 +254,13 @@ describe('a node that never leads', () => {
     const actions = settle(node, received(call('b', 1, { prev: at(1, 1) })));
     expect(sentTo(actions, 'b')).toMatchObject([{ priority: -1 }]);
     expect(sent(settle(node, received(timeoutNow('b', 1))))).toEqual([]);
-    for (let timeouts = 0; timeouts < 10; timeouts += 1) {
-      expect(sent(settle(node, timedOut))).toEqual([]);
-      expect(node.leaderId).toBeNull();
-    }
+    settle(node, timedOut, timedOut, timedOut);
+    const [preVote] = sentTo(settle(node, timedOut), 'b');
+    const round = preVote?.type === 'preVoteCall' ? preVote.round : NaN;
+    expect(
+      sent(settle(node, received({ type: 'preVoteReply', from: 'b', term: 1, round }))),
+    ).toEqual([]);
+    expect(node).toMatchObject({ role: 'follower', currentTerm: 1, leaderId: null });
     expect(sentTo(settle(node, received(voteCall('c', 2, at(1, 1)))), 'c')).toEqual([vote('a', 2)]);
   });
 
@@ -268,10 +271,10 @@ describe('a node that never leads', () => {
   });
 
   it.each<[string, TestInput]>([
-    ['the target of a transfer', transferLeadership(1, 'b')],
-    ['chosen for a transfer', transferLeadership(1)],
-    ['left without a voter that may lead', configProposed(1, { ...abc, newVoters: ['b', 'c'] })],
-  ])('is not %s', (_, input) => {
+    ['a transfer to it', transferLeadership(1, 'b')],
+    ['a transfer to any node', transferLeadership(1)],
+    ['a change that leaves only such voters', configProposed(1, { ...abc, newVoters: ['b', 'c'] })],
+  ])('makes the leader refuse %s', (_, input) => {
     const node = leader();
     for (const id of ['b', 'c']) {
       settle(node, received(reply(id, 2, { round: 1, last: at(2, 2), priority: -1 })));

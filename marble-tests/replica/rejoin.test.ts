@@ -3,7 +3,7 @@ import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { MembershipChanger } from '../../adapters/replica/membership.js';
 import { StatusTracker } from '../../adapters/replica/node-status.js';
 import type { RejoinOptions } from '../../adapters/replica/rejoin.js';
-import { logBarrier, promoteNonVoters } from '../../adapters/replica/rejoin.js';
+import { commitBarrierAndDemote, promoteNonVoters } from '../../adapters/replica/rejoin.js';
 import type { ClusterConfig } from '../../lib/cluster-config.js';
 import { clusterOf, isJointConsensus, toDemoted, toFinalConfig } from '../../lib/cluster-config.js';
 
@@ -60,7 +60,7 @@ class Leader {
   }
 
   async barrier(id: string): Promise<unknown> {
-    const answer = logBarrier(id, this.options);
+    const answer = commitBarrierAndDemote(id, this.options);
     await vi.advanceTimersByTimeAsync(50);
     return answer;
   }
@@ -96,7 +96,7 @@ describe('a member that asks for a barrier', () => {
 
   it('does not make the change of an operator fail, and stays removed', async () => {
     const leader = new Leader();
-    const barrier = logBarrier('c', leader.options);
+    const barrier = commitBarrierAndDemote('c', leader.options);
     await vi.advanceTimersByTimeAsync(15);
     const removal = leader.membership.change({ type: 'remove', id: 'c' });
     await vi.advanceTimersByTimeAsync(100);

@@ -9,7 +9,7 @@ import { nodeProtocol } from '../../adapters/replica/protocol.js';
 import type { Failure } from '../../adapters/rpc/protocol.js';
 import { isFailure } from '../../adapters/rpc/protocol.js';
 import { reply } from '../../adapters/testing/alphabet.js';
-import { clusterOf } from '../../lib/cluster-config.js';
+import { clusterOf, toDemoted } from '../../lib/cluster-config.js';
 import { emptyEntries } from '../../lib/entries.js';
 import type { LogPosition } from '../../lib/position.js';
 
@@ -151,7 +151,7 @@ class TestNode {
       addressOf,
       findNodes: async () => void (this.searches += 1),
       onFound: () => undefined,
-      isVoter: () => this.isVoter,
+      config: () => (this.isVoter ? clusterOf(ids) : toDemoted(clusterOf(ids), id)),
       currentTerm: () => disk.term,
       lastIndex: () => disk.index,
       ask: (to, request) => cluster.ask(this, to, request),

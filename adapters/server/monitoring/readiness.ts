@@ -29,7 +29,7 @@ export function unreadinessOf(progress: Progress, timeoutMs = 1000): Promise<str
   }
   const leaderId = leader();
   if (leaderId === null) return Promise.resolve(`${id} knows no leader`);
-  // A rolling restart waits for this answer, and must not stop a voter before this node is one.
+  // A rolling restart must not stop the next node until this one votes again.
   if (!isVoter()) return Promise.resolve(`${id} is not a voter`);
   const target = committed();
   const isLeader = leaderId === id;

@@ -33,6 +33,8 @@ export const conflictNotice =
   'has committed entries that the leader lacks, so a node has run on old files: see "When a ' +
   'disk dies" in OPERATING.md';
 
+const nonVoterText = 'is a non-voter until it has caught up';
+
 /** `reports`: of all nodes that answer. */
 export function verdictOf(reports: readonly NodeReport[]): string {
   if (reports.length === 0) return 'No node answers: start the nodes, or check their addresses.';
@@ -71,7 +73,9 @@ export function verdictOf(reports: readonly NodeReport[]): string {
 
   const problems = new Map<NodeId, string>();
   for (const id of [...voters, ...nonVoters]) {
-    const problem = problemOf(id, byId.get(id), leader);
+    const report = byId.get(id);
+    const needsText = nonVoters.includes(id) && !report?.notice;
+    const problem = problemOf(id, report, leader) ?? (needsText ? nonVoterText : null);
     if (problem !== null) problems.set(id, `${id} ${problem}.`);
   }
   const spare = voters.filter((id) => !problems.has(id)).length - needed;

@@ -10,7 +10,7 @@
  *    nodes have run, and from then on needs a majority.
  * 2. The leader has committed a new entry, the barrier, without this node, and has made the node a
  *    non-voter: see `replica/rejoin.ts`. The node starts in the leader's term. A candidate with an
- *    older configuration may still ask for its vote. So it votes only for nodes that have the
+ *    older configuration may still count its vote. So this node votes only for nodes that have the
  *    barrier (`lostPosition`): they have all committed entries. A candidate that has an old vote of
  *    this node lacks the barrier, and can't win, because a majority of the other nodes has it.
  * 3. The disk has data, and no node that answers knows it as an older copy: see `KnownDisks`. If it
@@ -24,6 +24,7 @@ import {
   endWith,
   filter,
   firstValueFrom,
+  ignoreElements,
   interval,
   map,
   merge,
@@ -55,8 +56,8 @@ export interface DiskCheckOptions extends StartExchangeOptions {
   readonly findNodes: () => Promise<void>;
   /** The index of each entry that is applied. */
   readonly applied$: Observable<LogIndex>;
-  /** Whether the newest configuration has this node as a voter. */
-  readonly isVoter: () => boolean;
+  /** The newest configuration, since the node takes part. */
+  readonly config: () => ClusterConfig;
   readonly stop$: Observable<unknown>;
   readonly onEvent: (event: DiskEvent) => void;
 }
@@ -88,7 +89,7 @@ const retryDelayMs = { minimum: 50, maximum: 500 };
 /** A node that has waited for this long reports it. */
 const reportAfterMs = 3000;
 
-/** How often a node that lacks entries sends its address to the others. */
+/** How often a node that can't be a candidate sends its address to the others. */
 const announceMs = 1000;
 
 export class DiskCheck {
@@ -193,23 +194,25 @@ export class DiskCheck {
   }
 
   private watchProgress({ recovered: { lostPosition }, setLostPosition }: Store): void {
-    if (lostPosition === undefined) return void setLostPosition(null).catch(() => undefined);
-    const { applied$, isVoter, onEvent, others, stop$ } = this.options;
-    const { index } = lostPosition;
-    const caughtUp$ = applied$.pipe(
-      filter((applied) => applied >= index && isVoter()),
-      take(1),
-    );
-    // Until then it can't be a candidate, so it never connects to the others: they must find it.
-    const end$ = merge(caughtUp$.pipe(endWith(null)), stop$);
-    const announcing$ = interval(announceMs).pipe(takeUntil(end$));
+    const { id, applied$, config, onEvent, others, stop$ } = this.options;
+    let isBehind = lostPosition !== undefined;
+    // A node that can't be a candidate never connects to the others, so they must find it.
+    const mustAnnounce = (): boolean => isBehind || config().nonVoters.includes(id);
+    const end$ = merge(applied$.pipe(ignoreElements(), endWith(null)), stop$);
+    const announcing$ = interval(announceMs).pipe(filter(mustAnnounce), takeUntil(end$));
     announcing$.subscribe(() => {
       for (const address of others().keys()) void this.exchange.announce(address);
     });
-    caughtUp$.subscribe(() => {
+    // If that fails, the next start tries it again.
+    const removeMark = (): void => void setLostPosition(null).catch(() => undefined);
+    if (lostPosition === undefined) return removeMark();
+    const { index } = lostPosition;
+    // `newVoters` is not enough: a joint consensus still needs a majority without this node.
+    const isDone = (applied: LogIndex): boolean => applied >= index && config().voters.includes(id);
+    applied$.pipe(filter(isDone), take(1)).subscribe(() => {
+      isBehind = false;
       onEvent({ type: 'diskCaughtUp', index });
-      // If that fails, the next start tries it again.
-      setLostPosition(null).catch(() => undefined);
+      removeMark();
     });
   }
 

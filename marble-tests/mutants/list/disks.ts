@@ -258,7 +258,7 @@ export const disks: readonly Mutant[] = [
     name: 'a voter is demoted although the others are no majority',
     failure: 'G11',
     file: 'adapters/replica/membership.ts',
-    before: 'if (!isJointConsensus(next)) await this.checkMajority(next.voters, config);',
+    before: 'await this.checkMajority(next.voters, config);',
     after: '',
     scenario: 'a late request for a barrier',
   },

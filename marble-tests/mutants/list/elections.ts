@@ -338,8 +338,8 @@ export const elections: readonly Mutant[] = [
     name: 'an old request to take over is obeyed',
     failure: 'F11',
     file: 'lib/election.ts',
-    before: 'if (term !== state.currentTerm || from !== state.leaderId || !mayCampaign(state)) {',
-    after: 'if (!mayCampaign(state)) {',
+    before: 'if (term !== state.currentTerm || from !== state.leaderId || !mayLead(state)) {',
+    after: 'if (!mayLead(state)) {',
   },
   {
     name: 'a candidate remains one that the leader wants',

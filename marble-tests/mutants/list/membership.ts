@@ -212,7 +212,7 @@ export const membership: readonly Mutant[] = [
     name: 'two voters become non-voters in one step',
     failure: 'D16',
     file: 'lib/membership.ts',
-    before: 'return isSingle && sameIds',
+    before: 'return demotesOne && sameIds',
     after: 'return sameIds',
     test: {
       file: 'lib/membership.test.ts',

@@ -134,7 +134,10 @@ describe('the verdict on a cluster', () => {
     const nonVoters = ['n4'];
     const members = { n1: { nonVoters }, n2: { nonVoters }, n3: { nonVoters } };
     const healthy = 'Healthy: survives the loss of 1 more node.';
-    expect(verdictOf(cluster(3, { ...members, n4: {} }))).toBe(healthy);
+    expect(verdictOf(cluster(3, { ...members, n4: {} }))).toBe(
+      'n4 is a non-voter until it has caught up. ' +
+        'The cluster works, and survives the loss of 1 more node.',
+    );
     expect(verdictOf(cluster(3, members))).toBe(`n4 does not answer: start it. ${works2}`);
     const removed = { leader: null, voters: ['n4', 'n5'] };
     expect(verdictOf(cluster(3, { n4: removed }))).toBe(healthy);
