@@ -100,7 +100,11 @@ export const changes: readonly Mutant[] = [
     file: 'adapters/replica/state/replicated-state.ts',
     before: 'this.addresses = addresses;',
     after: '',
-    scenario: ['a rolling move', 'an old disk'],
+    test: {
+      file: 'replica/replicated-state.test.ts',
+      title: 'a loaded snapshot replaces the addresses of the members',
+    },
+    because: 'guarded',
   },
   {
     name: 'only the first address of a node is tried',

@@ -1,0 +1,14 @@
+/** What a snapshot has beside the state of the application. */
+import { expect, it } from 'vitest';
+import { KeyValueApplication } from '../../adapters/key-value/application.js';
+import { ReplicatedState } from '../../adapters/replica/state/replicated-state.js';
+
+it('a loaded snapshot replaces the addresses of the members', async () => {
+  const saved = new ReplicatedState(new KeyValueApplication());
+  saved.addresses.set('a', 'new:1');
+  const loading = new ReplicatedState(new KeyValueApplication());
+  loading.addresses.set('a', 'old:1').set('removed', 'old:2');
+  const replace = await loading.restore([...saved.snapshot()].map((piece) => piece.slice()));
+  replace();
+  expect([...loading.addresses]).toEqual([['a', 'new:1']]);
+});
