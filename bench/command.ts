@@ -7,10 +7,10 @@ import {
   dispatchPart,
   nodesPart,
   readsPart,
-  recordPart,
   selectPart,
   valuesPart,
 } from './cluster/part.js';
+import { recordPart } from './cluster/record-part.js';
 import { corePart } from './core/part.js';
 import { floodPart } from './flood/part.js';
 import { growthPart } from './growth/part.js';

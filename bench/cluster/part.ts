@@ -28,7 +28,7 @@ interface Case {
 type Aims = Partial<Record<'perSecond' | 'p99Ms' | 'cpuUs', number>>;
 
 /** Starts a contender in a folder. Null: it is left out. */
-type Start = (folder: string, context: Context) => Promise<ClusterContender | null>;
+export type Start = (folder: string, context: Context) => Promise<ClusterContender | null>;
 
 const rxraft: Start = (folder) => rxraftCluster(folder);
 
@@ -43,7 +43,11 @@ const replicas =
     };
   };
 
-const withClients = (clients: number, aims: Case['aims'], load: Partial<Load> = {}): Case => {
+export const withClients = (
+  clients: number,
+  aims: Case['aims'],
+  load: Partial<Load> = {},
+): Case => {
   return { name: `${clients} client${clients === 1 ? '' : 's'}`, load: { clients, ...load }, aims };
 };
 
@@ -143,17 +147,6 @@ export const selectPart: Part = {
   },
 };
 
-export const recordPart: Part = {
-  name: 'record',
-  about: 'puts with --record on all nodes, beside puts without',
-  run: (context) => {
-    const recording: Start = (folder) =>
-      rxraftCluster(folder, 'recording', { flagsOf: (id) => ['--record', join(folder, id)] });
-    const cases = [1, 64].map((clients) => withClients(clients, { rxraft: { perSecond: 0.97 } }));
-    return compare(context, 'record', [recording, rxraft], cases);
-  },
-};
-
 /** Uses a folder in the project, because the temporary folder may be in memory. */
 export async function inFolder<T>(use: (folder: string) => Promise<T>): Promise<T> {
   const data = join(process.cwd(), 'data');
@@ -167,7 +160,7 @@ export async function inFolder<T>(use: (folder: string) => Promise<T>): Promise<
 }
 
 /** Measures the first contender beside the others. */
-function compare(
+export function compare(
   context: Context,
   part: string,
   starts: readonly Start[],
