@@ -14,6 +14,11 @@ export abstract class Player {
   isPlaying = false;
   /** The kinds of messages that the views leave out. */
   hidden: readonly MessageKind[] = [];
+  /**
+   * The story has only the events around `at`, until the user turns to it. The layout of all
+   * sentences would take longer than a run.
+   */
+  isStoryShort = false;
   /** The diagram shows at most this much time. */
   protected spanMs = Infinity;
   private from = -Infinity;
@@ -67,6 +72,11 @@ export abstract class Player {
     this.hidden = hidden.includes(kind)
       ? hidden.filter((each) => each !== kind)
       : [...hidden, kind];
+    this.onChange();
+  }
+
+  showWholeStory(): void {
+    this.isStoryShort = false;
     this.onChange();
   }
 

@@ -86,7 +86,7 @@ export class Model extends Player {
     this.scene = scene;
     this.before = this.selected = null;
     this.spanMs = Infinity;
-    this.isPlaying = false;
+    this.isPlaying = this.isStoryShort = false;
     this.notice = '';
     this.incident = '#';
     if (run.recordedAt === null) this.files = null;
@@ -158,6 +158,7 @@ export class Model extends Player {
     }
     if (!this.isDragging || this.before === null) this.before = this.run;
     this.run = run(plan);
+    this.isStoryShort = true;
     this.at = Math.min(this.at, plan.until);
     this.notice = '';
     this.onChange();
@@ -218,7 +219,9 @@ export class Model extends Player {
 
   undo(): void {
     const { at, scene, before, recordings } = this;
-    if (before !== null) this.show(before, at, scene, recordings.slice(0, -1));
+    if (before === null) return;
+    this.show(before, at, scene, recordings.slice(0, -1));
+    this.isStoryShort = before.recordedAt === null;
     void this.packIncident();
   }
 }
