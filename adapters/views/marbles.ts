@@ -33,14 +33,10 @@ export function marbles(player: Player, area: Area, before: History | null): unk
   const shown = new Set(
     kindNames.filter((kind) => (hasRoutine || !kinds[kind].isRoutine) && !hidden.includes(kind)),
   );
-  const messages = run.messages.filter(
-    ({ from, to, sentAt, arrivesAt, summary: { kind } }) =>
-      shown.has(kind) &&
-      arrivesAt >= area.from &&
-      sentAt <= area.to &&
-      run.nodes.includes(from) &&
-      run.nodes.includes(to),
-  );
+  const messages = run.messages
+    .filter(({ summary }) => shown.has(summary.kind))
+    .filter(({ sentAt, arrivesAt }) => arrivesAt >= area.from && sentAt <= area.to)
+    .filter(({ from, to }) => run.nodes.includes(from) && run.nodes.includes(to));
   const groups = groupMessages(messages, marbleWidth / area.perMs);
   return [
     ticks(run, area),
@@ -202,7 +198,7 @@ function marks({ events, nodes }: History, area: Area): TemplateResult[] {
     const isShown = node !== null && nodes.includes(node) && at >= area.from && at <= area.to;
     if (path === undefined || !isShown) return [];
     const place = `translate(${xOf(area, at)} ${area.y(node)})`;
-    return svg`<g class="mark ${mark} ${termClass(term)}" transform=${place}>
-      <title>${text}</title><path d=${path} /></g>`;
+    return svg`<path class="mark ${mark} ${termClass(term)}" transform=${place} d=${path}>
+      <title>${text}</title></path>`;
   });
 }

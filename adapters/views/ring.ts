@@ -2,7 +2,7 @@
 import type { TemplateResult } from 'lit/html.js';
 import { html, svg } from 'lit/html.js';
 import type { History, NodeAt, Transmission } from './history.js';
-import { latest, nodesAt, termClass } from './history.js';
+import { latest, nodesAt, sentBetween, termClass } from './history.js';
 import { messageShape } from './marbles.js';
 import type { Player } from './player.js';
 
@@ -21,6 +21,8 @@ const radius = { ring: 118, node: 30, timer: 37 };
 
 /** A paused process receives thousands of messages late. */
 const maxUnderWay = 100;
+/** No simulated message takes this long, so the ring need not look at older ones. */
+const longestSimulatedMs = 1000;
 
 export function ringView(
   { run, hidden }: Player,
@@ -31,8 +33,9 @@ export function ringView(
   const ids = nodes.map(({ id }) => id);
   const places = placesOf(ids, controls?.isCut ?? (() => false));
   const pairs = ids.flatMap((a, index) => ids.slice(index + 1).map((b) => [a, b] as const));
-  const underWay = run.messages
-    .filter(({ sentAt, arrivesAt }) => sentAt <= at && at < arrivesAt)
+  const since = run.recordedAt === null ? at - longestSimulatedMs : -Infinity;
+  const underWay = sentBetween(run, since, at)
+    .filter(({ arrivesAt }) => at < arrivesAt)
     .filter(({ from, to }) => places.has(from) && places.has(to))
     .filter(({ summary }) => !hidden.includes(summary.kind));
   // Only groups that a cut separates need the whole width.
