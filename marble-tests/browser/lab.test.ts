@@ -123,6 +123,30 @@ describe('the past', () => {
   });
 });
 
+describe('a long story', () => {
+  const writes = Array.from({ length: 30 }, (_, number) => `;${500 + 100 * number}w1=${number}`);
+  const long = `#1;62.5.4000.2000.0${writes.join('')}`;
+  const scroll = "document.querySelector('.story ol').scrollTop += 40";
+
+  it.each<[string, (page: Page) => Promise<unknown>]>([
+    ['points at it', (page) => page.locator('.story ol').hover()],
+    ['moves the focus into it', (page) => page.locator('.story .current button').focus()],
+    ['scrolls it, as a screen reader does', (page) => page.evaluate(scroll)],
+  ])('has the events near the moment after an edit, and all when the user %s', async (_, use) => {
+    const page = await open(long);
+    await button(page, 'Kill n4').click();
+    const current = page.locator('.story .current.new');
+    const all = Number(await current.getAttribute('aria-setsize'));
+    const rows = page.locator('.story li');
+    expect(await rows.count()).toBeLessThan(all / 2);
+    const top = async (): Promise<number> => (await current.boundingBox())?.y ?? NaN;
+    const before = await top();
+    await use(page);
+    await expect.poll(() => rows.count()).toBe(all);
+    expect(Math.abs((await top()) - before)).toBeLessThan(42);
+  });
+});
+
 describe('a run', () => {
   it('is copied as a link, which opens it', async () => {
     const page = await open(cut);

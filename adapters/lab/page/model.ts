@@ -48,6 +48,7 @@ export class Model extends Player {
     this.run = run(place.plan);
     this.at = place.at;
     this.scene = place.scene;
+    this.isStoryShort = place.scene === 0;
     this.warmUp();
   }
 
@@ -86,7 +87,8 @@ export class Model extends Player {
     this.scene = scene;
     this.before = this.selected = null;
     this.spanMs = Infinity;
-    this.isPlaying = this.isStoryShort = false;
+    this.isPlaying = false;
+    this.isStoryShort = scene === 0 && run.recordedAt === null;
     this.notice = '';
     this.incident = '#';
     if (run.recordedAt === null) this.files = null;
@@ -219,9 +221,7 @@ export class Model extends Player {
 
   undo(): void {
     const { at, scene, before, recordings } = this;
-    if (before === null) return;
-    this.show(before, at, scene, recordings.slice(0, -1));
-    this.isStoryShort = before.recordedAt === null;
+    if (before !== null) this.show(before, at, scene, recordings.slice(0, -1));
     void this.packIncident();
   }
 }
