@@ -23,7 +23,7 @@ const maxRoutineMs = 15_000;
 
 /** In pixels. */
 const marbleWidth = 14;
-const letterWidth = 7;
+export const letterWidth = 7;
 
 const arrivalDot = 'm-2 0a2 2 0 1 0 4 0a2 2 0 1 0-4 0';
 
@@ -38,8 +38,9 @@ export function marbles(player: Player, area: Area, before: History | null): unk
     .filter(({ sentAt, arrivesAt }) => arrivesAt >= area.from && sentAt <= area.to)
     .filter(({ from, to }) => run.nodes.includes(from) && run.nodes.includes(to));
   const groups = groupMessages(messages, marbleWidth / area.perMs);
+  const grid = ticksOf(run, area).map(({ at }) => `M${xOf(area, at)} ${area.top}V${area.bottom}`);
   return [
-    ticks(run, area),
+    svg`<path class="ticks" d=${grid.join('')} />`,
     ways(groups.flat(), area),
     run.nodes.map((id) => lifeView(run, before, id, area)),
     groups.map((group) => marbleView(group, area)),
@@ -51,15 +52,14 @@ function xOf({ from, perMs }: Area, at: number): number {
   return Math.round((at - from) * perMs * 10) / 10;
 }
 
-function ticks(run: History, area: Area): TemplateResult[] {
+/** The round times in the area, with their labels. */
+export function ticksOf(run: History, area: Area): { at: number; label: string }[] {
   const stepMs = roundUp(Math.max(1, (run.recordedAt === null ? 60 : 100) / area.perMs));
   const origin = run.recordedAt ?? 0;
   const first = Math.ceil((origin + area.from) / stepMs) * stepMs - origin;
   return Array.from({ length: Math.ceil((area.to - first) / stepMs) }, (_, count) => {
     const at = first + count * stepMs;
-    const x = xOf(area, at);
-    return svg`<line class="tick" x1=${x} x2=${x} y1=${area.top} y2=${area.bottom} />
-      <text class="tick" x=${x} y=${area.bottom + 16}>${timeText(run, at, stepMs)}</text>`;
+    return { at, label: timeText(run, at, stepMs) };
   });
 }
 

@@ -4,7 +4,7 @@ import type { TemplateResult } from 'lit/html.js';
 import { html, nothing, svg } from 'lit/html.js';
 import type { History, Transmission } from './history.js';
 import { sentBetween, termClass, timeText } from './history.js';
-import { marbles, messagesText } from './marbles.js';
+import { letterWidth, marbles, messagesText, ticksOf } from './marbles.js';
 import type { MessageKind } from './message-kinds.js';
 import { kindNames, kinds } from './message-kinds.js';
 import type { Player } from './player.js';
@@ -78,6 +78,14 @@ export function diagramView(player: Player, options: DiagramOptions = {}): Templ
   const drawing = guard([run, before, hidden, zero, perMs, top], () =>
     marbles(player, area, before),
   );
+  // A label at an edge moves inwards until all of it can be seen.
+  const labels = ticksOf(run, { ...area, from, to: from + spanMs + 1 / perMs }).map(
+    ({ at, label }) => {
+      const margin = (label.length * letterWidth) / 2 + 6;
+      const middle = Math.max(margin, Math.min(width - margin, x.of(at)));
+      return svg`<text class="tick" x=${middle} y=${bottom + 16}>${label}</text>`;
+    },
+  );
   const scrub = (event: PointerEvent): void => {
     const stage = event.currentTarget as SVGElement;
     if (event.type === 'pointerdown' && event.button === 0)
@@ -104,6 +112,7 @@ export function diagramView(player: Player, options: DiagramOptions = {}): Templ
     <g class="moving" transform="translate(${x.of(zero)} 0)" aria-hidden="true">${drawing}</g>
     <rect class="future" x=${x.of(at)} y=${top - 4} width=${width} height=${bottom - top + 4} />
     <rect class="names" width=${left - 12} height=${bottom + 24} />
+    <g aria-hidden="true">${labels}</g>
     ${run.nodes.map((id) => svg`<text class="name" x="14" y=${y(id) + 4.5}>${id}</text>`)}
     <g
       class="head"
