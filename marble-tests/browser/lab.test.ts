@@ -116,6 +116,16 @@ describe('the past', () => {
     expect(new URL(page.url()).hash).toBe('#1;4.3.1200.500.0;300w2=1');
   });
 
+  it('gets fewer nodes and another length, and loses the steps that do not fit', async () => {
+    const page = await open(`${cut};600k5;700c4-5`);
+    const hash = (): string => new URL(page.url()).hash;
+    await page.getByLabel('Number of nodes').selectOption('3 nodes');
+    await page.getByLabel('Length of the run').selectOption('1 s');
+    await expect.poll(hash).toBe('#1;62.3.1000.760.4;350w2=1;450c13-2;550w2=7;880w1=8');
+    await button(page, 'Undo').click();
+    await expect.poll(() => page.getByLabel('Length of the run').inputValue()).toBe('1400');
+  });
+
   it('adds a node with an id that the run does not have', async () => {
     const page = await open('#1;4.3.1200.500.0;400a5');
     await button(page, 'Add a node').click();

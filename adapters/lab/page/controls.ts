@@ -1,4 +1,5 @@
 /** What a user can do to the cluster, at the moment that is shown. */
+import { live } from 'lit/directives/live.js';
 import type { TemplateResult } from 'lit/html.js';
 import { html } from 'lit/html.js';
 import { leadersAt } from '../../views/history.js';
@@ -95,8 +96,42 @@ export function controls(model: Model): TemplateResult {
       </select>
       <button>Do it</button>
     </form>
+    ${sizeView(model)}
   </div>`;
 }
+
+const nodeCounts = Array.from({ length: limits.nodes }, (_, at) => at + 1);
+const lengthsMs = [1000, 2000, 5000, 10_000, 30_000, 60_000, limits.untilMs];
+
+/** The number of initial nodes, and the length of the run. */
+function sizeView(model: Model): TemplateResult {
+  const select = (
+    name: 'nodes' | 'until',
+    label: string,
+    values: readonly number[],
+    textOf: (value: number) => string,
+  ): TemplateResult => {
+    const current = model.plan[name];
+    const choose = ({ target }: Event): void =>
+      model.resize({ [name]: Number((target as HTMLSelectElement).value) });
+    const options = [...new Set([...values, current])]
+      .sort((a, b) => a - b)
+      .map(
+        (value) =>
+          html`<option value=${value} .selected=${live(value === current)}>
+            ${textOf(value)}
+          </option>`,
+      );
+    return html`<select aria-label=${label} @change=${choose}>
+      ${options}
+    </select>`;
+  };
+  const nodes = select('nodes', 'Number of nodes', nodeCounts, nodesText);
+  const length = select('until', 'Length of the run', lengthsMs, (ms) => `${ms / 1000} s`);
+  return html`<p class="size">Run ${nodes} for ${length}</p>`;
+}
+
+const nodesText = (count: number): string => (count === 1 ? '1 node' : `${count} nodes`);
 
 function fieldOf({ target }: Event, name: string): string {
   const field = (target as HTMLFormElement).elements.namedItem(name);

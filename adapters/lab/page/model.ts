@@ -5,7 +5,7 @@ import { incidentAround, isBusy, isIncident } from '../incident.js';
 import { linkTo, placeOf } from '../link.js';
 import type { Run, SentMessage } from '../run/history.js';
 import type { Operation, Plan, Step } from '../run/plan.js';
-import { limits, nodesOf, withSteps } from '../run/plan.js';
+import { limits, withoutStraySteps, withSteps } from '../run/plan.js';
 import { run } from '../run/run.js';
 import type { RecordedFiles } from '../../trace/excerpt.js';
 import { textOfMessage } from '../../trace/turn-text.js';
@@ -194,12 +194,15 @@ export class Model extends Player {
   /** Moves or changes a step. Null removes it, and the steps of a node that it has added. */
   replace(step: Step, next: Step | null): void {
     const steps = this.plan.steps.flatMap((each) => (each !== step ? [each] : (next ?? [])));
-    const ids = nodesOf({ ...this.plan, steps });
-    const kept = steps.filter(
-      ({ type, on }) => type === 'cut' || type === 'heal' || ids.includes(on),
-    );
     this.selected = next;
-    this.change(withSteps(this.plan, kept));
+    const plan = withSteps(this.plan, steps);
+    this.change(next === null ? withoutStraySteps(plan) : plan);
+  }
+
+  /** Changes the number of initial nodes, or the end. */
+  resize(size: Partial<Pick<Plan, 'nodes' | 'until'>>): void {
+    this.selected = null;
+    this.change(withoutStraySteps({ ...this.plan, ...size }));
   }
 
   select(step: Step): void {

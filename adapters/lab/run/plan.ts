@@ -111,6 +111,23 @@ export function withSteps(plan: Plan, steps: readonly Step[]): Plan {
   return { ...plan, steps: [...steps].sort((a, b) => a.at - b.at) };
 }
 
+/** Leaves out the steps after the end, and those for nodes that the plan does not have. */
+export function withoutStraySteps(plan: Plan): Plan {
+  const steps = plan.steps.filter(({ at }) => at <= plan.until);
+  const ids = nodesOf({ ...plan, steps });
+  const kept = steps.flatMap((step) => {
+    if (step.type !== 'cut' && step.type !== 'heal') return ids.includes(step.on) ? step : [];
+    if (step.on === '') return step;
+    const groups = step.on
+      .split(' | ')
+      .map((group) => group.split(' ').filter((id) => ids.includes(id)))
+      .filter((group) => group.length > 0);
+    const on = groups.map((group) => group.join(' ')).join(' | ');
+    return on === step.on ? step : groups.length > 1 ? { ...step, on } : [];
+  });
+  return withSteps(plan, kept);
+}
+
 export const keyPattern = /^[^\s=]{1,24}$/;
 const groupsPattern = /^n[1-9]( n[1-9])*( \| n[1-9]( n[1-9])*)+$/;
 
