@@ -307,6 +307,15 @@ describe('the layout', () => {
     expect(scroll).toBeLessThanOrEqual(width);
   });
 
+  it('shows the legend, and whole time labels, in a window of 900 pixels', async () => {
+    const page = await open('#1;62.7.120000.0.0');
+    const legend = await page.locator('.legend').boundingBox();
+    expect(legend && legend.y + legend.height).toBeLessThanOrEqual(900);
+    const diagram = await page.locator('.diagram').boundingBox();
+    const last = await page.locator('.tick', { hasText: '120000' }).boundingBox();
+    expect(last && last.x + last.width).toBeLessThan(diagram ? diagram.x + diagram.width : 0);
+  });
+
   it.each(['light', 'dark'] as const)(
     'has enough contrast (WCAG 1.4.3): %s',
     async (colorScheme) => {
