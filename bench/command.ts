@@ -14,6 +14,7 @@ import { recordPart } from './cluster/record-part.js';
 import { corePart } from './core/part.js';
 import { floodPart } from './flood/part.js';
 import { growthPart } from './growth/part.js';
+import { labPart } from './lab/part.js';
 import { describeMachine, machineInfo } from './machine.js';
 import { operatorPart } from './operator/part.js';
 import type { Part } from './part.js';
@@ -37,7 +38,7 @@ interface Options {
 
 export const parts: readonly Part[] = [
   ...[corePart, operatorPart, clusterPart, readsPart, valuesPart, nodesPart],
-  ...[dispatchPart, selectPart, recordPart, growthPart, startPart, sizePart, floodPart],
+  ...[dispatchPart, selectPart, recordPart, growthPart, startPart, sizePart, floodPart, labPart],
 ];
 
 /** Throws an Error for an unknown name. */
