@@ -6,14 +6,13 @@ import { termClass, timeText } from './history.js';
 import { describe, kindNames, kinds } from './message-kinds.js';
 import type { Player } from './player.js';
 
-/** The time to draw, and where. `from` is at x = 0. */
+/** The time to draw, and where. `from` is at x = 0, and the top at y = 0. */
 interface Area {
   readonly from: number;
   readonly to: number;
   /** Pixels per millisecond. */
   readonly perMs: number;
-  readonly top: number;
-  readonly bottom: number;
+  readonly height: number;
   /** The height of a node's line. */
   readonly y: (id: string) => number;
 }
@@ -38,7 +37,7 @@ export function marbles(player: Player, area: Area, before: History | null): unk
     .filter(({ sentAt, arrivesAt }) => arrivesAt >= area.from && sentAt <= area.to)
     .filter(({ from, to }) => run.nodes.includes(from) && run.nodes.includes(to));
   const groups = groupMessages(messages, marbleWidth / area.perMs);
-  const grid = ticksOf(run, area).map(({ at }) => `M${xOf(area, at)} ${area.top}V${area.bottom}`);
+  const grid = ticksOf(run, area).map(({ at }) => `M${xOf(area, at)} 0V${area.height}`);
   return [
     svg`<path class="ticks" d=${grid.join('')} />`,
     ways(groups.flat(), area),

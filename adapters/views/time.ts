@@ -70,14 +70,12 @@ export function diagramView(player: Player, options: DiagramOptions = {}): Templ
   const above = options.above?.(x);
   const laneHeight = run.nodes.length <= 3 ? 48 : 32;
   const top = (above?.height ?? 10) + 4;
-  const y = (id: string): number => top + (run.nodes.indexOf(id) + 0.6) * laneHeight;
+  const y = (id: string): number => (run.nodes.indexOf(id) + 0.6) * laneHeight;
   const bottom = top + run.nodes.length * laneHeight;
   // The drawing is wider than the viewport, so that most frames only have to shift it.
   const zero = Math.floor(from / (spanMs / 4)) * (spanMs / 4);
-  const area = { from: zero, to: zero + 1.3 * spanMs, perMs, top, bottom, y };
-  const drawing = guard([run, before, hidden, zero, perMs, top], () =>
-    marbles(player, area, before),
-  );
+  const area = { from: zero, to: zero + 1.3 * spanMs, perMs, height: bottom - top, y };
+  const drawing = guard([run, before, hidden, zero, perMs], () => marbles(player, area, before));
   // A label at an edge moves inwards until all of it can be seen.
   const labels = ticksOf(run, { ...area, from, to: from + spanMs + 1 / perMs }).map(
     ({ at, label }) => {
@@ -109,11 +107,11 @@ export function diagramView(player: Player, options: DiagramOptions = {}): Templ
     @pointermove=${scrub}
     @pointerup=${scrub}
   >
-    <g class="moving" transform="translate(${x.of(zero)} 0)" aria-hidden="true">${drawing}</g>
+    <g class="moving" transform="translate(${x.of(zero)} ${top})" aria-hidden="true">${drawing}</g>
     <rect class="future" x=${x.of(at)} y=${top - 4} width=${width} height=${bottom - top + 4} />
     <rect class="names" width=${left - 12} height=${bottom + 24} />
     <g aria-hidden="true">${labels}</g>
-    ${run.nodes.map((id) => svg`<text class="name" x="14" y=${y(id) + 4.5}>${id}</text>`)}
+    ${run.nodes.map((id) => svg`<text class="name" x="14" y=${top + y(id) + 4.5}>${id}</text>`)}
     <g
       class="head"
       transform="translate(${x.of(at)} ${top})"
