@@ -1,7 +1,7 @@
 /** Several reducers in one replica, each with its own part of the state. */
 import type { Replica } from '../replica/options.js';
+import { selectFrom } from '../replica/select.js';
 import type { CommandPosition, Reducer } from '../state-machine/options.js';
-import { distinctUntilChanged, map } from 'rxjs';
 
 /** A reducer with its initial state: options of `replica`. */
 export interface Slice<State, Command, Result> {
@@ -91,7 +91,7 @@ export function slice<S extends Slices, Name extends keyof S & string>(
     get state() {
       return partOf(whole.state);
     },
-    select: (selector, isEqual) => state$.pipe(map(selector), distinctUntilChanged(isEqual)),
+    select: selectFrom(state$),
     dispatch: (command, how) =>
       dispatch({ slice: name, command }, how) as Promise<ResultOf<S[Name]>>,
     read: (selector, how) => read((state) => selector(partOf(state)), how),

@@ -19,6 +19,7 @@ import { validateRequestId } from './command-log.js';
 import { ReplicaNode } from './node.js';
 import type { CustomReplica, CustomReplicaOptions, ReducerOptions, Replica } from './options.js';
 import { validateCommand, validateVoters } from './protocol.js';
+import { selectFrom } from './select.js';
 
 export { ConfigError } from '../../lib/config.js';
 export {
@@ -143,7 +144,7 @@ export function replicaOn<State, Command, Result, S>(
     leader$: part(status$, ({ leaderId }) => leaderId),
     isLeader$: part(status$, ({ role, priority }) => role === 'leader' && priority !== 0),
     status$: status$.asObservable(),
-    select: (selector, isEqual) => part(current$, () => selector(application.state), isEqual),
+    select: selectFrom(state$),
     dispatch,
     dispatch$: (command, how) => defer(() => dispatch(command, how)),
     read: (selector, how = {}) =>
@@ -160,12 +161,8 @@ export function replicaOn<State, Command, Result, S>(
   };
 }
 
-function part<T, Part>(
-  source$: Observable<T>,
-  selector: (value: T) => Part,
-  isEqual?: (a: Part, b: Part) => boolean,
-): Observable<Part> {
-  return source$.pipe(map(selector), distinctUntilChanged(isEqual));
+function part<T, Part>(source$: Observable<T>, selector: (value: T) => Part): Observable<Part> {
+  return source$.pipe(map(selector), distinctUntilChanged());
 }
 
 function refuse(fault: string | null): void {

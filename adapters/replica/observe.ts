@@ -7,7 +7,6 @@ import {
   asyncScheduler,
   BehaviorSubject,
   defer,
-  distinctUntilChanged,
   finalize,
   map,
   mergeAll,
@@ -29,6 +28,8 @@ import { isFailure } from '../rpc/protocol.js';
 import { backoffMs } from '../network/network.js';
 import type { ReplicaUpdate } from './watch.js';
 import { nodeProtocol } from './protocol.js';
+import type { Select } from './select.js';
+import { selectFrom } from './select.js';
 import type { ReplicaCodecs } from './application.js';
 import { codecsOf } from './application.js';
 import type { VersionedReducer } from '../state-machine/versions.js';
@@ -96,11 +97,8 @@ export interface Observed<State> {
    */
   readonly state$: Observable<State>;
   readonly status$: Observable<ObserverStatus>;
-  /** A part of the state, when it has changed. */
-  readonly select: <Part>(
-    selector: (state: State) => Part,
-    isEqual?: (a: Part, b: Part) => boolean,
-  ) => Observable<Part>;
+  /** A part of the state, when it has changed: `select('users', id)`, or `select(selector)`. */
+  readonly select: Select<State>;
 }
 
 /**
@@ -126,7 +124,7 @@ export function observe<State, Command, Result>(
   return {
     state$,
     status$: status$.asObservable(),
-    select: (selector, isEqual) => state$.pipe(map(selector), distinctUntilChanged(isEqual)),
+    select: selectFrom(state$),
   };
 }
 

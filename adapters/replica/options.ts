@@ -15,6 +15,7 @@ import type { Application, ReplicaCodecs } from './application.js';
 import type { BytePool } from './command-log.js';
 import type { ReplicaStatus } from './node-status.js';
 import type { NodeAnswer, NodeRequest, NodeStatus } from './protocol.js';
+import type { Select } from './select.js';
 
 type Bytes = Uint8Array;
 
@@ -69,15 +70,13 @@ export interface Replica<State, Command, Result> {
   readonly isLeader$: Observable<boolean>;
   readonly status$: Observable<ReplicaStatus>;
   /**
-   * A part of the state, whenever it has changed. Default of `isEqual`: `===`.
+   * A part of the state, whenever it has changed: `select('users', id)`, or `select(selector)`.
+   * For many subscribers use keys, because each selector runs for each new state.
    *
    *     state$           s--s'--s"---|      s and s' have the same part
    *     select           p------q----|
    */
-  readonly select: <Part>(
-    selector: (state: State) => Part,
-    isEqual?: (a: Part, b: Part) => boolean,
-  ) => Observable<Part>;
+  readonly select: Select<State>;
   /**
    * Proposes a command from any node, and resolves with the reducer's result when it is committed,
    * durable and applied. Without a leader it waits for one, up to `timeoutMs`. Rejects with a

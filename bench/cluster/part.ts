@@ -140,7 +140,11 @@ export const selectPart: Part = {
   run: (context) => {
     const keys = 1_000_000 * context.effort.share;
     const records = `--records=${keys}`;
-    const starts = [replicas('selected', records, '--subscribers=1000'), replicas('none', records)];
+    const starts = [
+      replicas('by key', records, '--subscribers=1000'),
+      replicas('none', records),
+      replicas('by function', records, '--selectors=1000'),
+    ];
     return compare(context, 'select', starts, [
       withClients(64, { none: { perSecond: 0.97 } }, { keys }),
     ]);

@@ -1,11 +1,12 @@
 /** Live configuration: values, defaults and versions. */
-import { asyncScheduler, distinctUntilChanged, map, NEVER, of, timer } from 'rxjs';
+import { asyncScheduler, map, NEVER, of, timer } from 'rxjs';
 import type { Observable } from 'rxjs';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { OutcomeUnknown } from '../../adapters/state-machine/state-machine.js';
 import type { SettingChange, SettingResult, Settings } from '../../adapters/recipes/settings.js';
 import { liveSettings, SettingChanged, settings } from '../../adapters/recipes/settings.js';
 import type { ReplicaPart } from '../../adapters/recipes/slices.js';
+import { selectFrom } from '../../adapters/replica/select.js';
 import { marbles } from '../marbles.js';
 import { ReplicaCluster, settled } from '../replica/replica-cluster.js';
 
@@ -98,11 +99,7 @@ describe('a setting as a stream', () => {
     state$: Observable<Settings>,
     read$: Observable<unknown>,
   ): ReplicaPart<Settings, SettingChange, SettingResult> {
-    const select: ReplicaPart<Settings, SettingChange, SettingResult>['select'] = (
-      selector,
-      isEqual,
-    ) => state$.pipe(map(selector), distinctUntilChanged(isEqual));
-    const part = { select, read: () => read$, state: {}, status$: NEVER };
+    const part = { select: selectFrom(state$), read: () => read$, state: {}, status$: NEVER };
     return { ...part, scheduler: asyncScheduler } as unknown as ReturnType<typeof watching>;
   }
 });

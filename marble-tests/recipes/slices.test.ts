@@ -47,7 +47,9 @@ it.each([
   await vi.advanceTimersByTimeAsync(2000);
   await settled(live.set('limit', 20));
   await settled(firstValueFrom(live.value$('limit').pipe(filter((limit) => limit === 20))));
+  const tenth = firstValueFrom(slice(node, after, 'orders').select(9).pipe(filter(Boolean)));
   expect(await settled(slice(node, after, 'orders').dispatch('tea'))).toBe(10);
+  expect(await settled(tenth)).toBe('tea');
 });
 
 it('a slice that is gone in a new version leaves the state', async () => {

@@ -142,10 +142,13 @@ describe('an observer', () => {
     status$.subscribe((status) => statuses.push(status));
     const lengths: number[] = [];
     const selecting = select(({ words: all }) => all.length).subscribe((n) => lengths.push(n));
+    const firstWords: unknown[] = [];
+    selecting.add(select('words', 0).subscribe((word) => firstWords.push(word)));
     await node.dispatch('x');
     await firstValueFrom(state$.pipe(filter(words(1))));
     selecting.unsubscribe();
     expect(lengths).toEqual([0, 1]);
+    expect(firstWords).toEqual([undefined, 'x']);
     const waiting = statuses.find(({ phase }) => phase === 'waiting');
     expect(waiting).toMatchObject({
       url: unreachable,

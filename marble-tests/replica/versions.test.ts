@@ -85,6 +85,7 @@ describe('a new version of the reducer', () => {
     const state$ = node.state$.pipe(filter((state) => typeof state === 'object' && state.sum > 0));
     expect(await settled(firstValueFrom(state$))).toEqual({ sum: 5, bonus: 0 });
     expect(await settled(node.read((state) => state))).toEqual({ sum: 5, bonus: 0 });
+    expect(await settled(firstValueFrom(node.select('sum')))).toBe(5);
   });
 
   it('can be rolled back until it is active', async () => {
