@@ -26,7 +26,10 @@ export interface SnapshotStore<S> {
 
 /** One snapshot that is being written. End it with `finish` or `abort`. */
 export interface SnapshotWriter<S> {
-  /** Resolves when the next piece may be written. Rejects with a StoreError 'failed'. */
+  /**
+   * Resolves when the next piece may be written, and the bytes of this one may be overwritten.
+   * Rejects with a StoreError 'failed'.
+   */
   write(piece: Uint8Array): Promise<void>;
   /** Resolves when the snapshot is durable. */
   finish(): Promise<S>;

@@ -99,8 +99,8 @@ export class KeyValueApplication implements Application {
     return validateCommand(decodeCommand(bytes));
   }
 
-  snapshot(): Iterable<Uint8Array> {
-    return snapshotPieces(this.values);
+  snapshot(mayOverwrite = false): Iterable<Uint8Array> {
+    return snapshotPieces(this.values, mayOverwrite);
   }
 
   checksums(): Iterable<number> {

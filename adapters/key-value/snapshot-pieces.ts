@@ -13,9 +13,12 @@ const pieceBytes = 256 << 10;
 /** Short records count as this size, which limits the records per step. */
 const minRecordBytes = 128;
 
-/** The state as it is now: each piece is made when it is taken, while the state changes. */
-export function snapshotPieces(store: SnapshotMap): Iterable<Uint8Array> {
-  return encodePieces(store.freeze().drain());
+/**
+ * The state as it is now: each piece is made when it is taken, while the state changes.
+ * `mayOverwrite`: see `Application`.
+ */
+export function snapshotPieces(store: SnapshotMap, mayOverwrite = false): Iterable<Uint8Array> {
+  return encodePieces(store.freeze().drain(), mayOverwrite);
 }
 
 /**
@@ -40,21 +43,32 @@ function* runningSums(shards: Iterable<Records>): Generator<number> {
   }
 }
 
-function* encodePieces(shards: Iterable<Records>): Generator<Uint8Array> {
+function* encodePieces(shards: Iterable<Records>, mayOverwrite: boolean): Generator<Uint8Array> {
+  let buffer = new Uint8Array();
   for (const records of groupBySize(shards)) {
-    // Copy before yielding: the map can change during a yield.
-    const parts = [
-      ...groupBySize(
-        records.map((record) => [record]),
-        2 * pieceBytes,
-      ),
-    ];
-    yield* parts.map((part) => Buffer.concat([Uint8Array.of(version), ...part]));
+    const maxBytes = records.reduce((sum, record) => sum + 1 + record.length, 0);
+    if (!mayOverwrite || buffer.length < maxBytes) buffer = new Uint8Array(maxBytes);
+    // Copy all before yielding: the map can change during a yield.
+    yield* copyIntoPieces(records, buffer);
   }
 }
 
-/** Joins the lists until they have this size. */
-function* groupBySize(lists: Iterable<Records>, fullBytes = pieceBytes): Generator<Records> {
+function copyIntoPieces(records: Records, buffer: Uint8Array): Uint8Array[] {
+  const pieces: Uint8Array[] = [];
+  let [start, end] = [0, 0];
+  for (const record of records) {
+    if (end === start) buffer[end++] = version;
+    buffer.set(record, end);
+    end += record.length;
+    if (end - start < 2 * pieceBytes) continue;
+    pieces.push(buffer.subarray(start, end));
+    start = end;
+  }
+  return end === start ? pieces : [...pieces, buffer.subarray(start, end)];
+}
+
+/** Joins the lists until they have the size of a piece. */
+function* groupBySize(lists: Iterable<Records>): Generator<Records> {
   let step: Uint8Array[] = [];
   let bytes = 0;
   for (const records of lists) {
@@ -62,7 +76,7 @@ function* groupBySize(lists: Iterable<Records>, fullBytes = pieceBytes): Generat
       step.push(record);
       bytes += Math.max(record.length, minRecordBytes);
     }
-    if (bytes < fullBytes) continue;
+    if (bytes < pieceBytes) continue;
     yield step;
     step = [];
     bytes = 0;

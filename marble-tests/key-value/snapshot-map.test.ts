@@ -117,6 +117,15 @@ describe('the pieces of a snapshot', () => {
     expect(copy.get(bytes('\xff\x00'))).toHaveLength(mebibyte);
   });
 
+  it('share a few buffers if the reader allows it', async () => {
+    const store = new SnapshotMap();
+    for (let key = 0; key < 20_000; key += 1) store.set(bytes(`${key}`), new Uint8Array(1000));
+    const copy = await readSnapshot(snapshotPieces(store, true));
+    expect([copy.size, copy.bytes]).toEqual([store.size, store.bytes]);
+    const pieces = [...snapshotPieces(store, true)];
+    expect(new Set(pieces.map(({ buffer }) => buffer)).size).toBeLessThan(pieces.length / 4);
+  });
+
   it('are refused with a DecodeError when they are damaged', async () => {
     const store = new SnapshotMap();
     for (const name of ['a', 'b']) store.set(bytes(name), Uint8Array.of(1, 2, 3));

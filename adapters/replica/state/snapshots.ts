@@ -33,7 +33,7 @@ export class SavedState<S> {
   /** Resolves with undefined if the snapshot failed. Then the node keeps its log. */
   async save(): Promise<S | undefined> {
     // Captures the current state: commands are applied while the pieces are written.
-    const pieces = this.state.snapshot();
+    const pieces = this.state.snapshot(true);
     try {
       const snapshot = await writeSnapshot(pieces, this.opened);
       this.onSaved(null);
