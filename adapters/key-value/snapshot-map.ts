@@ -72,7 +72,7 @@ export class SnapshotMap {
   }
 
   private shardOf(hash: number): Shard {
-    return (this.shards[hash & shardMask] ??= new Shard(this.slabs));
+    return (this.shards[hash & shardMask] ??= new Shard(this.slabs, 4 + (hash & 3)));
   }
 
   private remove(shard: Shard, slot: number, key: Uint8Array): void {
@@ -170,10 +170,16 @@ export class FrozenMap {
  * An empty slot has the tag 0.
  */
 class Shard {
-  private slots = new Int32Array(8);
+  private slots: Int32Array;
   private count = 0;
 
-  constructor(private readonly slabs: readonly Slab[]) {}
+  /** Shards begin with different sizes. Otherwise all would double at about the same time. */
+  constructor(
+    private readonly slabs: readonly Slab[],
+    slots: number,
+  ) {
+    this.slots = new Int32Array(2 * slots);
+  }
 
   /** The slot of the key, or an empty one. */
   find(hash: number, key: Uint8Array): number {
@@ -215,7 +221,7 @@ class Shard {
     this.place(tag, number);
     this.count += 1;
     const old = this.slots;
-    if (2 * this.count <= 0.75 * old.length) return;
+    if (2 * this.count <= 0.85 * old.length) return;
     this.slots = new Int32Array(2 * old.length);
     for (let slot = 0; slot < old.length; slot += 2) {
       if (old[slot] !== 0) this.place(old[slot] as number, old[slot + 1] as number);
@@ -245,11 +251,11 @@ class Shard {
   }
 
   private firstSlot(hash: number): number {
-    return this.wrap(2 * (hash >>> shardBits));
+    return ((hash >>> shardBits) << 1) % this.slots.length;
   }
 
   private wrap(slot: number): number {
-    return slot & (this.slots.length - 1);
+    return slot === this.slots.length ? 0 : slot;
   }
 }
 
