@@ -30,6 +30,7 @@ export class KeyValueApplication implements Application {
   constructor(
     private readonly maxBytes = Infinity,
     readonly warn: (text: string) => void = () => undefined,
+    private readonly onApplied: (command: Uint8Array) => void = () => undefined,
   ) {}
 
   get keys(): number {
@@ -57,6 +58,7 @@ export class KeyValueApplication implements Application {
   }
 
   apply(bytes: Uint8Array): Applied {
+    this.onApplied(bytes);
     return applied[this.change(decodeCommand(bytes))];
   }
 

@@ -14,6 +14,7 @@ import type { TraceFile, TraceFileOptions } from '../trace/file.js';
 import { traceFile } from '../trace/file.js';
 import { getHeapStatistics } from 'node:v8';
 import { KeyValueApplication } from './application.js';
+import { GarbageSchedule } from './garbage.js';
 import { keyRoute } from './http.js';
 import type { Answer, Request } from './protocol.js';
 import { refuseKeys, results, toNodeRequest, toStoreAnswer, toStoreRequest } from './protocol.js';
@@ -60,6 +61,12 @@ export type KeyValueEvent =
   /** The trace can't be written any more. The node goes on. */
   | { readonly type: 'traceEnded'; readonly path: string; readonly cause: string };
 
+/** The log since the last snapshot is in memory. A lower limit would cost throughput. */
+const logBytes = 48 << 20;
+
+/** A slow follower can also get the entries that arrived while the snapshot was written. */
+const trailingBytes = 4 << 20;
+
 /** A removed node still answers the client that removed it. */
 const removalDelayMs = 1000;
 
@@ -77,11 +84,14 @@ export async function runNode(
   const [trace, record] = [options.trace, options.record].map(
     (file) => file && new LazyTraceFile(file, onEvent),
   );
+  const garbage = new GarbageSchedule();
   const host = new HostedNode(
     {
       ...options,
       initialVoters: contacts.length > 0 ? [] : Object.keys(nodes),
-      snapshotEvery: { entries, bytes: 64 << 20, ms: options.snapshotIntervalMs ?? Infinity },
+      snapshotEvery: { entries, bytes: logBytes, ms: options.snapshotIntervalMs ?? Infinity },
+      trailingBytes,
+      onSnapshot: () => garbage.onSnapshot(),
       ...{ trace: trace?.write, record: record?.write },
       authorize: refuseKeys,
       describe: { request: describe, result: ([code = 0]) => results[code] ?? 'unknown' },
@@ -96,6 +106,7 @@ export async function runNode(
     new KeyValueApplication(
       options.maxStateBytes ?? getHeapStatistics().heap_size_limit / 2,
       (text) => onEvent({ type: 'warning', text }),
+      (command) => garbage.onApplied(command),
     ),
   );
   const { node } = host;

@@ -23,10 +23,11 @@ export function coreOf<S>(
   recovered: Recovered<Bytes, S>,
 ): OperatorFunction<Input<Bytes, S>, Action<Bytes, S>> {
   const { id, initialVoters, priority = 1, scheduler = turnScheduler } = options;
-  const { trace, record: write, recordValues, application } = options;
+  const { trace, record: write, recordValues, application, trailingBytes } = options;
   const sizeOf = (batch: Bytes): number => batch.length;
   const voters = initialVoters.length > 0 ? { initialVoters } : {};
-  const config = { ...recovered, id, ...voters, sizeOf, priority };
+  const limits = trailingBytes === undefined ? {} : { limits: { trailingBytes } };
+  const config = { ...recovered, id, ...voters, ...limits, sizeOf, priority };
   const valuesOf = (batch: Bytes): string[] => describeBatch(application, batch);
   const recorder =
     write && new Recorder({ write, delayMs: recordingDelayMs, ...(recordValues && { valuesOf }) });

@@ -295,12 +295,12 @@ export class ReplicaNode<S = Bytes> {
   }
 
   private async runLoop(store: ReplicaStore<S>): Promise<unknown> {
-    const { network, scheduler, onAction, onInput } = this.options;
+    const { network, scheduler, onAction, onInput, onSnapshot } = this.options;
     const { requests } = this.stateMachine;
     const { recovered } = store;
     this.saved.store = store.snapshots;
     this.addresses.readLog(recovered.entries);
-    const snapshots = new Snapshots({ stateMachine: this.stateMachine, store });
+    const snapshots = new Snapshots({ stateMachine: this.stateMachine, store, onSnapshot });
     this.requests.snapshots = snapshots;
     this.tracker.applied$.subscribe((index) => store.noteCommitted?.(index));
     const core = coreOf(this.options, recovered);

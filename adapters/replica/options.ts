@@ -228,6 +228,10 @@ export interface NodeOptions<S = Bytes> {
     Pick<AddressBookOptions, 'nodes' | 'contacts' | 'askStatus' | 'onUnreachable'>
   >;
   readonly snapshotEvery?: SnapshotPolicy | undefined;
+  /** See `Limits` of the core. */
+  readonly trailingBytes?: number;
+  /** Called when a snapshot is on disk. The core then drops the entries that it covers. */
+  readonly onSnapshot?: () => void;
   readonly limits?: Partial<StateMachineLimits> | undefined;
   readonly timeoutMs?: number | undefined;
   readonly trace?: ((line: string) => void) | null | undefined;

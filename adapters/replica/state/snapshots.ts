@@ -121,6 +121,8 @@ export interface SnapshotsOptions<C, S> {
     'takeSnapshot' | 'appliedIndex'
   >;
   readonly store: Pick<Store<C, S>, 'recovered' | 'storage'>;
+  /** Called when a snapshot is on disk. */
+  readonly onSnapshot?: (() => void) | undefined;
 }
 
 /** Snapshots on request: each is done when the disk has it. */
@@ -187,6 +189,7 @@ export class Snapshots<C, S> {
   private onPersisted(sequence: number): void {
     while (this.written[0] !== undefined && this.written[0].sequence <= sequence) {
       this.index$.next(this.written.shift()?.index ?? 0);
+      this.options.onSnapshot?.();
     }
   }
 }

@@ -1,0 +1,36 @@
+/** When a node of the store starts a garbage collection. */
+import { afterEach, expect, it, vi } from 'vitest';
+import { GarbageSchedule, startCollection } from '../../adapters/key-value/garbage.js';
+import { memoryInUse } from '../memory.js';
+
+afterEach(() => vi.useRealTimers());
+
+it.each([
+  ['snapshots of a short log', 3, 1 << 20, 1, 0],
+  ['snapshots that replace 4 MiB in all', 9, 1 << 20, 1, 2],
+  ['a long log without a snapshot', 9, 1 << 20, Infinity, 0],
+  ['many short commands', 250_000, 30, Infinity, 2],
+])('collections for %s', (_, commands, bytes, snapshotEvery, expected) => {
+  vi.useFakeTimers();
+  const collect = vi.fn();
+  const schedule = new GarbageSchedule(collect);
+  const command = new Uint8Array(bytes);
+  for (let count = 1; count <= commands; count += 1) {
+    schedule.onApplied(command);
+    if (count % snapshotEvery === 0) schedule.onSnapshot();
+  }
+  vi.runAllTimers();
+  expect(collect).toHaveBeenCalledTimes(expected);
+});
+
+it('a collection frees what is in the old generation', async () => {
+  const onFreed = vi.fn();
+  const registry = new FinalizationRegistry(onFreed);
+  const log = [new Uint8Array(1000)];
+  log.forEach((entry) => registry.register(entry, null, log));
+  await memoryInUse();
+  log.pop();
+  startCollection();
+  await expect.poll(() => onFreed, { timeout: 4000 }).toHaveBeenCalled();
+  registry.unregister(log);
+});
