@@ -74,7 +74,8 @@ export function changedKeys(before: unknown, after: unknown, maxKeys: number): S
     const [left, right] = [open(a, -1), open(b, 1)];
     if (left === null || right === null) return false;
     for (let at = Math.max(left.length, right.length) - 1; at >= 0; at -= 1) {
-      if (left[at] !== right[at] && !compare(left[at], right[at])) return false;
+      // `===` would load each child from memory, to rule out NaN.
+      if (!Object.is(left[at], right[at]) && !compare(left[at], right[at])) return false;
     }
     return true;
   };
