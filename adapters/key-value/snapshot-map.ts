@@ -66,7 +66,7 @@ export class SnapshotMap {
 
   /** The map as it is now. Copies nothing. It expires when `maxChangedBytes` have changed. */
   freeze(maxChangedBytes = Infinity): FrozenMap {
-    const snapshot = new FrozenMap((index) => this.shards[index]?.records() ?? [], maxChangedBytes);
+    const snapshot = new FrozenMap(this.shards, maxChangedBytes);
     this.snapshots.add(new WeakRef(snapshot));
     return snapshot;
   }
@@ -99,20 +99,28 @@ export class SnapshotMap {
     for (const each of this.snapshots) {
       const snapshot = each.deref();
       if (snapshot === undefined || snapshot.isReleased) this.snapshots.delete(each);
-      else snapshot.beforeChange(hash & shardMask, key, bytes, copyRecord);
+      else snapshot.beforeChange(hash, key, bytes, copyRecord);
     }
   }
+}
+
+/** The changed keys of one shard. */
+interface Changes {
+  /** Their hashes, without the bits of the shard. Other keys are recognized without being read. */
+  readonly hashes: Set<number>;
+  /** Their old records. Undefined: the key was not there. */
+  readonly records: Map<string, Uint8Array | undefined>;
 }
 
 /** A map as it was at one moment. */
 export class FrozenMap {
   /** The shards before this one are released. */
   private start = 0;
-  /** The old records of changed keys, by shard. Undefined: the key was not there. */
-  private readonly changed = new Map<number, Map<string, Uint8Array | undefined>>();
+  /** By shard. */
+  private readonly changed = new Map<number, Changes>();
 
   constructor(
-    private readonly currentRecords: (shard: number) => Uint8Array[],
+    private readonly shards: readonly (Shard | undefined)[],
     private remainingBytes: number,
   ) {}
 
@@ -122,11 +130,10 @@ export class FrozenMap {
 
   /** The records of a shard that is not released. They are valid until the map changes. */
   records(shard: number): Uint8Array[] {
-    const current = this.currentRecords(shard);
     const changed = this.changed.get(shard);
-    if (changed === undefined) return current;
-    const unchanged = current.filter((record) => !changed.has(textOf(keyOf(record))));
-    return unchanged.concat([...changed.values()].filter((record) => record !== undefined));
+    const records = this.shards[shard]?.recordsWithout(changed) ?? [];
+    for (const record of changed?.records.values() ?? []) if (record) records.push(record);
+    return records;
   }
 
   /** Yields the records of each shard, and releases it. */
@@ -150,17 +157,20 @@ export class FrozenMap {
   }
 
   beforeChange(
-    shard: number,
+    hash: number,
     key: Uint8Array,
     bytes: number,
     copyRecord: () => Uint8Array | undefined,
   ): void {
     this.remainingBytes -= bytes;
     if (this.remainingBytes < 0) this.release();
+    const shard = hash & shardMask;
     if (shard < this.start) return;
-    const changed = this.changed.get(shard) ?? new Map<string, Uint8Array | undefined>();
+    const changed: Changes = this.changed.get(shard) ?? { hashes: new Set(), records: new Map() };
+    this.changed.set(shard, changed);
+    changed.hashes.add(hash >>> shardBits);
     const name = textOf(key);
-    if (!changed.has(name)) this.changed.set(shard, changed.set(name, copyRecord()));
+    if (!changed.records.has(name)) changed.records.set(name, copyRecord());
   }
 }
 
@@ -208,11 +218,13 @@ class Shard {
     return this.slab(slot)?.record(this.recordNumber(slot));
   }
 
-  records(): Uint8Array[] {
+  recordsWithout(changed: Changes | undefined): Uint8Array[] {
     const records: Uint8Array[] = [];
     for (let slot = 0; slot < this.slots.length; slot += 2) {
       const record = this.record(slot);
-      if (record !== undefined) records.push(record);
+      if (record === undefined) continue;
+      const mayHaveChanged = changed?.hashes.has(this.tag(slot) >>> shardBits) === true;
+      if (!mayHaveChanged || !changed.records.has(textOf(keyOf(record)))) records.push(record);
     }
     return records;
   }
