@@ -131,7 +131,8 @@ class Branch {
 function valueAt(container: unknown, key: unknown): unknown {
   if (typeof container !== 'object' || container === null) return undefined;
   // A state has no functions, so this is a map or a list.
-  if ('get' in container && typeof container.get === 'function') return container.get(key);
+  const collection = container as Partial<ReadonlyMap<unknown, unknown>>;
+  if (typeof collection.get === 'function') return collection.get(key);
   const name = key as PropertyKey;
   return Object.hasOwn(container, name) ? Reflect.get(container, name) : undefined;
 }
