@@ -26,6 +26,7 @@ export interface Load {
   /** The number of different keys, as with `--key-space-size` of etcd's benchmark. */
   readonly keys: number;
   readonly valueBytes: number;
+  readonly onAnswer?: () => void;
 }
 
 export const smallValues = { keys: 10_000, valueBytes: 128 };
@@ -61,6 +62,7 @@ export async function runLoad(address: string, load: Load, tls?: DialTls): Promi
     const connection = connections[client % connections.length];
     const answer = await connection?.ask(requestOf(load.work, key, value));
     if (answer && isFailure(answer)) throw new Error(`a request failed: ${answer.text}`);
+    load.onAnswer?.();
   };
   try {
     return await (load.work === 'paced' ? runPaced(ask, load) : runClients(ask, load));

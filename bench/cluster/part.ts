@@ -28,7 +28,7 @@ interface Case {
 type Aims = Partial<Record<'perSecond' | 'p99Ms' | 'cpuUs', number>>;
 
 /** Starts a contender in a folder. Null: it is left out. */
-export type Start = (folder: string, context: Context) => Promise<ClusterContender | null>;
+type Start = (folder: string, context: Context) => Promise<ClusterContender | null>;
 
 const rxraft: Start = (folder) => rxraftCluster(folder);
 
@@ -43,11 +43,7 @@ const replicas =
     };
   };
 
-export const withClients = (
-  clients: number,
-  aims: Case['aims'],
-  load: Partial<Load> = {},
-): Case => {
+const withClients = (clients: number, aims: Case['aims'], load: Partial<Load> = {}): Case => {
   return { name: `${clients} client${clients === 1 ? '' : 's'}`, load: { clients, ...load }, aims };
 };
 
@@ -164,7 +160,7 @@ export async function inFolder<T>(use: (folder: string) => Promise<T>): Promise<
 }
 
 /** Measures the first contender beside the others. */
-export function compare(
+function compare(
   context: Context,
   part: string,
   starts: readonly Start[],

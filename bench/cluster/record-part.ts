@@ -1,55 +1,70 @@
 /**
- * Measures what `--record` costs. Two clusters of the same program differ by about as much, so this
- * compares many new pairs of clusters, and reports the mean of their ratios.
+ * Measures what `--record` costs. Two clusters of the same program differ by more than that. So one
+ * cluster switches its recording on and off, and each period is compared with its two neighbours.
  */
 import { join } from 'node:path';
 import type { Part } from '../part.js';
 import type { Row } from '../row.js';
-import type { Start } from './part.js';
-import { compare, withClients } from './part.js';
-import { rxraftCluster } from './rxraft.js';
+import { smallValues } from './load.js';
+import { inFolder } from './part.js';
+import { isRecorded, periodAt, periodMs } from './record-periods.js';
+import { programs, rxraftCluster } from './rxraft.js';
 
-const recording: Start = (folder) =>
-  rxraftCluster(folder, 'recording', { flagsOf: (id) => ['--record', join(folder, id)] });
+const probe = new URL('record-probe.js', import.meta.url).href;
 
-const plain: Start = (folder) => rxraftCluster(folder);
+/** A node writes its recording just after the end of a period. That counts for this period. */
+const writeMs = 10;
 
 export const recordPart: Part = {
   name: 'record',
-  about: 'puts with --record on all nodes, beside puts without',
-  run: async (context) => {
-    const cases = [1, 64].map((clients) => withClients(clients, {}));
-    const effort = { rounds: Math.min(context.effort.rounds, 10), warmUp: 2, share: 0.5 };
-    const pairs: Row[][] = [];
-    while (pairs.length < context.effort.rounds) {
-      // Each cluster starts first in half of the pairs.
-      const isSwapped = pairs.length % 2 === 1;
-      const starts = isSwapped ? [plain, recording] : [recording, plain];
-      const rows = await compare({ ...context, effort }, 'record', starts, cases);
-      pairs.push(isSwapped ? rows.map(inverse) : rows);
-    }
-    return cases.map(({ name }) =>
-      meanRow(
-        name,
-        pairs.flat().filter((row) => row.case === name),
-      ),
-    );
-  },
+  about: 'puts while all nodes record, beside puts while they do not',
+  run: ({ effort, progress }) =>
+    inFolder(async (folder) => {
+      const cluster = await rxraftCluster(folder, 'recording', {
+        program: ['--import', probe, ...programs.keyValue],
+        flagsOf: (id) => ['--record', join(folder, id)],
+      });
+      try {
+        const rows: Row[] = [];
+        for (const clients of [1, 64]) {
+          const name = clients === 1 ? '1 client' : `${clients} clients`;
+          progress(name);
+          const puts = new Map<number, number>();
+          const onAnswer = (): void => {
+            const period = periodAt(Date.now() - writeMs);
+            puts.set(period, (puts.get(period) ?? 0) + 1);
+          };
+          const seconds = 180 * effort.share;
+          await cluster.load({ ...smallValues, work: 'put', clients, seconds, onAnswer });
+          rows.push(rowOfPeriods(name, puts));
+        }
+        return rows;
+      } finally {
+        cluster.stop();
+      }
+    }),
 };
 
-function inverse({ value, baseline, ratio = NaN, ...row }: Row): Row {
-  return { ...row, value: baseline?.value ?? NaN, baseline: { name: '', value }, ratio: 1 / ratio };
-}
-
-function meanRow(name: string, rows: readonly Row[]): Row {
-  const mean = (of: (row: Row) => number | undefined): number =>
-    rows.reduce((sum, row) => sum + (of(row) ?? NaN), 0) / rows.length;
-  const ratio = mean((row) => row.ratio);
-  const variance = mean((row) => ((row.ratio ?? NaN) - ratio) ** 2);
+function rowOfPeriods(name: string, puts: ReadonlyMap<number, number>): Row {
+  const count = (period: number): number => puts.get(period) ?? 0;
+  const [first, last] = [Math.min(...puts.keys()), Math.max(...puts.keys())];
+  // Compilers warm up at the beginning, and the last period is not complete.
+  const skipped = Math.ceil((last - first) / 20) + 1;
+  const periods = Array.from(
+    { length: last - first - skipped - 1 },
+    (_, at) => first + skipped + at,
+  )
+    .filter(isRecorded)
+    .map((period) => ({ on: count(period), off: (count(period - 1) + count(period + 1)) / 2 }));
+  const mean = (of: (each: { on: number; off: number }) => number): number =>
+    periods.reduce((sum, each) => sum + of(each), 0) / periods.length;
+  const [on, off] = [mean((each) => each.on), mean((each) => each.off)];
+  const variance = mean((each) => (each.on - each.off - (on - off)) ** 2);
+  const perSecond = 1000 / periodMs;
   return {
-    ...{ part: 'record', case: name, unit: 'perSecond', value: mean((row) => row.value), ratio },
-    baseline: { name: 'rxraft', value: mean((row) => row.baseline?.value) },
+    ...{ part: 'record', case: name, unit: 'perSecond', value: on * perSecond, ratio: on / off },
+    baseline: { name: 'off', value: off * perSecond },
     aim: { of: 'ratio', least: 0.97 },
-    more: { 'standard error of the ratio, %': 100 * Math.sqrt(variance / (rows.length - 1)) },
+    more: { 'standard error, %': (100 * Math.sqrt(variance / periods.length)) / off },
   };
 }
