@@ -170,8 +170,8 @@ function mayCampaign<C, S>(state: State<C, S>): boolean {
 }
 
 /**
- * A node of priority `'never'` stops after the pre-vote. It still asks for pre-votes, because that
- * tells the others that it runs, and gets it the notice if it was removed.
+ * A node of priority `'never'` stops after the pre-vote. It still asks for pre-votes, so that the
+ * others learn that it runs, and tell it if it was removed.
  */
 function mayLead<C, S>(state: State<C, S>): boolean {
   return state.priority !== neverPriority && mayCampaign(state);

@@ -52,8 +52,8 @@ interface OrderedMapFields {
 type Tree = { readonly array: readonly Tree[] } | readonly [unknown, unknown] | null | undefined;
 
 /**
- * The keys in which two OrderedMaps differ, and maybe some more. It skips what the maps share, so
- * its cost depends on the changes, and not on the size.
+ * Returns every key in which two OrderedMaps differ, and possibly unchanged keys. It skips what the
+ * maps share, so its cost depends on the changes, and not on the size.
  *
  * Returns null for other values, and for more than `maxKeys` keys. The package has no public way to
  * compare maps, so this reads private fields. It also returns null if they are not as expected.
@@ -63,18 +63,18 @@ export function changedKeys(before: unknown, after: unknown, maxKeys: number): S
   const keys = new Set<unknown>();
   let { size } = before;
   /** Notes the key of an entry. Returns the children of an inner node, or null to give up. */
-  const open = (tree: Tree, growth: number): readonly Tree[] | null => {
+  const visit = (tree: Tree, sizeDelta: number): readonly Tree[] | null => {
     if (tree === undefined || tree === null) return none;
     if (!Array.isArray(tree)) return (tree as { array?: Tree[] }).array ?? null;
-    size += growth;
-    // The package compares keys that are objects by their content.
+    size += sizeDelta;
+    // Give up on object keys: `immutable` compares them by content, a Set by identity.
     return typeof tree[0] === 'object' || keys.add(tree[0]).size > maxKeys ? null : none;
   };
   const compare = (a: Tree, b: Tree): boolean => {
-    const [left, right] = [open(a, -1), open(b, 1)];
+    const [left, right] = [visit(a, -1), visit(b, 1)];
     if (left === null || right === null) return false;
     for (let at = Math.max(left.length, right.length) - 1; at >= 0; at -= 1) {
-      // `===` would load each child from memory, to rule out NaN.
+      // `Object.is` is faster here: `===` reads each child to check for NaN.
       if (!Object.is(left[at], right[at]) && !compare(left[at], right[at])) return false;
     }
     return true;

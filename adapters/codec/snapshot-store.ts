@@ -27,8 +27,8 @@ export interface SnapshotStore<S> {
 /** One snapshot that is being written. End it with `finish` or `abort`. */
 export interface SnapshotWriter<S> {
   /**
-   * Resolves when the next piece may be written, and the bytes of this one may be overwritten.
-   * Rejects with a StoreError 'failed'.
+   * Resolves when the next piece may be written. The caller may then overwrite `piece`: copy it to
+   * keep it. Rejects with a StoreError 'failed'.
    */
   write(piece: Uint8Array): Promise<void>;
   /** Resolves when the snapshot is durable. */
@@ -68,7 +68,11 @@ const lengthBytes = 4;
 export const inlineSnapshots: SnapshotStore<Uint8Array> = {
   create: () => {
     const parts: Uint8Array[] = [];
-    return collector(parts, (piece) => parts.push(lengthPrefix(piece), piece.slice()), joinBytes);
+    return collector(
+      parts,
+      (piece) => parts.push(lengthPrefix(piece), new Uint8Array(piece)),
+      joinBytes,
+    );
   },
   async *read(snapshot, from = 0) {
     const view = new DataView(snapshot.buffer, snapshot.byteOffset, snapshot.byteLength);
@@ -103,7 +107,7 @@ export function encodedSnapshots<S>(codec: Codec<S>): SnapshotStore<S> {
       const parts: Uint8Array[] = [];
       return collector(
         parts,
-        (piece) => parts.push(piece.slice()),
+        (piece) => parts.push(new Uint8Array(piece)),
         (all) => codec.decode(joinBytes(all)),
       );
     },

@@ -101,8 +101,8 @@ export class KeyValueApplication implements Application {
     return validateCommand(decodeCommand(bytes));
   }
 
-  snapshot(mayOverwrite = false): Iterable<Uint8Array> {
-    return snapshotPieces(this.values, mayOverwrite);
+  snapshot(reuseBuffer = false): Iterable<Uint8Array> {
+    return snapshotPieces(this.values, reuseBuffer);
   }
 
   checksums(): Iterable<number> {

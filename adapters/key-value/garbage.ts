@@ -1,15 +1,17 @@
 /**
- * Starts garbage collections when they are worth their cost of about 20 ms. V8 can't know when a
- * snapshot has replaced the log, and would wait until there are 64 MiB of new buffers.
+ * Starts a garbage collection, of about 20 ms, after a snapshot or many commands. V8 can't know
+ * that a snapshot has replaced the log, and would wait for 64 MiB of new buffers.
  */
 
 /** A shorter log is not worth a collection. */
 const minLogBytes = 4 << 20;
 
-/** These leave about 10 MB of garbage in the old generation, even if they are short. */
-const maxCommands = 125_000;
+/**
+ * This many commands leave about 10 MB of garbage in the old generation, even if they are short.
+ */
+const commandsPerCollection = 125_000;
 
-/** After this time the core has dropped the entries that a snapshot covers. */
+/** Gives the core time to drop the entries that the snapshot covers. */
 const delayMs = 10;
 
 export class GarbageSchedule {
@@ -21,7 +23,7 @@ export class GarbageSchedule {
   onApplied(command: Uint8Array): void {
     this.logBytes += command.length;
     this.commands += 1;
-    if (this.commands === maxCommands) this.collectSoon();
+    if (this.commands === commandsPerCollection) this.collectSoon();
   }
 
   /** Call it when a snapshot is on disk. */
@@ -42,5 +44,9 @@ export class GarbageSchedule {
  * event loop. The buffer takes no memory, because its pages are never used.
  */
 export function startCollection(): void {
-  Buffer.allocUnsafeSlow(80 << 20);
+  try {
+    Buffer.allocUnsafeSlow(80 << 20);
+  } catch {
+    // The address space is limited. V8 has collected before it gave up.
+  }
 }

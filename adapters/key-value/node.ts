@@ -61,10 +61,10 @@ export type KeyValueEvent =
   /** The trace can't be written any more. The node goes on. */
   | { readonly type: 'traceEnded'; readonly path: string; readonly cause: string };
 
-/** The log since the last snapshot is in memory. A lower limit would cost throughput. */
-const logBytes = 48 << 20;
+/** Take a snapshot after this much log. Less saves memory, but lowers the throughput. */
+const snapshotEveryBytes = 48 << 20;
 
-/** A slow follower can also get the entries that arrived while the snapshot was written. */
+/** The bytes of entries that stay after a snapshot, for slow followers. */
 const trailingBytes = 4 << 20;
 
 /** A removed node still answers the client that removed it. */
@@ -89,7 +89,11 @@ export async function runNode(
     {
       ...options,
       initialVoters: contacts.length > 0 ? [] : Object.keys(nodes),
-      snapshotEvery: { entries, bytes: logBytes, ms: options.snapshotIntervalMs ?? Infinity },
+      snapshotEvery: {
+        entries,
+        bytes: snapshotEveryBytes,
+        ms: options.snapshotIntervalMs ?? Infinity,
+      },
       trailingBytes,
       onSnapshot: () => garbage.onSnapshot(),
       ...{ trace: trace?.write, record: record?.write },

@@ -104,9 +104,15 @@ export class SnapshotMap {
   }
 }
 
+/** A shard doubles when a greater part of its slots is used. */
+const maxLoad = 0.85;
+
 /** The changed keys of one shard. */
 interface Changes {
-  /** Their hashes, without the bits of the shard. Other keys are recognized without being read. */
+  /**
+   * Their hashes, without the bits of the shard. A record with another hash is unchanged, so its
+   * key need not be read.
+   */
   readonly hashes: Set<number>;
   /** Their old records. Undefined: the key was not there. */
   readonly records: Map<string, Uint8Array | undefined>;
@@ -131,7 +137,7 @@ export class FrozenMap {
   /** The records of a shard that is not released. They are valid until the map changes. */
   records(shard: number): Uint8Array[] {
     const changed = this.changed.get(shard);
-    const records = this.shards[shard]?.recordsWithout(changed) ?? [];
+    const records = this.shards[shard]?.unchangedRecords(changed) ?? [];
     for (const record of changed?.records.values() ?? []) if (record) records.push(record);
     return records;
   }
@@ -186,9 +192,9 @@ class Shard {
   /** Shards begin with different sizes. Otherwise all would double at about the same time. */
   constructor(
     private readonly slabs: readonly Slab[],
-    slots: number,
+    slotCount: number,
   ) {
-    this.slots = new Int32Array(2 * slots);
+    this.slots = new Int32Array(2 * slotCount);
   }
 
   /** The slot of the key, or an empty one. */
@@ -218,7 +224,7 @@ class Shard {
     return this.slab(slot)?.record(this.recordNumber(slot));
   }
 
-  recordsWithout(changed: Changes | undefined): Uint8Array[] {
+  unchangedRecords(changed: Changes | undefined): Uint8Array[] {
     const records: Uint8Array[] = [];
     for (let slot = 0; slot < this.slots.length; slot += 2) {
       const record = this.record(slot);
@@ -233,7 +239,7 @@ class Shard {
     this.place(tag, number);
     this.count += 1;
     const old = this.slots;
-    if (2 * this.count <= 0.85 * old.length) return;
+    if (2 * this.count <= maxLoad * old.length) return;
     this.slots = new Int32Array(2 * old.length);
     for (let slot = 0; slot < old.length; slot += 2) {
       if (old[slot] !== 0) this.place(old[slot] as number, old[slot + 1] as number);

@@ -15,10 +15,10 @@ const minRecordBytes = 128;
 
 /**
  * The state as it is now: each piece is made when it is taken, while the state changes.
- * `mayOverwrite`: see `Application`.
+ * `reuseBuffer`: see `Application`.
  */
-export function snapshotPieces(store: SnapshotMap, mayOverwrite = false): Iterable<Uint8Array> {
-  return encodePieces(store.freeze().drain(), mayOverwrite);
+export function snapshotPieces(store: SnapshotMap, reuseBuffer = false): Iterable<Uint8Array> {
+  return encodePieces(store.freeze().drain(), reuseBuffer);
 }
 
 /**
@@ -43,11 +43,11 @@ function* runningSums(shards: Iterable<Records>): Generator<number> {
   }
 }
 
-function* encodePieces(shards: Iterable<Records>, mayOverwrite: boolean): Generator<Uint8Array> {
+function* encodePieces(shards: Iterable<Records>, reuseBuffer: boolean): Generator<Uint8Array> {
   let buffer = new Uint8Array();
   for (const records of groupBySize(shards)) {
     const maxBytes = records.reduce((sum, record) => sum + 1 + record.length, 0);
-    if (!mayOverwrite || buffer.length < maxBytes) buffer = new Uint8Array(maxBytes);
+    if (!reuseBuffer || buffer.length < maxBytes) buffer = new Uint8Array(maxBytes);
     // Copy all before yielding: the map can change during a yield.
     yield* copyIntoPieces(records, buffer);
   }

@@ -91,7 +91,7 @@ export function slice<S extends Slices, Name extends keyof S & string>(
     get state() {
       return partOf(whole.state);
     },
-    select: selectFrom(state$),
+    select: selectFrom(state$, () => partOf(whole.state)),
     dispatch: (command, how) =>
       dispatch({ slice: name, command }, how) as Promise<ResultOf<S[Name]>>,
     read: (selector, how) => read((state) => selector(partOf(state)), how),

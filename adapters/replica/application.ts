@@ -41,10 +41,10 @@ export interface Application {
   apply(command: Uint8Array, at: CommandPosition): Applied;
   /**
    * The state as it is at the call. Its pieces are made one after the other, while later commands
-   * are applied; each should take at most a few milliseconds. `mayOverwrite`: the caller no longer
-   * needs a piece when it takes the next one, so they can share a buffer. Default false.
+   * are applied; each should take at most a few milliseconds. `reuseBuffer`: each piece is valid
+   * only until the next one is taken. Default false.
    */
-  snapshot(mayOverwrite?: boolean): Iterable<Uint8Array>;
+  snapshot(reuseBuffer?: boolean): Iterable<Uint8Array>;
   /**
    * Reads the pieces of a snapshot, and resolves with a function that replaces the state. Version 0
    * is the initial state, maybe without any pieces. Rejects with a DecodeError, or with a

@@ -144,7 +144,7 @@ export function replicaOn<State, Command, Result, S>(
     leader$: part(status$, ({ leaderId }) => leaderId),
     isLeader$: part(status$, ({ role, priority }) => role === 'leader' && priority !== 0),
     status$: status$.asObservable(),
-    select: selectFrom(state$),
+    select: selectFrom(state$, () => application.state),
     dispatch,
     dispatch$: (command, how) => defer(() => dispatch(command, how)),
     read: (selector, how = {}) =>

@@ -63,7 +63,7 @@ export interface MembershipOptions {
   readonly idleTimeoutMs?: number;
 }
 
-const onlyNeverVotersText =
+const noEligibleLeaderText =
   'all remaining voters have priority never: add a node that may lead first';
 
 type Change = (config: ClusterConfig) => Promise<void>;
@@ -93,8 +93,8 @@ export class MembershipChanger {
 
   /**
    * Proposes a demotion or a promotion, without retries. The change of an operator waits for it.
-   * `change` returns null if there is nothing to do. Rejects unless a majority of the `voters` that
-   * it returns is up.
+   * `change` returns null if there is nothing to do. Rejects unless a majority of the voters,
+   * without a demoted one, is up.
    */
   changeAutomatically(change: (config: ClusterConfig) => ClusterConfig | null): Promise<void> {
     return this.runExclusively(null, async (config) => {
@@ -277,7 +277,7 @@ export class MembershipChanger {
         return;
       } catch (error) {
         if (!(error instanceof Refused)) throw error;
-        if (error.reason === 'noTarget') throw new ChangeRefused('lastVoter', onlyNeverVotersText);
+        if (error.reason === 'noTarget') throw new ChangeRefused('lastVoter', noEligibleLeaderText);
         const refusal = error.reason === 'notCaughtUp' ? notCaughtUp(who) : notTaken(error.reason);
         if (performance.now() >= this.deadline) throw refusal;
         await this.whileLeading(timer(this.options.retryDelayMs ?? 50));

@@ -15,6 +15,7 @@ import {
   ReplaySubject,
   startWith,
   switchMap,
+  tap,
   timeout,
   timer,
 } from 'rxjs';
@@ -116,15 +117,17 @@ export function observe<State, Command, Result>(
     ...{ phase: 'idle', url: null, index: null, error: null },
   });
   const versions = new VersionedState({ initialState: undefined as State, ...options });
+  const { initialState } = options;
+  let newest = initialState as State;
   const followed$ = defer(() => new Follower(urls, options, versions, status$).state$).pipe(
+    tap({ next: (state) => (newest = state), finalize: () => (newest = initialState as State) }),
     share({ connector: () => new ReplaySubject<State>(1), resetOnRefCountZero: true }),
   );
-  const { initialState } = options;
   const state$ = initialState === undefined ? followed$ : followed$.pipe(startWith(initialState));
   return {
     state$,
     status$: status$.asObservable(),
-    select: selectFrom(state$),
+    select: selectFrom(state$, () => newest),
   };
 }
 

@@ -1,6 +1,7 @@
 /**
- * `select` of replicas, slices and observers. Subscribers of paths are kept in a tree of their
- * keys. A new state is compared with the last one from the top, so unchanged branches cost nothing.
+ * `select` of replicas, slices and observers. Subscribers are kept in a tree, by the keys of their
+ * paths. A new state is compared with the last one from the top, so unchanged branches cost
+ * nothing.
  */
 import type { Observable } from 'rxjs';
 import {
@@ -38,10 +39,10 @@ export type ValueAt<T, Key> = T extends { get(key: never): infer Value }
 /** A part of the state, now and whenever it has changed. */
 export interface Select<State> {
   /**
-   * The value under a path of keys, through objects, arrays, maps and lists. Undefined if a key is
-   * missing. A subscriber costs nothing while the collection with its key is unchanged, or while
-   * other keys of its `OrderedMap` change. In other collections, a change costs one lookup for each
-   * selected key.
+   * The value under a path of up to three keys, through objects, arrays, maps and lists. Undefined
+   * if a key is missing. A subscriber costs nothing while the collection with its key is unchanged,
+   * or while other keys of its `OrderedMap` change. In other collections, a change costs one lookup
+   * for each selected key.
    *
    *     select('users', id)
    */
@@ -66,19 +67,16 @@ export interface Select<State> {
   ): Observable<Part>;
 }
 
-/** The subscribers of all paths share one subscription to `state$`. */
-export function selectFrom<State>(state$: Observable<State>): Select<State> {
+/**
+ * The subscribers of all paths share one subscription to `state$`. `current` returns the state now:
+ * a subscriber that `state$` has notified before that subscription may select a path.
+ */
+export function selectFrom<State>(state$: Observable<State>, current?: () => State): Select<State> {
   const root$ = defer(() => {
     let root: Branch | undefined;
-    const update = (state: State): Branch => {
-      const changed: Branch[] = [];
-      (root ??= new Branch(state)).update(state, changed);
-      // Emit afterwards: a subscriber may select another path, and must get its new value.
-      for (const branch of changed) branch.changed$.next();
-      return root;
-    };
+    const update = (state: State): Branch => (root ??= new Branch(state)).advance(state);
     return state$.pipe(map(update), distinctUntilChanged());
-  }).pipe(share({ connector: () => new ReplaySubject(1) }));
+  }).pipe(share({ connector: () => new ReplaySubject<Branch>(1) }));
 
   return (...path: unknown[]) => {
     if (typeof path[0] === 'function') {
@@ -87,13 +85,13 @@ export function selectFrom<State>(state$: Observable<State>): Select<State> {
     }
     return root$.pipe(
       endWith(null),
-      switchMap((root) => root?.follow(path) ?? EMPTY),
+      switchMap((root) => (current ? root?.advance(current()) : root)?.follow(path) ?? EMPTY),
       distinctUntilChanged(Object.is),
     ) as Observable<never>;
   };
 }
 
-/** A part of the state that has subscribers, or whose parts have some. */
+/** One selected path, or a prefix of one. */
 class Branch {
   readonly changed$ = new Subject<void>();
   private subscribers = 0;
@@ -101,7 +99,7 @@ class Branch {
 
   constructor(private value: unknown) {}
 
-  /** Subscribe to the result once, and at once. */
+  /** Counts a subscriber now, so subscribe to the result immediately, exactly once. */
   follow(path: readonly unknown[]): Observable<unknown> {
     if (path.length === 0) return merge(this.changed$, of(null)).pipe(map(() => this.value));
     const [key, ...rest] = path;
@@ -115,8 +113,17 @@ class Branch {
     return child.follow(rest).pipe(finalize(release));
   }
 
+  /** Takes a new value, and notifies the subscribers of the parts that have changed. */
+  advance(value: unknown): this {
+    const changed: Branch[] = [];
+    this.update(value, changed);
+    // Emit afterwards: a subscriber may select another path, and must get its new value.
+    for (const branch of changed) branch.changed$.next();
+    return this;
+  }
+
   /** Adds the branches that have another value now to `changed`. */
-  update(value: unknown, changed: Branch[]): void {
+  private update(value: unknown, changed: Branch[]): void {
     const { children, value: before } = this;
     if (Object.is(before, value)) return;
     this.value = value;
@@ -130,9 +137,11 @@ class Branch {
 
 function valueAt(container: unknown, key: unknown): unknown {
   if (typeof container !== 'object' || container === null) return undefined;
-  // A state has no functions, so this is a map or a list.
+  // States contain no functions, so a `get` method means a map or a list.
   const collection = container as Partial<ReadonlyMap<unknown, unknown>>;
   if (typeof collection.get === 'function') return collection.get(key);
   const name = key as PropertyKey;
-  return Object.hasOwn(container, name) ? Reflect.get(container, name) : undefined;
+  if (Object.hasOwn(container, name)) return Reflect.get(container, name);
+  // Sets and bytes inherit these.
+  return name === 'size' || name === 'length' ? Reflect.get(container, name) : undefined;
 }

@@ -15,8 +15,8 @@ export abstract class Player {
   /** The kinds of messages that the views leave out. */
   hidden: readonly MessageKind[] = [];
   /**
-   * The story has only the events around `at`, until the user turns to it. The layout of all
-   * sentences would take longer than a run.
+   * Show only the events near `at`, until the user points at the list, focuses or scrolls it.
+   * Laying out all rows takes longer than simulating the run.
    */
   isStoryShort = false;
   /** The diagram shows at most this much time. */

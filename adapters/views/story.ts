@@ -16,7 +16,7 @@ const paper = 'https://raft.github.io/raft.pdf';
 const thesis = 'https://github.com/ongardie/dissertation';
 const changeLabels = { new: html`<em>new</em> `, gone: html`<em>before your change</em> ` };
 
-/** A short list has this many rows on each side of the current one. They fill its height. */
+/** A short list has this many rows on each side of the current one. That fills the visible area. */
 const nearRows = 10;
 
 /** Where the page has scrolled the list to. Any other position comes from the user. */
@@ -99,7 +99,7 @@ function showCurrentEvent(): void {
   ownScrollTop = list.scrollTop;
 }
 
-/** Completes a short list, and keeps its rows in their places. Screen readers only scroll. */
+/** Shows all rows without moving the visible ones. Screen readers cause only scroll events. */
 function showAllEvents(player: Player, { type, currentTarget }: Event): void {
   const list = currentTarget as HTMLElement;
   const row = list.querySelector('li');

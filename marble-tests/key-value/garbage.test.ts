@@ -34,3 +34,11 @@ it('a collection frees what is in the old generation', async () => {
   await expect.poll(() => onFreed, { timeout: 4000 }).toHaveBeenCalled();
   registry.unregister(log);
 });
+
+it('a collection does not end a process whose address space is limited', () => {
+  const allocate = vi.spyOn(Buffer, 'allocUnsafeSlow').mockImplementationOnce(() => {
+    throw new RangeError('Array buffer allocation failed');
+  });
+  expect(startCollection).not.toThrow();
+  allocate.mockRestore();
+});

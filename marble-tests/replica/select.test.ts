@@ -12,7 +12,7 @@ afterEach(() => vi.restoreAllMocks());
 
 function selecting<State>(initial: State) {
   const state$ = new BehaviorSubject(initial);
-  return { state$, select: selectFrom(state$) };
+  return { state$, select: selectFrom(state$, () => state$.value) };
 }
 
 function valuesOf<T>(value$: Observable<T>): T[] {
@@ -22,6 +22,23 @@ function valuesOf<T>(value$: Observable<T>): T[] {
 }
 
 const numbers = (size: number) => OrderedMap(Range(0, size).map((n): [number, number] => [n, n]));
+
+it('a path that an earlier subscriber of the state selects has the new value at once', () => {
+  const { state$, select } = selecting({ a: 1, b: 1 });
+  const seen: number[][] = [];
+  state$.subscribe(({ b }) => b === 2 && seen.push(valuesOf(select('b'))));
+  const others = valuesOf(select('a'));
+  state$.next({ a: 2, b: 2 });
+  expect([seen, others]).toEqual([[[2]], [1, 2]]);
+});
+
+it('a path can end with the size of a set, or the length of bytes', () => {
+  const { select } = selecting({ set: new Set([1]), bytes: new Uint8Array(2) });
+  expect([valuesOf(select('set', 'size')), valuesOf(select('bytes', 'length'))]).toEqual([
+    [1],
+    [2],
+  ]);
+});
 
 describe('a path', () => {
   const states: Record<string, Record<string, string>> = {

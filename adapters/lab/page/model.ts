@@ -5,7 +5,7 @@ import { incidentAround, isBusy, isIncident } from '../incident.js';
 import { linkTo, placeOf } from '../link.js';
 import type { Run, SentMessage } from '../run/history.js';
 import type { Operation, Plan, Step } from '../run/plan.js';
-import { limits, withoutStraySteps, withSteps } from '../run/plan.js';
+import { limits, withoutInvalidSteps, withSteps } from '../run/plan.js';
 import { run } from '../run/run.js';
 import type { RecordedFiles } from '../../trace/excerpt.js';
 import { textOfMessage } from '../../trace/turn-text.js';
@@ -196,13 +196,13 @@ export class Model extends Player {
     const steps = this.plan.steps.flatMap((each) => (each !== step ? [each] : (next ?? [])));
     this.selected = next;
     const plan = withSteps(this.plan, steps);
-    this.change(next === null ? withoutStraySteps(plan) : plan);
+    this.change(next === null ? withoutInvalidSteps(plan) : plan);
   }
 
   /** Changes the number of initial nodes, or the end. */
   resize(size: Partial<Pick<Plan, 'nodes' | 'until'>>): void {
     this.selected = null;
-    this.change(withoutStraySteps({ ...this.plan, ...size }));
+    this.change(withoutInvalidSteps({ ...this.plan, ...size }));
   }
 
   select(step: Step): void {

@@ -111,8 +111,11 @@ export function withSteps(plan: Plan, steps: readonly Step[]): Plan {
   return { ...plan, steps: [...steps].sort((a, b) => a.at - b.at) };
 }
 
-/** Leaves out the steps after the end, and those for nodes that the plan does not have. */
-export function withoutStraySteps(plan: Plan): Plan {
+/**
+ * Leaves out the steps after the end, and those for nodes that the plan does not have. Also removes
+ * such nodes from cuts.
+ */
+export function withoutInvalidSteps(plan: Plan): Plan {
   const steps = plan.steps.filter(({ at }) => at <= plan.until);
   const ids = nodesOf({ ...plan, steps });
   const kept = steps.flatMap((step) => {

@@ -74,8 +74,8 @@ export function verdictOf(reports: readonly NodeReport[]): string {
   const problems = new Map<NodeId, string>();
   for (const id of [...voters, ...nonVoters]) {
     const report = byId.get(id);
-    const needsText = nonVoters.includes(id) && !report?.notice;
-    const problem = problemOf(id, report, leader) ?? (needsText ? nonVoterText : null);
+    const isUnexplained = nonVoters.includes(id) && !report?.notice;
+    const problem = problemOf(id, report, leader) ?? (isUnexplained ? nonVoterText : null);
     if (problem !== null) problems.set(id, `${id} ${problem}.`);
   }
   const spare = voters.filter((id) => !problems.has(id)).length - needed;

@@ -56,7 +56,7 @@ export interface DiskCheckOptions extends StartExchangeOptions {
   readonly findNodes: () => Promise<void>;
   /** The index of each entry that is applied. */
   readonly applied$: Observable<LogIndex>;
-  /** The newest configuration, since the node takes part. */
+  /** The newest configuration. Empty until the node takes part. */
   readonly config: () => ClusterConfig;
   readonly stop$: Observable<unknown>;
   readonly onEvent: (event: DiskEvent) => void;
@@ -196,7 +196,7 @@ export class DiskCheck {
   private watchProgress({ recovered: { lostPosition }, setLostPosition }: Store): void {
     const { id, applied$, config, onEvent, others, stop$ } = this.options;
     let isBehind = lostPosition !== undefined;
-    // A node that can't be a candidate never connects to the others, so they must find it.
+    // A node that can't be a candidate opens no connections, so it announces its address.
     const mustAnnounce = (): boolean => isBehind || config().nonVoters.includes(id);
     const end$ = merge(applied$.pipe(ignoreElements(), endWith(null)), stop$);
     const announcing$ = interval(announceMs).pipe(filter(mustAnnounce), takeUntil(end$));
