@@ -9,7 +9,7 @@ import { isRecorded, periodAt } from './record-periods.js';
 const sample = new Recorder({ write: () => undefined }).create({ id: 'a' });
 const recorded = Object.getPrototypeOf(sample) as Node;
 const plain = Node.prototype as Node;
-const original = { handle: recorded.handle, take: recorded.take };
+const original = Object.create(null, Object.getOwnPropertyDescriptors(recorded)) as Node;
 
 let isOn = false;
 
