@@ -1,6 +1,7 @@
 /** Messages of other nodes, decoded and handled by a node of each role. */
 import { byteCodec, DecodeError } from '../../../adapters/codec/values.js';
 import { messageCodec } from '../../../adapters/codec/messages.js';
+import { neverPriority } from '../../../lib/config.js';
 import type { Message } from '../../../lib/message.js';
 import { type Bytes, NodesUnderTest } from '../core.js';
 import type { FuzzTarget } from '../target.js';
@@ -25,11 +26,13 @@ const parts = messages.map((message) => {
   };
 });
 
-/** Whether all numbers in a value are safe integers from 0 on. */
+/** Whether all numbers in a value are safe integers from 0 on, or the priority `'never'`. */
 function hasValidNumbers(value: unknown): boolean {
   if (typeof value === 'number') return Number.isSafeInteger(value) && value >= 0;
   if (typeof value !== 'object' || value === null || value instanceof Uint8Array) return true;
-  return Object.values(value).every(hasValidNumbers);
+  return Object.entries(value).every(
+    ([key, field]) => (key === 'priority' && field === neverPriority) || hasValidNumbers(field),
+  );
 }
 
 const cores = new NodesUnderTest();
