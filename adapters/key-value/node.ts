@@ -62,7 +62,7 @@ export type KeyValueEvent =
   | { readonly type: 'traceEnded'; readonly path: string; readonly cause: string };
 
 /** Take a snapshot after this much log. Less saves memory, but lowers the throughput. */
-const snapshotEveryBytes = 48 << 20;
+const maxLog = { bytes: 48 << 20, commands: 150_000 };
 
 /** The bytes of entries that stay after a snapshot, for slow followers. */
 const trailingBytes = 4 << 20;
@@ -89,11 +89,7 @@ export async function runNode(
     {
       ...options,
       initialVoters: contacts.length > 0 ? [] : Object.keys(nodes),
-      snapshotEvery: {
-        entries,
-        bytes: snapshotEveryBytes,
-        ms: options.snapshotIntervalMs ?? Infinity,
-      },
+      snapshotEvery: { ...maxLog, entries, ms: options.snapshotIntervalMs ?? Infinity },
       trailingBytes,
       onSnapshot: () => garbage.onSnapshot(),
       ...{ trace: trace?.write, record: record?.write },

@@ -262,10 +262,11 @@ export class AppliedLog<State, Command, Result, Batch, Data> {
   }
 
   private snapshotIsDue(): boolean {
-    const { entries, bytes, ms } = this.settings.snapshotEvery;
+    const { entries, commands, bytes, ms } = this.settings.snapshotEvery;
     const memory = this.bytesSinceSnapshot + this.commandsSinceSnapshot * commandBytes;
     if (memory < this.lastSnapshotBytes / 4) return false;
     if (this.entriesSinceSnapshot >= entries || this.bytesSinceSnapshot >= bytes) return true;
+    if (this.commandsSinceSnapshot >= commands) return true;
     return ms < Infinity && this.commandsSinceSnapshot > 0 && this.now() - this.snapshotAt >= ms;
   }
 

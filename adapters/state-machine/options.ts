@@ -95,13 +95,15 @@ export interface StateMachineOptions<
 }
 
 /**
- * A snapshot is taken after this many entries or bytes of batches, or with the next command after
- * this many milliseconds, whichever comes first. But not before the log has a quarter of the size
- * of the last snapshot: a large state would be written again and again for a few commands. Infinity
- * disables a condition.
+ * A snapshot is taken after this many entries, commands or bytes of batches, or with the next
+ * command after this many milliseconds, whichever comes first. But not before the log has a quarter
+ * of the size of the last snapshot: a large state would be written again and again for a few
+ * commands. Infinity disables a condition.
  */
 export interface SnapshotPolicy {
   readonly entries?: number;
+  /** An entry holds a batch of commands. Default Infinity. */
+  readonly commands?: number;
   readonly bytes?: number;
   /** Default Infinity. */
   readonly ms?: number;
@@ -139,14 +141,14 @@ export function stateMachineSettings<State, Command, Result, Batch, Data>(
   bothOrNone({ save: options.save, load: options.load });
   const limits = { ...defaultLimits, ...options.limits };
   const policy = snapshotEveryOf(options.snapshotEvery);
-  const { entries = 65_536, bytes = 64 << 20, ms = Infinity } = policy;
+  const { entries = 65_536, commands = Infinity, bytes = 64 << 20, ms = Infinity } = policy;
   atLeastOne({ ...limits });
   if (limits.maxBatchCommands > commandsPerEntry) {
     const text = `it is ${limits.maxBatchCommands}, but must be at most ${commandsPerEntry}`;
     throw new ConfigError('maxBatchCommands', text);
   }
   atLeastOne({ 'snapshotEvery.entries': entries, 'snapshotEvery.bytes': bytes });
-  atLeastOne({ 'snapshotEvery.ms': ms });
+  atLeastOne({ 'snapshotEvery.commands': commands, 'snapshotEvery.ms': ms });
   return {
     reducer: options.reducer,
     initialState: options.initialState,
@@ -156,7 +158,7 @@ export function stateMachineSettings<State, Command, Result, Batch, Data>(
     unpack: options.unpack ?? ((batch) => batch as unknown as readonly Command[]),
     save: options.save ?? ((state) => state as unknown as Data),
     load: options.load ?? ((data) => data as unknown as State),
-    snapshotEvery: { entries, bytes, ms },
+    snapshotEvery: { entries, commands, bytes, ms },
     sizeOfSnapshot: options.sizeOfSnapshot ?? byteLength,
     sizeOf: options.sizeOf ?? ((command) => sizeOfValue(command, limits.maxCommandBytes)),
     limits,

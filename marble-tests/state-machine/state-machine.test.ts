@@ -764,6 +764,12 @@ describe('snapshots', () => {
     expect(seen).toStrictEqual([{ type: 'snapshotTaken', index: 2, data }]);
   });
 
+  it('are taken after a number of commands', () => {
+    const { say, inputs } = playing({ snapshotEvery: { commands: 3 } });
+    say(apply(origin, entry(1, 2)), apply(at(1, 0), entry(3)), apply(at(2, 0), entry(4, 5)));
+    expect(inputs).toStrictEqual([{ type: 'snapshotTaken', index: 2, data: [1, 2, 3] }]);
+  });
+
   it('are taken with the next command after a time', () => {
     const scheduler = new VirtualTimeScheduler();
     const { say, inputs } = playing({ snapshotEvery: { ms: 100 }, scheduler });
@@ -982,6 +988,7 @@ describe('the options', () => {
     // Fencing tokens could repeat.
     ['maxBatchCommands', { limits: { maxBatchCommands: 4097 } }],
     ['snapshotEvery.entries', { snapshotEvery: { entries: 0 } }],
+    ['snapshotEvery.commands', { snapshotEvery: { commands: 0 } }],
     ['snapshotEvery', { snapshotEvery: 100 as never }],
   ];
   it.each(wrong)('a ConfigError names the wrong option %s', (field, options) => {
