@@ -2,12 +2,19 @@
 import { randomBytes } from 'node:crypto';
 import { constants } from 'node:fs';
 import type { FileHandle } from 'node:fs/promises';
-import { open, rm } from 'node:fs/promises';
+import { open } from 'node:fs/promises';
 import { setTimeout } from 'node:timers/promises';
 import type { StorageAction } from '../../../lib/action.js';
 import type { Codec } from '../../codec/values.js';
 import { invalidWrite } from '../group-commit.js';
-import { fileMode, segmentPath, storeErrorOf, syncFolder, writeWhole } from './folder.js';
+import {
+  fileMode,
+  removeInSteps,
+  segmentPath,
+  storeErrorOf,
+  syncFolder,
+  writeWhole,
+} from './folder.js';
 import type { Block, Head, SnapshotFile } from './log-blocks.js';
 import { blockCost, packBlock, slicesOf } from './log-blocks.js';
 import type { LogContent } from './log-content.js';
@@ -146,7 +153,7 @@ export class DiskLog<C> {
   /** Deletes the oldest segment first, so that a crash leaves no gap in the log. */
   private async delete(segments: readonly number[], snapshot: SnapshotFile): Promise<void> {
     const { folder, snapshots } = this.options;
-    for (const segment of segments) await rm(segmentPath(folder, segment));
+    for (const segment of segments) await removeInSteps(segmentPath(folder, segment));
     await snapshots.use(snapshot);
   }
 }

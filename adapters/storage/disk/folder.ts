@@ -47,6 +47,33 @@ export async function syncFolder(folder: string): Promise<void> {
   await handle.sync().finally(() => handle.close());
 }
 
+const freedBytesPerStep = 4 << 20;
+
+/**
+ * Deletes a file, and frees its blocks in steps. Freeing 100 MB at once can delay all writes to the
+ * disk by 100 ms. A file that is being read, or has another name, keeps its content.
+ */
+export async function removeInSteps(path: string, isBeingRead = () => false): Promise<void> {
+  const file = await open(path, 'r+').catch(() => null);
+  try {
+    await rm(path, { force: true });
+    // After an error, `close` frees the rest.
+    if (file !== null && !isBeingRead()) await shrink(file, dirname(path)).catch(() => undefined);
+  } finally {
+    await file?.close();
+  }
+}
+
+async function shrink(deleted: FileHandle, folder: string): Promise<void> {
+  const { size, nlink } = await deleted.stat();
+  if (size <= freedBytesPerStep || nlink > 0) return;
+  // Otherwise a power loss could bring the file back without its end.
+  await syncFolder(folder);
+  for (let left = size - freedBytesPerStep; left > 0; left -= freedBytesPerStep) {
+    await deleted.truncate(left);
+  }
+}
+
 /**
  * An empty file, whose name has the term and the index of the `lostPosition` of the node. A name is
  * never half written.

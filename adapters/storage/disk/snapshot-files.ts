@@ -11,7 +11,7 @@ import { crc32 } from '../../codec/checksum.js';
 import { damaged, replaceNode } from '../records.js';
 import type { SnapshotStore, SnapshotWriter } from '../../codec/snapshot-store.js';
 import { StoreError } from '../store.js';
-import { fileMode, storeErrorOf, syncFolder, writeWhole } from './folder.js';
+import { fileMode, removeInSteps, storeErrorOf, syncFolder, writeWhole } from './folder.js';
 import type { SnapshotFile } from './log-blocks.js';
 
 const rowBytes = 8;
@@ -45,6 +45,8 @@ export class SnapshotFiles implements SnapshotStore<SnapshotFile> {
    */
   private finished: Finished[] = [];
   private inUse: string | null = null;
+  /** The digest of each snapshot that is being read. */
+  private readonly readers = new Set<{ readonly digest: string }>();
   private changing: Promise<unknown> = Promise.resolve();
   /** Null: the store is closed. */
   private writers: Set<FileWriter> | null = new Set();
@@ -85,8 +87,11 @@ export class SnapshotFiles implements SnapshotStore<SnapshotFile> {
 
   async *read(snapshot: SnapshotFile, from = 0): AsyncGenerator<Uint8Array, void> {
     const path = pathOf(this.folder, snapshot);
-    const file = await openSnapshot(path);
+    const reader = { digest: snapshot.digest };
+    this.readers.add(reader);
+    let file: FileHandle | undefined;
     try {
+      file = await openSnapshot(path);
       const table = await readTable(file, path, snapshot);
       let position = 0;
       for (let piece = 0; piece < snapshot.pieces; piece += 1) {
@@ -101,7 +106,8 @@ export class SnapshotFiles implements SnapshotStore<SnapshotFile> {
         position += length;
       }
     } finally {
-      await file.close();
+      this.readers.delete(reader);
+      await file?.close();
     }
   }
 
@@ -142,7 +148,8 @@ export class SnapshotFiles implements SnapshotStore<SnapshotFile> {
       this.inUse = digest;
       for (const each of new Set([inUse, ...skipped.map((each) => each.digest)])) {
         if (each === null || this.has({ digest: each })) continue;
-        await rm(join(this.folder, nameOf(each)), { force: true });
+        const isBeingRead = () => [...this.readers].some((reader) => reader.digest === each);
+        await removeInSteps(join(this.folder, nameOf(each)), isBeingRead);
       }
     });
   }
@@ -226,7 +233,7 @@ class FileWriter implements SnapshotWriter<SnapshotFile> {
     this.isAborted = true;
     await this.writing;
     await this.file?.close();
-    await rm(this.path, { force: true });
+    await removeInSteps(this.path);
     this.onEnd();
   }
 

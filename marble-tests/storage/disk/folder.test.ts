@@ -1,19 +1,19 @@
 /** A folder: who may use it, and which files it has. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdir, readdir, readlink, stat, writeFile } from 'node:fs/promises';
+import { link, mkdir, readdir, readlink, stat, writeFile } from 'node:fs/promises';
 import type { FileHandle } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { describe, expect, it, vi } from 'vitest';
 import { diskStore } from '../../../adapters/storage/disk/disk-store.js';
-import { rejectForeignFolder } from '../../../adapters/storage/disk/folder.js';
+import { rejectForeignFolder, removeInSteps } from '../../../adapters/storage/disk/folder.js';
 import { ownerOf } from '../../../adapters/storage/disk/log-recovery.js';
 import type { Store } from '../../../adapters/storage/store.js';
 import type { Bytes } from '../../../adapters/testing/storage-model.js';
 import type { Recovered } from '../../../lib/config.js';
 import type { LogPosition } from '../../../lib/position.js';
 import { history, newFolder, openAt, opened, optionsAt, whole, written } from './history.js';
-import { fileMethods } from './recorded-disk.js';
+import { fileMethods, RecordedDisk } from './recorded-disk.js';
 
 /** The inodes of the files and folders that are synced while a store is opened. */
 async function syncedBy(open: () => Promise<Store<Bytes, Bytes>>): Promise<number[]> {
@@ -193,5 +193,40 @@ describe('a folder', () => {
       expect.stringMatching(/^snapshot-[0-9a-f]{64}$/),
     ]);
     expect(await opened(folder)).toEqual(whole);
+  });
+});
+
+describe('a large file', () => {
+  async function largeFile(): Promise<string> {
+    const folder = newFolder();
+    await mkdir(folder, { recursive: true });
+    await writeFile(join(folder, 'large'), new Uint8Array(10 << 20));
+    return join(folder, 'large');
+  }
+
+  it('is freed in steps, after its deletion is durable', async () => {
+    const [path, disk] = [await largeFile(), new RecordedDisk()];
+    await disk.record(() => removeInSteps(path));
+    expect(disk.events.slice(1)).toMatchObject([
+      { type: 'remove', name: 'large' },
+      { type: 'durable', events: [{ type: 'create' }, { type: 'remove' }] },
+      { type: 'resize', size: 6 << 20 },
+      { type: 'resize', size: 2 << 20 },
+    ]);
+  });
+
+  it('keeps its content under another name', async () => {
+    const path = await largeFile();
+    await link(path, `${path}.copy`);
+    await removeInSteps(path);
+    expect(await readdir(dirname(path))).toEqual(['large.copy']);
+    expect(await stat(`${path}.copy`)).toMatchObject({ size: 10 << 20 });
+  });
+
+  it('is deleted even if it can not be freed in steps', async () => {
+    const path = await largeFile();
+    const truncate = vi.spyOn(await fileMethods(), 'truncate').mockRejectedValue(new Error('EIO'));
+    await removeInSteps(path).finally(() => truncate.mockRestore());
+    expect(await readdir(dirname(path))).toEqual([]);
   });
 });

@@ -64,15 +64,18 @@ it('a replaced snapshot can be read to its end, and an unused one stays', async 
   const folder = newFolder();
   const store = await diskStore(optionsAt(folder));
   const write = (value: number) =>
-    writeSnapshot(store.snapshots, new Uint8Array(10_000).fill(value), 3000);
+    writeSnapshot(store.snapshots, new Uint8Array(10 << 20).fill(value), 3 << 20);
   const [first, second, next] = [await write(1), await write(2), await write(3)];
   const reading = store.snapshots.read(first)[Symbol.asyncIterator]();
   await reading.next();
   const actions = [actionOf(1, 1, first), actionOf(2, 2, second)];
   await lastValueFrom(of(...actions).pipe(store.storage));
   await expect.poll(() => filesIn(folder)).not.toContain(`snapshot-${first.digest}`);
-  expect(await reading.next()).toMatchObject({ done: false, value: { length: 3000 } });
-  await reading.return?.();
+  // Snapshots are published and deleted in turn, so the deletion has ended after this one.
+  await write(3);
+  const lengths: number[] = [];
+  for await (const { length } of { [Symbol.asyncIterator]: () => reading }) lengths.push(length);
+  expect(lengths).toEqual([3 << 20, 3 << 20, 1 << 20]);
   await expect(piecesOf(store, first)).rejects.toMatchObject({ reason: 'missing' });
   expect(await piecesOf(store, second)).toHaveLength(4);
   expect(await piecesOf(store, next)).toHaveLength(4);
