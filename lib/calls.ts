@@ -33,6 +33,10 @@ export class Peer {
   /** The peer needs a snapshot, and the transfer has not begun. */
   snapshotDue = false;
   snapshotUnderway = false;
+  /** The index of the last snapshot that was sent to the peer. */
+  sentSnapshotIndex: LogIndex = 0;
+  /** The compactions of the leader's log since that transfer began. */
+  compactionsSinceSent = Infinity;
   /** From the newest reply. A change means that the peer has restarted. */
   generation: NodeGeneration | null = null;
   priority = 1;
@@ -84,6 +88,7 @@ export class Peer {
     this.goBack(next, round);
     this.probing = this.snapshotDue = this.snapshotUnderway = false;
     this.callDue = this.wasPreferred = false;
+    this.compactionsSinceSent = Infinity;
     this.generation = null;
     this.ackRound = 0;
     this.answerFloor = round;

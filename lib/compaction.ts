@@ -16,6 +16,9 @@ import type { DueSnapshot, State } from './state.js';
  */
 const indexesEnd = 2 ** 52;
 
+/** Limits the memory that a leader uses for a follower that is too slow, or has failed. */
+const maxDelayedCompactions = 4;
+
 /** "Each server takes snapshots independently, covering just the committed entries in its log." */
 export function onSnapshotTaken<C, S>(state: State<C, S>, index: LogIndex, data: S): void {
   const { log } = state;
@@ -100,9 +103,19 @@ export function onSnapshotDurable<C, S>(state: State<C, S>, due: DueSnapshot<S>)
   probeLaggingPeers(state);
 }
 
-/** Keeps the last entries, so that a follower that is only a little behind needs no snapshot. */
-function compactKeepingTail<C, S>({ log, limits }: State<C, S>, index: LogIndex): void {
-  const from = log.trailFrom(index, limits.trailingEntries, limits.trailingBytes);
+/**
+ * Keeps the last entries, so that a follower that is only a little behind needs no snapshot. A
+ * leader also keeps the entries after a snapshot that it has sent. Without them, a follower whose
+ * transfer is slow would need one snapshot after the other.
+ */
+function compactKeepingTail<C, S>(state: State<C, S>, index: LogIndex): void {
+  const { log, limits } = state;
+  let from = log.trailFrom(index, limits.trailingEntries, limits.trailingBytes);
+  for (const peer of state.role === 'leader' ? state.peers : []) {
+    peer.compactionsSinceSent += 1;
+    if (peer.compactionsSinceSent > maxDelayedCompactions) continue;
+    from = Math.min(from, Math.max(peer.sentSnapshotIndex, peer.match));
+  }
   if (from > log.base.index) log.compact(from);
 }
 

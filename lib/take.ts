@@ -273,8 +273,11 @@ function renderInstallations<C, S>(state: State<C, S>, actions: Action<C, S>[]):
 
 function settleInstallations<C, S>(state: State<C, S>): void {
   for (const peer of state.peers) {
-    if (peer.snapshotDue) peer.snapshotUnderway = true;
+    if (!peer.snapshotDue) continue;
     peer.snapshotDue = false;
+    peer.snapshotUnderway = true;
+    peer.sentSnapshotIndex = state.snapshot?.position.index ?? 0;
+    peer.compactionsSinceSent = 0;
   }
 }
 

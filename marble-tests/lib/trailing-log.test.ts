@@ -17,6 +17,7 @@ import {
   settle,
   snapshotAt,
   snapshotTaken,
+  timedOut,
 } from './alphabet.js';
 import { ManualCluster } from './manual-cluster.js';
 
@@ -43,6 +44,28 @@ describe('entries that a snapshot covers', () => {
     expect(sentTo(near, 'c')).toMatchObject([{ entries: entriesAfter(at(1, 3), [1, 2]) }]);
     const far = settle(leader(limits), refusal(2));
     expect(only(far, 'installSnapshot')).toMatchObject([{ to: 'c' }]);
+  });
+
+  it.each([
+    [4, 'entries'],
+    [5, 'the newest snapshot'],
+  ])('after %i more snapshots, a follower that has received an old one gets %s', (count, gets) => {
+    const node = leader({ trailingEntries: 0 });
+    expect(only(settle(node, refusal(2)), 'installSnapshot')).toHaveLength(1);
+    let round = 0;
+    for (let index = 6; index < 6 + count; index += 1) {
+      const [call] = sentTo(settle(node, proposed(index, 'x')), 'b');
+      round = call?.type === 'appendEntriesCall' ? call.round : NaN;
+      settle(node, received(reply('b', 2, { round, last: at(2, index) })));
+      settle(node, snapshotTaken(index));
+    }
+    settle(node, { type: 'snapshotSent', to: 'c' });
+    const [probe] = sentTo(settle(node, timedOut), 'c');
+    round = probe?.type === 'appendEntriesCall' ? probe.round : NaN;
+    const refused = gets !== 'entries';
+    const actions = settle(node, received(reply('c', 2, { round, refused, last: at(2, 5) })));
+    expect(only(actions, 'installSnapshot')).toHaveLength(refused ? 1 : 0);
+    expect(sentTo(actions, 'c')).toMatchObject(refused ? [] : [{ entries: { length: count } }]);
   });
 
   it('are not read from the disk again (§7)', () => {

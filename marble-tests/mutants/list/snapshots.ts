@@ -196,6 +196,18 @@ export const snapshots: readonly Mutant[] = [
     because: 'cost',
   },
   {
+    name: 'the leader compacts the entries that follow a snapshot which it is sending',
+    failure: 'C7',
+    file: 'lib/compaction.ts',
+    before: 'const maxDelayedCompactions = 4;',
+    after: 'const maxDelayedCompactions = 0;',
+    test: {
+      file: 'lib/trailing-log.test.ts',
+      title: 'after %i more snapshots, a follower that has received an old one gets %s',
+    },
+    because: 'cost',
+  },
+  {
     name: 'the log keeps any number of bytes behind a snapshot',
     failure: 'law 6',
     file: 'lib/log.ts',
