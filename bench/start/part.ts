@@ -1,4 +1,5 @@
 /** Measures how long a node takes to start with a long log, and how long a failover takes. */
+import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { WebSocket } from 'ws';
@@ -32,14 +33,15 @@ async function startUp(folder: string, { effort, progress }: Context): Promise<R
   const entries = Math.round(longLog * effort.share);
   const [address = ''] = await freeAddresses(1);
   const members = new Map([['n1', address]]);
-  progress(`writing a log of ${entries} entries`);
-  await fillLog(join(folder, 'n1'), entries);
   const times: number[] = [];
   const rounds = Math.min(effort.rounds, 5);
   for (let round = 1; round <= rounds; round += 1) {
     progress(`start-up: round ${round} of ${rounds}`);
+    // The node takes a snapshot after its start, so each round needs a new log.
+    rmSync(join(folder, 'n1'), { recursive: true, force: true });
+    await fillLog(join(folder, 'n1'), entries);
     const begin = performance.now();
-    const flags = ['--cluster', 'bench', '--snapshot-every', String(10 * longLog)];
+    const flags = ['--cluster', 'bench'];
     const node = startNode('n1', members, folder, { flagsOf: () => flags });
     await eventually(async () => {
       const status = await statusOf(address);
