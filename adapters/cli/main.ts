@@ -66,7 +66,7 @@ function addServerOptions(command: Command): void {
     .option('--cluster <name>', 'name of the cluster, the same on all nodes (default: their ids)')
     .option(
       '--snapshot-every <entries>',
-      'log entries between two snapshots (10,000)',
+      'log entries after which a snapshot is due (10,000)',
       positiveInteger,
     )
     .option('--max-state <MB>', 'memory for keys and values (half of the heap)', positiveInteger)

@@ -61,8 +61,8 @@ export type KeyValueEvent =
   /** The trace can't be written any more. The node goes on. */
   | { readonly type: 'traceEnded'; readonly path: string; readonly cause: string };
 
-/** Take a snapshot after this much log. Less saves memory, but lowers the throughput. */
-const maxLog = { bytes: 48 << 20, commands: 150_000 };
+/** Lower values save memory, but reduce the throughput. */
+const snapshotAfter = { bytes: 48 << 20, commands: 150_000 };
 
 /** The bytes of entries that stay after a snapshot, for slow followers. */
 const trailingBytes = 4 << 20;
@@ -89,7 +89,7 @@ export async function runNode(
     {
       ...options,
       initialVoters: contacts.length > 0 ? [] : Object.keys(nodes),
-      snapshotEvery: { ...maxLog, entries, ms: options.snapshotIntervalMs ?? Infinity },
+      snapshotEvery: { ...snapshotAfter, entries, ms: options.snapshotIntervalMs ?? Infinity },
       trailingBytes,
       onSnapshot: () => garbage.onSnapshot(),
       ...{ trace: trace?.write, record: record?.write },

@@ -95,14 +95,14 @@ export interface StateMachineOptions<
 }
 
 /**
- * A snapshot is taken after this many entries, commands or bytes of batches, or with the next
+ * A snapshot is taken after this many entries, commands or bytes, or with the next
  * command after this many milliseconds, whichever comes first. But not before the log has a quarter
  * of the size of the last snapshot: a large state would be written again and again for a few
  * commands. Infinity disables a condition.
  */
 export interface SnapshotPolicy {
   readonly entries?: number;
-  /** An entry holds a batch of commands. Default Infinity. */
+  /** Counts single commands: one entry can hold many. Default Infinity. */
   readonly commands?: number;
   readonly bytes?: number;
   /** Default Infinity. */

@@ -51,13 +51,14 @@ const freedBytesPerStep = 4 << 20;
 
 /**
  * Deletes a file, and frees its blocks in steps. Freeing 100 MB at once can delay all writes to the
- * disk by 100 ms. A file that is being read, or has another name, keeps its content.
+ * disk by 100 ms. Does not truncate a file that has a hard link, or for which `isBeingRead` returns
+ * true: the last `close` frees such a file at once.
  */
 export async function removeInSteps(path: string, isBeingRead = () => false): Promise<void> {
   const file = await open(path, 'r+').catch(() => null);
   try {
     await rm(path, { force: true });
-    // After an error, `close` frees the rest.
+    // Ignore a failed truncation: `close` frees the remaining blocks.
     if (file !== null && !isBeingRead()) await shrink(file, dirname(path)).catch(() => undefined);
   } finally {
     await file?.close();
@@ -67,10 +68,10 @@ export async function removeInSteps(path: string, isBeingRead = () => false): Pr
 async function shrink(deleted: FileHandle, folder: string): Promise<void> {
   const { size, nlink } = await deleted.stat();
   if (size <= freedBytesPerStep || nlink > 0) return;
-  // Otherwise a power loss could bring the file back without its end.
+  // Make the deletion durable first: a power loss must not restore a truncated file.
   await syncFolder(folder);
-  for (let left = size - freedBytesPerStep; left > 0; left -= freedBytesPerStep) {
-    await deleted.truncate(left);
+  for (let newSize = size - freedBytesPerStep; newSize > 0; newSize -= freedBytesPerStep) {
+    await deleted.truncate(newSize);
   }
 }
 

@@ -45,7 +45,7 @@ export class SnapshotFiles implements SnapshotStore<SnapshotFile> {
    */
   private finished: Finished[] = [];
   private inUse: string | null = null;
-  /** The digest of each snapshot that is being read. */
+  /** One object for each running `read`: two reads can have the same digest. */
   private readonly readers = new Set<{ readonly digest: string }>();
   private changing: Promise<unknown> = Promise.resolve();
   /** Null: the store is closed. */
@@ -146,10 +146,10 @@ export class SnapshotFiles implements SnapshotStore<SnapshotFile> {
       this.finished = finished.slice(at + 1);
       this.finished.unshift(...kept.map((each) => ({ ...each, isSkipped: true })));
       this.inUse = digest;
-      for (const each of new Set([inUse, ...skipped.map((each) => each.digest)])) {
-        if (each === null || this.has({ digest: each })) continue;
-        const isBeingRead = () => [...this.readers].some((reader) => reader.digest === each);
-        await removeInSteps(join(this.folder, nameOf(each)), isBeingRead);
+      for (const unused of new Set([inUse, ...skipped.map((each) => each.digest)])) {
+        if (unused === null || this.has({ digest: unused })) continue;
+        const isBeingRead = () => [...this.readers].some((reader) => reader.digest === unused);
+        await removeInSteps(join(this.folder, nameOf(unused)), isBeingRead);
       }
     });
   }

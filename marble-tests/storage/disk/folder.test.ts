@@ -215,7 +215,7 @@ describe('a large file', () => {
     ]);
   });
 
-  it('keeps its content under another name', async () => {
+  it('keeps its content if it has a hard link', async () => {
     const path = await largeFile();
     await link(path, `${path}.copy`);
     await removeInSteps(path);

@@ -71,7 +71,7 @@ it('a replaced snapshot can be read to its end, and an unused one stays', async 
   const actions = [actionOf(1, 1, first), actionOf(2, 2, second)];
   await lastValueFrom(of(...actions).pipe(store.storage));
   await expect.poll(() => filesIn(folder)).not.toContain(`snapshot-${first.digest}`);
-  // Snapshots are published and deleted in turn, so the deletion has ended after this one.
+  // Publishing waits for the deletion, so this write ends after it.
   await write(3);
   const lengths: number[] = [];
   for await (const { length } of { [Symbol.asyncIterator]: () => reading }) lengths.push(length);
