@@ -35,8 +35,8 @@ export class Peer {
   snapshotUnderway = false;
   /** The index of the last snapshot that was sent to the peer. */
   sentSnapshotIndex: LogIndex = 0;
-  /** The compactions of the leader's log since that transfer began. */
-  compactionsSinceSent = Infinity;
+  /** This many further compactions keep the entries after that snapshot for the peer. */
+  compactionsLeft = 0;
   /** From the newest reply. A change means that the peer has restarted. */
   generation: NodeGeneration | null = null;
   priority = 1;
@@ -88,7 +88,7 @@ export class Peer {
     this.goBack(next, round);
     this.probing = this.snapshotDue = this.snapshotUnderway = false;
     this.callDue = this.wasPreferred = false;
-    this.compactionsSinceSent = Infinity;
+    this.compactionsLeft = 0;
     this.generation = null;
     this.ackRound = 0;
     this.answerFloor = round;

@@ -17,7 +17,7 @@ import type { DueSnapshot, State } from './state.js';
 const indexesEnd = 2 ** 52;
 
 /** Limits the memory that a leader uses for a follower that is too slow, or has failed. */
-const maxDelayedCompactions = 4;
+export const maxDelayedCompactions = 4;
 
 /** "Each server takes snapshots independently, covering just the committed entries in its log." */
 export function onSnapshotTaken<C, S>(state: State<C, S>, index: LogIndex, data: S): void {
@@ -112,8 +112,8 @@ function compactKeepingTail<C, S>(state: State<C, S>, index: LogIndex): void {
   const { log, limits } = state;
   let from = log.trailFrom(index, limits.trailingEntries, limits.trailingBytes);
   for (const peer of state.role === 'leader' ? state.peers : []) {
-    peer.compactionsSinceSent += 1;
-    if (peer.compactionsSinceSent > maxDelayedCompactions) continue;
+    if (peer.compactionsLeft === 0) continue;
+    peer.compactionsLeft -= 1;
     from = Math.min(from, Math.max(peer.sentSnapshotIndex, peer.match));
   }
   if (from > log.base.index) log.compact(from);
