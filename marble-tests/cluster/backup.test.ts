@@ -70,7 +70,7 @@ it('recovers all that one node had, after the two others are lost, and grows aga
 
   const asked = await run('recover', '--data', data('n2'));
   expect([asked.code, asked.stderr]).toEqual([2, expect.stringContaining('nothing was changed')]);
-  expect(asked.stdout.toString()).toMatch(/members +n1, n2, n3\n/);
+  expect(asked.stdout.toString()).toMatch(/voters +n1, n2, n3\n/);
   const recovered = await run('recover', '--data', data('n2'), '--yes');
   expect([recovered.code, recovered.stderr]).toEqual([0, '']);
   const address = await startPrinted(recovered.stdout);
