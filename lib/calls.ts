@@ -35,7 +35,7 @@ export class Peer {
   snapshotUnderway = false;
   /** The index of the last snapshot that was sent to the peer. */
   sentSnapshotIndex: LogIndex = 0;
-  /** This many further compactions keep the entries after that snapshot for the peer. */
+  /** This many more compactions keep the entries after that snapshot. 0 once it has caught up. */
   compactionsLeft = 0;
   /** From the newest reply. A change means that the peer has restarted. */
   generation: NodeGeneration | null = null;

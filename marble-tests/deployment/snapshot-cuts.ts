@@ -30,6 +30,10 @@ class Countdown {
 
 /** Leaves a node without a log that the leader can continue. The clients pause. */
 async function fallBehind(cluster: Cluster, member: Member): Promise<void> {
+  // The leader keeps entries for a node that got a snapshot, until it reports that it has them all.
+  cluster.hasClients = false;
+  await cluster.wait(300);
+  cluster.hasClients = true;
   await cluster.down(member);
   // The first commands may be in its log already.
   await cluster.wait(100);

@@ -68,6 +68,15 @@ describe('entries that a snapshot covers', () => {
     expect(sentTo(actions, 'c')).toMatchObject(refused ? [] : [{ entries: { length: count } }]);
   });
 
+  it('are no longer kept for a follower that has caught up with a snapshot', () => {
+    const node = leader({ trailingEntries: 0 });
+    settle(node, refusal(2));
+    settle(node, received(reply('c', 2, { last: at(2, 5) })), proposed(1, 'x'));
+    settle(node, received(reply('b', 2, { last: at(2, 6) })));
+    settle(node, snapshotTaken(6));
+    expect(node.log.positionAt(5)).toBeNull();
+  });
+
   it('are not read from the disk again (§7)', () => {
     const snapshot = snapshotAt(at(1, 3));
     const node = leading({ id: 'a', currentTerm: 1, snapshot }, 'b');
