@@ -95,10 +95,10 @@ export interface StateMachineOptions<
 }
 
 /**
- * A snapshot is taken after this many entries, commands or bytes, or with the next
- * command after this many milliseconds, whichever comes first. But not before the log has a quarter
- * of the size of the last snapshot: a large state would be written again and again for a few
- * commands. Infinity disables a condition.
+ * A snapshot is taken after this many entries, commands or bytes, or with the next command after
+ * this many milliseconds, whichever comes first. But not before the log has a quarter of the size
+ * of the last snapshot: a large state would be written again and again for a few commands. Infinity
+ * disables a condition.
  */
 export interface SnapshotPolicy {
   readonly entries?: number;

@@ -50,7 +50,7 @@ export async function syncFolder(folder: string): Promise<void> {
 const freedBytesPerStep = 4 << 20;
 
 /**
- * Deletes a file, and frees its blocks in steps. Freeing 100 MB at once can delay all writes to the
+ * Deletes a file, and frees its blocks in steps. Freeing 600 MB at once can delay all writes to the
  * disk by 100 ms. Does not truncate a file that has a hard link, or for which `isBeingRead` returns
  * true: the last `close` frees such a file at once.
  */
