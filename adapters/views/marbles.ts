@@ -18,7 +18,7 @@ interface Area {
 }
 
 /** In a longer time, routine messages would only be a grey area. */
-const maxRoutineMs = 15_000;
+export const maxRoutineMs = 15_000;
 
 /** In pixels. */
 const marbleWidth = 14;

@@ -126,6 +126,15 @@ describe('the past', () => {
     await expect.poll(() => page.getByLabel('Length of the run').inputValue()).toBe('1400');
   });
 
+  it('has its heartbeats everywhere in a long run, also after a change', async () => {
+    const page = await open('#1;62.3.60000.30000.0');
+    await button(page, 'Other delays').click();
+    await button(page, 'Undo').waitFor();
+    const slider = page.getByRole('slider', { name: 'Time' });
+    for (const key of ['PageUp', 'ArrowUp']) await slider.press(key);
+    await expect.poll(() => page.locator('.clock').textContent()).toMatch(/^360\d\d ms/);
+  });
+
   it('adds a node with an id that the run does not have', async () => {
     const page = await open('#1;4.3.1200.500.0;400a5');
     await button(page, 'Add a node').click();

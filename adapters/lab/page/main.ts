@@ -42,6 +42,7 @@ function update(): void {
 }
 
 function draw(): void {
+  model.completeRun();
   const { run, at, before } = model;
   const diagram = diagramView(model, { before, above: (x) => pillsView(model, x) });
   const content = html`${headerView(model, share)}

@@ -3,22 +3,25 @@ import { errorMessage } from '../../errors.js';
 import type { Place } from '../link.js';
 import { incidentAround, isBusy, isIncident } from '../incident.js';
 import { linkTo, placeOf } from '../link.js';
-import type { Run, SentMessage } from '../run/history.js';
+import type { Period, Run, SentMessage } from '../run/history.js';
 import type { Operation, Plan, Step } from '../run/plan.js';
 import { limits, withoutInvalidSteps, withSteps } from '../run/plan.js';
-import { run } from '../run/run.js';
+import { preview, run } from '../run/run.js';
 import type { RecordedFiles } from '../../trace/excerpt.js';
 import { textOfMessage } from '../../trace/turn-text.js';
 import type { MessageChange } from '../../trace/replay.js';
 import { isRecording } from '../../trace/replay.js';
 import { timeText } from '../../views/history.js';
+import { maxRoutineMs } from '../../views/marbles.js';
 import { Player } from '../../views/player.js';
 import { recordedRun } from '../recording.js';
 import { scenes } from '../scenes.js';
 
 /** How long a run goes on after the last thing that a user does. */
 const consequencesMs = 700;
-const warmUpRuns = 6;
+const warmUpRuns = 12;
+/** The ring, and the keys that go from message to message, need this much time around a moment. */
+const nearMs = 100;
 
 export class Model extends Player {
   run: Run;
@@ -56,7 +59,8 @@ export class Model extends Player {
   private warmUp(count = warmUpRuns): void {
     if (count === 0) return;
     setTimeout(() => {
-      if (this.run.recordedAt === null && this.before === null) run({ ...this.plan, seed: count });
+      const isUnchanged = this.run.recordedAt === null && this.before === null;
+      if (isUnchanged) preview({ ...this.plan, seed: count }, this.detailedTime());
       this.warmUp(count - 1);
     }, 20);
   }
@@ -159,11 +163,26 @@ export class Model extends Player {
       return;
     }
     if (!this.isDragging || this.before === null) this.before = this.run;
-    this.run = run(plan);
-    this.isStoryShort = true;
     this.at = Math.min(this.at, plan.until);
+    this.run = preview(plan, this.detailedTime());
+    this.isStoryShort = true;
     this.notice = '';
     this.onChange();
+  }
+
+  /** Replaces a preview by the whole run, if the views need heartbeats that it may lack. */
+  completeRun(): void {
+    const { completeIn } = this.run;
+    if (completeIn === undefined) return;
+    const { from, to } = this.detailedTime();
+    if (from < completeIn.from || to > completeIn.to) this.run = run(this.plan);
+  }
+
+  /** The time of which the views show every message. */
+  private detailedTime(): Period {
+    const { from, spanMs } = this.viewport();
+    if (spanMs > maxRoutineMs) return { from: this.at - nearMs, to: this.at + nearMs };
+    return { from: from - nearMs, to: from + spanMs + nearMs };
   }
 
   /** Shows what a real cluster would have done if this message had arrived, or had been lost. */

@@ -1,19 +1,24 @@
 /** The log of a simulated node, as the views show it. */
-import type { LogEntry, Node } from '../../../lib/index.js';
+import type { LogEntry, LogView } from '../../../lib/index.js';
 import { positionedEntries } from '../../../lib/index.js';
 import type { LogCell, NodeView } from '../../views/history.js';
 import { lastIndexOf } from '../../views/history.js';
 
 /** Reuses the cells of the last view if the log has only grown. */
-export function cellsOf({ log }: Node<string, string>, last: NodeView | undefined): LogCell[] {
+export function cellsOf(log: LogView<string>, last: NodeView | undefined): readonly LogCell[] {
   const first = log.snapshotPosition.index;
   // Logs with the same term at an index are equal up to there (§5.3).
   const hasGrown =
     last?.snapshotIndex === first &&
     log.positionAt(lastIndexOf(last))?.term === last.log.at(-1)?.term;
   const kept = hasGrown ? last.log : [];
-  const entries = positionedEntries(log.slice(first + kept.length, log.lastPosition.index));
-  return kept.concat(Array.from(entries, ({ position, entry }) => cellOf(position.term, entry)));
+  const added = log.slice(first + kept.length, log.lastPosition.index);
+  if (added.length === 0) return kept;
+  const cells = kept.slice();
+  for (const { position, entry } of positionedEntries(added)) {
+    cells.push(cellOf(position.term, entry));
+  }
+  return cells;
 }
 
 /** The commands of the last view whose places have other entries in the next. */

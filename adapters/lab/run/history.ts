@@ -31,8 +31,15 @@ export interface ClientRequest {
   change?: Change;
 }
 
+export interface Period {
+  readonly from: number;
+  readonly to: number;
+}
+
 export interface Run extends History {
   readonly plan: Plan;
+  /** Only a preview has it: outside this time, heartbeats and their answers may be missing. */
+  readonly completeIn?: Period;
   /** The initial state of the user's reducer, as JSON. Null: the run has no reducer. */
   readonly initialState: string | null;
   readonly messages: readonly SentMessage[];

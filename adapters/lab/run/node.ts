@@ -15,7 +15,7 @@ export type LabAction = Action<string, string>;
 
 /** "Election timeouts are chosen randomly from a fixed interval (e.g., 150–300 ms)" (§5.2). */
 const electionTimeoutMs = { minimum: 150, jitter: 150 };
-const heartbeatMs = 60;
+export const heartbeatMs = 60;
 /**
  * One entry travels at a time, so that each can be seen, and be lost, on its own. A node that is
  * behind a snapshot gets the snapshot.
@@ -32,6 +32,8 @@ export interface NodeOptions {
   readonly random: (purpose: 'timeout' | 'disk', number: number) => number;
   /** Called with each action that does not concern clock, disk or log. */
   readonly onAction: (node: LabNode, action: LabAction) => void;
+  /** Called when the timer of a leader is due. It may delay the timer. */
+  readonly beforeHeartbeat: (node: LabNode) => void;
   readonly onApply: (node: LabNode, index: LogIndex, cell: LogCell, change?: Change) => void;
   /** The log has another entry at the place of a command. */
   readonly onReplaced: (node: LabNode, command: LogCell, index: LogIndex) => void;
@@ -64,6 +66,11 @@ export class LabNode {
 
   get isUp(): boolean {
     return this.core !== null;
+  }
+
+  /** Whether inputs wait for the end of a pause, or writes for the disk. */
+  get isBusy(): boolean {
+    return this.isPaused || this.diskFreeAt + heartbeatMs > this.options.time.now;
   }
 
   start(): void {
@@ -124,6 +131,12 @@ export class LabNode {
   timeOut(): void {
     this.handle({ type: 'minimumElapsed' });
     this.handle({ type: 'timedOut' });
+  }
+
+  delayTimer(ms: number): void {
+    const { timer } = this;
+    if (timer === null) return;
+    this.timer = { ...timer, at: timer.at + ms, timeoutAt: timer.timeoutAt + ms };
   }
 
   /** The state machine gives its state, and the core compacts its log (§7). */
@@ -228,6 +241,7 @@ export class LabNode {
   }
 
   private onAlarm(): void {
+    if (this.core?.role === 'leader') this.options.beforeHeartbeat(this);
     const { timer } = this;
     if (timer === null || this.isPaused) return;
     // Virtual time is rounded to microseconds.
@@ -251,13 +265,13 @@ export class LabNode {
       if (last !== undefined) this.views.push({ ...last, at: this.options.time.now, state });
       return;
     }
-    const log = isLogChanged || last === undefined ? cellsOf(core, last) : last.log;
+    const log = isLogChanged || last === undefined ? cellsOf(core.log, last) : last.log;
     const { role, currentTerm: term, durableIndex } = core;
     // A node that breaks a rule applies entries that its core has not committed.
     const commitIndex = Math.max(core.commitIndex, this.appliedIndex);
     const isSame =
-      last?.log === log &&
-      last.role === role &&
+      !isLogChanged &&
+      last?.role === role &&
       last.term === term &&
       last.commitIndex === commitIndex &&
       last.durableIndex === durableIndex &&
@@ -265,6 +279,7 @@ export class LabNode {
       last.values === values;
     // Heartbeats change nothing, and are most of a run.
     if (isSame) return;
+    const { snapshotPosition, lastPosition } = core.log;
     const view: NodeView = {
       at: this.options.time.now,
       state,
@@ -274,8 +289,8 @@ export class LabNode {
       durableIndex,
       log,
       values,
-      snapshotIndex: core.log.snapshotPosition.index,
-      isVoter: isVoter(core.config, this.id) && core.log.lastPosition.index >= this.removalIndex,
+      snapshotIndex: snapshotPosition.index,
+      isVoter: isVoter(core.config, this.id) && lastPosition.index >= this.removalIndex,
     };
     this.views.push(view);
     if (last === undefined) return;

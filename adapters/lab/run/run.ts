@@ -11,13 +11,14 @@ import { withCauses } from './causes.js';
 import { Checks } from './checks.js';
 import { Clients } from './clients.js';
 import type { RunEvent } from '../../views/history.js';
-import type { Run } from './history.js';
+import type { Period, Run } from './history.js';
 import { changeMembers, leaderOf } from './members.js';
 import { LabNetwork } from './network.js';
 import type { LabAction } from './node.js';
 import { LabNode } from './node.js';
 import type { Plan, Step, StepType } from './plan.js';
 import { commandOf, cutOrHeal, nodesOf } from './plan.js';
+import { QuietTime } from './quiet-time.js';
 import type { Sentence } from './sentences.js';
 import { sentences } from './sentences.js';
 import type { KeyReducer } from './state-machine.js';
@@ -32,10 +33,20 @@ export function run(plan: Plan, reducer?: KeyReducer): Run {
   return withCauses(new Cluster(plan, reducer).run());
 }
 
+/** The same as `run`, but faster: outside `shown`, it leaves out heartbeats that change nothing. */
+export function preview(plan: Plan, shown: Period): Run {
+  // A node that breaks rules can act on a heartbeat.
+  if (plan.broken.length > 0) return run(plan);
+  const cluster = new Cluster(plan, undefined, shown);
+  const result = cluster.run();
+  return cluster.quietTime?.wasDisturbed ? run(plan) : withCauses({ ...result, completeIn: shown });
+}
+
 class Cluster implements World {
   readonly time = new VirtualTime();
   readonly nodes = new Map<NodeId, LabNode>();
   readonly checks: Checks;
+  readonly quietTime: QuietTime | undefined;
   private readonly events: RunEvent[] = [];
   private readonly violations: string[] = [];
   private readonly network: LabNetwork;
@@ -45,6 +56,7 @@ class Cluster implements World {
   constructor(
     private readonly plan: Plan,
     private readonly reducer?: KeyReducer,
+    shown?: Period,
   ) {
     const { seed, broken } = plan;
     const ids = nodesOf(plan);
@@ -57,6 +69,7 @@ class Cluster implements World {
         initialVoters: initialVoters.includes(id) ? initialVoters : null,
         random: (purpose, count) => Random.of(seed, streams[purpose], number, count).next(),
         onAction: (from, action) => this.onAction(from, action),
+        beforeHeartbeat: (leader) => this.quietTime?.beforeHeartbeat(leader),
         onApply: (from, index, cell, change) => {
           this.checks.onApply(from.id, index, cell);
           if (change !== undefined) this.clients.onApply(from, index, cell.term, change);
@@ -78,6 +91,7 @@ class Cluster implements World {
       const link = ids.indexOf(from) * 16 + ids.indexOf(to);
       return () => Random.of(seed, streams.message, link, Math.round(this.time.now)).next();
     });
+    this.quietTime = shown && new QuietTime(this, this.network, plan, shown);
   }
 
   run(): Run {
@@ -102,6 +116,7 @@ class Cluster implements World {
   private carryOut(step: Step): void {
     const node = this.nodes.get(step.on);
     this.tell(node ?? null, sentences.operation(step));
+    this.quietTime?.onStep(step);
     if (node !== undefined) this.effects[step.type]?.(node, step);
     cutOrHeal(this.network.cut, step);
   }
@@ -147,6 +162,7 @@ class Cluster implements World {
 
   private onAction(node: LabNode, action: LabAction): void {
     const { clients, network } = this;
+    this.quietTime?.onAction(action);
     switch (action.type) {
       case 'sendMessage':
         network.send(node.id, action.to, action.message);

@@ -1,0 +1,68 @@
+/** A preview leaves out heartbeats, and must show the same history as the whole run. */
+import { expect, it } from 'vitest';
+import type { Run } from '../../adapters/lab/run/history.js';
+import type { Plan, Rule, Step, StepType } from '../../adapters/lab/run/plan.js';
+import { withSteps } from '../../adapters/lab/run/plan.js';
+import { preview, run } from '../../adapters/lab/run/run.js';
+import { Random } from '../../adapters/testing/simulation/faults.js';
+import { latest, nodesAt, sentBetween } from '../../adapters/views/history.js';
+import { kinds } from '../../adapters/views/message-kinds.js';
+
+const until = 20_000;
+/** In 204 a node breaks a rule. In 417 something happens while heartbeats are left out. */
+const rareSeeds = [204, 417];
+const types: readonly StepType[] = [
+  ...(['write', 'write', 'write', 'read', 'kill', 'start', 'start', 'pause', 'resume'] as const),
+  ...(['cut', 'heal', 'slowDisk', 'timeOut', 'transfer', 'add', 'remove', 'snapshot'] as const),
+];
+const rules: readonly Rule[] = ['majority', 'vote', 'disk', 'log', 'term', 'read'];
+
+/** Steps of all types, some close together, some with seconds between them. */
+function randomPlan(seed: number): Plan {
+  const random = new Random(seed);
+  const nodes = random.between(1, 7);
+  const ids = Array.from({ length: nodes }, (_, at) => `n${at + 1}`);
+  const node = (): string => random.pick(ids) ?? '';
+  const steps: Step[] = [];
+  for (let at = 300; at < until; at += random.below(random.oneOf(100, 1000, 3000))) {
+    const type = random.pick(types) ?? 'write';
+    const group = ids.filter(() => random.chance(0.4));
+    const others = ids.filter((id) => !group.includes(id) && random.chance(0.8));
+    if (type === 'cut' && group.length * others.length === 0) continue;
+    const on = { cut: `${group.join(' ')} | ${others.join(' ')}`, heal: '' }[type as string];
+    const value = type === 'slowDisk' ? random.oneOf(0, 80, 300, 900, 2000) : at;
+    steps.push({ at, type, on: on ?? node(), key: 'x', value: String(value) });
+    if (type === 'pause') steps.push({ ...steps.at(-1), at: at + 500, type: 'resume' } as Step);
+  }
+  const broken = rules.filter(() => random.chance(0.04));
+  return withSteps({ seed, nodes, until, broken, steps: [] }, steps);
+}
+
+/** All that the page can show at a moment. */
+function shownAt(history: Run, at: number): string {
+  const { views, events, requests, violations, messages, timers } = history;
+  const near = sentBetween(history, at - 100, at + 100);
+  const rare = messages.filter(({ summary }) => !kinds[summary.kind].isRoutine);
+  const running = nodesAt(history, at)
+    .filter(({ view }) => view.state === 'up' && view.role !== 'leader')
+    .map(({ id }) => latest(timers.get(id) ?? [], at));
+  // No view shows the round of a message. The last cell of a log stands for the whole log.
+  const shown = (key: string, value: unknown): unknown =>
+    key === 'round' ? undefined : key === 'log' ? (value as unknown[]).at(-1) : value;
+  return JSON.stringify([events, requests, violations, [...views], near, rare, running], shown, 1);
+}
+
+it('shows what the whole run shows', () => {
+  for (const seed of [...Array.from({ length: 50 }, (_, count) => count + 1), ...rareSeeds]) {
+    const [plan, at] = [randomPlan(seed), new Random(-seed).below(until)];
+    const short = preview(plan, { from: at - 100, to: at + 100 });
+    expect(shownAt(short, at), `seed ${seed}`).toBe(shownAt(run(plan), at));
+  }
+});
+
+it('leaves out most messages of a quiet run', () => {
+  const steps = [{ at: 5000, type: 'write', on: 'n1', key: 'x', value: '1' }] as const;
+  const plan = { seed: 1, nodes: 7, until: 60_000, broken: [], steps };
+  const short = preview(plan, { from: 30_000, to: 30_200 });
+  expect(short.messages.length).toBeLessThan(run(plan).messages.length / 20);
+});
