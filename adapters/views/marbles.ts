@@ -1,10 +1,11 @@
 /** The drawing of the marble diagram: a line for each node, its messages, and its events. */
 import type { TemplateResult } from 'lit/html.js';
-import { nothing, svg } from 'lit/html.js';
+import { svg } from 'lit/html.js';
 import type { History, Mark, NodeView, Transmission } from './history.js';
 import { termClass, timeText } from './history.js';
 import { describe, kindNames, kinds } from './message-kinds.js';
 import type { Player } from './player.js';
+import { namedItems } from './story.js';
 
 /** The time to draw, and where. `from` is at x = 0, and the top at y = 0. */
 interface Area {
@@ -42,7 +43,11 @@ export function marbles(player: Player, area: Area, before: History | null): unk
     svg`<path class="ticks" d=${grid.join('')} />`,
     ways(groups.flat(), area),
     run.nodes.map((id) => lifeView(run, before, id, area)),
-    groups.map((group) => marbleView(group, area)),
+    namedItems(
+      groups.filter(([first]) => !kinds[first.summary.kind].isRoutine),
+      ([{ from, summary, value = '' }]) => `${from} ${summary.kind} ${value}`,
+      (group) => marbleView(group, area),
+    ),
     marks(run, area),
   ];
 }
@@ -100,9 +105,8 @@ function ways(messages: readonly Transmission[], area: Area): TemplateResult[] {
   return [...paths].map(([key, path]) => svg`<path class=${key} d=${path} />`);
 }
 
-function marbleView(group: Group, area: Area): unknown {
+function marbleView(group: Group, area: Area): TemplateResult {
   const [first] = group;
-  if (kinds[first.summary.kind].isRoutine) return nothing;
   return svg`<g transform="translate(${xOf(area, first.sentAt)} ${area.y(first.from)})">
     <title>${messagesText(group)}</title>${messageShape(first)}</g>`;
 }

@@ -43,9 +43,9 @@ function listView(player: Player, at: number, events: readonly StoryEvent[]): Te
   return html`<section class="story" aria-label="What happens">
     <h2>What happens <small>← → step by step</small></h2>
     <ol @pointerenter=${onUse} @focusin=${onUse} @scroll=${onUse}>
-      ${repeat(
+      ${namedItems(
         events.slice(first, first + count),
-        (_, place) => first + place,
+        (event) => `${event.at} ${event.text}`,
         (event, place) => {
           const isCurrent = first + place === current;
           const moment = isCurrent ? 'current' : event.at > at ? 'later' : '';
@@ -65,6 +65,24 @@ function listView(player: Player, at: number, events: readonly StoryEvent[]): Te
       )}
     </ol>
   </section>`;
+}
+
+/**
+ * Draws a list whose items keep their elements when others are inserted before them, so that the
+ * browser lays out only what is new. Names may repeat.
+ */
+export function namedItems<T>(
+  items: readonly T[],
+  nameOf: (item: T) => string,
+  view: (item: T, place: number) => unknown,
+): unknown {
+  const counts = new Map<string, number>();
+  const keys = items.map(nameOf).map((name) => {
+    const count = (counts.get(name) ?? 0) + 1;
+    counts.set(name, count);
+    return `${count} ${name}`;
+  });
+  return repeat(items, (_, place) => keys[place], view);
 }
 
 function sourceView(section: string): TemplateResult {

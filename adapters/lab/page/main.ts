@@ -62,9 +62,10 @@ function draw(): void {
       </div>
       ${storyView(model, at, before)} ${timeView(model, diagram, toolsView(model))}
     </main>`;
+  const isPillFocused = host.querySelector('.pill:focus') !== null;
   render(content, host);
-  // A pill that passes another one is drawn by another element.
-  if (host.querySelector('.pill:focus')) host.querySelector<SVGElement>('.pill.selected')?.focus();
+  // A pill that passes another one loses the focus.
+  if (isPillFocused) host.querySelector<SVGElement>('.pill.selected')?.focus();
   // Browsers limit how often the address may change.
   clearTimeout(addressTimer);
   addressTimer = setTimeout(() => history.replaceState(null, '', model.link), 200);

@@ -19,7 +19,7 @@ import { scenes } from '../scenes.js';
 
 /** How long a run goes on after the last thing that a user does. */
 const consequencesMs = 700;
-const warmUpRuns = 12;
+const warmUpRuns = 24;
 /** The ring, and the keys that go from message to message, need this much time around a moment. */
 const nearMs = 100;
 
@@ -62,7 +62,7 @@ export class Model extends Player {
       const isUnchanged = this.run.recordedAt === null && this.before === null;
       if (isUnchanged) preview({ ...this.plan, seed: count }, this.detailedTime());
       this.warmUp(count - 1);
-    }, 20);
+    }, 5);
   }
 
   get end(): number {

@@ -54,7 +54,7 @@ export class QuietTime {
     for (const { isBusy } of this.world.nodes.values()) if (isBusy) return;
     const nextStepAt = plan.steps.find(({ at }) => at > now)?.at ?? plan.until;
     const end = now > shown.to ? nextStepAt : Math.min(nextStepAt, shown.from);
-    // The last heartbeat before the end sets all timers as they are in the whole run.
+    // A whole round before the end sets all timers as they are in the whole run.
     const delayMs = (Math.floor((end - now) / heartbeatMs) - 1) * heartbeatMs;
     if (delayMs <= 0) return;
     this.skippedUntil = now + delayMs;
