@@ -47,6 +47,8 @@ export class SnapshotFiles implements SnapshotStore<SnapshotFile> {
   private inUse: string | null = null;
   /** One object for each running `read`: two reads can have the same digest. */
   private readonly readers = new Set<{ readonly digest: string }>();
+  /** The digests of snapshots that are deleted as soon as no `read` needs them. */
+  private readonly unused = new Set<string>();
   private changing: Promise<unknown> = Promise.resolve();
   /** Null: the store is closed. */
   private writers: Set<FileWriter> | null = new Set();
@@ -108,6 +110,10 @@ export class SnapshotFiles implements SnapshotStore<SnapshotFile> {
     } finally {
       this.readers.delete(reader);
       await file?.close();
+      // If this fails, the next `use` or the next start deletes the file.
+      if (this.unused.has(reader.digest) && this.writers !== null) {
+        this.change(() => this.deleteUnused()).catch(() => undefined);
+      }
     }
   }
 
@@ -146,12 +152,20 @@ export class SnapshotFiles implements SnapshotStore<SnapshotFile> {
       this.finished = finished.slice(at + 1);
       this.finished.unshift(...kept.map((each) => ({ ...each, isSkipped: true })));
       this.inUse = digest;
-      for (const unused of new Set([inUse, ...skipped.map((each) => each.digest)])) {
-        if (unused === null || this.has({ digest: unused })) continue;
-        const isBeingRead = () => [...this.readers].some((reader) => reader.digest === unused);
-        await removeInSteps(join(this.folder, nameOf(unused)), isBeingRead);
-      }
+      if (inUse !== null) this.unused.add(inUse);
+      for (const each of skipped) this.unused.add(each.digest);
+      await this.deleteUnused();
     });
+  }
+
+  private async deleteUnused(): Promise<void> {
+    for (const digest of this.unused) {
+      const isBeingRead = () => [...this.readers].some((reader) => reader.digest === digest);
+      if (isBeingRead()) continue;
+      // A new snapshot of the same state has the same file.
+      if (!this.has({ digest })) await removeInSteps(pathOf(this.folder, { digest }), isBeingRead);
+      this.unused.delete(digest);
+    }
   }
 
   /** Deletes the files of all other snapshots, complete or not. */
@@ -270,7 +284,7 @@ function nameOf(digest: string): string {
   return `snapshot-${digest}`;
 }
 
-function pathOf(folder: string, { digest }: SnapshotFile): string {
+function pathOf(folder: string, { digest }: Pick<SnapshotFile, 'digest'>): string {
   return join(folder, nameOf(digest));
 }
 

@@ -10,6 +10,7 @@ import type { Bytes } from '../../../adapters/testing/storage-model.js';
 import { clusterOf } from '../../../lib/cluster-config.js';
 import { readSnapshot, writeSnapshot } from './byte-snapshots.js';
 import { newFolder, optionsAt } from './history.js';
+import { fileMethods } from './recorded-disk.js';
 
 const bytes = Uint8Array.from({ length: 10_000 }, (_, at) => (at * 31 + (at >> 8)) & 255);
 
@@ -60,7 +61,7 @@ it('an aborted snapshot leaves no file, an unfinished one until the store is ope
   await unfinished.abort();
 });
 
-it('a replaced snapshot can be read to its end, and an unused one stays', async () => {
+it('a replaced snapshot is read to its end and then freed in steps; an unused one stays', async () => {
   const folder = newFolder();
   const store = await diskStore(optionsAt(folder));
   const write = (value: number) =>
@@ -70,12 +71,14 @@ it('a replaced snapshot can be read to its end, and an unused one stays', async 
   await reading.next();
   const actions = [actionOf(1, 1, first), actionOf(2, 2, second)];
   await lastValueFrom(of(...actions).pipe(store.storage));
-  await expect.poll(() => filesIn(folder)).not.toContain(`snapshot-${first.digest}`);
-  // Publishing waits for the deletion, so this write ends after it.
+  // Publishing waits for deletions, so this write ends after them.
   await write(3);
+  const truncate = vi.spyOn(await fileMethods(), 'truncate');
+  onTestFinished(() => truncate.mockRestore());
   const lengths: number[] = [];
   for await (const { length } of { [Symbol.asyncIterator]: () => reading }) lengths.push(length);
   expect(lengths).toEqual([3 << 20, 3 << 20, 1 << 20]);
+  await expect.poll(() => truncate.mock.calls).toHaveLength(2);
   await expect(piecesOf(store, first)).rejects.toMatchObject({ reason: 'missing' });
   expect(await piecesOf(store, second)).toHaveLength(4);
   expect(await piecesOf(store, next)).toHaveLength(4);
