@@ -2,8 +2,9 @@
  * Measures durable clusters of processes on one machine, compared with the floor, and with etcd if
  * `--peers` is given.
  */
-import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { removeInSteps } from '../../adapters/storage/disk/folder.js';
 import { etcdCluster } from '../peers/etcd.js';
 import type { Context, Part } from '../part.js';
 import type { Row } from '../row.js';
@@ -155,6 +156,10 @@ export async function inFolder<T>(use: (folder: string) => Promise<T>): Promise<
   try {
     return await use(folder);
   } finally {
+    // Freeing gigabytes at once would delay the writes of the next measurement.
+    for (const name of readdirSync(folder, { recursive: true, encoding: 'utf8' })) {
+      await removeInSteps(join(folder, name)).catch(() => undefined);
+    }
     rmSync(folder, { recursive: true, force: true, maxRetries: 5 });
   }
 }
