@@ -2,6 +2,7 @@
 import { request } from 'node:https';
 import type { Command } from 'commander';
 import { firstValueFrom, Observable, timeout } from 'rxjs';
+import * as v from 'valibot';
 import { errorMessage } from '../errors.js';
 import type { DialTls } from '../network/websocket/options.js';
 import { loginPath } from '../server/security/login.js';
@@ -9,6 +10,8 @@ import type { ClientFlags } from './client-commands.js';
 import { client, tlsOf } from './client-commands.js';
 import { InputError, UsageError } from './input.js';
 import { announceWait } from './output.js';
+
+const errorBody = v.object({ error: v.object({ message: v.string() }) });
 
 export function addLoginCommand(program: Command): void {
   client(program, 'login', 'Print a link that opens the dashboard in a browser, with your rights.')
@@ -41,6 +44,15 @@ async function firstLink({ nodes, timeout: seconds }: ClientFlags, tls: DialTls)
   throw new InputError(`no node made a link. ${failures.join('; ')}`);
 }
 
+/** A node sends its errors as JSON. A proxy may send any text. */
+function messageOf(body: string): string {
+  try {
+    return v.parse(errorBody, JSON.parse(body)).error.message;
+  } catch {
+    return body.trim();
+  }
+}
+
 function linkOf(address: string, tls: DialTls): Observable<string> {
   return new Observable((subscriber) => {
     const fail = (error: unknown): void => subscriber.error(error);
@@ -52,7 +64,7 @@ function linkOf(address: string, tls: DialTls): Observable<string> {
         let body = '';
         reply.setEncoding('utf8').on('data', (text: string) => (body += text));
         reply.on('error', fail).on('end', () => {
-          if (reply.statusCode !== 200) return fail(new Error(body.trim()));
+          if (reply.statusCode !== 200) return fail(new Error(messageOf(body)));
           subscriber.next(`${url}${(JSON.parse(body) as { readonly path: string }).path}`);
         });
       },

@@ -76,6 +76,9 @@ it('the commands of the manual start a cluster in which each client has its righ
     expect(stdout.toString()).toMatch(new RegExp(`^{"verdict":"No access to [^"]*${cause}`));
   }
 
+  const { stderr } = await run(['login'], { ...bearer, RXRAFT_TOKEN: 'wrong' });
+  expect(stderr).toContain(`${addresses[0]}: this node needs a certificate or a token`);
+
   // As a browser does: the cookie comes with the link.
   const [link = ''] = (await run(argumentsOf(login))).stdout.toString().split('\n');
   const jar = ['-sk', '-b', 'jar', '-c', 'jar'];
