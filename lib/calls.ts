@@ -35,8 +35,10 @@ export class Peer {
   snapshotUnderway = false;
   /** The index of the last snapshot that was sent to the peer. */
   sentSnapshotIndex: LogIndex = 0;
-  /** This many more compactions keep the entries after that snapshot. 0 once it has caught up. */
+  /** How many more compactions keep the entries that the peer lacks. 0 once it has caught up. */
   compactionsLeft = 0;
+  /** How many entries the last compaction has kept for the peer. */
+  retainedEntries = 0;
   /** From the newest reply. A change means that the peer has restarted. */
   generation: NodeGeneration | null = null;
   priority = 1;

@@ -16,8 +16,11 @@ import type { DueSnapshot, State } from './state.js';
  */
 const indexesEnd = 2 ** 52;
 
-/** Limits the memory that a leader uses for a follower that is too slow, or has failed. */
-export const maxDelayedCompactions = 4;
+/**
+ * A leader keeps entries for a follower during this many compactions. Those at which the follower
+ * has gained on the leader don't count, because they need no more memory.
+ */
+export const maxRetainingCompactions = 4;
 
 /** "Each server takes snapshots independently, covering just the committed entries in its log." */
 export function onSnapshotTaken<C, S>(state: State<C, S>, index: LogIndex, data: S): void {
@@ -112,9 +115,13 @@ function compactKeepingTail<C, S>(state: State<C, S>, index: LogIndex): void {
   const { log, limits } = state;
   let from = log.trailFrom(index, limits.trailingEntries, limits.trailingBytes);
   for (const peer of state.role === 'leader' ? state.peers : []) {
-    if (peer.compactionsLeft === 0) continue;
-    peer.compactionsLeft -= 1;
-    from = Math.min(from, Math.max(peer.sentSnapshotIndex, peer.match));
+    const reached = Math.max(peer.sentSnapshotIndex, peer.match);
+    const isGaining = index - reached < peer.retainedEntries;
+    const isRetained = isGaining || peer.compactionsLeft > 0;
+    peer.retainedEntries = isRetained ? Math.max(0, index - reached) : 0;
+    if (!isRetained) continue;
+    if (!isGaining) peer.compactionsLeft -= 1;
+    from = Math.min(from, reached);
   }
   if (from > log.base.index) log.compact(from);
 }

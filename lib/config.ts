@@ -38,7 +38,8 @@ export interface Limits {
   readonly promotionLag: number;
   /**
    * Entries that stay in memory although a snapshot covers them, so that a follower that is only a
-   * little behind gets entries and no snapshot. Default 8,192.
+   * little behind gets entries and no snapshot. Default 8,192. A leader keeps more for a follower
+   * that is catching up after a snapshot.
    */
   readonly trailingEntries: number;
   /** Bytes of commands in these entries. Default 16 MiB. Needs `sizeOf`. */

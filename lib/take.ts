@@ -13,7 +13,7 @@ import type { Action } from './action.js';
 import { addressed, renderCalls, settleCalls } from './calls.js';
 import { isVoter, uniqueNodes } from './cluster-config.js';
 import { acknowledgedIndex } from './commitment.js';
-import { maxDelayedCompactions } from './compaction.js';
+import { maxRetainingCompactions } from './compaction.js';
 import { becomeFollower, isLeaderAlive } from './election.js';
 import { emptyEntries } from './entries.js';
 import type { AppendEntriesReply, Message, RequestVoteReply } from './message.js';
@@ -278,7 +278,7 @@ function settleInstallations<C, S>(state: State<C, S>): void {
     peer.snapshotDue = false;
     peer.snapshotUnderway = true;
     peer.sentSnapshotIndex = state.snapshot?.position.index ?? 0;
-    peer.compactionsLeft = maxDelayedCompactions;
+    peer.compactionsLeft = maxRetainingCompactions;
   }
 }
 

@@ -30,7 +30,7 @@ class Countdown {
 
 /** Leaves a node without a log that the leader can continue. The clients pause. */
 async function fallBehind(cluster: Cluster, member: Member): Promise<void> {
-  // The leader keeps entries for a node that got a snapshot, until it reports that it has them all.
+  // The leader keeps entries for a node that got a snapshot, until that node has caught up.
   cluster.hasClients = false;
   await cluster.wait(300);
   cluster.hasClients = true;

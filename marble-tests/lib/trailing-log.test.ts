@@ -68,7 +68,24 @@ describe('entries that a snapshot covers', () => {
     expect(sentTo(actions, 'c')).toMatchObject(refused ? [] : [{ entries: { length: count } }]);
   });
 
-  it('are no longer kept for a follower that has caught up with a snapshot', () => {
+  it('are kept after a snapshot as long as the follower gains on the leader', () => {
+    const node = leader({ trailingEntries: 0 });
+    settle(node, refusal(2));
+    const writeAndCompact = (index: number): void => {
+      settle(node, proposed(index, 'x'));
+      settle(node, received(reply('b', 2, { last: at(2, index) })));
+      settle(node, snapshotTaken(index));
+    };
+    for (const index of [6, 7, 8, 9]) writeAndCompact(index);
+    // c was four entries behind, and is now three behind.
+    settle(node, received(reply('c', 2, { last: at(2, 7) })));
+    writeAndCompact(10);
+    expect(node.log.positionAt(7)).toEqual(at(2, 7));
+    writeAndCompact(11);
+    expect(node.log.positionAt(7)).toBeNull();
+  });
+
+  it('are no longer kept for a follower that has caught up after a snapshot', () => {
     const node = leader({ trailingEntries: 0 });
     settle(node, refusal(2));
     settle(node, received(reply('c', 2, { last: at(2, 5) })), proposed(1, 'x'));

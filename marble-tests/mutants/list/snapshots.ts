@@ -199,8 +199,8 @@ export const snapshots: readonly Mutant[] = [
     name: 'the leader compacts the entries that follow a snapshot which it is sending',
     failure: 'C7',
     file: 'lib/compaction.ts',
-    before: 'const maxDelayedCompactions = 4;',
-    after: 'const maxDelayedCompactions = 0;',
+    before: 'const maxRetainingCompactions = 4;',
+    after: 'const maxRetainingCompactions = 0;',
     test: {
       file: 'lib/trailing-log.test.ts',
       title: 'after %i more snapshots, a follower that has received an old one gets %s',
