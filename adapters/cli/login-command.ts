@@ -11,7 +11,9 @@ import { client, tlsOf } from './client-commands.js';
 import { InputError, UsageError } from './input.js';
 import { announceWait } from './output.js';
 
-const errorBody = v.object({ error: v.object({ message: v.string() }) });
+const answerSchema = v.partial(
+  v.object({ path: v.string(), error: v.object({ message: v.string() }) }),
+);
 
 export function addLoginCommand(program: Command): void {
   client(program, 'login', 'Print a link that opens the dashboard in a browser, with your rights.')
@@ -44,12 +46,12 @@ async function firstLink({ nodes, timeout: seconds }: ClientFlags, tls: DialTls)
   throw new InputError(`no node made a link. ${failures.join('; ')}`);
 }
 
-/** A node sends its errors as JSON. A proxy may send any text. */
-function messageOf(body: string): string {
+/** A node sends JSON. A proxy may send any text. */
+function fieldsOf(body: string): v.InferOutput<typeof answerSchema> {
   try {
-    return v.parse(errorBody, JSON.parse(body)).error.message;
+    return v.parse(answerSchema, JSON.parse(body));
   } catch {
-    return body.trim();
+    return {};
   }
 }
 
@@ -64,8 +66,12 @@ function linkOf(address: string, tls: DialTls): Observable<string> {
         let body = '';
         reply.setEncoding('utf8').on('data', (text: string) => (body += text));
         reply.on('error', fail).on('end', () => {
-          if (reply.statusCode !== 200) return fail(new Error(messageOf(body)));
-          subscriber.next(`${url}${(JSON.parse(body) as { readonly path: string }).path}`);
+          const { path, error } = fieldsOf(body);
+          if (path !== undefined) subscriber.next(`${url}${path}`);
+          else
+            fail(
+              new Error(error?.message ?? `no link in the answer (HTTP ${reply.statusCode ?? 0})`),
+            );
         });
       },
     );
