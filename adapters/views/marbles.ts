@@ -5,7 +5,7 @@ import type { History, Mark, NodeView, Transmission } from './history.js';
 import { termClass, timeText } from './history.js';
 import { describe, kindNames, kinds } from './message-kinds.js';
 import type { Player } from './player.js';
-import { namedItems } from './story.js';
+import { keyedList } from './keyed-list.js';
 
 /** The time to draw, and where. `from` is at x = 0, and the top at y = 0. */
 interface Area {
@@ -43,7 +43,7 @@ export function marbles(player: Player, area: Area, before: History | null): unk
     svg`<path class="ticks" d=${grid.join('')} />`,
     ways(groups.flat(), area),
     run.nodes.map((id) => lifeView(run, before, id, area)),
-    namedItems(
+    keyedList(
       groups.filter(([first]) => !kinds[first.summary.kind].isRoutine),
       ([{ from, summary, value = '' }]) => `${from} ${summary.kind} ${value}`,
       (group) => marbleView(group, area),

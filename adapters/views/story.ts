@@ -1,10 +1,10 @@
 /** The view "What happens": a sentence for each event. */
 import { guard } from 'lit/directives/guard.js';
-import { repeat } from 'lit/directives/repeat.js';
 import type { TemplateResult } from 'lit/html.js';
 import { html, nothing } from 'lit/html.js';
 import type { History, RunEvent } from './history.js';
 import { latest, timeText } from './history.js';
+import { keyedList } from './keyed-list.js';
 import type { Player } from './player.js';
 
 interface StoryEvent extends RunEvent {
@@ -43,7 +43,7 @@ function listView(player: Player, at: number, events: readonly StoryEvent[]): Te
   return html`<section class="story" aria-label="What happens">
     <h2>What happens <small>← → step by step</small></h2>
     <ol @pointerenter=${onUse} @focusin=${onUse} @scroll=${onUse}>
-      ${namedItems(
+      ${keyedList(
         events.slice(first, first + count),
         (event) => `${event.at} ${event.text}`,
         (event, place) => {
@@ -65,24 +65,6 @@ function listView(player: Player, at: number, events: readonly StoryEvent[]): Te
       )}
     </ol>
   </section>`;
-}
-
-/**
- * Draws a list whose items keep their elements when others are inserted before them, so that the
- * browser lays out only what is new. Names may repeat.
- */
-export function namedItems<T>(
-  items: readonly T[],
-  nameOf: (item: T) => string,
-  view: (item: T, place: number) => unknown,
-): unknown {
-  const counts = new Map<string, number>();
-  const keys = items.map(nameOf).map((name) => {
-    const count = (counts.get(name) ?? 0) + 1;
-    counts.set(name, count);
-    return `${count} ${name}`;
-  });
-  return repeat(items, (_, place) => keys[place], view);
 }
 
 function sourceView(section: string): TemplateResult {

@@ -126,7 +126,7 @@ describe('the past', () => {
     await expect.poll(() => page.getByLabel('Length of the run').inputValue()).toBe('1400');
   });
 
-  it('has its heartbeats everywhere in a long run, also after a change', async () => {
+  it('steps to the next heartbeat far from an edit in a long run', async () => {
     const page = await open('#1;62.3.60000.30000.0');
     await button(page, 'Other delays').click();
     await button(page, 'Undo').waitFor();

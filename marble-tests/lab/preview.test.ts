@@ -9,7 +9,7 @@ import { latest, nodesAt, sentBetween } from '../../adapters/views/history.js';
 import { kinds } from '../../adapters/views/message-kinds.js';
 
 const until = 20_000;
-/** In 204 a node breaks a rule. In 417 something happens while heartbeats are left out. */
+/** Seed 204 breaks a rule. With seed 417, something happens while heartbeats are left out. */
 const rareSeeds = [204, 417];
 const types: readonly StepType[] = [
   ...(['write', 'write', 'write', 'read', 'kill', 'start', 'start', 'pause', 'resume'] as const),

@@ -42,7 +42,7 @@ function update(): void {
 }
 
 function draw(): void {
-  model.completeRun();
+  model.ensureHeartbeats();
   const { run, at, before } = model;
   const diagram = diagramView(model, { before, above: (x) => pillsView(model, x) });
   const content = html`${headerView(model, share)}
@@ -64,7 +64,7 @@ function draw(): void {
     </main>`;
   const isPillFocused = host.querySelector('.pill:focus') !== null;
   render(content, host);
-  // A pill that passes another one loses the focus.
+  // When pills change their order, their elements move and lose the focus. Restore it.
   if (isPillFocused) host.querySelector<SVGElement>('.pill.selected')?.focus();
   // Browsers limit how often the address may change.
   clearTimeout(addressTimer);

@@ -20,7 +20,7 @@ import { scenes } from '../scenes.js';
 /** How long a run goes on after the last thing that a user does. */
 const consequencesMs = 700;
 const warmUpRuns = 24;
-/** The ring, and the keys that go from message to message, need this much time around a moment. */
+/** The ring and the up and down keys use the messages within this time of `at`. */
 const nearMs = 100;
 
 export class Model extends Player {
@@ -60,7 +60,7 @@ export class Model extends Player {
     if (count === 0) return;
     setTimeout(() => {
       const isUnchanged = this.run.recordedAt === null && this.before === null;
-      if (isUnchanged) preview({ ...this.plan, seed: count }, this.detailedTime());
+      if (isUnchanged) preview({ ...this.plan, seed: count }, this.detailedPeriod());
       this.warmUp(count - 1);
     }, 5);
   }
@@ -164,25 +164,28 @@ export class Model extends Player {
     }
     if (!this.isDragging || this.before === null) this.before = this.run;
     this.at = Math.min(this.at, plan.until);
-    this.run = preview(plan, this.detailedTime());
+    // While it plays, a preview would be replaced in the next frames.
+    this.run = this.isPlaying ? run(plan) : preview(plan, this.detailedPeriod());
     this.isStoryShort = true;
     this.notice = '';
     this.onChange();
   }
 
   /** Replaces a preview by the whole run, if the views need heartbeats that it may lack. */
-  completeRun(): void {
-    const { completeIn } = this.run;
-    if (completeIn === undefined) return;
-    const { from, to } = this.detailedTime();
-    if (from < completeIn.from || to > completeIn.to) this.run = run(this.plan);
+  ensureHeartbeats(): void {
+    const { detailedPeriod } = this.run;
+    if (detailedPeriod === undefined) return;
+    const { from, to } = this.detailedPeriod();
+    if (from < detailedPeriod.from || to > detailedPeriod.to) this.run = run(this.plan);
   }
 
-  /** The time of which the views show every message. */
-  private detailedTime(): Period {
+  /** The period in which the views show every message. */
+  private detailedPeriod(): Period {
     const { from, spanMs } = this.viewport();
     if (spanMs > maxRoutineMs) return { from: this.at - nearMs, to: this.at + nearMs };
-    return { from: from - nearMs, to: from + spanMs + nearMs };
+    // The diagram shows a little more than its viewport.
+    const marginMs = nearMs + spanMs / 10;
+    return { from: from - marginMs, to: from + spanMs + marginMs };
   }
 
   /** Shows what a real cluster would have done if this message had arrived, or had been lost. */

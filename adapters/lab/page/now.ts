@@ -5,7 +5,7 @@ import type { NodeAt } from '../../views/history.js';
 import { leadersAt, nodesAt } from '../../views/history.js';
 import type { RingControls } from '../../views/ring.js';
 import { ringView } from '../../views/ring.js';
-import { namedItems } from '../../views/story.js';
+import { keyedList } from '../../views/keyed-list.js';
 import type { ClientRequest, Run } from '../run/history.js';
 import { cutsAt, linkOf } from '../run/plan.js';
 import { controls } from './controls.js';
@@ -65,7 +65,7 @@ export function clientsView(requests: readonly ClientRequest[], at: number): Tem
   return html`<h2>What clients were told</h2>
     <ul class="clients">
       ${requests.length === 0 ? html`<li>No client has asked for anything.</li>` : nothing}
-      ${namedItems(
+      ${keyedList(
         requests,
         (request) => String(request.at),
         (request) => requestView(request, at),

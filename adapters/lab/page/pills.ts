@@ -1,7 +1,7 @@
 /** The steps of the plan, as pills above the diagram. Dragging one changes the past. */
 import type { TemplateResult } from 'lit/html.js';
 import { html, nothing, svg } from 'lit/html.js';
-import { namedItems } from '../../views/story.js';
+import { keyedList } from '../../views/keyed-list.js';
 import type { Scale } from '../../views/time.js';
 import type { Operation, Plan, Step, StepType } from '../run/plan.js';
 import { commandOf, groupsOf, limits, nodesOf } from '../run/plan.js';
@@ -63,8 +63,8 @@ function pillsOf(plan: Plan, x: Scale): Pill[] {
 export function pillsView(model: Model, x: Scale): { height: number; content: unknown } {
   const pills = pillsOf(model.plan, x);
   const height = rowHeight * Math.max(1, ...pills.map(({ row }) => row + 1)) + 8;
-  const nameOf = ({ step }: Pill): string => `${step.type} ${step.on} ${step.value}`;
-  const content = namedItems(pills, nameOf, ({ step, label, width, row }) => {
+  const keyOf = ({ step }: Pill): string => `${step.type} ${step.on} ${step.value}`;
+  const content = keyedList(pills, keyOf, ({ step, label, width, row }) => {
     const tone = step.type === 'heal' ? 'heals' : harmful.has(step.type) ? 'harms' : '';
     const isSelected = model.selected === step;
     const top = 4 + row * rowHeight;

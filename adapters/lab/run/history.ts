@@ -38,8 +38,8 @@ export interface Period {
 
 export interface Run extends History {
   readonly plan: Plan;
-  /** Only a preview has it: outside this time, heartbeats and their answers may be missing. */
-  readonly completeIn?: Period;
+  /** Set in a preview. Outside this period, heartbeats and their answers may be missing. */
+  readonly detailedPeriod?: Period;
   /** The initial state of the user's reducer, as JSON. Null: the run has no reducer. */
   readonly initialState: string | null;
   readonly messages: readonly SentMessage[];

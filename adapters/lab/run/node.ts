@@ -68,7 +68,7 @@ export class LabNode {
     return this.core !== null;
   }
 
-  /** Whether inputs wait for the end of a pause, or writes for the disk. */
+  /** True while paused, and until one heartbeat after the last write to the disk. */
   get isBusy(): boolean {
     return this.isPaused || this.diskFreeAt + heartbeatMs > this.options.time.now;
   }

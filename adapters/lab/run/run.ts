@@ -18,7 +18,7 @@ import type { LabAction } from './node.js';
 import { LabNode } from './node.js';
 import type { Plan, Step, StepType } from './plan.js';
 import { commandOf, cutOrHeal, nodesOf } from './plan.js';
-import { QuietTime } from './quiet-time.js';
+import { HeartbeatSkipper } from './heartbeat-skipper.js';
 import type { Sentence } from './sentences.js';
 import { sentences } from './sentences.js';
 import type { KeyReducer } from './state-machine.js';
@@ -33,20 +33,20 @@ export function run(plan: Plan, reducer?: KeyReducer): Run {
   return withCauses(new Cluster(plan, reducer).run());
 }
 
-/** The same as `run`, but faster: outside `shown`, it leaves out heartbeats that change nothing. */
-export function preview(plan: Plan, shown: Period): Run {
+/** Like `run`, but faster: outside the period, it leaves out heartbeats that change nothing. */
+export function preview(plan: Plan, detailedPeriod: Period): Run {
   // A node that breaks rules can act on a heartbeat.
   if (plan.broken.length > 0) return run(plan);
-  const cluster = new Cluster(plan, undefined, shown);
+  const cluster = new Cluster(plan, undefined, detailedPeriod);
   const result = cluster.run();
-  return cluster.quietTime?.wasDisturbed ? run(plan) : withCauses({ ...result, completeIn: shown });
+  return cluster.skipper?.isUnreliable ? run(plan) : withCauses({ ...result, detailedPeriod });
 }
 
 class Cluster implements World {
   readonly time = new VirtualTime();
   readonly nodes = new Map<NodeId, LabNode>();
   readonly checks: Checks;
-  readonly quietTime: QuietTime | undefined;
+  readonly skipper: HeartbeatSkipper | undefined;
   private readonly events: RunEvent[] = [];
   private readonly violations: string[] = [];
   private readonly network: LabNetwork;
@@ -56,7 +56,7 @@ class Cluster implements World {
   constructor(
     private readonly plan: Plan,
     private readonly reducer?: KeyReducer,
-    shown?: Period,
+    detailedPeriod?: Period,
   ) {
     const { seed, broken } = plan;
     const ids = nodesOf(plan);
@@ -69,7 +69,7 @@ class Cluster implements World {
         initialVoters: initialVoters.includes(id) ? initialVoters : null,
         random: (purpose, count) => Random.of(seed, streams[purpose], number, count).next(),
         onAction: (from, action) => this.onAction(from, action),
-        beforeHeartbeat: (leader) => this.quietTime?.beforeHeartbeat(leader),
+        beforeHeartbeat: (leader) => this.skipper?.beforeHeartbeat(leader),
         onApply: (from, index, cell, change) => {
           this.checks.onApply(from.id, index, cell);
           if (change !== undefined) this.clients.onApply(from, index, cell.term, change);
@@ -91,7 +91,7 @@ class Cluster implements World {
       const link = ids.indexOf(from) * 16 + ids.indexOf(to);
       return () => Random.of(seed, streams.message, link, Math.round(this.time.now)).next();
     });
-    this.quietTime = shown && new QuietTime(this, this.network, plan, shown);
+    this.skipper = detailedPeriod && new HeartbeatSkipper(this, this.network, plan, detailedPeriod);
   }
 
   run(): Run {
@@ -116,7 +116,7 @@ class Cluster implements World {
   private carryOut(step: Step): void {
     const node = this.nodes.get(step.on);
     this.tell(node ?? null, sentences.operation(step));
-    this.quietTime?.onStep(step);
+    this.skipper?.onStep(step);
     if (node !== undefined) this.effects[step.type]?.(node, step);
     cutOrHeal(this.network.cut, step);
   }
@@ -162,7 +162,7 @@ class Cluster implements World {
 
   private onAction(node: LabNode, action: LabAction): void {
     const { clients, network } = this;
-    this.quietTime?.onAction(action);
+    this.skipper?.onAction(action);
     switch (action.type) {
       case 'sendMessage':
         network.send(node.id, action.to, action.message);

@@ -47,7 +47,7 @@ export class SnapshotFiles implements SnapshotStore<SnapshotFile> {
   private inUse: string | null = null;
   /** One object for each running `read`: two reads can have the same digest. */
   private readonly readers = new Set<{ readonly digest: string }>();
-  /** The digests of snapshots that are deleted as soon as no `read` needs them. */
+  /** The digests of the candidates for deletion. Each waits until no `read` needs it. */
   private readonly unused = new Set<string>();
   private changing: Promise<unknown> = Promise.resolve();
   /** Null: the store is closed. */
@@ -162,7 +162,7 @@ export class SnapshotFiles implements SnapshotStore<SnapshotFile> {
     for (const digest of this.unused) {
       const isBeingRead = () => [...this.readers].some((reader) => reader.digest === digest);
       if (isBeingRead()) continue;
-      // A new snapshot of the same state has the same file.
+      // Keep the file if it was skipped only once, or if a newer snapshot has the same digest.
       if (!this.has({ digest })) await removeInSteps(pathOf(this.folder, { digest }), isBeingRead);
       this.unused.delete(digest);
     }

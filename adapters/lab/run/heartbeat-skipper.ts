@@ -1,6 +1,6 @@
 /**
- * Most of a long run is heartbeats that change nothing. A preview leaves them out where nobody
- * looks. The core has no clock, so it does not notice that its timers fire later.
+ * Most of a long run is heartbeats that change nothing. A preview leaves them out, except in one
+ * period. The core has no clock, so later timers don't change its actions.
  */
 import { sentBetween } from '../../views/history.js';
 import { kinds, summaryOf } from '../../views/message-kinds.js';
@@ -13,12 +13,12 @@ import type { World } from './world.js';
 
 /** After a fault, all timeouts have had their effect within this time. */
 const afterFaultMs = 800;
-/** After anything else, one heartbeat and its answers show that nothing follows. */
+/** Any other action has had its effects after one round of heartbeats. */
 const afterActionMs = heartbeatMs;
 
-export class QuietTime {
+export class HeartbeatSkipper {
   /** Something has happened while heartbeats were left out, so the preview may be wrong. */
-  wasDisturbed = false;
+  isUnreliable = false;
   private busyUntil = afterFaultMs;
   private skippedUntil = 0;
 
@@ -26,35 +26,35 @@ export class QuietTime {
     private readonly world: World,
     private readonly network: LabNetwork,
     private readonly plan: Plan,
-    /** The time that keeps its heartbeats. */
-    private readonly shown: Period,
+    /** No heartbeats are left out in this period. */
+    private readonly detailedPeriod: Period,
   ) {}
 
   onStep({ type }: Step): void {
-    this.stayBusy(type === 'write' || type === 'read' ? afterActionMs : afterFaultMs);
+    this.keepHeartbeatsFor(type === 'write' || type === 'read' ? afterActionMs : afterFaultMs);
   }
 
   onAction(action: LabAction): void {
     if (action.type === 'dropped') return;
     const isRoutine = 'message' in action && kinds[summaryOf(action.message).kind].isRoutine;
-    if (isRoutine !== true) this.stayBusy(afterActionMs);
+    if (isRoutine !== true) this.keepHeartbeatsFor(afterActionMs);
   }
 
-  private stayBusy(ms: number): void {
+  private keepHeartbeatsFor(ms: number): void {
     const { now } = this.world.time;
-    this.wasDisturbed ||= now < this.skippedUntil;
+    this.isUnreliable ||= now < this.skippedUntil;
     this.busyUntil = Math.max(this.busyUntil, now + ms);
   }
 
   /** If all is quiet, delays the timers of a leader and its followers by whole heartbeats. */
   beforeHeartbeat(leader: LabNode): void {
-    const { plan, shown } = this;
+    const { plan, detailedPeriod } = this;
     const { now } = this.world.time;
     if (now <= this.busyUntil) return;
     for (const { isBusy } of this.world.nodes.values()) if (isBusy) return;
     const nextStepAt = plan.steps.find(({ at }) => at > now)?.at ?? plan.until;
-    const end = now > shown.to ? nextStepAt : Math.min(nextStepAt, shown.from);
-    // A whole round before the end sets all timers as they are in the whole run.
+    const end = now > detailedPeriod.to ? nextStepAt : Math.min(nextStepAt, detailedPeriod.from);
+    // Keep the last round before `end`: it resets the timers of the followers as in a full run.
     const delayMs = (Math.floor((end - now) / heartbeatMs) - 1) * heartbeatMs;
     if (delayMs <= 0) return;
     this.skippedUntil = now + delayMs;
