@@ -61,7 +61,7 @@ function summaryOf(name: string, rounds: readonly Edit[][]): Row {
   );
 }
 
-/** Opens a new page, and edits its run ten times. The first edit comes after a second. */
+/** Opens a new page. After a second, it edits the run nine times, and then moves in time. */
 async function editsOf(browser: Browser, hash: string): Promise<Edit[]> {
   const page = await browser.newPage({ viewport: { width: 1440, height: 1000 } });
   const { mouse, keyboard } = page;
@@ -93,11 +93,15 @@ async function editsOf(browser: Browser, hash: string): Promise<Edit[]> {
   const [x, y] = await pointAt(page, '.pill', 'cut off');
   await mouse.down();
   await page.waitForTimeout(100);
-  for (const pixels of [12, 24, 36, 48]) await edit('pointermove', () => mouse.move(x - pixels, y));
+  for (const pixels of [12, 24, 36]) await edit('pointermove', () => mouse.move(x - pixels, y));
   await mouse.up();
   await page.waitForTimeout(100);
   await edit('keydown', () => keyboard.press('ArrowRight'));
   await click('.controls button', 'Heal all');
+  // An edit leaves out heartbeats. The first move in time after it pays for them.
+  await page.locator('.diagram .head').focus();
+  await page.waitForTimeout(100);
+  await edit('keydown', () => keyboard.press('PageUp'));
   await page.close();
   return edits;
 }
