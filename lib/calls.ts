@@ -90,7 +90,7 @@ export class Peer {
     this.goBack(next, round);
     this.probing = this.snapshotDue = this.snapshotUnderway = false;
     this.callDue = this.wasPreferred = false;
-    this.compactionsLeft = 0;
+    this.compactionsLeft = this.retainedEntries = 0;
     this.generation = null;
     this.ackRound = 0;
     this.answerFloor = round;

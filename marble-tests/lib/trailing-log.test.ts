@@ -88,10 +88,13 @@ describe('entries that a snapshot covers', () => {
   it('are no longer kept for a follower that has caught up after a snapshot', () => {
     const node = leader({ trailingEntries: 0 });
     settle(node, refusal(2));
-    settle(node, received(reply('c', 2, { last: at(2, 5) })), proposed(1, 'x'));
-    settle(node, received(reply('b', 2, { last: at(2, 6) })));
-    settle(node, snapshotTaken(6));
-    expect(node.log.positionAt(5)).toBeNull();
+    settle(node, proposed(1, 'x'), proposed(2, 'x'));
+    settle(node, received(reply('b', 2, { last: at(2, 7) })));
+    settle(node, snapshotTaken(7));
+    settle(node, received(reply('c', 2, { last: at(2, 7) })), proposed(3, 'x'));
+    settle(node, received(reply('b', 2, { last: at(2, 8) })));
+    settle(node, snapshotTaken(8));
+    expect(node.log.positionAt(7)).toBeNull();
   });
 
   it('are not read from the disk again (§7)', () => {
