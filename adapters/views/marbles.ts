@@ -107,17 +107,18 @@ function ways(messages: readonly Transmission[], area: Area): TemplateResult[] {
 
 function marbleView(group: Group, area: Area): TemplateResult {
   const [first] = group;
-  return svg`<g transform="translate(${xOf(area, first.sentAt)} ${area.y(first.from)})">
-    <title>${messagesText(group)}</title>${messageShape(first)}</g>`;
+  return svg`<g><title>${messagesText(group)}</title>${messageShape(first, xOf(area, first.sentAt), area.y(first.from))}</g>`;
 }
 
-/** The symbol of a message, around the origin. */
-export function messageShape({
-  summary: { kind, term },
-  value = '',
-}: Transmission): TemplateResult {
-  return svg`<g class="message ${kind} ${termClass(term)}"><path d=${kinds[kind].shape} />
-    ${value && svg`<text y="3.5">${value.length > 2 ? '…' : value}</text>`}</g>`;
+/** The symbol of a message. It has no transform: browsers paint each transform separately. */
+export function messageShape(
+  { summary: { kind, term }, value = '' }: Transmission,
+  x: number,
+  y: number,
+): TemplateResult {
+  const text = value && svg`<text x=${x} y=${y + 3.5}>${value.length > 2 ? '…' : value}</text>`;
+  return svg`<g class="message ${kind} ${termClass(term)}">
+    <path d="M${x} ${y}${kinds[kind].shape}" />${text}</g>`;
 }
 
 /** Describes messages. Equal ones share a sentence. */
@@ -186,13 +187,13 @@ export function leaderLabel(term: number, room: number): string {
 }
 
 const symbols: { readonly [M in Mark]?: string } = {
-  ownWrite: 'M0-8-7-20H7Z',
-  slowDisk: 'M-6-8H6L-6 8H6Z',
-  committed: 'M-7 0a7 7 0 1 0 14 0a7 7 0 1 0-14 0ZM-3 0l2 3 4-5',
-  replaced: 'M-4-4 4 4M4-4-4 4',
-  snapshot: 'M-6-6H6V6H-6ZM-6 0H6',
-  members: 'M-6 0H6M0-6V6',
-  violation: 'M-9-9 9 9M9-9-9 9',
+  ownWrite: 'm0-8-7-12h14z',
+  slowDisk: 'm-6-8h12l-12 16h12z',
+  committed: 'm-7 0a7 7 0 1 0 14 0a7 7 0 1 0-14 0zm4 0 2 3 4-5',
+  replaced: 'm-4-4 8 8m0-8-8 8',
+  snapshot: 'm-6-6h12v12h-12zm0 6h12',
+  members: 'm-6 0h12m-6-6v12',
+  violation: 'm-9-9 18 18m0-18-18 18',
 };
 
 function marks({ events, nodes }: History, area: Area): TemplateResult[] {
@@ -200,8 +201,8 @@ function marks({ events, nodes }: History, area: Area): TemplateResult[] {
     const path = symbols[mark];
     const isShown = node !== null && nodes.includes(node) && at >= area.from && at <= area.to;
     if (path === undefined || !isShown) return [];
-    const place = `translate(${xOf(area, at)} ${area.y(node)})`;
-    return svg`<path class="mark ${mark} ${termClass(term)}" transform=${place} d=${path}>
+    const place = `M${xOf(area, at)} ${area.y(node)}`;
+    return svg`<path class="mark ${mark} ${termClass(term)}" d=${place + path}>
       <title>${text}</title></path>`;
   });
 }

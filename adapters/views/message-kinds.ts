@@ -72,29 +72,29 @@ export function summaryOf(
 
 interface Kind {
   readonly name: string;
-  /** A path around the origin. */
+  /** A path around the current point, in relative commands. */
   readonly shape: string;
   /** Frequent and of little interest: the diagram has only a faint line for it. */
   readonly isRoutine?: true;
 }
 
-const circle = 'M-3.5 0a3.5 3.5 0 1 0 7 0a3.5 3.5 0 1 0-7 0Z';
-const square = 'M-7-4q0-3 3-3H4q3 0 3 3V4q0 3-3 3H-4q-3 0-3-3Z';
+const circle = 'm-3.5 0a3.5 3.5 0 1 0 7 0a3.5 3.5 0 1 0-7 0z';
+const square = 'm-7-4q0-3 3-3h8q3 0 3 3v8q0 3-3 3h-8q-3 0-3-3z';
 
 /** In the order of the legend. */
 export const kinds: Readonly<Record<MessageKind, Kind>> = {
-  voteCall: { name: 'asks for a vote', shape: 'M0-8 8 0 0 8-8 0Z' },
-  voteGranted: { name: 'votes', shape: 'M0-8 8 6H-8Z' },
-  voteDenied: { name: 'does not vote', shape: 'M0 8 8-6H-8Z' },
+  voteCall: { name: 'asks for a vote', shape: 'm0-8 8 8-8 8-8-8z' },
+  voteGranted: { name: 'votes', shape: 'm0-8 8 14h-16z' },
+  voteDenied: { name: 'does not vote', shape: 'm0 8 8-14h-16z' },
   append: { name: 'sends entries', shape: square },
-  refused: { name: 'has other entries', shape: 'M-5-5H5V5H-5ZM-5 5 5-5' },
-  snapshot: { name: 'sends a snapshot', shape: 'M0-9 8-4V4L0 9-8 4V-4Z' },
-  timeoutNow: { name: 'take over', shape: 'M8 0-6 8V-8Z' },
-  removal: { name: 'you are removed', shape: 'M-8-4H8V4H-8Z' },
+  refused: { name: 'has other entries', shape: 'm-5-5h10v10h-10zm0 10 10-10' },
+  snapshot: { name: 'sends a snapshot', shape: 'm0-9 8 5v8l-8 5-8-5v-8z' },
+  timeoutNow: { name: 'take over', shape: 'm8 0-14 8v-16z' },
+  removal: { name: 'you are removed', shape: 'm-8-4h16v8h-16z' },
   heartbeat: { name: 'still leads', shape: circle, isRoutine: true },
   acknowledged: { name: 'has it', shape: circle, isRoutine: true },
-  preVoteCall: { name: 'would you vote for me?', shape: 'M0-6 6 0 0 6-6 0Z', isRoutine: true },
-  preVoteGranted: { name: 'would vote', shape: 'M0-6 6 5H-6Z', isRoutine: true },
+  preVoteCall: { name: 'would you vote for me?', shape: 'm0-6 6 6-6 6-6-6z', isRoutine: true },
+  preVoteGranted: { name: 'would vote', shape: 'm0-6 6 11h-12z', isRoutine: true },
 };
 
 export const kindNames = Object.keys(kinds) as readonly MessageKind[];

@@ -110,8 +110,8 @@ function messageView(
   const opacity = isLost ? Math.max(0, 1 - 2 * part) : 1;
   const edge = radius.timer / Math.hypot(x2 - x1, y2 - y1);
   const way = edge + part * (1 - 2 * edge);
-  const place = `translate(${x1 + (x2 - x1) * way} ${y1 + (y2 - y1) * way})`;
-  return svg`<g transform=${place} opacity=${opacity}>${messageShape(message)}</g>`;
+  const shape = messageShape(message, x1 + (x2 - x1) * way, y1 + (y2 - y1) * way);
+  return svg`<g opacity=${opacity}>${shape}</g>`;
 }
 
 const roles = { follower: 'follows', candidate: 'asks for votes', leader: 'leads' };

@@ -67,14 +67,14 @@ export function pillsView(model: Model, x: Scale): { height: number; content: un
   const content = keyedList(pills, keyOf, ({ step, label, width, row }) => {
     const tone = step.type === 'heal' ? 'heals' : harmful.has(step.type) ? 'harms' : '';
     const isSelected = model.selected === step;
-    const top = 4 + row * rowHeight;
+    const [middle, top] = [x.of(step.at), 4 + row * rowHeight];
     return svg`<g class="pill ${tone} ${isSelected ? 'selected' : ''}" tabindex="0" role="button"
-      transform="translate(${x.of(step.at)} ${top})"
       aria-label="${label}, at ${step.at} ms. Arrow keys move it, Delete removes it."
       @pointerdown=${(event: PointerEvent) => drag(model, step, x, event)}
       @keydown=${(event: KeyboardEvent) => onKey(model, step, event)}>
-      <rect x=${-width / 2} width=${width} height=${pillHeight} rx=${pillHeight / 2} />
-      <text y="14">${label}</text>
+      <rect x=${middle - width / 2} y=${top} width=${width} height=${pillHeight}
+        rx=${pillHeight / 2} />
+      <text x=${middle} y=${top + 14}>${label}</text>
     </g>`;
   });
   const stems = pills.map(
