@@ -6,7 +6,7 @@ import { linkTo, placeOf } from '../link.js';
 import type { Period, Run, SentMessage } from '../run/history.js';
 import type { Operation, Plan, Step } from '../run/plan.js';
 import { limits, withoutInvalidSteps, withSteps } from '../run/plan.js';
-import { preview, run } from '../run/run.js';
+import { run } from '../run/run.js';
 import type { RecordedFiles } from '../../trace/excerpt.js';
 import { textOfMessage } from '../../trace/turn-text.js';
 import type { MessageChange } from '../../trace/replay.js';
@@ -16,10 +16,10 @@ import { maxRoutineMs } from '../../views/marbles.js';
 import { Player } from '../../views/player.js';
 import { recordedRun } from '../recording.js';
 import { scenes } from '../scenes.js';
+import { Simulator } from './simulator.js';
 
 /** How long a run goes on after the last thing that a user does. */
 const consequencesMs = 700;
-const warmUpRuns = 24;
 /** The ring and the up and down keys use the messages within this time of `at`. */
 const nearMs = 100;
 
@@ -38,6 +38,7 @@ export class Model extends Player {
   /** The files that `recordings` are an excerpt of. */
   files: RecordedFiles | null = null;
   private incident = '#';
+  private readonly simulator = new Simulator();
   /** A sentence for the user, such as "Copied". */
   notice = '';
 
@@ -55,14 +56,12 @@ export class Model extends Player {
     this.warmUp();
   }
 
-  /** The first runs take twice as long, until the browser has optimized the code. */
-  private warmUp(count = warmUpRuns): void {
-    if (count === 0) return;
-    setTimeout(() => {
-      const isUnchanged = this.run.recordedAt === null && this.before === null;
-      if (isUnchanged) preview({ ...this.plan, seed: count }, this.detailedPeriod());
-      this.warmUp(count - 1);
-    }, 5);
+  private warmUp(): void {
+    this.simulator.warmUp(this.plan, this.detailedPeriod(), () => {
+      // The views draw again only for other objects.
+      this.run = { ...this.run, events: [...this.run.events] };
+      this.onChange();
+    });
   }
 
   get end(): number {
@@ -85,6 +84,7 @@ export class Model extends Player {
 
   /** Scene 0: the run is not of the course. */
   show(run: Run, at = 0, scene = 0, recordings: readonly string[] = []): void {
+    this.simulator.stop();
     this.run = run;
     this.recordings = recordings;
     this.at = at;
@@ -164,19 +164,19 @@ export class Model extends Player {
     }
     if (!this.isDragging || this.before === null) this.before = this.run;
     this.at = Math.min(this.at, plan.until);
-    // While it plays, a preview would be replaced in the next frames.
-    this.run = this.isPlaying ? run(plan) : preview(plan, this.detailedPeriod());
+    this.run = this.simulator.run(plan, this.detailedPeriod());
     this.isStoryShort = true;
     this.notice = '';
     this.onChange();
   }
 
-  /** Replaces a preview by the whole run, if the views need heartbeats that it may lack. */
+  /** Replaces a preview if the views need heartbeats that it may lack. */
   ensureHeartbeats(): void {
     const { detailedPeriod } = this.run;
     if (detailedPeriod === undefined) return;
-    const { from, to } = this.detailedPeriod();
-    if (from < detailedPeriod.from || to > detailedPeriod.to) this.run = run(this.plan);
+    const needed = this.detailedPeriod();
+    if (needed.from >= detailedPeriod.from && needed.to <= detailedPeriod.to) return;
+    this.run = this.simulator.run(this.plan, needed);
   }
 
   /** The period in which the views show every message. */

@@ -29,8 +29,17 @@ type RoleChange = Extract<LabAction, { type: 'roleChanged' }>;
 
 const streams = { message: 1, timeout: 2, disk: 3 } as const;
 
+/** They take about 2 ms. */
+const jobsPerPart = 2000;
+
 export function run(plan: Plan, reducer?: KeyReducer): Run {
   return withCauses(new Cluster(plan, reducer).run());
+}
+
+/** Like `run`, in short parts. Each call simulates one, and the last call returns the run. */
+export function runInParts(plan: Plan): () => Run | null {
+  const cluster = new Cluster(plan);
+  return () => (cluster.advance(jobsPerPart) ? withCauses(cluster.run()) : null);
 }
 
 /** Like `run`, but faster: outside the period, it leaves out heartbeats that change nothing. */
@@ -92,14 +101,25 @@ class Cluster implements World {
       return () => Random.of(seed, streams.message, link, Math.round(this.time.now)).next();
     });
     this.skipper = detailedPeriod && new HeartbeatSkipper(this, this.network, plan, detailedPeriod);
+    this.schedule();
   }
 
-  run(): Run {
+  private schedule(): void {
     const { plan, time, nodes } = this;
     for (const id of nodesOf({ ...plan, steps: [] })) time.after(0, () => nodes.get(id)?.start());
     for (const step of plan.steps) time.after(step.at, () => this.carryOut(step));
     time.after(plan.until, () => (this.isOver = true));
-    while (!this.isOver) time.step();
+  }
+
+  /** Runs this many jobs at most. Returns true if the run is over. */
+  advance(jobs: number): boolean {
+    for (let done = 0; done < jobs && !this.isOver; done += 1) this.time.step();
+    return this.isOver;
+  }
+
+  run(): Run {
+    const { plan, nodes } = this;
+    this.advance(Infinity);
     const { requests } = this.clients;
     return {
       ...{ recordedAt: null, plan, requests, initialState: this.reducer?.initialState ?? null },
