@@ -15,7 +15,7 @@ import { corePart } from './core/part.js';
 import { floodPart } from './flood/part.js';
 import { growthPart } from './growth/part.js';
 import { labPart } from './lab/part.js';
-import { describeMachine, machineInfo } from './machine.js';
+import { describeMachine, machineInfo, watchStealTime } from './machine.js';
 import { operatorPart } from './operator/part.js';
 import type { Part } from './part.js';
 import { Reporter } from './reporter.js';
@@ -72,11 +72,15 @@ export function roundsOf(text: string): number {
   return Number(text);
 }
 
+/** From this steal time on, the longest times say more about the host than about the program. */
+const noisyPercent = 2;
+
 async function run(chosen: readonly Part[], options: Options): Promise<void> {
   const reporter = new Reporter();
   const rows: Row[] = [];
   const notes: string[] = [];
   for (const part of chosen) {
+    const stealTime = watchStealTime();
     const measured = await part.run({
       effort: effortOf(options),
       peers: options.peers,
@@ -85,6 +89,10 @@ async function run(chosen: readonly Part[], options: Options): Promise<void> {
       note: (text) => notes.includes(text) || notes.push(text),
     });
     reporter.clear();
+    const percent = Math.round(stealTime());
+    if (percent >= noisyPercent) {
+      notes.push(`The machine was not quiet during ${part.name}: ${percent} % steal time.`);
+    }
     rows.push(...measured);
     if (options.json) continue;
     console.log(`\n${part.name}: ${part.about}\n`);
