@@ -1,6 +1,6 @@
 /** Runs a node as a process: signals stop it, and it reports events as lines or IPC messages. */
-import { setFlagsFromString } from 'node:v8';
 import { fromEvent, merge, ReplaySubject, take } from 'rxjs';
+import { tuneHeap } from '../key-value/garbage.js';
 import type { KeyValueEvent, KeyValueNodeOptions } from '../key-value/node.js';
 import { runNode } from '../key-value/node.js';
 import { describeEvent } from '../server/events.js';
@@ -24,14 +24,13 @@ export async function nodeProcess(options: KeyValueNodeOptions): Promise<void> {
   const forceExit = signal$.subscribe(() => {
     setTimeout(() => process.exit(process.exitCode ?? 0), stopMs).unref();
   });
-  // The data is outside of the heap, so the heap is small. By default, V8 would collect all garbage
-  // after each few megabytes of new buffers: a third of the CPU time with large values.
-  if (!('bun' in process.versions)) setFlagsFromString('--heap-growing-percent=400');
+  const tuning = tuneHeap();
   try {
     await runNode(options, stop$, reporter(options));
   } finally {
     watch.unsubscribe();
     forceExit.unsubscribe();
+    tuning.unsubscribe();
     if (process.connected) process.disconnect();
   }
 }

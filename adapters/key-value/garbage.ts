@@ -1,7 +1,6 @@
-/**
- * Starts a garbage collection, of about 20 ms, after a snapshot or many commands. V8 can't know
- * that a snapshot has replaced the log, and would wait for 64 MiB of new buffers.
- */
+/** Limits the memory that garbage takes in a node of the store. */
+import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
+import { distinctUntilChanged, interval, map, Subscription } from 'rxjs';
 
 /** A shorter log is not worth a collection. */
 const minLogBytes = 4 << 20;
@@ -14,6 +13,10 @@ const commandsPerCollection = 125_000;
 /** Gives the core time to drop the entries that the snapshot covers. */
 const delayMs = 10;
 
+/**
+ * Starts a garbage collection, of about 20 ms, after a snapshot or many commands. V8 can't know
+ * that a snapshot has replaced the log, and would wait for 64 MiB of new buffers.
+ */
 export class GarbageSchedule {
   private logBytes = 0;
   private commands = 0;
@@ -49,4 +52,31 @@ export function startCollection(): void {
   } catch {
     // The address space is limited. V8 has collected before it gave up.
   }
+}
+
+/** V8 doubles a semi-space that is smaller than this. So it grows to 16 MiB, as in Node 20. */
+const growsBelowBytes = 12 << 20;
+
+/** V8 needs several collections before it doubles a semi-space again. */
+const checkMs = 100;
+
+/** Sets flags of V8 for the whole process, which must run nothing but the node. */
+export function tuneHeap(): Subscription {
+  if ('bun' in process.versions || 'deno' in process.versions) return Subscription.EMPTY;
+  // The data is outside of the heap, so the heap is small. By default, V8 would collect all garbage
+  // after each few megabytes of new buffers: a third of the CPU time with large values.
+  setFlagsFromString('--heap-growing-percent=400');
+  // Under load, the young generation of Node 24 grows to 128 MiB. A running process can't set
+  // `--max-semi-space-size`, but it can stop the growth.
+  return interval(checkMs)
+    .pipe(
+      map(() => (semiSpaceBytes() < growsBelowBytes ? 2 : 1)),
+      distinctUntilChanged(),
+    )
+    .subscribe((factor) => setFlagsFromString(`--semi-space-growth-factor=${factor}`));
+}
+
+function semiSpaceBytes(): number {
+  const space = getHeapSpaceStatistics().find(({ space_name }) => space_name === 'new_space');
+  return space === undefined ? 0 : space.space_used_size + space.space_available_size;
 }
