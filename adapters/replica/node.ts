@@ -32,7 +32,6 @@ import { clock } from '../clock/clock.js';
 import { turnScheduler } from '../clock/turn-scheduler.js';
 import { countTimeout, promiseOf } from '../clock/virtual-time.js';
 import { maxDelayMs } from '../network/network.js';
-import type { Identity } from '../rpc/identity.js';
 import type { Failure } from '../rpc/protocol.js';
 import type { StateMachine } from '../state-machine/state-machine.js';
 import { stateMachine } from '../state-machine/state-machine.js';
@@ -150,19 +149,11 @@ export class ReplicaNode<S = Bytes> {
   }
 
   /** Answers a client or, with `isForwarded`, another node. Never rejects. */
-  answer(
-    request: NodeRequest,
-    isForwarded: boolean,
-    who?: Identity,
-  ): Promise<NodeAnswer | Failure> {
-    const onAnswer = isForwarded ? undefined : this.options.onRequest?.(request);
-    return promiseOf(({ resolve }) => {
-      const onEnd = (answer: NodeAnswer | Failure): void => {
-        onAnswer?.(answer);
-        resolve(answer);
-      };
-      this.requests.answer(request, isForwarded, onEnd, who);
-    }, this.scheduler);
+  answer(request: NodeRequest, isForwarded: boolean): Promise<NodeAnswer | Failure> {
+    return promiseOf(
+      ({ resolve }) => this.requests.answer(request, isForwarded, resolve),
+      this.scheduler,
+    );
   }
 
   /** The answers to a request that has many: `watch`, `subscribe`, `backup`. Null for others. */

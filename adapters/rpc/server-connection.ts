@@ -3,6 +3,7 @@ import { errorMessage } from '../errors.js';
 import { closeCode, closeReason, pulse } from '../network/websocket/connection.js';
 import type { FairLimit } from '../network/websocket/fair-limit.js';
 import { clientOf, isAnonymous } from '../network/websocket/fair-limit.js';
+import type { OnAnswer } from './forwarding.js';
 import type { Identity } from './identity.js';
 import { decodeIdentity } from './identity.js';
 import type { RpcRequest, Failure, Protocol, Received, Typed } from './protocol.js';
@@ -120,7 +121,7 @@ export class ServerConnection<Request, Answer extends Typed> {
       this.send(id, isRefused ? this.overloaded('unread answers') : answer);
     };
     try {
-      this.answerTo(asked, who).then(onAnswer, (error: unknown) => onAnswer(failed(error)));
+      this.answer(asked, who, onAnswer);
     } catch (error) {
       onAnswer(failed(error));
     }
@@ -143,15 +144,16 @@ export class ServerConnection<Request, Answer extends Typed> {
       .subscribe(() => socket.resume());
   }
 
-  /** Null: all answers of a stream were sent. */
-  private answerTo(
+  /** `onAnswer` gets null when all answers of a stream were sent. */
+  private answer(
     { id, request, forwarded }: RpcRequest<Request>,
     who: Identity,
-  ): Promise<Answer | Failure | null> {
+    onAnswer: (answer: Answer | Failure | null) => void,
+  ): void {
     const { answer, watch } = this.options;
     const stream = watch?.(request, this.disconnected.signal, who) ?? null;
-    if (stream !== null) return this.sendAll(id, stream);
-    return answer(request, forwarded && this.who.role === 'node', who);
+    if (stream === null) answer(request, forwarded && this.who.role === 'node', onAnswer, who);
+    else this.sendAll(id, stream).then(onAnswer, (error: unknown) => onAnswer(failed(error)));
   }
 
   private async sendAll(id: number, stream: AsyncIterable<Answer>): Promise<Failure | null> {
@@ -294,14 +296,15 @@ export interface RpcServerOptions<Request, Answer extends Typed> {
   readonly cluster: () => string;
   readonly protocol: Protocol<Request, Answer>;
   /**
-   * Never rejects. `forwarded`: the request comes from another node, not from a client. `who`: the
-   * client in both cases.
+   * Calls `onAnswer` once, now or later, or throws instead. `forwarded`: the request comes from
+   * another node, not from a client. `who`: the client in both cases.
    */
   readonly answer: (
     request: Request,
     forwarded: boolean,
+    onAnswer: OnAnswer<Answer>,
     who: Identity,
-  ) => Promise<Answer | Failure>;
+  ) => void;
   /**
    * The answers to a request that has many. The signal aborts when the client is gone. Null: the
    * request has one answer. Default: all requests have one answer.

@@ -18,6 +18,7 @@ import type { NodeIdentity, ReplicaStore } from '../replica/options.js';
 import { ReplicaNode } from '../replica/node.js';
 import type { NodeAnswer, NodeRequest, NodeStatus } from '../replica/protocol.js';
 import { checkedSnapshots, savedAddresses } from '../replica/state/snapshots.js';
+import type { OnAnswer } from '../rpc/forwarding.js';
 import type { Identity } from '../rpc/identity.js';
 import type { Failure } from '../rpc/protocol.js';
 import type { DiskStore, SnapshotFile } from '../storage/disk/disk-store.js';
@@ -129,26 +130,32 @@ export class HostedNode {
     });
   }
 
-  /** Answers a client, or with `isForwarded` another node for its client. Never rejects. */
-  answer(request: NodeRequest, who: Identity, isForwarded = false): Promise<NodeAnswer | Failure> {
-    const answer = this.answerAllowed(request, who, isForwarded);
-    if (!isForwarded) this.security.record(who, request, answer);
-    return answer;
+  /** Never rejects. */
+  answer(request: NodeRequest, who: Identity): Promise<NodeAnswer | Failure> {
+    return new Promise((resolve) => this.handle(request, false, resolve, who));
   }
 
-  private answerAllowed(
+  /** Answers a client, or with `isForwarded` another node for its client. */
+  handle(
     request: NodeRequest,
-    who: Identity,
     isForwarded: boolean,
-  ): Promise<NodeAnswer | Failure> {
-    const refusal = this.security.refuse(who, request, isForwarded);
+    onAnswer: OnAnswer<NodeAnswer>,
+    who: Identity,
+  ): void {
+    const { security, metrics, diskCheck } = this;
+    const refusal = security.refuse(who, request, isForwarded);
+    const measure = isForwarded || refusal !== null ? null : metrics.onRequest(request);
+    const onEnd: OnAnswer<NodeAnswer> = (answer) => {
+      measure?.(answer);
+      if (!isForwarded) security.record(who, request, answer);
+      if (request.type === 'barrier') diskCheck.onBarrierAnswer(request.id, answer);
+      onAnswer(answer);
+    };
     if (refusal !== null) {
-      this.metrics.onRefused('forbidden');
-      return Promise.resolve(refusal);
-    }
-    if (request.type === 'start') return Promise.resolve(this.diskCheck.exchange.answer(request));
-    const answer = this.node.answer(request, isForwarded, who);
-    return request.type === 'barrier' ? this.diskCheck.answerBarrier(request.id, answer) : answer;
+      metrics.onRefused('forbidden');
+      onEnd(refusal);
+    } else if (request.type === 'start') onEnd(diskCheck.exchange.answer(request));
+    else this.node.requests.answer(request, isForwarded, onEnd, who);
   }
 
   /** Resolves when the node and its server have ended. Rejects with the error that ended them. */

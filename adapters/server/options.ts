@@ -14,8 +14,7 @@ import type { SecurityOptions } from './security/security.js';
 
 /** Answers a request with the rights of a client. Never rejects. */
 export interface RequestHandler {
-  /** `isForwarded`: another node has sent it for its client. */
-  answer(request: NodeRequest, who: Identity, isForwarded?: boolean): Promise<NodeAnswer | Failure>;
+  answer(request: NodeRequest, who: Identity): Promise<NodeAnswer | Failure>;
 }
 
 export interface HostOptions

@@ -5,6 +5,7 @@ import { limitConnections } from '../network/websocket/fair-limit.js';
 import type { ReplicaNode } from '../replica/node.js';
 import type { NodeAnswer, NodeRequest } from '../replica/protocol.js';
 import { nodeProtocol } from '../replica/protocol.js';
+import type { RpcServerOptions } from '../rpc/server-connection.js';
 import { rpcServer } from '../rpc/server.js';
 import type { SnapshotFile } from '../storage/disk/disk-store.js';
 import { refusePage } from './access.js';
@@ -21,6 +22,7 @@ import type { OtherNodes } from './other-nodes.js';
 const closeTimeoutMs = 300;
 
 interface Host extends RequestHandler {
+  readonly handle: RpcServerOptions<NodeRequest, NodeAnswer>['answer'];
   readonly node: ReplicaNode<SnapshotFile>;
   readonly security: Security;
   readonly metrics: NodeMetrics;
@@ -62,12 +64,13 @@ export function servePort(server: Server, host: Host, options: HostOptions): () 
       refusePage: (headers) => refusePage(headers, access),
       identify,
       onRefused: metrics.onRefused,
-      answer: (request, isForwarded, who) => host.answer(request, who, isForwarded),
+      answer: (request, isForwarded, onAnswer, who) =>
+        host.handle(request, isForwarded, onAnswer, who),
       watch: (request, signal, who) => {
         const answers = node.watch(request, signal);
         // `answer` refuses it.
         if (answers === null || security.refuse(who, request) !== null) return null;
-        security.record(who, request, Promise.resolve(null));
+        security.record(who, request, null);
         return answers;
       },
     }),

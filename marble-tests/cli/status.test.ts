@@ -20,9 +20,9 @@ async function node(status: Partial<NodeStatus>): Promise<string> {
     ...{ id: 'n1', cluster: 'x', address, pid: 1, role: 'follower', term: 1, leader: null },
     ...{ commit: 0, applied: 0, keys: 0, members: {}, voters: [], nonVoters: [], ...status },
   };
-  const answer = async () => ({ type: 'status', status: full }) as const;
   const subscription = rpcServer(server, {
-    ...{ cluster: () => 'x', refusePage: () => null, protocol: keyValueProtocol, answer },
+    ...{ cluster: () => 'x', refusePage: () => null, protocol: keyValueProtocol },
+    answer: (_, __, onAnswer) => onAnswer({ type: 'status', status: full }),
   }).subscribe();
   open.push([server, subscription]);
   return address;

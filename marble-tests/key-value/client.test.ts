@@ -47,7 +47,7 @@ class FakeNode {
     });
     this.serving = rpcServer<Request, StoreAnswer>(this.server, {
       ...{ cluster: () => 'x', protocol, refusePage: () => null },
-      answer: (request) => this.answer(request),
+      answer: (request, _, onAnswer) => void this.answer(request).then(onAnswer),
       watch: (request, signal) => {
         if (request.type !== 'watch') return null;
         this.requests.push(request);

@@ -46,7 +46,7 @@ class FakeNode {
     this.serving = rpcServer(this.server, {
       ...{ cluster: () => 'x', refusePage: () => null },
       protocol: nodeProtocol(),
-      answer: (request) => this.answer(request),
+      answer: (request, _, onAnswer) => void this.answer(request).then(onAnswer),
     }).subscribe();
     await new Promise<void>((resolve) => this.server.listen(Number(port), host, resolve));
     this.address = `127.0.0.1:${(this.server.address() as AddressInfo).port}`;

@@ -348,7 +348,7 @@ it.each<[NodeAnswer | Failure, boolean]>([
   const { check } = cluster.nodes.get('a:1') ?? expect.fail();
   const last = { term: 1, index: 5 };
   check.exchange.disks.onReply(reply('c', 1, { last }), last);
-  expect(await check.answerBarrier('c', Promise.resolve(answer))).toBe(answer);
+  check.onBarrierAnswer('c', answer);
   // Earlier versions report the index of their empty log.
   const start = { id: 'c', address: 'c:1', run: 1, generation: 6000, term: 1, lastIndex: 0 };
   expect(check.exchange.answer(start)).toMatchObject({ isOutdated });

@@ -128,10 +128,9 @@ export class Security {
     return text === null ? null : { type: 'refused', reason: 'forbidden', text };
   }
 
-  /** Writes a request to the audit log, when it has been answered. Null: a stream starts. */
-  record(who: Identity, request: NodeRequest, answer: Promise<NodeAnswer | Failure | null>): void {
-    const { audit } = this;
-    if (audit !== undefined) void answer.then((each) => audit.record(who, request, each));
+  /** Writes a request to the audit log. Null as the answer: a stream starts. */
+  record(who: Identity, request: NodeRequest, answer: NodeAnswer | Failure | null): void {
+    this.audit?.record(who, request, answer);
   }
 
   /** Reads renewed files while it is subscribed. Emits nothing. */

@@ -126,16 +126,11 @@ export class DiskCheck {
   }
 
   /**
-   * Returns the leader's answer. After a barrier, drops what that node had acknowledged: an older
-   * rxraft would otherwise request barriers without end.
+   * After a barrier, drops what that node had acknowledged: an older rxraft would otherwise request
+   * barriers without end.
    */
-  async answerBarrier(
-    id: NodeId,
-    pending: Promise<NodeAnswer | Failure>,
-  ): Promise<NodeAnswer | Failure> {
-    const answer = await pending;
+  onBarrierAnswer(id: NodeId, answer: NodeAnswer | Failure): void {
     if (answer.type === 'barrier') this.exchange.disks.onBarrier(id);
-    return answer;
   }
 
   private async decide(store: Store): Promise<Decision | null> {
