@@ -60,6 +60,15 @@ it('shows what the whole run shows', () => {
   }
 });
 
+it.each([
+  ['majority', 1],
+  ['vote', 11],
+  ['log', 181],
+] as const)('shows what the whole run shows if the rule %s is broken', (rule, seed) => {
+  const plan = { ...randomPlan(seed), broken: [rule] };
+  expect(shownAt(preview(plan, { from: 0, to: 100 }), 0)).toBe(shownAt(run(plan), 0));
+});
+
 it('leaves out most messages of a quiet run', () => {
   const steps = [{ at: 5000, type: 'write', on: 'n1', key: 'x', value: '1' }] as const;
   const plan = { seed: 1, nodes: 7, until: 60_000, broken: [], steps };

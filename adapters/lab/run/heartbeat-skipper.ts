@@ -35,7 +35,8 @@ export class HeartbeatSkipper {
   }
 
   onAction(action: LabAction): void {
-    if (action.type === 'dropped') return;
+    // If rules are broken, a node can drop the heartbeats of its leader, which then steps down.
+    if (action.type === 'dropped' && this.plan.broken.length === 0) return;
     const isRoutine = 'message' in action && kinds[summaryOf(action.message).kind].isRoutine;
     if (isRoutine !== true) this.keepHeartbeatsFor(afterActionMs);
   }

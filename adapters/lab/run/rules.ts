@@ -4,6 +4,7 @@
  */
 import type {
   Action,
+  AppendEntriesReply,
   Input,
   LogIndex,
   Message,
@@ -12,6 +13,7 @@ import type {
   RequestVoteReply,
 } from '../../../lib/index.js';
 import { comparePositions, Node } from '../../../lib/index.js';
+import { samePosition } from '../../../lib/position.js';
 import type { Rule } from './plan.js';
 
 type LabInput = Input<string, string>;
@@ -21,6 +23,7 @@ export class RuleBreakingNode extends Node<string, string> {
   private readonly broken: ReadonlySet<Rule>;
   /** The newest vote request of each node. */
   private readonly calls = new Map<string, RequestVoteCall>();
+  private lastCounted: AppendEntriesReply | null = null;
   private early: LabAction[] = [];
   /** `term`: entries up to here were applied before the core has committed them. */
   private appliedEarly = 0;
@@ -69,11 +72,24 @@ export class RuleBreakingNode extends Node<string, string> {
       message.type === 'preVoteReply' ||
       (message.type === 'requestVoteReply' && message.voteGranted) ||
       (message.type === 'appendEntriesReply' && !message.refused);
-    if (!isYes) return;
+    if (!isYes || this.isCounted(message)) return;
     for (const { id } of this.peers) {
       if (id !== message.from)
         super.handle({ type: 'received', message: { ...message, from: id } });
     }
+  }
+
+  /** True if an acknowledgement says the same as the one before it. This only saves time. */
+  private isCounted(message: Message<string>): boolean {
+    if (message.type !== 'appendEntriesReply') return false;
+    const last = this.lastCounted;
+    this.lastCounted = message;
+    return (
+      last?.term === message.term &&
+      last.round === message.round &&
+      last.generation === message.generation &&
+      samePosition(last.lastPosition, message.lastPosition)
+    );
   }
 
   /** `log`: takes the log of each candidate for as new as the own one. */

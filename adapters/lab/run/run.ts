@@ -44,8 +44,8 @@ export function runInParts(plan: Plan): () => Run | null {
 
 /** Like `run`, but faster: outside the period, it leaves out heartbeats that change nothing. */
 export function preview(plan: Plan, detailedPeriod: Period): Run {
-  // A node that breaks rules can act on a heartbeat.
-  if (plan.broken.length > 0) return run(plan);
+  // Without these rules a term can have two leaders, and then their heartbeats have effects.
+  if (plan.broken.includes('majority') || plan.broken.includes('vote')) return run(plan);
   const cluster = new Cluster(plan, undefined, detailedPeriod);
   const result = cluster.run();
   return cluster.skipper?.isUnreliable ? run(plan) : withCauses({ ...result, detailedPeriod });
