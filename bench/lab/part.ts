@@ -15,6 +15,13 @@ const link =
   '20000w5=4;24000h;32000d3=200;36000w4=5;40000p1;44000g1;50000w6=6;55000r2';
 const writes = Array.from({ length: 40 }, (_, count) => `;${25_000 + 700 * count}w1=${count}`);
 
+const cases = [
+  { name: '14 steps', hash: link },
+  { name: '54 steps', hash: link + writes.join('') },
+  // The slowest rule to break: each edit simulates all heartbeats.
+  { name: '14 steps, no majority', hash: link.replace('.0;', '.0.m;') },
+];
+
 interface Edit {
   readonly ms: number;
   /** Of the page's main thread. Other work on the machine affects it less. */
@@ -33,13 +40,12 @@ export const labPart: Part = {
     const args = ['--no-sandbox', '--disable-gpu', '--disable-background-networking'];
     const browser = await chromium.launch({ executablePath, args });
     try {
-      const [few, many]: [Edit[][], Edit[][]] = [[], []];
+      const results = cases.map((each) => ({ ...each, rounds: [] as Edit[][] }));
       for (let round = 1; round <= effort.rounds; round += 1) {
         progress(`round ${round} of ${effort.rounds}`);
-        few.push(await editsOf(browser, link));
-        many.push(await editsOf(browser, link + writes.join('')));
+        for (const { hash, rounds } of results) rounds.push(await editsOf(browser, hash));
       }
-      return [summaryOf('14 steps', few), summaryOf('54 steps', many)];
+      return results.map(({ name, rounds }) => summaryOf(name, rounds));
     } finally {
       await browser.close();
     }
@@ -98,7 +104,7 @@ async function editsOf(browser: Browser, hash: string): Promise<Edit[]> {
   await page.waitForTimeout(100);
   await edit('keydown', () => keyboard.press('ArrowRight'));
   await click('.controls button', 'Heal all');
-  // An edit leaves out heartbeats. The first move in time after it pays for them.
+  // An edit leaves out heartbeats. A move in time needs them.
   await page.locator('.diagram .head').focus();
   await page.waitForTimeout(100);
   await edit('keydown', () => keyboard.press('PageUp'));
