@@ -35,10 +35,10 @@ export class Peer {
   snapshotUnderway = false;
   /** The index of the last snapshot that was sent to the peer. */
   sentSnapshotIndex: LogIndex = 0;
-  /** How many more compactions keep the entries that the peer lacks. 0 once it has caught up. */
+  /** How often the peer's lag may still fail to shrink before its entries are dropped. */
   compactionsLeft = 0;
-  /** How many entries the last compaction has kept for the peer. */
-  retainedEntries = 0;
+  /** What the last compaction has kept for the peer: the number of entries plus their bytes. */
+  retainedLag = 0;
   /** From the newest reply. A change means that the peer has restarted. */
   generation: NodeGeneration | null = null;
   priority = 1;
@@ -90,7 +90,7 @@ export class Peer {
     this.goBack(next, round);
     this.probing = this.snapshotDue = this.snapshotUnderway = false;
     this.callDue = this.wasPreferred = false;
-    this.compactionsLeft = this.retainedEntries = 0;
+    this.compactionsLeft = this.retainedLag = 0;
     this.generation = null;
     this.ackRound = 0;
     this.answerFloor = round;

@@ -17,8 +17,8 @@ import type { DueSnapshot, State } from './state.js';
 const indexesEnd = 2 ** 52;
 
 /**
- * A leader keeps entries for a follower during this many compactions. Those at which the follower
- * has gained on the leader don't count, because they need no more memory.
+ * A leader keeps entries for a follower during this many compactions. A compaction does not count
+ * if the follower's lag has shrunk since the previous one.
  */
 export const maxRetainingCompactions = 4;
 
@@ -115,13 +115,14 @@ function compactKeepingTail<C, S>(state: State<C, S>, index: LogIndex): void {
   const { log, limits } = state;
   let from = log.trailFrom(index, limits.trailingEntries, limits.trailingBytes);
   for (const peer of state.role === 'leader' ? state.peers : []) {
-    const reached = Math.max(peer.sentSnapshotIndex, peer.match);
-    const isGaining = index - reached < peer.retainedEntries;
-    const isRetained = isGaining || peer.compactionsLeft > 0;
-    peer.retainedEntries = isRetained ? Math.max(0, index - reached) : 0;
+    const peerIndex = Math.min(index, Math.max(peer.sentSnapshotIndex, peer.match));
+    const lag = index - peerIndex + log.bytesBetween(peerIndex, index);
+    const isShrinking = lag < peer.retainedLag;
+    const isRetained = isShrinking || peer.compactionsLeft > 0;
+    peer.retainedLag = isRetained ? lag : 0;
     if (!isRetained) continue;
-    if (!isGaining) peer.compactionsLeft -= 1;
-    from = Math.min(from, reached);
+    if (!isShrinking) peer.compactionsLeft -= 1;
+    from = Math.min(from, peerIndex);
   }
   if (from > log.base.index) log.compact(from);
 }

@@ -202,7 +202,7 @@ function onAcknowledged<C, S>(
   peer.next = Math.max(peer.next, peer.match + 1);
   if (isNew) peer.probing = false;
   if (peer.match >= state.log.base.index) peer.snapshotUnderway = peer.snapshotDue = false;
-  if (peer.match >= state.commitIndex) peer.compactionsLeft = peer.retainedEntries = 0;
+  if (peer.match >= state.commitIndex) peer.compactionsLeft = peer.retainedLag = 0;
   if (!peer.probing && peer.next <= state.log.lastIndex) state.callsDue = true;
   // Entries that are committed already can't advance the commit index, unless the members have
   // changed.

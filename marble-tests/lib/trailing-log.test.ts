@@ -85,6 +85,20 @@ describe('entries that a snapshot covers', () => {
     expect(node.log.positionAt(7)).toBeNull();
   });
 
+  it('are not kept for a follower that lacks fewer entries than before, but more bytes', () => {
+    const node = leader({ trailingEntries: 0 });
+    settle(node, refusal(2));
+    const writeAndCompact = (index: number, command: string): void => {
+      settle(node, proposed(index, command));
+      settle(node, received(reply('b', 2, { last: at(2, index) })));
+      settle(node, snapshotTaken(index));
+    };
+    for (const index of [6, 7, 8, 9]) writeAndCompact(index, 'x');
+    settle(node, received(reply('c', 2, { last: at(2, 7) })));
+    writeAndCompact(10, 'x'.repeat(100));
+    expect(node.log.positionAt(7)).toBeNull();
+  });
+
   it('are no longer kept for a follower that has caught up after a snapshot', () => {
     const node = leader({ trailingEntries: 0 });
     settle(node, refusal(2));
