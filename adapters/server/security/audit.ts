@@ -100,7 +100,9 @@ export class AuditLog {
 
   private describeSafely(request: NodeRequest): string {
     try {
-      return this.options.describe?.request(request) ?? request.type;
+      // The program may return a field of the command, which a client can give any type.
+      const name: unknown = this.options.describe?.request(request) ?? request.type;
+      return String(name);
     } catch {
       // The bytes of the client are not a valid request.
       return request.type;

@@ -128,9 +128,13 @@ export class Security {
     return text === null ? null : { type: 'refused', reason: 'forbidden', text };
   }
 
-  /** Writes a request to the audit log. Null as the answer: a stream starts. */
+  /** Writes a request to the audit log. `answer` is null when a stream starts. */
   record(who: Identity, request: NodeRequest, answer: NodeAnswer | Failure | null): void {
-    this.audit?.record(who, request, answer);
+    try {
+      this.audit?.record(who, request, answer);
+    } catch {
+      // A callback of the program has thrown. The state machine must not take that as a failure.
+    }
   }
 
   /** Reads renewed files while it is subscribed. Emits nothing. */

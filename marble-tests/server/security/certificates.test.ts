@@ -1,5 +1,6 @@
 /** Certificates, tokens and rights, with real sockets and nodes. */
 import { once } from 'node:events';
+import { existsSync } from 'node:fs';
 import { cp, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import type { RequestListener } from 'node:http';
 import { request as httpsRequest } from 'node:https';
@@ -315,6 +316,23 @@ describe('a client', () => {
     const socket = openSocket(`${nodes['a']}${peerPath}`, [], tlsOf('operator'), {});
     const [error] = (await once(socket, 'error')) as [Error];
     expect(error.message).toContain('401');
+  });
+
+  it('can not end a node with a command whose name in the audit log is no text', async () => {
+    const audit = join(folder, 'audit');
+    await alone({ audit, auditName: (by) => by as unknown as string });
+    const client = await dial(tlsOf('writer'));
+    expect(outcome(await client.ask(add))).toBe('result');
+    expect(await readFile(audit, 'utf8')).toMatch(/"what":"\d+"/);
+  });
+
+  it('gets its result even if the program throws when the audit log fails', async () => {
+    const onEvent = ({ type }: { readonly type: string }): void => {
+      if (type === 'auditEnded') throw new Error('the logger has failed');
+    };
+    await alone({ audit: existsSync('/dev/full') ? '/dev/full' : join(folder, 'audit'), onEvent });
+    const client = await dial(tlsOf('writer'));
+    expect(outcome(await client.ask(add))).toBe('result');
   });
 
   it('can not pass a request off as forwarded, or speak for a node that starts', async () => {
