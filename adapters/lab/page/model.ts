@@ -58,8 +58,8 @@ export class Model extends Player {
 
   private warmUp(): void {
     this.simulator.warmUp(this.plan, this.detailedPeriod(), () => {
-      // The views draw again only for other objects.
-      this.run = { ...this.run, events: [...this.run.events] };
+      // Copy the run: the views redraw only when its identity changes.
+      this.run = { ...this.run };
       this.onChange();
     });
   }
