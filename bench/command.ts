@@ -72,7 +72,7 @@ export function roundsOf(text: string): number {
   return Number(text);
 }
 
-/** From this steal time on, the longest times say more about the host than about the program. */
+/** From this steal time on, maximum latencies are unreliable. */
 const noisyPercent = 2;
 
 async function run(chosen: readonly Part[], options: Options): Promise<void> {

@@ -25,8 +25,8 @@ export function describeMachine({ cpu, cores, memoryGiB, platform, node }: Machi
 }
 
 /**
- * Returns a function that tells the steal time since now, in percent: the time in which a virtual
- * machine waited for its host. NaN where the system does not report it.
+ * Returns a function that gives the steal time since this call, in percent: the time in which a
+ * virtual machine waited for its host. NaN where the system does not report it.
  */
 export function watchStealTime(readStat = () => readFileSync('/proc/stat', 'utf8')): () => number {
   const read = (): { steal: number; total: number } => {

@@ -1,4 +1,4 @@
-/** Limits the memory that garbage takes in a node of the store. */
+/** Tunes garbage collection for a key-value node. */
 import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
 import { distinctUntilChanged, interval, map, Subscription } from 'rxjs';
 
@@ -54,13 +54,13 @@ export function startCollection(): void {
   }
 }
 
-/** V8 doubles a semi-space that is smaller than this. So it grows to 16 MiB, as in Node 20. */
-const growsBelowBytes = 12 << 20;
+/** A semi-space may grow only below this size. V8 doubles it, so it stops at 16 MiB. */
+const growthLimitBytes = 12 << 20;
 
-/** V8 needs several collections before it doubles a semi-space again. */
-const checkMs = 100;
+/** Must be shorter than the time between two doublings. */
+const checkIntervalMs = 100;
 
-/** Sets flags of V8 for the whole process, which must run nothing but the node. */
+/** Sets process-wide flags of V8. Call it only in a process that runs nothing else. */
 export function tuneHeap(): Subscription {
   if ('bun' in process.versions || 'deno' in process.versions) return Subscription.EMPTY;
   // The data is outside of the heap, so the heap is small. By default, V8 would collect all garbage
@@ -68,9 +68,9 @@ export function tuneHeap(): Subscription {
   setFlagsFromString('--heap-growing-percent=400');
   // Under load, the young generation of Node 24 grows to 128 MiB. A running process can't set
   // `--max-semi-space-size`, but it can stop the growth.
-  return interval(checkMs)
+  return interval(checkIntervalMs)
     .pipe(
-      map(() => (semiSpaceBytes() < growsBelowBytes ? 2 : 1)),
+      map(() => (semiSpaceBytes() < growthLimitBytes ? 2 : 1)),
       distinctUntilChanged(),
     )
     .subscribe((factor) => setFlagsFromString(`--semi-space-growth-factor=${factor}`));

@@ -241,7 +241,7 @@ export interface NodeOptions<S = Bytes> {
   /** Observes all actions, and the inputs of network and disk, in their order. */
   readonly onAction?: (action: Action<Bytes, S>) => void;
   readonly onInput?: (input: Input<Bytes, S>) => void;
-  /** Observes the requests of this process. Returns a function for the answer. */
+  /** Observes local requests. The returned function gets the answer. */
   readonly onRequest?: (request: NodeRequest) => (answer: NodeAnswer | Failure) => void;
 }
 

@@ -296,8 +296,9 @@ export interface RpcServerOptions<Request, Answer extends Typed> {
   readonly cluster: () => string;
   readonly protocol: Protocol<Request, Answer>;
   /**
-   * Calls `onAnswer` once, now or later, or throws instead. `forwarded`: the request comes from
-   * another node, not from a client. `who`: the client in both cases.
+   * Calls `onAnswer` exactly once, possibly synchronously. If it throws, it must not call it.
+   * `forwarded`: the request comes from another node, not from a client. `who`: the client in both
+   * cases.
    */
   readonly answer: (
     request: Request,

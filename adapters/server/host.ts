@@ -130,13 +130,13 @@ export class HostedNode {
     });
   }
 
-  /** Never rejects. */
+  /** Answers a client. Never rejects. */
   answer(request: NodeRequest, who: Identity): Promise<NodeAnswer | Failure> {
-    return new Promise((resolve) => this.handle(request, false, resolve, who));
+    return new Promise((resolve) => this.answerWith(request, false, resolve, who));
   }
 
   /** Answers a client, or with `isForwarded` another node for its client. */
-  handle(
+  answerWith(
     request: NodeRequest,
     isForwarded: boolean,
     onAnswer: OnAnswer<NodeAnswer>,
@@ -144,18 +144,18 @@ export class HostedNode {
   ): void {
     const { security, metrics, diskCheck } = this;
     const refusal = security.refuse(who, request, isForwarded);
-    const measure = isForwarded || refusal !== null ? null : metrics.onRequest(request);
-    const onEnd: OnAnswer<NodeAnswer> = (answer) => {
-      measure?.(answer);
+    const recordMetrics = isForwarded || refusal !== null ? null : metrics.onRequest(request);
+    const finish: OnAnswer<NodeAnswer> = (answer) => {
+      recordMetrics?.(answer);
       if (!isForwarded) security.record(who, request, answer);
       if (request.type === 'barrier') diskCheck.onBarrierAnswer(request.id, answer);
       onAnswer(answer);
     };
     if (refusal !== null) {
       metrics.onRefused('forbidden');
-      onEnd(refusal);
-    } else if (request.type === 'start') onEnd(diskCheck.exchange.answer(request));
-    else this.node.requests.answer(request, isForwarded, onEnd, who);
+      finish(refusal);
+    } else if (request.type === 'start') finish(diskCheck.exchange.answer(request));
+    else this.node.requests.answer(request, isForwarded, finish, who);
   }
 
   /** Resolves when the node and its server have ended. Rejects with the error that ended them. */

@@ -22,7 +22,7 @@ import type { OtherNodes } from './other-nodes.js';
 const closeTimeoutMs = 300;
 
 interface Host extends RequestHandler {
-  readonly handle: RpcServerOptions<NodeRequest, NodeAnswer>['answer'];
+  readonly answerWith: RpcServerOptions<NodeRequest, NodeAnswer>['answer'];
   readonly node: ReplicaNode<SnapshotFile>;
   readonly security: Security;
   readonly metrics: NodeMetrics;
@@ -65,7 +65,7 @@ export function servePort(server: Server, host: Host, options: HostOptions): () 
       identify,
       onRefused: metrics.onRefused,
       answer: (request, isForwarded, onAnswer, who) =>
-        host.handle(request, isForwarded, onAnswer, who),
+        host.answerWith(request, isForwarded, onAnswer, who),
       watch: (request, signal, who) => {
         const answers = node.watch(request, signal);
         // `answer` refuses it.

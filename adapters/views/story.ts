@@ -19,7 +19,7 @@ const changeLabels = { new: html`<em>new</em> `, gone: html`<em>before your chan
 /** A short list has this many rows on each side of the current one. That fills the visible area. */
 const nearRows = 10;
 
-const inUse = ':hover, :focus-within';
+const hoveredOrFocused = ':hover, :focus-within';
 
 /** Where the page has scrolled the list to. Any other position comes from the user. */
 let ownScrollTop = 0;
@@ -37,7 +37,8 @@ function listView(player: Player, at: number, events: readonly StoryEvent[]): Te
   const current = events
     .map((event) => event.change !== 'gone' && event.at <= at)
     .lastIndexOf(true);
-  const isShort = player.isStoryShort && document.querySelector(`.story ol:is(${inUse})`) === null;
+  const isShort =
+    player.isStoryShort && document.querySelector(`.story ol:is(${hoveredOrFocused})`) === null;
   const count = isShort ? 2 * nearRows + 1 : events.length;
   const first = Math.max(0, Math.min(current - nearRows, events.length - count));
   const onUse = (event: Event): void => showAllEvents(player, event);
@@ -89,7 +90,7 @@ function storyOf(run: History, before: History | null): readonly StoryEvent[] {
 
 /** The list of events, unless the user points at it or has the focus in it. */
 function idleList(): HTMLElement | null {
-  return document.querySelector(`.story ol:not(${inUse})`);
+  return document.querySelector(`.story ol:not(${hoveredOrFocused})`);
 }
 
 /** Scrolls the list of events, and not the page. */

@@ -38,7 +38,7 @@ let connections: StoreConnection[] = [];
 const sockets: WebSocket[] = [];
 
 interface Options extends Partial<Omit<RpcServerOptions<Request, StoreAnswer>, 'answer'>> {
-  /** An answer without a promise is given at once. */
+  /** A plain value is answered synchronously. */
   answer?: (request: Request, forwarded: boolean, who: Identity) => Answer | Promise<Answer>;
 }
 

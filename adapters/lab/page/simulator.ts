@@ -8,33 +8,31 @@ import { preview, runInParts } from '../run/run.js';
 
 const warmUpRuns = 24;
 
-/** The whole run begins after this time without an edit. So it does not slow down a drag. */
+/** Delays the whole run after an edit, so that it does not slow down a drag. */
 const wholeRunDelayMs = 100;
 
 export class Simulator {
   /** The plan of the last edit. */
   private plan: Plan | null = null;
   /** Its whole run. Null until that is finished. */
-  private whole: Run | null = null;
+  private wholeRun: Run | null = null;
   private timer: ReturnType<typeof setTimeout> | undefined;
 
   /** Returns a run that has all messages of the period. */
   run(plan: Plan, period: Period): Run {
-    if (plan === this.plan) return this.whole ?? preview(plan, period);
+    if (plan === this.plan) return this.wholeRun ?? preview(plan, period);
     const result = preview(plan, period);
     this.stop();
     this.plan = plan;
-    this.whole = result.detailedPeriod === undefined ? result : null;
-    if (this.whole === null) this.later(() => this.proceed(runInParts(plan)), wholeRunDelayMs);
+    this.wholeRun = result.detailedPeriod === undefined ? result : null;
+    if (this.wholeRun === null)
+      this.schedule(() => this.simulateNextPart(runInParts(plan)), wholeRunDelayMs);
     return result;
   }
 
-  /**
-   * Simulates and draws repeatedly, until the first edit. Both take twice as long until the browser
-   * has optimized their code.
-   */
+  /** Simulates and draws repeatedly, so that the browser optimizes the code. An edit stops it. */
   warmUp(plan: Plan, period: Period, redraw: () => void, count = warmUpRuns): void {
-    this.later(() => {
+    this.schedule(() => {
       preview({ ...plan, seed: count }, period);
       redraw();
       if (count > 1) this.warmUp(plan, period, redraw, count - 1);
@@ -44,16 +42,16 @@ export class Simulator {
   /** Ends all work in the background. */
   stop(): void {
     clearTimeout(this.timer);
-    this.plan = this.whole = null;
+    this.plan = this.wholeRun = null;
   }
 
-  private proceed(nextPart: () => Run | null): void {
-    this.whole = nextPart();
-    if (this.whole === null) this.later(() => this.proceed(nextPart), 0);
+  private simulateNextPart(nextPart: () => Run | null): void {
+    this.wholeRun = nextPart();
+    if (this.wholeRun === null) this.schedule(() => this.simulateNextPart(nextPart), 0);
   }
 
   /** Replaces the work that is scheduled. */
-  private later(work: () => void, delayMs: number): void {
+  private schedule(work: () => void, delayMs: number): void {
     clearTimeout(this.timer);
     this.timer = setTimeout(work, delayMs);
   }

@@ -35,7 +35,7 @@ export class HeartbeatSkipper {
   }
 
   onAction(action: LabAction): void {
-    // If rules are broken, a node can drop the heartbeats of its leader, which then steps down.
+    // With broken rules, dropped heartbeats can make the leader step down.
     if (action.type === 'dropped' && this.plan.broken.length === 0) return;
     const isRoutine = 'message' in action && kinds[summaryOf(action.message).kind].isRoutine;
     if (isRoutine !== true) this.keepHeartbeatsFor(afterActionMs);

@@ -72,24 +72,16 @@ export class RuleBreakingNode extends Node<string, string> {
       message.type === 'preVoteReply' ||
       (message.type === 'requestVoteReply' && message.voteGranted) ||
       (message.type === 'appendEntriesReply' && !message.refused);
-    if (!isYes || this.isCounted(message)) return;
+    if (!isYes) return;
+    if (message.type === 'appendEntriesReply') {
+      // Skip a repeated acknowledgement, for speed.
+      if (isSameReply(this.lastCounted, message)) return;
+      this.lastCounted = message;
+    }
     for (const { id } of this.peers) {
       if (id !== message.from)
         super.handle({ type: 'received', message: { ...message, from: id } });
     }
-  }
-
-  /** True if an acknowledgement says the same as the one before it. This only saves time. */
-  private isCounted(message: Message<string>): boolean {
-    if (message.type !== 'appendEntriesReply') return false;
-    const last = this.lastCounted;
-    this.lastCounted = message;
-    return (
-      last?.term === message.term &&
-      last.round === message.round &&
-      last.generation === message.generation &&
-      samePosition(last.lastPosition, message.lastPosition)
-    );
   }
 
   /** `log`: takes the log of each candidate for as new as the own one. */
@@ -122,4 +114,14 @@ export class RuleBreakingNode extends Node<string, string> {
     const indexes = [this.durableIndex, ...this.peers.map(({ matchIndex }) => matchIndex)];
     return indexes.sort((a, b) => b - a)[indexes.length >> 1] ?? 0;
   }
+}
+
+/** Ignores the sender. */
+function isSameReply(last: AppendEntriesReply | null, next: AppendEntriesReply): boolean {
+  return (
+    last?.term === next.term &&
+    last.round === next.round &&
+    last.generation === next.generation &&
+    samePosition(last.lastPosition, next.lastPosition)
+  );
 }

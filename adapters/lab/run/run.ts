@@ -29,14 +29,14 @@ type RoleChange = Extract<LabAction, { type: 'roleChanged' }>;
 
 const streams = { message: 1, timeout: 2, disk: 3 } as const;
 
-/** They take about 2 ms. */
+/** One part takes about 2 ms. */
 const jobsPerPart = 2000;
 
 export function run(plan: Plan, reducer?: KeyReducer): Run {
   return withCauses(new Cluster(plan, reducer).run());
 }
 
-/** Like `run`, in short parts. Each call simulates one, and the last call returns the run. */
+/** Returns a function that simulates the next part. It returns null until the run is complete. */
 export function runInParts(plan: Plan): () => Run | null {
   const cluster = new Cluster(plan);
   return () => (cluster.advance(jobsPerPart) ? withCauses(cluster.run()) : null);
@@ -44,7 +44,7 @@ export function runInParts(plan: Plan): () => Run | null {
 
 /** Like `run`, but faster: outside the period, it leaves out heartbeats that change nothing. */
 export function preview(plan: Plan, detailedPeriod: Period): Run {
-  // Without these rules a term can have two leaders, and then their heartbeats have effects.
+  // If one of these rules is broken, a term can have two leaders, so no heartbeat may be skipped.
   if (plan.broken.includes('majority') || plan.broken.includes('vote')) return run(plan);
   const cluster = new Cluster(plan, undefined, detailedPeriod);
   const result = cluster.run();
