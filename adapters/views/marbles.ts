@@ -107,7 +107,8 @@ function ways(messages: readonly Transmission[], area: Area): TemplateResult[] {
 
 function marbleView(group: Group, area: Area): TemplateResult {
   const [first] = group;
-  return svg`<g><title>${messagesText(group)}</title>${messageShape(first, xOf(area, first.sentAt), area.y(first.from))}</g>`;
+  const shape = messageShape(first, xOf(area, first.sentAt), area.y(first.from));
+  return svg`<g><title>${messagesText(group)}</title>${shape}</g>`;
 }
 
 /** The symbol of a message. It has no transform: browsers paint each transform separately. */
