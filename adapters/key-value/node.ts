@@ -62,7 +62,7 @@ export type KeyValueEvent =
   | { readonly type: 'traceEnded'; readonly path: string; readonly cause: string };
 
 /** Lower values save memory, but reduce the throughput. */
-const snapshotAfter = { bytes: 16 << 20, commands: 120_000 };
+const snapshotAfter = { bytes: 14 << 20, commands: 120_000 };
 
 /** The bytes of entries that stay after a snapshot, for slow followers. */
 const trailingBytes = 4 << 20;

@@ -264,9 +264,10 @@ export class AppliedLog<State, Command, Result, Batch, Data> {
   private snapshotIsDue(): boolean {
     const { entries, commands, bytes, ms } = this.settings.snapshotEvery;
     const memory = this.bytesSinceSnapshot + this.commandsSinceSnapshot * commandBytes;
-    if (memory < this.lastSnapshotBytes / 4) return false;
-    if (this.entriesSinceSnapshot >= entries || this.bytesSinceSnapshot >= bytes) return true;
-    if (this.commandsSinceSnapshot >= commands) return true;
+    const quarter = this.lastSnapshotBytes / 4;
+    if (memory < quarter) return false;
+    if (this.bytesSinceSnapshot >= bytes + quarter) return true;
+    if (this.entriesSinceSnapshot >= entries || this.commandsSinceSnapshot >= commands) return true;
     return ms < Infinity && this.commandsSinceSnapshot > 0 && this.now() - this.snapshotAt >= ms;
   }
 

@@ -104,6 +104,7 @@ export interface SnapshotPolicy {
   readonly entries?: number;
   /** Counts single commands: one entry can hold many. Default Infinity. */
   readonly commands?: number;
+  /** A quarter of the last snapshot's size is added to this limit. */
   readonly bytes?: number;
   /** Default Infinity. */
   readonly ms?: number;

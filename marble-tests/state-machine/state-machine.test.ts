@@ -800,6 +800,14 @@ describe('snapshots', () => {
     expect(inputs).toMatchObject([{ index: 1 }, { index: 3 }]);
   });
 
+  it('wait for the limit of bytes in addition to that quarter', () => {
+    const { say, inputs } = playing({
+      ...{ snapshotEvery: { bytes: 10 }, sizeOf: () => 10, sizeOfSnapshot: () => 40 },
+    });
+    say(apply(origin, entry(1)), apply(at(1, 0), entry(2)), apply(at(2, 0), entry(3)));
+    expect(inputs).toMatchObject([{ index: 1 }, { index: 3 }]);
+  });
+
   it('are written while commands are applied, one at a time', async () => {
     const written: ((data: List) => void)[] = [];
     const { say, inputs, list } = playing({
