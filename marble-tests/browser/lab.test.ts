@@ -130,8 +130,9 @@ describe('the past', () => {
     const page = await open('#1;62.3.60000.30000.0');
     await button(page, 'Other delays').click();
     await button(page, 'Undo').waitFor();
-    const slider = page.getByRole('slider', { name: 'Time' });
-    for (const key of ['PageUp', 'ArrowUp']) await slider.press(key);
+    // Both keys come before the next frame, as on a slow machine.
+    await page.evaluate(`for (const key of ['PageUp', 'ArrowUp'])
+      document.querySelector('.head').dispatchEvent(new KeyboardEvent('keydown', { key }))`);
     await expect.poll(() => page.locator('.clock').textContent()).toMatch(/^360\d\d ms/);
   });
 

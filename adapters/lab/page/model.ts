@@ -11,6 +11,7 @@ import type { RecordedFiles } from '../../trace/excerpt.js';
 import { textOfMessage } from '../../trace/turn-text.js';
 import type { MessageChange } from '../../trace/replay.js';
 import { isRecording } from '../../trace/replay.js';
+import type { Transmission } from '../../views/history.js';
 import { timeText } from '../../views/history.js';
 import { maxRoutineMs } from '../../views/marbles.js';
 import { Player } from '../../views/player.js';
@@ -177,6 +178,12 @@ export class Model extends Player {
     const needed = this.detailedPeriod();
     if (needed.from >= detailedPeriod.from && needed.to <= detailedPeriod.to) return;
     this.run = this.simulator.run(this.plan, needed);
+  }
+
+  /** The moment may have moved since the last frame. */
+  override get shownMessages(): readonly Transmission[] {
+    this.ensureHeartbeats();
+    return super.shownMessages;
   }
 
   /** The period in which the views show every message. */
