@@ -2,8 +2,8 @@
  * The commands that were applied last, for clients that follow the state. A command that changed
  * nothing is null in its batch.
  */
-import type { LogIndex, Term } from '../../lib/position.js';
-import type { CommandPosition } from '../state-machine/state-machine.js';
+import type { LogIndex, LogPosition, Term } from '../../lib/position.js';
+import { ByteRing } from './byte-ring.js';
 
 export interface CommandBatch {
   readonly term: Term;
@@ -19,58 +19,55 @@ export const maxBytes = 8 << 20;
 /** The memory of a byte array, without its bytes. */
 const bytesPerCommand = 128;
 
-/** Most clients read only the newest batches. Older ones are kept as `Ranges`. */
-const newestBatches = 8;
-
-type Commands = (Uint8Array | null)[];
-
-/**
- * Commands that share a buffer, as the offset and the length of each; -1 stands for null. An object
- * for each command would live long enough to fill the old generation of the heap.
- */
-interface Ranges {
-  readonly buffer: ArrayBufferLike;
-  readonly ranges: readonly number[];
-}
+type Commands = readonly (Uint8Array | null)[];
 
 interface Kept extends Omit<CommandBatch, 'commands'> {
-  commands: Commands | Ranges;
+  /** Its range in the ring. Each command is preceded by its length. */
+  readonly start: number;
+  end: number;
+  /** What it counts towards `maxBytes`. */
   bytes: number;
+  /** The clients that read it at about the same time share one copy. */
+  copy: WeakRef<Commands> | null;
 }
 
-const freed: Kept = { term: 0, index: 0, commands: [], bytes: 0 };
+/** A scratch buffer for the length of a command, which is -1 for null. */
+const length = new Int32Array(1);
+const lengthBytes = new Uint8Array(length.buffer);
 
 export class RecentCommands {
   /** All commands after this index are kept. */
   startIndex: LogIndex = 0;
   private batches: Kept[] = [];
-  private newestCommands: Commands = [];
+  private readonly ring = new ByteRing();
   private first = 0;
   private bytes = 0;
   private isEnded = false;
   private readonly waiting = new Set<() => void>();
 
-  add({ term, index, offset }: CommandPosition, command: Uint8Array | null): void {
+  /** Copies the command. */
+  add({ term, index }: LogPosition, command: Uint8Array | null): void {
+    const { ring } = this;
     let batch = this.batches.at(-1);
     if (batch?.index !== index) {
-      const older = this.batches.at(-newestBatches);
-      if (older !== undefined) older.commands = asRanges(older.commands);
-      this.newestCommands = [];
-      batch = { term, index, commands: this.newestCommands, bytes: 16 };
+      batch = { term, index, start: ring.end, end: ring.end, bytes: 0, copy: null };
       this.batches.push(batch);
-      this.bytes += batch.bytes;
     }
-    this.newestCommands[offset] = command;
     const bytes = bytesPerCommand + (command?.length ?? 0);
     batch.bytes += bytes;
     this.bytes += bytes;
     this.shorten();
+    length[0] = command?.length ?? -1;
+    ring.write(lengthBytes);
+    if (command !== null) ring.write(command);
+    batch.end = ring.end;
+    batch.copy = null;
   }
 
   /** A snapshot has replaced the log up to `index`. */
   reset(index: LogIndex): void {
     this.batches = [];
-    this.newestCommands = [];
+    this.ring.dropBefore(this.ring.end);
     this.first = this.bytes = 0;
     this.startIndex = index;
   }
@@ -90,7 +87,15 @@ export class RecentCommands {
     }
     return this.batches
       .slice(low, end)
-      .map((each) => ({ ...each, commands: expanded(each.commands) }));
+      .map((each) => ({ term: each.term, index: each.index, commands: this.commandsOf(each) }));
+  }
+
+  private commandsOf(batch: Kept): Commands {
+    const shared = batch.copy?.deref();
+    if (shared !== undefined) return shared;
+    const commands = commandsIn(this.ring.read(batch.start, batch.end));
+    batch.copy = new WeakRef(commands);
+    return commands;
   }
 
   /** More commands are applied. */
@@ -132,8 +137,7 @@ export class RecentCommands {
       const oldest = this.batches[this.first];
       // Commands may still be added to the newest batch.
       if (oldest === undefined || oldest === this.batches.at(-1)) break;
-      // Frees the commands: the array itself is shortened later.
-      this.batches[this.first] = freed;
+      this.ring.dropBefore(oldest.end);
       this.first += 1;
       this.bytes -= oldest.bytes;
       this.startIndex = oldest.index;
@@ -145,24 +149,12 @@ export class RecentCommands {
   }
 }
 
-function asRanges(commands: Commands | Ranges): Commands | Ranges {
-  if (!Array.isArray(commands) || commands.length < 2) return commands;
-  const buffer = commands.find(Boolean)?.buffer;
-  if (buffer === undefined) return commands;
-  const ranges = new Array<number>(2 * commands.length);
-  let at = 0;
-  for (const command of commands) {
-    if (command && command.buffer !== buffer) return commands;
-    ranges[at++] = command?.byteOffset ?? -1;
-    ranges[at++] = command?.length ?? -1;
+function commandsIn(bytes: Uint8Array): Commands {
+  const commands: (Uint8Array | null)[] = [];
+  for (let at = 0; at < bytes.length;) {
+    lengthBytes.set(bytes.subarray(at, (at += lengthBytes.length)));
+    const [size = -1] = length;
+    commands.push(size === -1 ? null : bytes.subarray(at, (at += size)));
   }
-  return { buffer, ranges };
-}
-
-function expanded(commands: Commands | Ranges): Commands {
-  if (Array.isArray(commands)) return commands;
-  const { buffer, ranges } = commands;
-  return Array.from({ length: ranges.length / 2 }, (_, at) =>
-    ranges[2 * at] === -1 ? null : new Uint8Array(buffer, ranges[2 * at], ranges[2 * at + 1]),
-  );
+  return commands;
 }

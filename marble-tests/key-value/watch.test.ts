@@ -15,15 +15,13 @@ class Store {
   readonly client = new AbortController();
   appliedIndex = 0;
   hasLeader = true;
-  private offset = 0;
 
   put(name: string, text = 'v', index = this.appliedIndex + 1): void {
     const [key, value] = [bytes(name), bytes(text)];
-    this.offset = index === this.appliedIndex ? this.offset + 1 : 0;
     this.appliedIndex = index;
     this.values.set(bytes(name), value);
     const command = encodeCommand({ type: 'put', key, value, condition: null });
-    this.recent.add({ term: 1, index, offset: this.offset }, command);
+    this.recent.add({ term: 1, index }, command);
     this.recent.notify();
   }
 

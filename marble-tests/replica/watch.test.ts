@@ -1,5 +1,6 @@
 /** The updates of a client that follows the state: a snapshot, then the commands after it. */
 import { describe, expect, it } from 'vitest';
+import type { CommandBatch } from '../../adapters/replica/recent-commands.js';
 import { maxBatches, maxBytes, RecentCommands } from '../../adapters/replica/recent-commands.js';
 import type { ReplicaUpdate, WatchSource } from '../../adapters/replica/watch.js';
 import { replicaUpdates } from '../../adapters/replica/watch.js';
@@ -30,7 +31,7 @@ class Source implements WatchSource {
   apply(to: number, command = state): void {
     while (this.index < to) {
       this.index += 1;
-      this.recent.add({ term: 1, index: this.index, offset: 0 }, command);
+      this.recent.add({ term: 1, index: this.index }, command);
     }
     this.recent.notify();
   }
@@ -104,8 +105,8 @@ it('many commands are split into several updates', async () => {
 describe('recent commands', () => {
   it('include commands without an effect', () => {
     const recent = new RecentCommands();
-    recent.add({ term: 2, index: 7, offset: 0 }, null);
-    recent.add({ term: 2, index: 7, offset: 1 }, state);
+    recent.add({ term: 2, index: 7 }, null);
+    recent.add({ term: 2, index: 7 }, state);
     expect(recent.after(0, Infinity)).toEqual([
       expect.objectContaining({ term: 2, index: 7, commands: [null, state] }),
     ]);
@@ -115,9 +116,9 @@ describe('recent commands', () => {
     const recent = new RecentCommands();
     const large = new Uint8Array(maxBytes / 4);
     for (let index = 1; index <= 8; index += 1) {
-      for (let offset = 0; offset < 6; offset += 1) recent.add({ term: 1, index, offset }, large);
+      for (let offset = 0; offset < 6; offset += 1) recent.add({ term: 1, index }, large);
     }
-    recent.add({ term: 1, index: 9, offset: 0 }, state);
+    recent.add({ term: 1, index: 9 }, state);
     expect(recent.startIndex).toBe(8);
     expect(recent.after(8, Infinity)).toMatchObject([batch(9)]);
   });
@@ -130,17 +131,30 @@ describe('recent commands', () => {
   });
 });
 
-it('older commands are kept unchanged, whether or not they share a buffer', () => {
-  const shared = Uint8Array.of(1, 2, 3, 4);
-  const kinds = [
-    [shared.subarray(1, 3), null, shared.subarray(3), shared.subarray(0, 0)],
-    [shared, Uint8Array.of(9)],
-    [null, null],
-  ];
-  const batches = Array.from({ length: 10 }, () => kinds).flat();
+it('recent commands are copied, and stay whole while their buffer grows and wraps around', () => {
   const recent = new RecentCommands();
-  batches.forEach((commands, at) => {
-    commands.forEach((command, offset) => recent.add({ term: 1, index: at + 1, offset }, command));
-  });
-  expect(recent.after(0, Infinity).map(({ commands }) => commands)).toEqual(batches);
+  const commandsAt = (index: number) => [
+    new Uint8Array((index * 7919) % 3000).fill(index),
+    null,
+    new Uint8Array(),
+  ];
+  for (let index = 1; index <= 15_000; index += 1) {
+    for (const command of commandsAt(index)) {
+      recent.add({ term: 1, index }, command);
+      command?.fill(0);
+    }
+    if (index % 3000 !== 0) continue;
+    const textOf = (commands: CommandBatch['commands']) =>
+      commands.map((each) => each && Buffer.from(each).toString('latin1')).join();
+    const kept = recent.after(recent.startIndex, Infinity);
+    expect(kept.length).toBeGreaterThan(2000);
+    const isWrong = (each: CommandBatch) =>
+      textOf(each.commands) !== textOf(commandsAt(each.index));
+    expect(kept.filter(isWrong)).toEqual([]);
+  }
+});
+
+it('clients that read a batch at the same time share its commands', () => {
+  const { recent } = new Source(1);
+  expect(recent.after(0, 1)[0]?.commands).toBe(recent.after(0, 1)[0]?.commands);
 });
