@@ -30,6 +30,11 @@ export class Column<T> {
     return this.chunkOf(index)?.[index % chunkSize];
   }
 
+  /** Replaces an element that exists. */
+  set(index: LogIndex, value: T): void {
+    (this.chunkOf(index) as Chunk<T>)[index % chunkSize] = value;
+  }
+
   private chunkOf(index: LogIndex): Chunk<T> | undefined {
     return this.chunks[Math.floor(index / chunkSize) - this.first];
   }

@@ -102,6 +102,20 @@ export interface RaftConfig<C = unknown, S = unknown> extends Partial<Recovered<
   readonly priority?: Priority;
   /** The size of a command in bytes. Must always return the same number for the same command. */
   readonly sizeOf?: (command: C) => number;
+  /** Keeps old commands out of memory. Needs `sizeOf`. Default: all stay until a snapshot. */
+  readonly unload?: Unload<C>;
+}
+
+/**
+ * Replaces applied commands by placeholders. Calls to followers that are far behind then contain
+ * placeholders: your adapter must read their commands from storage before it sends them. So storage
+ * must keep all entries after `compactedIndex` of the node, even if a snapshot covers them.
+ */
+export interface Unload<C> {
+  /** The newest applied commands stay, up to this many bytes. */
+  readonly keepBytes: number;
+  /** `sizeOf` must return the same number for a command and its placeholder. */
+  placeholderOf(command: C): C;
 }
 
 /**

@@ -52,6 +52,7 @@ export {
   ConfigError,
   defaultLimits,
   type Limits,
+  type Unload,
   type Priority,
   type RaftConfig,
   type Recovered,

@@ -6,6 +6,7 @@
 import type { ClusterConfig } from './cluster-config.js';
 import { noCluster } from './cluster-config.js';
 import { Column } from './column.js';
+import type { Unload } from './config.js';
 import type { ConfigEntry, LogEntries, TermRun } from './entries.js';
 import { ensure } from './invariant.js';
 import type { LogIndex, LogPosition, Term } from './position.js';
@@ -30,8 +31,13 @@ export class Log<C> {
   private totalBytes = 0;
   /** The newest slice. The message, the write and the apply of one turn share it. */
   private shared: LogEntries<C> | null = null;
+  /** The commands up to this index are placeholders. */
+  private unloadedIndex: LogIndex = 0;
 
-  constructor(private readonly sizeOf: ((command: C) => number) | null) {
+  constructor(
+    private readonly sizeOf: ((command: C) => number) | null,
+    private readonly unload?: Unload<C>,
+  ) {
     this.bytes = sizeOf === null ? null : new Column<number>((slots) => new Float64Array(slots), 0);
   }
 
@@ -203,6 +209,17 @@ export class Log<C> {
     this.totalBytes = 0;
     this.bytes?.push(base.index, 0);
     this.shared = null;
+  }
+
+  /** Replaces the commands up to `index` by placeholders, except the newest. */
+  unloadUpTo(index: LogIndex): void {
+    const { unload, commands } = this;
+    if (unload === undefined || commands === null) return;
+    this.unloadedIndex = Math.max(this.unloadedIndex, this.base.index);
+    while (this.bytesBetween(this.unloadedIndex, index) > unload.keepBytes) {
+      const command = commands.get(++this.unloadedIndex);
+      if (command !== undefined) commands.set(this.unloadedIndex, unload.placeholderOf(command));
+    }
   }
 
   /** The size of the commands after `from`, up to `to`. 0 without `sizeOf`. */

@@ -124,6 +124,11 @@ export class Node<C = unknown, S = unknown> {
     return this.state.durableIndex;
   }
 
+  /** The entries up to this index are removed from the log. A snapshot may cover more. */
+  get compactedIndex(): LogIndex {
+    return this.state.log.base.index;
+  }
+
   /** The latest configuration in the log, or that of the snapshot. */
   get config(): ClusterConfig {
     return this.state.log.latestConfig;

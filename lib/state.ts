@@ -189,7 +189,7 @@ export class State<C, S> {
     this.currentTerm = recovered.currentTerm;
     this.renewTermLimit();
     this.votedFor = recovered.votedFor;
-    this.log = new Log<C>(config.sizeOf ?? null);
+    this.log = new Log<C>(config.sizeOf ?? null, config.unload);
     this.snapshot = this.restoreDue = recovered.snapshot;
     if (this.snapshot !== null) this.log.reset(this.snapshot.position, this.snapshot.config);
     if (recovered.entries !== null) this.log.appendEntries(recovered.entries, 0);

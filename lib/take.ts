@@ -87,6 +87,7 @@ function settle<C, S>(state: State<C, S>): void {
   if (isPersistDue(state)) settlePersist(state);
   if (installs) settleInstallations(state);
   if (state.reads.length > 0) state.reads.splice(0, readyReads(state, state.applyTo));
+  if (state.applyTo > state.appliedIndex) state.log.unloadUpTo(state.applyTo);
   state.appliedIndex = state.applyTo;
   state.restoreDue = null;
 }

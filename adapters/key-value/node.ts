@@ -61,11 +61,8 @@ export type KeyValueEvent =
   /** The trace can't be written any more. The node goes on. */
   | { readonly type: 'traceEnded'; readonly path: string; readonly cause: string };
 
-/** Lower values save memory, but reduce the throughput. */
-const snapshotAfter = { bytes: 14 << 20, commands: 120_000 };
-
-/** The bytes of entries that stay after a snapshot, for slow followers. */
-const trailingBytes = 4 << 20;
+/** Lower values save disk space and shorten a restart, but reduce the throughput. */
+const snapshotAfter = { bytes: 256 << 20, commands: 500_000 };
 
 /** A removed node still answers the client that removed it. */
 const removalDelayMs = 1000;
@@ -90,8 +87,6 @@ export async function runNode(
       ...options,
       initialVoters: contacts.length > 0 ? [] : Object.keys(nodes),
       snapshotEvery: { ...snapshotAfter, entries, ms: options.snapshotIntervalMs ?? Infinity },
-      trailingBytes,
-      onSnapshot: () => garbage.onSnapshot(),
       ...{ trace: trace?.write, record: record?.write },
       authorize: refuseKeys,
       describe: { request: describe, result: ([code = 0]) => results[code] ?? 'unknown' },

@@ -13,6 +13,8 @@ import { isLoopback, isUnspecified, partsOfAddress } from '../rpc/address.js';
 import type { MemberAddress } from './command-log.js';
 import { mayHaveAddresses, unpackBatch } from './command-log.js';
 import type { NodeStatus } from './protocol.js';
+import type { Batch } from './unloading.js';
+import { isPlaceholder } from './unloading.js';
 
 /** The maximum number of addresses that are taken from other nodes. */
 const maxReported = 1000;
@@ -88,11 +90,12 @@ export class AddressBook {
   }
 
   /** Reads the log as it was on disk at the start. `before`: the addresses in its snapshot. */
-  readLog(log: LogEntries<Uint8Array> | null, before?: ReadonlyMap<NodeId, string>): void {
+  readLog(log: LogEntries<Batch> | null, before?: ReadonlyMap<NodeId, string>): void {
     if (log === null) return;
     const addresses = new Map<NodeId, string | null>(before);
     for (const { entry } of positionedEntries(log)) {
-      if (entry.type !== 'command' || !mayHaveAddresses(entry.command)) continue;
+      if (entry.type !== 'command' || isPlaceholder(entry.command)) continue;
+      if (!mayHaveAddresses(entry.command)) continue;
       for (const item of unpackBatch(entry.command)) {
         if ('id' in item) addresses.set(item.id, item.address);
       }

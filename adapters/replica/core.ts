@@ -1,44 +1,55 @@
 /** The consensus core of a node, with the options for recording and tracing it. */
 import type { OperatorFunction } from 'rxjs';
-import { Observable } from 'rxjs';
+import { Observable, tap } from 'rxjs';
 import type { Action } from '../../lib/action.js';
-import type { Recovered } from '../../lib/config.js';
 import type { Input } from '../../lib/input.js';
+import { Node } from '../../lib/node.js';
+import type { LogIndex } from '../../lib/position.js';
 import { raft } from '../../lib/raft.js';
 import { turnScheduler } from '../clock/turn-scheduler.js';
 import { Recorder } from '../trace/recorder.js';
 import { traced } from '../trace/trace.js';
 import { describeBatch } from './application.js';
 import { batchCommitNotifications } from './commit-batching.js';
-import type { NodeOptions } from './options.js';
+import type { NodeOptions, ReplicaStore } from './options.js';
+import type { Batch } from './unloading.js';
+import { digestOf, placeholderOf } from './unloading.js';
 
 type Bytes = Uint8Array;
 
 /** A recording costs little because its lines are written in bulk. */
 const recordingDelayMs = 200;
 
+/** The applied batches that stay in memory, for followers that are a little behind. */
+const keepBytes = 256 << 10;
+
 /** For one subscription. Throws a ConfigError. */
 export function coreOf<S>(
-  options: NodeOptions<S>,
-  recovered: Recovered<Bytes, S>,
-): OperatorFunction<Input<Bytes, S>, Action<Bytes, S>> {
+  options: Omit<NodeOptions<S>, 'store' | 'network'>,
+  { recovered, reader }: Pick<ReplicaStore<S>, 'recovered' | 'reader'>,
+  appliedIndex: () => LogIndex,
+): OperatorFunction<Input<Batch, S>, Action<Batch, S>> {
   const { id, initialVoters, priority = 1, scheduler = turnScheduler } = options;
-  const { trace, record: write, recordValues, application, trailingBytes } = options;
-  const sizeOf = (batch: Bytes): number => batch.length;
+  const { trace, record: write, recordValues, application } = options;
+  const sizeOf = (batch: Batch): number => batch.length;
   const voters = initialVoters.length > 0 ? { initialVoters } : {};
-  const limits = trailingBytes === undefined ? {} : { limits: { trailingBytes } };
-  const config = { ...recovered, id, ...voters, ...limits, sizeOf, priority };
+  const unload = { keepBytes, placeholderOf: (batch: Batch) => placeholderOf(batch, !!trace) };
+  const config = { ...recovered, id, ...voters, ...(reader && { unload }), sizeOf, priority };
   const valuesOf = (batch: Bytes): string[] => describeBatch(application, batch);
   const recorder =
     write && new Recorder({ write, delayMs: recordingDelayMs, ...(recordValues && { valuesOf }) });
-  const core = raft<Bytes, S>(config, scheduler ?? undefined, recorder?.create);
+  let node: Node<Batch, S>;
+  const core = raft<Batch, S>(config, scheduler ?? undefined, (valid) => {
+    return (node = recorder?.create(valid) ?? new Node(valid));
+  });
+  const keepNeeded = (): void => reader?.keepAfter(Math.min(node.compactedIndex, appliedIndex()));
   const observed = traced(
     scheduler === null ? core : batchCommitNotifications(core, scheduler),
-    trace ? Object.assign(config, { write: trace, now: Date.now }) : null,
+    trace ? Object.assign(config, { write: trace, now: Date.now, digest: digestOf }) : null,
   );
   return (input$) =>
     new Observable((subscriber) => {
-      observed(input$).subscribe(subscriber);
+      observed(input$).pipe(tap(keepNeeded)).subscribe(subscriber);
       // The operators keep their configuration, which would keep these entries after a snapshot.
       config.entries = null;
       return recorder?.flush;

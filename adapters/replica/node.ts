@@ -35,6 +35,7 @@ import { maxDelayMs } from '../network/network.js';
 import type { Failure } from '../rpc/protocol.js';
 import type { StateMachine } from '../state-machine/state-machine.js';
 import { stateMachine } from '../state-machine/state-machine.js';
+import type { CommandReader, Store } from '../storage/store.js';
 import { AddressBook } from './address-book.js';
 import { switchVersions } from './state/version-switch.js';
 import type { LogItem } from './command-log.js';
@@ -50,10 +51,12 @@ import { ReplicatedState } from './state/replicated-state.js';
 import { expireSessions } from './state/session-expiry.js';
 import { SavedState, Snapshots } from './state/snapshots.js';
 import { StateChecks } from './state/state-checks.js';
+import type { Batch } from './unloading.js';
+import { loadCalls, loadForApply } from './unloading.js';
 import { answersTo } from './watch.js';
 
 type Bytes = Uint8Array;
-type NodeStateMachine<S> = StateMachine<ReplicatedState, LogItem, Bytes, Bytes, S>;
+type NodeStateMachine<S> = StateMachine<ReplicatedState, LogItem, Bytes, Batch, S>;
 
 /** A leader that stops waits at most this long for another node to take over. */
 const handOverTimeoutMs = 1000;
@@ -76,6 +79,7 @@ export class ReplicaNode<S = Bytes> {
   /** Resolves when the node has stopped; rejects with the error that ended it. */
   readonly ended: Promise<void>;
   private readonly input$ = new Subject<StateMachineInput<Bytes, S>>();
+  private reader: CommandReader | undefined;
   private isStopping = false;
   private hasHandedOver = false;
   private isOver = false;
@@ -244,11 +248,12 @@ export class ReplicaNode<S = Bytes> {
 
   private makeStateMachine(): NodeStateMachine<S> {
     const { scheduler = turnScheduler, limits, snapshotEvery } = this.options;
-    return stateMachine<ReplicatedState, LogItem, Bytes, Bytes, S>({
+    return stateMachine<ReplicatedState, LogItem, Bytes, Batch, S>({
       reducer: (state, item, at) => ({ state, result: state.apply(item, at) }),
       initialState: this.replicated,
       pack: (items) => packBatch(items, this.options.pool),
-      unpack: unpackBatch,
+      unpack: (batch) => unpackBatch(batch as Bytes),
+      loadEntries: (entries) => loadForApply(entries, this.reader),
       save: () => this.saved.save(),
       load: (snapshot) => this.saved.load(snapshot).then(() => this.replicated),
       sizeOf: sizeOfItem,
@@ -286,16 +291,17 @@ export class ReplicaNode<S = Bytes> {
   }
 
   private async runLoop(store: ReplicaStore<S>): Promise<unknown> {
-    const { network, scheduler, onAction, onInput, onSnapshot } = this.options;
+    const { network, scheduler, onAction, onInput } = this.options;
     const { requests } = this.stateMachine;
-    const { recovered } = store;
+    const { recovered, reader } = store;
+    this.reader = reader;
     this.saved.store = store.snapshots;
     this.addresses.readLog(recovered.entries);
-    const snapshots = new Snapshots({ stateMachine: this.stateMachine, store, onSnapshot });
+    const snapshots = new Snapshots({ stateMachine: this.stateMachine, store });
     this.requests.snapshots = snapshots;
     this.tracker.applied$.subscribe((index) => store.noteCommitted?.(index));
-    const core = coreOf(this.options, recovered);
-    const action$ = loop(pipe(takeUntil<Input<Bytes, S>>(this.stop$), core), {
+    const core = coreOf(this.options, store, () => this.appliedIndex);
+    const action$ = loop(pipe(takeUntil<Input<Batch, S>>(this.stop$), core), {
       // A node that still loads its state must not lead: commands and reads would wait for it.
       clock: pipe(
         this.options.clock ?? clock({ scheduler: this.scheduler }),
@@ -310,13 +316,15 @@ export class ReplicaNode<S = Bytes> {
         tap(() => {
           if (scheduler !== null && this.tracker.current.role === 'leader') requests.hold();
         }),
-        snapshots.storage,
+        // New entries have no placeholders.
+        snapshots.storage as Store<Batch, S>['storage'],
         tap((input) => {
           onInput?.(input);
           requests.release();
         }),
       ),
       network: pipe(
+        loadCalls<S>(reader),
         network,
         tap((input) => {
           this.tracker.onInput(input);

@@ -1,6 +1,6 @@
 /** The interface of a replica, its options, and those of its node. */
 import type { Observable, OperatorFunction, SchedulerLike } from 'rxjs';
-import type { Priority } from '../../lib/config.js';
+import type { Priority, Recovered } from '../../lib/config.js';
 import type { Action, ClockAction, NetworkAction, Role } from '../../lib/action.js';
 import type { ClockInput, Input, NetworkInput } from '../../lib/input.js';
 import type { NodeId } from '../../lib/position.js';
@@ -9,13 +9,14 @@ import type { Connection } from '../rpc/node-connection.js';
 import type { Failure } from '../rpc/protocol.js';
 import type { SnapshotPolicy, StateMachineLimits } from '../state-machine/options.js';
 import type { VersionedReducer } from '../state-machine/versions.js';
-import type { Store } from '../storage/store.js';
+import type { CommandReader, Store } from '../storage/store.js';
 import type { AddressBookOptions } from './address-book.js';
 import type { Application, ReplicaCodecs } from './application.js';
 import type { BytePool } from './command-log.js';
 import type { ReplicaStatus } from './node-status.js';
 import type { NodeAnswer, NodeRequest, NodeStatus } from './protocol.js';
 import type { Select } from './select.js';
+import type { Batch } from './unloading.js';
 
 type Bytes = Uint8Array;
 
@@ -177,8 +178,12 @@ export type NodeIdentity = Pick<
 >;
 
 /** The log, and the snapshots to which it refers. */
-export interface ReplicaStore<S> extends Store<Bytes, S> {
+export interface ReplicaStore<S> extends Omit<Store<Bytes, S>, 'recovered'> {
+  /** May have placeholders if there is a `reader`. */
+  readonly recovered: Recovered<Batch, S>;
   readonly snapshots: SnapshotStore<S>;
+  /** Default: the log stays in memory. */
+  readonly reader?: CommandReader;
 }
 
 /** `S` is the reference to a snapshot that the log contains: see `SnapshotStore`. */
@@ -228,10 +233,6 @@ export interface NodeOptions<S = Bytes> {
     Pick<AddressBookOptions, 'nodes' | 'contacts' | 'askStatus' | 'onUnreachable'>
   >;
   readonly snapshotEvery?: SnapshotPolicy | undefined;
-  /** See `Limits` of the core. */
-  readonly trailingBytes?: number;
-  /** Called when a snapshot is on disk. The core then drops the entries that it covers. */
-  readonly onSnapshot?: () => void;
   readonly limits?: Partial<StateMachineLimits> | undefined;
   readonly timeoutMs?: number | undefined;
   readonly trace?: ((line: string) => void) | null | undefined;
@@ -239,7 +240,7 @@ export interface NodeOptions<S = Bytes> {
   readonly recordValues?: boolean | undefined;
   readonly priority?: Priority | undefined;
   /** Observes all actions, and the inputs of network and disk, in their order. */
-  readonly onAction?: (action: Action<Bytes, S>) => void;
+  readonly onAction?: (action: Action<Batch, S>) => void;
   readonly onInput?: (input: Input<Bytes, S>) => void;
   /** Observes local requests. The returned function gets the answer. */
   readonly onRequest?: (request: NodeRequest) => (answer: NodeAnswer | Failure) => void;

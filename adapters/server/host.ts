@@ -9,15 +9,17 @@ import { ConfigError } from '../../lib/config.js';
 import { lastPosition } from '../../lib/entries.js';
 import type { Input } from '../../lib/input.js';
 import type { LogIndex, NodeId } from '../../lib/position.js';
-import { byteCodec } from '../codec/values.js';
+import type { Codec } from '../codec/values.js';
 import { initialVotersOf, maxNameLength } from '../network/network.js';
 import { acceptPeers, websocketNetwork } from '../network/websocket/websocket-network.js';
 import type { Application } from '../replica/application.js';
-import { batchCodec, BytePool } from '../replica/command-log.js';
+import { batchCodec, BytePool, mayHaveAddresses } from '../replica/command-log.js';
 import type { NodeIdentity, ReplicaStore } from '../replica/options.js';
 import { ReplicaNode } from '../replica/node.js';
 import type { NodeAnswer, NodeRequest, NodeStatus } from '../replica/protocol.js';
 import { checkedSnapshots, savedAddresses } from '../replica/state/snapshots.js';
+import type { Batch } from '../replica/unloading.js';
+import { placeholderOf } from '../replica/unloading.js';
 import type { OnAnswer } from '../rpc/forwarding.js';
 import type { Identity } from '../rpc/identity.js';
 import type { Failure } from '../rpc/protocol.js';
@@ -196,10 +198,15 @@ export class HostedNode {
     return store;
   }
 
-  private async openStore(): Promise<DiskStore<Bytes>> {
-    const { id, folder, listen: address, initialVoters, addressOf, onEvent } = this.options;
+  private async openStore(): Promise<DiskStore<Batch>> {
+    const { id, folder, listen: address, initialVoters, addressOf, trace, onEvent } = this.options;
     const { cluster } = this.others;
-    const commands = { ...byteCodec, decode: (batch: Bytes) => this.pool.copy(batch) };
+    const commands: Codec<Batch> = {
+      encode: (batch) => batch as Bytes,
+      // The node needs the addresses in its log before it applies anything.
+      decode: (batch) =>
+        mayHaveAddresses(batch) ? this.pool.copy(batch) : placeholderOf(batch, !!trace),
+    };
     const store = await diskStore({ folder, cluster, node: id, commands });
     const { recovered, snapshots } = store;
     this.initialVoters = initialVotersOf({ ...recovered, initialVoters });
@@ -270,7 +277,7 @@ export class HostedNode {
     this.diskCheck.exchange.disks.onReply(input.message, own);
   }
 
-  private onAction(action: Action<Bytes, SnapshotFile>): void {
+  private onAction(action: Action<Batch, SnapshotFile>): void {
     const { onEvent } = this.options;
     this.metrics.onAction(action);
     this.feed?.onAction(action);

@@ -20,7 +20,7 @@ export interface RequestHandler {
 export interface HostOptions
   extends
     Pick<NodeOptions, 'id' | 'snapshotEvery' | 'limits' | 'timeoutMs' | 'priority'>,
-    Pick<NodeOptions, 'trace' | 'record' | 'recordValues' | 'trailingBytes' | 'onSnapshot'>,
+    Pick<NodeOptions, 'trace' | 'record' | 'recordValues'>,
     SecurityOptions {
   /** The same on all nodes of a cluster. Null: read the name from the folder, or ask a contact. */
   readonly cluster: string | null;

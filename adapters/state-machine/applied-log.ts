@@ -37,7 +37,7 @@ export class AppliedLog<State, Command, Result, Batch, Data> {
   private isSaving = false;
   private isLoading = false;
   private lastSnapshotBytes = 0;
-  /** Actions that arrived while a snapshot is being loaded. Null if none is being loaded. */
+  /** Actions that wait for a snapshot or for entries to be loaded. Null if none has to wait. */
   private postponed: Action<Batch, Data>[] | null = null;
   private nextPostponed = 0;
   /** Null while no node runs. */
@@ -81,7 +81,7 @@ export class AppliedLog<State, Command, Result, Batch, Data> {
   }
 
   takeSnapshot(): LogIndex {
-    if (this.subscriber !== null && this.postponed === null) this.attempt(() => this.snapshot());
+    if (this.subscriber !== null) this.attempt(() => this.snapshot());
     return this.applied.index;
   }
 
@@ -98,8 +98,7 @@ export class AppliedLog<State, Command, Result, Batch, Data> {
     const { proposals } = this.requests;
     switch (action.type) {
       case 'apply':
-        this.onApply(action.entries);
-        if (this.snapshotIsDue()) this.snapshot();
+        this.whenLoaded(this.settings.loadEntries(action.entries), (each) => this.onApply(each));
         break;
       case 'restore':
         this.onRestore(action.snapshot);
@@ -148,6 +147,7 @@ export class AppliedLog<State, Command, Result, Batch, Data> {
     this.entriesSinceSnapshot += entries.length;
     if (changed) this.state$.next(this.state);
     this.applied$.next(this.applied.index);
+    if (this.snapshotIsDue()) this.snapshot();
   }
 
   private applyBatch(batch: Batch, position: LogPosition): void {
@@ -208,16 +208,20 @@ export class AppliedLog<State, Command, Result, Batch, Data> {
       () => `a snapshot at ${position.index} is behind ${this.applied.index}`,
     );
     this.lastSnapshotBytes = this.settings.sizeOfSnapshot(data);
-    const loaded = this.settings.load(data);
-    if (!(loaded instanceof Promise)) return this.onLoaded(position, loaded);
+    this.whenLoaded(this.settings.load(data), (state) => this.onLoaded(position, state));
+  }
+
+  /** Postpones all actions until the value is loaded and used. */
+  private whenLoaded<T>(loaded: T | Promise<T>, use: (value: T) => void): void {
+    if (!(loaded instanceof Promise)) return use(loaded);
     this.isLoading = true;
     this.postponed ??= [];
     loaded.then(
-      (state) => {
+      (value) => {
         this.isLoading = false;
         if (this.subscriber === null) return;
         this.attempt(() => {
-          this.onLoaded(position, state);
+          use(value);
           this.resume();
         });
       },

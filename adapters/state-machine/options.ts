@@ -1,6 +1,7 @@
 /** The options of a state machine, their defaults and their validation. */
 import type { SchedulerLike } from 'rxjs';
 import { ConfigError } from '../../lib/config.js';
+import type { LogEntries } from '../../lib/entries.js';
 import type { LogPosition } from '../../lib/position.js';
 import { validateValue, sizeOfValue } from '../codec/values.js';
 
@@ -75,6 +76,13 @@ export interface StateMachineOptions<
   readonly save?: (state: State) => Data | undefined | Promise<Data | undefined>;
   readonly load?: (data: Data) => State | Promise<State>;
   /**
+   * Replaces the placeholders in entries before they are applied: see `unload` of `raft`. Later
+   * actions wait for its promise. If it rejects, the node ends. Default: the entries themselves.
+   */
+  readonly loadEntries?: (
+    entries: LogEntries<Batch>,
+  ) => LogEntries<Batch> | Promise<LogEntries<Batch>>;
+  /**
    * When to take a snapshot: see `SnapshotPolicy`. Default 65,536 entries, 64 MiB.
    */
   readonly snapshotEvery?: SnapshotPolicy;
@@ -118,6 +126,9 @@ export interface StateMachineSettings<State, Command, Result, Batch, Data> {
   readonly unpack: (batch: Batch) => readonly Command[];
   readonly save: (state: State) => Data | undefined | Promise<Data | undefined>;
   readonly load: (data: Data) => State | Promise<State>;
+  readonly loadEntries: (
+    entries: LogEntries<Batch>,
+  ) => LogEntries<Batch> | Promise<LogEntries<Batch>>;
   readonly snapshotEvery: Required<SnapshotPolicy>;
   readonly sizeOfSnapshot: (data: Data) => number;
   readonly sizeOf: (command: Command) => number;
@@ -159,6 +170,7 @@ export function stateMachineSettings<State, Command, Result, Batch, Data>(
     unpack: options.unpack ?? ((batch) => batch as unknown as readonly Command[]),
     save: options.save ?? ((state) => state as unknown as Data),
     load: options.load ?? ((data) => data as unknown as State),
+    loadEntries: options.loadEntries ?? ((given) => given),
     snapshotEvery: { entries, commands, bytes, ms },
     sizeOfSnapshot: options.sizeOfSnapshot ?? byteLength,
     sizeOf: options.sizeOf ?? ((command) => sizeOfValue(command, limits.maxCommandBytes)),

@@ -6,6 +6,7 @@
 import type { OperatorFunction } from 'rxjs';
 import type { StorageAction } from '../../lib/action.js';
 import type { Recovered } from '../../lib/config.js';
+import type { LogEntries } from '../../lib/entries.js';
 import type { StorageInput } from '../../lib/input.js';
 import type { LogIndex } from '../../lib/position.js';
 
@@ -40,6 +41,20 @@ export interface Store<C, S> {
    * again. Complete or unsubscribe `storage` first. Further calls have no effect.
    */
   close(): Promise<void>;
+}
+
+/** Reads commands back from an open store, so that a node need not keep them in memory. */
+export interface CommandReader {
+  /**
+   * Resolves with the encoded commands at the positions of `entries`, by index. Leaves out those
+   * that are deleted, or not durable yet. Rejects with a StoreError.
+   */
+  read(entries: LogEntries): Promise<ReadonlyMap<LogIndex, Uint8Array>>;
+  /**
+   * Keeps the entries after this index readable until the next call, even if a snapshot covers
+   * them. Before the first call, a snapshot deletes all that it covers.
+   */
+  keepAfter(index: LogIndex): void;
 }
 
 export type StoreFault =

@@ -337,7 +337,7 @@ function after<C>(entries: LogEntries<C>, index: LogIndex): LogEntries<C> {
 }
 
 /** FNV-1a, 32 bits, as 8 hexadecimal digits. */
-function fingerprint(command: unknown): string {
+export function fingerprint(command: unknown): string {
   const data = command instanceof Uint8Array ? command : codesOf(command);
   let hash = 0x811c9dc5;
   for (const part of data) hash = Math.imul(hash ^ part, 0x01000193);

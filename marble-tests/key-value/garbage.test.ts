@@ -1,25 +1,17 @@
 /** When a node of the store starts a garbage collection. */
-import { afterEach, expect, it, vi } from 'vitest';
+import { expect, it, vi } from 'vitest';
 import { GarbageSchedule, startCollection } from '../../adapters/key-value/garbage.js';
 import { memoryInUse } from '../memory.js';
 
-afterEach(() => vi.useRealTimers());
-
 it.each([
-  ['snapshots of a short log', 3, 1 << 20, 1, 0],
-  ['snapshots that replace 4 MiB in all', 9, 1 << 20, 1, 2],
-  ['a long log without a snapshot', 9, 1 << 20, Infinity, 0],
-  ['many short commands', 250_000, 30, Infinity, 2],
-])('collections for %s', (_, commands, bytes, snapshotEvery, expected) => {
-  vi.useFakeTimers();
+  ['few commands', 9, 1 << 20, 0],
+  ['many bytes', 70, 1 << 20, 2],
+  ['many short commands', 250_000, 30, 2],
+])('collections for %s', (_, commands, bytes, expected) => {
   const collect = vi.fn();
   const schedule = new GarbageSchedule(collect);
   const command = new Uint8Array(bytes);
-  for (let count = 1; count <= commands; count += 1) {
-    schedule.onApplied(command);
-    if (count % snapshotEvery === 0) schedule.onSnapshot();
-  }
-  vi.runAllTimers();
+  for (let count = 1; count <= commands; count += 1) schedule.onApplied(command);
   expect(collect).toHaveBeenCalledTimes(expected);
 });
 

@@ -125,6 +125,18 @@ describe('entries that a snapshot covers', () => {
   });
 });
 
+it('applied commands become placeholders, except the newest bytes', () => {
+  const unload = { keepBytes: 4, placeholderOf: (text: string) => '?'.repeat(text.length) };
+  const sizeOf = (text: string): number => text.length;
+  const node = leading(restarted([1, 1, 1, 1], { sizeOf, unload }), 'b');
+  const commands = () => node.log.slice(1, node.log.lastPosition.index).commands;
+  settle(node, proposed(1, 'first', 'second'));
+  expect(commands()).toEqual(['1.2', '1.3', '1.4', undefined, 'first', 'second']);
+  const [apply] = only(settle(node, received(reply('b', 2, { last: at(2, 5) }))), 'apply');
+  expect(apply?.entries.commands).toContain('1.2');
+  expect(commands()).toEqual(['???', '???', '1.4', undefined, 'first', 'second']);
+});
+
 it('a follower that was away for a moment needs no snapshot', () => {
   const cluster = new ManualCluster();
   cluster.elect('a');

@@ -2,7 +2,7 @@
  * A requested snapshot resolves when it is on disk, and has all entries that were applied before.
  */
 import { NEVER, Observable, Subject } from 'rxjs';
-import { beforeEach, expect, it, vi } from 'vitest';
+import { beforeEach, expect, it } from 'vitest';
 import type { ClockInput, StorageInput } from '../../lib/input.js';
 import { emptyEntries, loop, origin, raft } from '../../lib/index.js';
 import { OutcomeUnknown, stateMachine } from '../../adapters/state-machine/state-machine.js';
@@ -44,8 +44,6 @@ let sum: ReturnType<typeof sums>;
 let snapshots: Snapshots<Batch, number>;
 let crash: () => void;
 
-const onSnapshot = vi.fn();
-
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
 beforeEach(() => {
@@ -56,7 +54,7 @@ beforeEach(() => {
     entries: emptyEntries(origin),
   };
   const store = { recovered, storage: disk.storage };
-  snapshots = new Snapshots({ stateMachine: sum, store, onSnapshot: onSnapshot.mockClear() });
+  snapshots = new Snapshots({ stateMachine: sum, store });
   const clock$ = new Subject<ClockInput>();
   const node = loop(raft<Batch, number>({ ...recovered, id: 'a', initialVoters: ['a'] }), {
     clock: () => clock$,
@@ -76,11 +74,9 @@ it('resolves when it is on disk, and at once if nothing has changed', async () =
   const both = [1, 2].map(() => snapshots.take().then((each) => answers.push(each)));
   await turn();
   expect([answers, disk.snapshots]).toEqual([[], 1]);
-  expect(onSnapshot).not.toHaveBeenCalled();
   disk.answer$.next(disk.sequence);
   await Promise.all(both);
   expect([answers, disk.snapshots]).toEqual([[index, index], 1]);
-  expect(onSnapshot).toHaveBeenCalledOnce();
 });
 
 it('waits for a second snapshot if one is being written', async () => {

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { filter, firstValueFrom } from 'rxjs';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { WebSocket } from 'ws';
 import type { HostEvent } from '../../adapters/server/events.js';
 import type { Replica, ReplicaOptions } from '../../adapters/server/replica.js';
@@ -344,25 +344,52 @@ it('leaves nothing behind when it is stopped while it writes a large snapshot', 
   expect(await partNames()).toEqual([]);
 });
 
-it('a snapshot frees the log that a node has read at its start', async () => {
-  const { a = '' } = nodes;
-  const open = (bytes: number) =>
-    replica({
-      ...{ id: 'a', nodes: { a }, folder, initialState: 0, snapshotEvery: { bytes } },
-      reducer: (count: number, { length }: Uint8Array) => ({ state: count + 1, result: length }),
+describe('a log of large commands', () => {
+  /** The state is the sum of the first bytes. */
+  function open(id: string, options: Pick<Options, 'nodes' | 'snapshotEvery' | 'onEvent'>) {
+    const node = replica({
+      ...{ id, folder: join(folder, id), initialState: 0, timeoutMs: 20_000, ...options },
+      ...{ priority: id === 'a' ? 2 : 1 },
+      reducer: (sum: number, [first = 0]: Uint8Array) => ({ state: sum + first, result: 0 }),
     });
-  const first = open(Infinity);
-  for (let count = 0; count < 80; count += 1) await first.dispatch(new Uint8Array(1 << 20));
-  await first.stop();
-  const before = await memoryInUse();
-  const second = open(80 << 20);
-  try {
-    expect(await second.read((count) => count)).toBe(80);
-    // The last 16 MiB stay for slow followers.
-    await expect.poll(memoryInUse, { timeout: 10_000 }).toBeLessThan(before + 50);
-  } finally {
-    await Promise.all([first.stop(), second.stop()]);
+    onTestFinished(() => node.stop());
+    return node;
   }
+  async function write(node: ReturnType<typeof open>, from: number, to: number): Promise<void> {
+    for (let at = from; at <= to; at += 1) await node.dispatch(new Uint8Array(1 << 20).fill(at));
+  }
+
+  it('is not kept in memory, neither while it is written nor after a restart', async () => {
+    const options = { nodes: { a: nodes['a'] ?? '' }, snapshotEvery: { bytes: Infinity } };
+    const before = await memoryInUse();
+    const first = open('a', options);
+    await write(first, 1, 80);
+    expect(await memoryInUse()).toBeLessThan(before + 30);
+    await first.stop();
+    const stopped = await memoryInUse();
+    const second = open('a', options);
+    await firstValueFrom(second.status$.pipe(filter(({ term }) => term > 0)));
+    expect(await memoryInUse()).toBeLessThan(stopped + 30);
+    expect(await second.read((sum) => sum)).toBe((80 * 81) / 2);
+  });
+
+  it('is read from disk for a follower, also where a snapshot covers it', async () => {
+    const events: string[] = [];
+    const onEvent = ({ type }: HostEvent) => events.push(type);
+    const options = { nodes, snapshotEvery: { bytes: 36 << 20 }, onEvent };
+    const [a, , c] = [open('a', options), open('b', options), open('c', options)] as const;
+    await firstValueFrom(a.isLeader$.pipe(filter(Boolean)));
+    await write(a, 1, 26);
+    await c.read((sum) => sum);
+    await c.stop();
+    // The first segment ends after 32 commands. The last 16 before the snapshot stay in the log.
+    await write(a, 27, 40);
+    const snapshots = async () =>
+      (await readdir(join(folder, 'a'))).filter((name) => /^snapshot/.test(name));
+    await expect.poll(snapshots).toHaveLength(1);
+    expect(await open('c', options).read((sum) => sum)).toBe((40 * 41) / 2);
+    expect(events).not.toContain('snapshotInstalled');
+  });
 });
 
 it('the node of the highest priority takes over, but not while it stops', async () => {

@@ -886,6 +886,17 @@ describe('snapshots', () => {
     expect(seen.size).toBeGreaterThan(1);
   });
 
+  it('are taken on request while entries wait for a load', async () => {
+    const { say, list, inputs } = playing({
+      loadEntries: (entries) =>
+        entries.prevPosition.index === 2 ? Promise.resolve(entries) : entries,
+    });
+    say(apply(origin, marker(1), entry(2)), apply(at(2, 1), entry(3)), apply(at(3, 1), entry(4)));
+    list.takeSnapshot();
+    expect(inputs).toEqual([{ type: 'snapshotTaken', index: 2, data: [2] }]);
+    await expect.poll(() => list.state).toEqual([2, 3, 4]);
+  });
+
   it.each(['save', 'load'] as const)('end the node when %s rejects', async (name) => {
     const whole = { save: (state: List) => state, load: (data: List) => data };
     const broken = () => Promise.reject(new Error('the disk is broken'));

@@ -120,9 +120,7 @@ export interface SnapshotsOptions<C, S> {
     StateMachine<unknown, never, unknown>,
     'takeSnapshot' | 'appliedIndex'
   >;
-  readonly store: Pick<Store<C, S>, 'recovered' | 'storage'>;
-  /** Called when a snapshot is on disk. */
-  readonly onSnapshot?: (() => void) | undefined;
+  readonly store: Pick<Store<C, S>, 'storage'> & Pick<Store<unknown, S>, 'recovered'>;
 }
 
 /** Snapshots on request: each is done when the disk has it. */
@@ -189,7 +187,6 @@ export class Snapshots<C, S> {
   private onPersisted(sequence: number): void {
     while (this.written[0] !== undefined && this.written[0].sequence <= sequence) {
       this.index$.next(this.written.shift()?.index ?? 0);
-      this.options.onSnapshot?.();
     }
   }
 }

@@ -28,11 +28,12 @@ import type { Message } from '../../../lib/message.js';
 import type { LogIndex, NodeId } from '../../../lib/position.js';
 import { summaryOf } from '../../views/message-kinds.js';
 import type { NodeStatus } from '../../replica/protocol.js';
+import type { Batch } from '../../replica/unloading.js';
 import { LoadMeter, noLoad, RecentLog, MessageGroups, Progress } from './summaries.js';
 import type { EventsFrame, DashboardEvent, Load, StatusFrame } from './protocol.js';
 
 export interface DashboardFeedOptions {
-  readonly recovered: Pick<Recovered<Uint8Array>, 'snapshot' | 'entries'>;
+  readonly recovered: Pick<Recovered<Batch>, 'snapshot' | 'entries'>;
   readonly status: () => NodeStatus;
   /** Interval of the event frames. Every second one is followed by a status. Default 150. */
   readonly periodMs?: number;
@@ -103,7 +104,7 @@ export class DashboardFeed {
     return this.log.tail.last.index;
   }
 
-  onAction(action: Action<Uint8Array>): void {
+  onAction(action: Action<Batch>): void {
     if (action.type === 'persist') this.log.onPersist(action);
     else if (action.type === 'configChanged') this.config = action.config;
     if (this.subscribers === 0) return;
@@ -152,7 +153,7 @@ export class DashboardFeed {
     if (this.subscribers > 0) this.load.add(elapsedMs, isFailed);
   }
 
-  private onSend(to: readonly NodeId[], message: Message<Uint8Array>): void {
+  private onSend(to: readonly NodeId[], message: Message<Batch>): void {
     this.messages.add('sent', this.now(), to, summaryOf(message));
     if (message.type === 'appendEntriesCall') this.progress.onCall(to, message);
   }

@@ -9,6 +9,7 @@ import { entryAt, lastIndex, lastPosition, termAt } from '../../../lib/entries.j
 import type { AppendEntriesCall, AppendEntriesReply } from '../../../lib/message.js';
 import type { LogIndex, LogPosition, NodeGeneration, NodeId, Term } from '../../../lib/position.js';
 import { origin } from '../../../lib/position.js';
+import type { Batch } from '../../replica/unloading.js';
 import type { MessageSummary } from '../../views/message-kinds.js';
 import type { Load, LogCell, LogTail, MessagesSeen, PeerProgress } from './protocol.js';
 
@@ -108,7 +109,7 @@ export class RecentLog {
   private snapshot: LogIndex = 0;
   private cells: LogCell[] = [];
 
-  constructor({ snapshot, entries }: Pick<Recovered<Uint8Array>, 'snapshot' | 'entries'>) {
+  constructor({ snapshot, entries }: Pick<Recovered<Batch>, 'snapshot' | 'entries'>) {
     if (snapshot !== null) this.startAt(snapshot.position);
     if (entries !== null) this.replaceAfter(entries);
   }
@@ -118,7 +119,7 @@ export class RecentLog {
   }
 
   /** Applies the snapshot first, in the same order as the storage. */
-  onPersist({ snapshot, entries }: StorageAction<Uint8Array>): void {
+  onPersist({ snapshot, entries }: StorageAction<Batch>): void {
     if (snapshot !== null) {
       const { position } = snapshot;
       if (position.index > this.last.index || this.contradicts(position)) this.startAt(position);
@@ -137,7 +138,7 @@ export class RecentLog {
     this.snapshot = position.index;
   }
 
-  private replaceAfter(entries: LogEntries<Uint8Array>): void {
+  private replaceAfter(entries: LogEntries<Batch>): void {
     const { index } = entries.prevPosition;
     while ((this.cells.at(-1)?.index ?? 0) > index) this.cells.pop();
     this.last = lastPosition(entries);
@@ -150,7 +151,7 @@ export class RecentLog {
   }
 }
 
-function cellOf(entries: LogEntries<Uint8Array>, index: LogIndex): LogCell {
+function cellOf(entries: LogEntries<Batch>, index: LogIndex): LogCell {
   const entry = entryAt(entries, index);
   const bytes = entry?.type === 'command' ? (entry.command?.length ?? 0) : 0;
   return { index, term: termAt(entries, index) ?? 0, type: entry?.type ?? 'command', bytes };

@@ -10,6 +10,7 @@ import type { Action } from '../../../lib/action.js';
 import type { Input } from '../../../lib/input.js';
 import type { LogIndex, NodeId } from '../../../lib/position.js';
 import type { NodeAnswer, NodeRequest, NodeStatus } from '../../replica/protocol.js';
+import type { Batch } from '../../replica/unloading.js';
 import type { Failure } from '../../rpc/protocol.js';
 import { isCertain, isFailure } from '../../rpc/protocol.js';
 import type { SnapshotFile } from '../../storage/disk/disk-store.js';
@@ -148,7 +149,7 @@ export class NodeMetrics {
   /** Counts a request that was refused before it reached the node. */
   readonly onRefused = (reason: string): void => this.refused.inc({ reason });
 
-  onAction(action: Action<Uint8Array, SnapshotFile>): void {
+  onAction(action: Action<Batch, SnapshotFile>): void {
     switch (action.type) {
       case 'persist':
         // One write at a time: this one begins now, or when the one before it ends.

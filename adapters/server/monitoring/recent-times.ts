@@ -3,6 +3,7 @@ import type { ClusterConfig } from '../../../lib/cluster-config.js';
 import { isMember } from '../../../lib/cluster-config.js';
 import type { Message } from '../../../lib/message.js';
 import type { NodeId, Term } from '../../../lib/position.js';
+import type { Batch } from '../../replica/unloading.js';
 
 const periodMs = 5000;
 
@@ -76,7 +77,7 @@ export class RoundTrips {
     private readonly options: RoundTripsOptions,
   ) {}
 
-  onSend(to: readonly NodeId[], message: Message<Uint8Array>): void {
+  onSend(to: readonly NodeId[], message: Message<Batch>): void {
     // Calls with entries are acknowledged when these are on the follower's disk.
     if (message.type !== 'appendEntriesCall' || message.entries.length > 0) return;
     const { term, round } = message;
@@ -86,7 +87,7 @@ export class RoundTrips {
     }
   }
 
-  onReceived(message: Message<Uint8Array>): void {
+  onReceived(message: Message<Batch>): void {
     if (message.type !== 'appendEntriesReply') return;
     const { from, term, round } = message;
     const heartbeat = this.unanswered.get(from);

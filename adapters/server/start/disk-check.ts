@@ -40,13 +40,14 @@ import type { LogIndex, LogPosition, NodeId, Term } from '../../../lib/position.
 import { origin } from '../../../lib/position.js';
 import type { NodeAnswer } from '../../replica/protocol.js';
 import type { Failure } from '../../rpc/protocol.js';
+import type { Batch } from '../../replica/unloading.js';
 import type { DiskStore } from '../../storage/disk/disk-store.js';
 import { StoreError } from '../../storage/disk/disk-store.js';
 import { CopyCheck } from './copy-check.js';
 import type { Peer, StartExchangeOptions } from './start-exchange.js';
 import { answerTimeoutMs, StartExchange } from './start-exchange.js';
 
-type Store = DiskStore<Uint8Array>;
+type Store = DiskStore<Batch>;
 
 export interface DiskCheckOptions extends StartExchangeOptions {
   /** Of the store, or those of a new cluster if it is empty. */

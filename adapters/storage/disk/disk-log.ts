@@ -5,6 +5,7 @@ import type { FileHandle } from 'node:fs/promises';
 import { open } from 'node:fs/promises';
 import { setTimeout } from 'node:timers/promises';
 import type { StorageAction } from '../../../lib/action.js';
+import type { LogIndex } from '../../../lib/position.js';
 import type { Codec } from '../../codec/values.js';
 import { invalidWrite } from '../group-commit.js';
 import {
@@ -18,6 +19,7 @@ import {
 import type { Block, Head, SnapshotFile } from './log-blocks.js';
 import { blockCost, packBlock, slicesOf } from './log-blocks.js';
 import type { LogContent } from './log-content.js';
+import type { LogReader, RecordPlace } from './log-reader.js';
 import { RecordBuilder } from './log-record.js';
 import type { LogEnd } from './log-recovery.js';
 import type { SnapshotFiles } from './snapshot-files.js';
@@ -39,11 +41,15 @@ export interface DiskLogOptions<C> {
   /** Without commands. */
   readonly content: LogContent<Uint8Array>;
   readonly writer: SegmentWriter;
+  readonly reader: LogReader;
   readonly snapshots: SnapshotFiles;
 }
 
 export class DiskLog<C> {
   private deleting: Promise<unknown> = Promise.resolve();
+  /** The segments that a durable snapshot covers, oldest first, with their highest index. */
+  private readonly covered: { readonly segment: number; readonly last: LogIndex }[] = [];
+  private keptAfter: LogIndex = Infinity;
 
   constructor(private readonly options: DiskLogOptions<C>) {}
 
@@ -63,7 +69,7 @@ export class DiskLog<C> {
 
   /** Resolves when all actions survive a power loss. Rejects with a StoreError. */
   async write(actions: Actions<C>): Promise<void> {
-    const { folder, writer, content, snapshots } = this.options;
+    const { folder, writer, reader, content, snapshots } = this.options;
     const before = content.snapshot;
     for (let ms = 0; snapshots.isBehindLog && ms < waitMs.longest; ms += waitMs.step) {
       await setTimeout(waitMs.step);
@@ -73,20 +79,30 @@ export class DiskLog<C> {
         await this.rotate();
         this.addHead();
       }
-      for (const { isLast } of this.encode(actions)) await writer.append(isLast);
+      for (const { blocks, isLast } of this.encode(actions)) {
+        reader.add(await writer.append(isLast), blocks);
+      }
     } catch (error) {
       throw storeErrorOf(folder, error);
     }
     const { snapshot } = content;
     if (snapshot === null || snapshot === before) return;
     // Choose the segments now: the next write can add a snapshot that is not durable yet.
-    const covered = content.takeCovered();
-    // If the deletion fails, the store deletes the files when it is opened the next time.
-    const deletion = this.deleting.then(() => this.delete(covered, snapshot.data));
-    this.deleting = deletion.catch(() => undefined);
+    for (const segment of content.takeCovered()) {
+      this.covered.push({ segment, last: reader.lastIndexIn(segment) });
+    }
+    this.deleteCovered();
+    this.deleteLater(() => snapshots.use(snapshot.data));
+  }
+
+  /** See `CommandReader`. */
+  keepAfter(index: LogIndex): void {
+    this.keptAfter = index;
+    this.deleteCovered();
   }
 
   async close(): Promise<void> {
+    this.keepAfter(Infinity);
     await this.deleting;
     await this.options.writer.close();
   }
@@ -110,16 +126,18 @@ export class DiskLog<C> {
   }
 
   /** Adds to the next record, and yields whenever it has to be written. */
-  private *encode(actions: Actions<C>): Generator<{ isLast: boolean }> {
+  private *encode(actions: Actions<C>): Generator<{ blocks: Block<unknown>[]; isLast: boolean }> {
     const { folder, content, snapshots, writer } = this.options;
+    const blocks: Block<unknown>[] = [];
     let bytes = 0;
     try {
       for (const block of this.blocksOf(actions)) {
         if (bytes >= maxRecordBytes) {
-          yield { isLast: false };
+          yield { blocks: blocks.splice(0), isLast: false };
           bytes = 0;
         }
         content.apply(block);
+        blocks.push(block);
         const [prefix, body] = packBlock(block);
         writer.record.add([prefix, body]);
         snapshots.logBytes += body.length;
@@ -128,7 +146,7 @@ export class DiskLog<C> {
     } catch (cause) {
       throw invalidWrite(folder, cause);
     }
-    yield { isLast: true };
+    yield { blocks, isLast: true };
   }
 
   private *blocksOf(actions: Actions<C>): Generator<Block<Uint8Array>> {
@@ -151,10 +169,19 @@ export class DiskLog<C> {
   }
 
   /** Deletes the oldest segment first, so that a crash leaves no gap in the log. */
-  private async delete(segments: readonly number[], snapshot: SnapshotFile): Promise<void> {
-    const { folder, snapshots } = this.options;
-    for (const segment of segments) await removeInSteps(segmentPath(folder, segment));
-    await snapshots.use(snapshot);
+  private deleteCovered(): void {
+    const { folder, reader } = this.options;
+    while (this.covered[0] !== undefined && this.covered[0].last <= this.keptAfter) {
+      const { segment } = this.covered[0];
+      this.covered.shift();
+      reader.remove(segment);
+      this.deleteLater(() => removeInSteps(segmentPath(folder, segment)));
+    }
+  }
+
+  /** If the deletion fails, the store deletes the files when it is opened the next time. */
+  private deleteLater(deletion: () => Promise<void>): void {
+    this.deleting = this.deleting.then(deletion).catch(() => undefined);
   }
 }
 
@@ -223,13 +250,14 @@ export class SegmentWriter {
   }
 
   /** Resolves when the record survives a power loss. */
-  async append(isLast: boolean): Promise<void> {
+  async append(isLast: boolean): Promise<RecordPlace> {
     const { file, end } = this;
     if (file === null) throw new Error('no segment was begun');
     const { bytes, number, checksum } = this.record.seal(end.salt, end, isLast);
     await writeWhole(file, this.withZeros(bytes), end.position);
     if (synchronous === 0) await file.datasync();
     this.end = { ...end, number, checksum, position: end.position + bytes.length };
+    return { segment: end.segment, start: end.position, end: this.end.position };
   }
 
   async close(): Promise<void> {

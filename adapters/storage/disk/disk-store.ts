@@ -12,7 +12,7 @@ import type { Codec } from '../../codec/values.js';
 import { storeOf } from '../group-commit.js';
 import { damaged } from '../records.js';
 import type { SnapshotStore } from '../../codec/snapshot-store.js';
-import type { Store } from '../store.js';
+import type { CommandReader, Store } from '../store.js';
 import type { PeerLog } from './acknowledged.js';
 import { Acknowledged, readAcknowledged } from './acknowledged.js';
 import { DiskLog, SegmentWriter } from './disk-log.js';
@@ -32,7 +32,7 @@ import { recoverLog } from './log-recovery.js';
 import { SnapshotFiles } from './snapshot-files.js';
 
 export { ConfigError } from '../../../lib/config.js';
-export type { StoreFault } from '../store.js';
+export type { CommandReader, StoreFault } from '../store.js';
 export { StoreError } from '../store.js';
 export type { SnapshotFile } from './log-blocks.js';
 export { ownerOf } from './log-recovery.js';
@@ -51,6 +51,8 @@ export interface DiskStoreOptions<C> {
 export interface DiskStore<C> extends Store<C, SnapshotFile> {
   /** Write a snapshot here, before a `persist` action refers to it. */
   readonly snapshots: SnapshotStore<SnapshotFile>;
+  /** For the option `unload` of `raft`. */
+  readonly reader: CommandReader;
   /**
    * How long the logs of other nodes were. Change it in place: it is saved soon after each write.
    * A crash may lose the newest changes.
@@ -110,7 +112,7 @@ async function openStore<C>(
   const { folder, cluster, node, commands, segmentBytes = 32 << 20 } = options;
   const { number, commitIndex, ...noted } = await readAcknowledged(folder);
   const peerLogs = new Map(noted.peerLogs);
-  const { content, end, obsolete } = await recoverLog(options, number);
+  const { content, reader, end, obsolete } = await recoverLog(options, number);
   const { snapshot, head: before, last } = content;
   const lostPosition = await readLostPosition(folder);
   const lost = lostPosition ?? origin;
@@ -136,11 +138,8 @@ async function openStore<C>(
   // The checks are done. Nothing above this line writes to the log.
   const writer = await SegmentWriter.open(folder, segmentBytes, end);
   const log = new DiskLog({
-    folder,
-    commands,
+    ...{ folder, commands, writer, reader, snapshots },
     content: content.withoutCommands(),
-    writer,
-    snapshots,
   });
   let acknowledged: Acknowledged | null = null;
   try {
@@ -172,6 +171,7 @@ async function openStore<C>(
   };
   return {
     ...{ ...store, snapshots, peerLogs },
+    reader: { read: (entries) => reader.read(entries), keepAfter: (index) => log.keepAfter(index) },
     savePeerLogs: () => acknowledged.note({}),
     noteCommitted: (index) => acknowledged.note({ commitIndex: index }),
     isOutdated: lostPosition !== null && samePosition(lostPosition, origin),

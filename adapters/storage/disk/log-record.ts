@@ -15,8 +15,10 @@
  * for example one that was truncated.
  */
 import type { FileHandle } from 'node:fs/promises';
+import { open } from 'node:fs/promises';
 import { crc32 } from '../../codec/checksum.js';
 import { StoreError } from '../store.js';
+import { segmentPath } from './folder.js';
 
 /** Increment it with every change of the format. */
 const formatVersion = 1;
@@ -84,6 +86,27 @@ function checksumOf(record: Buffer): number {
 
 const windowBytes = 256 << 10;
 const zeros = Buffer.alloc(1 << 20);
+
+/** The file and the offset, for errors. */
+export function placeIn(folder: string, segment: number, position: number): string {
+  return `${segmentPath(folder, segment)}, offset ${position}`;
+}
+
+/** Opens a segment for the time of `read`. */
+export async function readSegment<T>(
+  folder: string,
+  segment: number,
+  read: (reader: SegmentReader) => Promise<T>,
+): Promise<T> {
+  const path = segmentPath(folder, segment);
+  const file = await open(path);
+  try {
+    const { size } = await file.stat();
+    return await read(new SegmentReader(file, path, segment, size));
+  } finally {
+    await file.close();
+  }
+}
 
 /** Reads a segment from a position on. */
 export class SegmentReader {

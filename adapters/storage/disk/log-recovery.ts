@@ -1,5 +1,4 @@
 /** Reads the log when a store is opened. It writes and repairs nothing. */
-import { open } from 'node:fs/promises';
 import { setImmediate } from 'node:timers/promises';
 import { contains } from '../../../lib/entries.js';
 import { origin } from '../../../lib/position.js';
@@ -13,8 +12,10 @@ import { segmentPath, segmentsIn, storeErrorOf } from './folder.js';
 import type { Block } from './log-blocks.js';
 import { unpackBlocks } from './log-blocks.js';
 import { LogContent } from './log-content.js';
-import type { Link } from './log-record.js';
-import { SegmentReader } from './log-record.js';
+import type { RecordPlace } from './log-reader.js';
+import { LogReader } from './log-reader.js';
+import type { Link, SegmentReader } from './log-record.js';
+import { placeIn, readSegment } from './log-record.js';
 
 const maxStepMs = 3;
 
@@ -30,6 +31,7 @@ export interface LogEnd extends Link {
 
 export interface RecoveredLog<C> {
   readonly content: LogContent<C>;
+  readonly reader: LogReader;
   readonly end: LogEnd;
   /** Segments that are no part of the log any more. */
   readonly obsolete: readonly number[];
@@ -57,7 +59,7 @@ export async function recoverLog<C>(
   const [first = 1] = live;
   const recovery = new LogRecovery(options, first);
   for (const segment of live) await recovery.read(segment);
-  const { content, end } = recovery;
+  const { content, reader, end } = recovery;
   if (end.number === 0 && first > 1) throw damaged(placeIn(folder, first, 0));
   if (end.number < acknowledged) {
     const text = `the log ends with record ${end.number}, but ${acknowledged} was acknowledged`;
@@ -69,12 +71,8 @@ export async function recoverLog<C>(
     throw new StoreError('gap', path, `this part of the log is missing: ${replaceNode}`);
   }
   const obsolete = [...segments.slice(0, -live.length), ...content.takeCovered()];
-  return { content, end, obsolete };
-}
-
-/** The file and the offset, for errors. */
-function placeIn(folder: string, segment: number, position: number): string {
-  return `${segmentPath(folder, segment)}, offset ${position}`;
+  for (const segment of obsolete) reader.remove(segment);
+  return { content, reader, end, obsolete };
 }
 
 /** The node and the cluster that a folder belongs to, or null without a store. */
@@ -92,33 +90,20 @@ export async function ownerOf(folder: string): Promise<Identity | null> {
   }
 }
 
-async function readSegment<T>(
-  folder: string,
-  segment: number,
-  read: (reader: SegmentReader) => Promise<T>,
-): Promise<T> {
-  const path = segmentPath(folder, segment);
-  const file = await open(path);
-  try {
-    const { size } = await file.stat();
-    return await read(new SegmentReader(file, path, segment, size));
-  } finally {
-    await file.close();
-  }
-}
-
 class LogRecovery<C> {
   readonly content = new LogContent<C>('all');
   /** The end of the last complete batch. */
   end: LogEnd;
-  /** The blocks of a batch whose last record was not read yet. */
-  private blocks: Block<C>[] = [];
+  readonly reader: LogReader;
+  /** The records of a batch whose last record was not read yet. */
+  private batch: (RecordPlace & { readonly blocks: Block<C>[] })[] = [];
   private resumedAt = performance.now();
 
   constructor(
     private readonly options: LogOptions<C>,
     private readonly first: number,
   ) {
+    this.reader = new LogReader(options.folder);
     this.end = { segment: first - 1, salt: 0, position: 0, number: 0, checksum: 0, isTorn: true };
   }
 
@@ -133,7 +118,7 @@ class LogRecovery<C> {
     const before = this.end;
     let position = 0;
     let link: Link = before;
-    this.blocks = [];
+    this.batch = [];
     for (;;) {
       const record = await reader.recordAt(position);
       if (record === null) break;
@@ -144,7 +129,8 @@ class LogRecovery<C> {
       if (!follows && segment > this.first) {
         throw damaged(placeIn(folder, before.segment, before.position));
       }
-      decoded(() => this.decode(record.body), place);
+      const blocks = decoded(() => this.decode(record.body), place);
+      this.batch.push({ segment, start: position, end: record.end, blocks });
       await this.pause();
       const { number, checksum, isLast } = record;
       link = { number, checksum };
@@ -165,23 +151,24 @@ class LogRecovery<C> {
     this.resumedAt = performance.now();
   }
 
-  private decode(body: Uint8Array): void {
+  private decode(body: Uint8Array): Block<C>[] {
     const { folder, commands } = this.options;
-    for (const block of unpackBlocks(body, commands)) {
+    return Array.from(unpackBlocks(body, commands), (block) => {
       if (block.type === 'head') rejectOtherOwner(block.head, { ...this.options, where: folder });
-      this.blocks.push(block);
-    }
+      return block;
+    });
   }
 
   private complete(end: LogEnd, place: string): void {
     if (this.end.number > 0 && end.segment !== this.end.segment)
       this.content.close(this.end.segment);
     try {
-      for (const block of this.blocks) this.content.restore(block);
+      for (const { blocks } of this.batch) for (const block of blocks) this.content.restore(block);
     } catch (error) {
       throw new StoreError('gap', place, `${errorMessage(error)}: ${replaceNode}`);
     }
-    this.blocks = [];
+    for (const record of this.batch) this.reader.add(record, record.blocks);
+    this.batch = [];
     this.end = end;
   }
 }

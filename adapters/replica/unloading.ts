@@ -1,0 +1,113 @@
+/**
+ * Keeps the log out of memory. The core replaces old batches by placeholders, and a restarted node
+ * begins with placeholders only. A batch is read from the store again if a follower lacks it, or if
+ * it has to be applied.
+ */
+import type { OperatorFunction } from 'rxjs';
+import { Observable } from 'rxjs';
+import type { NetworkAction } from '../../lib/action.js';
+import type { LogEntries } from '../../lib/entries.js';
+import { ensure } from '../../lib/invariant.js';
+import type { AppendEntriesCall } from '../../lib/message.js';
+import type { NodeId } from '../../lib/position.js';
+import type { CommandReader } from '../storage/store.js';
+import { fingerprint } from '../trace/trace.js';
+
+interface Placeholder {
+  /** Of the batch, in bytes. */
+  readonly length: number;
+  /** What a trace shows for the batch. Empty if the node has no trace. */
+  readonly digest: string;
+}
+
+/** The command of a log entry: see `packBatch`. */
+export type Batch = Uint8Array | Placeholder;
+
+type Entries = LogEntries<Batch>;
+type LoadedEntries = LogEntries<Uint8Array>;
+
+export function placeholderOf(batch: Batch, isTraced: boolean): Placeholder {
+  if (isPlaceholder(batch)) return batch;
+  return { length: batch.length, digest: isTraced ? fingerprint(batch) : '' };
+}
+
+export function isPlaceholder(batch: Batch | undefined): batch is Placeholder {
+  return batch !== undefined && !ArrayBuffer.isView(batch);
+}
+
+export function digestOf(batch: Batch): string {
+  return isPlaceholder(batch) ? batch.digest : fingerprint(batch);
+}
+
+function isLoaded(entries: Entries): entries is LoadedEntries {
+  return entries.commands?.some(isPlaceholder) !== true;
+}
+
+/** Resolves with null if the store has deleted a batch. Rejects with a StoreError. */
+async function load(entries: Entries, reader?: CommandReader): Promise<LoadedEntries | null> {
+  if (isLoaded(entries)) return entries;
+  const stored = await reader?.read(entries);
+  const first = entries.prevPosition.index + 1;
+  const commands = entries.commands?.map((batch, at) =>
+    isPlaceholder(batch) ? (stored?.get(first + at) ?? batch) : batch,
+  );
+  const result = { ...entries, commands: commands ?? null };
+  return isLoaded(result) ? result : null;
+}
+
+/** The store must keep these entries until they are applied. Rejects with a StoreError. */
+export function loadForApply(entries: Entries, reader?: CommandReader): Entries | Promise<Entries> {
+  if (isLoaded(entries)) return entries;
+  return load(entries, reader).then((loaded) => {
+    ensure(loaded !== null, () => `the entries after ${entries.prevPosition.index} are deleted`);
+    return loaded;
+  });
+}
+
+/**
+ * Loads the batches of AppendEntries calls. The calls to one follower stay in order, and those to
+ * other followers don't wait. A call whose entries are deleted is lost, like any message may be.
+ *
+ *     action$             -A-a-b------      A: a call to a, with placeholders
+ *     loaded              -----b--(Aa)      a, b: calls to a and b, without
+ *
+ * Errors with a StoreError.
+ */
+export function loadCalls<S>(
+  reader?: CommandReader,
+): OperatorFunction<NetworkAction<Batch, S>, NetworkAction<Uint8Array, S>> {
+  return (action$) =>
+    new Observable((subscriber) => {
+      /** For each follower whose calls wait: resolves when the last one is sent. */
+      const queues = new Map<NodeId, Promise<void>>();
+
+      const enqueue = (to: NodeId, call: AppendEntriesCall<Batch>): void => {
+        const send = async (): Promise<void> => {
+          const entries = subscriber.closed ? null : await load(call.entries, reader);
+          if (queues.get(to) === sent) queues.delete(to);
+          if (entries === null) return;
+          subscriber.next({ type: 'sendMessage', to, message: { ...call, entries } });
+        };
+        const before = queues.get(to) ?? Promise.resolve();
+        const sent = before.then(send).catch((error: unknown) => subscriber.error(error));
+        queues.set(to, sent);
+      };
+
+      const next = (action: NetworkAction<Batch, S>): void => {
+        if (action.type !== 'installSnapshot' && action.message.type === 'appendEntriesCall') {
+          const { message } = action;
+          const receivers = action.type === 'sendMessage' ? [action.to] : action.to;
+          if (!isLoaded(message.entries) || receivers.some((id) => queues.has(id))) {
+            return receivers.forEach((id) => enqueue(id, message));
+          }
+        }
+        subscriber.next(action as NetworkAction<Uint8Array, S>);
+      };
+
+      return action$.subscribe({
+        next,
+        error: (error: unknown) => subscriber.error(error),
+        complete: () => subscriber.complete(),
+      });
+    });
+}

@@ -1,0 +1,100 @@
+/** Batches that have left memory are read from the store again. */
+import { EMPTY, Subject } from 'rxjs';
+import { describe, expect, it, vi } from 'vitest';
+import type { Application } from '../../adapters/replica/application.js';
+import { coreOf } from '../../adapters/replica/core.js';
+import type { Batch } from '../../adapters/replica/unloading.js';
+import {
+  digestOf,
+  loadCalls,
+  loadForApply,
+  placeholderOf,
+} from '../../adapters/replica/unloading.js';
+import type { CommandReader } from '../../adapters/storage/store.js';
+import type { NetworkAction } from '../../lib/action.js';
+import { addressed } from '../../lib/calls.js';
+import { clusterOf } from '../../lib/cluster-config.js';
+import { entriesOf } from '../../lib/entries.js';
+
+const [old, recent] = [Uint8Array.of(1), Uint8Array.of(2)];
+const placeholder = placeholderOf(old, true);
+
+/** The first batch has the index 5. */
+const entriesWith = (...batches: Batch[]) =>
+  entriesOf<Batch>(
+    { term: 1, index: 4 },
+    batches.map((command) => ({ type: 'command', command })),
+  );
+
+const call = (to: string[], ...batches: Batch[]): NetworkAction<Batch> =>
+  addressed(to, {
+    ...{ type: 'appendEntriesCall', from: 'leader', term: 1, round: 1, commitIndex: 6 },
+    entries: entriesWith(...batches),
+  });
+
+const readerOf = (read: CommandReader['read']): CommandReader => ({ read, keepAfter: () => {} });
+const hasOld = () => Promise.resolve(new Map([[5, old]]));
+const hasNone = () => Promise.resolve(new Map());
+
+describe('calls', () => {
+  function send(read: CommandReader['read']) {
+    const action$ = new Subject<NetworkAction<Batch>>();
+    const sent: unknown[] = [];
+    const push = (each: unknown) => sent.push(each);
+    action$.pipe(loadCalls(readerOf(read))).subscribe({ next: push, error: push });
+    return { action$, sent };
+  }
+
+  it('to one follower stay in order, and those to others do not wait', async () => {
+    const { action$, sent } = send(hasOld);
+    const calls = [call(['a'], placeholder, recent), call(['a']), call(['b', 'c'], recent)];
+    for (const each of calls) action$.next(each);
+    expect(sent).toEqual([call(['b', 'c'], recent)]);
+    await expect.poll(() => sent.slice(1)).toEqual([call(['a'], old, recent), call(['a'])]);
+    action$.next(call(['a', 'b']));
+    expect(sent.at(-1)).toEqual(call(['a', 'b']));
+  });
+
+  it('wait until the last read before them has ended', async () => {
+    const read = vi.fn(hasOld).mockImplementationOnce(hasOld);
+    const { action$, sent } = send(read.mockImplementationOnce(() => new Promise(() => {})));
+    for (const each of [call(['a'], placeholder), call(['a'], placeholder)]) action$.next(each);
+    await expect.poll(() => read).toHaveBeenCalledTimes(2);
+    action$.next(call(['a']));
+    expect(sent).toHaveLength(1);
+  });
+
+  it('are lost if the store has deleted a batch', async () => {
+    const { action$, sent } = send(hasNone);
+    for (const each of [call(['a'], placeholder), call(['a'])]) action$.next(each);
+    await expect.poll(() => sent).toEqual([call(['a'])]);
+  });
+
+  it('end with the error of the store', async () => {
+    const { action$, sent } = send(() => Promise.reject(new Error('damaged')));
+    action$.next(call(['a'], placeholder));
+    await expect.poll(() => sent).toEqual([new Error('damaged')]);
+  });
+});
+
+it('entries are applied with their batches, or not at all', async () => {
+  const [loaded, unloaded] = [entriesWith(old), entriesWith(placeholder)];
+  expect(loadForApply(loaded, readerOf(hasNone))).toBe(loaded);
+  expect(await loadForApply(unloaded, readerOf(hasOld))).toEqual(loaded);
+  await expect(loadForApply(unloaded, readerOf(hasNone))).rejects.toThrow('are deleted');
+});
+
+it.each([3, 9])('the store keeps what the core or a state at index %i still needs', (applied) => {
+  const keepAfter = vi.fn();
+  const snapshot = { position: { term: 1, index: 5 }, config: clusterOf(['a']), data: null };
+  const recovered = { generation: 1, currentTerm: 1, votedFor: null, snapshot, entries: null };
+  const store = { recovered, reader: { read: hasNone, keepAfter } };
+  const options = { id: 'a', initialVoters: [], scheduler: null, application: {} as Application };
+  EMPTY.pipe(coreOf(options, store, () => applied)).subscribe();
+  expect(keepAfter).toHaveBeenLastCalledWith(Math.min(5, applied));
+});
+
+it('a trace shows the same digest for a batch and its placeholder', () => {
+  expect(digestOf(placeholderOf(placeholder, true))).toBe(digestOf(old));
+  expect(digestOf(placeholder)).not.toBe(digestOf(recent));
+});
