@@ -1,32 +1,48 @@
 /** Tunes garbage collection for a key-value node. */
 import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
 import { distinctUntilChanged, interval, map, Subscription } from 'rxjs';
 
-/** Lower values save memory, but reduce the throughput. */
-const bytesPerCollection = 32 << 20;
+const isNode = !('bun' in process.versions || 'deno' in process.versions);
+
+/** Commands of this size leave up to four times as much garbage. V8 would wait for 32 MiB. */
+const bytesPerYoungCollection = 4 << 20;
 
 /**
  * This many commands leave about 10 MB of garbage in the old generation, even if they are short.
  */
-const commandsPerCollection = 125_000;
+const commandsPerFullCollection = 125_000;
 
-/**
- * Starts a garbage collection, of about 20 ms, after many bytes or commands. V8 would wait
- * for 64 MiB of new buffers.
- */
+/** Starts garbage collections earlier than V8 would, which lowers the peak of the memory. */
 export class GarbageSchedule {
   private bytes = 0;
   private commands = 0;
 
-  constructor(private readonly collect = startCollection) {}
+  constructor(private readonly collect = { young: collectYoung, all: startCollection }) {}
 
   onApplied(command: Uint8Array): void {
     this.bytes += command.length;
     this.commands += 1;
-    if (this.bytes < bytesPerCollection && this.commands < commandsPerCollection) return;
-    this.bytes = this.commands = 0;
-    this.collect();
+    if (this.bytes >= bytesPerYoungCollection) {
+      this.bytes = 0;
+      // After this turn, the commands that it applies are garbage, too.
+      setImmediate(this.collect.young);
+    }
+    if (this.commands >= commandsPerFullCollection) {
+      this.commands = 0;
+      this.collect.all();
+    }
   }
+}
+
+let gc: NodeJS.GCFunction | undefined;
+
+/** Collects the young generation, which takes about a millisecond. */
+export function collectYoung(): void {
+  if (!isNode) return;
+  if (gc === undefined) setFlagsFromString('--expose-gc');
+  gc ??= runInNewContext('gc') as NodeJS.GCFunction;
+  gc({ type: 'minor' });
 }
 
 /**
@@ -49,7 +65,7 @@ const checkIntervalMs = 100;
 
 /** Sets process-wide flags of V8. Call it only in a process that runs nothing else. */
 export function tuneHeap(): Subscription {
-  if ('bun' in process.versions || 'deno' in process.versions) return Subscription.EMPTY;
+  if (!isNode) return Subscription.EMPTY;
   // The data is outside of the heap, so the heap is small. By default, V8 would collect all garbage
   // after each few megabytes of new buffers: a third of the CPU time with large values.
   setFlagsFromString('--heap-growing-percent=400');

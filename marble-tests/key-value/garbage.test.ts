@@ -1,18 +1,33 @@
 /** When a node of the store starts a garbage collection. */
 import { expect, it, vi } from 'vitest';
-import { GarbageSchedule, startCollection } from '../../adapters/key-value/garbage.js';
+import {
+  collectYoung,
+  GarbageSchedule,
+  startCollection,
+} from '../../adapters/key-value/garbage.js';
 import { memoryInUse } from '../memory.js';
 
 it.each([
-  ['few commands', 9, 1 << 20, 0],
-  ['many bytes', 70, 1 << 20, 2],
-  ['many short commands', 250_000, 30, 2],
-])('collections for %s', (_, commands, bytes, expected) => {
-  const collect = vi.fn();
+  ['few commands', 3, 1 << 20, [0, 0]],
+  ['many bytes', 9, 1 << 20, [2, 0]],
+  ['many short commands', 250_000, 10, [0, 2]],
+])('young and full collections for %s', async (_, commands, bytes, expected) => {
+  const collect = { young: vi.fn(), all: vi.fn() };
   const schedule = new GarbageSchedule(collect);
   const command = new Uint8Array(bytes);
   for (let count = 1; count <= commands; count += 1) schedule.onApplied(command);
-  expect(collect).toHaveBeenCalledTimes(expected);
+  await new Promise(setImmediate);
+  expect([collect.young, collect.all].map(({ mock }) => mock.calls.length)).toEqual(expected);
+});
+
+it('a young collection frees new buffers', async () => {
+  const buffers = (): number => process.memoryUsage().arrayBuffers;
+  await memoryInUse();
+  const before = buffers();
+  Buffer.allocUnsafeSlow(10 << 20);
+  collectYoung();
+  // V8 frees buffers on another thread.
+  await expect.poll(buffers).toBeLessThan(before + (5 << 20));
 });
 
 it('a collection frees what is in the old generation', async () => {

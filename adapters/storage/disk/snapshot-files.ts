@@ -20,8 +20,8 @@ const rowBytes = 8;
 const bytesPerSync = 1 << 20;
 
 /**
- * A snapshot pauses only while it grows at least this many times as fast as the log. The log stays
- * in memory until the snapshot is complete.
+ * A snapshot pauses only while it grows at least this many times as fast as the log. The log and
+ * the old values of the state are kept until the snapshot is complete.
  */
 const minSpeedup = 16;
 
@@ -73,7 +73,7 @@ export class SnapshotFiles implements SnapshotStore<SnapshotFile> {
     return writer;
   }
 
-  /** Whether the log grows too fast. It stays in memory until the current snapshot is complete. */
+  /** Whether the log grows too fast for the snapshot that is being written. */
   get isBehindLog(): boolean {
     for (const writer of this.writers ?? []) if (writer.isBehindLog) return true;
     return false;
