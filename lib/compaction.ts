@@ -1,8 +1,8 @@
 /**
  * Log compaction (§7): snapshots taken by this node, and snapshots installed by a leader. Only a
- * durable snapshot lets the node compact its log, restore the state, or acknowledge it. Storage
- * drops all entries that the snapshot covers; after the node's own snapshot, the log in memory
- * keeps the newest of them.
+ * durable snapshot lets the node compact its log, restore the state, or acknowledge it. After the
+ * node's own snapshot, the log keeps the newest entries that it covers. Storage does not recover
+ * them.
  */
 import { validateConfig } from './cluster-config.js';
 import { raiseTermToLimit, followLeader } from './election.js';

@@ -102,14 +102,15 @@ export interface RaftConfig<C = unknown, S = unknown> extends Partial<Recovered<
   readonly priority?: Priority;
   /** The size of a command in bytes. Must always return the same number for the same command. */
   readonly sizeOf?: (command: C) => number;
-  /** Keeps old commands out of memory. Needs `sizeOf`. Default: all stay until a snapshot. */
+  /** Keeps old commands out of memory. Needs `sizeOf`. Default: a snapshot removes them. */
   readonly unload?: Unload<C>;
 }
 
 /**
- * Replaces applied commands by placeholders. Calls to followers that are far behind then contain
- * placeholders: your adapter must read their commands from storage before it sends them. So storage
- * must keep all entries after `compactedIndex` of the node, even if a snapshot covers them.
+ * Replaces applied commands by placeholders. AppendEntries calls can then contain placeholders, and
+ * the network adapter must replace them by the stored commands. Storage must keep all entries after
+ * `Node.compactedIndex`, even if a snapshot covers them. The parameter `create` of `raft` gives
+ * access to the node. If the recovered entries have placeholders, `apply` has them too.
  */
 export interface Unload<C> {
   /** The newest applied commands stay, up to this many bytes. */
@@ -202,6 +203,12 @@ export function recoveredOf<C, S>(config: RaftConfig<C, S>): Recovered<C, S> {
     throw new ConfigError('lostPosition', 'must be a position up to the current term');
   }
   return { generation, currentTerm, votedFor, snapshot, entries, commitIndex };
+}
+
+/** Throws a ConfigError. */
+export function unloadOf<C>({ unload, sizeOf }: RaftConfig<C>): Unload<C> | undefined {
+  if (unload === undefined || (sizeOf !== undefined && unload.keepBytes >= 0)) return unload;
+  throw new ConfigError('unload', 'needs sizeOf, and keepBytes of at least 0');
 }
 
 /** Validates the priority, adds its default, and converts it to a number. */

@@ -211,7 +211,7 @@ export class Log<C> {
     this.shared = null;
   }
 
-  /** Replaces the commands up to `index` by placeholders, except the newest. */
+  /** Replaces the commands up to `index` by placeholders, except the last `keepBytes`. */
   unloadUpTo(index: LogIndex): void {
     const { unload, commands } = this;
     if (unload === undefined || commands === null) return;

@@ -124,7 +124,7 @@ export class Node<C = unknown, S = unknown> {
     return this.state.durableIndex;
   }
 
-  /** The entries up to this index are removed from the log. A snapshot may cover more. */
+  /** The entries up to this index are removed from the log. The snapshot's index can be higher. */
   get compactedIndex(): LogIndex {
     return this.state.log.base.index;
   }

@@ -10,7 +10,7 @@ import { Peer } from './calls.js';
 import type { ClusterConfig } from './cluster-config.js';
 import { isVoter, uniqueNodes } from './cluster-config.js';
 import type { Limits, RaftConfig } from './config.js';
-import { initialConfigOf, limitsOf, priorityOf, recoveredOf } from './config.js';
+import { initialConfigOf, limitsOf, priorityOf, recoveredOf, unloadOf } from './config.js';
 import { Log } from './log.js';
 import type { LogIndex, LogPosition, NodeGeneration, NodeId, Term } from './position.js';
 import { comparePositions, origin } from './position.js';
@@ -189,7 +189,7 @@ export class State<C, S> {
     this.currentTerm = recovered.currentTerm;
     this.renewTermLimit();
     this.votedFor = recovered.votedFor;
-    this.log = new Log<C>(config.sizeOf ?? null, config.unload);
+    this.log = new Log<C>(config.sizeOf ?? null, unloadOf(config));
     this.snapshot = this.restoreDue = recovered.snapshot;
     if (this.snapshot !== null) this.log.reset(this.snapshot.position, this.snapshot.config);
     if (recovered.entries !== null) this.log.appendEntries(recovered.entries, 0);

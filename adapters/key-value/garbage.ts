@@ -5,7 +5,7 @@ import { distinctUntilChanged, interval, map, Subscription } from 'rxjs';
 
 const isNode = !('bun' in process.versions || 'deno' in process.versions);
 
-/** Commands of this size leave up to four times as much garbage. V8 would wait for 32 MiB. */
+/** This many bytes of commands leave up to 16 MiB of garbage. V8 alone collects at 32 MiB. */
 const bytesPerYoungCollection = 4 << 20;
 
 /**
@@ -13,24 +13,24 @@ const bytesPerYoungCollection = 4 << 20;
  */
 const commandsPerFullCollection = 125_000;
 
-/** Starts garbage collections earlier than V8 would, which lowers the peak of the memory. */
+/** Starts garbage collections earlier than V8 would, which lowers peak memory. */
 export class GarbageSchedule {
   private bytes = 0;
   private commands = 0;
 
-  constructor(private readonly collect = { young: collectYoung, all: startCollection }) {}
+  constructor(private readonly collect = { young: collectYoung, full: startCollection }) {}
 
   onApplied(command: Uint8Array): void {
     this.bytes += command.length;
     this.commands += 1;
     if (this.bytes >= bytesPerYoungCollection) {
       this.bytes = 0;
-      // After this turn, the commands that it applies are garbage, too.
+      // Collect after this turn, so that its commands are freed too.
       setImmediate(this.collect.young);
     }
     if (this.commands >= commandsPerFullCollection) {
       this.commands = 0;
-      this.collect.all();
+      this.collect.full();
     }
   }
 }

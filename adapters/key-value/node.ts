@@ -62,7 +62,7 @@ export type KeyValueEvent =
   | { readonly type: 'traceEnded'; readonly path: string; readonly cause: string };
 
 /** Lower values save disk space and shorten a restart, but reduce the throughput. */
-const snapshotAfter = { bytes: 256 << 20, commands: 500_000 };
+const snapshotAfter = { bytes: 128 << 20, commands: 500_000 };
 
 /** A removed node still answers the client that removed it. */
 const removalDelayMs = 1000;

@@ -1,6 +1,6 @@
 /**
- * A queue of bytes in one buffer. Copying into it lets the original buffers die young, which the
- * garbage collector frees at almost no cost.
+ * A queue of bytes in one buffer. Callers copy into it, so their own buffers are freed early, by a
+ * cheap collection of the young generation.
  */
 export class ByteRing {
   /** The range that is kept. Positions count all bytes ever written. */

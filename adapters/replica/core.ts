@@ -42,14 +42,15 @@ export function coreOf<S>(
   const core = raft<Batch, S>(config, scheduler ?? undefined, (valid) => {
     return (node = recorder?.create(valid) ?? new Node(valid));
   });
-  const keepNeeded = (): void => reader?.keepAfter(Math.min(node.compactedIndex, appliedIndex()));
+  const updateRetention = (): void =>
+    reader?.retainAfter(Math.min(node.compactedIndex, appliedIndex()));
   const observed = traced(
     scheduler === null ? core : batchCommitNotifications(core, scheduler),
     trace ? Object.assign(config, { write: trace, now: Date.now, digest: digestOf }) : null,
   );
   return (input$) =>
     new Observable((subscriber) => {
-      observed(input$).pipe(tap(keepNeeded)).subscribe(subscriber);
+      observed(input$).pipe(tap(updateRetention)).subscribe(subscriber);
       // The operators keep their configuration, which would keep these entries after a snapshot.
       config.entries = null;
       return recorder?.flush;

@@ -25,7 +25,7 @@ export interface ReplicaStatus {
   readonly config: ClusterConfig;
   /**
    * Why the last snapshot failed: the codec refuses the state, such as a lone surrogate, or the
-   * state is too long. Until a snapshot succeeds the log grows, on disk and in memory. Else null.
+   * state is too long. Until a snapshot succeeds the log grows. Else null.
    */
   readonly snapshotFault: string | null;
   /** The cluster has removed this node: it may be stopped. */

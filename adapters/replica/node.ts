@@ -10,6 +10,7 @@ import {
   delay,
   delayWhen,
   EMPTY,
+  filter,
   identity,
   ignoreElements,
   lastValueFrom,
@@ -19,12 +20,15 @@ import {
   Subject,
   race,
   ReplaySubject,
+  take,
   takeUntil,
   tap,
   timer,
 } from 'rxjs';
 import { uniqueNodes, validateNodeId } from '../../lib/cluster-config.js';
+import type { Priority } from '../../lib/config.js';
 import { ConfigError, priorityOf } from '../../lib/config.js';
+import { lastIndex } from '../../lib/entries.js';
 import type { Input, StateMachineInput } from '../../lib/input.js';
 import { loop } from '../../lib/loop.js';
 import type { LogIndex } from '../../lib/position.js';
@@ -52,7 +56,7 @@ import { expireSessions } from './state/session-expiry.js';
 import { SavedState, Snapshots } from './state/snapshots.js';
 import { StateChecks } from './state/state-checks.js';
 import type { Batch } from './unloading.js';
-import { loadCalls, loadForApply } from './unloading.js';
+import { loadOutgoingEntries, loadEntriesToApply, unloadWaitingEntries } from './unloading.js';
 import { answersTo } from './watch.js';
 
 type Bytes = Uint8Array;
@@ -253,7 +257,7 @@ export class ReplicaNode<S = Bytes> {
       initialState: this.replicated,
       pack: (items) => packBatch(items, this.options.pool),
       unpack: (batch) => unpackBatch(batch as Bytes),
-      loadEntries: (entries) => loadForApply(entries, this.reader),
+      loadEntries: (entries) => loadEntriesToApply(entries, this.reader),
       save: () => this.saved.save(),
       load: (snapshot) => this.saved.load(snapshot).then(() => this.replicated),
       sizeOf: sizeOfItem,
@@ -290,6 +294,23 @@ export class ReplicaNode<S = Bytes> {
     }
   }
 
+  /** 0 until the stored entries are applied: as a leader, the node would let all clients wait. */
+  private startPriority({ recovered, reader }: ReplicaStore<S>): Priority {
+    const { priority = 1 } = this.options;
+    const { commitIndex = 0, entries } = recovered;
+    const stored = Math.min(commitIndex, entries === null ? 0 : lastIndex(entries));
+    if (reader === undefined || priority === 'never' || stored === 0) return priority;
+    this.tracker.applied$
+      .pipe(
+        filter((index) => index >= stored),
+        take(1),
+      )
+      .subscribe(() => {
+        if (!this.isStopping) this.input$.next({ type: 'priorityChanged', priority });
+      });
+    return 0;
+  }
+
   private async runLoop(store: ReplicaStore<S>): Promise<unknown> {
     const { network, scheduler, onAction, onInput } = this.options;
     const { requests } = this.stateMachine;
@@ -300,7 +321,8 @@ export class ReplicaNode<S = Bytes> {
     const snapshots = new Snapshots({ stateMachine: this.stateMachine, store });
     this.requests.snapshots = snapshots;
     this.tracker.applied$.subscribe((index) => store.noteCommitted?.(index));
-    const core = coreOf(this.options, store, () => this.appliedIndex);
+    const priority = this.startPriority(store);
+    const core = coreOf({ ...this.options, priority }, store, () => this.appliedIndex);
     const action$ = loop(pipe(takeUntil<Input<Batch, S>>(this.stop$), core), {
       // A node that still loads its state must not lead: commands and reads would wait for it.
       clock: pipe(
@@ -316,7 +338,7 @@ export class ReplicaNode<S = Bytes> {
         tap(() => {
           if (scheduler !== null && this.tracker.current.role === 'leader') requests.hold();
         }),
-        // New entries have no placeholders.
+        // The cast is safe: `persist` never contains placeholders.
         snapshots.storage as Store<Batch, S>['storage'],
         tap((input) => {
           onInput?.(input);
@@ -324,7 +346,7 @@ export class ReplicaNode<S = Bytes> {
         }),
       ),
       network: pipe(
-        loadCalls<S>(reader),
+        loadOutgoingEntries<S>(reader),
         network,
         tap((input) => {
           this.tracker.onInput(input);
@@ -332,6 +354,7 @@ export class ReplicaNode<S = Bytes> {
         }),
       ),
       stateMachine: pipe(
+        reader ? unloadWaitingEntries(() => this.appliedIndex) : identity,
         this.stateMachine.adapter,
         mergeWith(this.input$.pipe(takeUntil(this.stop$))),
       ),

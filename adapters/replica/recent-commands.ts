@@ -27,8 +27,8 @@ interface Kept extends Omit<CommandBatch, 'commands'> {
   end: number;
   /** What it counts towards `maxBytes`. */
   bytes: number;
-  /** The clients that read it at about the same time share one copy. */
-  copy: WeakRef<Commands> | null;
+  /** Its commands, cached for all clients until they are garbage collected. */
+  cached: WeakRef<Commands> | null;
 }
 
 /** A scratch buffer for the length of a command, which is -1 for null. */
@@ -50,7 +50,7 @@ export class RecentCommands {
     const { ring } = this;
     let batch = this.batches.at(-1);
     if (batch?.index !== index) {
-      batch = { term, index, start: ring.end, end: ring.end, bytes: 0, copy: null };
+      batch = { term, index, start: ring.end, end: ring.end, bytes: 0, cached: null };
       this.batches.push(batch);
     }
     const bytes = bytesPerCommand + (command?.length ?? 0);
@@ -61,7 +61,7 @@ export class RecentCommands {
     ring.write(lengthBytes);
     if (command !== null) ring.write(command);
     batch.end = ring.end;
-    batch.copy = null;
+    batch.cached = null;
   }
 
   /** A snapshot has replaced the log up to `index`. */
@@ -91,10 +91,10 @@ export class RecentCommands {
   }
 
   private commandsOf(batch: Kept): Commands {
-    const shared = batch.copy?.deref();
+    const shared = batch.cached?.deref();
     if (shared !== undefined) return shared;
     const commands = commandsIn(this.ring.read(batch.start, batch.end));
-    batch.copy = new WeakRef(commands);
+    batch.cached = new WeakRef(commands);
     return commands;
   }
 

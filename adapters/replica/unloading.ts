@@ -1,20 +1,21 @@
 /**
- * Keeps the log out of memory. The core replaces old batches by placeholders, and a restarted node
- * begins with placeholders only. A batch is read from the store again if a follower lacks it, or if
- * it has to be applied.
+ * Keeps the log out of memory. The core replaces old batches by placeholders, and so does the store
+ * when a node starts. A batch is read from the store again if a follower lacks it, or if it has to
+ * be applied.
  */
-import type { OperatorFunction } from 'rxjs';
-import { Observable } from 'rxjs';
-import type { NetworkAction } from '../../lib/action.js';
+import type { MonoTypeOperatorFunction, OperatorFunction } from 'rxjs';
+import { map, Observable } from 'rxjs';
+import type { NetworkAction, StateMachineAction } from '../../lib/action.js';
 import type { LogEntries } from '../../lib/entries.js';
+import { lastIndex } from '../../lib/entries.js';
 import { ensure } from '../../lib/invariant.js';
 import type { AppendEntriesCall } from '../../lib/message.js';
-import type { NodeId } from '../../lib/position.js';
+import type { LogIndex, NodeId } from '../../lib/position.js';
 import type { CommandReader } from '../storage/store.js';
 import { fingerprint } from '../trace/trace.js';
 
 interface Placeholder {
-  /** Of the batch, in bytes. */
+  /** The length of the batch in bytes. */
   readonly length: number;
   /** What a trace shows for the batch. Empty if the node has no trace. */
   readonly digest: string;
@@ -56,7 +57,10 @@ async function load(entries: Entries, reader?: CommandReader): Promise<LoadedEnt
 }
 
 /** The store must keep these entries until they are applied. Rejects with a StoreError. */
-export function loadForApply(entries: Entries, reader?: CommandReader): Entries | Promise<Entries> {
+export function loadEntriesToApply(
+  entries: Entries,
+  reader?: CommandReader,
+): Entries | Promise<Entries> {
   if (isLoaded(entries)) return entries;
   return load(entries, reader).then((loaded) => {
     ensure(loaded !== null, () => `the entries after ${entries.prevPosition.index} are deleted`);
@@ -64,16 +68,44 @@ export function loadForApply(entries: Entries, reader?: CommandReader): Entries 
   });
 }
 
+/** The bytes of batches that may wait in memory for the state machine. */
+const maxWaitingBytes = 8 << 20;
+
+/**
+ * Limits the memory of entries that wait while the state machine loads a snapshot or older entries.
+ * Further batches become placeholders, until the state machine has applied those in memory.
+ */
+export function unloadWaitingEntries<S>(
+  appliedIndex: () => LogIndex,
+): MonoTypeOperatorFunction<StateMachineAction<Batch, S>> {
+  let waitingBytes = 0;
+  let lastLoadedIndex = 0;
+  return map((action) => {
+    if (action.type !== 'apply') return action;
+    const { entries } = action;
+    if (appliedIndex() >= lastLoadedIndex) waitingBytes = 0;
+    if (waitingBytes >= maxWaitingBytes) {
+      const commands = entries.commands?.map((batch) => batch && placeholderOf(batch, false));
+      return { ...action, entries: { ...entries, commands: commands ?? null } };
+    }
+    for (const batch of entries.commands ?? []) {
+      if (!isPlaceholder(batch)) waitingBytes += batch?.length ?? 0;
+    }
+    lastLoadedIndex = lastIndex(entries);
+    return action;
+  });
+}
+
 /**
  * Loads the batches of AppendEntries calls. The calls to one follower stay in order, and those to
- * other followers don't wait. A call whose entries are deleted is lost, like any message may be.
+ * other followers don't wait. Drops a call if the store has deleted its entries.
  *
- *     action$             -A-a-b------      A: a call to a, with placeholders
- *     loaded              -----b--(Aa)      a, b: calls to a and b, without
+ *     action$             -p-a-b------      p, a: calls to follower 1; p has placeholders
+ *     loaded              -----b--(pa)      b: a call to follower 2
  *
  * Errors with a StoreError.
  */
-export function loadCalls<S>(
+export function loadOutgoingEntries<S>(
   reader?: CommandReader,
 ): OperatorFunction<NetworkAction<Batch, S>, NetworkAction<Uint8Array, S>> {
   return (action$) =>

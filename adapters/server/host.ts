@@ -203,7 +203,7 @@ export class HostedNode {
     const { cluster } = this.others;
     const commands: Codec<Batch> = {
       encode: (batch) => batch as Bytes,
-      // The node needs the addresses in its log before it applies anything.
+      // Keep the batches that may contain addresses: the node reads them at its start.
       decode: (batch) =>
         mayHaveAddresses(batch) ? this.pool.copy(batch) : placeholderOf(batch, !!trace),
     };

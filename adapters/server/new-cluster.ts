@@ -147,6 +147,7 @@ export interface StoppedNode {
 export async function withStoppedNode<T>(
   folder: string,
   use: (node: StoppedNode) => Promise<T>,
+  commands = byteCodec,
 ): Promise<T> {
   const owner = await ownerOf(folder);
   if (owner === null) throw noData(folder);
@@ -154,7 +155,7 @@ export async function withStoppedNode<T>(
   try {
     const segment = (await segmentsIn(folder)).at(-1) ?? 0;
     const { mtime: writtenAt } = await stat(segmentPath(folder, segment));
-    const place = { ...owner, folder, commands: byteCodec };
+    const place = { ...owner, folder, commands };
     const { number } = await readAcknowledged(folder);
     const { content } = await recoverLog(place, number);
     const { snapshot, last } = content;

@@ -23,7 +23,7 @@ type Action<Batch, Data> = StateMachineAction<Batch, Data>;
 /** How long postponed actions may block the event loop at a time. */
 const maxStepMs = 5;
 
-/** The overhead of a command in memory, while it is in the log. */
+/** What a command costs in addition to its bytes, compared with the size of a snapshot. */
 const commandBytes = 200;
 
 export class AppliedLog<State, Command, Result, Batch, Data> {
@@ -37,7 +37,7 @@ export class AppliedLog<State, Command, Result, Batch, Data> {
   private isSaving = false;
   private isLoading = false;
   private lastSnapshotBytes = 0;
-  /** Actions that wait for a snapshot or for entries to be loaded. Null if none has to wait. */
+  /** Actions that wait for a snapshot or for entries to be loaded. Null while none is loading. */
   private postponed: Action<Batch, Data>[] | null = null;
   private nextPostponed = 0;
   /** Null while no node runs. */
@@ -250,7 +250,8 @@ export class AppliedLog<State, Command, Result, Batch, Data> {
         setTimeout(() => this.attempt(() => this.resume()));
         return;
       } else {
-        this.nextPostponed += 1;
+        // Frees the entries now: the list may not become empty for a long time.
+        Reflect.deleteProperty(this.postponed, this.nextPostponed++);
         this.onAction(action);
       }
     }
@@ -267,9 +268,9 @@ export class AppliedLog<State, Command, Result, Batch, Data> {
 
   private snapshotIsDue(): boolean {
     const { entries, commands, bytes, ms } = this.settings.snapshotEvery;
-    const memory = this.bytesSinceSnapshot + this.commandsSinceSnapshot * commandBytes;
+    const logBytes = this.bytesSinceSnapshot + this.commandsSinceSnapshot * commandBytes;
     const quarter = this.lastSnapshotBytes / 4;
-    if (memory < quarter) return false;
+    if (logBytes < quarter) return false;
     if (this.bytesSinceSnapshot >= bytes + quarter) return true;
     if (this.entriesSinceSnapshot >= entries || this.commandsSinceSnapshot >= commands) return true;
     return ms < Infinity && this.commandsSinceSnapshot > 0 && this.now() - this.snapshotAt >= ms;

@@ -51,10 +51,10 @@ export interface CommandReader {
    */
   read(entries: LogEntries): Promise<ReadonlyMap<LogIndex, Uint8Array>>;
   /**
-   * Keeps the entries after this index readable until the next call, even if a snapshot covers
-   * them. Before the first call, a snapshot deletes all that it covers.
+   * Delays the deletion of the entries after `index`. By default, the store deletes entries as soon
+   * as a snapshot covers them.
    */
-  keepAfter(index: LogIndex): void;
+  retainAfter(index: LogIndex): void;
 }
 
 export type StoreFault =

@@ -12,12 +12,12 @@ it.each([
   ['many bytes', 9, 1 << 20, [2, 0]],
   ['many short commands', 250_000, 10, [0, 2]],
 ])('young and full collections for %s', async (_, commands, bytes, expected) => {
-  const collect = { young: vi.fn(), all: vi.fn() };
+  const collect = { young: vi.fn(), full: vi.fn() };
   const schedule = new GarbageSchedule(collect);
   const command = new Uint8Array(bytes);
   for (let count = 1; count <= commands; count += 1) schedule.onApplied(command);
   await new Promise(setImmediate);
-  expect([collect.young, collect.all].map(({ mock }) => mock.calls.length)).toEqual(expected);
+  expect([collect.young, collect.full].map(({ mock }) => mock.calls.length)).toEqual(expected);
 });
 
 it('a young collection frees new buffers', async () => {

@@ -1,6 +1,7 @@
 /** Entries that stay in the log although a snapshot covers them (§7). */
 import { describe, expect, it } from 'vitest';
 import type { Limits } from '../../lib/index.js';
+import { Node } from '../../lib/index.js';
 import type { TestInput, TestNode } from './alphabet.js';
 import {
   at,
@@ -136,6 +137,14 @@ it('applied commands become placeholders, except the newest bytes', () => {
   expect(apply?.entries.commands).toContain('1.2');
   expect(commands()).toEqual(['???', '???', '1.4', undefined, 'first', 'second']);
 });
+
+it.each([{ sizeOf: () => 1, keepBytes: -1 }, { keepBytes: 1 }])(
+  'unload is refused with %o',
+  ({ keepBytes, ...rest }) => {
+    const unload = { keepBytes, placeholderOf: String };
+    expect(() => new Node({ id: 'a', unload, ...rest })).toThrow(/^unload: /);
+  },
+);
 
 it('a follower that was away for a moment needs no snapshot', () => {
   const cluster = new ManualCluster();

@@ -1,14 +1,16 @@
 /** Batches that have left memory are read from the store again. */
-import { EMPTY, Subject } from 'rxjs';
+import { EMPTY, map, range, Subject } from 'rxjs';
 import { describe, expect, it, vi } from 'vitest';
 import type { Application } from '../../adapters/replica/application.js';
 import { coreOf } from '../../adapters/replica/core.js';
 import type { Batch } from '../../adapters/replica/unloading.js';
 import {
   digestOf,
-  loadCalls,
-  loadForApply,
+  loadOutgoingEntries,
+  loadEntriesToApply,
   placeholderOf,
+  isPlaceholder,
+  unloadWaitingEntries,
 } from '../../adapters/replica/unloading.js';
 import type { CommandReader } from '../../adapters/storage/store.js';
 import type { NetworkAction } from '../../lib/action.js';
@@ -32,7 +34,7 @@ const call = (to: string[], ...batches: Batch[]): NetworkAction<Batch> =>
     entries: entriesWith(...batches),
   });
 
-const readerOf = (read: CommandReader['read']): CommandReader => ({ read, keepAfter: () => {} });
+const readerOf = (read: CommandReader['read']): CommandReader => ({ read, retainAfter: () => {} });
 const hasOld = () => Promise.resolve(new Map([[5, old]]));
 const hasNone = () => Promise.resolve(new Map());
 
@@ -41,7 +43,7 @@ describe('calls', () => {
     const action$ = new Subject<NetworkAction<Batch>>();
     const sent: unknown[] = [];
     const push = (each: unknown) => sent.push(each);
-    action$.pipe(loadCalls(readerOf(read))).subscribe({ next: push, error: push });
+    action$.pipe(loadOutgoingEntries(readerOf(read))).subscribe({ next: push, error: push });
     return { action$, sent };
   }
 
@@ -55,7 +57,7 @@ describe('calls', () => {
     expect(sent.at(-1)).toEqual(call(['a', 'b']));
   });
 
-  it('wait until the last read before them has ended', async () => {
+  it('wait for all earlier reads for the same follower', async () => {
     const read = vi.fn(hasOld).mockImplementationOnce(hasOld);
     const { action$, sent } = send(read.mockImplementationOnce(() => new Promise(() => {})));
     for (const each of [call(['a'], placeholder), call(['a'], placeholder)]) action$.next(each);
@@ -77,21 +79,43 @@ describe('calls', () => {
   });
 });
 
-it('entries are applied with their batches, or not at all', async () => {
+it('loading for apply replaces placeholders, and rejects if a batch is deleted', async () => {
   const [loaded, unloaded] = [entriesWith(old), entriesWith(placeholder)];
-  expect(loadForApply(loaded, readerOf(hasNone))).toBe(loaded);
-  expect(await loadForApply(unloaded, readerOf(hasOld))).toEqual(loaded);
-  await expect(loadForApply(unloaded, readerOf(hasNone))).rejects.toThrow('are deleted');
+  expect(loadEntriesToApply(loaded, readerOf(hasNone))).toBe(loaded);
+  expect(await loadEntriesToApply(unloaded, readerOf(hasOld))).toEqual(loaded);
+  await expect(loadEntriesToApply(unloaded, readerOf(hasNone))).rejects.toThrow('are deleted');
 });
 
-it.each([3, 9])('the store keeps what the core or a state at index %i still needs', (applied) => {
-  const keepAfter = vi.fn();
-  const snapshot = { position: { term: 1, index: 5 }, config: clusterOf(['a']), data: null };
-  const recovered = { generation: 1, currentTerm: 1, votedFor: null, snapshot, entries: null };
-  const store = { recovered, reader: { read: hasNone, keepAfter } };
-  const options = { id: 'a', initialVoters: [], scheduler: null, application: {} as Application };
-  EMPTY.pipe(coreOf(options, store, () => applied)).subscribe();
-  expect(keepAfter).toHaveBeenLastCalledWith(Math.min(5, applied));
+it.each([3, 9])(
+  'retains entries after the lower of the compacted and the applied index (%i)',
+  (applied) => {
+    const retainAfter = vi.fn();
+    const snapshot = { position: { term: 1, index: 5 }, config: clusterOf(['a']), data: null };
+    const recovered = { generation: 1, currentTerm: 1, votedFor: null, snapshot, entries: null };
+    const store = { recovered, reader: { read: hasNone, retainAfter } };
+    const options = { id: 'a', initialVoters: [], scheduler: null, application: {} as Application };
+    EMPTY.pipe(coreOf(options, store, () => applied)).subscribe();
+    expect(retainAfter).toHaveBeenLastCalledWith(Math.min(5, applied));
+  },
+);
+
+it('entries that wait for the state machine become placeholders after 8 MiB', () => {
+  let applied = 0;
+  const applyAt = (index: number) => ({
+    type: 'apply' as const,
+    entries: { ...entriesWith(new Uint8Array(4 << 20)), prevPosition: { term: 1, index } },
+  });
+  const unloaded: unknown[] = [];
+  range(6)
+    .pipe(
+      map(applyAt),
+      unloadWaitingEntries(() => applied),
+    )
+    .subscribe((action) => {
+      unloaded.push(action.type === 'apply' && action.entries.commands?.some(isPlaceholder));
+      if (unloaded.length === 4) applied = 2;
+    });
+  expect(unloaded).toEqual([false, false, true, true, false, false]);
 });
 
 it('a trace shows the same digest for a batch and its placeholder', () => {

@@ -346,11 +346,18 @@ it('leaves nothing behind when it is stopped while it writes a large snapshot', 
 
 describe('a log of large commands', () => {
   /** The state is the sum of the first bytes. */
-  function open(id: string, options: Pick<Options, 'nodes' | 'snapshotEvery' | 'onEvent'>) {
+  function open(
+    id: string,
+    options: Pick<Options, 'nodes' | 'snapshotEvery' | 'onEvent'>,
+    applyMs = 0,
+  ) {
     const node = replica({
       ...{ id, folder: join(folder, id), initialState: 0, timeoutMs: 20_000, ...options },
-      ...{ priority: id === 'a' ? 2 : 1 },
-      reducer: (sum: number, [first = 0]: Uint8Array) => ({ state: sum + first, result: 0 }),
+      priority: id === 'a' ? 2 : 1,
+      reducer: (sum: number, [first = 0]: Uint8Array) => {
+        Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, applyMs);
+        return { state: sum + first, result: 0 };
+      },
     });
     onTestFinished(() => node.stop());
     return node;
@@ -371,6 +378,16 @@ describe('a log of large commands', () => {
     await firstValueFrom(second.status$.pipe(filter(({ term }) => term > 0)));
     expect(await memoryInUse()).toBeLessThan(stopped + 30);
     expect(await second.read((sum) => sum)).toBe((80 * 81) / 2);
+  });
+
+  it('is applied again before a restarted node takes over', async () => {
+    const [a] = ['a', 'b', 'c'].map((id) => open(id, { nodes }));
+    await write(a as ReturnType<typeof open>, 1, 60);
+    await a?.stop();
+    // The others have time to elect a leader, which hands over as soon as it may.
+    const slow = open('a', { nodes }, 50);
+    const led = await firstValueFrom(slow.status$.pipe(filter(({ role }) => role === 'leader')));
+    expect(led.appliedIndex).toBeGreaterThan(60);
   });
 
   it('is read from disk for a follower, also where a snapshot covers it', async () => {

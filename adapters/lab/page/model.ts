@@ -180,7 +180,7 @@ export class Model extends Player {
     this.run = this.simulator.run(this.plan, needed);
   }
 
-  /** The moment may have moved since the last frame. */
+  /** Adds heartbeats first: the time may have changed since the last frame. */
   override get shownMessages(): readonly Transmission[] {
     this.ensureHeartbeats();
     return super.shownMessages;

@@ -19,7 +19,7 @@ import {
 import type { Block, Head, SnapshotFile } from './log-blocks.js';
 import { blockCost, packBlock, slicesOf } from './log-blocks.js';
 import type { LogContent } from './log-content.js';
-import type { LogReader, RecordPlace } from './log-reader.js';
+import type { LogReader, RecordRange } from './log-reader.js';
 import { RecordBuilder } from './log-record.js';
 import type { LogEnd } from './log-recovery.js';
 import type { SnapshotFiles } from './snapshot-files.js';
@@ -48,8 +48,8 @@ export interface DiskLogOptions<C> {
 export class DiskLog<C> {
   private deleting: Promise<unknown> = Promise.resolve();
   /** The segments that a durable snapshot covers, oldest first, with their highest index. */
-  private readonly covered: { readonly segment: number; readonly last: LogIndex }[] = [];
-  private keptAfter: LogIndex = Infinity;
+  private readonly coveredSegments: { readonly segment: number; readonly last: LogIndex }[] = [];
+  private retainedAfter: LogIndex = Infinity;
 
   constructor(private readonly options: DiskLogOptions<C>) {}
 
@@ -89,20 +89,20 @@ export class DiskLog<C> {
     if (snapshot === null || snapshot === before) return;
     // Choose the segments now: the next write can add a snapshot that is not durable yet.
     for (const segment of content.takeCovered()) {
-      this.covered.push({ segment, last: reader.lastIndexIn(segment) });
+      this.coveredSegments.push({ segment, last: reader.lastIndexIn(segment) });
     }
     this.deleteCovered();
     this.deleteLater(() => snapshots.use(snapshot.data));
   }
 
   /** See `CommandReader`. */
-  keepAfter(index: LogIndex): void {
-    this.keptAfter = index;
+  retainAfter(index: LogIndex): void {
+    this.retainedAfter = index;
     this.deleteCovered();
   }
 
   async close(): Promise<void> {
-    this.keepAfter(Infinity);
+    this.retainAfter(Infinity);
     await this.deleting;
     await this.options.writer.close();
   }
@@ -171,9 +171,12 @@ export class DiskLog<C> {
   /** Deletes the oldest segment first, so that a crash leaves no gap in the log. */
   private deleteCovered(): void {
     const { folder, reader } = this.options;
-    while (this.covered[0] !== undefined && this.covered[0].last <= this.keptAfter) {
-      const { segment } = this.covered[0];
-      this.covered.shift();
+    while (
+      this.coveredSegments[0] !== undefined &&
+      this.coveredSegments[0].last <= this.retainedAfter
+    ) {
+      const { segment } = this.coveredSegments[0];
+      this.coveredSegments.shift();
       reader.remove(segment);
       this.deleteLater(() => removeInSteps(segmentPath(folder, segment)));
     }
@@ -250,7 +253,7 @@ export class SegmentWriter {
   }
 
   /** Resolves when the record survives a power loss. */
-  async append(isLast: boolean): Promise<RecordPlace> {
+  async append(isLast: boolean): Promise<RecordRange> {
     const { file, end } = this;
     if (file === null) throw new Error('no segment was begun');
     const { bytes, number, checksum } = this.record.seal(end.salt, end, isLast);

@@ -51,7 +51,7 @@ export interface DiskStoreOptions<C> {
 export interface DiskStore<C> extends Store<C, SnapshotFile> {
   /** Write a snapshot here, before a `persist` action refers to it. */
   readonly snapshots: SnapshotStore<SnapshotFile>;
-  /** For the option `unload` of `raft`. */
+  /** Reads the commands that the option `unload` of `raft` has removed from memory. */
   readonly reader: CommandReader;
   /**
    * How long the logs of other nodes were. Change it in place: it is saved soon after each write.
@@ -171,9 +171,15 @@ async function openStore<C>(
   };
   return {
     ...{ ...store, snapshots, peerLogs },
-    reader: { read: (entries) => reader.read(entries), keepAfter: (index) => log.keepAfter(index) },
+    reader: {
+      read: (entries) => reader.read(entries),
+      retainAfter: (index) => log.retainAfter(index),
+    },
     savePeerLogs: () => acknowledged.note({}),
-    noteCommitted: (index) => acknowledged.note({ commitIndex: index }),
+    noteCommitted: (index) => {
+      // A node notes old entries again while it applies them after its start.
+      if (index >= Math.min(commitIndex, last.index)) acknowledged.note({ commitIndex: index });
+    },
     isOutdated: lostPosition !== null && samePosition(lostPosition, origin),
     setLostPosition: (position) => writeLostPosition(folder, position).catch(fail),
     isCopy: () => isCopy(folder).catch(fail),

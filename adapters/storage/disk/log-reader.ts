@@ -9,12 +9,14 @@ import type { Block } from './log-blocks.js';
 import { blockCost, unpackBlocks } from './log-blocks.js';
 import { placeIn, readSegment } from './log-record.js';
 
-/** Where a record is: its segment, and its first and last offset. */
-export interface RecordPlace {
+/** The bytes of a record in its segment. `end` is exclusive. */
+export interface RecordRange {
   readonly segment: number;
   readonly start: number;
   readonly end: number;
 }
+
+type Entries = LogEntries<Uint8Array>;
 
 /** Consecutive records of a segment. */
 interface Extent {
@@ -22,12 +24,14 @@ interface Extent {
   readonly start: number;
   end: number;
   records: number;
-  /** The range of the entries in them, also of those that were truncated later. */
-  after: LogIndex;
-  last: LogIndex;
+  /** The index range of its entries, including truncated ones. */
+  prevIndex: LogIndex;
+  lastIndex: LogIndex;
+  /** Its entries, until they are garbage collected. Short reads in a row need the disk once. */
+  cached: WeakRef<Entries[]> | null;
 }
 
-/** An extent is read in one step. It is full at this size; each record adds `blockCost`. */
+/** The size at which a new extent begins. Each record counts as its bytes plus `blockCost`. */
 const extentBytes = 256 << 10;
 
 export class LogReader {
@@ -37,23 +41,32 @@ export class LogReader {
   constructor(private readonly folder: string) {}
 
   /** Adds a record that is durable. */
-  add(place: RecordPlace, blocks: readonly Block<unknown>[]): void {
+  add(place: RecordRange, blocks: readonly Block<unknown>[]): void {
     const extent = this.extentFor(place);
     extent.end = place.end;
     extent.records += 1;
+    extent.cached = null;
     for (const block of blocks) {
       if (block.type !== 'entries') continue;
-      extent.after = Math.min(extent.after, block.entries.prevPosition.index);
-      extent.last = Math.max(extent.last, lastIndex(block.entries));
+      extent.prevIndex = Math.min(extent.prevIndex, block.entries.prevPosition.index);
+      extent.lastIndex = Math.max(extent.lastIndex, lastIndex(block.entries));
     }
   }
 
-  private extentFor({ segment, start }: RecordPlace): Extent {
+  private extentFor({ segment, start }: RecordRange): Extent {
     const newest = this.extents.at(-1);
     if (newest?.segment === segment) {
       if (newest.end - newest.start + newest.records * blockCost < extentBytes) return newest;
     }
-    const extent = { segment, start, end: start, records: 0, after: Infinity, last: 0 };
+    const extent = {
+      segment,
+      start,
+      end: start,
+      records: 0,
+      prevIndex: Infinity,
+      lastIndex: 0,
+      cached: null,
+    };
     this.extents.push(extent);
     return extent;
   }
@@ -61,7 +74,7 @@ export class LogReader {
   /** The highest index that a segment has ever held. */
   lastIndexIn(segment: number): LogIndex {
     const extents = this.extents.filter((each) => each.segment === segment);
-    return extents.reduce((highest, { last }) => Math.max(highest, last), 0);
+    return extents.reduce((highest, each) => Math.max(highest, each.lastIndex), 0);
   }
 
   /** Call it before a segment is deleted. */
@@ -72,10 +85,10 @@ export class LogReader {
   /** See `CommandReader`. */
   async read(wanted: LogEntries): Promise<Map<LogIndex, Uint8Array>> {
     const commands = new Map<LogIndex, Uint8Array>();
-    const isNeeded = ({ after, last }: Extent): boolean =>
-      after < lastIndex(wanted) && last > wanted.prevPosition.index;
+    const isNeeded = (extent: Extent): boolean =>
+      extent.prevIndex < lastIndex(wanted) && extent.lastIndex > wanted.prevPosition.index;
     for (const extent of this.extents.filter(isNeeded)) {
-      for (const entries of await this.entriesIn(extent)) {
+      for (const entries of extent.cached?.deref() ?? (await this.entriesIn(extent))) {
         for (const { position, entry } of positionedEntries(entries)) {
           // Truncated entries are still in the files. But "if two entries in different logs have
           // the same index and term, then they store the same command" (§5.3).
@@ -87,11 +100,11 @@ export class LogReader {
     return commands;
   }
 
-  /** Returns none if the segment was deleted meanwhile. */
-  private async entriesIn(extent: Extent): Promise<LogEntries<Uint8Array>[]> {
+  /** Returns an empty list if the segment was deleted meanwhile. */
+  private async entriesIn(extent: Extent): Promise<Entries[]> {
     const { folder } = this;
     const { segment, start, end } = extent;
-    const found: LogEntries<Uint8Array>[] = [];
+    const found: Entries[] = [];
     try {
       await readSegment(folder, segment, async (reader) => {
         for (let position = start; position < end;) {
@@ -103,6 +116,7 @@ export class LogReader {
           position = record.end;
         }
       });
+      if (extent.end === end) extent.cached = new WeakRef(found);
     } catch (error) {
       if (this.extents.includes(extent)) throw storeErrorOf(folder, error);
     }

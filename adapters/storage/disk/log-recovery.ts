@@ -12,7 +12,7 @@ import { segmentPath, segmentsIn, storeErrorOf } from './folder.js';
 import type { Block } from './log-blocks.js';
 import { unpackBlocks } from './log-blocks.js';
 import { LogContent } from './log-content.js';
-import type { RecordPlace } from './log-reader.js';
+import type { RecordRange } from './log-reader.js';
 import { LogReader } from './log-reader.js';
 import type { Link, SegmentReader } from './log-record.js';
 import { placeIn, readSegment } from './log-record.js';
@@ -96,7 +96,7 @@ class LogRecovery<C> {
   end: LogEnd;
   readonly reader: LogReader;
   /** The records of a batch whose last record was not read yet. */
-  private batch: (RecordPlace & { readonly blocks: Block<C>[] })[] = [];
+  private batch: (RecordRange & { readonly blocks: Block<C>[] })[] = [];
   private resumedAt = performance.now();
 
   constructor(

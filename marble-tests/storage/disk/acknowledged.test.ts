@@ -35,6 +35,16 @@ it('the next run knows what was committed', async () => {
   }
 });
 
+it('a node that stops while it applies its log again keeps what it knew as committed', async () => {
+  const folder = await written(newFolder());
+  for (const applied of [10, 9]) {
+    const store = await diskStore(optionsAt(folder));
+    store.noteCommitted?.(applied);
+    await store.close();
+  }
+  expect(await readAcknowledged(folder)).toMatchObject({ commitIndex: 10 });
+});
+
 it('the next run knows what the followers have acknowledged, unless that is damaged', async () => {
   const folder = newFolder();
   const store = await diskStore(optionsAt(folder));

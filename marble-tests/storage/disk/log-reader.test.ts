@@ -65,7 +65,7 @@ it.each([1, 700, 1 << 20])(
   },
 );
 
-it('reads only the records that it needs of a long write, also after a restart', async () => {
+it('reads only the needed record of a large write, and only once', async () => {
   const large = (byte: number) => ({ ...command(), command: new Uint8Array(1 << 20).fill(byte) });
   const entries = entriesOf({ term: 1, index: 3 }, [4, 5, 6, 7].map(large));
   const before = await start();
@@ -73,12 +73,26 @@ it('reads only the records that it needs of a long write, also after a restart',
   const recordAt = vi.spyOn(SegmentReader.prototype, 'recordAt');
   const check = async ({ reader, close }: typeof before): Promise<void> => {
     recordAt.mockClear();
-    const stored = await reader.read(entriesOf({ term: 1, index: 5 }, [command()]));
+    const read = () => reader.read(entriesOf({ term: 1, index: 5 }, [command()]));
+    const stored = await read().then(read);
     expect([stored.get(6)?.[0], recordAt.mock.calls.length]).toEqual([6, 1]);
     await close();
   };
   await check(before);
   await check(await start(before.folder));
+});
+
+it('finds a record that was written during an earlier read', async () => {
+  const { reader, write, close } = await start(newFolder(), { segmentBytes: 1 << 20 });
+  await write({ hardState, entries: first });
+  const recordAt = vi.spyOn(SegmentReader.prototype, 'recordAt');
+  recordAt.mockImplementationOnce(async function (this: SegmentReader, position) {
+    await write({ entries: second });
+    return this.recordAt(position);
+  });
+  await reader.read(first);
+  expect((await reader.read(second)).get(4)).toEqual(Uint8Array.of(4));
+  await close();
 });
 
 it('never returns the command of another term at the same index', async () => {
@@ -97,34 +111,34 @@ it.each([
   ['a leader’s', snapshotAt(2, 9)],
 ])('keeps entries that %s snapshot covers until they are released', async (_, snapshot) => {
   const { folder, reader, write, close } = await start();
-  reader.keepAfter(2);
+  reader.retainAfter(2);
   for (const each of [{ hardState, entries: first }, { entries: second }, snapshot]) {
     await write(each);
   }
   await expect.poll(() => segmentsIn(folder)).toEqual([2, 3, 4]);
   expect([...(await reader.read(first)).keys()]).toEqual([2, 3]);
-  reader.keepAfter(3);
+  reader.retainAfter(3);
   expect((await reader.read(first)).size).toBe(0);
   await expect.poll(() => segmentsIn(folder)).toEqual([3, 4]);
   await close();
   expect(await segmentsIn(folder)).toEqual([4]);
 });
 
-it('deletes no entries that are released, but not covered by a snapshot', async () => {
+it('keeps entries that no snapshot covers, whatever `retainAfter` says', async () => {
   const { reader, write, close } = await start();
   for (const each of [{ hardState, entries: first }, { entries: second }]) await write(each);
-  reader.keepAfter(9);
+  reader.retainAfter(9);
   expect((await reader.read(first)).size).toBe(2);
   await close();
 });
 
 it('leaves out a segment that is deleted during the read', async () => {
   const { reader, write, close } = await start();
-  reader.keepAfter(0);
+  reader.retainAfter(0);
   for (const each of [{ hardState, entries: first }, snapshotAt(1, 3)]) await write(each);
   vi.spyOn(SegmentReader.prototype, 'recordAt').mockResolvedValue(null);
   const reading = reader.read(first);
-  reader.keepAfter(3);
+  reader.retainAfter(3);
   expect((await reading).size).toBe(0);
   await close();
 });
