@@ -18,7 +18,7 @@ const writes = Array.from({ length: 40 }, (_, count) => `;${25_000 + 700 * count
 const cases = [
   { name: '14 steps', hash: link },
   { name: '54 steps', hash: link + writes.join('') },
-  // The slowest rule to break: each edit simulates all heartbeats.
+  // Has two leaders for half of the time.
   { name: '14 steps, no majority', hash: link.replace('.0;', '.0.m;') },
 ];
 

@@ -62,7 +62,10 @@ it('shows what the whole run shows', () => {
 
 it.each([
   ['majority', 1],
+  ['majority', 1233],
+  ['majority', 1304],
   ['vote', 11],
+  ['vote', 877],
   ['log', 181],
 ] as const)('shows what the whole run shows if the rule %s is broken', (rule, seed) => {
   const plan = { ...randomPlan(seed), broken: [rule] };

@@ -9,6 +9,7 @@ import type { LabNetwork } from './network.js';
 import type { LabAction, LabNode } from './node.js';
 import { heartbeatMs } from './node.js';
 import type { Plan, Step } from './plan.js';
+import { RuleBreakingNode } from './rules.js';
 import type { World } from './world.js';
 
 /** After a fault, all timeouts have had their effect within this time. */
@@ -35,10 +36,18 @@ export class HeartbeatSkipper {
   }
 
   onAction(action: LabAction): void {
-    // With broken rules, dropped heartbeats can make the leader step down.
-    if (action.type === 'dropped' && this.plan.broken.length === 0) return;
+    const isBroken = this.plan.broken.length > 0;
+    if (action.type === 'dropped' && (!isBroken || this.isFromSecondLeader(action))) return;
+    // With broken rules, these can leave a leader without followers. It steps down much later.
+    const isChange = action.type === 'roleChanged' || action.type === 'configChanged';
+    if (isBroken && isChange) this.keepHeartbeatsFor(afterFaultMs);
     const isRoutine = 'message' in action && kinds[summaryOf(action.message).kind].isRoutine;
     if (isRoutine !== true) this.keepHeartbeatsFor(afterActionMs);
+  }
+
+  /** A node ignores the heartbeats of a second leader in its term. */
+  private isFromSecondLeader({ from, reason }: Extract<LabAction, { type: 'dropped' }>): boolean {
+    return reason === 'invalid' && this.world.nodes.get(from ?? '')?.core?.role === 'leader';
   }
 
   private keepHeartbeatsFor(ms: number): void {
@@ -60,10 +69,11 @@ export class HeartbeatSkipper {
     if (delayMs <= 0) return;
     this.skippedUntil = now + delayMs;
     leader.delayTimer(delayMs);
+    if (leader.core instanceof RuleBreakingNode) leader.core.skipRounds(delayMs / heartbeatMs);
     const lastRound = sentBetween(this.network, now - heartbeatMs - 1, now);
-    for (const { from, to, summary, isLost } of lastRound) {
-      const hasArrived = from === leader.id && summary.kind === 'heartbeat' && !isLost;
-      if (hasArrived) this.world.nodes.get(to)?.delayTimer(delayMs);
+    for (const { from, to, summary } of lastRound) {
+      const isFollower = to === leader.id && summary.kind === 'acknowledged';
+      if (isFollower) this.world.nodes.get(from)?.delayTimer(delayMs);
     }
   }
 }

@@ -4,7 +4,6 @@
  */
 import type {
   Action,
-  AppendEntriesReply,
   Input,
   LogIndex,
   Message,
@@ -13,7 +12,7 @@ import type {
   RequestVoteReply,
 } from '../../../lib/index.js';
 import { comparePositions, Node } from '../../../lib/index.js';
-import { samePosition } from '../../../lib/position.js';
+import { advanceCommit } from '../../../lib/commitment.js';
 import type { Rule } from './plan.js';
 
 type LabInput = Input<string, string>;
@@ -23,7 +22,6 @@ export class RuleBreakingNode extends Node<string, string> {
   private readonly broken: ReadonlySet<Rule>;
   /** The newest vote request of each node. */
   private readonly calls = new Map<string, RequestVoteCall>();
-  private lastCounted: AppendEntriesReply | null = null;
   private early: LabAction[] = [];
   /** `term`: entries up to here were applied before the core has committed them. */
   private appliedEarly = 0;
@@ -61,6 +59,11 @@ export class RuleBreakingNode extends Node<string, string> {
     return actions;
   }
 
+  /** Counts skipped heartbeats: a follower of two leaders compares the rounds of both. */
+  skipRounds(count: number): void {
+    this.state.round += count;
+  }
+
   private changed(action: LabAction): LabAction {
     if (action.type !== 'sendMessage' || action.message.type !== 'requestVoteReply') return action;
     return { ...action, message: this.vote(action.to, action.message) };
@@ -68,20 +71,24 @@ export class RuleBreakingNode extends Node<string, string> {
 
   /** `majority`: one vote or one acknowledgement counts as if all nodes had sent it. */
   private countForAll(message: Message<string>): void {
+    if (message.type === 'appendEntriesReply') return this.commitWithOneFollower();
     const isYes =
       message.type === 'preVoteReply' ||
-      (message.type === 'requestVoteReply' && message.voteGranted) ||
-      (message.type === 'appendEntriesReply' && !message.refused);
-    if (!isYes) return;
-    if (message.type === 'appendEntriesReply') {
-      // Skip a repeated acknowledgement, for speed.
-      if (isSameReply(this.lastCounted, message)) return;
-      this.lastCounted = message;
-    }
-    for (const { id } of this.peers) {
+      (message.type === 'requestVoteReply' && message.voteGranted);
+    for (const { id } of isYes ? this.peers : []) {
       if (id !== message.from)
         super.handle({ type: 'received', message: { ...message, from: id } });
     }
+  }
+
+  /** Restores the true progress afterwards, so that the other followers still get their entries. */
+  private commitWithOneFollower(): void {
+    const { peers } = this.state;
+    const matches = peers.map(({ match }) => match);
+    const ackRound = Math.max(...peers.map((peer) => peer.ackRound));
+    for (const peer of peers) [peer.match, peer.ackRound] = [Math.max(...matches), ackRound];
+    advanceCommit(this.state);
+    peers.forEach((peer, at) => (peer.match = matches[at] ?? 0));
   }
 
   /** `log`: takes the log of each candidate for as new as the own one. */
@@ -114,14 +121,4 @@ export class RuleBreakingNode extends Node<string, string> {
     const indexes = [this.durableIndex, ...this.peers.map(({ matchIndex }) => matchIndex)];
     return indexes.sort((a, b) => b - a)[indexes.length >> 1] ?? 0;
   }
-}
-
-/** Ignores the sender. */
-function isSameReply(last: AppendEntriesReply | null, next: AppendEntriesReply): boolean {
-  return (
-    last?.term === next.term &&
-    last.round === next.round &&
-    last.generation === next.generation &&
-    samePosition(last.lastPosition, next.lastPosition)
-  );
 }

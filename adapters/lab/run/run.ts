@@ -44,8 +44,6 @@ export function runInParts(plan: Plan): () => Run | null {
 
 /** Like `run`, but faster: outside the period, it leaves out heartbeats that change nothing. */
 export function preview(plan: Plan, detailedPeriod: Period): Run {
-  // If one of these rules is broken, a term can have two leaders, so no heartbeat may be skipped.
-  if (plan.broken.includes('majority') || plan.broken.includes('vote')) return run(plan);
   const cluster = new Cluster(plan, undefined, detailedPeriod);
   const result = cluster.run();
   return cluster.skipper?.isUnreliable ? run(plan) : withCauses({ ...result, detailedPeriod });
