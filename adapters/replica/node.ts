@@ -10,7 +10,6 @@ import {
   delay,
   delayWhen,
   EMPTY,
-  filter,
   identity,
   ignoreElements,
   lastValueFrom,
@@ -20,15 +19,12 @@ import {
   Subject,
   race,
   ReplaySubject,
-  take,
   takeUntil,
   tap,
   timer,
 } from 'rxjs';
 import { uniqueNodes, validateNodeId } from '../../lib/cluster-config.js';
-import type { Priority } from '../../lib/config.js';
 import { ConfigError, priorityOf } from '../../lib/config.js';
-import { lastIndex } from '../../lib/entries.js';
 import type { Input, StateMachineInput } from '../../lib/input.js';
 import { loop } from '../../lib/loop.js';
 import type { LogIndex } from '../../lib/position.js';
@@ -45,6 +41,7 @@ import { switchVersions } from './state/version-switch.js';
 import type { LogItem } from './command-log.js';
 import { expiryVersion, packBatch, sizeOfItem, unpackBatch } from './command-log.js';
 import { coreOf } from './core.js';
+import { LoadingPriority } from './loading-priority.js';
 import { LocalClient } from './local-client.js';
 import { NodeRequests } from './node-requests.js';
 import { StatusTracker } from './node-status.js';
@@ -294,23 +291,6 @@ export class ReplicaNode<S = Bytes> {
     }
   }
 
-  /** 0 until the stored entries are applied: as a leader, the node would let all clients wait. */
-  private startPriority({ recovered, reader }: ReplicaStore<S>): Priority {
-    const { priority = 1 } = this.options;
-    const { commitIndex = 0, entries } = recovered;
-    const stored = Math.min(commitIndex, entries === null ? 0 : lastIndex(entries));
-    if (reader === undefined || priority === 'never' || stored === 0) return priority;
-    this.tracker.applied$
-      .pipe(
-        filter((index) => index >= stored),
-        take(1),
-      )
-      .subscribe(() => {
-        if (!this.isStopping) this.input$.next({ type: 'priorityChanged', priority });
-      });
-    return 0;
-  }
-
   private async runLoop(store: ReplicaStore<S>): Promise<unknown> {
     const { network, scheduler, onAction, onInput } = this.options;
     const { requests } = this.stateMachine;
@@ -320,8 +300,16 @@ export class ReplicaNode<S = Bytes> {
     this.addresses.readLog(recovered.entries);
     const snapshots = new Snapshots({ stateMachine: this.stateMachine, store });
     this.requests.snapshots = snapshots;
-    this.tracker.applied$.subscribe((index) => store.noteCommitted?.(index));
-    const priority = this.startPriority(store);
+    const loading =
+      reader &&
+      new LoadingPriority(this.options.priority ?? 1, recovered, (priority) => {
+        if (!this.isStopping) this.input$.next({ type: 'priorityChanged', priority });
+      });
+    const priority = loading?.current ?? this.options.priority;
+    this.tracker.applied$.subscribe((index) => {
+      store.noteCommitted?.(index);
+      loading?.onApplied(index);
+    });
     const core = coreOf({ ...this.options, priority }, store, () => this.appliedIndex);
     const action$ = loop(pipe(takeUntil<Input<Batch, S>>(this.stop$), core), {
       // A node that still loads its state must not lead: commands and reads would wait for it.
@@ -362,6 +350,7 @@ export class ReplicaNode<S = Bytes> {
     const end$ = action$.pipe(
       tap((action) => {
         this.tracker.onAction(action);
+        loading?.onAction(action);
         onAction?.(action);
       }),
       ignoreElements(),

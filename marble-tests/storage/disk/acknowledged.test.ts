@@ -35,7 +35,7 @@ it('the next run knows what was committed', async () => {
   }
 });
 
-it('a node that stops while it applies its log again keeps what it knew as committed', async () => {
+it('a stop during replay does not lower the saved commit index', async () => {
   const folder = await written(newFolder());
   for (const applied of [10, 9]) {
     const store = await diskStore(optionsAt(folder));

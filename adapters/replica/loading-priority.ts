@@ -1,0 +1,48 @@
+/**
+ * Lowers the priority of a node to 0 while its state machine loads the stored log or a snapshot.
+ * The leader would otherwise hand over to it, and all clients would wait.
+ */
+import type { Action } from '../../lib/action.js';
+import type { Priority, Recovered } from '../../lib/config.js';
+import { lastIndex } from '../../lib/entries.js';
+import type { LogIndex } from '../../lib/position.js';
+
+export class LoadingPriority {
+  /** The priority returns when this index is applied. 0 while it is not lowered. */
+  private awaitedIndex: LogIndex;
+  private appliedIndex: LogIndex = 0;
+
+  constructor(
+    private readonly priority: Priority,
+    { commitIndex = 0, entries, snapshot }: Recovered,
+    private readonly onChange: (priority: Priority) => void,
+  ) {
+    const storedCommitIndex = Math.min(commitIndex, entries === null ? 0 : lastIndex(entries));
+    this.awaitedIndex = Math.max(storedCommitIndex, snapshot?.position.index ?? 0);
+  }
+
+  get current(): Priority {
+    return this.awaitedIndex > 0 && this.priority !== 'never' ? 0 : this.priority;
+  }
+
+  /** Call it after the state machine has received the action. */
+  onAction(action: Action): void {
+    if (action.type === 'apply' && this.awaitedIndex > 0) {
+      this.awaitedIndex = Math.max(this.awaitedIndex, lastIndex(action.entries));
+    }
+    // A leader's snapshot. The acknowledgement after its write must carry the low priority already.
+    const snapshotIndex = action.type === 'persist' ? (action.snapshot?.position.index ?? 0) : 0;
+    if (snapshotIndex > this.appliedIndex) this.waitFor(Math.max(this.awaitedIndex, snapshotIndex));
+  }
+
+  onApplied(index: LogIndex): void {
+    this.appliedIndex = index;
+    if (index >= this.awaitedIndex) this.waitFor(0);
+  }
+
+  private waitFor(index: LogIndex): void {
+    const before = this.current;
+    this.awaitedIndex = index;
+    if (this.current !== before) this.onChange(this.current);
+  }
+}
