@@ -1,8 +1,7 @@
 /**
  * Log compaction (§7): snapshots taken by this node, and snapshots installed by a leader. Only a
  * durable snapshot lets the node compact its log, restore the state, or acknowledge it. After the
- * node's own snapshot, the log keeps the newest entries that it covers. Storage does not recover
- * them.
+ * node's own snapshot, the log keeps the newest entries that the snapshot covers, until a restart.
  */
 import { validateConfig } from './cluster-config.js';
 import { raiseTermToLimit, followLeader } from './election.js';

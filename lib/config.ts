@@ -102,15 +102,15 @@ export interface RaftConfig<C = unknown, S = unknown> extends Partial<Recovered<
   readonly priority?: Priority;
   /** The size of a command in bytes. Must always return the same number for the same command. */
   readonly sizeOf?: (command: C) => number;
-  /** Keeps old commands out of memory. Needs `sizeOf`. Default: a snapshot removes them. */
+  /** Keeps old commands out of memory. Needs `sizeOf`. By default, they stay until a snapshot. */
   readonly unload?: Unload<C>;
 }
 
 /**
  * Replaces applied commands by placeholders. AppendEntries calls can then contain placeholders, and
  * the network adapter must replace them by the stored commands. Storage must keep all entries after
- * `Node.compactedIndex`, even if a snapshot covers them. The parameter `create` of `raft` gives
- * access to the node. If the recovered entries have placeholders, `apply` has them too.
+ * `Node.compactedIndex`, even if a snapshot covers them. To get the `Node`, pass `create` to
+ * `raft`. If the recovered entries have placeholders, `apply` has them too.
  */
 export interface Unload<C> {
   /** The newest applied commands stay, up to this many bytes. */

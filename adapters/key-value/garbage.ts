@@ -5,7 +5,7 @@ import { distinctUntilChanged, interval, map, Subscription } from 'rxjs';
 
 const isNode = !('bun' in process.versions || 'deno' in process.versions);
 
-/** This many bytes of commands leave up to 16 MiB of garbage. V8 alone collects at 32 MiB. */
+/** This many bytes of commands leave up to 16 MiB of garbage. By default, V8 waits for 32 MiB. */
 const bytesPerYoungCollection = 4 << 20;
 
 /**

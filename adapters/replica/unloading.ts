@@ -1,7 +1,7 @@
 /**
- * Keeps the log out of memory. The core replaces old batches by placeholders, and so does the store
- * when a node starts. A batch is read from the store again if a follower lacks it, or if it has to
- * be applied.
+ * Keeps the log out of memory. The core replaces old batches by placeholders. At the start, the
+ * store returns placeholders too. A batch is read from the store again if a follower lacks it, or
+ * if it has to be applied.
  */
 import type { MonoTypeOperatorFunction, OperatorFunction } from 'rxjs';
 import { map, Observable } from 'rxjs';
@@ -73,17 +73,17 @@ const maxWaitingBytes = 8 << 20;
 
 /**
  * Limits the memory of entries that wait while the state machine loads a snapshot or older entries.
- * Further batches become placeholders, until the state machine has applied those in memory.
+ * Above the limit, batches become placeholders until those in memory are applied.
  */
 export function unloadWaitingEntries<S>(
   appliedIndex: () => LogIndex,
 ): MonoTypeOperatorFunction<StateMachineAction<Batch, S>> {
   let waitingBytes = 0;
-  let lastLoadedIndex = 0;
+  let lastInMemoryIndex = 0;
   return map((action) => {
     if (action.type !== 'apply') return action;
     const { entries } = action;
-    if (appliedIndex() >= lastLoadedIndex) waitingBytes = 0;
+    if (appliedIndex() >= lastInMemoryIndex) waitingBytes = 0;
     if (waitingBytes >= maxWaitingBytes) {
       const commands = entries.commands?.map((batch) => batch && placeholderOf(batch, false));
       return { ...action, entries: { ...entries, commands: commands ?? null } };
@@ -91,7 +91,7 @@ export function unloadWaitingEntries<S>(
     for (const batch of entries.commands ?? []) {
       if (!isPlaceholder(batch)) waitingBytes += batch?.length ?? 0;
     }
-    lastLoadedIndex = lastIndex(entries);
+    lastInMemoryIndex = lastIndex(entries);
     return action;
   });
 }

@@ -23,7 +23,7 @@ type Action<Batch, Data> = StateMachineAction<Batch, Data>;
 /** How long postponed actions may block the event loop at a time. */
 const maxStepMs = 5;
 
-/** What a command costs in addition to its bytes, compared with the size of a snapshot. */
+/** Added to each command's size when the log is compared with the last snapshot. */
 const commandBytes = 200;
 
 export class AppliedLog<State, Command, Result, Batch, Data> {
@@ -37,7 +37,7 @@ export class AppliedLog<State, Command, Result, Batch, Data> {
   private isSaving = false;
   private isLoading = false;
   private lastSnapshotBytes = 0;
-  /** Actions that wait for a snapshot or for entries to be loaded. Null while none is loading. */
+  /** Actions that wait for a load of entries or of a snapshot. Null if no action has to wait. */
   private postponed: Action<Batch, Data>[] | null = null;
   private nextPostponed = 0;
   /** Null while no node runs. */

@@ -36,11 +36,11 @@ export class HeartbeatSkipper {
   }
 
   onAction(action: LabAction): void {
-    const isBroken = this.plan.broken.length > 0;
-    if (action.type === 'dropped' && (!isBroken || this.isFromSecondLeader(action))) return;
-    // With broken rules, these can leave a leader without followers. It steps down much later.
-    const isChange = action.type === 'roleChanged' || action.type === 'configChanged';
-    if (isBroken && isChange) this.keepHeartbeatsFor(afterFaultMs);
+    const hasBrokenRule = this.plan.broken.length > 0;
+    if (action.type === 'dropped' && (!hasBrokenRule || this.isFromSecondLeader(action))) return;
+    // With a broken rule, such a change can isolate a leader. Keep heartbeats until it steps down.
+    const isRoleOrConfigChange = action.type === 'roleChanged' || action.type === 'configChanged';
+    if (hasBrokenRule && isRoleOrConfigChange) this.keepHeartbeatsFor(afterFaultMs);
     const isRoutine = 'message' in action && kinds[summaryOf(action.message).kind].isRoutine;
     if (isRoutine !== true) this.keepHeartbeatsFor(afterActionMs);
   }

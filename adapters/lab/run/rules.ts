@@ -59,7 +59,7 @@ export class RuleBreakingNode extends Node<string, string> {
     return actions;
   }
 
-  /** Counts skipped heartbeats: a follower of two leaders compares the rounds of both. */
+  /** Advances the round for skipped heartbeats, so that it matches that of a whole run. */
   skipRounds(count: number): void {
     this.state.round += count;
   }
@@ -81,7 +81,7 @@ export class RuleBreakingNode extends Node<string, string> {
     }
   }
 
-  /** Restores the true progress afterwards, so that the other followers still get their entries. */
+  /** Commits as if all followers had the highest match index. Then restores their match indexes. */
   private commitWithOneFollower(): void {
     const { peers } = this.state;
     const matches = peers.map(({ match }) => match);

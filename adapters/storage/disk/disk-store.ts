@@ -177,7 +177,7 @@ async function openStore<C>(
     },
     savePeerLogs: () => acknowledged.note({}),
     noteCommitted: (index) => {
-      // A node notes old entries again while it applies them after its start.
+      // Never lower the saved commit index: a restarted node applies old entries again.
       if (index >= Math.min(commitIndex, last.index)) acknowledged.note({ commitIndex: index });
     },
     isOutdated: lostPosition !== null && samePosition(lostPosition, origin),

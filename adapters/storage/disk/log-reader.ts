@@ -27,7 +27,7 @@ interface Extent {
   /** The index range of its entries, including truncated ones. */
   prevIndex: LogIndex;
   lastIndex: LogIndex;
-  /** Its entries, until they are garbage collected. Short reads in a row need the disk once. */
+  /** Its entries, until they are garbage collected. Consecutive reads share one disk read. */
   cached: WeakRef<Entries[]> | null;
 }
 
@@ -116,6 +116,7 @@ export class LogReader {
           position = record.end;
         }
       });
+      // Don't cache if a record was added during the read.
       if (extent.end === end) extent.cached = new WeakRef(found);
     } catch (error) {
       if (this.extents.includes(extent)) throw storeErrorOf(folder, error);
