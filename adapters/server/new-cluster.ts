@@ -13,6 +13,7 @@ import type { LogEntries } from '../../lib/entries.js';
 import { appendEntries, lastTerm } from '../../lib/entries.js';
 import type { LogIndex, LogPosition, NodeId } from '../../lib/position.js';
 import { writeSnapshot } from '../codec/snapshot-store.js';
+import type { Codec } from '../codec/values.js';
 import { byteCodec } from '../codec/values.js';
 import type { Pieces } from '../replica/application.js';
 import { packBatch } from '../replica/command-log.js';
@@ -147,7 +148,7 @@ export interface StoppedNode {
 export async function withStoppedNode<T>(
   folder: string,
   use: (node: StoppedNode) => Promise<T>,
-  commands = byteCodec,
+  commands: Codec<Uint8Array> = byteCodec,
 ): Promise<T> {
   const owner = await ownerOf(folder);
   if (owner === null) throw noData(folder);

@@ -12,11 +12,13 @@ import {
   isPlaceholder,
   unloadWaitingEntries,
 } from '../../adapters/replica/unloading.js';
+import { stateMachine } from '../../adapters/state-machine/state-machine.js';
 import type { CommandReader } from '../../adapters/storage/store.js';
 import type { NetworkAction } from '../../lib/action.js';
 import { addressed } from '../../lib/calls.js';
 import { clusterOf } from '../../lib/cluster-config.js';
 import { entriesOf } from '../../lib/entries.js';
+import { memoryInUse } from '../memory.js';
 
 const [old, recent] = [Uint8Array.of(1), Uint8Array.of(2)];
 const placeholder = placeholderOf(old, true);
@@ -116,6 +118,24 @@ it('entries that wait for the state machine become placeholders after 8 MiB', ()
       if (unloaded.length === 4) applied = 2;
     });
   expect(unloaded).toEqual([false, false, true, true, false, false]);
+});
+
+it('the state machine frees applied entries while later ones still wait', async () => {
+  const { adapter } = stateMachine<number, number, number>({
+    ...{ initialState: 0, reducer: (state) => ({ state, result: 0 }) },
+    loadEntries: (entries) =>
+      entries.prevPosition.index < 2 ? Promise.resolve(entries) : new Promise(() => {}),
+  });
+  const applyAt = (index: number) => ({
+    type: 'apply' as const,
+    entries: entriesOf({ term: 0, index }, [{ type: 'command', command: [index] }]),
+  });
+  const second = new WeakRef(applyAt(1));
+  const action$ = new Subject<ReturnType<typeof applyAt>>();
+  const running = adapter(action$).subscribe();
+  [0, 1, 2].forEach((index) => action$.next((index === 1 && second.deref()) || applyAt(index)));
+  await memoryInUse();
+  expect([second.deref(), running.closed]).toEqual([undefined, false]);
 });
 
 it('a trace shows the same digest for a batch and its placeholder', () => {

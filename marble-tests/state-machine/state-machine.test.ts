@@ -36,7 +36,6 @@ import { InvariantError } from '../../lib/invariant.js';
 import type { LogPosition } from '../../lib/position.js';
 import { origin } from '../../lib/position.js';
 import { marbles } from '../marbles.js';
-import { memoryInUse } from '../memory.js';
 
 type List = readonly number[];
 type Options = StateMachineOptions<List, number, number>;
@@ -896,21 +895,6 @@ describe('snapshots', () => {
     list.takeSnapshot();
     expect(inputs).toEqual([{ type: 'snapshotTaken', index: 2, data: [2] }]);
     await expect.poll(() => list.state).toEqual([2, 3, 4]);
-  });
-
-  it('free the entries that are applied, while later ones still wait', async () => {
-    const { say } = playing({
-      loadEntries: (entries) =>
-        entries.length === 2 ? Promise.resolve(entries) : new Promise(() => {}),
-    });
-    const applied = new WeakRef(apply(at(2, 1), entry(3), entry(4)));
-    say(
-      apply(origin, marker(1), entry(2)),
-      applied.deref() as ListAction,
-      apply(at(4, 1), entry(5)),
-    );
-    await memoryInUse();
-    expect(applied.deref()).toBeUndefined();
   });
 
   it.each(['save', 'load'] as const)('end the node when %s rejects', async (name) => {
