@@ -9,7 +9,7 @@ export interface Progress {
   readonly loaded: () => number | null;
   readonly leader: () => NodeId | null;
   readonly isVoter: () => boolean;
-  /** The commit index that the leader sent last. */
+  /** The highest commit index that this node knows, even if it lacks the entries. */
   readonly committed: () => LogIndex;
   readonly applied: () => LogIndex;
   /** Resolves when a majority has confirmed this node as the leader. */
@@ -37,15 +37,16 @@ export function unreadinessOf(progress: Progress, timeoutMs = 1000): Promise<str
     filter(() => applied() >= target),
     take(1),
   );
-  const reason = isLeader
-    ? `${id} leads, but no majority has confirmed it`
-    : `${id} is behind: it has applied ${applied()} of ${target} entries`;
+  const reason = (): string =>
+    !isLeader || applied() < target
+      ? `${id} is behind: it has applied ${applied()} of ${target} entries`
+      : `${id} leads, but no majority has confirmed it`;
   return firstValueFrom(
     (isLeader ? from(read()) : caughtUp$).pipe(
       map(() => null),
       timeout(timeoutMs),
       // A leader whose queue is full is busy. One without a majority steps down soon.
-      catchError((error: unknown) => of(error instanceof Overloaded ? null : reason)),
+      catchError((error: unknown) => of(error instanceof Overloaded ? null : reason())),
     ),
   );
 }

@@ -49,6 +49,15 @@ describe('a node', () => {
     expect(await unreadinessOf({ ...follower, leader: () => 'n1', read })).toBe(null);
   });
 
+  it('is not ready while it leads and applies its stored log, and says how far it is', async () => {
+    const read = () => new Promise(() => undefined);
+    const reason = await unreadinessOf(
+      { ...follower, leader: () => 'n1', applied: () => 3, read },
+      50,
+    );
+    expect(reason).toBe('n1 is behind: it has applied 3 of 7 entries');
+  });
+
   it('is not ready while it leads without a majority', async () => {
     const leads = { ...follower, leader: () => 'n1' };
     expect(await unreadinessOf(leads)).toContain('no majority');
