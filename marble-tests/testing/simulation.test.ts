@@ -2,7 +2,7 @@
  * The simulator finds no violation in a correct cluster, repeats runs exactly, and finds, shortens
  * and draws violations. Which bugs it finds is tested by marble-tests/mutants.
  */
-import { concatMap, filter, finalize, merge, Subject, tap } from 'rxjs';
+import { concatMap, filter, finalize, map, merge, Subject, tap } from 'rxjs';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { runCampaign, type Totals } from '../../adapters/testing/campaign/campaign.js';
 import { faultKinds } from '../../adapters/testing/simulation/faults.js';
@@ -12,6 +12,8 @@ import { simulate } from '../../adapters/testing/simulation/simulate.js';
 import { Violation } from '../../adapters/testing/simulation/violation.js';
 import type { SimulatedInput } from '../../adapters/testing/simulation/invariants/checker.js';
 import { MemoryDisk, memoryStore } from '../../adapters/storage/memory-store.js';
+import { positionedEntries } from '../../lib/entries.js';
+import type { LogEntries } from '../../lib/index.js';
 import { raft } from '../../lib/index.js';
 
 /** A core that, from some write on, assumes that writes are durable at once. */
@@ -124,6 +126,48 @@ describe('a run', { timeout: 60_000 }, () => {
     const half = { seed: 1, initialState: {} };
     await expect(simulate(half)).rejects.toThrow('together');
   });
+});
+
+it('a run is the same if the core unloads each command that it has applied', async () => {
+  let loads = 0;
+  const core: Core = (config, turn) => {
+    /** The entries that were given to the store, by index and term. */
+    const stored = new Map<string, Uint8Array>();
+    const store = (entries: LogEntries<Uint8Array> | null = null): void => {
+      for (const { position, entry } of entries === null ? [] : positionedEntries(entries)) {
+        if (entry.type === 'command') stored.set(JSON.stringify(position), entry.command);
+      }
+    };
+    const load = (entries: LogEntries<Uint8Array>): LogEntries<Uint8Array> => {
+      const commands = [...positionedEntries(entries)].map(({ position, entry }) => {
+        if (entry.type !== 'command') return undefined;
+        if (entry.command.some(Boolean)) return entry.command;
+        loads += 1;
+        return stored.get(JSON.stringify(position));
+      });
+      return { ...entries, commands: entries.commands && commands };
+    };
+    store(config.entries);
+    const unload = { keepBytes: 0, placeholderOf: (each: Uint8Array) => each.map(() => 0) };
+    return (input$) =>
+      raft(
+        { ...config, unload },
+        turn,
+      )(input$).pipe(
+        map((action) => {
+          if (action.type === 'persist') store(action.entries);
+          if (action.type !== 'sendMessage' && action.type !== 'broadcastMessage') return action;
+          const { message } = action;
+          if (message.type !== 'appendEntriesCall') return action;
+          return { ...action, message: { ...message, entries: load(message.entries) } };
+        }),
+      );
+  };
+  for (let seed = 1; seed <= 40; seed += 1) {
+    const { digest } = await simulate({ seed, core: raft });
+    expect(await simulate({ seed, core, shrinkRuns: 0 })).toMatchObject({ digest });
+  }
+  expect(loads).toBeGreaterThan(100);
 });
 
 describe('a violation', { timeout: 60_000 }, () => {
