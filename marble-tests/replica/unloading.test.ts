@@ -18,6 +18,7 @@ import type { NetworkAction } from '../../lib/action.js';
 import { addressed } from '../../lib/calls.js';
 import { clusterOf } from '../../lib/cluster-config.js';
 import { entriesOf } from '../../lib/entries.js';
+import type { Input } from '../../lib/input.js';
 import { memoryInUse } from '../memory.js';
 
 const [old, recent] = [Uint8Array.of(1), Uint8Array.of(2)];
@@ -100,6 +101,26 @@ it.each([3, 9])(
     expect(retainAfter).toHaveBeenLastCalledWith(Math.min(5, applied));
   },
 );
+
+it('the core does not keep the list of entries that it has started with', async () => {
+  const first = { type: 'config', config: clusterOf(['a']) } as const;
+  const entries = new WeakRef(entriesOf<Batch>({ term: 0, index: 0 }, [first]));
+  const input$ = new Subject<Input<Batch>>();
+  const hardState = { generation: 1, currentTerm: 1, votedFor: null, snapshot: null };
+  const options = { id: 'a', initialVoters: [], scheduler: null, application: {} as Application };
+  const start = () => {
+    const recovered = { ...hardState, entries: entries.deref() ?? null };
+    return input$.pipe(coreOf(options, { recovered }, () => 0));
+  };
+  const action$ = start();
+  const running = action$.subscribe();
+  // The node leads and appends an entry. Until then, its log shares the list.
+  input$.next({ type: 'timedOut' });
+  input$.next({ type: 'persisted', sequence: 1 });
+  await memoryInUse();
+  expect([entries.deref(), action$]).toEqual([undefined, expect.anything()]);
+  running.unsubscribe();
+});
 
 it('entries that wait for the state machine become placeholders after 8 MiB', () => {
   let applied = 0;

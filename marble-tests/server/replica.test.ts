@@ -348,7 +348,7 @@ describe('a log of large commands', () => {
   /** The state is the sum of the first bytes. */
   function open(
     id: string,
-    options: Pick<Options, 'nodes' | 'snapshotEvery' | 'onEvent'>,
+    options: Pick<Options, 'nodes' | 'snapshotEvery' | 'onEvent' | 'record'>,
     applyMs = 0,
   ) {
     const node = replica({
@@ -388,6 +388,24 @@ describe('a log of large commands', () => {
     const slow = open('a', { nodes }, 50);
     const led = await firstValueFrom(slow.status$.pipe(filter(({ role }) => role === 'leader')));
     expect(led.appliedIndex).toBeGreaterThan(60);
+  });
+
+  it('is replaced by a snapshot, which a node loads with priority 0', async () => {
+    const options = { nodes, snapshotEvery: { bytes: 24 << 20 } };
+    const [a, , c] = [open('a', options), open('b', options), open('c', options)] as const;
+    await firstValueFrom(a.isLeader$.pipe(filter(Boolean)));
+    await c.read((sum) => sum);
+    await c.stop();
+    await write(a, 1, 56);
+    const lines: string[] = [];
+    const behind = open('c', { ...options, record: (line) => lines.push(line) });
+    await behind.read((sum) => sum);
+    await behind.stop();
+    const events = [...replay([lines.join('\n')])].flatMap(({ inputs, actions }) => [
+      ...inputs.flatMap((each) => (each.type === 'priorityChanged' ? [each.priority] : [])),
+      ...actions.flatMap(({ type }) => (type === 'restore' ? [type] : [])),
+    ]);
+    expect(events.slice(-2)).toEqual(['restore', 1]);
   });
 
   it('is read from disk for a follower, also where a snapshot covers it', async () => {
