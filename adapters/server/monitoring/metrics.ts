@@ -15,8 +15,9 @@ import type { Failure } from '../../rpc/protocol.js';
 import { isCertain, isFailure } from '../../rpc/protocol.js';
 import type { SnapshotFile } from '../../storage/disk/disk-store.js';
 import type { LogTail } from '../dashboard/protocol.js';
+import { DurationHistogram } from './duration-histogram.js';
 import type { Meter } from './open-telemetry.js';
-import { DurationHistogram, reportTo } from './open-telemetry.js';
+import { reportTo } from './open-telemetry.js';
 import { RecentTimes, RoundTrips } from './recent-times.js';
 
 /** What the node knows without measuring. */
@@ -104,8 +105,8 @@ export class NodeMetrics {
     this.now = options.now ?? (() => performance.now());
     this.recent = new RecentTimes(this.now);
     this.roundTrips = new RoundTrips(this.now, {
-      onRoundTrip: (id, seconds) => this.peers.record(seconds, { To: id }),
-      onRemoved: (id) => this.peers.remove({ To: id }),
+      onRoundTrip: (id, seconds) => this.peers.record(seconds, id),
+      onRemoved: (id) => this.peers.remove(id),
     });
     this.addGauges();
   }
@@ -204,7 +205,7 @@ export class NodeMetrics {
 
   private onAnswer(isWrite: boolean, begin: number, answer: NodeAnswer | Failure): void {
     const elapsedMs = this.now() - begin;
-    this.requests.record(elapsedMs / 1000, { type: isWrite ? 'write' : 'read' });
+    this.requests.record(elapsedMs / 1000, isWrite ? 'write' : 'read');
     const isFailed = isFailure(answer);
     if (isWrite) this.pendingWrites -= 1;
     if (isWrite && !isCertain(answer)) this.failedWrites.inc();
@@ -265,14 +266,15 @@ export class NodeMetrics {
     return new Counter({ name: `rxraft_${name}`, help, labelNames, registers });
   }
 
-  private histogram<Label extends string = never>(
+  private histogram(
     name: string,
     help: string,
     buckets: number[],
-    ...labelNames: Label[]
-  ): DurationHistogram<Label> {
-    const registers = [this.registry];
-    return new DurationHistogram({ name: `rxraft_${name}`, help, buckets, labelNames, registers });
+    labelName?: string,
+  ): DurationHistogram {
+    return new DurationHistogram(`rxraft_${name}`, help, buckets, labelName).registerIn(
+      this.registry,
+    );
   }
 }
 

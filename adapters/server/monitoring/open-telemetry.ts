@@ -1,6 +1,7 @@
 /** Reports the metrics of a node to OpenTelemetry. */
-import type { HistogramConfiguration, LabelValues, Registry } from 'prom-client';
-import { Counter, Histogram } from 'prom-client';
+import type { Registry } from 'prom-client';
+import { Counter } from 'prom-client';
+import { DurationHistogram } from './duration-histogram.js';
 
 type Labels = Readonly<Record<string, string | number>>;
 
@@ -27,45 +28,22 @@ type ObserveAll = (results: {
   observe(instrument: unknown, value: number, labels?: Labels): void;
 }) => Promise<void>;
 
-/** A histogram of seconds, for Prometheus and for a meter. */
-export class DurationHistogram<Label extends string> extends Histogram<Label> {
-  private reported: MeterHistogram | null = null;
-  private node: Labels = {};
-
-  constructor(private readonly configuration: HistogramConfiguration<Label>) {
-    super(configuration);
-  }
-
-  record(seconds: number, labels: LabelValues<Label> = {}): void {
-    this.observe(labels, seconds);
-    this.reported?.record(seconds, { ...this.node, ...(labels as Labels) });
-  }
-
-  /** Null: reports to none. */
-  reportTo(meter: Meter | null, node: Labels = {}): void {
-    this.node = node;
-    if (meter === null) {
-      this.reported = null;
-      return;
-    }
-    const { name, help: description, buckets = [] } = this.configuration;
-    const advice = { explicitBucketBoundaries: [...buckets] };
-    this.reported = meter.createHistogram(name, { description, unit: 's', advice });
-  }
-}
-
 /**
  * Reports all metrics to the meter, with the id of the node, until the returned function is called.
  */
 export function reportTo(meter: Meter, registry: Registry, id: string): () => void {
   const node = { node: id };
   const instruments = new Map<string, unknown>();
-  const histograms: DurationHistogram<string>[] = [];
-  for (const metric of registry.getMetricsAsArray()) {
+  const histograms: DurationHistogram[] = [];
+  const metrics: readonly { readonly name: string; readonly help: string }[] =
+    registry.getMetricsAsArray();
+  for (const metric of metrics) {
     const { name, help: description } = metric;
     if (metric instanceof DurationHistogram) {
       histograms.push(metric);
-      metric.reportTo(meter, node);
+      const advice = { explicitBucketBoundaries: [...metric.buckets] };
+      const reported = meter.createHistogram(name, { description, unit: 's', advice });
+      metric.onRecord = (seconds, labels) => reported.record(seconds, { ...node, ...labels });
     } else if (metric instanceof Counter) {
       instruments.set(name, meter.createObservableCounter(name, { description }));
     } else instruments.set(name, meter.createObservableGauge(name, { description }));
@@ -83,6 +61,6 @@ export function reportTo(meter: Meter, registry: Registry, id: string): () => vo
   meter.addBatchObservableCallback(observeAll, all);
   return () => {
     meter.removeBatchObservableCallback(observeAll, all);
-    for (const each of histograms) each.reportTo(null);
+    for (const each of histograms) each.onRecord = null;
   };
 }
