@@ -7,9 +7,15 @@ export class TransientMap<Key, Value> {
   private map = new Map<Key, Value>();
   /** Hidden, so that maps with equal entries compare as equal. */
   #added = 0;
+  #firstKey: Key | undefined;
 
   get size(): number {
     return this.map.size;
+  }
+
+  /** Cached, because each iteration has to skip the entries that were deleted last. */
+  get firstKey(): Key | undefined {
+    return (this.#firstKey ??= this.map.keys().next().value);
   }
 
   get(key: Key): Value | undefined {
@@ -27,10 +33,12 @@ export class TransientMap<Key, Value> {
 
   delete(key: Key): void {
     this.map.delete(key);
+    this.#firstKey = undefined;
   }
 
   clear(): void {
     this.map.clear();
+    this.#firstKey = undefined;
   }
 
   [Symbol.iterator](): Iterator<[Key, Value]> {

@@ -144,9 +144,11 @@ class Sessions {
 
   /** Removes the answers that the client has, and the oldest ones beyond the limits. */
   trim(session: Session): void {
-    for (const [number, answer] of session.answers) {
-      if (number > session.answered) break;
-      this.remove(session, number, answer);
+    if ((session.answers.firstKey ?? Infinity) <= session.answered) {
+      for (const [number, answer] of session.answers) {
+        if (number > session.answered) break;
+        this.remove(session, number, answer);
+      }
     }
     if (this.isFull()) this.evict();
   }
