@@ -8,10 +8,13 @@ import type { Observable, SchedulerLike } from 'rxjs';
 import { AsyncSubject, defer, observable, observeOn } from 'rxjs';
 import { turnScheduler } from './turn-scheduler.js';
 
-/** Gets the outcome of a request synchronously. Exactly one function is called, once. */
+/**
+ * Gets the outcome of a request synchronously. Exactly one method is called, once. Receivers of
+ * commands are classes: they are smaller than closures, and a busy leader has thousands.
+ */
 export interface Receiver<T> {
-  readonly resolve: (value: T) => void;
-  readonly reject: (error: unknown) => void;
+  resolve(value: T): void;
+  reject(error: unknown): void;
 }
 
 /** A receiver that converts the value first. An error of `convert` rejects. */
@@ -19,16 +22,28 @@ export function converting<T, Next>(
   next: Receiver<Next>,
   convert: (value: T) => Next,
 ): Receiver<T> {
-  const resolve = (value: T): void => {
+  return new Converting(next, convert);
+}
+
+class Converting<T, Next> implements Receiver<T> {
+  constructor(
+    private readonly next: Receiver<Next>,
+    private readonly convert: (value: T) => Next,
+  ) {}
+
+  resolve(value: T): void {
     let converted: Next;
     try {
-      converted = convert(value);
+      converted = this.convert(value);
     } catch (error) {
-      return next.reject(error);
+      return this.next.reject(error);
     }
-    next.resolve(converted);
-  };
-  return { resolve, reject: next.reject };
+    this.next.resolve(converted);
+  }
+
+  reject(error: unknown): void {
+    this.next.reject(error);
+  }
 }
 
 /**
@@ -69,7 +84,11 @@ export function observablePromise<T>(
   scheduler: SchedulerLike | null = null,
 ): Promise<T> {
   return promiseOf(
-    ({ resolve, reject }) => value$.subscribe({ next: resolve, error: reject }),
+    (receiver) =>
+      value$.subscribe({
+        next: (value) => receiver.resolve(value),
+        error: (error: unknown) => receiver.reject(error),
+      }),
     scheduler,
   );
 }

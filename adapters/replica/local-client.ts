@@ -51,7 +51,7 @@ export class LocalClient {
       if (answer.type === 'readIndex') this.reach(answer.index, receiver);
       else receiver.resolve(null);
     };
-    this.ask({ type: 'readIndex' }, { resolve, reject: receiver.reject });
+    this.ask({ type: 'readIndex' }, { resolve, reject: (error) => receiver.reject(error) });
   }
 
   async change(change: MembershipChange): Promise<void> {
@@ -88,16 +88,16 @@ export class LocalClient {
   }
 
   /** Resolves when the state has everything up to `index`. */
-  private reach(index: LogIndex, { resolve, reject }: Receiver<null>): void {
-    if (this.node.appliedIndex >= index) return resolve(null);
+  private reach(index: LogIndex, receiver: Receiver<null>): void {
+    if (this.node.appliedIndex >= index) return receiver.resolve(null);
     const reached$ = this.node.tracker.applied$.pipe(filter((applied) => applied >= index));
     const late$ = timer(this.node.timeoutMs, this.node.scheduler).pipe(map(() => null));
     // `applied$` completes with the node.
     const outcome$ = merge(reached$.pipe(endWith(null)), late$).pipe(take(1));
     outcome$.subscribe((reached) => {
-      if (reached !== null) return resolve(null);
+      if (reached !== null) return receiver.resolve(null);
       const progress = `${this.node.options.id} has applied entry ${this.node.appliedIndex}`;
-      reject(new NotApplied(`${progress}, but the read needs entry ${index}: try again`));
+      receiver.reject(new NotApplied(`${progress}, but the read needs entry ${index}: try again`));
     });
   }
 }

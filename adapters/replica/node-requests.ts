@@ -134,12 +134,11 @@ export class NodeRequests {
     const { application, stateMachine } = this.options;
     const fault = application.refuseFull?.(command.command) ?? null;
     if (fault !== null) return receiver.reject(new StateFull(fault));
-    const answer = converting<Uint8Array, NodeAnswer>(receiver, (result) => {
-      return { type: 'result', result };
-    });
+    const answer = converting(receiver, resultAnswer);
     const propose = (): void => stateMachine.requests.dispatch(command, answer);
-    if (application.versions?.logged === 0) this.logVersion().then(propose, receiver.reject);
-    else propose();
+    if (application.versions?.logged === 0) {
+      this.logVersion().then(propose, (error: unknown) => receiver.reject(error));
+    } else propose();
   }
 
   /**
@@ -201,6 +200,13 @@ export class NodeRequests {
   }
 }
 
-function settle<T>(promise: Promise<T>, { resolve, reject }: Receiver<T>): void {
-  promise.then(resolve, reject);
+function resultAnswer(result: Uint8Array): NodeAnswer {
+  return { type: 'result', result };
+}
+
+function settle<T>(promise: Promise<T>, receiver: Receiver<T>): void {
+  promise.then(
+    (value) => receiver.resolve(value),
+    (error: unknown) => receiver.reject(error),
+  );
 }

@@ -156,7 +156,8 @@ export class ReplicaNode<S = Bytes> {
   /** Answers a client or, with `isForwarded`, another node. Never rejects. */
   answer(request: NodeRequest, isForwarded: boolean): Promise<NodeAnswer | Failure> {
     return promiseOf(
-      ({ resolve }) => this.requests.answer(request, isForwarded, resolve),
+      (receiver) =>
+        this.requests.answer(request, isForwarded, (answer) => receiver.resolve(answer)),
       this.scheduler,
     );
   }

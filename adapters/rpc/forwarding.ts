@@ -83,6 +83,29 @@ interface LeaderConnection<Request, Answer extends Typed> {
   open: Connection<Request, Answer> | null;
 }
 
+/** A request for the leader. It receives the outcome of each attempt. */
+class WaitingRequest<Request, Answer extends Typed> implements Receiver<Answer> {
+  /** Set if an earlier attempt may have applied the command. */
+  unknownOutcome: Failure | null = null;
+
+  constructor(
+    private readonly forwarder: Forwarder<Request, Answer>,
+    readonly request: Request,
+    readonly forwarded: boolean,
+    readonly onAnswer: OnAnswer<Answer>,
+    readonly who: Identity | undefined,
+    readonly deadline: number,
+  ) {}
+
+  resolve(attempt: Attempt<Answer>): void {
+    this.forwarder.onAttempt(this, attempt);
+  }
+
+  reject(error: unknown): void {
+    this.resolve(attemptFailure(error));
+  }
+}
+
 export function forwarding<Request, Answer extends Typed>(
   options: ForwardingOptions<Request, Answer>,
 ): Forwarding<Request, Answer> {
@@ -120,34 +143,27 @@ class Forwarder<Request, Answer extends Typed> implements Forwarding<Request, An
     } catch (error) {
       answer = { type: 'refused', reason: 'failed', text: errorMessage(error) };
     }
-    if (answer === null) this.askLeader(request, forwarded, onAnswer, who);
-    else if (answer instanceof Promise) void answer.then(onAnswer);
+    if (answer === null) {
+      const deadline = this.scheduler.now() + this.timeoutMs;
+      this.attempt(new WaitingRequest(this, request, forwarded, onAnswer, who, deadline));
+    } else if (answer instanceof Promise) void answer.then(onAnswer);
     else onAnswer(answer);
   }
 
-  private askLeader(
-    request: Request,
-    forwarded: boolean,
-    onAnswer: OnAnswer<Answer>,
-    who?: Identity,
-  ): void {
-    const { id, protocol } = this.options;
-    const deadline = this.scheduler.now() + this.timeoutMs;
-    /** Set if an earlier attempt may have applied the command. */
-    let unknownOutcome: Failure | null = null;
-    const onAttempt = (attempt: Attempt<Answer>): void => {
-      if (attempt !== 'retry') {
-        if (attempt.type !== 'unknown')
-          return onAnswer(isCertain(attempt) ? attempt : (unknownOutcome ?? attempt));
-        if (!protocol.isRepeatable(request)) return onAnswer(attempt);
-        if (!protocol.isRead(request)) unknownOutcome = attempt as Failure;
-      }
-      this.nextAttempt$(deadline).subscribe((isDue) => {
-        if (isDue) this.attempt(request, forwarded, onAttempt, who);
-        else onAnswer(unknownOutcome ?? noLeader(id));
-      });
-    };
-    this.attempt(request, forwarded, onAttempt, who);
+  /** Answers the request, or repeats it. */
+  onAttempt(waiting: WaitingRequest<Request, Answer>, attempt: Attempt<Answer>): void {
+    const { protocol } = this.options;
+    const { request, onAnswer } = waiting;
+    if (attempt !== 'retry') {
+      if (attempt.type !== 'unknown')
+        return onAnswer(isCertain(attempt) ? attempt : (waiting.unknownOutcome ?? attempt));
+      if (!protocol.isRepeatable(request)) return onAnswer(attempt);
+      if (!protocol.isRead(request)) waiting.unknownOutcome = attempt as Failure;
+    }
+    this.nextAttempt$(waiting.deadline).subscribe((isDue) => {
+      if (isDue) this.attempt(waiting);
+      else onAnswer(waiting.unknownOutcome ?? noLeader(this.options.id));
+    });
   }
 
   close(): void {
@@ -156,27 +172,23 @@ class Forwarder<Request, Answer extends Typed> implements Forwarding<Request, An
     this.disconnect();
   }
 
-  private attempt(
-    request: Request,
-    forwarded: boolean,
-    onAttempt: (attempt: Attempt<Answer>) => void,
-    who?: Identity,
-  ): void {
+  private attempt(waiting: WaitingRequest<Request, Answer>): void {
     const { id, answerAsLeader } = this.options;
     if (this.leader === id) {
-      const reject = (error: unknown): void => onAttempt(attemptFailure(error));
       try {
-        answerAsLeader(request, { resolve: onAttempt, reject });
+        answerAsLeader(waiting.request, waiting);
       } catch (error) {
         // A later attempt runs in a timer, where an error would end the process.
-        reject(error);
+        waiting.reject(error);
       }
-    } else if (forwarded) {
-      onAttempt({ type: 'refused', reason: 'notLeader', text: `${id} is not the leader` });
+    } else if (waiting.forwarded) {
+      waiting.resolve({ type: 'refused', reason: 'notLeader', text: `${id} is not the leader` });
     } else if (this.leader === null) {
-      onAttempt('retry');
+      waiting.resolve('retry');
     } else {
-      this.forward(this.leader, request, who).subscribe(onAttempt);
+      this.forward(this.leader, waiting.request, waiting.who).subscribe((attempt) =>
+        waiting.resolve(attempt),
+      );
     }
   }
 

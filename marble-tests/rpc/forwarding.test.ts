@@ -90,8 +90,11 @@ beforeEach(() => {
   connecting = async () => undefined;
   node = forwarding({
     ...{ id: 'a', leader$, protocol: keyValueProtocol },
-    answerAsLeader: (request, { resolve, reject }) =>
-      void leader.answer(request).then(resolve, reject),
+    answerAsLeader: (request, receiver) =>
+      void leader.answer(request).then(
+        (answer) => receiver.resolve(answer),
+        (error: unknown) => receiver.reject(error),
+      ),
     answerLocally: (request) => {
       if (request.type === 'status') throw new Error('an invalid query');
       return request.type === 'get' && request.stale ? { type: 'missing' } : null;
