@@ -53,7 +53,7 @@ export class StatusTracker {
   /** The sender of each message. */
   readonly sender$ = new Subject<NodeId>();
   /** The commit index that the leader sent last: this node may still lack entries up to it. */
-  leaderCommitIndex: LogIndex = 0;
+  private leaderCommitIndex: LogIndex = 0;
 
   constructor(
     private readonly id: NodeId,
@@ -65,6 +65,11 @@ export class StatusTracker {
       snapshotFault: null,
     };
     this.status$ = new BehaviorSubject(this.current);
+  }
+
+  /** The highest commit index that this node knows. It can be beyond the end of its log. */
+  get knownCommitIndex(): LogIndex {
+    return Math.max(this.leaderCommitIndex, this.current.commitIndex);
   }
 
   /** Subscribes to `source$` during each leadership of this node. */

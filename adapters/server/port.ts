@@ -54,7 +54,7 @@ export function servePort(server: Server, host: Host, options: HostOptions): () 
           ...{ id, leader: () => tracker.leader$.value, applied: () => node.appliedIndex },
           loaded: () => node.loaded,
           isVoter: () => tracker.current.config.voters.includes(id),
-          committed: () => Math.max(tracker.leaderCommitIndex, tracker.current.commitIndex),
+          committed: () => tracker.knownCommitIndex,
           read: () => node.confirm(),
         }),
     }),

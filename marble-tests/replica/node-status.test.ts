@@ -4,6 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { codecsOf, ReducerApplication } from '../../adapters/replica/application.js';
 import { ReplicaNode } from '../../adapters/replica/node.js';
 import { StatusTracker } from '../../adapters/replica/node-status.js';
+import type { Message } from '../../lib/message.js';
 import { clusterOf, noCluster } from '../../lib/cluster-config.js';
 import type { ClusterConfig, NetworkInput } from '../../lib/index.js';
 
@@ -92,4 +93,13 @@ describe('a node', () => {
     all.onInput(notice(5));
     expect(isRemoved(all)).toBe(false);
   });
+});
+
+it('knows the higher of its own commit index and that of the leader', () => {
+  const tracker = new StatusTracker('a');
+  tracker.onAction({ type: 'committed', commitIndex: 5 });
+  expect(tracker.knownCommitIndex).toBe(5);
+  const call = { type: 'appendEntriesCall', from: 'b', term: 1, commitIndex: 9 };
+  tracker.onInput({ type: 'received', message: call as Message });
+  expect(tracker.knownCommitIndex).toBe(9);
 });

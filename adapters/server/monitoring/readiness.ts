@@ -9,7 +9,7 @@ export interface Progress {
   readonly loaded: () => number | null;
   readonly leader: () => NodeId | null;
   readonly isVoter: () => boolean;
-  /** The highest commit index that this node knows, even if it lacks the entries. */
+  /** The highest commit index that this node knows. It can be beyond the end of its log. */
   readonly committed: () => LogIndex;
   readonly applied: () => LogIndex;
   /** Resolves when a majority has confirmed this node as the leader. */
@@ -17,8 +17,8 @@ export interface Progress {
 }
 
 /**
- * Null if the node is ready: it knows a leader, is a voter, and has applied the entries that the
- * leader had committed at its last message. Otherwise the reason. Waits up to `timeoutMs`, because
+ * Null if the node is ready: it knows a leader, is a voter, and has applied the entries that it
+ * knows to be committed. Otherwise the reason. Waits up to `timeoutMs`, because
  * under load a node is always slightly behind. Never rejects.
  */
 export function unreadinessOf(progress: Progress, timeoutMs = 1000): Promise<string | null> {
@@ -37,10 +37,11 @@ export function unreadinessOf(progress: Progress, timeoutMs = 1000): Promise<str
     filter(() => applied() >= target),
     take(1),
   );
-  const reason = (): string =>
-    !isLeader || applied() < target
-      ? `${id} is behind: it has applied ${applied()} of ${target} entries`
-      : `${id} leads, but no majority has confirmed it`;
+  const reason = (): string | null => {
+    if (applied() < target)
+      return `${id} is behind: it has applied ${applied()} of ${target} entries`;
+    return isLeader ? `${id} leads, but no majority has confirmed it` : null;
+  };
   return firstValueFrom(
     (isLeader ? from(read()) : caughtUp$).pipe(
       map(() => null),

@@ -1,5 +1,5 @@
 /** Whether a node is ready, for load balancers. */
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { Progress } from '../../../adapters/server/monitoring/readiness.js';
 import { unreadinessOf } from '../../../adapters/server/monitoring/readiness.js';
 import { Overloaded } from '../../../adapters/errors.js';
@@ -41,6 +41,18 @@ describe('a node', () => {
     expect(await unreadinessOf(lagging, 50)).toContain('it has applied 3 of 7 entries');
     const waiting = unreadinessOf(lagging, 10_000);
     applied = 7;
+    expect(await waiting).toBe(null);
+  });
+
+  it('is ready if it has caught up just before the time is over', async () => {
+    let applied = 3;
+    // The applied index is checked after 0 and 20 ms.
+    vi.useFakeTimers();
+    onTestFinished(() => void vi.useRealTimers());
+    const waiting = unreadinessOf({ ...follower, applied: () => applied }, 30);
+    vi.advanceTimersByTime(25);
+    applied = 7;
+    vi.advanceTimersByTime(5);
     expect(await waiting).toBe(null);
   });
 
