@@ -232,8 +232,10 @@ it('restored files do not vote while the node that knows a newer state is down (
 /** Moves n2 to a copy of its folder, writes without n3, kills all, and brings the original back. */
 async function undoMove(three: Three): Promise<void> {
   const original = join(three.folder, 'original');
-  // n3 must know only the start of the copy. As the next leader, it would also know its log.
-  await new Run(['transfer', 'n1', '--nodes', three.addresses.join()]).ended;
+  // If n3 led, it would note how long the log of the copy is, and n2 would wait for another reason.
+  await until('n1 leads', async () => {
+    return (await new Run(['transfer', 'n1', '--nodes', three.addresses.join()]).ended).code === 0;
+  });
   await three.kill(1);
   renameSync(three.disk(1), original);
   copyFiles(original, three.disk(1));
@@ -252,7 +254,7 @@ it('the folder from before a move does not vote against later writes (G11)', asy
   const three = await Three.start();
   await undoMove(three);
   await three.start(2).waitForOutput(/listens/);
-  // The second reason applies if n3 has led after all, for example on a busy machine.
+  // It waits for the leader if n3 has won an election meanwhile, as it can on a busy machine.
   await three.start(1).waitForOutput(/waits for (n1|the leader)/);
   await until('a verdict', async () => /^No quorum: .* Start n1/.test(await three.verdict(2)));
   three.start(0);

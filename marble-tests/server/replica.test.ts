@@ -390,22 +390,26 @@ describe('a log of large commands', () => {
     expect(led.appliedIndex).toBeGreaterThan(60);
   });
 
-  it('is replaced by a snapshot, which a node loads with priority 0', async () => {
-    const options = { nodes, snapshotEvery: { bytes: 24 << 20 } };
-    const [a, , c] = [open('a', options), open('b', options), open('c', options)] as const;
+  it('is replaced by a snapshot, and the follower that loads it has priority 0', async () => {
+    const [a, , c] = [open('a', { nodes }), open('b', { nodes }), open('c', { nodes })] as const;
     await firstValueFrom(a.isLeader$.pipe(filter(Boolean)));
     await c.read((sum) => sum);
     await c.stop();
-    await write(a, 1, 56);
+    await write(a, 1, 30);
+    for (const id of ['a', 'b']) {
+      const connection = await connect(nodes[id] ?? '', nodeProtocol());
+      await connection.ask({ type: 'snapshot' }).finally(() => connection.close());
+    }
     const lines: string[] = [];
-    const behind = open('c', { ...options, record: (line) => lines.push(line) });
+    const behind = open('c', { nodes, record: (line) => lines.push(line) });
     await behind.read((sum) => sum);
     await behind.stop();
     const events = [...replay([lines.join('\n')])].flatMap(({ inputs, actions }) => [
       ...inputs.flatMap((each) => (each.type === 'priorityChanged' ? [each.priority] : [])),
       ...actions.flatMap(({ type }) => (type === 'restore' ? [type] : [])),
     ]);
-    expect(events.slice(-2)).toEqual(['restore', 1]);
+    // A node that has a stored log starts with priority 0.
+    expect([0, ...events].slice(-3)).toEqual([0, 'restore', 1]);
   });
 
   it('is read from disk for a follower, also where a snapshot covers it', async () => {
