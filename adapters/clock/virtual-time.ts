@@ -9,8 +9,8 @@ import { AsyncSubject, defer, observable, observeOn } from 'rxjs';
 import { turnScheduler } from './turn-scheduler.js';
 
 /**
- * Gets the outcome of a request synchronously. Exactly one method is called, once. Receivers of
- * commands are classes: they are smaller than closures, and a busy leader has thousands.
+ * Gets the outcome of a request synchronously. Exactly one method is called, once. Call it on the
+ * receiver, which may be an instance of a class.
  */
 export interface Receiver<T> {
   resolve(value: T): void;

@@ -8,7 +8,7 @@ import { lastIndex } from '../../lib/entries.js';
 import type { LogIndex } from '../../lib/position.js';
 
 export class LoadingPriority {
-  /** The priority returns when this index is applied. 0 while it is not lowered. */
+  /** The index to apply before the priority is restored. No index (0) if nothing is loading. */
   private awaitedIndex: LogIndex;
   private appliedIndex: LogIndex = 0;
 
@@ -30,7 +30,8 @@ export class LoadingPriority {
     if (action.type === 'apply' && this.awaitedIndex > 0) {
       this.awaitedIndex = Math.max(this.awaitedIndex, lastIndex(action.entries));
     }
-    // A leader's snapshot. The acknowledgement after its write must carry the low priority already.
+    // A snapshot beyond the applied index comes from the leader. Lower the priority now, so that
+    // the acknowledgement of its write reports 0.
     const snapshotIndex = action.type === 'persist' ? (action.snapshot?.position.index ?? 0) : 0;
     if (snapshotIndex > this.appliedIndex) this.waitFor(Math.max(this.awaitedIndex, snapshotIndex));
   }

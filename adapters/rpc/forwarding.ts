@@ -98,7 +98,7 @@ class WaitingRequest<Request, Answer extends Typed> implements Receiver<Answer> 
   ) {}
 
   resolve(attempt: Attempt<Answer>): void {
-    this.forwarder.onAttempt(this, attempt);
+    this.forwarder.onAttemptEnded(this, attempt);
   }
 
   reject(error: unknown): void {
@@ -151,7 +151,7 @@ class Forwarder<Request, Answer extends Typed> implements Forwarding<Request, An
   }
 
   /** Answers the request, or repeats it. */
-  onAttempt(waiting: WaitingRequest<Request, Answer>, attempt: Attempt<Answer>): void {
+  onAttemptEnded(waiting: WaitingRequest<Request, Answer>, attempt: Attempt<Answer>): void {
     const { protocol } = this.options;
     const { request, onAnswer } = waiting;
     if (attempt !== 'retry') {

@@ -13,7 +13,7 @@ export class TransientMap<Key, Value> {
     return this.map.size;
   }
 
-  /** Cached, because each iteration has to skip the entries that were deleted last. */
+  /** The oldest key. Cached, because a new iterator must first skip the slots of deleted keys. */
   get firstKey(): Key | undefined {
     return (this.#firstKey ??= this.map.keys().next().value);
   }

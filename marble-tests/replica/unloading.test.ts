@@ -114,10 +114,11 @@ it('the core does not keep the list of entries that it has started with', async 
   };
   const action$ = start();
   const running = action$.subscribe();
-  // The node leads and appends an entry. Until then, its log shares the list.
+  // The log refers to the recovered entries until the node leads and appends one.
   input$.next({ type: 'timedOut' });
   input$.next({ type: 'persisted', sequence: 1 });
   await memoryInUse();
+  // Using `action$` keeps the operators in memory until here.
   expect([entries.deref(), action$]).toEqual([undefined, expect.anything()]);
   running.unsubscribe();
 });

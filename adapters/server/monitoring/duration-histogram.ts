@@ -1,6 +1,6 @@
 /**
- * A histogram for the registry of prom-client. The one of prom-client builds a key from the labels
- * for each value, which took 4 % of the time of a busy leader.
+ * A histogram for the registry of prom-client. Its own `Histogram` builds a string key for each
+ * value, which took 4 % of the time of a busy leader.
  */
 import type { Metric, Registry } from 'prom-client';
 
@@ -18,7 +18,7 @@ interface Sample {
 
 export class DurationHistogram {
   readonly type = 'histogram';
-  /** Also gets each value, with its label. */
+  /** Called for each recorded value. OpenTelemetry uses it. */
   onRecord: ((seconds: number, labels: Sample['labels']) => void) | null = null;
   /** By the value of the label. */
   private readonly series = new Map<string, Series>();
@@ -34,28 +34,28 @@ export class DurationHistogram {
   }
 
   registerIn(registry: Registry): this {
-    // A registry only calls `get`.
+    // The cast is safe: the registry is never reset, so it calls only `get`.
     registry.registerMetric(this as unknown as Metric);
     return this;
   }
 
-  record(seconds: number, label = ''): void {
-    const series = this.series.get(label) ?? this.addSeries(label);
+  record(seconds: number, labelValue = ''): void {
+    const series = this.series.get(labelValue) ?? this.addSeries(labelValue);
     let bucket = 0;
     while (bucket < this.buckets.length && seconds > (this.buckets[bucket] as number)) bucket += 1;
     series.counts[bucket] = (series.counts[bucket] as number) + 1;
     series.sum += seconds;
-    this.onRecord?.(seconds, this.labelsOf(label));
+    this.onRecord?.(seconds, this.labelsOf(labelValue));
   }
 
-  remove(label: string): void {
-    this.series.delete(label);
+  remove(labelValue: string): void {
+    this.series.delete(labelValue);
   }
 
   get(): Pick<this, 'name' | 'help' | 'type'> & { readonly values: readonly Sample[] } {
     const { name, help, type } = this;
-    const values = [...this.series].flatMap(([label, { counts, sum }]) => {
-      const labels = this.labelsOf(label);
+    const values = [...this.series].flatMap(([labelValue, { counts, sum }]) => {
+      const labels = this.labelsOf(labelValue);
       let total = 0;
       const buckets = counts.map((count, at) => ({
         metricName: `${name}_bucket`,
@@ -71,13 +71,13 @@ export class DurationHistogram {
     return { name, help, type, values };
   }
 
-  private addSeries(label: string): Series {
+  private addSeries(labelValue: string): Series {
     const series = { counts: new Array<number>(this.buckets.length + 1).fill(0), sum: 0 };
-    this.series.set(label, series);
+    this.series.set(labelValue, series);
     return series;
   }
 
-  private labelsOf(label: string): Sample['labels'] {
-    return this.labelName === undefined ? {} : { [this.labelName]: label };
+  private labelsOf(labelValue: string): Sample['labels'] {
+    return this.labelName === undefined ? {} : { [this.labelName]: labelValue };
   }
 }

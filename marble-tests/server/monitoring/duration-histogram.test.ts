@@ -9,7 +9,7 @@ const values = fc.array(
   fc.tuple(fc.constantFrom(0, 0.5, 0.75, 1, 2, 3), fc.constantFrom('read', 'a "quoted" label')),
 );
 
-it.each([undefined, 'type'])('prints the same text, with the label %s', async (labelName) => {
+it.each([undefined, 'type'])('prints the text of prom-client (label: %s)', async (labelName) => {
   await fc.assert(
     fc.asyncProperty(values, async (list) => {
       const [ours, theirs] = [new Registry(), new Registry()];
