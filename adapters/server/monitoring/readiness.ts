@@ -28,18 +28,21 @@ export function unreadinessOf(progress: Progress, timeoutMs = 1000): Promise<str
     return Promise.resolve(`${id} is loading its state: ${Math.floor(share * 100)} % done`);
   }
   const leaderId = leader();
-  if (leaderId === null) return Promise.resolve(`${id} knows no leader`);
+  const target = committed();
+  const progressText = (): string => `it has applied ${applied()} of ${target} entries`;
+  if (leaderId === null) {
+    const replay = applied() < target ? `, and ${progressText()}` : '';
+    return Promise.resolve(`${id} knows no leader${replay}`);
+  }
   // A rolling restart must not stop the next node until this one votes again.
   if (!isVoter()) return Promise.resolve(`${id} is not a voter`);
-  const target = committed();
   const isLeader = leaderId === id;
   const caughtUp$ = timer(0, 20).pipe(
     filter(() => applied() >= target),
     take(1),
   );
   const reason = (): string | null => {
-    if (applied() < target)
-      return `${id} is behind: it has applied ${applied()} of ${target} entries`;
+    if (applied() < target) return `${id} is behind: ${progressText()}`;
     return isLeader ? `${id} leads, but no majority has confirmed it` : null;
   };
   return firstValueFrom(

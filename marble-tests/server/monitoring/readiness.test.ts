@@ -26,6 +26,11 @@ describe('a node', () => {
     expect(await unreadinessOf({ ...follower, leader: () => null })).toBe('n1 knows no leader');
   });
 
+  it('says how much of its stored log it has applied, also without a leader', async () => {
+    const reason = await unreadinessOf({ ...follower, leader: () => null, applied: () => 3 });
+    expect(reason).toBe('n1 knows no leader, and it has applied 3 of 7 entries');
+  });
+
   it('is not ready while it is a non-voter', async () => {
     expect(await unreadinessOf({ ...follower, isVoter: () => false })).toBe('n1 is not a voter');
   });
