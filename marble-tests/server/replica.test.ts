@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { filter, firstValueFrom } from 'rxjs';
-import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { WebSocket } from 'ws';
 import type { HostEvent } from '../../adapters/server/events.js';
 import type { Replica, ReplicaOptions } from '../../adapters/server/replica.js';
@@ -345,6 +345,12 @@ it('leaves nothing behind when it is stopped while it writes a large snapshot', 
 });
 
 describe('a log of large commands', () => {
+  const opened: Pick<Counter, 'stop'>[] = [];
+  // Stop before the folder is removed: a leader may still read its log.
+  afterEach(async () => {
+    for (const node of opened.splice(0).reverse()) await node.stop();
+  });
+
   /** The state is the sum of the first bytes. */
   function open(
     id: string,
@@ -359,7 +365,7 @@ describe('a log of large commands', () => {
         return { state: sum + first, result: 0 };
       },
     });
-    onTestFinished(() => node.stop());
+    opened.push(node);
     return node;
   }
   async function write(node: ReturnType<typeof open>, from: number, to: number): Promise<void> {
