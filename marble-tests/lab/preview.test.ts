@@ -72,9 +72,21 @@ it.each([
   expect(shownAt(preview(plan, { from: 0, to: 100 }), 0)).toBe(shownAt(run(plan), 0));
 });
 
-it('leaves out most messages of a quiet run', () => {
-  const steps = [{ at: 5000, type: 'write', on: 'n1', key: 'x', value: '1' }] as const;
-  const plan = { seed: 1, nodes: 7, until: 60_000, broken: [], steps };
+/** A minute with 7 nodes. Each step concerns n1. */
+function planOf(...list: readonly [at: number, type: StepType][]): Plan {
+  const steps = list.map(([at, type]) => ({ at, type, on: 'n1', key: 'x', value: '1' }));
+  return { seed: 1, nodes: 7, until: 60_000, broken: [], steps };
+}
+
+it('shows every answer of a node that resumes after a long pause', () => {
+  const plan = planOf([5000, 'pause'], [9000, 'resume']);
+  expect(shownAt(preview(plan, { from: 8900, to: 9100 }), 9000)).toBe(shownAt(run(plan), 9000));
+});
+
+it.each([
+  ['writes', planOf([5000, 'write'], [6030, 'write'], [7045, 'write'])],
+  ['a pause until the end', planOf([5000, 'pause'])],
+])('leaves out most messages of a run with %s', (_, plan) => {
   const short = preview(plan, { from: 30_000, to: 30_200 });
   expect(short.messages.length).toBeLessThan(run(plan).messages.length / 20);
 });

@@ -6,6 +6,7 @@ import { sentBetween } from '../../views/history.js';
 import { kinds, summaryOf } from '../../views/message-kinds.js';
 import type { Period } from './history.js';
 import type { LabNetwork } from './network.js';
+import { longestRoundTripMs } from './network.js';
 import type { LabAction, LabNode } from './node.js';
 import { heartbeatMs } from './node.js';
 import type { Plan, Step } from './plan.js';
@@ -16,6 +17,13 @@ import type { World } from './world.js';
 const afterFaultMs = 800;
 /** Any other action has had its effects after one round of heartbeats. */
 const afterActionMs = heartbeatMs;
+
+/** A whole round before a fault resets the timers of the followers as in a full run. */
+const beforeFaultMs = 2 * heartbeatMs;
+/** Links keep their order, so a round that is still under way can delay a request. */
+const beforeRequestMs = longestRoundTripMs;
+
+const isRequest = ({ type }: Step): boolean => type === 'write' || type === 'read';
 
 export class HeartbeatSkipper {
   /** Something has happened while heartbeats were left out, so the preview may be wrong. */
@@ -31,8 +39,8 @@ export class HeartbeatSkipper {
     private readonly detailedPeriod: Period,
   ) {}
 
-  onStep({ type }: Step): void {
-    this.keepHeartbeatsFor(type === 'write' || type === 'read' ? afterActionMs : afterFaultMs);
+  onStep(step: Step): void {
+    this.keepHeartbeatsFor(isRequest(step) ? afterActionMs : afterFaultMs);
   }
 
   onAction(action: LabAction): void {
@@ -58,16 +66,15 @@ export class HeartbeatSkipper {
 
   /** If all is quiet, delays the timers of a leader and its followers by whole heartbeats. */
   beforeHeartbeat(leader: LabNode): void {
-    const { plan, detailedPeriod } = this;
     const { now } = this.world.time;
     if (now <= this.busyUntil) return;
-    for (const { isBusy } of this.world.nodes.values()) if (isBusy) return;
-    const nextStepAt = plan.steps.find(({ at }) => at > now)?.at ?? plan.until;
-    const end = now > detailedPeriod.to ? nextStepAt : Math.min(nextStepAt, detailedPeriod.from);
-    // Keep the last round before `end`: it resets the timers of the followers as in a full run.
-    const delayMs = (Math.floor((end - now) / heartbeatMs) - 1) * heartbeatMs;
+    for (const node of this.world.nodes.values()) {
+      if (node.isWriting || (node.isPaused && this.willResume(node))) return;
+    }
+    const steps = this.plan.steps.filter(({ at }) => at > now);
+    const delayMs = Math.ceil((this.firstNeededAt(steps) - now) / heartbeatMs) * heartbeatMs;
     if (delayMs <= 0) return;
-    this.skippedUntil = now + delayMs;
+    this.skippedUntil = Math.min(now + delayMs, steps[0]?.at ?? Infinity);
     leader.delayTimer(delayMs);
     if (leader.core instanceof RuleBreakingNode) leader.core.skipRounds(delayMs / heartbeatMs);
     const lastRound = sentBetween(this.network, now - heartbeatMs - 1, now);
@@ -75,5 +82,21 @@ export class HeartbeatSkipper {
       const isFollower = to === leader.id && summary.kind === 'acknowledged';
       if (isFollower) this.world.nodes.get(from)?.delayTimer(delayMs);
     }
+  }
+
+  /** A node that resumes answers every heartbeat that has arrived meanwhile. */
+  private willResume({ id }: LabNode): boolean {
+    const { now } = this.world.time;
+    return this.plan.steps.some(({ type, on, at }) => type === 'resume' && on === id && at >= now);
+  }
+
+  /** From this time on, heartbeats are shown, or matter for one of the coming steps. */
+  private firstNeededAt(steps: readonly Step[]): number {
+    const { from, to } = this.detailedPeriod;
+    const end = this.world.time.now > to ? this.plan.until : from;
+    const times = steps.map(
+      (step) => step.at - (isRequest(step) ? beforeRequestMs : beforeFaultMs),
+    );
+    return Math.min(end - beforeFaultMs, ...times);
   }
 }

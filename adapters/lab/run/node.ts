@@ -46,11 +46,11 @@ export class LabNode {
   readonly timers: TimerStart[] = [];
   core: Node<string, string> | null = null;
   diskMs = 0;
+  isPaused = false;
   readonly stateMachine: LabStateMachine;
   private appliedIndex = 0;
   /** The entry that has removed this node. A removed follower gets only a notice of it. */
   private removalIndex = 0;
-  private isPaused = false;
   private backlog: LabInput[] = [];
   private readonly disk = new MemoryDisk<string, string>();
   /** What the election timer does next, and when. */
@@ -68,9 +68,9 @@ export class LabNode {
     return this.core !== null;
   }
 
-  /** True while paused, and until one heartbeat after the last write to the disk. */
-  get isBusy(): boolean {
-    return this.isPaused || this.diskFreeAt + heartbeatMs > this.options.time.now;
+  /** True until one heartbeat after the last write to the disk. */
+  get isWriting(): boolean {
+    return this.diskFreeAt + heartbeatMs > this.options.time.now;
   }
 
   start(): void {
