@@ -92,9 +92,11 @@ function cellView(view: NodeView, index: number): TemplateResult {
     term: `The leader of term ${entry.term} begins`,
     config: `The nodes of the cluster: ${entry.text}`,
   };
+  const label = `${texts[entry.kind]}, ${isCommitted ? 'committed' : 'not committed'}`;
   return html`<td>
-    <span class=${classes.join(' ')} title=${title[entry.kind]}>${texts[entry.kind]}</span>
-    <span class="hidden">${isCommitted ? 'committed' : 'not committed'}</span>
+    <span class=${classes.join(' ')} role="img" aria-label=${label} title=${title[entry.kind]}
+      >${texts[entry.kind]}</span
+    >
   </td>`;
 }
 

@@ -5,7 +5,8 @@ import type { History, Mark, NodeView, Transmission } from './history.js';
 import { termClass, timeText } from './history.js';
 import { describe, kindNames, kinds } from './message-kinds.js';
 import type { Player } from './player.js';
-import { keyedList } from './keyed-list.js';
+import type { DiagramSymbol } from './symbols.js';
+import { symbolsView, symbolWidth } from './symbols.js';
 
 /** The time to draw, and where. `from` is at x = 0, and the top at y = 0. */
 interface Area {
@@ -18,37 +19,32 @@ interface Area {
   readonly y: (id: string) => number;
 }
 
-/** In a longer time, routine messages would only be a grey area. */
+/** In a longer time, routine messages would be a grey area, and marks would cover the values. */
 export const maxRoutineMs = 15_000;
 
 /** In pixels. */
-const marbleWidth = 14;
 export const letterWidth = 7;
 
 const arrivalDot = 'm-2 0a2 2 0 1 0 4 0a2 2 0 1 0-4 0';
 
 export function marbles(player: Player, area: Area, before: History | null): unknown {
   const { run, hidden } = player;
-  const hasRoutine = area.to - area.from <= maxRoutineMs;
+  const isDetailed = area.to - area.from <= maxRoutineMs;
   const shown = new Set(
-    kindNames.filter((kind) => (hasRoutine || !kinds[kind].isRoutine) && !hidden.includes(kind)),
+    kindNames.filter((kind) => (isDetailed || !kinds[kind].isRoutine) && !hidden.includes(kind)),
   );
   const messages = run.messages
     .filter(({ summary }) => shown.has(summary.kind))
     .filter(({ sentAt, arrivesAt }) => arrivesAt >= area.from && sentAt <= area.to)
     .filter(({ from, to }) => run.nodes.includes(from) && run.nodes.includes(to));
-  const groups = groupMessages(messages, marbleWidth / area.perMs);
+  const groups = groupMessages(messages, symbolWidth / area.perMs);
   const grid = ticksOf(run, area).map(({ at }) => `M${xOf(area, at)} 0V${area.height}`);
   return [
     svg`<path class="ticks" d=${grid.join('')} />`,
     ways(groups.flat(), area),
     run.nodes.map((id) => lifeView(run, before, id, area)),
-    keyedList(
-      groups.filter(([first]) => !kinds[first.summary.kind].isRoutine),
-      ([{ from, summary, value = '' }]) => `${from} ${summary.kind} ${value}`,
-      (group) => marbleView(group, area),
-    ),
-    marks(run, area),
+    symbolsView(marblesOf(groups, area, isDetailed)),
+    symbolsView(marksOf(run, area)),
   ];
 }
 
@@ -105,21 +101,21 @@ function ways(messages: readonly Transmission[], area: Area): TemplateResult[] {
   return [...paths].map(([key, path]) => svg`<path class=${key} d=${path} />`);
 }
 
-function marbleView(group: Group, area: Area): TemplateResult {
-  const [first] = group;
-  const shape = messageShape(first, xOf(area, first.sentAt), area.y(first.from));
-  return svg`<g><title>${messagesText(group)}</title>${shape}</g>`;
-}
-
-/** The symbol of a message. It has no transform: browsers paint each transform separately. */
-export function messageShape(
-  { summary: { kind, term }, value = '' }: Transmission,
-  x: number,
-  y: number,
-): TemplateResult {
-  const text = value && svg`<text x=${x} y=${y + 3.5}>${value.length > 2 ? '…' : value}</text>`;
-  return svg`<g class="message ${kind} ${termClass(term)}">
-    <path d="M${x} ${y}${kinds[kind].shape}" />${text}</g>`;
+/** A symbol for each group, except for routine messages. */
+function marblesOf(groups: readonly Group[], area: Area, hasValues: boolean): DiagramSymbol[] {
+  return groups.flatMap((group) => {
+    const [{ from, sentAt, summary, value }] = group;
+    const { shape, isRoutine = false } = kinds[summary.kind];
+    if (isRoutine) return [];
+    return {
+      x: xOf(area, sentAt),
+      y: area.y(from),
+      classes: `message ${summary.kind} ${termClass(summary.term)}`,
+      shape,
+      value: hasValues ? value : undefined,
+      describe: () => messagesText(group),
+    };
+  });
 }
 
 /** Describes messages. Equal ones share a sentence. */
@@ -187,7 +183,7 @@ export function leaderLabel(term: number, room: number): string {
   return labels.find((text) => (text.length + 1) * letterWidth <= room) ?? '';
 }
 
-const symbols: { readonly [M in Mark]?: string } = {
+const markShapes: { readonly [M in Mark]?: string } = {
   ownWrite: 'm0-8-7-12h14z',
   slowDisk: 'm-6-8h12l-12 16h12z',
   committed: 'm-7 0a7 7 0 1 0 14 0a7 7 0 1 0-14 0zm4 0 2 3 4-5',
@@ -197,13 +193,12 @@ const symbols: { readonly [M in Mark]?: string } = {
   violation: 'm-9-9 18 18m0-18-18 18',
 };
 
-function marks({ events, nodes }: History, area: Area): TemplateResult[] {
+function marksOf({ events, nodes }: History, area: Area): DiagramSymbol[] {
   return events.flatMap(({ at, node, mark, term, text }) => {
-    const path = symbols[mark];
+    const shape = markShapes[mark];
     const isShown = node !== null && nodes.includes(node) && at >= area.from && at <= area.to;
-    if (path === undefined || !isShown) return [];
-    const place = `M${xOf(area, at)} ${area.y(node)}`;
-    return svg`<path class="mark ${mark} ${termClass(term)}" d=${place + path}>
-      <title>${text}</title></path>`;
+    if (shape === undefined || !isShown) return [];
+    const classes = `mark ${mark} ${termClass(term)}`;
+    return { x: xOf(area, at), y: area.y(node), classes, shape, describe: () => text };
   });
 }

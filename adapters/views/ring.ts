@@ -3,8 +3,9 @@ import type { TemplateResult } from 'lit/html.js';
 import { html, svg } from 'lit/html.js';
 import type { History, NodeAt, Transmission } from './history.js';
 import { latest, nodesAt, sentBetween, termClass } from './history.js';
-import { messageShape } from './marbles.js';
+import { kinds } from './message-kinds.js';
 import type { Player } from './player.js';
+import { valueView } from './symbols.js';
 
 /** Makes links and nodes buttons. */
 export interface RingControls {
@@ -103,15 +104,16 @@ function messageView(
   at: number,
   places: ReadonlyMap<string, Point>,
 ): TemplateResult {
-  const { from, to, sentAt, arrivesAt, isLost } = message;
+  const { from, to, sentAt, arrivesAt, isLost, summary, value } = message;
   const [[x1, y1], [x2, y2]] = [places.get(from) ?? [0, 0], places.get(to) ?? [0, 0]];
   const part = (at - sentAt) / (arrivesAt - sentAt);
   // A lost message fades on its way.
   const opacity = isLost ? Math.max(0, 1 - 2 * part) : 1;
   const edge = radius.timer / Math.hypot(x2 - x1, y2 - y1);
   const way = edge + part * (1 - 2 * edge);
-  const shape = messageShape(message, x1 + (x2 - x1) * way, y1 + (y2 - y1) * way);
-  return svg`<g opacity=${opacity}>${shape}</g>`;
+  const [x, y] = [x1 + (x2 - x1) * way, y1 + (y2 - y1) * way];
+  return svg`<g class="message ${summary.kind} ${termClass(summary.term)}" opacity=${opacity}>
+    <path d="M${x} ${y}${kinds[summary.kind].shape}" />${valueView(x, y, value)}</g>`;
 }
 
 const roles = { follower: 'follows', candidate: 'asks for votes', leader: 'leads' };

@@ -81,6 +81,18 @@ describe('the cluster', () => {
   });
 });
 
+it('describes the symbol of the diagram that is under the pointer', async () => {
+  const page = await open('#1;10.3.2000.2000.0;500w1=1;1500w1=2', {
+    viewport: { width: 1280, height: 1100 },
+  });
+  const marks = page.locator('.diagram .mark.committed');
+  const { width = 0 } = (await marks.boundingBox()) ?? {};
+  await marks.hover({ position: { x: 7, y: 7 } });
+  expect(await marks.locator('title').textContent()).toContain('x = 1 is on');
+  await marks.hover({ position: { x: width - 7, y: 7 } });
+  expect(await marks.locator('title').textContent()).toContain('x = 2 is on');
+});
+
 describe('the past', () => {
   it('changes when a pill is dragged, shows the differences, and comes back', async () => {
     const page = await open(cut);

@@ -4,6 +4,7 @@ import { lab } from '../../adapters/lab/lab.js';
 import type { Transmission } from '../../adapters/views/history.js';
 import { groupMessages, leaderLabel, messagesText } from '../../adapters/views/marbles.js';
 import { Player } from '../../adapters/views/player.js';
+import { layersOf } from '../../adapters/views/symbols.js';
 
 describe('the label of a leader', () => {
   it('is shortened to the space before the next label', () => {
@@ -28,6 +29,20 @@ describe('messages', () => {
     expect(messagesText([sent(0, 'b'), sent(0, 'c', true)])).toBe(
       'a: sends entries, term 1, entry 9 → b (2.0 ms), c (not received).',
     );
+  });
+});
+
+describe('symbols', () => {
+  it('share a path if they are of one class and do not overlap', () => {
+    const at = (x: number, y = 0, classes = 'a') => ({
+      x,
+      y,
+      classes,
+      shape: '',
+      describe: String,
+    });
+    const layers = layersOf([at(0), at(1, 32), at(2, 0, 'b'), at(13), at(14)]);
+    expect(layers.map((layer) => layer.map(({ x }) => x))).toEqual([[0, 1, 14], [2], [13]]);
   });
 });
 
