@@ -59,6 +59,8 @@ function summaryOf(name: string, rounds: readonly Edit[][]): Row {
     'median CPU ms': median(all.map(({ cpuMs }) => cpuMs)),
     'first edit ms': median(rounds.map(([first]) => first?.ms ?? NaN)),
     'longest of all rounds, ms': Math.max(...all.map(({ ms }) => ms)),
+    'most CPU ms': Math.max(...all.map(({ cpuMs }) => cpuMs)),
+    'edits over 50 ms': all.filter(({ ms }) => ms > 50).length,
   };
   const aim = { of: 'value', most: 50 } as const;
   return rowOf(
