@@ -12,7 +12,7 @@ export function harmOf(plan: Plan, seed: number): Plan | null {
   const random = new Random(seed);
   const lessons = plan.broken.flatMap((rule) => scenes[sceneOf[rule] - 1]?.plan ?? []);
   const known = random.chance(0.5) ? random.pick([plan, ...lessons]) : undefined;
-  const attempt = known === undefined ? randomPlan(random, seed) : variationOf(known, random, seed);
+  const attempt = known === undefined ? randomPlan(seed, random) : variationOf(known, random, seed);
   const broken = { ...attempt, broken: plan.broken };
   return isHarmful(broken) ? shorten(broken) : null;
 }
@@ -36,7 +36,7 @@ function isHarmful(plan: Plan): boolean {
 }
 
 /** Writes, reads and faults at random moments. */
-function randomPlan(random: Random, seed: number): Plan {
+export function randomPlan(seed: number, random = new Random(seed)): Plan {
   const nodes = random.oneOf(3, 5, 5);
   const ids = Array.from({ length: nodes }, (_, at) => `n${at + 1}`);
   const steps: Step[] = [];

@@ -169,7 +169,7 @@ const commonKinds = ['voteCall', 'voteGranted', 'append', 'heartbeat', 'acknowle
 
 function legend(player: Player): TemplateResult[] {
   const listed = new Set(commonKinds);
-  for (const { summary } of player.run.messages) listed.add(summary.kind);
+  player.run.messages.forEach(({ summary }) => listed.add(summary.kind));
   return kindNames
     .filter((kind) => listed.has(kind))
     .map(

@@ -5,6 +5,7 @@
 import type { Period, Run } from '../run/history.js';
 import type { Plan } from '../run/plan.js';
 import { preview, runInParts } from '../run/run.js';
+import { randomPlan } from '../search.js';
 
 const warmUpRuns = 24;
 
@@ -33,6 +34,8 @@ export class Simulator {
   /** Simulates and draws repeatedly, so that the browser optimizes the code. An edit stops it. */
   warmUp(plan: Plan, period: Period, redraw: () => void, count = warmUpRuns): void {
     this.schedule(() => {
+      // Code that is optimized for one plan becomes slow again when an edit takes a new path in it.
+      preview({ ...randomPlan(count), broken: plan.broken }, period);
       preview({ ...plan, seed: count }, period);
       redraw();
       if (count > 1) this.warmUp(plan, period, redraw, count - 1);

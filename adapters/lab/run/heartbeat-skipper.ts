@@ -74,7 +74,7 @@ export class HeartbeatSkipper {
     const steps = this.plan.steps.filter(({ at }) => at > now);
     const delayMs = Math.ceil((this.firstNeededAt(steps) - now) / heartbeatMs) * heartbeatMs;
     if (delayMs <= 0) return;
-    this.skippedUntil = Math.min(now + delayMs, steps[0]?.at ?? Infinity);
+    this.skippedUntil = Math.min(now + delayMs, steps.at(0)?.at ?? Infinity);
     leader.delayTimer(delayMs);
     if (leader.core instanceof RuleBreakingNode) leader.core.skipRounds(delayMs / heartbeatMs);
     const lastRound = sentBetween(this.network, now - heartbeatMs - 1, now);
