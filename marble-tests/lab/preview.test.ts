@@ -90,3 +90,11 @@ it.each([
   const short = preview(plan, { from: 30_000, to: 30_200 });
   expect(short.messages.length).toBeLessThan(run(plan).messages.length / 20);
 });
+
+it('leaves out heartbeats while a node ignores requests for votes, with a broken rule', () => {
+  // n1 hears only n2, so it asks for votes until the end.
+  const steps = [{ at: 5000, type: 'cut', on: 'n1 | n3 n4 n5 n6 n7', value: '' }] as const;
+  const plan: Plan = { ...planOf(), broken: ['read'], steps };
+  const short = preview(plan, { from: 30_000, to: 30_200 });
+  expect(short.messages.length).toBeLessThan(run(plan).messages.length / 4);
+});

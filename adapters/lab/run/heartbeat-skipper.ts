@@ -45,7 +45,7 @@ export class HeartbeatSkipper {
 
   onAction(action: LabAction): void {
     const hasBrokenRule = this.plan.broken.length > 0;
-    if (action.type === 'dropped' && (!hasBrokenRule || this.isFromSecondLeader(action))) return;
+    if (action.type === 'dropped' && !this.isInvalidReply(action)) return;
     // With a broken rule, such a change can isolate a leader. Keep heartbeats until it steps down.
     const isRoleOrConfigChange = action.type === 'roleChanged' || action.type === 'configChanged';
     if (hasBrokenRule && isRoleOrConfigChange) this.keepHeartbeatsFor(afterFaultMs);
@@ -53,9 +53,12 @@ export class HeartbeatSkipper {
     if (isRoutine !== true) this.keepHeartbeatsFor(afterActionMs);
   }
 
-  /** A node ignores the heartbeats of a second leader in its term. */
-  private isFromSecondLeader({ from, reason }: Extract<LabAction, { type: 'dropped' }>): boolean {
-    return reason === 'invalid' && this.world.nodes.get(from ?? '')?.core?.role === 'leader';
+  /**
+   * With a broken rule, a leader can get replies that it must drop. It counts the rounds without a
+   * valid reply, and then sends entries again or steps down.
+   */
+  private isInvalidReply({ from, reason }: Extract<LabAction, { type: 'dropped' }>): boolean {
+    return reason === 'invalid' && this.world.nodes.get(from ?? '')?.core?.role !== 'leader';
   }
 
   private keepHeartbeatsFor(ms: number): void {
