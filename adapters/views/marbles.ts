@@ -6,7 +6,7 @@ import { termClass, timeText } from './history.js';
 import { describe, kindNames, kinds } from './message-kinds.js';
 import type { Player } from './player.js';
 import type { DiagramSymbol } from './symbols.js';
-import { symbolsView, symbolWidth } from './symbols.js';
+import { symbolsView } from './symbols.js';
 
 /** The time to draw, and where. `from` is at x = 0, and the top at y = 0. */
 interface Area {
@@ -19,17 +19,18 @@ interface Area {
   readonly y: (id: string) => number;
 }
 
-/** In a longer time, routine messages would be a grey area, and marks would cover the values. */
-export const maxRoutineMs = 15_000;
+/** Above this span, the diagram hides routine messages and values: they would be too dense. */
+export const maxDetailedSpanMs = 15_000;
 
 /** In pixels. */
+const marbleWidth = 14;
 export const letterWidth = 7;
 
 const arrivalDot = 'm-2 0a2 2 0 1 0 4 0a2 2 0 1 0-4 0';
 
 export function marbles(player: Player, area: Area, before: History | null): unknown {
   const { run, hidden } = player;
-  const isDetailed = area.to - area.from <= maxRoutineMs;
+  const isDetailed = area.to - area.from <= maxDetailedSpanMs;
   const shown = new Set(
     kindNames.filter((kind) => (isDetailed || !kinds[kind].isRoutine) && !hidden.includes(kind)),
   );
@@ -37,7 +38,7 @@ export function marbles(player: Player, area: Area, before: History | null): unk
     .filter(({ summary }) => shown.has(summary.kind))
     .filter(({ sentAt, arrivesAt }) => arrivesAt >= area.from && sentAt <= area.to)
     .filter(({ from, to }) => run.nodes.includes(from) && run.nodes.includes(to));
-  const groups = groupMessages(messages, symbolWidth / area.perMs);
+  const groups = groupMessages(messages, marbleWidth / area.perMs);
   const grid = ticksOf(run, area).map(({ at }) => `M${xOf(area, at)} 0V${area.height}`);
   return [
     svg`<path class="ticks" d=${grid.join('')} />`,
@@ -102,7 +103,7 @@ function ways(messages: readonly Transmission[], area: Area): TemplateResult[] {
 }
 
 /** A symbol for each group, except for routine messages. */
-function marblesOf(groups: readonly Group[], area: Area, hasValues: boolean): DiagramSymbol[] {
+function marblesOf(groups: readonly Group[], area: Area, showsValues: boolean): DiagramSymbol[] {
   return groups.flatMap((group) => {
     const [{ from, sentAt, summary, value }] = group;
     const { shape, isRoutine = false } = kinds[summary.kind];
@@ -112,7 +113,7 @@ function marblesOf(groups: readonly Group[], area: Area, hasValues: boolean): Di
       y: area.y(from),
       classes: `message ${summary.kind} ${termClass(summary.term)}`,
       shape,
-      value: hasValues ? value : undefined,
+      value: showsValues ? value : undefined,
       describe: () => messagesText(group),
     };
   });

@@ -1,7 +1,8 @@
 /**
- * The symbols on the lines of the marble diagram. Similar ones share a path, because a browser
- * needs more time for each element than for each shape.
+ * The symbols on the lines of the marble diagram. Symbols of one style share an SVG path, because
+ * one long path renders faster than many elements.
  */
+import { live } from 'lit/directives/live.js';
 import type { TemplateResult } from 'lit/html.js';
 import { svg } from 'lit/html.js';
 
@@ -9,7 +10,7 @@ export interface DiagramSymbol {
   readonly x: number;
   readonly y: number;
   readonly classes: string;
-  /** A path around the current point, in relative commands. */
+  /** Relative SVG path commands, starting at (x, y). */
   readonly shape: string;
   /** The value that a message writes. */
   readonly value?: string | undefined;
@@ -21,16 +22,16 @@ export interface DiagramSymbol {
 type Layer = [DiagramSymbol, ...DiagramSymbol[]];
 
 /** In pixels. */
-export const symbolWidth = 14;
+const maxSymbolWidth = 18;
 
-/** Expects the symbols from left to right. */
+/** Draws the symbols, which must be sorted by x. Each drawing clears the tooltips. */
 export function symbolsView(symbols: readonly DiagramSymbol[]): TemplateResult[] {
   return layersOf(symbols).map((layer) => {
     const path = layer.map(({ x, y, shape }) => `M${x} ${y}${shape}`).join('');
     const values = layer.flatMap(({ x, y, value }) => valueView(x, y, value) ?? []);
     const onMove = (event: PointerEvent): void => setTooltip(layer, event);
     return svg`<g class=${layer[0].classes} @pointermove=${onMove}>
-      <title></title><path d=${path} />${values}</g>`;
+      <title .textContent=${live('')}></title><path d=${path} />${values}</g>`;
   });
 }
 
@@ -42,20 +43,21 @@ export function valueView(x: number, y: number, value = ''): TemplateResult | nu
 
 /** Symbols that overlap get different layers: in one path, their outlines would cross. */
 export function layersOf(symbols: readonly DiagramSymbol[]): Layer[] {
-  const layers: Layer[] = [];
+  const layers: { readonly layer: Layer; readonly lastXByY: Map<number, number> }[] = [];
   for (const symbol of symbols) {
-    const overlaps = ({ x, y }: DiagramSymbol): boolean =>
-      y === symbol.y && symbol.x - x < symbolWidth;
+    const { x, y, classes } = symbol;
     const free = layers.find(
-      (layer) => layer[0].classes === symbol.classes && !layer.some(overlaps),
+      ({ layer, lastXByY }) =>
+        layer[0].classes === classes && x - (lastXByY.get(y) ?? -Infinity) >= maxSymbolWidth,
     );
-    if (free === undefined) layers.push([symbol]);
-    else free.push(symbol);
+    if (free === undefined) layers.push({ layer: [symbol], lastXByY: new Map([[y, x]]) });
+    free?.layer.push(symbol);
+    free?.lastXByY.set(y, x);
   }
-  return layers;
+  return layers.map(({ layer }) => layer);
 }
 
-/** Describes the symbol that is nearest to the pointer. */
+/** Sets the tooltip to the text of the symbol nearest to the pointer. */
 function setTooltip(layer: Layer, { currentTarget, clientX, clientY }: PointerEvent): void {
   const group = currentTarget as SVGGElement;
   const pointer = new DOMPoint(clientX, clientY).matrixTransform(group.getScreenCTM()?.inverse());

@@ -169,6 +169,7 @@ const commonKinds = ['voteCall', 'voteGranted', 'append', 'heartbeat', 'acknowle
 
 function legend(player: Player): TemplateResult[] {
   const listed = new Set(commonKinds);
+  // With `for…of`, V8 deoptimized this function after each loop.
   player.run.messages.forEach(({ summary }) => listed.add(summary.kind));
   return kindNames
     .filter((kind) => listed.has(kind))

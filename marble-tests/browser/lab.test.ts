@@ -87,10 +87,16 @@ it('describes the symbol of the diagram that is under the pointer', async () => 
   });
   const marks = page.locator('.diagram .mark.committed');
   const { width = 0 } = (await marks.boundingBox()) ?? {};
-  await marks.hover({ position: { x: 7, y: 7 } });
-  expect(await marks.locator('title').textContent()).toContain('x = 1 is on');
-  await marks.hover({ position: { x: width - 7, y: 7 } });
-  expect(await marks.locator('title').textContent()).toContain('x = 2 is on');
+  // Repeated by `poll`, because the page draws again while it warms up.
+  const tooltipAt = async (x: number): Promise<string | null> => {
+    await marks.hover({ position: { x, y: 7 } });
+    return marks.locator('title').textContent();
+  };
+  await expect.poll(() => tooltipAt(7), { timeout: 10_000 }).toContain('x = 1 is on');
+  await expect.poll(() => tooltipAt(width - 7), { timeout: 10_000 }).toContain('x = 2 is on');
+  // The diagram moves under the pointer.
+  await page.getByRole('slider', { name: 'Time' }).press('+');
+  await expect.poll(() => marks.locator('title').textContent()).toBe('');
 });
 
 describe('the past', () => {

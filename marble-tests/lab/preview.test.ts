@@ -72,7 +72,7 @@ it.each([
   expect(shownAt(preview(plan, { from: 0, to: 100 }), 0)).toBe(shownAt(run(plan), 0));
 });
 
-/** A minute with 7 nodes. Each step concerns n1. */
+/** A minute with 7 nodes. All steps are on n1. */
 function planOf(...list: readonly [at: number, type: StepType][]): Plan {
   const steps = list.map(([at, type]) => ({ at, type, on: 'n1', key: 'x', value: '1' }));
   return { seed: 1, nodes: 7, until: 60_000, broken: [], steps };
@@ -91,10 +91,24 @@ it.each([
   expect(short.messages.length).toBeLessThan(run(plan).messages.length / 20);
 });
 
-it('leaves out heartbeats while a node ignores requests for votes, with a broken rule', () => {
-  // n1 hears only n2, so it asks for votes until the end.
+it('leaves out heartbeats during ignored pre-votes, even if a rule is broken', () => {
+  // n1 is connected only to n2, so it sends pre-votes until the end.
   const steps = [{ at: 5000, type: 'cut', on: 'n1 | n3 n4 n5 n6 n7', value: '' }] as const;
   const plan: Plan = { ...planOf(), broken: ['read'], steps };
   const short = preview(plan, { from: 30_000, to: 30_200 });
+  expect(sentBetween(short, 59_000, 60_000)[0]?.summary.kind).toBe('preVoteCall');
   expect(short.messages.length).toBeLessThan(run(plan).messages.length / 4);
+});
+
+it('leaves out the last round before a write, unless it is still in flight', () => {
+  const rounds = Array.from({ length: 6 }, (_, count) => {
+    const at = 5000 + 10 * count;
+    const { messages } = preview(planOf([at, 'write']), { from: 30_000, to: 30_200 });
+    return sentBetween({ messages }, 2000, at - 1).length;
+  });
+  expect(Math.min(...rounds)).toBe(0);
+});
+
+it('falls back to the whole run if something happens while heartbeats are left out', () => {
+  expect(preview(randomPlan(417), { from: 0, to: 100 }).detailedPeriod).toBeUndefined();
 });

@@ -41,8 +41,8 @@ describe('symbols', () => {
       shape: '',
       describe: String,
     });
-    const layers = layersOf([at(0), at(1, 32), at(2, 0, 'b'), at(13), at(14)]);
-    expect(layers.map((layer) => layer.map(({ x }) => x))).toEqual([[0, 1, 14], [2], [13]]);
+    const layers = layersOf([at(0), at(1, 32), at(2, 0, 'b'), at(17), at(18)]);
+    expect(layers.map((layer) => layer.map(({ x }) => x))).toEqual([[0, 1, 18], [2], [17]]);
   });
 });
 

@@ -13,7 +13,7 @@ import type { MessageChange } from '../../trace/replay.js';
 import { isRecording } from '../../trace/replay.js';
 import type { Transmission } from '../../views/history.js';
 import { timeText } from '../../views/history.js';
-import { maxRoutineMs } from '../../views/marbles.js';
+import { maxDetailedSpanMs } from '../../views/marbles.js';
 import { Player } from '../../views/player.js';
 import { recordedRun } from '../recording.js';
 import { scenes } from '../scenes.js';
@@ -189,7 +189,7 @@ export class Model extends Player {
   /** The period in which the views show every message. */
   private detailedPeriod(): Period {
     const { from, spanMs } = this.viewport();
-    if (spanMs > maxRoutineMs) return { from: this.at - nearMs, to: this.at + nearMs };
+    if (spanMs > maxDetailedSpanMs) return { from: this.at - nearMs, to: this.at + nearMs };
     // The diagram shows a little more than its viewport.
     const marginMs = nearMs + spanMs / 10;
     return { from: from - marginMs, to: from + spanMs + marginMs };

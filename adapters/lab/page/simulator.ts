@@ -34,7 +34,7 @@ export class Simulator {
   /** Simulates and draws repeatedly, so that the browser optimizes the code. An edit stops it. */
   warmUp(plan: Plan, period: Period, redraw: () => void, count = warmUpRuns): void {
     this.schedule(() => {
-      // Code that is optimized for one plan becomes slow again when an edit takes a new path in it.
+      // Run random plans too: the browser deoptimizes code when an edit reaches a new branch.
       preview({ ...randomPlan(count), broken: plan.broken }, period);
       preview({ ...plan, seed: count }, period);
       redraw();

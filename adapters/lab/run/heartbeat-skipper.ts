@@ -13,14 +13,16 @@ import type { Plan, Step } from './plan.js';
 import { RuleBreakingNode } from './rules.js';
 import type { World } from './world.js';
 
+type Dropped = Extract<LabAction, { type: 'dropped' }>;
+
 /** After a fault, all timeouts have had their effect within this time. */
 const afterFaultMs = 800;
 /** Any other action has had its effects after one round of heartbeats. */
 const afterActionMs = heartbeatMs;
 
-/** A whole round before a fault resets the timers of the followers as in a full run. */
+/** Keep one round before a fault, so that the followers' timers match the whole run. */
 const beforeFaultMs = 2 * heartbeatMs;
-/** Links keep their order, so a round that is still under way can delay a request. */
+/** Keep heartbeats that can be in flight at a request: links deliver in order, so they delay it. */
 const beforeRequestMs = longestRoundTripMs;
 
 const isRequest = ({ type }: Step): boolean => type === 'write' || type === 'read';
@@ -45,7 +47,7 @@ export class HeartbeatSkipper {
 
   onAction(action: LabAction): void {
     const hasBrokenRule = this.plan.broken.length > 0;
-    if (action.type === 'dropped' && !this.isInvalidReply(action)) return;
+    if (action.type === 'dropped' && !this.isInvalidFromNonLeader(action)) return;
     // With a broken rule, such a change can isolate a leader. Keep heartbeats until it steps down.
     const isRoleOrConfigChange = action.type === 'roleChanged' || action.type === 'configChanged';
     if (hasBrokenRule && isRoleOrConfigChange) this.keepHeartbeatsFor(afterFaultMs);
@@ -54,10 +56,10 @@ export class HeartbeatSkipper {
   }
 
   /**
-   * With a broken rule, a leader can get replies that it must drop. It counts the rounds without a
-   * valid reply, and then sends entries again or steps down.
+   * With a broken rule, a leader can get replies that it must drop. Keep heartbeats then: after some
+   * rounds without a valid reply, the leader resends entries or steps down.
    */
-  private isInvalidReply({ from, reason }: Extract<LabAction, { type: 'dropped' }>): boolean {
+  private isInvalidFromNonLeader({ from, reason }: Dropped): boolean {
     return reason === 'invalid' && this.world.nodes.get(from ?? '')?.core?.role !== 'leader';
   }
 
@@ -72,11 +74,12 @@ export class HeartbeatSkipper {
     const { now } = this.world.time;
     if (now <= this.busyUntil) return;
     for (const node of this.world.nodes.values()) {
-      if (node.isWriting || (node.isPaused && this.willResume(node))) return;
+      if (node.hasWrittenRecently || (node.isPaused && this.willResume(node))) return;
     }
     const steps = this.plan.steps.filter(({ at }) => at > now);
     const delayMs = Math.ceil((this.firstNeededAt(steps) - now) / heartbeatMs) * heartbeatMs;
     if (delayMs <= 0) return;
+    // A request may come before the next heartbeat. That does not make the preview unreliable.
     this.skippedUntil = Math.min(now + delayMs, steps.at(0)?.at ?? Infinity);
     leader.delayTimer(delayMs);
     if (leader.core instanceof RuleBreakingNode) leader.core.skipRounds(delayMs / heartbeatMs);
@@ -93,7 +96,7 @@ export class HeartbeatSkipper {
     return this.plan.steps.some(({ type, on, at }) => type === 'resume' && on === id && at >= now);
   }
 
-  /** From this time on, heartbeats are shown, or matter for one of the coming steps. */
+  /** The earliest time at which the page or a later step needs heartbeats. */
   private firstNeededAt(steps: readonly Step[]): number {
     const { from, to } = this.detailedPeriod;
     const end = this.world.time.now > to ? this.plan.until : from;

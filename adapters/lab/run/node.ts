@@ -69,7 +69,7 @@ export class LabNode {
   }
 
   /** True until one heartbeat after the last write to the disk. */
-  get isWriting(): boolean {
+  get hasWrittenRecently(): boolean {
     return this.diskFreeAt + heartbeatMs > this.options.time.now;
   }
 
