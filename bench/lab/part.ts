@@ -1,6 +1,7 @@
 /** Measures real edits of the lab's page in Chromium, from the input until the frame is painted. */
 import { existsSync } from 'node:fs';
 import type { Browser, Page } from 'playwright';
+import { watchStealTime } from '../machine.js';
 import type { Part } from '../part.js';
 import type { Row } from '../row.js';
 import { rowOf } from '../row.js';
@@ -26,6 +27,8 @@ interface Edit {
   readonly ms: number;
   /** Of the page's main thread. Other work on the machine affects it less. */
   readonly cpuMs: number;
+  /** The host of this virtual machine took a core away during the edit. */
+  readonly hasStealTime: boolean;
 }
 
 export const labPart: Part = {
@@ -54,13 +57,15 @@ export const labPart: Part = {
 
 function summaryOf(name: string, rounds: readonly Edit[][]): Row {
   const all = rounds.flat();
+  const slow = all.filter(({ ms }) => ms > 50);
   const more = {
     'median ms': median(all.map(({ ms }) => ms)),
     'median CPU ms': median(all.map(({ cpuMs }) => cpuMs)),
     'first edit ms': median(rounds.map(([first]) => first?.ms ?? NaN)),
     'longest of all rounds, ms': Math.max(...all.map(({ ms }) => ms)),
-    'most CPU ms': Math.max(...all.map(({ cpuMs }) => cpuMs)),
-    'edits over 50 ms': all.filter(({ ms }) => ms > 50).length,
+    'max CPU ms': Math.max(...all.map(({ cpuMs }) => cpuMs)),
+    'edits over 50 ms': slow.length,
+    'of these, with steal time': slow.filter(({ hasStealTime }) => hasStealTime).length,
   };
   const aim = { of: 'value', most: 50 } as const;
   return rowOf(
@@ -83,8 +88,10 @@ async function editsOf(browser: Browser, hash: string): Promise<Edit[]> {
   const edit = async (eventType: string, act: () => Promise<void>): Promise<void> => {
     const timer = await page.evaluateHandle(timeUntilPainted, eventType);
     const [address, before] = [page.url(), await cpuMs()];
+    const stealTime = watchStealTime();
     await act();
-    edits.push({ ms: await timer.evaluate(({ ms }) => ms), cpuMs: (await cpuMs()) - before });
+    const ms = await timer.evaluate(({ ms }) => ms);
+    edits.push({ ms, hasStealTime: stealTime() > 0, cpuMs: (await cpuMs()) - before });
     // Fails if the input has not changed the run.
     await page.waitForURL(({ href }) => href !== address);
   };
