@@ -56,8 +56,8 @@ export class HeartbeatSkipper {
   }
 
   /**
-   * With a broken rule, a leader can get replies that it must drop. Keep heartbeats then: after some
-   * rounds without a valid reply, the leader resends entries or steps down.
+   * With a broken rule, a leader can get replies that it must drop. Keep heartbeats then: after
+   * some rounds without a valid reply, the leader resends entries or steps down.
    */
   private isInvalidFromNonLeader({ from, reason }: Dropped): boolean {
     return reason === 'invalid' && this.world.nodes.get(from ?? '')?.core?.role !== 'leader';
