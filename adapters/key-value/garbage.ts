@@ -1,38 +1,66 @@
 /** Tunes garbage collection for a key-value node. */
-import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
+import type { HeapSpaceInfo } from 'node:v8';
+import { getHeapSpaceStatistics, getHeapStatistics, setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
-import { distinctUntilChanged, interval, map, Subscription } from 'rxjs';
+import type { OperatorFunction } from 'rxjs';
+import {
+  bufferCount,
+  distinctUntilChanged,
+  filter,
+  interval,
+  map,
+  merge,
+  pipe,
+  scan,
+  share,
+  Subscription,
+  tap,
+} from 'rxjs';
 
 const isNode = !('bun' in process.versions || 'deno' in process.versions);
 
 /** This many bytes of commands leave up to 16 MiB of garbage. By default, V8 waits for 32 MiB. */
 const bytesPerYoungCollection = 4 << 20;
 
+/** Returns a function for each applied command, which starts young collections early. */
+export function youngCollections(collect = collectYoung): (command: Uint8Array) => void {
+  let bytes = 0;
+  return (command) => {
+    bytes += command.length;
+    if (bytes < bytesPerYoungCollection) return;
+    bytes = 0;
+    // Collect after this turn, so that its commands are freed too.
+    setImmediate(collect);
+  };
+}
+
+/** The lowest of this many samples has hardly any young garbage in it. */
+const samplesPerPeriod = 5;
+
+/** A full collection is due after a growth by `bytes`, plus a `fraction` of the memory in use. */
+const allowedGrowth = { bytes: 4 << 20, fraction: 1 / 32 };
+
 /**
- * This many commands leave about 10 MB of garbage in the old generation, even if they are short.
+ * Takes samples of the memory in use, and emits when a full collection is due. By default, V8 waits
+ * for 64 MiB of old buffers. With periods of two samples, and an allowed growth of 4:
+ *
+ *     samples   1-7-3-8-9-6-2-8-9-7
+ *     lowest    --1---3---6---2---7
+ *     due       ----------x-------x
  */
-const commandsPerFullCollection = 125_000;
-
-/** Starts garbage collections earlier than V8 would, which lowers peak memory. */
-export class GarbageSchedule {
-  private bytes = 0;
-  private commands = 0;
-
-  constructor(private readonly collect = { young: collectYoung, full: startCollection }) {}
-
-  onApplied(command: Uint8Array): void {
-    this.bytes += command.length;
-    this.commands += 1;
-    if (this.bytes >= bytesPerYoungCollection) {
-      this.bytes = 0;
-      // Collect after this turn, so that its commands are freed too.
-      setImmediate(this.collect.young);
-    }
-    if (this.commands >= commandsPerFullCollection) {
-      this.commands = 0;
-      this.collect.full();
-    }
-  }
+export function fullCollectionsDue(): OperatorFunction<number, unknown> {
+  return pipe(
+    bufferCount(samplesPerPeriod),
+    map((samples) => Math.min(...samples)),
+    scan(
+      ({ base }, bytes) => {
+        const isDue = bytes > base + allowedGrowth.bytes + allowedGrowth.fraction * base;
+        return { isDue, base: isDue ? bytes : Math.min(base, bytes) };
+      },
+      { isDue: false, base: Infinity },
+    ),
+    filter(({ isDue }) => isDue),
+  );
 }
 
 let gc: NodeJS.GCFunction | undefined;
@@ -71,15 +99,30 @@ export function tuneHeap(): Subscription {
   setFlagsFromString('--heap-growing-percent=400');
   // Under load, the young generation of Node 24 grows to 128 MiB. A running process can't set
   // `--max-semi-space-size`, but it can stop the growth.
-  return interval(checkIntervalMs)
-    .pipe(
-      map(() => (semiSpaceBytes() < growthLimitBytes ? 2 : 1)),
-      distinctUntilChanged(),
-    )
-    .subscribe((factor) => setFlagsFromString(`--semi-space-growth-factor=${factor}`));
+  const tick$ = interval(checkIntervalMs).pipe(share());
+  const growth$ = tick$.pipe(
+    map(() => (semiSpaceBytes() < growthLimitBytes ? 2 : 1)),
+    distinctUntilChanged(),
+    tap((factor) => setFlagsFromString(`--semi-space-growth-factor=${factor}`)),
+  );
+  const collection$ = tick$.pipe(
+    map(oldAndExternalBytes),
+    fullCollectionsDue(),
+    tap(startCollection),
+  );
+  return merge(growth$, collection$).subscribe();
 }
 
 function semiSpaceBytes(): number {
-  const space = getHeapSpaceStatistics().find(({ space_name }) => space_name === 'new_space');
+  const space = spaceOf('new_space');
   return space === undefined ? 0 : space.space_used_size + space.space_available_size;
+}
+
+/** The old generation, and all buffers. */
+function oldAndExternalBytes(): number {
+  return (spaceOf('old_space')?.space_used_size ?? 0) + getHeapStatistics().external_memory;
+}
+
+function spaceOf(name: string): HeapSpaceInfo | undefined {
+  return getHeapSpaceStatistics().find(({ space_name }) => space_name === name);
 }

@@ -14,7 +14,7 @@ import type { TraceFile, TraceFileOptions } from '../trace/file.js';
 import { traceFile } from '../trace/file.js';
 import { getHeapStatistics } from 'node:v8';
 import { KeyValueApplication } from './application.js';
-import { GarbageSchedule } from './garbage.js';
+import { youngCollections } from './garbage.js';
 import { keyRoute } from './http.js';
 import type { Answer, Request } from './protocol.js';
 import { refuseKeys, results, toNodeRequest, toStoreAnswer, toStoreRequest } from './protocol.js';
@@ -81,7 +81,6 @@ export async function runNode(
   const [trace, record] = [options.trace, options.record].map(
     (file) => file && new LazyTraceFile(file, onEvent),
   );
-  const garbage = new GarbageSchedule();
   const host = new HostedNode(
     {
       ...options,
@@ -101,7 +100,7 @@ export async function runNode(
     new KeyValueApplication(
       options.maxStateBytes ?? getHeapStatistics().heap_size_limit / 2,
       (text) => onEvent({ type: 'warning', text }),
-      (command) => garbage.onApplied(command),
+      youngCollections(),
     ),
   );
   const { node } = host;

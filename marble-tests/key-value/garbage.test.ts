@@ -1,23 +1,41 @@
 /** When a node of the store starts a garbage collection. */
+import { Subject } from 'rxjs';
 import { expect, it, vi } from 'vitest';
 import {
   collectYoung,
-  GarbageSchedule,
+  fullCollectionsDue,
   startCollection,
+  youngCollections,
 } from '../../adapters/key-value/garbage.js';
 import { memoryInUse } from '../memory.js';
 
 it.each([
-  ['few commands', 3, 1 << 20, [0, 0]],
-  ['many bytes', 9, 1 << 20, [2, 0]],
-  ['many short commands', 250_000, 10, [0, 2]],
-])('young and full collections for %s', async (_, commands, bytes, expected) => {
-  const collect = { young: vi.fn(), full: vi.fn() };
-  const schedule = new GarbageSchedule(collect);
-  const command = new Uint8Array(bytes);
-  for (let count = 1; count <= commands; count += 1) schedule.onApplied(command);
+  [3, 0],
+  [9, 2],
+])('%i commands of 1 MiB start %i young collections', async (commands, expected) => {
+  const collect = vi.fn();
+  const onApplied = youngCollections(collect);
+  const command = new Uint8Array(1 << 20);
+  for (let count = 1; count <= commands; count += 1) onApplied(command);
   await new Promise(setImmediate);
-  expect([collect.young, collect.full].map(({ mock }) => mock.calls.length)).toEqual(expected);
+  expect(collect).toHaveBeenCalledTimes(expected);
+});
+
+it.each([
+  ['after each growth of about 5 MiB', [30, 33, 36, 39, 42], '--x-x'],
+  ['after a growth from the lowest use', [30, 20, 26], '--x'],
+  ['after a greater growth if much is in use', [1000, 1030, 1040], '--x'],
+])('a full collection is due %s', (_, periodsMiB, expected) => {
+  const bytes$ = new Subject<number>();
+  const diagram = periodsMiB.map(() => '-');
+  let period = 0;
+  bytes$.pipe(fullCollectionsDue()).subscribe(() => (diagram[period] = 'x'));
+  for (const lowest of periodsMiB) {
+    // Young garbage comes and goes.
+    for (const young of [16 * period, 0, 4, 80, 8]) bytes$.next((lowest + young) * 2 ** 20);
+    period += 1;
+  }
+  expect(diagram.join('')).toBe(expected);
 });
 
 it('a young collection frees new buffers', async () => {
