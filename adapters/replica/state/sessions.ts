@@ -5,9 +5,10 @@
  */
 import { DecodeError, pack, unpackList } from '../../codec/message-pack.js';
 import { OutcomeUnknown } from '../../errors.js';
-import { TransientMap } from '../../state-machine/transient-map.js';
 import type { RequestId } from '../command-log.js';
 import { isCount, numberOf } from '../command-log.js';
+import type { Answer, NumberedAnswer } from './answer-queue.js';
+import { AnswerQueue } from './answer-queue.js';
 
 /** A session ends after more idle hours than this. The leader logs one expiry per hour. */
 export const maxIdleHours = 24;
@@ -22,19 +23,12 @@ export const rememberedBytes = 16 << 20;
  */
 export const maxErrorLength = 256;
 
-export interface Answer {
-  /** Hash of the command, to detect another command with the same id. */
-  readonly digest: number;
-  /** The encoded result, or the beginning of the error message. */
-  readonly result: Uint8Array | string;
-}
-
 interface Session {
   /** Commands up to this number are not applied any more. */
   answered: number;
   /** The number of expiries since its last command. */
   idleHours: number;
-  readonly answers: TransientMap<number, Answer>;
+  readonly answers: AnswerQueue;
 }
 
 type Client = string | number;
@@ -53,7 +47,7 @@ export class SessionTable {
   find(id: RequestId): Answer | undefined {
     const { client, number } = numberOf(id);
     const session = this.tableOf(client).sessions.get(client);
-    const answer = session?.answers.get(number);
+    const answer = session?.answers.find(number);
     if (answer === undefined && session !== undefined && number <= session.answered) {
       throw new OutcomeUnknown('the answer to this command is not kept any more');
     }
@@ -82,7 +76,8 @@ export class SessionTable {
     const copies = [...this.customIds.sessions, ...this.generatedIds.sessions].map(
       ([client, { answered, idleHours, answers }]): Kept => {
         const list = [...answers];
-        if (idleHours > 0 || list.length === 0) list.push([0, { digest: idleHours, result: '' }]);
+        if (idleHours > 0 || list.length === 0)
+          list.push({ number: 0, digest: idleHours, result: '' });
         return [client, answered, list];
       },
     );
@@ -125,7 +120,7 @@ class Sessions {
     const session = this.sessions.get(client) ?? {
       answered,
       idleHours: 0,
-      answers: new TransientMap(),
+      answers: new AnswerQueue(),
     };
     if (client !== this.newest) {
       this.sessions.delete(client);
@@ -138,18 +133,14 @@ class Sessions {
   }
 
   add(session: Session, number: number, answer: Answer): void {
-    session.answers.set(number, { digest: answer.digest, result: truncate(answer.result) });
+    session.answers.add(number, answer.digest, truncate(answer.result));
     this.bytes += sizeOf(answer);
   }
 
   /** Removes the answers that the client has, and the oldest ones beyond the limits. */
   trim(session: Session): void {
-    if ((session.answers.firstKey ?? Infinity) <= session.answered) {
-      for (const [number, answer] of session.answers) {
-        if (number > session.answered) break;
-        this.remove(session, number, answer);
-      }
-    }
+    const { answers, answered } = session;
+    while (answers.first !== null && answers.first.number <= answered) this.removeFirst(answers);
     if (this.isFull()) this.evict();
   }
 
@@ -157,7 +148,7 @@ class Sessions {
     for (const [client, session] of this.sessions) {
       session.idleHours += 1;
       if (session.idleHours <= maxIdleHours) continue;
-      for (const [number, answer] of session.answers) this.remove(session, number, answer);
+      while (session.answers.first !== null) this.removeFirst(session.answers);
       this.sessions.delete(client);
       if (client === this.newest) this.newest = null;
     }
@@ -171,18 +162,19 @@ class Sessions {
   private evict(): void {
     for (const [client, session] of this.sessions) {
       if (!this.isFull()) return;
-      for (const [number, answer] of session.answers) {
-        if (!this.isFull() || (client === this.newest && session.answers.size === 1)) return;
-        session.answered = Math.max(session.answered, number);
-        this.remove(session, number, answer);
+      const { answers } = session;
+      while (answers.first !== null) {
+        if (!this.isFull() || (client === this.newest && answers.first === answers.last)) return;
+        session.answered = Math.max(session.answered, answers.first.number);
+        this.removeFirst(answers);
       }
       if (client !== this.newest) this.sessions.delete(client);
     }
   }
 
-  private remove(session: Session, number: number, answer: Answer): void {
-    session.answers.delete(number);
-    this.bytes -= sizeOf(answer);
+  private removeFirst(answers: AnswerQueue): void {
+    if (answers.first !== null) this.bytes -= sizeOf(answers.first);
+    answers.removeFirst();
   }
 }
 
@@ -191,17 +183,13 @@ const pieceBytes = 256 << 10;
 /** The size of the numbers of an answer. */
 const fieldBytes = 32;
 
-type Kept = readonly [
-  client: Client,
-  answered: number,
-  answers: readonly (readonly [number, Answer])[],
-];
+type Kept = readonly [client: Client, answered: number, answers: readonly NumberedAnswer[]];
 
 function* packed(sessions: readonly Kept[]): Generator<Uint8Array> {
   let fields: unknown[] = [];
   let bytes = 0;
   for (const [client, answered, answers] of sessions) {
-    for (const [number, { digest, result }] of answers) {
+    for (const { number, digest, result } of answers) {
       fields.push(client, answered, number, digest, result);
       bytes += fieldBytes + result.length;
       if (bytes < pieceBytes) continue;

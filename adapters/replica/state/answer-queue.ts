@@ -1,0 +1,76 @@
+/** The remembered answers of one client, in the order in which their commands were applied. */
+
+export interface Answer {
+  /** Hash of the command, to detect another command with the same id. */
+  readonly digest: number;
+  /** The encoded result, or the beginning of the error message. */
+  readonly result: Uint8Array | string;
+}
+
+export interface NumberedAnswer extends Answer {
+  readonly number: number;
+}
+
+interface Link extends NumberedAnswer {
+  next: Link | null;
+}
+
+/**
+ * A linked list. Most commands have a higher number than all before them, so they need no search.
+ * The fields are hidden, so that queues with equal answers compare as equal.
+ */
+export class AnswerQueue {
+  #first: Link | null = null;
+  #last: Link | null = null;
+  #highestNumber = 0;
+  /** Built by a search, and dropped when all answers that it had at that time are removed. */
+  #index: { readonly byNumber: Map<number, Link>; readonly lastAtStart: Link | null } | null = null;
+
+  get first(): NumberedAnswer | null {
+    return this.#first;
+  }
+
+  get last(): NumberedAnswer | null {
+    return this.#last;
+  }
+
+  find(number: number): Answer | undefined {
+    if (number > this.#highestNumber || this.#first === null) return undefined;
+    this.#index ??= { byNumber: this.#linksByNumber(), lastAtStart: this.#last };
+    const link = this.#index.byNumber.get(number);
+    return link && { digest: link.digest, result: link.result };
+  }
+
+  /** The queue must not have this number yet. */
+  add(number: number, digest: number, result: Answer['result']): void {
+    const link: Link = { number, digest, result, next: null };
+    if (this.#last === null) this.#first = link;
+    else this.#last.next = link;
+    this.#last = link;
+    if (number > this.#highestNumber) this.#highestNumber = number;
+    this.#index?.byNumber.set(number, link);
+  }
+
+  removeFirst(): void {
+    const link = this.#first;
+    if (link === null) return;
+    this.#first = link.next;
+    if (link === this.#last) this.#last = null;
+    // Garbage in the old generation would keep all later answers alive until a full collection.
+    link.next = null;
+    if (link === this.#index?.lastAtStart) this.#index = null;
+    this.#index?.byNumber.delete(link.number);
+  }
+
+  *[Symbol.iterator](): Generator<NumberedAnswer> {
+    for (let link = this.#first; link !== null; link = link.next) {
+      yield { number: link.number, digest: link.digest, result: link.result };
+    }
+  }
+
+  #linksByNumber(): Map<number, Link> {
+    const links = new Map<number, Link>();
+    for (let link = this.#first; link !== null; link = link.next) links.set(link.number, link);
+    return links;
+  }
+}
