@@ -210,24 +210,27 @@ export class RequestIds {
 
   /** Calls `send` with a new id. `send` may repeat the command until its promise settles. */
   async use<T>(send: (requestId: Uint8Array) => Promise<T>): Promise<T> {
-    const { requestId, end } = this.next();
+    const number = this.begin();
     try {
-      return await send(requestId);
+      return await send(this.idOf(number));
     } finally {
-      end();
+      this.end(number);
     }
   }
 
-  /** The command may be repeated with the id until `end` is called. */
-  next(): { readonly requestId: Uint8Array; readonly end: () => void } {
-    const number = (this.last += 1);
+  /** Returns the number of a new command. It may be repeated until `end` gets the number. */
+  begin(): number {
+    return (this.last += 1);
+  }
+
+  idOf(number: number): Uint8Array {
     idNumbers.setFloat64(0, this.client);
     idNumbers.setFloat64(8, number);
     idNumbers.setFloat64(16, this.answered);
-    return { requestId: idBytes.slice(), end: () => this.end(number) };
+    return idBytes.slice();
   }
 
-  private end(number: number): void {
+  end(number: number): void {
     if (number > this.answered + 1) this.ended.add(number);
     if (number !== this.answered + 1) return;
     do this.answered += 1;

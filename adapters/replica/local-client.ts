@@ -64,14 +64,13 @@ export class LocalClient {
     const bytes = request.type === 'dispatch' ? sizeOfItem(request) : 0;
     // The limits of the state machine do not count requests that wait for a leader.
     const onAnswer = this.node.options.onRequest?.(request);
-    const isAdmitted = this.admission.admit(bytes, receiver, (pending) => {
-      this.node.requests.answer(request, false, (answer) => {
-        onAnswer?.(answer);
-        if (isFailure(answer)) pending.reject(this.errorOf(answer));
-        else pending.resolve(answer);
-      });
+    const pending = this.admission.admit(bytes, receiver);
+    if (pending === null) return onAnswer?.({ type: 'refused', reason: 'overloaded', text: '' });
+    this.node.requests.answer(request, false, (answer) => {
+      onAnswer?.(answer);
+      if (isFailure(answer)) pending.reject(this.errorOf(answer));
+      else pending.resolve(answer);
     });
-    if (!isAdmitted) onAnswer?.({ type: 'refused', reason: 'overloaded', text: '' });
   }
 
   private errorOf(failure: Failure): RequestError {

@@ -84,12 +84,14 @@ export class NodeRequests {
     if (isForwarded || request.type !== 'dispatch' || request.requestId !== null) {
       return this.forwarding.answer(request, isForwarded, onAnswer, who);
     }
-    const { requestId, end } = this.requestIds.next();
+    const number = this.requestIds.begin();
     const onEnd: OnAnswer<NodeAnswer> = (answer) => {
-      end();
+      this.requestIds.end(number);
       onAnswer(answer);
     };
-    this.forwarding.answer({ ...request, requestId }, false, onEnd, who);
+    const requestId = this.requestIds.idOf(number);
+    const { type, command } = request;
+    this.forwarding.answer({ type, requestId, command }, false, onEnd, who);
   }
 
   close(): void {
@@ -135,10 +137,15 @@ export class NodeRequests {
     const fault = application.refuseFull?.(command.command) ?? null;
     if (fault !== null) return receiver.reject(new StateFull(fault));
     const answer = converting(receiver, resultAnswer);
-    const propose = (): void => stateMachine.requests.dispatch(command, answer);
-    if (application.versions?.logged === 0) {
-      this.logVersion().then(propose, (error: unknown) => receiver.reject(error));
-    } else propose();
+    if (application.versions?.logged === 0) this.dispatchFirst(command, answer);
+    else stateMachine.requests.dispatch(command, answer);
+  }
+
+  private dispatchFirst(command: LoggedCommand, receiver: Receiver<Uint8Array>): void {
+    this.logVersion().then(
+      () => this.options.stateMachine.requests.dispatch(command, receiver),
+      (error: unknown) => receiver.reject(error),
+    );
   }
 
   /**

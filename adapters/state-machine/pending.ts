@@ -41,26 +41,21 @@ export class AdmissionLimit {
     private readonly limits: { readonly maxPending: number; readonly maxPendingBytes: number },
   ) {}
 
-  /** Calls `start` with a new request. At a limit rejects with Overloaded, and returns false. */
-  admit<Result>(
-    bytes: number,
-    receiver: Receiver<Result>,
-    start: (request: PendingRequest<Result>) => void,
-  ): boolean {
+  /** Returns a new request. At a limit, rejects `receiver` with Overloaded and returns null. */
+  admit<Result>(bytes: number, receiver: Receiver<Result>): PendingRequest<Result> | null {
     const { maxPending, maxPendingBytes } = this.limits;
     if (this.count >= maxPending) {
       receiver.reject(new Overloaded(`${maxPending} pending requests`));
-      return false;
+      return null;
     }
     // Negated, so that NaN is refused as well.
     if (!(this.bytes + bytes <= maxPendingBytes)) {
       receiver.reject(new Overloaded(`${maxPendingBytes} bytes of pending requests`));
-      return false;
+      return null;
     }
     this.count += 1;
     this.bytes += bytes;
-    start(new PendingRequest(this, bytes, receiver));
-    return true;
+    return new PendingRequest(this, bytes, receiver);
   }
 
   release(bytes: number): void {

@@ -44,23 +44,23 @@ export class Requests<State, Command, Result, Batch, Data> {
     if (this.send === null) return receiver.reject(new NotApplied(this.stoppedReason));
     const bytes = this.measure(command);
     if (bytes instanceof RequestError) return receiver.reject(bytes);
-    this.admission.admit(bytes, receiver, (request) => {
-      const { maxBatchBytes, maxBatchCommands } = this.settings.limits;
-      if (this.bytes + bytes > maxBatchBytes || this.commands.length >= maxBatchCommands)
-        this.propose();
-      this.commands.push(command);
-      this.pendingCommands.push(request);
-      this.bytes += bytes;
-      this.endTurn();
-    });
+    const request = this.admission.admit(bytes, receiver);
+    if (request === null) return;
+    const { maxBatchBytes, maxBatchCommands } = this.settings.limits;
+    if (this.bytes + bytes > maxBatchBytes || this.commands.length >= maxBatchCommands)
+      this.propose();
+    this.commands.push(command);
+    this.pendingCommands.push(request);
+    this.bytes += bytes;
+    this.endTurn();
   }
 
   read(receiver: Receiver<State>): void {
     if (this.send === null) return receiver.reject(new NotApplied(this.stoppedReason));
-    this.admission.admit(0, receiver, (request) => {
-      this.pendingReads.push(request);
-      this.endTurn();
-    });
+    const request = this.admission.admit(0, receiver);
+    if (request === null) return;
+    this.pendingReads.push(request);
+    this.endTurn();
   }
 
   /** Collects commands until `release`, a full batch, or a change of the role. */
@@ -83,13 +83,13 @@ export class Requests<State, Command, Result, Batch, Data> {
 
   transferLeadership(target: NodeId | null, receiver: Receiver<NodeId>): void {
     if (this.send === null) return receiver.reject(new NotApplied(this.stoppedReason));
-    this.admission.admit(0, receiver, (request) => {
-      this.sendProposal({ type: 'transfer', pending: [request] }, (proposal) => ({
-        type: 'transferLeadership',
-        proposal,
-        target,
-      }));
-    });
+    const request = this.admission.admit(0, receiver);
+    if (request === null) return;
+    this.sendProposal({ type: 'transfer', pending: [request] }, (proposal) => ({
+      type: 'transferLeadership',
+      proposal,
+      target,
+    }));
   }
 
   onReadReady(numbers: readonly number[], state: State): void {
@@ -120,9 +120,8 @@ export class Requests<State, Command, Result, Batch, Data> {
     input: (proposal: number) => StateMachineInput<Batch, Data>,
   ): void {
     if (this.send === null) return receiver.reject(new NotApplied(this.stoppedReason));
-    this.admission.admit(0, receiver, (request) => {
-      this.sendProposal({ type: 'config', pending: [request] }, input);
-    });
+    const request = this.admission.admit(0, receiver);
+    if (request !== null) this.sendProposal({ type: 'config', pending: [request] }, input);
   }
 
   private endTurn(): void {
