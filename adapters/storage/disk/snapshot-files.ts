@@ -25,6 +25,9 @@ const bytesPerSync = 1 << 20;
  */
 const minSpeedup = 16;
 
+/** After a burst of writes, a snapshot goes on without pauses for at most this many bytes. */
+const maxDeficitBytes = 8 << 20;
+
 const maxPauseMs = 100;
 
 /** During a snapshot, the log may grow by `bytes` plus a `fraction` of the snapshot's size. */
@@ -191,6 +194,9 @@ class FileWriter implements SnapshotWriter<SnapshotFile> {
   private bytes = 0;
   private synced = 0;
   private readonly logStart: number;
+  private logAtLastStep: number;
+  /** The bytes that are missing for `minSpeedup`. The snapshot writes them without a pause. */
+  private deficitBytes = 0;
   private resumedAt = performance.now();
   private isAborted = false;
   private writing: Promise<unknown> = Promise.resolve();
@@ -201,7 +207,7 @@ class FileWriter implements SnapshotWriter<SnapshotFile> {
     private readonly onEnd: () => void,
     private readonly logBytes: () => number,
   ) {
-    this.logStart = logBytes();
+    this.logStart = this.logAtLastStep = logBytes();
     this.path = join(folder, `${nameOf(randomBytes(8).toString('hex'))}.part`);
   }
 
@@ -221,10 +227,11 @@ class FileWriter implements SnapshotWriter<SnapshotFile> {
     await this.attempt(async (file) => {
       await writeWhole(file, piece, this.bytes);
       this.bytes += piece.length;
-      if (this.bytes - this.synced < bytesPerSync) return;
+      const stepBytes = this.bytes - this.synced;
+      if (stepBytes < bytesPerSync) return;
       this.synced = this.bytes;
       await file.datasync();
-      await this.pause();
+      await this.pause(stepBytes);
     });
   }
 
@@ -252,12 +259,15 @@ class FileWriter implements SnapshotWriter<SnapshotFile> {
   }
 
   /**
-   * While the log is being written, pauses as long as the last step took. This leaves half of the
-   * disk and CPU time to the log.
+   * Pauses as long as the last step took, which leaves half of the disk and CPU time to the log.
+   * Does not pause if the log is idle, or has grown too fast during the last steps.
    */
-  private async pause(): Promise<void> {
-    const logged = this.logBytes() - this.logStart;
-    if (logged > 0 && logged * minSpeedup < this.bytes) {
+  private async pause(stepBytes: number): Promise<void> {
+    const logBytes = this.logBytes();
+    const deficit = this.deficitBytes + minSpeedup * (logBytes - this.logAtLastStep) - stepBytes;
+    this.deficitBytes = Math.min(Math.max(0, deficit), maxDeficitBytes);
+    this.logAtLastStep = logBytes;
+    if (logBytes > this.logStart && this.deficitBytes === 0) {
       await setTimeout(Math.min(performance.now() - this.resumedAt, maxPauseMs));
     }
     this.resumedAt = performance.now();

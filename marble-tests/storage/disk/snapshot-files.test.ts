@@ -114,11 +114,12 @@ it('any damage of a snapshot is noticed when it is read, with its place (C10)', 
 
 it.each([
   ['idle', 0, 0],
-  ['in use', 1000, 2],
+  ['in use', 1000, 12],
   ['growing fast', 1 << 20, 0],
+  ['calm after a burst', 1000, 3, 60 << 20],
 ])(
-  'while the log is %s, with %i bytes, a snapshot pauses %i times',
-  async (_, logBytes, pauses) => {
+  'while the log is %s, with %i bytes per piece, a snapshot of 12 pieces pauses %i times',
+  async (_, bytesPerPiece, pauses, burstBytes = 0) => {
     const store = await diskStore(optionsAt(newFolder()));
     const pause = vi.spyOn(timers, 'setTimeout');
     syncBuiltinESMExports();
@@ -127,8 +128,10 @@ it.each([
       syncBuiltinESMExports();
     });
     const writer = store.snapshots.create();
-    Object.assign(store.snapshots, { logBytes });
-    for (let piece = 0; piece < 2; piece += 1) await writer.write(new Uint8Array(1 << 20));
+    for (let piece = 1; piece <= 12; piece += 1) {
+      Object.assign(store.snapshots, { logBytes: burstBytes + piece * bytesPerPiece });
+      await writer.write(new Uint8Array(1 << 20));
+    }
     expect(pause).toHaveBeenCalledTimes(pauses);
     await store.close();
   },
