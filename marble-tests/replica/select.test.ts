@@ -4,7 +4,7 @@ import { List, OrderedMap, Range } from 'immutable';
 import type { Observable } from 'rxjs';
 import { BehaviorSubject, concat, NEVER, take } from 'rxjs';
 import { afterEach, describe, expect, expectTypeOf, it, vi } from 'vitest';
-import { changedKeys } from '../../adapters/codec/immutable.js';
+import { changedKeys, KeyFollower } from '../../adapters/codec/changed-keys.js';
 import { selectFrom } from '../../adapters/replica/select.js';
 import { marbles } from '../marbles.js';
 
@@ -133,6 +133,15 @@ describe('1,000 subscribers of an OrderedMap', () => {
     expect(subscribed().lookupsFor(next)).toBe(lookups);
   });
 
+  it('do not hide a change from a later subscriber of a busy map', () => {
+    const { state$, select } = selecting(records);
+    select(1).subscribe();
+    for (let value = 0; value < 100; value += 1) state$.next(state$.value.set(2, value));
+    const values = valuesOf(select(2));
+    state$.next(state$.value.set(2, 100));
+    expect(values).toEqual([99, 100]);
+  });
+
   it('cost nothing after they have unsubscribed', () => {
     const { subscriptions, lookupsFor } = subscribed();
     for (const each of subscriptions.slice(1)) each.unsubscribe();
@@ -166,6 +175,56 @@ describe('the changed keys of an OrderedMap', () => {
         }
       }),
     );
+  });
+
+  /** Returns a follower of the keys that has found their places in the map. */
+  function followerOf(keys: readonly unknown[], map: OrderedMap<unknown, number>): KeyFollower {
+    const follower = new KeyFollower(new Map(keys.map((each) => [each, null])));
+    // With another kind of value before, all keys count as changed.
+    for (let round = 0; round < 16; round += 1) follower.changedKeys(null, map);
+    return follower;
+  }
+
+  it('include each followed key whose value differs, also after a return to an older map', () => {
+    const edgeKey = fc.constantFrom(0, 30, 31, 32, 1023, 1024, 1054, 1055, 1056);
+    const edgeChange = fc.oneof(
+      fc.tuple(edgeKey, fc.nat(2)).map((entry) => (map: Numbers) => map.set(...entry)),
+      edgeKey.map((each) => (map: Numbers) => map.delete(each)),
+    );
+    const steps = fc.array(fc.option(fc.oneof(change, edgeChange)), { maxLength: 12 });
+    const sizes = fc.constantFrom(0, 31, 33, 1055, 1057);
+    const followed = fc.uniqueArray(fc.oneof(key, edgeKey), { minLength: 1, maxLength: 4 });
+    fc.assert(
+      fc.property(sizes, followed, steps, (size, keys, changes) => {
+        const first = numbers(size);
+        const follower = followerOf(keys, first);
+        let before = first;
+        for (const each of changes) {
+          const after = each?.(before) ?? first;
+          const reported = new Set(follower.changedKeys(before, after));
+          const isMissed = (n: number) => before.get(n) !== after.get(n) && !reported.has(n);
+          expect(keys.filter(isMissed)).toEqual([]);
+          before = after;
+        }
+      }),
+      { numRuns: 300 },
+    );
+  });
+
+  it.each([
+    ['values change', [1, 4000, 4999, -1], (map: Numbers) => map.set(2, -1).set(4000, -1)],
+    ['all followed keys are missing', [-1], (map: Numbers) => map.set(2, -1)],
+    ['keys come and go', [1, 4000], (map: Numbers) => map.set(-2, 0).delete(2).set(4000, -1)],
+  ])('are only followed ones in a busy map, while %s', (_, keys, each) => {
+    const before = numbers(5000);
+    const reported = followerOf(keys, before).changedKeys(before, each(before));
+    expect([...reported]).toEqual(keys.filter((followed) => followed === 4000));
+  });
+
+  it('include a followed key that is an object', () => {
+    const before = OrderedMap<unknown, number>([[new Date(0), 1]]);
+    const follower = followerOf([new Date(0)], before);
+    expect([...follower.changedKeys(before, before.set(new Date(0), 2))]).toEqual([new Date(0)]);
   });
 
   const map = numbers(3);
