@@ -2,15 +2,8 @@
 import { writeFileSync } from 'node:fs';
 import { Command, Option } from 'commander';
 import { chart } from './chart.js';
-import {
-  clusterPart,
-  dispatchPart,
-  nodesPart,
-  readsPart,
-  selectPart,
-  valuesPart,
-} from './cluster/part.js';
-import { recordPart } from './cluster/record-part.js';
+import { clusterPart, dispatchPart, nodesPart, readsPart, valuesPart } from './cluster/part.js';
+import { recordPart, selectPart } from './cluster/switched-parts.js';
 import { corePart } from './core/part.js';
 import { floodPart } from './flood/part.js';
 import { growthPart } from './growth/part.js';

@@ -33,16 +33,13 @@ type Start = (folder: string, context: Context) => Promise<ClusterContender | nu
 
 const rxraft: Start = (folder) => rxraftCluster(folder);
 
-const replicas =
-  (name: string, ...flags: string[]): Start =>
-  async (folder) => {
-    const options = { program: programs.replica, flagsOf: () => flags };
-    const cluster = await rxraftCluster(folder, name, options);
-    return {
-      ...cluster,
-      load: (load) => cluster.load({ ...load, work: 'dispatch', seconds: load.seconds || 1 }),
-    };
+const replicas: Start = async (folder) => {
+  const cluster = await rxraftCluster(folder, 'dispatch', { program: programs.replica });
+  return {
+    ...cluster,
+    load: (load) => cluster.load({ ...load, work: 'dispatch', seconds: load.seconds || 1 }),
   };
+};
 
 const withClients = (clients: number, aims: Case['aims'], load: Partial<Load> = {}): Case => {
   return { name: `${clients} client${clients === 1 ? '' : 's'}`, load: { clients, ...load }, aims };
@@ -125,26 +122,9 @@ export const dispatchPart: Part = {
     return compare(
       context,
       'dispatch',
-      [replicas('dispatch'), (folder) => rxraftCluster(folder, 'put')],
+      [replicas, (folder) => rxraftCluster(folder, 'put')],
       cases,
     );
-  },
-};
-
-export const selectPart: Part = {
-  name: 'select',
-  about: 'commands for a million records, with 1,000 subscribers on each node and without',
-  run: (context) => {
-    const keys = 1_000_000 * context.effort.share;
-    const records = `--records=${keys}`;
-    const starts = [
-      replicas('by key', records, '--subscribers=1000'),
-      replicas('none', records),
-      replicas('by function', records, '--selectors=1000'),
-    ];
-    return compare(context, 'select', starts, [
-      withClients(64, { none: { perSecond: 0.97 } }, { keys }),
-    ]);
   },
 };
 

@@ -1,11 +1,15 @@
 /**
  * A `replica()` with a map of records. Takes the options of `rxraft node` that the benchmark uses.
  * `--records`: how many it has at the start. `--subscribers`: how many select a record that never
- * changes, by its key. `--selectors`: how many do that with a function.
+ * changes, by its key. `--selectors`: how many do that with a function. They get the
+ * state only in every second period: see `periods.ts`.
  */
 import { parseArgs } from 'node:util';
 import { OrderedMap, Range } from 'immutable';
+import { filter } from 'rxjs';
+import { selectFrom } from '../../adapters/replica/select.js';
 import { replica } from '../../adapters/server/replica.js';
+import { isOnIn, periodAt } from './periods.js';
 
 const text = { type: 'string', default: '' } as const;
 const { values } = parseArgs({
@@ -15,7 +19,12 @@ const { values } = parseArgs({
   },
 });
 
-const keys = Range(0, Number(values.records)).map(String);
+const constantKey = (number: number): string => `constant ${number}`;
+
+// Every thousandth record is a constant one, so that they are spread over the map.
+const keys = Range(0, Number(values.records)).flatMap((number) =>
+  number % 1000 === 0 ? [constantKey(number / 1000), `${number}`] : [`${number}`],
+);
 
 const node = replica({
   id: values.id,
@@ -30,10 +39,13 @@ const node = replica({
   }),
 });
 
+// The same as `node.select`, but it gets no states while it is switched off.
+const select = selectFrom(node.state$.pipe(filter(() => isOnIn(periodAt(Date.now())))));
+
 for (const number of Range(0, Number(values.subscribers))) {
-  node.select(`constant ${number}`).subscribe();
+  select(constantKey(number)).subscribe();
 }
 for (const number of Range(0, Number(values.selectors))) {
-  const key = `constant ${number}`;
-  node.select((records) => records.get(key)).subscribe();
+  const key = constantKey(number);
+  select((records) => records.get(key)).subscribe();
 }
