@@ -5,7 +5,6 @@
 import { validateNodeId } from '../../lib/cluster-config.js';
 import type { NodeId } from '../../lib/position.js';
 import { DecodeError, packTemporary, unpackList } from '../codec/message-pack.js';
-import type { Codec } from '../codec/values.js';
 import { partsOfAddress } from '../rpc/address.js';
 
 /** A text that the caller has chosen, or an id of `RequestIds`. */
@@ -61,7 +60,10 @@ export function sizeOfItem(item: LogItem): number {
  * Packs the format version, then two fields per item: `requestId, command`; `id, address`; `null,
  * version` for a switch; `null, null` for a check; `null, true` for an expiry.
  */
-export function packBatch(items: readonly LogItem[], pool?: BytePool): Uint8Array {
+export function packBatch(
+  items: readonly LogItem[],
+  copy = (bytes: Uint8Array): Uint8Array => new Uint8Array(bytes),
+): Uint8Array {
   const fields: [number, ...unknown[]] = [commandsVersion];
   const add = (version: number, first: unknown, second: unknown): void => {
     fields[0] = Math.max(fields[0], version);
@@ -74,46 +76,7 @@ export function packBatch(items: readonly LogItem[], pool?: BytePool): Uint8Arra
     else if ('check' in item) add(switchesVersion, null, null);
     else add(expiryVersion, null, true);
   }
-  const bytes = packTemporary(fields);
-  return pool?.copy(bytes) ?? new Uint8Array(bytes);
-}
-
-const maxPooledBytes = 8 << 10;
-
-/**
- * Lets short byte arrays share buffers, because each buffer costs time in each garbage collection.
- * One array in use keeps its whole buffer in memory, and cloning it copies that buffer.
- */
-export class BytePool {
-  private buffer = new Uint8Array();
-  private used = 0;
-
-  copy(bytes: Uint8Array): Uint8Array {
-    if (bytes.length > maxPooledBytes) return new Uint8Array(bytes);
-    if (this.used + bytes.length > this.buffer.length) {
-      this.buffer = new Uint8Array(8 * maxPooledBytes);
-      this.used = 0;
-    }
-    this.buffer.set(bytes, this.used);
-    return this.buffer.subarray(this.used, (this.used += bytes.length));
-  }
-}
-
-/**
- * Decodes batches from peers. The result may alias the frame.
- * Refuses an invalid batch before it is stored, where it would end the node at every start.
- */
-export function batchCodec(pool: BytePool): Codec<Uint8Array> {
-  return {
-    encode: (batch) => batch,
-    decode: (batch) => {
-      unpackBatch(batch);
-      // Copy unless the batch is most of its frame: a view keeps the whole frame in memory.
-      const fillsMostOfFrame =
-        batch.length > Math.max(maxPooledBytes, 0.9 * batch.buffer.byteLength);
-      return fillsMostOfFrame ? batch : pool.copy(batch);
-    },
-  };
+  return copy(packTemporary(fields));
 }
 
 /**

@@ -250,11 +250,12 @@ export class ReplicaNode<S = Bytes> {
 
   private makeStateMachine(): NodeStateMachine<S> {
     const { scheduler = turnScheduler, limits, snapshotEvery } = this.options;
+    const { batches = { pack: packBatch, unpack: unpackBatch } } = this.options;
     return stateMachine<ReplicatedState, LogItem, Bytes, Batch, S>({
       reducer: (state, item, at) => ({ state, result: state.apply(item, at) }),
       initialState: this.replicated,
-      pack: (items) => packBatch(items, this.options.pool),
-      unpack: (batch) => unpackBatch(batch as Bytes),
+      pack: (items) => batches.pack(items),
+      unpack: (batch) => batches.unpack(batch as Bytes),
       loadEntries: (entries) => loadEntriesToApply(entries, this.reader),
       save: () => this.saved.save(),
       load: (snapshot) => this.saved.load(snapshot).then(() => this.replicated),

@@ -12,7 +12,7 @@ import type { VersionedReducer } from '../state-machine/versions.js';
 import type { CommandReader, Store } from '../storage/store.js';
 import type { AddressBookOptions } from './address-book.js';
 import type { Application, ReplicaCodecs } from './application.js';
-import type { BytePool } from './command-log.js';
+import type { LogItem } from './command-log.js';
 import type { ReplicaStatus } from './node-status.js';
 import type { NodeAnswer, NodeRequest, NodeStatus } from './protocol.js';
 import type { Select } from './select.js';
@@ -190,8 +190,11 @@ export interface ReplicaStore<S> extends Omit<Store<Bytes, S>, 'recovered'> {
 export interface NodeOptions<S = Bytes> {
   readonly id: NodeId;
   readonly application: Application;
-  /** For the bytes of log entries. Default: each has its own buffer. */
-  readonly pool?: BytePool;
+  /** Default: `packBatch` and `unpackBatch`. */
+  readonly batches?: {
+    pack(items: readonly LogItem[]): Bytes;
+    unpack(batch: Bytes): readonly LogItem[];
+  };
   /**
    * After its handover, a stopping leader stays a follower this long, and forwards requests. Both
    * together take at most a second. Default 0.

@@ -13,7 +13,7 @@ import type { Codec } from '../codec/values.js';
 import { initialVotersOf, maxNameLength } from '../network/network.js';
 import { acceptPeers, websocketNetwork } from '../network/websocket/websocket-network.js';
 import type { Application } from '../replica/application.js';
-import { batchCodec, BytePool, mayHaveAddresses } from '../replica/command-log.js';
+import { mayHaveAddresses } from '../replica/command-log.js';
 import type { NodeIdentity, ReplicaStore } from '../replica/options.js';
 import { ReplicaNode } from '../replica/node.js';
 import type { NodeAnswer, NodeRequest, NodeStatus } from '../replica/protocol.js';
@@ -26,6 +26,7 @@ import type { Failure } from '../rpc/protocol.js';
 import type { DiskStore, SnapshotFile } from '../storage/disk/disk-store.js';
 import { diskStore } from '../storage/disk/disk-store.js';
 import type { SnapshotStore } from '../codec/snapshot-store.js';
+import { BatchCodec } from './batch-codec.js';
 import { DashboardFeed } from './dashboard/feed.js';
 import { DiskCheck, withHint } from './start/disk-check.js';
 import { describeEvent } from './events.js';
@@ -57,7 +58,7 @@ export class HostedNode {
   /** Null until the node takes part. */
   feed: DashboardFeed | null = null;
   private readonly diskCheck: DiskCheck;
-  private readonly pool = new BytePool();
+  private readonly batches = new BatchCodec();
   private initialVoters: readonly NodeId[] | undefined;
   private server: Server | null = null;
   private closePort: (() => Promise<void>) | null = null;
@@ -95,7 +96,7 @@ export class HostedNode {
     this.node = new ReplicaNode({
       ...options,
       application,
-      pool: this.pool,
+      batches: this.batches,
       followAfterHandOverMs,
       store: () => this.open(),
       network: (action$) => this.network()(action$),
@@ -205,7 +206,7 @@ export class HostedNode {
       encode: (batch) => batch as Bytes,
       // Keep the batches that may contain addresses: the node reads them at its start.
       decode: (batch) =>
-        mayHaveAddresses(batch) ? this.pool.copy(batch) : placeholderOf(batch, !!trace),
+        mayHaveAddresses(batch) ? this.batches.copy(batch) : placeholderOf(batch, !!trace),
     };
     const store = await diskStore({ folder, cluster, node: id, commands });
     const { recovered, snapshots } = store;
@@ -252,7 +253,7 @@ export class HostedNode {
       connect$: merge(voter$, accepted$),
       address: this.node.addresses.own,
       peers: (peer) => others.addressOf(peer),
-      commands: batchCodec(this.pool),
+      commands: this.batches,
       snapshots: checkedSnapshots(snapshots),
       onEvent: (event) => {
         this.node.addresses.onEvent(event);
