@@ -6,7 +6,7 @@
  */
 import type { Application, Applied, NodeView, Pieces } from '../replica/application.js';
 import type { Command } from './commands.js';
-import { decodeCommand, validateCommand } from './commands.js';
+import { decodeCommand, validateEncoded } from './commands.js';
 import type { Result } from './protocol.js';
 import { SnapshotMap } from './snapshot-map.js';
 import { sumOfChecksums, readSnapshot, snapshotPieces } from './snapshot-pieces.js';
@@ -98,7 +98,7 @@ export class KeyValueApplication implements Application {
   }
 
   validate(bytes: Uint8Array): string | null {
-    return validateCommand(decodeCommand(bytes));
+    return validateEncoded(bytes);
   }
 
   snapshot(reuseBuffer = false): Iterable<Uint8Array> {

@@ -46,17 +46,31 @@ export function encodeCommand(command: Command): Uint8Array {
 
 /** The key and the values of the result are views of `bytes`. Throws a DecodeError. */
 export function decodeCommand(bytes: Uint8Array): Command {
-  const kind = bytes[0];
+  const valueAt = valueOffset(bytes);
   const code = readLength(bytes, 5);
   const expectedAt = headBytes + readLength(bytes, 1);
-  const valueAt = expectedAt + (code < mustBeAbsent ? code : 0);
-  if (bytes.length < valueAt || bytes.length < headBytes) throw invalid();
   const key = bytes.subarray(headBytes, expectedAt);
   const expected = code === noCondition ? null : 'absent';
   const condition = code < mustBeAbsent ? bytes.subarray(expectedAt, valueAt) : expected;
-  if (kind === kinds.put) return { type: 'put', key, value: bytes.subarray(valueAt), condition };
-  if (kind !== kinds.delete || bytes.length !== valueAt) throw invalid();
-  return { type: 'delete', key, condition };
+  if (bytes[0] === kinds.delete) return { type: 'delete', key, condition };
+  return { type: 'put', key, value: bytes.subarray(valueAt), condition };
+}
+
+/** Where the value begins. Throws a DecodeError if the bytes are not a command. */
+function valueOffset(bytes: Uint8Array): number {
+  const kind = bytes[0];
+  const code = readLength(bytes, 5);
+  const at = headBytes + readLength(bytes, 1) + (code < mustBeAbsent ? code : 0);
+  if (kind === kinds.put ? at <= bytes.length : kind === kinds.delete && at === bytes.length)
+    return at;
+  throw new DecodeError('the bytes are not a command of the key-value store');
+}
+
+/** Like `validateCommand`. Throws a DecodeError. */
+export function validateEncoded(bytes: Uint8Array): string | null {
+  valueOffset(bytes);
+  // No part of a short command can be too long.
+  return bytes.length <= maxKeyBytes ? null : validateCommand(decodeCommand(bytes));
 }
 
 /** Returns which part of a command is too long, or null. */
@@ -91,8 +105,4 @@ export function readLength(bytes: Uint8Array, at: number): number {
   let length = 0;
   for (let each = at; each < at + 4; each += 1) length = length * 256 + (bytes[each] ?? 0);
   return length;
-}
-
-function invalid(): DecodeError {
-  return new DecodeError('the bytes are not a command of the key-value store');
 }

@@ -9,6 +9,7 @@ import {
   maxKeyBytes,
   maxValueBytes,
   validateCommand,
+  validateEncoded,
 } from '../../adapters/key-value/commands.js';
 import { maxCommandBytes } from '../../adapters/replica/protocol.js';
 import { commands } from './arbitraries.js';
@@ -39,6 +40,7 @@ it('decoding random bytes returns a command or throws a DecodeError', () => {
   const good = encodeCommand({ type: 'delete', key, condition: key });
   for (let length = 0; length < good.length; length += 1) {
     expect(() => decodeCommand(good.subarray(0, length))).toThrow(DecodeError);
+    expect(() => validateEncoded(good.subarray(0, length))).toThrow(DecodeError);
   }
   expect(() => decodeCommand(Buffer.concat([good, key]))).toThrow(DecodeError);
   fc.assert(
@@ -69,5 +71,6 @@ describe('a limit', () => {
     ['the expected value', { type: 'delete', key, condition: new Uint8Array(1_048_577) }],
   ])('is named in the error: %s', (text, command) => {
     expect(validateCommand(command)).toContain(text);
+    expect(validateEncoded(encodeCommand(command))).toContain(text);
   });
 });
