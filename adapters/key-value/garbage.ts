@@ -22,11 +22,14 @@ const isNode = !('bun' in process.versions || 'deno' in process.versions);
 /** This many bytes of commands leave up to 16 MiB of garbage. By default, V8 waits for 32 MiB. */
 const bytesPerYoungCollection = 4 << 20;
 
+/** Shorter commands create so many objects that V8 collects early enough by itself. */
+const shortCommandBytes = 256;
+
 /** Returns a function for each applied command, which starts young collections early. */
 export function youngCollections(collect = collectYoung): (command: Uint8Array) => void {
   let bytes = 0;
   return (command) => {
-    bytes += command.length;
+    if (command.length > shortCommandBytes) bytes += command.length;
     if (bytes < bytesPerYoungCollection) return;
     bytes = 0;
     // Collect after this turn, so that its commands are freed too.

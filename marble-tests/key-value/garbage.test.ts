@@ -10,12 +10,13 @@ import {
 import { memoryInUse } from '../memory.js';
 
 it.each([
-  [3, 0],
-  [9, 2],
-])('%i commands of 1 MiB start %i young collections', async (commands, expected) => {
+  [3, 1 << 20, 0],
+  [9, 1 << 20, 2],
+  [50_000, 200, 0],
+])('%i commands of %i bytes start %i young collections', async (commands, bytes, expected) => {
   const collect = vi.fn();
   const onApplied = youngCollections(collect);
-  const command = new Uint8Array(1 << 20);
+  const command = new Uint8Array(bytes);
   for (let count = 1; count <= commands; count += 1) onApplied(command);
   await new Promise(setImmediate);
   expect(collect).toHaveBeenCalledTimes(expected);
