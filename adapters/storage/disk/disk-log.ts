@@ -249,7 +249,8 @@ export class SegmentWriter {
     await syncFolder(this.folder);
     this.zeroedTo = 0;
     const salt = randomBytes(4).readUInt32BE();
-    this.end = { ...this.end, segment, salt, position: 0, isTorn: false };
+    const { number, checksum } = this.end;
+    this.end = { segment, salt, position: 0, number, checksum, isTorn: false };
   }
 
   /** Resolves when the record survives a power loss. */
@@ -259,8 +260,9 @@ export class SegmentWriter {
     const { bytes, number, checksum } = this.record.seal(end.salt, end, isLast);
     await writeWhole(file, this.withZeros(bytes), end.position);
     if (synchronous === 0) await file.datasync();
-    this.end = { ...end, number, checksum, position: end.position + bytes.length };
-    return { segment: end.segment, start: end.position, end: this.end.position };
+    const { segment, salt, position: start, isTorn } = end;
+    this.end = { segment, salt, position: start + bytes.length, number, checksum, isTorn };
+    return { segment, start, end: this.end.position };
   }
 
   async close(): Promise<void> {
@@ -274,9 +276,9 @@ export class SegmentWriter {
    */
   private withZeros(record: Buffer): Buffer {
     const { position } = this.end;
-    const length = Math.min(Math.floor(this.segmentBytes / 128), this.segmentBytes - position);
+    const length = Math.min(Math.floor(this.segmentBytes / 64), this.segmentBytes - position);
     if (position + record.length <= this.zeroedTo || record.length > length / 8) return record;
     this.zeroedTo = position + length;
-    return Buffer.concat([record], length);
+    return this.record.padded(record.length, length);
   }
 }

@@ -78,6 +78,12 @@ export class RecordBuilder {
     bytes.writeUInt32BE(checksum, checksumOffset);
     return { bytes, number, checksum };
   }
+
+  /** The sealed record of `recordBytes`, followed by zeros. Valid until the next one is built. */
+  padded(recordBytes: number, totalBytes: number): Buffer {
+    if (totalBytes > this.buffer.length) this.buffer = Buffer.concat([this.buffer], totalBytes);
+    return this.buffer.subarray(0, totalBytes).fill(0, recordBytes);
+  }
 }
 
 function checksumOf(record: Buffer): number {

@@ -57,13 +57,16 @@ describe('writes', () => {
   it('allocate blocks for the next records, unless they are long', async () => {
     const run = new Run(await openAt(newFolder(), { segmentBytes: 1 << 20 }));
     const write = vi.spyOn(await fileMethods(), 'write');
-    for (const [index, bytes] of [10_000, 100, 100].entries()) {
-      const entry = { type: 'command', command: new Uint8Array(bytes) } as const;
+    for (const [index, bytes] of [20_000, 100, 100].entries()) {
+      const entry = { type: 'command', command: new Uint8Array(bytes).fill(1) } as const;
       run.persist({ entries: entriesOf({ term: 0, index }, [entry]) });
       await run.settled();
     }
     const records = write.mock.calls.filter(([, , , position]) => position !== 0);
-    expect(records.map(([, , length]) => Number(length) >> 10)).toEqual([9, 8, 0]);
+    expect(records.map(([, , length]) => Number(length) >> 10)).toEqual([19, 16, 0]);
+    // No bytes of the long record are left among the zeros.
+    const padding = (records[1]?.[0] as Uint8Array).subarray(1024);
+    expect(new Set(padding)).toEqual(new Set([0]));
     await run.close();
   });
 
