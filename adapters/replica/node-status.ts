@@ -168,7 +168,7 @@ export class StatusTracker {
 
   private set(change: Partial<ReplicaStatus>): void {
     const isRunning = this.status$.value === this.current;
-    this.current = Object.assign({ ...this.current }, change);
+    this.current = Object.assign({}, this.current, change);
     this.status$.next(isRunning ? this.current : { ...this.status$.value, ...change });
   }
 }

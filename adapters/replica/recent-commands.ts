@@ -100,6 +100,7 @@ export class RecentCommands {
 
   /** More commands are applied. */
   notify(): void {
+    if (this.waiting.size === 0) return;
     const waiting = [...this.waiting];
     this.waiting.clear();
     for (const wake of waiting) wake();

@@ -147,7 +147,7 @@ export class RecentLog {
     // Drop cells that are not adjacent to the new entries.
     if (this.cells.at(-1)?.index !== start) this.cells = [];
     for (let at = start + 1; at <= end; at += 1) this.cells.push(cellOf(entries, at));
-    if (this.cells.length > maxCells) this.cells.splice(0, this.cells.length - maxCells);
+    while (this.cells.length > maxCells) this.cells.shift();
   }
 }
 

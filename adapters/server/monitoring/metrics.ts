@@ -83,11 +83,14 @@ export class NodeMetrics {
     'server_leader_changes_seen_total',
     'Changes of the leader.',
   );
-  private readonly committed = this.counter(
+  private readonly committed = this.fastCounter(
     'server_proposals_committed_total',
     'Committed log entries.',
   );
-  private readonly applied = this.counter('server_proposals_applied_total', 'Applied log entries.');
+  private readonly applied = this.fastCounter(
+    'server_proposals_applied_total',
+    'Applied log entries.',
+  );
   private readonly paused = this.counter(
     'event_loop_paused_seconds_total',
     'Total time of event loop pauses over 0.1 seconds.',
@@ -264,6 +267,17 @@ export class NodeMetrics {
   ): Counter<Label> {
     const registers = [this.registry];
     return new Counter({ name: `rxraft_${name}`, help, labelNames, registers });
+  }
+
+  /** Passes its increments to the registry only when that is read. */
+  private fastCounter(name: string, help: string): { inc(amount: number): void } {
+    let unreported = 0;
+    const collect = function (this: Counter): void {
+      this.inc(unreported);
+      unreported = 0;
+    };
+    new Counter({ name: `rxraft_${name}`, help, registers: [this.registry], collect });
+    return { inc: (amount) => void (unreported += amount) };
   }
 
   private histogram(
