@@ -220,13 +220,15 @@ function randomInteger(): number {
   return high * 2 ** 20 + (low >>> 12);
 }
 
-/** Splits a request id into the client, the number of the command, and `answered`. */
-export function numberOf(id: RequestId): {
+/** The parts of a request id. */
+export interface CommandNumber {
   readonly client: string | number;
   readonly number: number;
   /** The client has the answers up to this number. */
   readonly answered: number;
-} {
+}
+
+export function numberOf(id: RequestId): CommandNumber {
   // A text id counts as a client of its own, with one command.
   if (typeof id === 'string') return { client: id, number: 1, answered: 0 };
   idBytes.set(id);

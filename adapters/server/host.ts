@@ -108,7 +108,7 @@ export class HostedNode {
       },
       onAction: (action) => this.onAction(action),
       onInput: (input) => this.onInput(input),
-      onRequest: (request) => metrics.onRequest(request),
+      onRequest: (request) => metrics.measure(request),
     });
     const { tracker, stop$ } = this.node;
     this.diskCheck = new DiskCheck({
@@ -147,9 +147,10 @@ export class HostedNode {
   ): void {
     const { security, metrics, diskCheck } = this;
     const refusal = security.refuse(who, request, isForwarded);
-    const recordMetrics = isForwarded || refusal !== null ? null : metrics.onRequest(request);
+    const { type } = request;
+    const begin = isForwarded || refusal !== null ? null : metrics.onRequest(type);
     const finish: OnAnswer<NodeAnswer> = (answer) => {
-      recordMetrics?.(answer);
+      if (begin !== null) metrics.onAnswer(type, begin, answer);
       if (!isForwarded) security.record(who, request, answer);
       if (request.type === 'barrier') diskCheck.onBarrierAnswer(request.id, answer);
       onAnswer(answer);

@@ -93,9 +93,9 @@ export function storeOf<C, S>(options: {
   let used = false;
   let closed: Promise<void> | null = null;
   let inFlight: Promise<unknown> = Promise.resolve();
-  const write = async (actions: readonly StorageAction<C, S>[]): Promise<void> => {
+  const write = (actions: readonly StorageAction<C, S>[]): Promise<void> => {
     if (closed) throw new StoreError('failed', where, 'the store is closed: open a new one');
-    await options.write(actions);
+    return options.write(actions);
   };
   const storage: OperatorFunction<StorageAction<C, S>, StorageInput> = (action$) =>
     defer(() => {

@@ -26,54 +26,55 @@ it('removes the oldest ids above the limit, also after a snapshot', () => {
   const whole = new SessionTable();
   let restored = new SessionTable();
   for (let i = 0; i < rememberedClients + 5; i += 1) {
-    whole.add(`${i}`, answer(`${i}`));
-    restored.add(`${i}`, answer(`${i}`));
+    whole.add(numberOf(`${i}`), answer(`${i}`));
+    restored.add(numberOf(`${i}`), answer(`${i}`));
     if (i % 4000 === 0) restored = copyOf(restored);
   }
   expect(restored).toEqual(whole);
-  expect([whole.find('4'), whole.find('5')]).toEqual([undefined, answer('5')]);
+  expect([whole.find(numberOf('4')), whole.find(numberOf('5'))]).toEqual([undefined, answer('5')]);
 });
 
 it('removes the oldest answers above the limit in bytes, but never the newest', () => {
   const answered = new SessionTable();
   const half = new Uint8Array(rememberedBytes / 2);
-  for (const id of ['a', 'b', 'c']) answered.add(id, { digest: 1, result: half });
-  expect([answered.find('a'), answered.find('b')?.digest]).toEqual([undefined, 1]);
-  answered.add('d', { digest: 2, result: new Uint8Array(rememberedBytes + 1) });
-  expect([answered.find('c'), answered.find('d')?.digest]).toEqual([undefined, 2]);
+  for (const id of ['a', 'b', 'c']) answered.add(numberOf(id), { digest: 1, result: half });
+  expect([answered.find(numberOf('a')), answered.find(numberOf('b'))?.digest]).toEqual([
+    undefined,
+    1,
+  ]);
+  answered.add(numberOf('d'), { digest: 2, result: new Uint8Array(rememberedBytes + 1) });
+  expect([answered.find(numberOf('c')), answered.find(numberOf('d'))?.digest]).toEqual([
+    undefined,
+    2,
+  ]);
 });
 
 it('keeps error messages with lone surrogates', () => {
   const answered = new SessionTable();
-  answered.add('a', answer('no \ud800'.repeat(3)));
+  answered.add(numberOf('a'), answer('no \ud800'.repeat(3)));
   expect(copyOf(answered)).toEqual(answered);
 });
 
 it('removes the same ids on all nodes, also if error messages differ (E13)', () => {
   const kept = ['no', 'can not read the properties of undefined'.repeat(100)].map((message) => {
     const answered = new SessionTable();
-    answered.add('refused', answer(message));
-    answered.add('done', { digest: 1, result: new Uint8Array(rememberedBytes - 1000) });
-    return answered.find('refused') !== undefined;
+    answered.add(numberOf('refused'), answer(message));
+    answered.add(numberOf('done'), { digest: 1, result: new Uint8Array(rememberedBytes - 1000) });
+    return answered.find(numberOf('refused')) !== undefined;
   });
   expect(kept).toEqual([true, true]);
 });
 
 it('shortens long error messages without cutting a character', () => {
   const answered = new SessionTable();
-  answered.add('a', answer('no '.repeat(1000)));
-  answered.add('b', answer(`${'x'.repeat(maxErrorLength - 1)}\u{1f600}`));
-  expect(answered.find('a')?.result).toBe('no '.repeat(1000).slice(0, maxErrorLength));
+  answered.add(numberOf('a'), answer('no '.repeat(1000)));
+  answered.add(numberOf('b'), answer(`${'x'.repeat(maxErrorLength - 1)}\u{1f600}`));
+  expect(answered.find(numberOf('a'))?.result).toBe('no '.repeat(1000).slice(0, maxErrorLength));
   expect(copyOf(answered)).toEqual(answered);
 });
 
 describe('of a client that numbers its commands', () => {
-  /** The id of a command as `RequestIds` makes it. */
-  const idOf = (client: number, number: number, answered: number): Uint8Array => {
-    const view = new DataView(new ArrayBuffer(24));
-    [client, number, answered].forEach((each, at) => view.setFloat64(8 * at, each));
-    return new Uint8Array(view.buffer);
-  };
+  const idOf = (client: number, number: number, answered: number) => ({ client, number, answered });
   const done = { digest: 0, result: new Uint8Array([1]) };
 
   it('keeps the answers until the client has them, in any order (§6.3)', () => {
@@ -93,7 +94,7 @@ describe('of a client that numbers its commands', () => {
   it('keeps its answers, however many text ids follow', () => {
     const table = new SessionTable();
     table.add(idOf(1, 1, 0), done);
-    for (let id = 0; id <= rememberedClients; id += 1) table.add(`${id}`, done);
+    for (let id = 0; id <= rememberedClients; id += 1) table.add(numberOf(`${id}`), done);
     expect(table.find(idOf(1, 1, 0))).toEqual(done);
   });
 

@@ -10,14 +10,14 @@ import type { Socket } from 'node:net';
  */
 export class FairLimit {
   private total = 0;
-  private readonly amounts = new Map<string, number>();
+  private readonly amounts = new Map<string, { amount: number }>();
 
   constructor(private readonly max: number) {}
 
   /** Whether the client may take `amount`. One that has nothing may take all that is left. */
   allows(client: string, amount = 1): boolean {
     const left = this.max - this.total - amount;
-    const own = this.amounts.get(client) ?? 0;
+    const own = this.amounts.get(client)?.amount ?? 0;
     return left >= (own === 0 ? 0 : own + amount);
   }
 
@@ -30,10 +30,11 @@ export class FairLimit {
 
   /** Adds `amount` without checking the limit. Pass a negative amount to release it. */
   add(client: string, amount: number): void {
-    const own = (this.amounts.get(client) ?? 0) + amount;
+    let own = this.amounts.get(client);
+    if (own === undefined) this.amounts.set(client, (own = { amount: 0 }));
+    own.amount += amount;
     this.total += amount;
-    if (own === 0) this.amounts.delete(client);
-    else this.amounts.set(client, own);
+    if (own.amount === 0) this.amounts.delete(client);
   }
 }
 

@@ -5,8 +5,8 @@
  */
 import { DecodeError, pack, unpackList } from '../../codec/message-pack.js';
 import { OutcomeUnknown } from '../../errors.js';
-import type { RequestId } from '../command-log.js';
-import { isCount, numberOf } from '../command-log.js';
+import type { CommandNumber } from '../command-log.js';
+import { isCount } from '../command-log.js';
 import type { Answer, NumberedAnswer } from './answer-queue.js';
 import { AnswerQueue } from './answer-queue.js';
 
@@ -44,8 +44,7 @@ export class SessionTable {
   }
 
   /** Throws an OutcomeUnknown if the table no longer has the answer to this command. */
-  find(id: RequestId): Answer | undefined {
-    const { client, number } = numberOf(id);
+  find({ client, number }: CommandNumber): Answer | undefined {
     const session = this.tableOf(client).sessions.get(client);
     const answer = session?.answers.find(number);
     if (answer === undefined && session !== undefined && number <= session.answered) {
@@ -54,8 +53,7 @@ export class SessionTable {
     return answer;
   }
 
-  add(id: RequestId, answer: Answer): void {
-    const { client, number, answered } = numberOf(id);
+  add({ client, number, answered }: CommandNumber, answer: Answer): void {
     const table = this.tableOf(client);
     const session = table.touch(client, answered);
     table.add(session, number, answer);

@@ -142,12 +142,29 @@ export class NodeMetrics {
   }
 
   /** Measures a request of a client, until the returned function gets the answer. */
-  onRequest({ type }: NodeRequest): (answer: NodeAnswer | Failure) => void {
+  measure({ type }: NodeRequest): (answer: NodeAnswer | Failure) => void {
+    const begin = this.onRequest(type);
+    return (answer) => this.onAnswer(type, begin, answer);
+  }
+
+  /** Like `measure`, but creates no function. Returns the time, which `onAnswer` needs. */
+  onRequest(type: NodeRequest['type']): number {
+    if (type === 'dispatch') this.pendingWrites += 1;
+    return this.now();
+  }
+
+  onAnswer(type: NodeRequest['type'], begin: number, answer: NodeAnswer | Failure): void {
     const isWrite = type === 'dispatch';
-    if (!isWrite && type !== 'query' && type !== 'readIndex') return () => undefined;
-    const begin = this.now();
-    if (isWrite) this.pendingWrites += 1;
-    return (answer) => this.onAnswer(isWrite, begin, answer);
+    if (!isWrite && type !== 'query' && type !== 'readIndex') return;
+    const elapsedMs = this.now() - begin;
+    this.requests.record(elapsedMs / 1000, isWrite ? 'write' : 'read');
+    const isFailed = isFailure(answer);
+    if (isWrite) this.pendingWrites -= 1;
+    if (isWrite && !isCertain(answer)) this.failedWrites.inc();
+    if (isFailed) {
+      this.refused.inc({ reason: answer.type === 'refused' ? answer.reason : 'unknown' });
+    }
+    this.options.onAnswered?.(elapsedMs, isFailed);
   }
 
   /** Counts a request that was refused before it reached the node. */
@@ -204,18 +221,6 @@ export class NodeMetrics {
     this.disk.record(elapsedMs / 1000);
     this.recent.onWrite(elapsedMs);
     this.diskBegan = sequence < this.sequence ? now : null;
-  }
-
-  private onAnswer(isWrite: boolean, begin: number, answer: NodeAnswer | Failure): void {
-    const elapsedMs = this.now() - begin;
-    this.requests.record(elapsedMs / 1000, isWrite ? 'write' : 'read');
-    const isFailed = isFailure(answer);
-    if (isWrite) this.pendingWrites -= 1;
-    if (isWrite && !isCertain(answer)) this.failedWrites.inc();
-    if (isFailed) {
-      this.refused.inc({ reason: answer.type === 'refused' ? answer.reason : 'unknown' });
-    }
-    this.options.onAnswered?.(elapsedMs, isFailed);
   }
 
   private onTick(elapsedMs: number): void {

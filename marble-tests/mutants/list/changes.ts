@@ -150,8 +150,8 @@ export const changes: readonly Mutant[] = [
     name: 'a session drops answers that its client still needs',
     failure: 'E12',
     file: 'adapters/replica/state/sessions.ts',
-    before: 'const { client, number, answered } = numberOf(id);',
-    after: 'const { client, number } = numberOf(id); const answered = number - 1;',
+    before: 'const session = table.touch(client, answered);\n    table.add(',
+    after: 'const session = table.touch(client, Math.max(answered, number - 1));\n    table.add(',
     scenario: 'a kill of the leader',
   },
   {

@@ -97,10 +97,10 @@ describe('/metrics', () => {
 
   it('has the requests of clients: pending, failed, refused, and their times', async () => {
     const { clock, loads, metrics, text } = node();
-    const onAnswer = metrics.onRequest(dispatch);
-    metrics.onRequest(dispatch)({ ...refused, reason: 'overloaded' });
-    metrics.onRequest({ type: 'readIndex' })(refused);
-    metrics.onRequest({ type: 'status' })({ type: 'status', status });
+    const onAnswer = metrics.measure(dispatch);
+    metrics.measure(dispatch)({ ...refused, reason: 'overloaded' });
+    metrics.measure({ type: 'readIndex' })(refused);
+    metrics.measure({ type: 'status' })({ type: 'status', status });
     expect(loads).toEqual([
       [0, true],
       [0, true],
@@ -124,7 +124,7 @@ describe('/metrics', () => {
 
   it('does not count a command that the reducer refuses as a failed proposal', async () => {
     const { metrics, text } = node();
-    metrics.onRequest(dispatch)({ ...refused, reason: 'failed' });
+    metrics.measure(dispatch)({ ...refused, reason: 'failed' });
     expect(await text()).toContain('rxraft_server_proposals_failed_total 0\n');
   });
 
@@ -186,7 +186,7 @@ describe('/metrics', () => {
 /** The metrics of a node that has met everything, by name. */
 function metricsOfBusyNode(): Promise<string> {
   const { metrics, text } = node();
-  metrics.onRequest(dispatch)(refused);
+  metrics.measure(dispatch)(refused);
   metrics.onAction({ type: 'sendMessage', to: 'n2', message: heartbeat(1) } satisfies Action);
   metrics.onInput({ type: 'received', message: reply('n2', 1) });
   return text();
@@ -211,7 +211,7 @@ describe('a meter of OpenTelemetry', () => {
     const provider = new MeterProvider({ readers: [reader] });
     const { clock, metrics } = node(provider.getMeter('rxraft'));
     const watching = metrics.watching$.subscribe();
-    const onAnswer = metrics.onRequest(dispatch);
+    const onAnswer = metrics.measure(dispatch);
     clock.ms += 30;
     onAnswer(refused);
     const reported = async (): Promise<readonly (readonly [string, unknown, unknown])[]> => {
@@ -236,7 +236,7 @@ describe('a meter of OpenTelemetry', () => {
     ];
     expect(values).toContainEqual(times);
     watching.unsubscribe();
-    metrics.onRequest(dispatch)(refused);
+    metrics.measure(dispatch)(refused);
     const last = await reported();
     for (const value of [refusals, times]) expect(last).toContainEqual(value);
     await provider.shutdown();
