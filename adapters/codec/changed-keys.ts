@@ -9,7 +9,12 @@ interface OrderedMapFields {
   readonly size: number;
   /** From a key to the index of its entry. It stays the same object while only values change. */
   readonly _map?: { get?(key: unknown): unknown };
-  readonly _list: { readonly _root: Tree; readonly _tail: Tree; readonly _level?: number };
+  readonly _list: {
+    readonly _root: Tree;
+    readonly _tail: Tree;
+    readonly _level?: number;
+    readonly size?: number;
+  };
 }
 
 type Tree = { readonly array: readonly Tree[] } | readonly [unknown, unknown] | null | undefined;
@@ -45,51 +50,51 @@ export function changedKeys(before: unknown, after: unknown, maxKeys: number): S
   return isComplete && keys.size > 0 && size === after.size ? keys : null;
 }
 
-/** Finding the places of keys takes time. It is worth it after this many changes for each key. */
-const changesPerSearch = 16;
+/** Building the paths to keys is slow, so it waits for this many changes per tracked key. */
+const changesPerBuild = 16;
 
 /**
- * Follows some keys through the versions of a collection. In a busy OrderedMap, it finds the places
- * of their entries, and then ignores all other parts of the trees.
+ * Tracks some keys through the versions of a collection. If an OrderedMap changes often, it stores
+ * the path to each key and compares only those paths.
  */
-export class KeyFollower {
-  private places: Places | null = null;
-  /** The number of changed keys since the last search for the places. */
+export class KeyTracker {
+  private paths: KeyPaths | null = null;
+  /** The number of changed keys since the paths were last built. */
   private changes = 0;
 
-  /** Follows the keys of `followed`. Call `onKeyAdded` when it gets another one. */
-  constructor(private readonly followed: ReadonlyMap<unknown, unknown>) {}
+  /** Tracks the keys of this map. Call `onKeyAdded` after adding a key to it. */
+  constructor(private readonly tracked: ReadonlyMap<unknown, unknown>) {}
 
   onKeyAdded(): void {
-    this.places = null;
+    this.paths = null;
   }
 
   /**
-   * Returns each followed key whose value differs, and possibly other keys. `before` must be the
+   * Returns each tracked key whose value differs, and possibly other keys. `before` must be the
    * `after` of the last call, unless a key was added since then.
    */
   changedKeys(before: unknown, after: unknown): Iterable<unknown> {
-    const { followed } = this;
-    const atPlaces = this.places?.changedKeys(before, after) ?? null;
-    if (atPlaces !== null) return atPlaces;
-    const keys = changedKeys(before, after, followed.size);
-    this.changes += keys?.size ?? followed.size;
-    this.places = null;
-    if (this.changes >= changesPerSearch * followed.size) {
+    const { tracked } = this;
+    const keysOnPaths = this.paths?.changedKeys(before, after) ?? null;
+    if (keysOnPaths !== null) return keysOnPaths;
+    const keys = changedKeys(before, after, tracked.size);
+    this.changes += keys?.size ?? tracked.size;
+    this.paths = null;
+    if (this.changes >= changesPerBuild * tracked.size) {
       this.changes = 0;
-      this.places = Places.of(followed.keys(), after);
+      this.paths = KeyPaths.of(tracked.keys(), after);
     }
-    return keys ?? followed.keys();
+    return keys ?? tracked.keys();
   }
 }
 
-/** A node of a tree on the way to a followed entry, or that entry. */
-interface Place {
-  /** By their index in the node. */
-  readonly children: Place[];
+/** A node of a tree on the path to a tracked key. */
+interface PathNode {
+  /** By their index in the node of the tree. */
+  readonly children: PathNode[];
   /** Has a bit for each child, so that a comparison reads only the children that have changed. */
   mask: number;
-  /** Only for an entry. */
+  /** Set only on a leaf. */
   key?: unknown;
 }
 
@@ -97,29 +102,32 @@ interface Place {
 const levelBits = 5;
 const levelMask = 31;
 
-/** Where the entries of some keys are in the trees of an OrderedMap. */
-class Places {
-  private readonly root: Place = { children: [], mask: 0 };
+/** The paths to some keys in the trees of an OrderedMap. */
+class KeyPaths {
+  private readonly top: PathNode = { children: [], mask: 0 };
   private hasMissingKeys = false;
+  private highestIndexInRoot = -1;
 
   /** Returns null for other values, and for unexpected private fields. */
-  static of(keys: Iterable<unknown>, map: unknown): Places | null {
+  static of(keys: Iterable<unknown>, map: unknown): KeyPaths | null {
     if (!hasTrees(map) || map._map?.get === undefined) return null;
-    const places = new Places();
+    const paths = new KeyPaths();
     for (const key of keys) {
       const index = map._map.get(key);
-      if (index === undefined) places.hasMissingKeys = true;
-      else if (!places.add(key, pathsTo(Number(index), map), treeOf(map))) return null;
+      if (index === undefined) paths.hasMissingKeys = true;
+      else if (!paths.add(key, Number(index), map)) return null;
     }
-    return places;
+    return paths;
   }
 
-  /** Returns null if an entry has left its place, or if a missing key may have been added. */
+  /** Returns null if a key has left its path, or if a missing key may have been added. */
   changedKeys(before: unknown, after: unknown): unknown[] | null {
     if (!hasTrees(before) || !hasTrees(after)) return null;
     if (this.hasMissingKeys && before._map !== after._map) return null;
+    // When entries move into the tail, older versions of the package leave a copy in the root.
+    if (this.highestIndexInRoot >= tailIndex(after)) return null;
     const keys: unknown[] = [];
-    const compare = ({ children, mask, key }: Place, a: Tree, b: Tree): boolean => {
+    const compare = ({ children, mask, key }: PathNode, a: Tree, b: Tree): boolean => {
       if (mask === 0) {
         keys.push(key);
         return isEntryOf(key, b);
@@ -128,40 +136,37 @@ class Places {
       for (let rest = mask; rest !== 0; rest &= rest - 1) {
         const at = 31 - Math.clz32(rest & -rest);
         const isSame = Object.is(left[at], right[at]);
-        if (!isSame && !compare(children[at] as Place, left[at], right[at])) return false;
+        if (!isSame && !compare(children[at] as PathNode, left[at], right[at])) return false;
       }
       return true;
     };
-    if (this.root.mask === 0) return keys;
-    return compare(this.root, treeOf(before), treeOf(after)) ? keys : null;
+    if (this.top.mask === 0) return keys;
+    return compare(this.top, treeOf(before), treeOf(after)) ? keys : null;
   }
 
-  /** Returns false if no path leads to the key. */
-  private add(key: unknown, paths: readonly number[][], tree: Tree): boolean {
-    const path = paths.find((each) =>
-      isEntryOf(
-        key,
-        each.reduce((node, at) => childrenOf(node)[at], tree),
-      ),
-    );
-    if (path === undefined) return false;
-    let place = this.root;
-    for (const at of path) {
-      place.mask |= 1 << at;
-      place = place.children[at] ??= { children: [], mask: 0 };
+  /** Returns false if the key is not where its index says. */
+  private add(key: unknown, index: number, map: OrderedMapFields): boolean {
+    const isInRoot = index < tailIndex(map);
+    if (isInRoot) this.highestIndexInRoot = Math.max(this.highestIndexInRoot, index);
+    const path = [isInRoot ? 0 : 1];
+    for (let shift = isInRoot ? (map._list._level ?? 0) : 0; shift >= 0; shift -= levelBits) {
+      path.push((index >>> shift) & levelMask);
     }
-    place.key = key;
-    return true;
+    let node = this.top;
+    let tree = treeOf(map);
+    for (const at of path) {
+      node.mask |= 1 << at;
+      node = node.children[at] ??= { children: [], mask: 0 };
+      tree = childrenOf(tree)[at];
+    }
+    node.key = key;
+    return isEntryOf(key, tree);
   }
 }
 
-/** The entry with this index is in the root of the list, or in its tail. */
-function pathsTo(index: number, { _list }: OrderedMapFields): number[][] {
-  const inRoot = [0];
-  for (let shift = _list._level ?? 0; shift >= 0; shift -= levelBits) {
-    inRoot.push((index >>> shift) & levelMask);
-  }
-  return [inRoot, [1, index & levelMask]];
+/** The entries from this index on are in the tail of the list, and those before it in its root. */
+function tailIndex({ _list: { size = 0 } }: OrderedMapFields): number {
+  return Math.max(0, size - 1) & ~levelMask;
 }
 
 function isEntryOf(key: unknown, tree: Tree): boolean {

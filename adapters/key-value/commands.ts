@@ -66,8 +66,9 @@ function valueOffset(bytes: Uint8Array): number {
   throw new DecodeError('the bytes are not a command of the key-value store');
 }
 
-/** Like `validateCommand`. Throws a DecodeError. */
+/** Validates an encoded command, and decodes only a long one. Throws a DecodeError. */
 export function validateEncoded(bytes: Uint8Array): string | null {
+  // Throws if the command is malformed.
   valueOffset(bytes);
   // No part of a short command can be too long.
   return bytes.length <= maxKeyBytes ? null : validateCommand(decodeCommand(bytes));

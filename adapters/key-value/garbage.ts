@@ -22,11 +22,11 @@ const isNode = !('bun' in process.versions || 'deno' in process.versions);
 /** This many bytes of commands leave up to 16 MiB of garbage. By default, V8 waits for 32 MiB. */
 const bytesPerYoungCollection = 4 << 20;
 
-/** Shorter commands create so many objects that V8 collects early enough by itself. */
+/** Commands up to this size are not counted: V8 already collects often enough for them. */
 const shortCommandBytes = 256;
 
-/** Returns a function for each applied command, which starts young collections early. */
-export function youngCollections(collect = collectYoung): (command: Uint8Array) => void {
+/** Returns a callback for applied commands. It starts young collections earlier than V8 would. */
+export function youngCollectionTrigger(collect = collectYoung): (command: Uint8Array) => void {
   let bytes = 0;
   return (command) => {
     if (command.length > shortCommandBytes) bytes += command.length;
@@ -37,7 +37,7 @@ export function youngCollections(collect = collectYoung): (command: Uint8Array) 
   };
 }
 
-/** The lowest of this many samples has hardly any young garbage in it. */
+/** Uses the minimum of this many samples, to ignore short-lived buffers. */
 const samplesPerPeriod = 5;
 
 /** A full collection is due after a growth by `bytes`, plus a `fraction` of the memory in use. */
@@ -100,9 +100,9 @@ export function tuneHeap(): Subscription {
   // The data is outside of the heap, so the heap is small. By default, V8 would collect all garbage
   // after each few megabytes of new buffers: a third of the CPU time with large values.
   setFlagsFromString('--heap-growing-percent=400');
+  const tick$ = interval(checkIntervalMs).pipe(share());
   // Under load, the young generation of Node 24 grows to 128 MiB. A running process can't set
   // `--max-semi-space-size`, but it can stop the growth.
-  const tick$ = interval(checkIntervalMs).pipe(share());
   const growth$ = tick$.pipe(
     map(() => (semiSpaceBytes() < growthLimitBytes ? 2 : 1)),
     distinctUntilChanged(),
@@ -123,7 +123,8 @@ function semiSpaceBytes(): number {
 
 /** The old generation, and all buffers. */
 function oldAndExternalBytes(): number {
-  return (spaceOf('old_space')?.space_used_size ?? 0) + getHeapStatistics().external_memory;
+  const used = (name: string): number => spaceOf(name)?.space_used_size ?? 0;
+  return used('old_space') + used('large_object_space') + getHeapStatistics().external_memory;
 }
 
 function spaceOf(name: string): HeapSpaceInfo | undefined {

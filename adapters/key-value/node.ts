@@ -14,7 +14,7 @@ import type { TraceFile, TraceFileOptions } from '../trace/file.js';
 import { traceFile } from '../trace/file.js';
 import { getHeapStatistics } from 'node:v8';
 import { KeyValueApplication } from './application.js';
-import { youngCollections } from './garbage.js';
+import { youngCollectionTrigger } from './garbage.js';
 import { keyRoute } from './http.js';
 import type { Answer, Request } from './protocol.js';
 import { refuseKeys, results, toNodeRequest, toStoreAnswer, toStoreRequest } from './protocol.js';
@@ -100,7 +100,7 @@ export async function runNode(
     new KeyValueApplication(
       options.maxStateBytes ?? getHeapStatistics().heap_size_limit / 2,
       (text) => onEvent({ type: 'warning', text }),
-      youngCollections(),
+      youngCollectionTrigger(),
     ),
   );
   const { node } = host;

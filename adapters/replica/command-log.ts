@@ -181,7 +181,7 @@ export class RequestIds {
     }
   }
 
-  /** Returns the number of a new command. It may be repeated until `end` gets the number. */
+  /** Returns the number of a new command. It may be retried until `end(number)` is called. */
   begin(): number {
     return (this.last += 1);
   }
@@ -221,14 +221,14 @@ function randomInteger(): number {
 }
 
 /** The parts of a request id. */
-export interface CommandNumber {
+export interface ParsedRequestId {
   readonly client: string | number;
   readonly number: number;
   /** The client has the answers up to this number. */
   readonly answered: number;
 }
 
-export function numberOf(id: RequestId): CommandNumber {
+export function numberOf(id: RequestId): ParsedRequestId {
   // A text id counts as a client of its own, with one command.
   if (typeof id === 'string') return { client: id, number: 1, answered: 0 };
   idBytes.set(id);

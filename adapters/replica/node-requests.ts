@@ -137,11 +137,11 @@ export class NodeRequests {
     const fault = application.refuseFull?.(command.command) ?? null;
     if (fault !== null) return receiver.reject(new StateFull(fault));
     const answer = converting(receiver, resultAnswer);
-    if (application.versions?.logged === 0) this.dispatchFirst(command, answer);
+    if (application.versions?.logged === 0) this.logVersionThenDispatch(command, answer);
     else stateMachine.requests.dispatch(command, answer);
   }
 
-  private dispatchFirst(command: LoggedCommand, receiver: Receiver<Uint8Array>): void {
+  private logVersionThenDispatch(command: LoggedCommand, receiver: Receiver<Uint8Array>): void {
     this.logVersion().then(
       () => this.options.stateMachine.requests.dispatch(command, receiver),
       (error: unknown) => receiver.reject(error),

@@ -5,9 +5,10 @@ import { packBatch, unpackBatch } from '../replica/command-log.js';
 
 const maxPooledBytes = 8 << 10;
 
-/** Limits the decoded batches that wait to be applied. Their items take more memory than bytes. */
-const maxDecoded = { batches: 4, bytes: 64 << 10 };
+/** Caches at most this many decoded batches. Their items keep the whole frame in memory. */
+const maxDecoded = { batches: 4, bytesPerFrame: 64 << 10 };
 
+/** `pack` and `unpack` serve the state machine. `encode` and `decode` serve the network. */
 export class BatchCodec implements Codec<Uint8Array> {
   private buffer = new Uint8Array();
   private used = 0;
@@ -39,7 +40,7 @@ export class BatchCodec implements Codec<Uint8Array> {
     // Copy unless the batch is most of its frame: a view keeps the whole frame in memory.
     const fillsMostOfFrame = bytes.length > Math.max(maxPooledBytes, 0.9 * bytes.buffer.byteLength);
     const batch = fillsMostOfFrame ? bytes : this.copy(bytes);
-    if (batch.length <= maxDecoded.bytes) this.decoded.push({ batch, items });
+    if (bytes.buffer.byteLength <= maxDecoded.bytesPerFrame) this.decoded.push({ batch, items });
     if (this.decoded.length > maxDecoded.batches) this.decoded.shift();
     return batch;
   }

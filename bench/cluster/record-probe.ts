@@ -4,7 +4,7 @@
  */
 import { Recorder } from '../../adapters/trace/recorder.js';
 import { Node } from '../../lib/node.js';
-import { isOnIn, periodAt } from './periods.js';
+import { isEnabledPeriod, periodAt } from './periods.js';
 
 const sample = new Recorder({ write: () => undefined }).create({ id: 'a' });
 const recorded = Object.getPrototypeOf(sample) as Node;
@@ -20,7 +20,7 @@ recorded.handle = function (input) {
 recorded.take = function () {
   const actions = (isOn ? original : plain).take.call(this);
   const wasOn = isOn;
-  isOn = isOnIn(periodAt(Date.now()));
+  isOn = isEnabledPeriod(periodAt(Date.now()));
   // Packing and writing belong to the period that has just ended.
   if (wasOn && !isOn) (Reflect.get(this, 'recorder') as Recorder).flush();
   return actions;

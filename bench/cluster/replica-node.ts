@@ -1,15 +1,15 @@
 /**
  * A `replica()` with a map of records. Takes the options of `rxraft node` that the benchmark uses.
  * `--records`: how many it has at the start. `--subscribers`: how many select a record that never
- * changes, by its key. `--selectors`: how many do that with a function. They get the
- * state only in every second period: see `periods.ts`.
+ * changes, by its key. `--selectors`: how many do that with a function. Both kinds get
+ * the state only in every other period: see `periods.ts`.
  */
 import { parseArgs } from 'node:util';
 import { OrderedMap, Range } from 'immutable';
 import { filter } from 'rxjs';
 import { selectFrom } from '../../adapters/replica/select.js';
 import { replica } from '../../adapters/server/replica.js';
-import { isOnIn, periodAt } from './periods.js';
+import { isEnabledPeriod, periodAt } from './periods.js';
 
 const text = { type: 'string', default: '' } as const;
 const { values } = parseArgs({
@@ -40,7 +40,7 @@ const node = replica({
 });
 
 // The same as `node.select`, but it gets no states while it is switched off.
-const select = selectFrom(node.state$.pipe(filter(() => isOnIn(periodAt(Date.now())))));
+const select = selectFrom(node.state$.pipe(filter(() => isEnabledPeriod(periodAt(Date.now())))));
 
 for (const number of Range(0, Number(values.subscribers))) {
   select(constantKey(number)).subscribe();

@@ -10,7 +10,7 @@ import type { ClusterContender } from './contender.js';
 import type { Load } from './load.js';
 import { smallValues } from './load.js';
 import { inFolder } from './part.js';
-import { isOnIn, periodAt, periodMs } from './periods.js';
+import { isEnabledPeriod, periodAt, periodMs } from './periods.js';
 import { programs, rxraftCluster } from './rxraft.js';
 
 const probe = new URL('record-probe.js', import.meta.url).href;
@@ -47,7 +47,7 @@ export const recordPart: Part = {
     }),
 };
 
-/** With the lowest ratio that rxraft aims at. A function runs for each state, so it has no aim. */
+/** `least` is the target ratio. A function runs for each state, so it has no aim. */
 const selections = [
   { name: 'by key', flag: '--subscribers=1000', least: 0.97 },
   { name: 'by function', flag: '--selectors=1000', least: null },
@@ -106,7 +106,7 @@ function rowOfPeriods(
     { length: last - first - skipped - 1 },
     (_, at) => first + skipped + at,
   )
-    .filter(isOnIn)
+    .filter(isEnabledPeriod)
     .map((period) => ({ on: count(period), off: (count(period - 1) + count(period + 1)) / 2 }));
   const mean = (of: (each: { on: number; off: number }) => number): number =>
     periods.reduce((sum, each) => sum + of(each), 0) / periods.length;

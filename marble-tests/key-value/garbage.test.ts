@@ -5,7 +5,7 @@ import {
   collectYoung,
   fullCollectionsDue,
   startCollection,
-  youngCollections,
+  youngCollectionTrigger,
 } from '../../adapters/key-value/garbage.js';
 import { memoryInUse } from '../memory.js';
 
@@ -15,7 +15,7 @@ it.each([
   [50_000, 200, 0],
 ])('%i commands of %i bytes start %i young collections', async (commands, bytes, expected) => {
   const collect = vi.fn();
-  const onApplied = youngCollections(collect);
+  const onApplied = youngCollectionTrigger(collect);
   const command = new Uint8Array(bytes);
   for (let count = 1; count <= commands; count += 1) onApplied(command);
   await new Promise(setImmediate);

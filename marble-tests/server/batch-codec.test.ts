@@ -4,8 +4,8 @@ import { DecodeError } from '../../adapters/codec/values.js';
 import { packBatch, unpackBatch } from '../../adapters/replica/command-log.js';
 import { BatchCodec } from '../../adapters/server/batch-codec.js';
 
-const batchOf = (byte: number, length = 1): Uint8Array =>
-  packBatch([{ requestId: null, command: new Uint8Array(length).fill(byte) }]);
+const batchOf = (byte: number): Uint8Array =>
+  packBatch([{ requestId: null, command: Uint8Array.of(byte) }]);
 
 /** The first decoding aliases the frame. A second one would alias the copy of the batch. */
 function isDecodedOnce(codec: BatchCodec, frame: Uint8Array, batch: Uint8Array): boolean {
@@ -19,7 +19,7 @@ it.each([
   ['after another leader has replaced two', 3, [2], [true]],
   ['after many more have arrived', 6, [0, 1, 2, 5], [false, false, true, true]],
   ['twice', 1, [0, 0], [true, false]],
-])('a batch has its own items if it is applied %s', (_, count, order, expected) => {
+])('unpack returns the right items when a batch is applied %s', (_, count, order, expected) => {
   const codec = new BatchCodec();
   const frames = Array.from({ length: count }, (_, byte) => batchOf(byte));
   const batches = frames.map((frame) => codec.decode(frame));
@@ -28,12 +28,12 @@ it.each([
   expect(order.map(isOnce)).toEqual(expected);
 });
 
-it('does not keep the items of a long batch', () => {
+it('does not keep the items of a long frame', () => {
   const codec = new BatchCodec();
-  const long = batchOf(1, 100_000);
-  const frame = new Uint8Array(2 * long.length);
-  frame.set(long);
-  const part = frame.subarray(0, long.length);
+  const batch = batchOf(1);
+  const frame = new Uint8Array(100_000);
+  frame.set(batch);
+  const part = frame.subarray(0, batch.length);
   expect(isDecodedOnce(codec, part, codec.decode(part))).toBe(false);
 });
 

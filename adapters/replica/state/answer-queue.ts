@@ -16,15 +16,15 @@ interface Link extends NumberedAnswer {
 }
 
 /**
- * A linked list. Most commands have a higher number than all before them, so they need no search.
- * The fields are hidden, so that queues with equal answers compare as equal.
+ * A linked list. `find` returns at once for a number above all earlier ones, which is the usual
+ * case. Uses `#` fields, so that tests compare only the answers.
  */
 export class AnswerQueue {
   #first: Link | null = null;
   #last: Link | null = null;
   #highestNumber = 0;
-  /** Built by a search, and dropped when all answers that it had at that time are removed. */
-  #index: { readonly byNumber: Map<number, Link>; readonly lastAtStart: Link | null } | null = null;
+  /** `find` builds it on demand. Removing the link `dropAfter` discards it. */
+  #index: { readonly byNumber: Map<number, Link>; readonly dropAfter: Link | null } | null = null;
 
   get first(): NumberedAnswer | null {
     return this.#first;
@@ -36,7 +36,7 @@ export class AnswerQueue {
 
   find(number: number): Answer | undefined {
     if (number > this.#highestNumber || this.#first === null) return undefined;
-    this.#index ??= { byNumber: this.#linksByNumber(), lastAtStart: this.#last };
+    this.#index ??= { byNumber: this.#linksByNumber(), dropAfter: this.#last };
     const link = this.#index.byNumber.get(number);
     return link && { digest: link.digest, result: link.result };
   }
@@ -56,9 +56,9 @@ export class AnswerQueue {
     if (link === null) return;
     this.#first = link.next;
     if (link === this.#last) this.#last = null;
-    // Garbage in the old generation would keep all later answers alive until a full collection.
+    // Unlink it: a dead link in the old generation keeps all later links alive.
     link.next = null;
-    if (link === this.#index?.lastAtStart) this.#index = null;
+    if (link === this.#index?.dropAfter) this.#index = null;
     this.#index?.byNumber.delete(link.number);
   }
 

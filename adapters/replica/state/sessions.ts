@@ -5,7 +5,7 @@
  */
 import { DecodeError, pack, unpackList } from '../../codec/message-pack.js';
 import { OutcomeUnknown } from '../../errors.js';
-import type { CommandNumber } from '../command-log.js';
+import type { ParsedRequestId } from '../command-log.js';
 import { isCount } from '../command-log.js';
 import type { Answer, NumberedAnswer } from './answer-queue.js';
 import { AnswerQueue } from './answer-queue.js';
@@ -44,7 +44,7 @@ export class SessionTable {
   }
 
   /** Throws an OutcomeUnknown if the table no longer has the answer to this command. */
-  find({ client, number }: CommandNumber): Answer | undefined {
+  find({ client, number }: ParsedRequestId): Answer | undefined {
     const session = this.tableOf(client).sessions.get(client);
     const answer = session?.answers.find(number);
     if (answer === undefined && session !== undefined && number <= session.answered) {
@@ -53,7 +53,7 @@ export class SessionTable {
     return answer;
   }
 
-  add({ client, number, answered }: CommandNumber, answer: Answer): void {
+  add({ client, number, answered }: ParsedRequestId, answer: Answer): void {
     const table = this.tableOf(client);
     const session = table.touch(client, answered);
     table.add(session, number, answer);

@@ -83,11 +83,11 @@ export class NodeMetrics {
     'server_leader_changes_seen_total',
     'Changes of the leader.',
   );
-  private readonly committed = this.fastCounter(
+  private readonly committed = this.bufferedCounter(
     'server_proposals_committed_total',
     'Committed log entries.',
   );
-  private readonly applied = this.fastCounter(
+  private readonly applied = this.bufferedCounter(
     'server_proposals_applied_total',
     'Applied log entries.',
   );
@@ -147,7 +147,7 @@ export class NodeMetrics {
     return (answer) => this.onAnswer(type, begin, answer);
   }
 
-  /** Like `measure`, but creates no function. Returns the time, which `onAnswer` needs. */
+  /** Starts a measurement. Pass the returned time to `onAnswer`. */
   onRequest(type: NodeRequest['type']): number {
     if (type === 'dispatch') this.pendingWrites += 1;
     return this.now();
@@ -274,8 +274,8 @@ export class NodeMetrics {
     return new Counter({ name: `rxraft_${name}`, help, labelNames, registers });
   }
 
-  /** Passes its increments to the registry only when that is read. */
-  private fastCounter(name: string, help: string): { inc(amount: number): void } {
+  /** Adds its increments to the registry at each scrape. */
+  private bufferedCounter(name: string, help: string): { inc(amount: number): void } {
     let unreported = 0;
     const collect = function (this: Counter): void {
       this.inc(unreported);

@@ -79,7 +79,7 @@ export class RecordBuilder {
     return { bytes, number, checksum };
   }
 
-  /** The sealed record of `recordBytes`, followed by zeros. Valid until the next one is built. */
+  /** Returns the sealed record, padded with zeros. The next `add` or `seal` overwrites it. */
   padded(recordBytes: number, totalBytes: number): Buffer {
     if (totalBytes > this.buffer.length) this.buffer = Buffer.concat([this.buffer], totalBytes);
     return this.buffer.subarray(0, totalBytes).fill(0, recordBytes);

@@ -25,7 +25,7 @@ const bytesPerSync = 1 << 20;
  */
 const minSpeedup = 16;
 
-/** After a burst of writes, a snapshot goes on without pauses for at most this many bytes. */
+/** Caps the deficit, so that pauses resume soon after a burst of writes. */
 const maxDeficitBytes = 8 << 20;
 
 const maxPauseMs = 100;
@@ -195,7 +195,7 @@ class FileWriter implements SnapshotWriter<SnapshotFile> {
   private synced = 0;
   private readonly logStart: number;
   private logAtLastStep: number;
-  /** The bytes that are missing for `minSpeedup`. The snapshot writes them without a pause. */
+  /** How far the snapshot is behind `minSpeedup` times the growth of the log. */
   private deficitBytes = 0;
   private resumedAt = performance.now();
   private isAborted = false;
@@ -260,7 +260,7 @@ class FileWriter implements SnapshotWriter<SnapshotFile> {
 
   /**
    * Pauses as long as the last step took, which leaves half of the disk and CPU time to the log.
-   * Does not pause if the log is idle, or has grown too fast during the last steps.
+   * Does not pause while there is a deficit, or if the log has not grown since the snapshot began.
    */
   private async pause(stepBytes: number): Promise<void> {
     const logBytes = this.logBytes();
