@@ -177,7 +177,7 @@ export const replicaBugs: readonly PlantedBug[] = [
   {
     bug: 'a repeated request is applied again',
     file: 'dist/adapters/replica/state/sessions.js',
-    before: 'const answer = session?.answers.get(number);',
+    before: 'const answer = session?.answers.find(number);',
     after: 'const answer = undefined;',
     found: /was applied (?:at|as) .* and again/,
   },
@@ -205,8 +205,8 @@ export const replicaBugs: readonly PlantedBug[] = [
   {
     bug: 'removed answers still count towards the limit of bytes',
     file: 'dist/adapters/replica/state/sessions.js',
-    before: 'this.bytes -= sizeOf(answer);',
-    after: '',
+    before: 'this.bytes -= sizeOf(answers.first);',
+    after: ';',
     found: appliedAgain,
   },
   {
