@@ -3,7 +3,7 @@
  * a killed node again after ten seconds.
  */
 import { fork } from 'node:child_process';
-import { context } from 'esbuild';
+import { context, stop } from 'esbuild';
 import { place } from '../nodes.mjs';
 
 const folder = import.meta.dirname;
@@ -20,6 +20,10 @@ const bundle = await context({
 const at = { host: '127.0.0.1', port: Number(process.env.PAGE ?? 8080) };
 const { port } = await bundle.serve({ servedir: folder, ...at });
 const origins = ['127.0.0.1', 'localhost'].map((host) => `http://${host}:${port}`);
+
+// The process of esbuild does not always end with this one. The nodes do.
+const end = () => stop().then(() => process.exit());
+process.once('SIGINT', end).once('SIGTERM', end);
 
 const pids = new Map();
 
