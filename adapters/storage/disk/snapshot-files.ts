@@ -16,8 +16,11 @@ import type { SnapshotFile } from './log-blocks.js';
 
 const rowBytes = 8;
 
-/** Syncing this much at a time keeps the disk free for the log. */
-const bytesPerSync = 1 << 20;
+/** A write to the log can wait for a whole sync. So a snapshot that has time syncs less at once. */
+const bytesPerSync = { afterPause: 256 << 10, atFullSpeed: 1 << 20 };
+
+/** A pause is this many times as long as the step before it. */
+const pauseFactor = 3;
 
 /**
  * A snapshot pauses only while it grows at least this many times as fast as the log. The log and
@@ -193,6 +196,7 @@ class FileWriter implements SnapshotWriter<SnapshotFile> {
   private file: FileHandle | null = null;
   private bytes = 0;
   private synced = 0;
+  private hasPaused = false;
   private readonly logStart: number;
   private logAtLastStep: number;
   /** How far the snapshot is behind `minSpeedup` times the growth of the log. */
@@ -228,7 +232,7 @@ class FileWriter implements SnapshotWriter<SnapshotFile> {
       await writeWhole(file, piece, this.bytes);
       this.bytes += piece.length;
       const stepBytes = this.bytes - this.synced;
-      if (stepBytes < bytesPerSync) return;
+      if (stepBytes < (this.hasPaused ? bytesPerSync.afterPause : bytesPerSync.atFullSpeed)) return;
       this.synced = this.bytes;
       await file.datasync();
       await this.pause(stepBytes);
@@ -259,17 +263,17 @@ class FileWriter implements SnapshotWriter<SnapshotFile> {
   }
 
   /**
-   * Pauses as long as the last step took, which leaves half of the disk and CPU time to the log.
-   * Does not pause while there is a deficit, or if the log has not grown since the snapshot began.
+   * Leaves most of the disk and CPU time to the log. Does not pause while there is a deficit, or if
+   * the log has not grown since the snapshot began.
    */
   private async pause(stepBytes: number): Promise<void> {
     const logBytes = this.logBytes();
     const deficit = this.deficitBytes + minSpeedup * (logBytes - this.logAtLastStep) - stepBytes;
     this.deficitBytes = Math.min(Math.max(0, deficit), maxDeficitBytes);
     this.logAtLastStep = logBytes;
-    if (logBytes > this.logStart && this.deficitBytes === 0) {
-      await setTimeout(Math.min(performance.now() - this.resumedAt, maxPauseMs));
-    }
+    this.hasPaused = logBytes > this.logStart && this.deficitBytes === 0;
+    const stepMs = performance.now() - this.resumedAt;
+    if (this.hasPaused) await setTimeout(Math.min(pauseFactor * stepMs, maxPauseMs));
     this.resumedAt = performance.now();
   }
 

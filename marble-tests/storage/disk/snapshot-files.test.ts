@@ -138,6 +138,26 @@ it.each([
 );
 
 it.each([
+  ['idle', 0, 3],
+  ['in use', 1000, 9],
+  ['growing fast', 1 << 20, 3],
+])(
+  'while the log is %s, with %i bytes per piece, a snapshot of 3 MiB syncs %i times',
+  async (_, bytesPerPiece, syncs) => {
+    const store = await diskStore(optionsAt(newFolder()));
+    const sync = vi.spyOn(await fileMethods(), 'datasync');
+    onTestFinished(() => sync.mockRestore());
+    const writer = store.snapshots.create();
+    for (let piece = 1; piece <= 12; piece += 1) {
+      Object.assign(store.snapshots, { logBytes: piece * bytesPerPiece });
+      await writer.write(new Uint8Array(256 << 10));
+    }
+    expect(sync).toHaveBeenCalledTimes(syncs);
+    await store.close();
+  },
+);
+
+it.each([
   ['is ahead of a snapshot', 70 << 20, 0, true],
   ['has grown little', 10 << 20, 0, false],
   ['is ahead of an interrupted transfer', 70 << 20, 2000, false],
