@@ -17,6 +17,7 @@ import { full, quick } from './rounds.js';
 import type { Row } from './row.js';
 import { isMet } from './row.js';
 import { sizePart } from './size/part.js';
+import { snapshotsPart } from './size/snapshots-part.js';
 import { startPart } from './start/part.js';
 import { table } from './table.js';
 
@@ -31,7 +32,8 @@ interface Options {
 
 export const parts: readonly Part[] = [
   ...[corePart, operatorPart, clusterPart, readsPart, valuesPart, nodesPart],
-  ...[dispatchPart, selectPart, recordPart, growthPart, startPart, sizePart, floodPart, labPart],
+  ...[dispatchPart, selectPart, recordPart, growthPart, startPart],
+  ...[sizePart, snapshotsPart, floodPart, labPart],
 ];
 
 /** Throws an Error for an unknown name. */
@@ -44,7 +46,7 @@ export function partsNamed(names: readonly string[]): readonly Part[] {
 }
 
 export function command(): Command {
-  const listed = parts.map(({ name, about }) => `  ${name.padEnd(10)}${about}`).join('\n');
+  const listed = parts.map(({ name, about }) => `  ${name.padEnd(11)}${about}`).join('\n');
   return new Command('bench')
     .description('Measures rxraft and what it is compared with, in alternating rounds.')
     .argument('[parts...]', 'the parts to measure; default: all')
@@ -52,7 +54,7 @@ export function command(): Command {
     .option('--json', 'print the results as JSON', false)
     .option('--peers', 'also measure noraft and etcd, if installed', false)
     .addOption(new Option('--rounds <number>', 'the number of measured rounds').argParser(roundsOf))
-    .option('--states <states...>', 'for the part size: keys and bytes of a value, as in 5000x1000')
+    .option('--states <states...>', 'for size and snapshots: keys x bytes, as in 5000x1000')
     .option('--svg <file>', 'write a chart to this file')
     .addHelpText('after', `\nParts:\n${listed}`)
     .action(async (names: string[], options: Options) => run(partsNamed(names), options));

@@ -14,7 +14,7 @@ export interface RaftContender extends ClusterContender {
   /** The data of each node. */
   readonly folders: readonly string[];
   term(): Promise<number>;
-  /** Resolves when the leader has taken a snapshot. Null: the program decides when to take one. */
+  /** Resolves when all nodes have taken a snapshot. Null: the program decides when to take one. */
   readonly snapshot: (() => Promise<void>) | null;
   /** Kills a follower and starts it. Resolves with the milliseconds until it has caught up. */
   restart(disk: 'kept' | 'empty'): Promise<number>;

@@ -102,8 +102,9 @@ export async function rxraftCluster(
       load: async (load) => runLoad((await leaderOf(nodes)).address, load),
       term: async () => (await statusOf((await leaderOf(nodes)).address))?.term ?? NaN,
       snapshot: async () => {
-        const answer = await askOnce((await leaderOf(nodes)).address, 'snapshot');
-        if (answer.type !== 'snapshot') throw new Error(`no snapshot: ${JSON.stringify(answer)}`);
+        const answers = await Promise.all(nodes.map(({ address }) => askOnce(address, 'snapshot')));
+        const failure = answers.find(({ type }) => type !== 'snapshot');
+        if (failure) throw new Error(`no snapshot: ${JSON.stringify(failure)}`);
       },
       restart: (disk) => restartFollower(nodes, folder, disk, options),
       stop,

@@ -6,13 +6,14 @@ import { readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { errorMessage } from '../../adapters/errors.js';
 import type { RaftContender } from '../cluster/contender.js';
-import type { Load } from '../cluster/load.js';
 import { eventually } from '../cluster/node-process.js';
 import { inFolder } from '../cluster/part.js';
 import { programs, rxraftCluster } from '../cluster/rxraft.js';
 import type { Context, Part } from '../part.js';
 import { etcdCluster } from '../peers/etcd.js';
 import type { Row } from '../row.js';
+import type { State } from './states.js';
+import { describeState, fill, flagsOf, parseState, write } from './states.js';
 
 /** The number of keys, and the bytes of each value. */
 const allStates = [
@@ -25,14 +26,12 @@ const allStates = [
   '1000000x16',
 ];
 
-type State = Pick<Load, 'keys' | 'valueBytes'>;
-
 const secondsOfWrites = 20;
 
 const startRxraft = (folder: string): Promise<RaftContender> =>
   rxraftCluster(folder, 'rxraft', {
     program: ['--import', new URL('pause-probe.js', import.meta.url).href, ...programs.keyValue],
-    flagsOf: () => ['--max-state', '4000'],
+    flagsOf,
   });
 
 export const sizePart: Part = {
@@ -46,8 +45,7 @@ export const sizePart: Part = {
         await inFolder(async (folder) => {
           const cluster = await start(folder, context);
           if (cluster === null) return;
-          const megabytes = (state.keys * state.valueBytes) / 1e6;
-          const name = `${cluster.name}, ${megabytes} MB in ${state.keys} keys`;
+          const name = `${cluster.name}, ${describeState(state)}`;
           try {
             rows.push(await measure(name, cluster, state, context));
           } catch (error) {
@@ -62,12 +60,6 @@ export const sizePart: Part = {
   },
 };
 
-function parseState(text: string): State {
-  const [keys = 0, valueBytes = 0] = text.split('x').map(Number);
-  if (keys > 0 && valueBytes > 0) return { keys, valueBytes };
-  throw new Error(`--states ${text}: write the keys and the bytes of a value, as in 5000x1000`);
-}
-
 async function measure(
   name: string,
   cluster: RaftContender,
@@ -77,16 +69,11 @@ async function measure(
   const { snapshot } = cluster;
   const term = await cluster.term();
   progress(`${name}: writing the state`);
-  const clients = state.valueBytes > 10_000 ? 16 : 256;
-  await cluster.load({ ...state, work: 'fill', clients, seconds: 0 });
-  // The same writes for all states, so that only the state differs. They replace few of its values.
-  const keys = Math.ceil(state.keys / 100);
-  const write = (seconds: number) =>
-    cluster.load({ work: 'paced', clients: 1, seconds, keys, valueBytes: 1000 });
-  await write(5 * effort.share);
+  await fill(cluster, state);
+  await write(cluster, state, 5 * effort.share);
   progress(`${name}: writes while snapshots are taken`);
   if (snapshot) await longestPauseMs(cluster);
-  const writing = write(secondsOfWrites * effort.share);
+  const writing = write(cluster, state, secondsOfWrites * effort.share);
   const [{ p50Ms, p99Ms, longestMs }, snapshots] = snapshot
     ? await repeatDuring(writing, snapshot)
     : [await writing, 0];
@@ -98,8 +85,9 @@ async function measure(
     'disk MB': Math.max(...cluster.folders.map(diskMB)),
   };
   progress(`${name}: restart and catch-up`);
-  const [restartMs] = await repeatDuring(cluster.restart('kept'), () => write(1));
-  const [catchUpMs] = await repeatDuring(cluster.restart('empty'), () => write(1));
+  const step = () => write(cluster, state, 1);
+  const [restartMs] = await repeatDuring(cluster.restart('kept'), step);
+  const [catchUpMs] = await repeatDuring(cluster.restart('empty'), step);
   const elections = (await cluster.term()) - term;
   return {
     ...{ part: 'size', case: name, unit: 'ms', value: p99Ms },
