@@ -206,7 +206,7 @@ export class RequestIds {
  */
 function isNumbered(id: Uint8Array): boolean {
   if (id.length !== numberedIdBytes) return false;
-  const { client, number, answered } = numberOf(id);
+  const { client, number, answered } = parseRequestId(id);
   return isCount(client) && isCount(number) && isCount(answered);
 }
 
@@ -228,7 +228,7 @@ export interface ParsedRequestId {
   readonly answered: number;
 }
 
-export function numberOf(id: RequestId): ParsedRequestId {
+export function parseRequestId(id: RequestId): ParsedRequestId {
   // A text id counts as a client of its own, with one command.
   if (typeof id === 'string') return { client: id, number: 1, answered: 0 };
   idBytes.set(id);

@@ -2,7 +2,7 @@
 import { lastValueFrom, Subject } from 'rxjs';
 import { assert, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { OutcomeUnknown } from '../../adapters/errors.js';
-import { numberOf, RequestIds } from '../../adapters/replica/command-log.js';
+import { parseRequestId, RequestIds } from '../../adapters/replica/command-log.js';
 import {
   SessionTable,
   digestOf,
@@ -26,24 +26,27 @@ it('removes the oldest ids above the limit, also after a snapshot', () => {
   const whole = new SessionTable();
   let restored = new SessionTable();
   for (let i = 0; i < rememberedClients + 5; i += 1) {
-    whole.add(numberOf(`${i}`), answer(`${i}`));
-    restored.add(numberOf(`${i}`), answer(`${i}`));
+    whole.add(parseRequestId(`${i}`), answer(`${i}`));
+    restored.add(parseRequestId(`${i}`), answer(`${i}`));
     if (i % 4000 === 0) restored = copyOf(restored);
   }
   expect(restored).toEqual(whole);
-  expect([whole.find(numberOf('4')), whole.find(numberOf('5'))]).toEqual([undefined, answer('5')]);
+  expect([whole.find(parseRequestId('4')), whole.find(parseRequestId('5'))]).toEqual([
+    undefined,
+    answer('5'),
+  ]);
 });
 
 it('removes the oldest answers above the limit in bytes, but never the newest', () => {
   const answered = new SessionTable();
   const half = new Uint8Array(rememberedBytes / 2);
-  for (const id of ['a', 'b', 'c']) answered.add(numberOf(id), { digest: 1, result: half });
-  expect([answered.find(numberOf('a')), answered.find(numberOf('b'))?.digest]).toEqual([
+  for (const id of ['a', 'b', 'c']) answered.add(parseRequestId(id), { digest: 1, result: half });
+  expect([answered.find(parseRequestId('a')), answered.find(parseRequestId('b'))?.digest]).toEqual([
     undefined,
     1,
   ]);
-  answered.add(numberOf('d'), { digest: 2, result: new Uint8Array(rememberedBytes + 1) });
-  expect([answered.find(numberOf('c')), answered.find(numberOf('d'))?.digest]).toEqual([
+  answered.add(parseRequestId('d'), { digest: 2, result: new Uint8Array(rememberedBytes + 1) });
+  expect([answered.find(parseRequestId('c')), answered.find(parseRequestId('d'))?.digest]).toEqual([
     undefined,
     2,
   ]);
@@ -51,25 +54,30 @@ it('removes the oldest answers above the limit in bytes, but never the newest', 
 
 it('keeps error messages with lone surrogates', () => {
   const answered = new SessionTable();
-  answered.add(numberOf('a'), answer('no \ud800'.repeat(3)));
+  answered.add(parseRequestId('a'), answer('no \ud800'.repeat(3)));
   expect(copyOf(answered)).toEqual(answered);
 });
 
 it('removes the same ids on all nodes, also if error messages differ (E13)', () => {
   const kept = ['no', 'can not read the properties of undefined'.repeat(100)].map((message) => {
     const answered = new SessionTable();
-    answered.add(numberOf('refused'), answer(message));
-    answered.add(numberOf('done'), { digest: 1, result: new Uint8Array(rememberedBytes - 1000) });
-    return answered.find(numberOf('refused')) !== undefined;
+    answered.add(parseRequestId('refused'), answer(message));
+    answered.add(parseRequestId('done'), {
+      digest: 1,
+      result: new Uint8Array(rememberedBytes - 1000),
+    });
+    return answered.find(parseRequestId('refused')) !== undefined;
   });
   expect(kept).toEqual([true, true]);
 });
 
 it('shortens long error messages without cutting a character', () => {
   const answered = new SessionTable();
-  answered.add(numberOf('a'), answer('no '.repeat(1000)));
-  answered.add(numberOf('b'), answer(`${'x'.repeat(maxErrorLength - 1)}\u{1f600}`));
-  expect(answered.find(numberOf('a'))?.result).toBe('no '.repeat(1000).slice(0, maxErrorLength));
+  answered.add(parseRequestId('a'), answer('no '.repeat(1000)));
+  answered.add(parseRequestId('b'), answer(`${'x'.repeat(maxErrorLength - 1)}\u{1f600}`));
+  expect(answered.find(parseRequestId('a'))?.result).toBe(
+    'no '.repeat(1000).slice(0, maxErrorLength),
+  );
   expect(copyOf(answered)).toEqual(answered);
 });
 
@@ -94,7 +102,7 @@ describe('of a client that numbers its commands', () => {
   it('keeps its answers, however many text ids follow', () => {
     const table = new SessionTable();
     table.add(idOf(1, 1, 0), done);
-    for (let id = 0; id <= rememberedClients; id += 1) table.add(numberOf(`${id}`), done);
+    for (let id = 0; id <= rememberedClients; id += 1) table.add(parseRequestId(`${id}`), done);
     expect(table.find(idOf(1, 1, 0))).toEqual(done);
   });
 
@@ -159,17 +167,21 @@ describe('RequestIds', () => {
     const ends = [0, 1, 2].map(() => new Subject<void>());
     const calls = ends.map((end$) =>
       ids.use((id) => {
-        const { number, answered } = numberOf(id);
+        const { number, answered } = parseRequestId(id);
         numbers.push([number, answered]);
         return lastValueFrom(end$, { defaultValue: null });
       }),
     );
     ends[1]?.complete();
     await calls[1];
-    await ids.use(async (id) => numbers.push([numberOf(id).number, numberOf(id).answered]));
+    await ids.use(async (id) =>
+      numbers.push([parseRequestId(id).number, parseRequestId(id).answered]),
+    );
     ends[0]?.complete();
     await calls[0];
-    await ids.use(async (id) => numbers.push([numberOf(id).number, numberOf(id).answered]));
+    await ids.use(async (id) =>
+      numbers.push([parseRequestId(id).number, parseRequestId(id).answered]),
+    );
     ends[2]?.complete();
     await calls[2];
     expect(numbers).toEqual([

@@ -9,7 +9,7 @@ import { errorMessage } from '../../errors.js';
 import type { CommandPosition } from '../../state-machine/options.js';
 import type { Application, Pieces } from '../application.js';
 import type { LoggedCommand, LogItem } from '../command-log.js';
-import { formatOf, numberOf } from '../command-log.js';
+import { formatOf, parseRequestId } from '../command-log.js';
 import { RecentCommands } from '../recent-commands.js';
 import { digestOf, SessionTable } from './sessions.js';
 
@@ -110,7 +110,7 @@ export class ReplicatedState {
     if (requestId === null) return this.application.apply(command, at);
     // A client never gives one number to two commands, but a text may be used twice by mistake.
     const digest = typeof requestId === 'string' ? digestOf(command) : 0;
-    const id = numberOf(requestId);
+    const id = parseRequestId(requestId);
     const earlier = this.sessions.find(id);
     if (earlier !== undefined) {
       if (earlier.digest !== digest) {
