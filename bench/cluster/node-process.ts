@@ -9,6 +9,8 @@ export interface NodeProcess {
   readonly ended: Promise<void>;
   /** The CPU time of all threads in milliseconds. NaN if the system does not report it. */
   cpuMs(): number;
+  /** The peak of the resident memory so far. NaN if the system does not report it. */
+  peakMB(): number;
   kill(): void;
 }
 
@@ -37,6 +39,7 @@ export function nodeProcess(command: string, args: readonly string[]): NodeProce
     pid,
     ended,
     cpuMs: () => cpuMsOf(pid),
+    peakMB: () => peakMBOf(pid),
     kill: () => {
       killed = true;
       child.kill('SIGKILL');
@@ -53,6 +56,15 @@ function cpuMsOf(pid: number): number {
     // After the name, which may have spaces and parentheses.
     const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
     return (Number(fields[11]) + Number(fields[12])) * tickMs;
+  } catch {
+    return NaN;
+  }
+}
+
+function peakMBOf(pid: number): number {
+  try {
+    const [, kB] = /VmHWM:\s*(\d+)/.exec(readFileSync(`/proc/${pid}/status`, 'utf8')) ?? [];
+    return (Number(kB) * 1024) / 1e6;
   } catch {
     return NaN;
   }

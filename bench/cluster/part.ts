@@ -178,6 +178,8 @@ function compare(
 interface Round extends Measured {
   /** The CPU time of all nodes for one operation, in microseconds. */
   readonly cpuUs: number;
+  /** Of the node with the highest peak of memory so far. */
+  readonly peakMB: number;
 }
 
 interface Rounds {
@@ -200,7 +202,8 @@ async function rounds(
       const measured = await contender.load({ ...smallValues, work: 'put', seconds, ...load });
       const operations = measured.perSecond * seconds;
       const cpuUs = ((cpuOf(contender) - before) * 1000) / operations;
-      if (round > 0) all[at]?.rounds.push({ ...measured, cpuUs });
+      const peakMB = Math.max(...contender.processes.map((each) => each.peakMB()));
+      if (round > 0) all[at]?.rounds.push({ ...measured, cpuUs, peakMB });
     }
   }
   return all;
@@ -229,6 +232,7 @@ function rowsOf(part: string, { name, aims }: Case, [own, ...others]: readonly R
             [`p50 ms (${each.name})`, median(valuesOf(each.rounds, 'p50Ms'))],
             [`p99 ms (${each.name})`, median(valuesOf(each.rounds, 'p99Ms'))],
             [`CPU µs (${each.name})`, median(valuesOf(each.rounds, 'cpuUs'))],
+            [`peak MB (${each.name})`, Math.max(...valuesOf(each.rounds, 'peakMB'))],
           ],
     ),
   );

@@ -81,7 +81,7 @@ async function measure(
     'p50 ms': p50Ms,
     'longest ms': longestMs,
     ...(snapshot && { snapshots, 'longest turn, CPU ms': await longestPauseMs(cluster) }),
-    'peak memory MB': Math.max(...cluster.processes.map(({ pid }) => memoryMB(pid))),
+    'peak memory MB': Math.max(...cluster.processes.map((each) => each.peakMB())),
     'disk MB': Math.max(...cluster.folders.map(diskMB)),
   };
   progress(`${name}: restart and catch-up`);
@@ -120,14 +120,4 @@ function diskMB(folder: string): number {
     .map((name) => statSync(join(folder, name), { throwIfNoEntry: false })?.blocks ?? 0)
     .reduce((sum, each) => sum + each, 0);
   return (blocks * 512) / 1e6;
-}
-
-/** NaN where the system does not tell. */
-function memoryMB(pid: number): number {
-  try {
-    const [, kB] = /VmHWM:\s*(\d+)/.exec(readFileSync(`/proc/${pid}/status`, 'utf8')) ?? [];
-    return (Number(kB) * 1024) / 1e6;
-  } catch {
-    return NaN;
-  }
 }

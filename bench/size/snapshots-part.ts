@@ -1,6 +1,6 @@
 /**
  * Compares the writes during snapshots of large states with those of a small one, in alternating
- * rounds. A large snapshot takes longer than a round, so the other clusters are suspended meanwhile.
+ * rounds. A large snapshot outlasts a round, so a cluster is suspended between its rounds.
  */
 import { setTimeout } from 'node:timers/promises';
 import type { RaftContender } from '../cluster/contender.js';
