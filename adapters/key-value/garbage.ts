@@ -19,8 +19,8 @@ import {
 
 const isNode = !('bun' in process.versions || 'deno' in process.versions);
 
-/** This many bytes of commands leave up to 16 MiB of garbage. By default, V8 waits for 32 MiB. */
-const bytesPerYoungCollection = 4 << 20;
+/** This many bytes of commands leave up to 12 MiB of garbage. By default, V8 waits for 32 MiB. */
+const bytesPerYoungCollection = 3 << 20;
 
 /** Commands up to this size are not counted: V8 already collects often enough for them. */
 const shortCommandBytes = 256;
@@ -38,7 +38,7 @@ export function youngCollectionTrigger(collect = collectYoung): (command: Uint8A
 }
 
 /** Uses the minimum of this many samples, to ignore short-lived buffers. */
-const samplesPerPeriod = 5;
+const samplesPerPeriod = 3;
 
 /** A full collection is due after a growth by `bytes`, plus a `fraction` of the memory in use. */
 const allowedGrowth = { bytes: 4 << 20, fraction: 1 / 32 };
@@ -92,7 +92,7 @@ export function startCollection(): void {
 const growthLimitBytes = 12 << 20;
 
 /** Must be shorter than the time between two doublings. */
-const checkIntervalMs = 100;
+const checkIntervalMs = 50;
 
 /** Sets process-wide flags of V8. Call it only in a process that runs nothing else. */
 export function tuneHeap(): Subscription {

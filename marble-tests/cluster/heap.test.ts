@@ -1,4 +1,4 @@
-/** The young generation of a node stays small, also where Node allows a large one. */
+/** `tuneHeap` keeps the young generation small, and frees old buffers early. */
 import { execFileSync } from 'node:child_process';
 import { expect, it } from 'vitest';
 
@@ -29,4 +29,26 @@ function semiSpaceMiB(isTuned: boolean): number {
 it('a semi-space stops growing at 16 MiB', () => {
   expect(semiSpaceMiB(false)).toBeGreaterThan(30);
   expect(semiSpaceMiB(true)).toBeOneOf([15, 16]);
+});
+
+/** Drops 10 MB of old buffers, and prints how many MB are left of them two seconds later. */
+const droppingProgram = (isTuned: boolean): string => `
+  import { setTimeout } from 'node:timers/promises';
+  import { collectYoung, tuneHeap } from '${garbage}';
+  if (${isTuned}) tuneHeap();
+  await setTimeout(1000);
+  const kept = [Buffer.alloc(10e6)];
+  collectYoung();
+  collectYoung();
+  kept.pop();
+  await setTimeout(2000);
+  process.stdout.write(String(process.memoryUsage().arrayBuffers / 1e6), () => process.exit());
+`;
+
+it('old buffers are freed before V8 would do it', () => {
+  const flags = ['--no-memory-reducer', '--input-type=module', '--eval'];
+  const leftMB = (isTuned: boolean): number =>
+    Number(execFileSync(process.execPath, [...flags, droppingProgram(isTuned)]));
+  expect(leftMB(false)).toBeGreaterThan(10);
+  expect(leftMB(true)).toBeLessThan(10);
 });

@@ -10,8 +10,8 @@ import {
 import { memoryInUse } from '../memory.js';
 
 it.each([
-  [3, 1 << 20, 0],
-  [9, 1 << 20, 2],
+  [2, 1 << 20, 0],
+  [7, 1 << 20, 2],
   [50_000, 200, 0],
 ])('%i commands of %i bytes start %i young collections', async (commands, bytes, expected) => {
   const collect = vi.fn();
@@ -33,7 +33,7 @@ it.each([
   bytes$.pipe(fullCollectionsDue()).subscribe(() => (diagram[period] = 'x'));
   for (const lowest of periodsMiB) {
     // Young garbage comes and goes.
-    for (const young of [16 * period, 0, 4, 80, 8]) bytes$.next((lowest + young) * 2 ** 20);
+    for (const young of [16 * period, 0, 80]) bytes$.next((lowest + young) * 2 ** 20);
     period += 1;
   }
   expect(diagram.join('')).toBe(expected);
