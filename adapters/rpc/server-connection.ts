@@ -1,8 +1,10 @@
 /** The node's side of one client connection: answers requests within limits. */
 import { errorMessage } from '../errors.js';
-import { closeCode, closeReason, pulse } from '../network/websocket/connection.js';
+import { closeCode, closeReason, pulse, releaseFrames } from '../network/websocket/connection.js';
 import type { FairLimit } from '../network/websocket/fair-limit.js';
 import { clientOf, isAnonymous } from '../network/websocket/fair-limit.js';
+import type { Backpressure } from './backpressure.js';
+import { longWriteBytes } from './backpressure.js';
 import type { OnAnswer } from './forwarding.js';
 import type { Identity } from './identity.js';
 import { decodeIdentity } from './identity.js';
@@ -49,6 +51,7 @@ export interface Usage {
   readonly requestBytes: FairLimit;
   readonly answerBytes: FairLimit;
   readonly watches: FairLimit;
+  readonly longWrites: Backpressure;
 }
 
 export class ServerConnection<Request, Answer extends Typed> {
@@ -86,6 +89,7 @@ export class ServerConnection<Request, Answer extends Typed> {
       heartbeat.unsubscribe();
       this.disconnected.abort();
     });
+    releaseFrames(socket);
     socket.on('message', (data, isBinary) => this.onFrame(data as Buffer, isBinary));
   }
 
@@ -110,12 +114,17 @@ export class ServerConnection<Request, Answer extends Typed> {
     if (fault !== null) return this.send(id, { type: 'refused', reason: 'tooLarge', text: fault });
     const who = this.senderOf(asked);
     const client = who === this.who ? this.client : clientOf(who, this.request.socket);
-    const { requests, requestBytes } = this.usage;
+    const { requests, requestBytes, longWrites } = this.usage;
     if (!requests.allows(client) || !requestBytes.take(client, bytes)) return this.refuse(id, who);
     requests.add(client, 1);
+    // A forwarding node pauses its own clients, and its connection has the requests of them all.
+    const isLongWrite =
+      bytes >= longWriteBytes && !asked.forwarded && !this.options.protocol.isRead(request);
+    if (isLongWrite) longWrites.add(client, bytes, this.socket);
     const onAnswer = (answer: Answer | Failure | null): void => {
       requests.add(client, -1);
       requestBytes.add(client, -bytes);
+      if (isLongWrite) longWrites.release(client, bytes);
       if (answer === null) return;
       const isRefused = this.options.protocol.isRead(request) && this.isOverAnswerLimit();
       this.send(id, isRefused ? this.overloaded('unread answers') : answer);

@@ -3,6 +3,7 @@ import type { IncomingMessage, Server } from 'node:http';
 import { ignoreElements, type Observable, tap } from 'rxjs';
 import { FairLimit } from '../network/websocket/fair-limit.js';
 import { acceptSockets } from '../network/websocket/upgrade.js';
+import { Backpressure } from './backpressure.js';
 import { anonymous, unidentified } from './identity.js';
 import type { RpcServerOptions, Usage } from './server-connection.js';
 import { defaultLimits, ServerConnection } from './server-connection.js';
@@ -24,6 +25,7 @@ export function rpcServer<Request, Answer extends Typed>(
     requestBytes: new FairLimit(limits.requestBytes),
     answerBytes: new FairLimit(limits.answerBytes),
     watches: new FairLimit(limits.watches),
+    longWrites: new Backpressure(),
   };
   const refuse = (request: IncomingMessage): string | null => {
     if (identify(request) !== null) return refusalOf(request, options);

@@ -4,7 +4,7 @@ import type { Server } from 'node:http';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import type { Subscription } from 'rxjs';
-import { afterEach, describe, expect, it, vi } from 'vitest';
+import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { WebSocket, WebSocketServer } from 'ws';
 import type { RpcServerOptions } from '../../adapters/rpc/server-connection.js';
 import { rpcServer } from '../../adapters/rpc/server.js';
@@ -94,6 +94,22 @@ describe('a client', () => {
     waiting[0]?.({ type: 'conflict' });
     waiting[1]?.(done);
     expect(await Promise.all(answers)).toEqual([{ type: 'conflict' }, done, { type: 'missing' }]);
+  });
+
+  it('leaves no frame in the arrays of ws, which only a full collection would free', async () => {
+    await open();
+    const setSocket = vi.spyOn(WebSocket.prototype, 'setSocket' as 'emit');
+    onTestFinished(() => setSocket.mockRestore());
+    const client = await connectClient();
+    const [{ _receiver: receiver }] = setSocket.mock.contexts as [
+      { _receiver: { _fragments: [] } },
+    ];
+    for (let count = 1; count <= 2; count += 1) {
+      const fragments = receiver._fragments;
+      await client.ask(get);
+      expect(receiver._fragments).not.toBe(fragments);
+      expect(fragments).toEqual([]);
+    }
   });
 
   it('can not use compression, so a few bytes can not expand to many (H10)', async () => {
@@ -362,6 +378,23 @@ describe('a limit', () => {
     } finally {
       vi.useRealTimers();
     }
+  });
+
+  it.each([
+    ['pauses a client with long writes', 700_000, 2, false, 1],
+    ['releases those that are answered', 700_000, 2, false, 0, true],
+    ['does not pause for short writes', 3000, 500, false, 0],
+    ['does not pause a forwarding node', 700_000, 2, true, 0],
+  ])('on pending bytes %s', async (_, bytes, count, forwarded, pauses, isAnswered = false) => {
+    const answer = vi.fn(() => (isAnswered ? done : new Promise<Answer>(() => undefined)));
+    await open({ answer });
+    const pause = vi.spyOn(WebSocket.prototype, 'pause');
+    onTestFinished(() => pause.mockRestore());
+    const command = { type: 'put', key, value: new Uint8Array(bytes), condition: null } as const;
+    const frame = encodeRequest({ id: 1, forwarded, request: { type: 'command', command } });
+    void closeOf('/client', new Array<Uint8Array>(count).fill(frame));
+    await expect.poll(() => answer).toHaveBeenCalledTimes(count);
+    expect(pause).toHaveBeenCalledTimes(pauses);
   });
 
   it('on unread answers disconnects a client that does not read', async () => {

@@ -55,6 +55,20 @@ export function pulse(
   });
 }
 
+/**
+ * Lets a young collection free the frames of a socket. `ws` collects each message in an array that
+ * it made after the message before. On a socket with pauses, that array is old by then, and keeps
+ * the frame until a full collection. Does nothing if `ws` lacks the private fields.
+ */
+export function releaseFrames(socket: WebSocket): void {
+  const { _receiver: receiver } = socket as { readonly _receiver?: { _fragments?: unknown[] } };
+  let fragments = receiver?._fragments;
+  socket.on('message', () => {
+    if (fragments !== receiver?._fragments) fragments?.splice(0);
+    fragments = receiver?._fragments;
+  });
+}
+
 /** Close codes of RFC 6455 §7.4.1. */
 export const closeCode = {
   goingAway: 1001,

@@ -1,0 +1,70 @@
+/** When a node stops reading from a client that sends long writes, and when it goes on. */
+import { VirtualTimeScheduler } from 'rxjs';
+import { expect, it } from 'vitest';
+import { Backpressure } from '../../adapters/rpc/backpressure.js';
+
+const MiB = 1 << 20;
+
+/** Sockets have the name of their client, and a number. Returns their pauses, with the times. */
+function run(steps: readonly (readonly [ms: number, socket: string, bytes: number])[]): string {
+  const scheduler = new VirtualTimeScheduler();
+  const backpressure = new Backpressure(scheduler);
+  const events: string[] = [];
+  const socketOf = (name: string) => ({
+    pause: () => void events.push(`${scheduler.now()} pause ${name}`),
+    resume: () => void events.push(`${scheduler.now()} resume ${name}`),
+  });
+  const sockets = new Map(steps.map(([, name]) => [name, socketOf(name)]));
+  for (const [ms, name, bytes] of steps) {
+    const [client, socket] = [name.charAt(0), sockets.get(name) ?? socketOf(name)];
+    scheduler.schedule(() => {
+      if (bytes > 0) backpressure.add(client, bytes, socket);
+      else backpressure.release(client, -bytes);
+    }, ms);
+  }
+  scheduler.flush();
+  return events.join(', ');
+}
+
+it('pauses the socket that fills the window, once, until there is room', () => {
+  const events = run([
+    [0, 'a1', MiB],
+    [1, 'a2', MiB],
+    [2, 'a2', MiB],
+    [10, 'a1', -MiB],
+    [20, 'a2', -MiB],
+  ]);
+  expect(events).toBe('1 pause a2, 20 resume a2');
+});
+
+it('resumes the oldest socket first, and the next one also if that sends nothing', () => {
+  const events = run([
+    [0, 'a1', MiB],
+    [0, 'b1', MiB],
+    [0, 'c1', MiB],
+    [10, 'a1', -MiB],
+    [10, 'b1', -MiB],
+  ]);
+  expect(events).toBe('0 pause b1, 0 pause c1, 10 resume b1, 11 resume c1');
+});
+
+it('does not pause a client with few pending bytes because of another one', () => {
+  const events = run([
+    [0, 'b1', MiB],
+    [0, 'b1', -MiB],
+    [0, 'a1', 2 * MiB],
+    [1, 'b1', 100_000],
+    [10, 'a1', -2 * MiB],
+  ]);
+  expect(events).toBe('0 pause a1, 10 resume a1');
+});
+
+it('pauses for 500 ms at most, and not again until a write ends', () => {
+  const events = run([
+    [1000, 'a1', 2 * MiB],
+    [1600, 'a1', MiB],
+    [1700, 'a1', -MiB],
+    [1800, 'a1', MiB],
+  ]);
+  expect(events).toBe('1000 pause a1, 1500 resume a1, 1800 pause a1, 2300 resume a1');
+});
