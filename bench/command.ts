@@ -54,7 +54,7 @@ export function command(): Command {
     .option('--json', 'print the results as JSON', false)
     .option('--peers', 'also measure noraft and etcd, if installed', false)
     .addOption(new Option('--rounds <number>', 'the number of measured rounds').argParser(roundsOf))
-    .option('--states <states...>', 'for size and snapshots: keys x bytes, as in 5000x1000')
+    .option('--states <states...>', 'for size and snapshots: KEYSxVALUE_BYTES, as in 5000x1000')
     .option('--svg <file>', 'write a chart to this file')
     .addHelpText('after', `\nParts:\n${listed}`)
     .action(async (names: string[], options: Options) => run(partsNamed(names), options));

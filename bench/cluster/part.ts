@@ -178,7 +178,7 @@ function compare(
 interface Round extends Measured {
   /** The CPU time of all nodes for one operation, in microseconds. */
   readonly cpuUs: number;
-  /** Of the node with the highest peak of memory so far. */
+  /** The highest peak memory of any node since it started, also in earlier cases. */
   readonly peakMB: number;
 }
 

@@ -85,9 +85,9 @@ async function measure(
     'disk MB': Math.max(...cluster.folders.map(diskMB)),
   };
   progress(`${name}: restart and catch-up`);
-  const step = () => write(cluster, state, 1);
-  const [restartMs] = await repeatDuring(cluster.restart('kept'), step);
-  const [catchUpMs] = await repeatDuring(cluster.restart('empty'), step);
+  const writeOneSecond = () => write(cluster, state, 1);
+  const [restartMs] = await repeatDuring(cluster.restart('kept'), writeOneSecond);
+  const [catchUpMs] = await repeatDuring(cluster.restart('empty'), writeOneSecond);
   const elections = (await cluster.term()) - term;
   return {
     ...{ part: 'size', case: name, unit: 'ms', value: p99Ms },

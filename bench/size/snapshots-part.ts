@@ -1,6 +1,6 @@
 /**
- * Compares the writes during snapshots of large states with those of a small one, in alternating
- * rounds. A large snapshot outlasts a round, so a cluster is suspended between its rounds.
+ * Compares the latency of writes during snapshots of a small state and of larger ones. A large
+ * snapshot takes longer than a round, so each cluster is suspended while another one is measured.
  */
 import { setTimeout } from 'node:timers/promises';
 import type { RaftContender } from '../cluster/contender.js';
@@ -12,7 +12,7 @@ import { rowOf } from '../row.js';
 import type { State } from './states.js';
 import { describeState, fill, flagsOf, parseState, write } from './states.js';
 
-/** Suspended nodes may elect another leader when they continue. */
+/** Time for an election after the nodes resume. */
 const electionMs = 1000;
 
 export const snapshotsPart: Part = {
@@ -22,6 +22,8 @@ export const snapshotsPart: Part = {
     inFolder(async (folder) => {
       const defaults = ['10000x1000', effort.share < 1 ? '20000x1000' : '2000000x1000'];
       const states = (chosen ?? defaults).map(parseState);
+      if (states.length < 2) throw new Error('--states: give a small state, and then larger ones');
+      const counts = states.map(() => 0);
       const names = states.map(describeState);
       const clusters: RaftContender[] = [];
       const contenders: (() => Promise<number>)[] = [];
@@ -31,7 +33,7 @@ export const snapshotsPart: Part = {
           const cluster = await rxraftCluster(folder, `${at}`, { flagsOf });
           clusters.push(cluster);
           await fill(cluster, state);
-          void takeSnapshots(cluster);
+          void takeSnapshots(cluster, () => (counts[at] = (counts[at] ?? 0) + 1));
           signal(cluster, 'SIGSTOP');
           contenders.push(() => p99Of(cluster, state, 4 * effort.share));
         }
@@ -44,9 +46,13 @@ export const snapshotsPart: Part = {
           unit: 'ms',
           aim: { of: 'ratio', least: 1 / 1.5 },
         } as const;
-        return others.map((each, at) =>
-          rowOf({ ...heading, case: names[at + 1] ?? '' }, each, baseline),
-        );
+        return others.map((each, at) => {
+          const more = {
+            snapshots: counts[at + 1] ?? 0,
+            'snapshots of the baseline': counts[0] ?? 0,
+          };
+          return rowOf({ ...heading, case: names[at + 1] ?? '', more }, each, baseline);
+        });
       } finally {
         for (const cluster of clusters) cluster.stop();
       }
@@ -54,19 +60,25 @@ export const snapshotsPart: Part = {
 };
 
 /** Takes one snapshot after the other, until a node ends. */
-async function takeSnapshots({ snapshot, processes }: RaftContender): Promise<void> {
+async function takeSnapshots(
+  { snapshot, processes }: RaftContender,
+  onTaken: () => void,
+): Promise<void> {
   if (snapshot === null) return;
   const ended = new AbortController();
   const abort = (): void => ended.abort();
   Promise.race(processes.map((each) => each.ended)).then(abort, abort);
-  // A node may drop the connection when it continues.
-  while (!ended.signal.aborted) await snapshot().catch(() => setTimeout(10));
+  // The connection may time out while the nodes are suspended.
+  while (!ended.signal.aborted) await snapshot().then(onTaken, () => setTimeout(10));
 }
 
 async function p99Of(cluster: RaftContender, state: State, seconds: number): Promise<number> {
   signal(cluster, 'SIGCONT');
   await setTimeout(electionMs);
-  const { p99Ms } = await write(cluster, state, seconds);
+  // A late election ends the first try.
+  const { p99Ms } = await write(cluster, state, seconds).catch(() =>
+    write(cluster, state, seconds),
+  );
   signal(cluster, 'SIGSTOP');
   return p99Ms;
 }
