@@ -46,7 +46,12 @@ function parseNumber(least: number, unit: string): (text: string) => number {
   };
 }
 
-export function client(program: Command, name: string, description: string): Command {
+export function client(
+  program: Command,
+  name: string,
+  description: string,
+  timeoutSeconds = 10,
+): Command {
   return program
     .command(name)
     .description(description)
@@ -61,7 +66,12 @@ export function client(program: Command, name: string, description: string): Com
         'RXRAFT_CERTS',
       ),
     )
-    .option('--timeout <seconds>', 'time limit of the request', parseNumber(0.1, 'seconds'), 10);
+    .option(
+      '--timeout <seconds>',
+      'time limit of the request',
+      parseNumber(0.1, 'seconds'),
+      timeoutSeconds,
+    );
 }
 
 const quorum = 'a leader and a majority of the nodes';

@@ -12,6 +12,9 @@ import { clusterReport, status } from './status.js';
 import { stripControlChars, table } from '../server/text.js';
 import { addWatchCommand } from './watch-command.js';
 
+/** The default time limit. A large state takes minutes while clients write. */
+const snapshotSeconds = 300;
+
 export function addClusterCommands(program: Command): void {
   client(program, 'status', 'Show whether the cluster is healthy, and the state of each node.')
     .option('--json', 'print JSON')
@@ -39,27 +42,32 @@ export function addClusterCommands(program: Command): void {
       const { leader } = await clusterReport(flags.nodes, 500, tlsOf(flags));
       process.stderr.write(`${stripControlChars(leader ?? 'another node')} leads\n`);
     });
-  client(program, 'snapshot', 'Make all nodes take a snapshot of the store now.').action(
-    async (flags: ClientFlags) => {
-      const tls = tlsOf(flags);
-      const timeoutMs = flags.timeout * 1000;
-      const endWait = announceWait('Waiting for the snapshots to be on disk.');
-      const { nodes } = await clusterReport(flags.nodes, Math.min(timeoutMs, 1500), tls);
-      const lines = await Promise.all(
-        nodes.map(async ({ id, address }) => {
-          const snapshot: Request = { type: 'snapshot' };
-          const outcome = outcomeOf(
-            snapshot,
-            await request(snapshot, { nodes: [address], timeoutMs, tls }),
-          );
-          if (outcome.exitCode !== 0) process.exitCode = outcome.exitCode;
-          return [id ?? '?', address, outcome.text ?? ''].map(stripControlChars);
-        }),
-      );
-      endWait();
-      process.stdout.write(`${table(lines)}\n`);
-    },
-  );
+  client(
+    program,
+    'snapshot',
+    'Make all nodes take a snapshot of the store now.',
+    snapshotSeconds,
+  ).action(async (flags: ClientFlags) => {
+    const tls = tlsOf(flags);
+    const timeoutMs = flags.timeout * 1000;
+    const endWait = announceWait(
+      `Waiting up to ${flags.timeout} s for the snapshots to be on disk.`,
+    );
+    const { nodes } = await clusterReport(flags.nodes, Math.min(timeoutMs, 1500), tls);
+    const lines = await Promise.all(
+      nodes.map(async ({ id, address }) => {
+        const snapshot: Request = { type: 'snapshot' };
+        const outcome = outcomeOf(
+          snapshot,
+          await request(snapshot, { nodes: [address], timeoutMs, tls }),
+        );
+        if (outcome.exitCode !== 0) process.exitCode = outcome.exitCode;
+        return [id ?? '?', address, outcome.text ?? ''].map(stripControlChars);
+      }),
+    );
+    endWait();
+    process.stdout.write(`${table(lines)}\n`);
+  });
   addWatchCommand(program);
 }
 

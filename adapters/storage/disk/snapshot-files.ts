@@ -16,8 +16,8 @@ import type { SnapshotFile } from './log-blocks.js';
 
 const rowBytes = 8;
 
-/** A write to the log can wait for a whole sync. So a snapshot that has time syncs less at once. */
-const bytesPerSync = { afterPause: 256 << 10, atFullSpeed: 1 << 20 };
+/** A write to the log may wait for a sync, so a throttled snapshot syncs in smaller steps. */
+const bytesPerSync = { throttled: 256 << 10, fullSpeed: 1 << 20 };
 
 /** A pause is this many times as long as the step before it. */
 const pauseFactor = 3;
@@ -32,6 +32,9 @@ const minSpeedup = 16;
 const maxDeficitBytes = 8 << 20;
 
 const maxPauseMs = 100;
+
+/** A snapshot is throttled only if the log has grown within this time. */
+const idleLogMs = 200;
 
 /** During a snapshot, the log may grow by `bytes` plus a `fraction` of the snapshot's size. */
 const logGrowth = { bytes: 64 << 20, fraction: 1 / 6 };
@@ -196,9 +199,10 @@ class FileWriter implements SnapshotWriter<SnapshotFile> {
   private file: FileHandle | null = null;
   private bytes = 0;
   private synced = 0;
-  private hasPaused = false;
+  private isThrottled = false;
   private readonly logStart: number;
   private logAtLastStep: number;
+  private logGrewAt = -Infinity;
   /** How far the snapshot is behind `minSpeedup` times the growth of the log. */
   private deficitBytes = 0;
   private resumedAt = performance.now();
@@ -232,7 +236,7 @@ class FileWriter implements SnapshotWriter<SnapshotFile> {
       await writeWhole(file, piece, this.bytes);
       this.bytes += piece.length;
       const stepBytes = this.bytes - this.synced;
-      if (stepBytes < (this.hasPaused ? bytesPerSync.afterPause : bytesPerSync.atFullSpeed)) return;
+      if (stepBytes < (this.isThrottled ? bytesPerSync.throttled : bytesPerSync.fullSpeed)) return;
       this.synced = this.bytes;
       await file.datasync();
       await this.pause(stepBytes);
@@ -263,17 +267,19 @@ class FileWriter implements SnapshotWriter<SnapshotFile> {
   }
 
   /**
-   * Leaves most of the disk and CPU time to the log. Does not pause while there is a deficit, or if
-   * the log has not grown since the snapshot began.
+   * Sleeps after a step, to leave disk and CPU time to the log. Does not sleep while there is a
+   * deficit, or if the log is idle.
    */
   private async pause(stepBytes: number): Promise<void> {
     const logBytes = this.logBytes();
     const deficit = this.deficitBytes + minSpeedup * (logBytes - this.logAtLastStep) - stepBytes;
     this.deficitBytes = Math.min(Math.max(0, deficit), maxDeficitBytes);
+    const now = performance.now();
+    if (logBytes > this.logAtLastStep) this.logGrewAt = now;
     this.logAtLastStep = logBytes;
-    this.hasPaused = logBytes > this.logStart && this.deficitBytes === 0;
-    const stepMs = performance.now() - this.resumedAt;
-    if (this.hasPaused) await setTimeout(Math.min(pauseFactor * stepMs, maxPauseMs));
+    this.isThrottled = now - this.logGrewAt < idleLogMs && this.deficitBytes === 0;
+    const stepMs = now - this.resumedAt;
+    if (this.isThrottled) await setTimeout(Math.min(pauseFactor * stepMs, maxPauseMs));
     this.resumedAt = performance.now();
   }
 

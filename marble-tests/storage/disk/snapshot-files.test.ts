@@ -157,6 +157,25 @@ it.each([
   },
 );
 
+it('a snapshot stops pausing when the log has been idle for 200 ms', async () => {
+  const store = await diskStore(optionsAt(newFolder()));
+  const pause = vi.spyOn(timers, 'setTimeout').mockResolvedValue(undefined);
+  const now = vi.spyOn(performance, 'now').mockReturnValue(0);
+  syncBuiltinESMExports();
+  onTestFinished(() => {
+    vi.restoreAllMocks();
+    syncBuiltinESMExports();
+  });
+  const writer = store.snapshots.create();
+  Object.assign(store.snapshots, { logBytes: 1000 });
+  for (const ms of [0, 100, 200, 300]) {
+    now.mockReturnValue(ms);
+    await writer.write(new Uint8Array(1 << 20));
+  }
+  expect(pause).toHaveBeenCalledTimes(2);
+  await store.close();
+});
+
 it.each([
   ['is ahead of a snapshot', 70 << 20, 0, true],
   ['has grown little', 10 << 20, 0, false],
