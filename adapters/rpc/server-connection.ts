@@ -1,10 +1,10 @@
 /** The node's side of one client connection: answers requests within limits. */
 import { errorMessage } from '../errors.js';
-import { closeCode, closeReason, pulse, releaseFrames } from '../network/websocket/connection.js';
+import { closeCode, closeReason, pulse, clearFragments } from '../network/websocket/connection.js';
 import type { FairLimit } from '../network/websocket/fair-limit.js';
 import { clientOf, isAnonymous } from '../network/websocket/fair-limit.js';
 import type { Backpressure } from './backpressure.js';
-import { longWriteBytes } from './backpressure.js';
+import { minLargeWriteBytes } from './backpressure.js';
 import type { OnAnswer } from './forwarding.js';
 import type { Identity } from './identity.js';
 import { decodeIdentity } from './identity.js';
@@ -14,6 +14,7 @@ import {
   decodeRequests,
   encodeAnswer,
   encodeBatch,
+  isCertain,
   parseClientQuery,
 } from './protocol.js';
 import type { IncomingHttpHeaders, IncomingMessage } from 'node:http';
@@ -51,7 +52,7 @@ export interface Usage {
   readonly requestBytes: FairLimit;
   readonly answerBytes: FairLimit;
   readonly watches: FairLimit;
-  readonly longWrites: Backpressure;
+  readonly largeWrites: Backpressure;
 }
 
 export class ServerConnection<Request, Answer extends Typed> {
@@ -89,7 +90,7 @@ export class ServerConnection<Request, Answer extends Typed> {
       heartbeat.unsubscribe();
       this.disconnected.abort();
     });
-    releaseFrames(socket);
+    clearFragments(socket);
     socket.on('message', (data, isBinary) => this.onFrame(data as Buffer, isBinary));
   }
 
@@ -114,17 +115,15 @@ export class ServerConnection<Request, Answer extends Typed> {
     if (fault !== null) return this.send(id, { type: 'refused', reason: 'tooLarge', text: fault });
     const who = this.senderOf(asked);
     const client = who === this.who ? this.client : clientOf(who, this.request.socket);
-    const { requests, requestBytes, longWrites } = this.usage;
+    const { requests, requestBytes, largeWrites } = this.usage;
     if (!requests.allows(client) || !requestBytes.take(client, bytes)) return this.refuse(id, who);
     requests.add(client, 1);
-    // A forwarding node pauses its own clients, and its connection has the requests of them all.
-    const isLongWrite =
-      bytes >= longWriteBytes && !asked.forwarded && !this.options.protocol.isRead(request);
-    if (isLongWrite) longWrites.add(client, bytes, this.socket);
+    const isLargeWrite = bytes >= minLargeWriteBytes && this.mayPauseFor(asked);
+    if (isLargeWrite) largeWrites.add(client, bytes, this.socket);
     const onAnswer = (answer: Answer | Failure | null): void => {
       requests.add(client, -1);
       requestBytes.add(client, -bytes);
-      if (isLongWrite) longWrites.release(client, bytes);
+      if (isLargeWrite) largeWrites.release(client, bytes, answer !== null && isCertain(answer));
       if (answer === null) return;
       const isRefused = this.options.protocol.isRead(request) && this.isOverAnswerLimit();
       this.send(id, isRefused ? this.overloaded('unread answers') : answer);
@@ -134,6 +133,12 @@ export class ServerConnection<Request, Answer extends Typed> {
     } catch (error) {
       onAnswer(failed(error));
     }
+  }
+
+  /** Never pauses a forwarding node: its connection carries many clients, and it pauses them. */
+  private mayPauseFor({ request, forwarded }: RpcRequest<Request>): boolean {
+    const isForwarded = forwarded && this.who.role === 'node';
+    return canPause(this.socket) && !isForwarded && !this.options.protocol.isRead(request);
   }
 
   /** Only a node with a certificate may name another sender. Throws a DecodeError. */
@@ -146,7 +151,7 @@ export class ServerConnection<Request, Answer extends Typed> {
     const { socket } = this;
     this.send(id, this.overloaded('requests'));
     // The connection of a forwarding node also has the requests of other clients.
-    if (socket.isPaused || who !== this.who) return;
+    if (!canPause(socket) || socket.isPaused || who !== this.who) return;
     socket.pause();
     timer(readDelayMs)
       .pipe(takeUntil(fromEvent(socket, 'close')))
@@ -263,6 +268,11 @@ export class ServerConnection<Request, Answer extends Typed> {
       return encodeAnswer(protocol, id, { type: 'unknown', text: errorMessage(error) });
     }
   }
+}
+
+/** False on Bun. */
+function canPause(socket: Partial<WebSocket>): boolean {
+  return socket.pause !== undefined;
 }
 
 function failed(error: unknown): Failure {

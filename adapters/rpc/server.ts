@@ -1,6 +1,6 @@
 /** Accepts WebSockets of clients and forwarding nodes on the path `/client` of a node. */
 import type { IncomingMessage, Server } from 'node:http';
-import { ignoreElements, type Observable, tap } from 'rxjs';
+import { finalize, ignoreElements, type Observable, tap } from 'rxjs';
 import { FairLimit } from '../network/websocket/fair-limit.js';
 import { acceptSockets } from '../network/websocket/upgrade.js';
 import { Backpressure } from './backpressure.js';
@@ -25,7 +25,7 @@ export function rpcServer<Request, Answer extends Typed>(
     requestBytes: new FairLimit(limits.requestBytes),
     answerBytes: new FairLimit(limits.answerBytes),
     watches: new FairLimit(limits.watches),
-    longWrites: new Backpressure(),
+    largeWrites: new Backpressure(),
   };
   const refuse = (request: IncomingMessage): string | null => {
     if (identify(request) !== null) return refusalOf(request, options);
@@ -42,6 +42,7 @@ export function rpcServer<Request, Answer extends Typed>(
       else new ServerConnection(socket, request, options, limits, usage, who);
     }),
     ignoreElements(),
+    finalize(() => usage.largeWrites.end()),
   );
 }
 

@@ -21,7 +21,7 @@ const at = { host: '127.0.0.1', port: Number(process.env.PAGE ?? 8080) };
 const { port } = await bundle.serve({ servedir: folder, ...at });
 const origins = ['127.0.0.1', 'localhost'].map((host) => `http://${host}:${port}`);
 
-// The process of esbuild does not always end with this one. The nodes do.
+// Stop esbuild explicitly: its process can outlive this one. The nodes exit by themselves.
 const end = () => stop().then(() => process.exit());
 process.once('SIGINT', end).once('SIGTERM', end);
 

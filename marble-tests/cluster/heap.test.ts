@@ -31,7 +31,7 @@ it('a semi-space stops growing at 16 MiB', () => {
   expect(semiSpaceMiB(true)).toBeOneOf([15, 16]);
 });
 
-/** Drops 10 MB of old buffers, and prints how many MB are left of them two seconds later. */
+/** Drops 10 MB of old buffers, and prints how many MB are left after up to five seconds. */
 const droppingProgram = (isTuned: boolean): string => `
   import { setTimeout } from 'node:timers/promises';
   import { collectYoung, tuneHeap } from '${garbage}';
@@ -41,8 +41,9 @@ const droppingProgram = (isTuned: boolean): string => `
   collectYoung();
   collectYoung();
   kept.pop();
-  await setTimeout(2000);
-  process.stdout.write(String(process.memoryUsage().arrayBuffers / 1e6), () => process.exit());
+  const leftMB = () => process.memoryUsage().arrayBuffers / 1e6;
+  for (let step = 0; step < 100 && leftMB() >= 10; step += 1) await setTimeout(50);
+  process.stdout.write(String(leftMB()), () => process.exit());
 `;
 
 it('old buffers are freed before V8 would do it', () => {

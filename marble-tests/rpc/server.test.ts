@@ -23,7 +23,7 @@ import type { StoreConnection } from '../store-connection.js';
 import type { ConnectOptions } from '../../adapters/rpc/node-connection.js';
 import { connect } from '../store-connection.js';
 import type { Identity } from '../../adapters/rpc/identity.js';
-import { encodeIdentity } from '../../adapters/rpc/identity.js';
+import { anonymous, encodeIdentity } from '../../adapters/rpc/identity.js';
 import { ConnectionLost } from '../../adapters/errors.js';
 
 const key = new Uint8Array(Buffer.from('color'));
@@ -380,23 +380,6 @@ describe('a limit', () => {
     }
   });
 
-  it.each([
-    ['pauses a client with long writes', 700_000, 2, false, 1],
-    ['releases those that are answered', 700_000, 2, false, 0, true],
-    ['does not pause for short writes', 3000, 500, false, 0],
-    ['does not pause a forwarding node', 700_000, 2, true, 0],
-  ])('on pending bytes %s', async (_, bytes, count, forwarded, pauses, isAnswered = false) => {
-    const answer = vi.fn(() => (isAnswered ? done : new Promise<Answer>(() => undefined)));
-    await open({ answer });
-    const pause = vi.spyOn(WebSocket.prototype, 'pause');
-    onTestFinished(() => pause.mockRestore());
-    const command = { type: 'put', key, value: new Uint8Array(bytes), condition: null } as const;
-    const frame = encodeRequest({ id: 1, forwarded, request: { type: 'command', command } });
-    void closeOf('/client', new Array<Uint8Array>(count).fill(frame));
-    await expect.poll(() => answer).toHaveBeenCalledTimes(count);
-    expect(pause).toHaveBeenCalledTimes(pauses);
-  });
-
   it('on unread answers disconnects a client that does not read', async () => {
     const value = new Uint8Array(1 << 20);
     await open({
@@ -684,5 +667,59 @@ describe('a watch', () => {
       client.answers(request).subscribe({ next: resolve, error: () => undefined }),
     );
     expect(answer).toMatchObject({ type: 'refused', reason: 'overloaded' });
+  });
+});
+
+describe('backpressure', () => {
+  const frameOf = (bytes: number, forwarded = false): Uint8Array => {
+    const command = { type: 'put', key, value: new Uint8Array(bytes), condition: null } as const;
+    return encodeRequest({ id: 1, forwarded, request: { type: 'command', command } });
+  };
+  const large = [frameOf(700_000), frameOf(700_000)];
+  const forwarded = [frameOf(700_000, true), frameOf(700_000, true)];
+  const small = new Array<Uint8Array>(500).fill(frameOf(3000));
+  const pending = (): Promise<Answer> => new Promise(() => undefined);
+
+  /** Resolves with the number of pauses, when the server has read all frames. */
+  async function pausesFor(frames: Uint8Array[], options: Options = {}): Promise<number> {
+    const answer = vi.fn(options.answer ?? pending);
+    await open({ ...options, answer });
+    const pause = vi.spyOn(WebSocket.prototype, 'pause');
+    vi.spyOn(performance, 'now').mockReturnValue(0);
+    onTestFinished(() => void vi.restoreAllMocks());
+    void closeOf('/client', frames);
+    await expect.poll(() => answer, { timeout: 4000 }).toHaveBeenCalledTimes(frames.length);
+    return pause.mock.calls.length;
+  }
+
+  it('pauses a client whose large writes are pending', async () => {
+    expect(await pausesFor(large)).toBe(1);
+  });
+
+  it('does not pause if the writes are answered at once', async () => {
+    expect(await pausesFor(large, { answer: () => done })).toBe(0);
+  });
+
+  it('does not pause for small writes', async () => {
+    expect(await pausesFor(small)).toBe(0);
+  });
+
+  it('does not pause a forwarding node', async () => {
+    expect(await pausesFor(forwarded)).toBe(0);
+  });
+
+  it('pauses a client that claims to forward', async () => {
+    const identify = (): Identity => ({ ...anonymous(), role: 'admin' });
+    expect(await pausesFor(forwarded, { identify })).toBe(1);
+  });
+
+  it('lets a client write if sockets can not be paused, as on Bun', async () => {
+    const methods = Object.getOwnPropertyDescriptors(WebSocket.prototype);
+    Reflect.deleteProperty(WebSocket.prototype, 'pause');
+    onTestFinished(() => void Object.defineProperty(WebSocket.prototype, 'pause', methods.pause));
+    const answer = vi.fn(pending);
+    await open({ answer });
+    void closeOf('/client', large);
+    await expect.poll(() => answer, { timeout: 4000 }).toHaveBeenCalledTimes(2);
   });
 });

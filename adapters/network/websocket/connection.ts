@@ -56,11 +56,11 @@ export function pulse(
 }
 
 /**
- * Lets a young collection free the frames of a socket. `ws` collects each message in an array that
- * it made after the message before. On a socket with pauses, that array is old by then, and keeps
- * the frame until a full collection. Does nothing if `ws` lacks the private fields.
+ * After each message, empties the array in which `ws` has collected it. If messages are rare, that
+ * array is in the old generation, and would keep the frame until a full garbage collection. Does
+ * nothing if `ws` lacks the private fields.
  */
-export function releaseFrames(socket: WebSocket): void {
+export function clearFragments(socket: WebSocket): void {
   const { _receiver: receiver } = socket as { readonly _receiver?: { _fragments?: unknown[] } };
   let fragments = receiver?._fragments;
   socket.on('message', () => {
