@@ -47,7 +47,9 @@ const droppingProgram = (isTuned: boolean): string => `
 `;
 
 it('old buffers are freed before V8 would do it', () => {
-  const flags = ['--no-memory-reducer', '--input-type=module', '--eval'];
+  // Without these flags, V8 collects when it is idle, or at a limit that depends on the timing.
+  const v8Flags = ['--no-memory-reducer', '--initial-old-space-size=256'];
+  const flags = [...v8Flags, '--input-type=module', '--eval'];
   const leftMB = (isTuned: boolean): number =>
     Number(execFileSync(process.execPath, [...flags, droppingProgram(isTuned)]));
   expect(leftMB(false)).toBeGreaterThan(10);
