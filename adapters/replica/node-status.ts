@@ -102,7 +102,7 @@ export class StatusTracker {
   }
 
   onApplied(appliedIndex: LogIndex, version = 1): void {
-    this.set({ appliedIndex, version, commitIndex: Math.max(appliedIndex, this.commitIndex) });
+    this.advance(Math.max(appliedIndex, this.commitIndex), appliedIndex, version);
     this.applied$.next(appliedIndex);
   }
 
@@ -142,7 +142,7 @@ export class StatusTracker {
   }
 
   private onCommitted(commitIndex: LogIndex): void {
-    this.set({ commitIndex });
+    this.advance(commitIndex, this.current.appliedIndex, this.current.version);
     const { value } = this.config$;
     if (!value.isCommitted && value.index <= commitIndex) {
       this.onConfig({ ...value, isCommitted: true });
@@ -166,9 +166,31 @@ export class StatusTracker {
     }
   }
 
+  /** Runs twice for each batch. It lists all fields, because a spread is many times slower. */
+  private advance(commitIndex: LogIndex, appliedIndex: LogIndex, version: number): void {
+    const { id, priority, role, term, leaderId, config, isRemoved, snapshotFault } = this.current;
+    this.publish({
+      id,
+      priority,
+      role,
+      term,
+      leaderId,
+      commitIndex,
+      appliedIndex,
+      version,
+      config,
+      isRemoved,
+      snapshotFault,
+    });
+  }
+
   private set(change: Partial<ReplicaStatus>): void {
+    this.publish({ ...this.current, ...change });
+  }
+
+  private publish(status: ReplicaStatus): void {
     const isRunning = this.status$.value === this.current;
-    this.current = Object.assign({}, this.current, change);
-    this.status$.next(isRunning ? this.current : { ...this.status$.value, ...change });
+    this.current = status;
+    this.status$.next(isRunning ? status : { ...status, role: 'follower', leaderId: null });
   }
 }

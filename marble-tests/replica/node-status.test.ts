@@ -40,6 +40,16 @@ it('keeps the role of a node that stops, for its dashboard', () => {
   expect([all.current.role, all.status$.value.role]).toEqual(['leader', 'follower']);
 });
 
+it('shows the last commits of a stopping leader, but not its role', () => {
+  const all = new StatusTracker('n1');
+  role(all, 'leader');
+  all.retire();
+  committed(all, 5);
+  all.onApplied(4, 2);
+  expect(all.status$.value).toEqual({ ...all.current, role: 'follower', leaderId: null });
+  expect(all.current).toMatchObject({ commitIndex: 5, appliedIndex: 4, version: 2 });
+});
+
 describe('the current configuration', () => {
   it('is the latest in the log, with whether it is committed', () => {
     const all = new StatusTracker('n1');

@@ -95,9 +95,9 @@ export class KnownDisks {
 
   private advance(id: NodeId, log: PeerLog): void {
     const known = this.store.peerLogs.get(id);
-    if (known === undefined || isBefore(known, log)) {
-      this.store.peerLogs.set(id, { ...known, ...log });
-    }
+    if (known !== undefined && !isBefore(known, log)) return;
+    const { term, index, wasLeader } = log;
+    this.store.peerLogs.set(id, { term, index, wasLeader, start: known?.start });
   }
 }
 

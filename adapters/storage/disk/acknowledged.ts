@@ -27,7 +27,7 @@ export interface PeerLog {
   readonly index: LogIndex;
   readonly wasLeader: boolean;
   /** The latest known start of that node. `run` is a random id of that start. */
-  readonly start?: { readonly run: number; readonly generation: number };
+  readonly start?: { readonly run: number; readonly generation: number } | undefined;
 }
 
 export interface Noted {
