@@ -37,8 +37,13 @@ const noEntries = new Uint8Array(0);
  * the message has exactly the fields of its kind, with terms and indexes as safe integers from 0
  * and valid node ids and entries. It does not check whether the fields fit each other or this
  * node's log: the consensus core does.
+ *
+ * `allocate` returns the array for an encoded message. `encode` overwrites all of its bytes.
  */
-export function messageCodec<C>(commands: Codec<C>): Codec<Message<C>> {
+export function messageCodec<C>(
+  commands: Codec<C>,
+  allocate = (length: number): Uint8Array => new Uint8Array(length),
+): Codec<Message<C>> {
   return {
     encode(message) {
       const header = pack(headerOf(message));
@@ -46,7 +51,7 @@ export function messageCodec<C>(commands: Codec<C>): Codec<Message<C>> {
         message.type === 'appendEntriesCall'
           ? packTemporary(fieldsOfEntries(message.entries, commands))
           : noEntries;
-      const bytes = new Uint8Array(2 + header.length + entries.length);
+      const bytes = allocate(2 + header.length + entries.length);
       bytes[0] = header.length >>> 8;
       bytes[1] = header.length & 0xff;
       bytes.set(header, 2);

@@ -16,9 +16,10 @@ import type { NetworkAction } from '../../lib/action.js';
 import { validateNodeId } from '../../lib/cluster-config.js';
 import type { RaftConfig } from '../../lib/config.js';
 import type { NetworkInput } from '../../lib/input.js';
+import type { Message } from '../../lib/message.js';
 import type { NodeId, Term } from '../../lib/position.js';
 import type { Codec } from '../codec/values.js';
-import { framesOf, messageCodec } from '../codec/messages.js';
+import { framesOf } from '../codec/messages.js';
 
 /** The connections of a node, for one subscription of its network. */
 export interface Transport<C, S> {
@@ -38,14 +39,13 @@ export interface Transport<C, S> {
  */
 export function networkOperator<C, S>(
   options: {
-    readonly commands: Codec<C>;
+    readonly codec: Codec<Message<C>>;
     readonly maxFrameBytes: number;
     readonly onEvent: ((event: NetworkEvent) => void) | undefined;
   },
   open: (report: (event: NetworkEvent) => void) => Transport<C, S>,
 ): OperatorFunction<NetworkAction<C, S>, NetworkInput<C, S>> {
-  const { commands, maxFrameBytes, onEvent } = options;
-  const codec = messageCodec(commands);
+  const { codec, maxFrameBytes, onEvent } = options;
   return (action$) =>
     new Observable((subscriber) => {
       const fail = (error: unknown): void => subscriber.error(error);

@@ -293,3 +293,12 @@ function generator(seed: number): () => number {
     return ((value ^ (value >>> 14)) >>> 0) / 2 ** 32;
   };
 }
+
+it('overwrites all old bytes of an allocated array', () => {
+  const reusing = messageCodec(byteCodec, (length) => new Uint8Array(length).fill(0xff));
+  fc.assert(
+    fc.property(message, (each) => {
+      expect(reusing.encode(each)).toEqual(codec.encode(each));
+    }),
+  );
+});

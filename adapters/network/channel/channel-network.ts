@@ -10,6 +10,7 @@ import { Observable, Subject, from, map } from 'rxjs';
 import type { NetworkAction } from '../../../lib/action.js';
 import type { NetworkInput } from '../../../lib/input.js';
 import type { NodeId } from '../../../lib/position.js';
+import { messageCodec } from '../../codec/messages.js';
 import { networkOperator } from '../network.js';
 import type { Answer } from './incoming.js';
 import { listen } from './incoming.js';
@@ -37,7 +38,8 @@ export function channelNetwork<C, S>(
 ): OperatorFunction<NetworkAction<C, S>, NetworkInput<C, S>> {
   const settings = channelSettingsOf(options);
   const { commands, maxFrameBytes } = settings;
-  return networkOperator({ commands, maxFrameBytes, onEvent: options.onEvent }, (report) => {
+  const codec = messageCodec(commands);
+  return networkOperator({ codec, maxFrameBytes, onEvent: options.onEvent }, (report) => {
     const answer$ = new Subject<Answer>();
     const sender = new ChannelSender(settings, report);
     return {

@@ -11,6 +11,7 @@ import type { NetworkAction } from '../../../lib/action.js';
 import type { NetworkInput } from '../../../lib/input.js';
 import type { NodeId } from '../../../lib/position.js';
 import type { Transport } from '../network.js';
+import { messageCodec } from '../../codec/messages.js';
 import { networkOperator } from '../network.js';
 import { peerPath } from './connection.js';
 import { acceptor } from './incoming.js';
@@ -40,7 +41,9 @@ export function websocketNetwork<C, S>(
 ): OperatorFunction<NetworkAction<C, S>, NetworkInput<C, S>> {
   const defaulted = settingsOf(options);
   const { commands, maxFrameBytes } = defaulted;
-  return networkOperator({ commands, maxFrameBytes, onEvent: options.onEvent }, (report) => {
+  // Short messages share Node's pool: a new ArrayBuffer for each takes longer than encoding it.
+  const codec = messageCodec(commands, (length) => Buffer.allocUnsafe(length));
+  return networkOperator({ codec, maxFrameBytes, onEvent: options.onEvent }, (report) => {
     const settings: Settings<C, S> = { ...defaulted, report };
     const receiver = new SnapshotReceiver(settings.snapshots, settings.maxSnapshotBytes);
     return {
