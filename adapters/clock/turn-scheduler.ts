@@ -30,7 +30,12 @@ class TurnAction<T> extends Subscription implements SchedulerAction<T> {
 
   constructor(private readonly work: Work<T>) {
     super();
-    this.add(() => this.cancel?.());
+  }
+
+  override unsubscribe(): void {
+    this.cancel?.();
+    this.cancel = null;
+    super.unsubscribe();
   }
 
   schedule(state?: T, delay = 0): Subscription {

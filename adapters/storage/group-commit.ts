@@ -3,7 +3,7 @@
  * `storeOf`, which all durable stores share.
  */
 import type { ObservableInput, OperatorFunction } from 'rxjs';
-import { defer, Observable } from 'rxjs';
+import { defer, from, Observable } from 'rxjs';
 import type { StorageAction } from '../../lib/action.js';
 import type { Recovered } from '../../lib/config.js';
 import type { StorageInput } from '../../lib/input.js';
@@ -35,10 +35,21 @@ export function groupCommit<A extends { readonly sequence: number }>(
       let writing = false;
       let starting = false;
       let ended = false;
-      const answer = (sequence: number) => {
-        subscriber.next({ type: 'persisted', sequence });
-        writing = false;
-        proceed();
+      const error = (cause: unknown) => subscriber.error(cause);
+      const start = (batch: readonly A[], sequence: number) => {
+        const complete = () => {
+          subscriber.next({ type: 'persisted', sequence });
+          writing = false;
+          proceed();
+        };
+        try {
+          const written = write(batch);
+          // A promise can't be cancelled, so it needs no subscription.
+          if (written instanceof Promise) written.then(complete, error);
+          else subscriber.add(from(written).subscribe({ error, complete }));
+        } catch (cause) {
+          error(cause);
+        }
       };
       const proceed = () => {
         // A write may complete synchronously. A loop instead of recursion keeps the stack small.
@@ -48,13 +59,7 @@ export function groupCommit<A extends { readonly sequence: number }>(
           const batch = gathered;
           gathered = [];
           writing = true;
-          const sequence = newest;
-          subscriber.add(
-            defer(() => write(batch)).subscribe({
-              error: (error: unknown) => subscriber.error(error),
-              complete: () => answer(sequence),
-            }),
-          );
+          start(batch, newest);
         }
         starting = false;
         if (ended && !writing) subscriber.complete();
@@ -66,7 +71,7 @@ export function groupCommit<A extends { readonly sequence: number }>(
             newest = action.sequence;
             proceed();
           },
-          error: (error: unknown) => subscriber.error(error),
+          error,
           complete: () => {
             ended = true;
             proceed();

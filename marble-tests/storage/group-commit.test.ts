@@ -1,7 +1,7 @@
 /** Group commit: actions that arrive during a write form the next batch. */
 import type { Observable } from 'rxjs';
-import { concat, EMPTY, Subject, take, throwError, timer } from 'rxjs';
-import { describe, expect, it } from 'vitest';
+import { concat, EMPTY, firstValueFrom, of, Subject, take, throwError, timer } from 'rxjs';
+import { describe, expect, it, vi } from 'vitest';
 import { groupCommit } from '../../adapters/storage/group-commit.js';
 import type { StorageInput } from '../../lib/input.js';
 import { marbles } from '../marbles.js';
@@ -106,6 +106,24 @@ describe('groupCommit', () => {
       m.expect(m.cold<Asked>('|').pipe(groupCommit(() => EMPTY))).toBeObservable('|');
       m.expect(m.cold<Asked>('-').pipe(groupCommit(() => EMPTY))).toBeObservable('-');
     }),
+  );
+
+  it.each(['a rejection', 'unsubscribing'])(
+    'starts no asynchronous write after %s',
+    async (how) => {
+      const write = vi.fn(() =>
+        how === 'a rejection' ? Promise.reject(new Error('EIO')) : Promise.resolve(),
+      );
+      const observer = { next: vi.fn(), error: vi.fn() };
+      const running = of({ sequence: 1 }, { sequence: 2 })
+        .pipe(groupCommit(write))
+        .subscribe(observer);
+      if (how === 'unsubscribing') running.unsubscribe();
+      await firstValueFrom(timer(0));
+      expect(write).toHaveBeenCalledOnce();
+      expect(observer.next).not.toHaveBeenCalled();
+      expect(observer.error).toHaveBeenCalledTimes(how === 'a rejection' ? 1 : 0);
+    },
   );
 
   it('handles 100,000 actions that each follow the answer to the one before', () => {

@@ -6,8 +6,8 @@ export const disks: readonly Mutant[] = [
     name: 'a write acknowledges the batch that gathered while it ran',
     failure: 'B1, G',
     file: 'adapters/storage/group-commit.ts',
-    before: 'complete: () => answer(sequence),',
-    after: 'complete: () => answer(newest),',
+    before: "subscriber.next({ type: 'persisted', sequence });",
+    after: "subscriber.next({ type: 'persisted', sequence: newest });",
   },
   {
     name: 'writes run concurrently',
@@ -20,8 +20,8 @@ export const disks: readonly Mutant[] = [
     name: 'a write after one that failed',
     failure: 'G3',
     file: 'adapters/storage/group-commit.ts',
-    before: 'error: (error: unknown) => subscriber.error(error),\n              complete',
-    after: 'error: () => answer(sequence),\n              complete',
+    before: 'subscribe({ error, complete })',
+    after: 'subscribe({ error: complete, complete })',
     test: {
       file: 'storage/group-commit.test.ts',
       title: 'acknowledges and writes nothing after a failed write (G3, fsyncgate)',
