@@ -100,15 +100,15 @@ export function tuneHeap(): Subscription {
   // The data is outside of the heap, so the heap is small. By default, V8 would collect all garbage
   // after each few megabytes of new buffers: a third of the CPU time with large values.
   setFlagsFromString('--heap-growing-percent=400');
-  const tick$ = interval(checkIntervalMs).pipe(share());
+  const spaces$ = interval(checkIntervalMs).pipe(map(getHeapSpaceStatistics), share());
   // Under load, the young generation of Node 24 grows to 128 MiB. A running process can't set
   // `--max-semi-space-size`, but it can stop the growth.
-  const growth$ = tick$.pipe(
-    map(() => (semiSpaceBytes() < growthLimitBytes ? 2 : 1)),
+  const growth$ = spaces$.pipe(
+    map((spaces) => (semiSpaceBytes(spaces) < growthLimitBytes ? 2 : 1)),
     distinctUntilChanged(),
     tap((factor) => setFlagsFromString(`--semi-space-growth-factor=${factor}`)),
   );
-  const collection$ = tick$.pipe(
+  const collection$ = spaces$.pipe(
     map(oldAndExternalBytes),
     fullCollectionsDue(),
     tap(startCollection),
@@ -116,17 +116,19 @@ export function tuneHeap(): Subscription {
   return merge(growth$, collection$).subscribe();
 }
 
-function semiSpaceBytes(): number {
-  const space = spaceOf('new_space');
+type Spaces = readonly HeapSpaceInfo[];
+
+function semiSpaceBytes(spaces: Spaces): number {
+  const space = spaceOf(spaces, 'new_space');
   return space === undefined ? 0 : space.space_used_size + space.space_available_size;
 }
 
 /** The old generation, and all buffers. */
-function oldAndExternalBytes(): number {
-  const used = (name: string): number => spaceOf(name)?.space_used_size ?? 0;
+function oldAndExternalBytes(spaces: Spaces): number {
+  const used = (name: string): number => spaceOf(spaces, name)?.space_used_size ?? 0;
   return used('old_space') + used('large_object_space') + getHeapStatistics().external_memory;
 }
 
-function spaceOf(name: string): HeapSpaceInfo | undefined {
-  return getHeapSpaceStatistics().find(({ space_name }) => space_name === name);
+function spaceOf(spaces: Spaces, name: string): HeapSpaceInfo | undefined {
+  return spaces.find(({ space_name }) => space_name === name);
 }
