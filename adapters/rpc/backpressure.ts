@@ -1,6 +1,6 @@
 /**
  * Pauses the sockets of clients while too many bytes of large writes are pending. Further writes
- * wait in the buffers of TCP. In the node, each would take several times its size.
+ * wait in the buffers of TCP. Once read, a write needs several times its size in memory.
  */
 import type { SchedulerLike, Subscription } from 'rxjs';
 import { turnScheduler } from '../clock/turn-scheduler.js';
@@ -11,14 +11,16 @@ export const minLargeWriteBytes = 4 << 10;
 /** The limit for all clients together. */
 const maxPendingBytes = 1.25 * 2 ** 20;
 
-/** A client with fewer pending bytes is not paused, so a busy client can't delay it. */
-const minClientBytes = 256 << 10;
+/** A client is busy from this many pending bytes. Only busy clients are paused. */
+const busyClientBytes = 256 << 10;
 
-/**
- * The longest pause. Pausing also stops when no write has been applied for this long, for example
- * without a leader: then clients must get their refusals in time.
- */
+/** Pauses never slow a socket below this rate, whatever the size of its writes. */
+const minBytesPerMs = 2000;
+
 const maxPauseMs = 500;
+
+/** Stop pausing if no write was applied for this long, so that clients get refusals in time. */
+const stallTimeoutMs = 500;
 
 interface Socket {
   pause(): void;
@@ -27,16 +29,16 @@ interface Socket {
 
 interface Pause {
   readonly client: string;
-  readonly at: number;
-  /** The size of the write that caused it. */
-  readonly bytes: number;
+  readonly pausedAt: number;
+  /** The size of the write that caused the pause, and of those that were read with it. */
+  bytes: number;
 }
 
 export class Backpressure {
   private bytes = 0;
   private readonly bytesByClient = new Map<string, number>();
   /** When a write was last applied, or arrived while none was pending. */
-  private progressAt = 0;
+  private lastProgressAt = 0;
   /** Oldest first. */
   private readonly paused = new Map<Socket, Pause>();
   private timer: Subscription | null = null;
@@ -46,19 +48,23 @@ export class Backpressure {
   /** Counts a large write until `release`. May pause its socket. */
   add(client: string, bytes: number, socket: Socket): void {
     const now = this.scheduler.now();
-    if (this.bytes === 0) this.progressAt = now;
+    if (this.bytes === 0) this.lastProgressAt = now;
     this.addBytes(client, bytes);
-    const isStalled = now - this.progressAt >= maxPauseMs;
+    const isStalled = now - this.lastProgressAt >= stallTimeoutMs;
     if (this.bytes < maxPendingBytes || !this.isBusy(client) || isStalled) return;
-    if (this.paused.has(socket)) return;
+    const pause = this.paused.get(socket);
+    if (pause !== undefined) {
+      pause.bytes += bytes;
+      return;
+    }
     socket.pause();
-    this.paused.set(socket, { client, at: now, bytes });
+    this.paused.set(socket, { client, pausedAt: now, bytes });
     this.resumeSoon();
   }
 
   release(client: string, bytes: number, isApplied: boolean): void {
     this.addBytes(client, -bytes);
-    if (isApplied) this.progressAt = this.scheduler.now();
+    if (isApplied) this.lastProgressAt = this.scheduler.now();
   }
 
   /** Cancels the timer. Call it when the sockets are closed. */
@@ -74,25 +80,26 @@ export class Backpressure {
   }
 
   private isBusy(client: string): boolean {
-    return (this.bytesByClient.get(client) ?? 0) >= minClientBytes;
+    return (this.bytesByClient.get(client) ?? 0) >= busyClientBytes;
   }
 
-  /** Polls, because a resumed socket may send nothing, so no `release` would resume the next. */
+  /** Polls instead of waiting for `release`: a resumed socket may have nothing to send. */
   private resumeSoon(): void {
     this.timer ??= this.scheduler.schedule(() => this.resume(), 1);
   }
 
   /**
    * Resumes the oldest sockets while there is room, and one socket of each client that is not busy.
-   * Assumes that each sends another write of the same size.
+   * Assumes that each sends as many bytes again.
    */
   private resume(): void {
     const now = this.scheduler.now();
     const resumedClients = new Set<string>();
     let freeBytes = maxPendingBytes - this.bytes;
-    for (const [socket, { client, at, bytes }] of this.paused) {
-      const mustWait = this.isBusy(client) || resumedClients.has(client);
-      if (mustWait && freeBytes <= 0 && now - at < maxPauseMs) continue;
+    for (const [socket, { client, pausedAt, bytes }] of this.paused) {
+      const needsFreeBytes = this.isBusy(client) || resumedClients.has(client);
+      const isOver = now - pausedAt >= Math.min(bytes / minBytesPerMs, maxPauseMs);
+      if (needsFreeBytes && freeBytes <= 0 && !isOver) continue;
       freeBytes -= bytes;
       resumedClients.add(client);
       this.paused.delete(socket);

@@ -75,7 +75,7 @@ it('pauses for 500 ms at most, and not again until a write is applied', () => {
   expect(events).toBe('1000 pause a1, 1500 resume a1, 1800 pause a1, 2300 resume a1');
 });
 
-it('resumes a client that has its answers, one socket at a time, while another one waits', () => {
+it('resumes the sockets of an idle client one by one, while a busy client stays paused', () => {
   const events = run([
     [0, 'a1', 2 * MiB],
     [1, 'b1', MiB],
@@ -84,6 +84,18 @@ it('resumes a client that has its answers, one socket at a time, while another o
   ]);
   expect(events).toBe(
     '0 pause a1, 1 pause b1, 1 pause b2, 10 resume b1, 11 resume b2, 500 resume a1',
+  );
+});
+
+it('pauses in proportion to the bytes, so that larger writes do not starve a connection', () => {
+  const events = run([
+    [0, 'a1', 2 * MiB],
+    [1, 'a2', 10_000],
+    [10, 'a2', 10_000],
+    [10, 'a2', 30_000],
+  ]);
+  expect(events).toBe(
+    '0 pause a1, 1 pause a2, 6 resume a2, 10 pause a2, 30 resume a2, 500 resume a1',
   );
 });
 
