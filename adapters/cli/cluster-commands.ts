@@ -12,8 +12,8 @@ import { clusterReport, status } from './status.js';
 import { stripControlChars, table } from '../server/text.js';
 import { addWatchCommand } from './watch-command.js';
 
-/** The default time limit. A large state takes minutes while clients write. */
-const snapshotSeconds = 300;
+/** A snapshot of a large state takes minutes while clients write. */
+const snapshotTimeoutSeconds = 300;
 
 export function addClusterCommands(program: Command): void {
   client(program, 'status', 'Show whether the cluster is healthy, and the state of each node.')
@@ -46,7 +46,7 @@ export function addClusterCommands(program: Command): void {
     program,
     'snapshot',
     'Make all nodes take a snapshot of the store now.',
-    snapshotSeconds,
+    snapshotTimeoutSeconds,
   ).action(async (flags: ClientFlags) => {
     const tls = tlsOf(flags);
     const timeoutMs = flags.timeout * 1000;

@@ -25,7 +25,7 @@ type Tree = { readonly array: readonly Tree[] } | readonly [unknown, unknown] | 
  *
  * Returns null for other values, for more than `maxKeys` keys, and for unexpected private fields.
  */
-export function changedKeys(before: unknown, after: unknown, maxKeys: number): Set<unknown> | null {
+export function diffKeys(before: unknown, after: unknown, maxKeys: number): Set<unknown> | null {
   if (!hasTrees(before) || !hasTrees(after)) return null;
   const keys = new Set<unknown>();
   let { size } = before;
@@ -50,7 +50,7 @@ export function changedKeys(before: unknown, after: unknown, maxKeys: number): S
   return isComplete && keys.size > 0 && size === after.size ? keys : null;
 }
 
-/** Building the paths to keys is slow, so it waits for this many changes per tracked key. */
+/** Building paths is slow. Build them only after this many changes per tracked key. */
 const changesPerBuild = 16;
 
 /**
@@ -75,9 +75,9 @@ export class KeyTracker {
    */
   changedKeys(before: unknown, after: unknown): Iterable<unknown> {
     const { tracked } = this;
-    const keysOnPaths = this.paths?.changedKeys(before, after) ?? null;
+    const keysOnPaths = this.paths?.diff(before, after) ?? null;
     if (keysOnPaths !== null) return keysOnPaths;
-    const keys = changedKeys(before, after, tracked.size);
+    const keys = diffKeys(before, after, tracked.size);
     this.changes += keys?.size ?? tracked.size;
     this.paths = null;
     if (this.changes >= changesPerBuild * tracked.size) {
@@ -92,7 +92,7 @@ export class KeyTracker {
 interface PathNode {
   /** By their index in the node of the tree. */
   readonly children: PathNode[];
-  /** Has a bit for each child, so that a comparison reads only the children that have changed. */
+  /** Bit i is set if child i leads to a tracked key. */
   mask: number;
   /** Set only on a leaf. */
   key?: unknown;
@@ -121,7 +121,7 @@ class KeyPaths {
   }
 
   /** Returns null if a key has left its path, or if a missing key may have been added. */
-  changedKeys(before: unknown, after: unknown): unknown[] | null {
+  diff(before: unknown, after: unknown): unknown[] | null {
     if (!hasTrees(before) || !hasTrees(after)) return null;
     if (this.hasMissingKeys && before._map !== after._map) return null;
     // When entries move into the tail, older versions of the package leave a copy in the root.

@@ -61,8 +61,9 @@ function valueOffset(bytes: Uint8Array): number {
   const kind = bytes[0];
   const code = readLength(bytes, 5);
   const at = headBytes + readLength(bytes, 1) + (code < mustBeAbsent ? code : 0);
-  if (kind === kinds.put ? at <= bytes.length : kind === kinds.delete && at === bytes.length)
-    return at;
+  const isValidPut = kind === kinds.put && at <= bytes.length;
+  const isValidDelete = kind === kinds.delete && at === bytes.length;
+  if (isValidPut || isValidDelete) return at;
   throw new DecodeError('the bytes are not a command of the key-value store');
 }
 

@@ -40,14 +40,14 @@ export function youngCollectionTrigger(collect = collectYoung): (command: Uint8A
 /** Uses the minimum of this many samples, to ignore short-lived buffers. */
 const samplesPerPeriod = 3;
 
-/** A full collection is due after a growth by `bytes`, plus a `fraction` of the memory in use. */
+/** A full collection is due when memory has grown by `bytes` plus this `fraction`. */
 const allowedGrowth = { bytes: 4 << 20, fraction: 1 / 32 };
 
 /**
  * Takes samples of the memory in use, and emits when a full collection is due. By default, V8 waits
- * for 64 MiB of old buffers. With periods of two samples, and an allowed growth of 4:
+ * for 64 MiB of old buffers. With an allowed growth of 4:
  *
- *     samples   1-7-3-8-9-6-2-8-9-7
+ *     samples   175-384-967-285-978
  *     lowest    --1---3---6---2---7
  *     due       ----------x-------x
  */

@@ -102,7 +102,7 @@ export class StatusTracker {
   }
 
   onApplied(appliedIndex: LogIndex, version = 1): void {
-    this.advance(Math.max(appliedIndex, this.commitIndex), appliedIndex, version);
+    this.setProgress(Math.max(appliedIndex, this.commitIndex), appliedIndex, version);
     this.applied$.next(appliedIndex);
   }
 
@@ -142,7 +142,7 @@ export class StatusTracker {
   }
 
   private onCommitted(commitIndex: LogIndex): void {
-    this.advance(commitIndex, this.current.appliedIndex, this.current.version);
+    this.setProgress(commitIndex, this.current.appliedIndex, this.current.version);
     const { value } = this.config$;
     if (!value.isCommitted && value.index <= commitIndex) {
       this.onConfig({ ...value, isCommitted: true });
@@ -167,7 +167,7 @@ export class StatusTracker {
   }
 
   /** Runs twice for each batch. It lists all fields, because a spread is many times slower. */
-  private advance(commitIndex: LogIndex, appliedIndex: LogIndex, version: number): void {
+  private setProgress(commitIndex: LogIndex, appliedIndex: LogIndex, version: number): void {
     const { id, priority, role, term, leaderId, config, isRemoved, snapshotFault } = this.current;
     this.publish({
       id,

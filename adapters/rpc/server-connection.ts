@@ -52,7 +52,7 @@ export interface Usage {
   readonly requestBytes: FairLimit;
   readonly answerBytes: FairLimit;
   readonly watches: FairLimit;
-  readonly largeWrites: Backpressure;
+  readonly backpressure: Backpressure;
 }
 
 export class ServerConnection<Request, Answer extends Typed> {
@@ -115,15 +115,16 @@ export class ServerConnection<Request, Answer extends Typed> {
     if (fault !== null) return this.send(id, { type: 'refused', reason: 'tooLarge', text: fault });
     const who = this.senderOf(asked);
     const client = who === this.who ? this.client : clientOf(who, this.request.socket);
-    const { requests, requestBytes, largeWrites } = this.usage;
+    const { requests, requestBytes, backpressure } = this.usage;
     if (!requests.allows(client) || !requestBytes.take(client, bytes)) return this.refuse(id, who);
     requests.add(client, 1);
-    const isLargeWrite = bytes >= minLargeWriteBytes && this.mayPauseFor(asked);
-    if (isLargeWrite) largeWrites.add(client, bytes, this.socket);
+    const isLargeWrite =
+      bytes >= minLargeWriteBytes && canPause(this.socket) && this.isDirectWrite(asked);
+    if (isLargeWrite) backpressure.add(client, bytes, this.socket);
     const onAnswer = (answer: Answer | Failure | null): void => {
       requests.add(client, -1);
       requestBytes.add(client, -bytes);
-      if (isLargeWrite) largeWrites.release(client, bytes, answer !== null && isCertain(answer));
+      if (isLargeWrite) backpressure.release(client, bytes, answer !== null && isCertain(answer));
       if (answer === null) return;
       const isRefused = this.options.protocol.isRead(request) && this.isOverAnswerLimit();
       this.send(id, isRefused ? this.overloaded('unread answers') : answer);
@@ -135,10 +136,10 @@ export class ServerConnection<Request, Answer extends Typed> {
     }
   }
 
-  /** Never pauses a forwarding node: its connection carries many clients, and it pauses them. */
-  private mayPauseFor({ request, forwarded }: RpcRequest<Request>): boolean {
+  /** A forwarding node is never paused: it pauses its own clients. */
+  private isDirectWrite({ request, forwarded }: RpcRequest<Request>): boolean {
     const isForwarded = forwarded && this.who.role === 'node';
-    return canPause(this.socket) && !isForwarded && !this.options.protocol.isRead(request);
+    return !isForwarded && !this.options.protocol.isRead(request);
   }
 
   /** Only a node with a certificate may name another sender. Throws a DecodeError. */

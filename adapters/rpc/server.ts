@@ -25,7 +25,7 @@ export function rpcServer<Request, Answer extends Typed>(
     requestBytes: new FairLimit(limits.requestBytes),
     answerBytes: new FairLimit(limits.answerBytes),
     watches: new FairLimit(limits.watches),
-    largeWrites: new Backpressure(),
+    backpressure: new Backpressure(),
   };
   const refuse = (request: IncomingMessage): string | null => {
     if (identify(request) !== null) return refusalOf(request, options);
@@ -42,7 +42,7 @@ export function rpcServer<Request, Answer extends Typed>(
       else new ServerConnection(socket, request, options, limits, usage, who);
     }),
     ignoreElements(),
-    finalize(() => usage.largeWrites.end()),
+    finalize(() => usage.backpressure.end()),
   );
 }
 

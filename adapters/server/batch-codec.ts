@@ -1,4 +1,4 @@
-/** Packs and unpacks the batches of one node, with few buffers and without decoding one twice. */
+/** Packs and unpacks batches. Pools short ones, and caches the last few decoded ones. */
 import type { Codec } from '../codec/values.js';
 import type { LogItem } from '../replica/command-log.js';
 import { packBatch, unpackBatch } from '../replica/command-log.js';
@@ -23,8 +23,11 @@ export class BatchCodec implements Codec<Uint8Array> {
   /** See `unpackBatch`. */
   unpack(batch: Uint8Array | undefined): readonly LogItem[] {
     const at = this.decoded.findIndex((each) => each.batch === batch);
+    const cached = at < 0 ? undefined : this.decoded[at];
+    if (cached === undefined) return unpackBatch(batch);
     // Batches are applied in order, so the older ones are not needed any more.
-    return this.decoded.splice(0, at + 1).at(-1)?.items ?? unpackBatch(batch);
+    this.decoded.splice(0, at + 1);
+    return cached.items;
   }
 
   encode(batch: Uint8Array): Uint8Array {

@@ -148,7 +148,7 @@ export class HostedNode {
     const { security, metrics, diskCheck } = this;
     const refusal = security.refuse(who, request, isForwarded);
     const { type } = request;
-    const begin = isForwarded || refusal !== null ? null : metrics.onRequest(type);
+    const begin = isForwarded || refusal !== null ? null : metrics.startRequest(type);
     const finish: OnAnswer<NodeAnswer> = (answer) => {
       if (begin !== null) metrics.onAnswer(type, begin, answer);
       if (!isForwarded) security.record(who, request, answer);

@@ -21,7 +21,7 @@ const { values } = parseArgs({
 
 const constantKey = (number: number): string => `constant ${number}`;
 
-// Every thousandth record is a constant one, so that they are spread over the map.
+// Spread the constant records over the map: one per thousand.
 const keys = Range(0, Number(values.records)).flatMap((number) =>
   number % 1000 === 0 ? [constantKey(number / 1000), `${number}`] : [`${number}`],
 );

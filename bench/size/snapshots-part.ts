@@ -75,7 +75,7 @@ async function takeSnapshots(
 async function p99Of(cluster: RaftContender, state: State, seconds: number): Promise<number> {
   signal(cluster, 'SIGCONT');
   await setTimeout(electionMs);
-  // A late election ends the first try.
+  // Retry once: a late election can fail the first attempt.
   const { p99Ms } = await write(cluster, state, seconds).catch(() =>
     write(cluster, state, seconds),
   );

@@ -4,7 +4,7 @@ import { List, OrderedMap, Range } from 'immutable';
 import type { Observable } from 'rxjs';
 import { BehaviorSubject, concat, NEVER, take } from 'rxjs';
 import { afterEach, describe, expect, expectTypeOf, it, vi } from 'vitest';
-import { changedKeys, KeyTracker } from '../../adapters/codec/changed-keys.js';
+import { diffKeys, KeyTracker } from '../../adapters/codec/changed-keys.js';
 import { selectFrom } from '../../adapters/replica/select.js';
 import { marbles } from '../marbles.js';
 
@@ -168,7 +168,7 @@ describe('the changed keys of an OrderedMap', () => {
         let before = numbers(size);
         for (const batch of batches) {
           const after = batch.reduce((map, each) => each(map), before);
-          const keys = changedKeys(before, after, Infinity);
+          const keys = diffKeys(before, after, Infinity);
           const isMissed = (n: number) => before.get(n) !== after.get(n) && keys?.has(n) === false;
           expect([...before.keys(), ...after.keys()].filter(isMissed)).toEqual([]);
           before = after;
@@ -180,7 +180,7 @@ describe('the changed keys of an OrderedMap', () => {
   /** Returns a tracker of the keys that has built the paths to them. */
   function trackerOf(keys: readonly unknown[], map: OrderedMap<unknown, number>): KeyTracker {
     const tracker = new KeyTracker(new Map(keys.map((each) => [each, null])));
-    // With another kind of value before, all keys count as changed.
+    // Comparing with null counts all keys as changed.
     for (let round = 0; round < 16; round += 1) tracker.changedKeys(null, map);
     return tracker;
   }
@@ -251,6 +251,6 @@ describe('the changed keys of an OrderedMap', () => {
     ['the entries are elsewhere', withTail(null), withTail(null)],
     ['the entries do not explain the size', withTail(null), withTail({ array: [[0, 0]] })],
   ])('are unknown if %s', (_, before, after) => {
-    expect(changedKeys(before, after, 2)).toBeNull();
+    expect(diffKeys(before, after, 2)).toBeNull();
   });
 });

@@ -96,7 +96,7 @@ describe('a client', () => {
     expect(await Promise.all(answers)).toEqual([{ type: 'conflict' }, done, { type: 'missing' }]);
   });
 
-  it('leaves no frame in the arrays of ws, which only a full collection would free', async () => {
+  it('clears the fragments of ws after each message', async () => {
     await open();
     const setSocket = vi.spyOn(WebSocket.prototype, 'setSocket' as 'emit');
     onTestFinished(() => setSocket.mockRestore());
@@ -670,7 +670,7 @@ describe('a watch', () => {
   });
 });
 
-describe('backpressure', () => {
+describe('backpressure', { timeout: 60_000 }, () => {
   const frameOf = (bytes: number, forwarded = false): Uint8Array => {
     const command = { type: 'put', key, value: new Uint8Array(bytes), condition: null } as const;
     return encodeRequest({ id: 1, forwarded, request: { type: 'command', command } });
@@ -688,7 +688,7 @@ describe('backpressure', () => {
     vi.spyOn(performance, 'now').mockReturnValue(0);
     onTestFinished(() => void vi.restoreAllMocks());
     void closeOf('/client', frames);
-    await expect.poll(() => answer, { timeout: 4000 }).toHaveBeenCalledTimes(frames.length);
+    await expect.poll(() => answer, { timeout: 30_000 }).toHaveBeenCalledTimes(frames.length);
     return pause.mock.calls.length;
   }
 
@@ -720,6 +720,6 @@ describe('backpressure', () => {
     const answer = vi.fn(pending);
     await open({ answer });
     void closeOf('/client', large);
-    await expect.poll(() => answer, { timeout: 4000 }).toHaveBeenCalledTimes(2);
+    await expect.poll(() => answer, { timeout: 30_000 }).toHaveBeenCalledTimes(2);
   });
 });

@@ -56,9 +56,8 @@ export function pulse(
 }
 
 /**
- * After each message, empties the array in which `ws` has collected it. If messages are rare, that
- * array is in the old generation, and would keep the frame until a full garbage collection. Does
- * nothing if `ws` lacks the private fields.
+ * Empties the fragment array of `ws` after each message. Otherwise an array in the old generation
+ * keeps the frame until a full garbage collection. Does nothing if `ws` lacks the private fields.
  */
 export function clearFragments(socket: WebSocket): void {
   const { _receiver: receiver } = socket as { readonly _receiver?: { _fragments?: unknown[] } };

@@ -17,14 +17,15 @@ interface Link extends NumberedAnswer {
 
 /**
  * A linked list. `find` returns at once for a number above all earlier ones, which is the usual
- * case. Uses `#` fields, so that tests compare only the answers.
+ * case. `toEqual` ignores `#` fields, so tests compare queues by their answers.
  */
 export class AnswerQueue {
   #first: Link | null = null;
   #last: Link | null = null;
   #highestNumber = 0;
-  /** `find` builds it on demand. Removing the link `dropAfter` discards it. */
-  #index: { readonly byNumber: Map<number, Link>; readonly dropAfter: Link | null } | null = null;
+  /** `find` builds the index. It is dropped when all answers from that time are removed. */
+  #index: { readonly byNumber: Map<number, Link>; readonly lastWhenBuilt: Link | null } | null =
+    null;
 
   get first(): NumberedAnswer | null {
     return this.#first;
@@ -36,7 +37,7 @@ export class AnswerQueue {
 
   find(number: number): Answer | undefined {
     if (number > this.#highestNumber || this.#first === null) return undefined;
-    this.#index ??= { byNumber: this.#linksByNumber(), dropAfter: this.#last };
+    this.#index ??= { byNumber: this.#linksByNumber(), lastWhenBuilt: this.#last };
     const link = this.#index.byNumber.get(number);
     return link && { digest: link.digest, result: link.result };
   }
@@ -58,7 +59,7 @@ export class AnswerQueue {
     if (link === this.#last) this.#last = null;
     // Unlink it: a dead link in the old generation keeps all later links alive.
     link.next = null;
-    if (link === this.#index?.dropAfter) this.#index = null;
+    if (link === this.#index?.lastWhenBuilt) this.#index = null;
     this.#index?.byNumber.delete(link.number);
   }
 

@@ -143,12 +143,12 @@ export class NodeMetrics {
 
   /** Measures a request of a client, until the returned function gets the answer. */
   measure({ type }: NodeRequest): (answer: NodeAnswer | Failure) => void {
-    const begin = this.onRequest(type);
+    const begin = this.startRequest(type);
     return (answer) => this.onAnswer(type, begin, answer);
   }
 
   /** Starts a measurement. Pass the returned time to `onAnswer`. */
-  onRequest(type: NodeRequest['type']): number {
+  startRequest(type: NodeRequest['type']): number {
     if (type === 'dispatch') this.pendingWrites += 1;
     return this.now();
   }

@@ -23,12 +23,12 @@ const bytesPerSync = { throttled: 256 << 10, fullSpeed: 1 << 20 };
 const pauseFactor = 3;
 
 /**
- * A snapshot pauses only while it grows at least this many times as fast as the log. The log and
+ * A snapshot pauses only if it has recently grown this many times as fast as the log. The log and
  * the old values of the state are kept until the snapshot is complete.
  */
 const minSpeedup = 16;
 
-/** Caps the deficit, so that pauses resume soon after a burst of writes. */
+/** Caps the deficit, so that throttling restarts soon after a burst of writes. */
 const maxDeficitBytes = 8 << 20;
 
 const maxPauseMs = 100;
@@ -203,7 +203,7 @@ class FileWriter implements SnapshotWriter<SnapshotFile> {
   private readonly logStart: number;
   private logAtLastStep: number;
   private logGrewAt = -Infinity;
-  /** How far the snapshot is behind `minSpeedup` times the growth of the log. */
+  /** The bytes to write before the next pause. Each byte of the log adds `minSpeedup`. */
   private deficitBytes = 0;
   private resumedAt = performance.now();
   private isAborted = false;
