@@ -37,21 +37,19 @@ export function youngCollectionTrigger(collect = collectYoung): (command: Uint8A
   };
 }
 
-/** Uses the minimum of this many samples, to ignore short-lived buffers. */
-const samplesPerPeriod = 3;
-
 /** A full collection is due when memory has grown by `bytes` plus this `fraction`. */
 const allowedGrowth = { bytes: 4 << 20, fraction: 1 / 32 };
 
 /**
  * Takes samples of the memory in use, and emits when a full collection is due. By default, V8 waits
- * for 64 MiB of old buffers. With an allowed growth of 4:
+ * for 64 MiB of old buffers. Uses the lowest sample of each period, to ignore short-lived buffers.
+ * With periods of three samples, and an allowed growth of 4:
  *
  *     samples   175-384-967-285-978
  *     lowest    --1---3---6---2---7
  *     due       ----------x-------x
  */
-export function fullCollectionsDue(): OperatorFunction<number, unknown> {
+export function fullCollectionsDue(samplesPerPeriod: number): OperatorFunction<number, unknown> {
   return pipe(
     bufferCount(samplesPerPeriod),
     map((samples) => Math.min(...samples)),
@@ -94,6 +92,9 @@ const growthLimitBytes = 12 << 20;
 /** Must be shorter than the time between two doublings. */
 const checkIntervalMs = 50;
 
+/** With large values, 150 ms would save up to 17 MB, but take up to a fifth more CPU time. */
+const collectionPeriodMs = 500;
+
 /** Sets process-wide flags of V8. Call it only in a process that runs nothing else. */
 export function tuneHeap(): Subscription {
   if (!isNode) return Subscription.EMPTY;
@@ -110,7 +111,7 @@ export function tuneHeap(): Subscription {
   );
   const collection$ = spaces$.pipe(
     map(oldAndExternalBytes),
-    fullCollectionsDue(),
+    fullCollectionsDue(collectionPeriodMs / checkIntervalMs),
     tap(startCollection),
   );
   return merge(growth$, collection$).subscribe();

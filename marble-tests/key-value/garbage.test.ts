@@ -30,7 +30,7 @@ it.each([
   const bytes$ = new Subject<number>();
   const diagram = periodsMiB.map(() => '-');
   let period = 0;
-  bytes$.pipe(fullCollectionsDue()).subscribe(() => (diagram[period] = 'x'));
+  bytes$.pipe(fullCollectionsDue(3)).subscribe(() => (diagram[period] = 'x'));
   for (const lowest of periodsMiB) {
     // Young garbage comes and goes.
     for (const young of [16 * period, 0, 80]) bytes$.next((lowest + young) * 2 ** 20);
