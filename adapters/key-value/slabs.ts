@@ -21,8 +21,8 @@ export function sizeClassOf(recordBytes: number): number {
 /** The records of one size class, numbered from 0 without gaps. */
 export class Slab {
   count = 0;
+  readonly slotBytes: number;
   private readonly pages: Uint8Array[] = [];
-  private readonly slotBytes: number;
   private readonly slotsPerPage: number;
 
   constructor(sizeClass: number) {

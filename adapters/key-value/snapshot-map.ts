@@ -3,15 +3,13 @@
  * taken in steps while they change: it keeps the old records of keys that it has not read yet.
  */
 import { randomInt } from 'node:crypto';
+import { FrozenMap } from './frozen-map.js';
 import { keyOf, recordHeadBytes, sizeClassOf, Slab, valueOf } from './slabs.js';
 
-/** The table has many small shards, so that it grows, and is read, in short steps. */
+/** The table has many small shards, so that it grows in short steps. */
 const shardBits = 12;
 export const shardCount = 1 << shardBits;
 const shardMask = shardCount - 1;
-
-/** The overhead of an old record in a snapshot. */
-const bytesPerChange = 512;
 
 export class SnapshotMap {
   size = 0;
@@ -39,12 +37,13 @@ export class SnapshotMap {
     const hash = this.hashOf(key);
     const shard = this.shardOf(hash);
     const slot = shard.find(hash, key);
-    this.beforeChange(hash, key, slot);
     const sizeClass = sizeClassOf(recordHeadBytes + key.length + value.length);
     const slab = (this.slabs[sizeClass] ??= new Slab(sizeClass));
     if (shard.slab(slot) === slab) {
-      this.bytes += value.length - slab.valueBytes(shard.recordNumber(slot));
-      return slab.write(shard.recordNumber(slot), key, value);
+      const number = shard.recordNumber(slot);
+      this.beforeChange(slab, number);
+      this.bytes += value.length - slab.valueBytes(number);
+      return slab.write(number, key, value);
     }
     const number = slab.push(key, value);
     this.remove(shard, slot, key);
@@ -59,14 +58,13 @@ export class SnapshotMap {
     const shard = this.shardOf(hash);
     const slot = shard.find(hash, key);
     if (shard.slab(slot) === undefined) return false;
-    this.beforeChange(hash, key, slot);
     this.remove(shard, slot, key);
     return true;
   }
 
   /** The map as it is now. Copies nothing. It expires when `maxChangedBytes` have changed. */
   freeze(maxChangedBytes = Infinity): FrozenMap {
-    const snapshot = new FrozenMap(this.shards, maxChangedBytes);
+    const snapshot = new FrozenMap(this.slabs, maxChangedBytes);
     this.snapshots.add(new WeakRef(snapshot));
     return snapshot;
   }
@@ -81,7 +79,9 @@ export class SnapshotMap {
     const number = shard.recordNumber(slot);
     this.size -= 1;
     this.bytes -= key.length + slab.valueBytes(number);
+    this.beforeChange(slab, number);
     // The slab moves its last record into the gap.
+    if (number < slab.count - 1) this.beforeChange(slab, slab.count - 1);
     const moved = keyOf(slab.record(slab.count - 1));
     const hash = this.hashOf(moved);
     const other = this.shardOf(hash);
@@ -90,95 +90,20 @@ export class SnapshotMap {
     shard.remove(slot);
   }
 
-  private beforeChange(hash: number, key: Uint8Array, slot: number): void {
+  private beforeChange(slab: Slab, number: number): void {
     if (this.snapshots.size === 0) return;
     let copy: Uint8Array | undefined;
-    const record = this.shardOf(hash).record(slot);
-    const copyRecord = () => (copy ??= record?.slice());
-    const bytes = bytesPerChange + (record ?? key).length;
+    const copyRecord = () => (copy ??= slab.record(number).slice());
     for (const each of this.snapshots) {
       const snapshot = each.deref();
       if (snapshot === undefined || snapshot.isReleased) this.snapshots.delete(each);
-      else snapshot.beforeChange(hash, key, bytes, copyRecord);
+      else snapshot.beforeChange(slab, number, copyRecord);
     }
   }
 }
 
 /** A shard doubles when a greater part of its slots is used. */
 const maxLoad = 0.85;
-
-/** The changed keys of one shard. */
-interface Changes {
-  /**
-   * Their hashes, without the bits of the shard. A record with another hash is unchanged, so its
-   * key need not be read.
-   */
-  readonly hashes: Set<number>;
-  /** Their old records. Undefined: the key was not there. */
-  readonly records: Map<string, Uint8Array | undefined>;
-}
-
-/** A map as it was at one moment. */
-export class FrozenMap {
-  /** The shards before this one are released. */
-  private start = 0;
-  /** By shard. */
-  private readonly changed = new Map<number, Changes>();
-
-  constructor(
-    private readonly shards: readonly (Shard | undefined)[],
-    private remainingBytes: number,
-  ) {}
-
-  get isReleased(): boolean {
-    return this.start === shardCount;
-  }
-
-  /** The records of a shard that is not released. They are valid until the map changes. */
-  records(shard: number): Uint8Array[] {
-    const changed = this.changed.get(shard);
-    const records = this.shards[shard]?.unchangedRecords(changed) ?? [];
-    for (const record of changed?.records.values() ?? []) if (record) records.push(record);
-    return records;
-  }
-
-  /** Yields the records of each shard, and releases it. */
-  *drain(): Generator<Uint8Array[], void> {
-    try {
-      while (!this.isReleased) {
-        const records = this.records(this.start);
-        this.changed.delete(this.start);
-        this.start += 1;
-        yield records;
-      }
-    } finally {
-      this.release();
-    }
-  }
-
-  /** Stops keeping old records. */
-  release(): void {
-    this.start = shardCount;
-    this.changed.clear();
-  }
-
-  beforeChange(
-    hash: number,
-    key: Uint8Array,
-    bytes: number,
-    copyRecord: () => Uint8Array | undefined,
-  ): void {
-    this.remainingBytes -= bytes;
-    if (this.remainingBytes < 0) this.release();
-    const shard = hash & shardMask;
-    if (shard < this.start) return;
-    const changed: Changes = this.changed.get(shard) ?? { hashes: new Set(), records: new Map() };
-    this.changed.set(shard, changed);
-    changed.hashes.add(hash >>> shardBits);
-    const name = textOf(key);
-    if (!changed.records.has(name)) changed.records.set(name, copyRecord());
-  }
-}
 
 /**
  * A hash table with linear probing. A slot is two integers: a tag, and the number of a record in
@@ -222,17 +147,6 @@ class Shard {
 
   record(slot: number): Uint8Array | undefined {
     return this.slab(slot)?.record(this.recordNumber(slot));
-  }
-
-  unchangedRecords(changed: Changes | undefined): Uint8Array[] {
-    const records: Uint8Array[] = [];
-    for (let slot = 0; slot < this.slots.length; slot += 2) {
-      const record = this.record(slot);
-      if (record === undefined) continue;
-      const mayHaveChanged = changed?.hashes.has(this.tag(slot) >>> shardBits) === true;
-      if (!mayHaveChanged || !changed.records.has(textOf(keyOf(record)))) records.push(record);
-    }
-    return records;
   }
 
   add(tag: number, number: number): void {
@@ -287,9 +201,4 @@ function randomHash(): (key: Uint8Array) => number {
       hash = mix(Math.imul(hash ^ (key[at] as number), factor));
     return hash ^ (hash >>> 16);
   };
-}
-
-/** One character for each byte. */
-function textOf(key: Uint8Array): string {
-  return Buffer.from(key).toString('latin1');
 }

@@ -31,10 +31,10 @@ export function sumOfChecksums(store: SnapshotMap): Iterable<number> {
 
 type Records = readonly Uint8Array[];
 
-function* runningSums(shards: Iterable<Records>): Generator<number> {
+function* runningSums(ranges: Iterable<Records>): Generator<number> {
   let sum = 0;
   yield sum;
-  for (const records of groupBySize(shards)) {
+  for (const records of groupBySize(ranges)) {
     for (const record of records) {
       const key = keyOf(record);
       sum = (sum + crc32(valueOf(record), crc32(key, key.length))) >>> 0;
@@ -43,28 +43,19 @@ function* runningSums(shards: Iterable<Records>): Generator<number> {
   }
 }
 
-function* encodePieces(shards: Iterable<Records>, reuseBuffer: boolean): Generator<Uint8Array> {
+function* encodePieces(ranges: Iterable<Records>, reuseBuffer: boolean): Generator<Uint8Array> {
   let buffer = new Uint8Array();
-  for (const records of groupBySize(shards)) {
-    const maxBytes = records.reduce((sum, record) => sum + 1 + record.length, 0);
-    if (!reuseBuffer || buffer.length < maxBytes) buffer = new Uint8Array(maxBytes);
-    // Copy all before yielding: the map can change during a yield.
-    yield* copyIntoPieces(records, buffer);
+  for (const records of groupBySize(ranges)) {
+    const length = records.reduce((sum, record) => sum + record.length, 1);
+    if (!reuseBuffer || buffer.length < length) buffer = new Uint8Array(length);
+    buffer[0] = version;
+    let end = 1;
+    for (const record of records) {
+      buffer.set(record, end);
+      end += record.length;
+    }
+    yield buffer.subarray(0, end);
   }
-}
-
-function copyIntoPieces(records: Records, buffer: Uint8Array): Uint8Array[] {
-  const pieces: Uint8Array[] = [];
-  let [start, end] = [0, 0];
-  for (const record of records) {
-    if (end === start) buffer[end++] = version;
-    buffer.set(record, end);
-    end += record.length;
-    if (end - start < 2 * pieceBytes) continue;
-    pieces.push(buffer.subarray(start, end));
-    start = end;
-  }
-  return end === start ? pieces : [...pieces, buffer.subarray(start, end)];
 }
 
 /** Joins the lists until they have the size of a piece. */

@@ -3,9 +3,9 @@ import type { LogIndex } from '../../lib/position.js';
 import type { NodeView } from '../replica/application.js';
 import type { CommandBatch } from '../replica/recent-commands.js';
 import { decodeCommand } from './commands.js';
+import type { FrozenMap } from './frozen-map.js';
 import { keyOf, valueOf } from './slabs.js';
-import type { FrozenMap, SnapshotMap } from './snapshot-map.js';
-import { shardCount } from './snapshot-map.js';
+import type { SnapshotMap } from './snapshot-map.js';
 import type { KeyChange, WatchAnswer, WatchRequest } from './protocol.js';
 
 /** The approximate size of an answer, in bytes of keys and values. */
@@ -146,9 +146,7 @@ async function* piecesOf(
   let piece: KeyChange[] = [];
   let bytes = 0;
   let compared = 0;
-  for (let shard = 0; shard < shardCount; shard += 1) {
-    if (frozen.isReleased) throw new Error('the client reads the current values too slowly');
-    const records = frozen.records(shard);
+  for (const records of frozen.read()) {
     const watched = records.filter((record) => isWatched(keyOf(record), request));
     for (const copy of watched.map((record) => record.slice())) {
       piece.push({ key: keyOf(copy), value: valueOf(copy) });
@@ -164,5 +162,6 @@ async function* piecesOf(
     compared = 0;
     await new Promise(setImmediate);
   }
+  if (frozen.isReleased) throw new Error('the client reads the current values too slowly');
   yield { type: 'current', index, isLast: true, values: piece };
 }

@@ -13,12 +13,12 @@ const bytes = (text: string): Uint8Array => Buffer.from(text, 'latin1');
 const textOf = (each?: Uint8Array) => each && Buffer.from(each).toString('latin1');
 
 /** Reads a snapshot in steps. */
-function reader(store: SnapshotMap, model: ReadonlyMap<string, string>) {
-  const shards = store.freeze().drain();
+function reader(store: SnapshotMap, model: ReadonlyMap<string, string>, method: 'read' | 'drain') {
+  const ranges = store.freeze()[method]();
   const seen: string[] = [];
   const read = (steps: number): void => {
     for (let left = steps; left > 0; left -= 1) {
-      for (const record of shards.next().value ?? [])
+      for (const record of ranges.next().value ?? [])
         seen.push(`${textOf(keyOf(record))},${textOf(valueOf(record))}`);
     }
   };
@@ -38,7 +38,7 @@ describe('the map', () => {
     const below = (end: number): number => Math.floor(random() * end);
     const store = new SnapshotMap(hashOf);
     const model = new Map<string, string>();
-    const readers = [reader(store, model)];
+    const readers = [reader(store, model, 'drain')];
     for (let step = 0; step < 3000; step += 1) {
       const name = `${below(150) || ''}`;
       expect(textOf(store.get(bytes(name)))).toBe(model.get(name));
@@ -49,12 +49,12 @@ describe('the map', () => {
         model.set(name, value);
         store.set(bytes(name), bytes(value));
       }
-      if (below(200) === 0) readers.push(reader(store, model));
-      readers[below(readers.length)]?.read(below(100));
+      if (below(100) === 0) readers.push(reader(store, model, step % 2 ? 'read' : 'drain'));
+      readers[below(readers.length)]?.read(below(2));
     }
     expect([store.size, store.bytes]).toEqual([model.size, [...model].flat().join('').length]);
     for (const { read, seen, expected } of readers) {
-      read(shardCount);
+      read(expected.length);
       expect(seen.sort()).toEqual(expected.sort());
     }
   });
@@ -82,7 +82,7 @@ describe('a snapshot of the map', () => {
     for (let left = count; left > 0; left -= 1) iterator.next();
     return iterator;
   };
-  it('keeps no old value in memory when it is dropped, ended early, or nearly read', async () => {
+  it('keeps no old value in memory when it is dropped, ended, released or nearly read', async () => {
     const store = new SnapshotMap();
     const fill = () => {
       for (let key = 0; key < 50; key += 1) store.set(bytes(`${key}`), new Uint8Array(mebibyte));
@@ -90,11 +90,51 @@ describe('a snapshot of the map', () => {
     fill();
     const before = await memoryInUse();
     snapshotPieces(store);
-    const held = [1, shardCount - 1].map((count) => steps(store.freeze().drain(), count));
-    held[0]?.return?.();
+    const released = store.freeze();
+    const [ended, nearlyRead] = [1, 49].map((count) => steps(store.freeze().drain(), count));
+    const held = [ended, nearlyRead, steps(released.read(), 1)];
+    const readLate = store.freeze().drain();
+    fill();
+    ended?.return?.();
+    released.release();
+    held.push(steps(readLate, 49));
     fill();
     expect(await memoryInUse()).toBeLessThan(before + 10);
-    expect(held).toHaveLength(2);
+    expect(held).toHaveLength(4);
+  });
+
+  it('has the old records of all ranges, while keys are deleted, added and overwritten', () => {
+    const store = new SnapshotMap();
+    const model = new Map(Array.from({ length: 3000 }, (_, key) => [`${key}`, 'old']));
+    for (const [key, value] of model) store.set(bytes(key), bytes(value));
+    const { read, seen, expected } = reader(store, model, 'drain');
+    for (let step = 0; step < 3000; step += 1) {
+      store.delete(bytes(`${(7 * step) % 3000}`));
+      store.set(bytes(`${(11 * step) % 4000}`), bytes('new'));
+      if (step % 100 === 0) read(1);
+    }
+    expect(seen.sort()).toEqual(expected.sort());
+  });
+
+  it('keeps no old value of a key that is newer than itself', async () => {
+    const store = new SnapshotMap();
+    const value = new Uint8Array(mebibyte);
+    store.set(bytes('old'), value);
+    const frozen = store.freeze();
+    const before = await memoryInUse();
+    for (let key = 0; key < 50; key += 1) store.set(bytes(`${key}`), value);
+    for (let key = 0; key < 50; key += 1) store.delete(bytes(`${key}`));
+    expect(await memoryInUse()).toBeLessThan(before + 10);
+    expect([...frozen.read()].flat()).toHaveLength(1);
+  });
+
+  it('yields no more records after it is released', () => {
+    const store = new SnapshotMap();
+    for (let key = 0; key < 3000; key += 1) store.set(bytes(`${key}`), bytes(''));
+    const frozen = store.freeze();
+    const ranges = steps(frozen.read(), 1);
+    frozen.release();
+    expect([...ranges]).toHaveLength(0);
   });
 });
 
