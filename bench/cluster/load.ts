@@ -109,10 +109,13 @@ function randomKey(keys: number): number {
 }
 
 const commands = valueCodec();
+let dispatchCount = 0;
 
 function requestOf(work: Work, number: number, value: Uint8Array): NodeRequest {
   if (work === 'dispatch') {
-    const command = commands.encode({ key: `${number}`, value: 'x'.repeat(value.length) });
+    // Each value is new: an immutable map does no work for a value that it already has.
+    const text = `${(dispatchCount += 1)}`.padEnd(value.length, 'x');
+    const command = commands.encode({ key: `${number}`, value: text });
     return { type: 'dispatch', requestId: null, command };
   }
   const key = Buffer.alloc(keyBytes);
