@@ -11,11 +11,14 @@ export const minLargeWriteBytes = 4 << 10;
 /** The limit for all clients together. */
 const maxPendingBytes = 1.25 * 2 ** 20;
 
-/** A client is busy from this many pending bytes. Only busy clients are paused. */
+/** A client with at least this many pending bytes is busy. Only busy clients are paused. */
 const busyClientBytes = 256 << 10;
 
-/** Pauses never slow a socket below this rate, whatever the size of its writes. */
-const minBytesPerMs = 2000;
+/**
+ * Above the limit, sockets are still read at these rates. Otherwise large writes would starve a
+ * socket with smaller ones.
+ */
+const extraBytesPerMs = { perSocket: 2000, total: 4000 };
 
 const maxPauseMs = 500;
 
@@ -41,6 +44,8 @@ export class Backpressure {
   private lastProgressAt = 0;
   /** Oldest first. */
   private readonly paused = new Map<Socket, Pause>();
+  /** When the total of `extraBytesPerMs` allows the next read. */
+  private nextExtraReadAt = 0;
   private timer: Subscription | null = null;
 
   constructor(private readonly scheduler: SchedulerLike = turnScheduler) {}
@@ -90,7 +95,7 @@ export class Backpressure {
 
   /**
    * Resumes the oldest sockets while there is room, and one socket of each client that is not busy.
-   * Assumes that each sends as many bytes again.
+   * Assumes that each socket sends the same amount as before its pause.
    */
   private resume(): void {
     const now = this.scheduler.now();
@@ -98,8 +103,11 @@ export class Backpressure {
     let freeBytes = maxPendingBytes - this.bytes;
     for (const [socket, { client, pausedAt, bytes }] of this.paused) {
       const needsFreeBytes = this.isBusy(client) || resumedClients.has(client);
-      const isOver = now - pausedAt >= Math.min(bytes / minBytesPerMs, maxPauseMs);
-      if (needsFreeBytes && freeBytes <= 0 && !isOver) continue;
+      if (needsFreeBytes && freeBytes <= 0 && now < pausedAt + maxPauseMs) {
+        const dueAt = Math.max(pausedAt + bytes / extraBytesPerMs.perSocket, this.nextExtraReadAt);
+        if (now < dueAt) continue;
+        this.nextExtraReadAt = now + bytes / extraBytesPerMs.total;
+      }
       freeBytes -= bytes;
       resumedClients.add(client);
       this.paused.delete(socket);

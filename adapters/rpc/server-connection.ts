@@ -118,13 +118,14 @@ export class ServerConnection<Request, Answer extends Typed> {
     const { requests, requestBytes, backpressure } = this.usage;
     if (!requests.allows(client) || !requestBytes.take(client, bytes)) return this.refuse(id, who);
     requests.add(client, 1);
-    const isLargeWrite =
+    const usesBackpressure =
       bytes >= minLargeWriteBytes && canPause(this.socket) && this.isDirectWrite(asked);
-    if (isLargeWrite) backpressure.add(client, bytes, this.socket);
+    if (usesBackpressure) backpressure.add(client, bytes, this.socket);
     const onAnswer = (answer: Answer | Failure | null): void => {
       requests.add(client, -1);
       requestBytes.add(client, -bytes);
-      if (isLargeWrite) backpressure.release(client, bytes, answer !== null && isCertain(answer));
+      if (usesBackpressure)
+        backpressure.release(client, bytes, answer !== null && isCertain(answer));
       if (answer === null) return;
       const isRefused = this.options.protocol.isRead(request) && this.isOverAnswerLimit();
       this.send(id, isRefused ? this.overloaded('unread answers') : answer);
@@ -136,7 +137,7 @@ export class ServerConnection<Request, Answer extends Typed> {
     }
   }
 
-  /** A forwarding node is never paused: it pauses its own clients. */
+  /** Whether this is a write that no node forwarded. A forwarding node pauses its own clients. */
   private isDirectWrite({ request, forwarded }: RpcRequest<Request>): boolean {
     const isForwarded = forwarded && this.who.role === 'node';
     return !isForwarded && !this.options.protocol.isRead(request);

@@ -99,6 +99,16 @@ it('pauses in proportion to the bytes, so that larger writes do not starve a con
   );
 });
 
+it('limits the rate of all paused sockets together', () => {
+  const events = run([
+    [0, 'a1', 2 * MiB],
+    [0, 'a2', 100_000],
+    [0, 'a3', 100_000],
+    [0, 'a4', 100_000],
+  ]);
+  expect(events).toContain('50 resume a2, 75 resume a3, 100 resume a4, 500 resume a1');
+});
+
 it('has no timer after its end', () => {
   expect(run([[0, 'a1', 2 * MiB]], 10)).toBe('0 pause a1');
 });
