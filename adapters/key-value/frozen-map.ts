@@ -4,17 +4,19 @@
  */
 import type { Slab } from './slabs.js';
 
-/** Records are read in ranges. A range ends at one of these limits. */
+/** Records are read in ranges. A range ends at the first of these limits that it reaches. */
 const rangeLimit = { records: 256, bytes: 32 << 10 };
 
 /** The memory that an old record takes in addition to its bytes. */
-const bytesPerChange = 512;
+const recordOverheadBytes = 512;
+
+export type Change = 'overwrite' | 'remove' | 'move';
 
 export class FrozenMap {
   isReleased = false;
   private readonly slabs = new Map<Slab, FrozenSlab>();
 
-  /** Releases itself when records of `remainingBytes` have changed. */
+  /** Releases itself after `remainingBytes` of records were overwritten, removed or moved. */
   constructor(
     slabs: readonly Slab[],
     private remainingBytes: number,
@@ -38,7 +40,7 @@ export class FrozenMap {
   *drain(): Generator<Uint8Array[], void> {
     try {
       for (const slab of this.slabs.values()) {
-        while (slab.firstRange < slab.rangeCount) yield slab.takeFirstRange();
+        while (slab.nextRange < slab.rangeCount) yield slab.takeNextRange();
       }
     } finally {
       this.release();
@@ -48,39 +50,42 @@ export class FrozenMap {
   /** Stops keeping old records. */
   release(): void {
     this.isReleased = true;
-    // A paused reader still refers to its slab.
+    // Release each slab too: a suspended generator may still hold one.
     for (const slab of this.slabs.values()) slab.release();
     this.slabs.clear();
   }
 
-  /** Call it before a record is overwritten, moved or removed. */
-  beforeChange(slab: Slab, number: number, copyRecord: () => Uint8Array): void {
-    this.remainingBytes -= bytesPerChange + slab.slotBytes;
+  /**
+   * Call it before a record is overwritten, removed or moved. A move counts towards the limit only
+   * if it needs a copy: it belongs to a removal, which is already counted.
+   */
+  beforeChange(slab: Slab, number: number, change: Change, copyRecord: () => Uint8Array): void {
+    const isCopied = this.slabs.get(slab)?.saveOldRecord(number, copyRecord) === true;
+    if (change !== 'move' || isCopied) this.remainingBytes -= recordOverheadBytes + slab.slotBytes;
     if (this.remainingBytes < 0) this.release();
-    this.slabs.get(slab)?.keep(number, copyRecord);
   }
 }
 
 class FrozenSlab {
   /** The ranges before this one are released. */
-  firstRange = 0;
+  nextRange = 0;
   readonly rangeCount: number;
-  private readonly count: number;
+  private readonly frozenCount: number;
   private readonly recordsPerRange: number;
-  /** By range, and then by number. One large Map would block the event loop when it grows. */
+  /** By range and record number. A single Map would block the event loop when it grows. */
   private readonly oldRecords = new Map<number, Map<number, Uint8Array>>();
 
   constructor(private readonly slab: Slab) {
     const { records, bytes } = rangeLimit;
-    this.count = slab.count;
+    this.frozenCount = slab.count;
     this.recordsPerRange = Math.min(records, Math.ceil(bytes / slab.slotBytes));
-    this.rangeCount = Math.ceil(this.count / this.recordsPerRange);
+    this.rangeCount = Math.ceil(this.frozenCount / this.recordsPerRange);
   }
 
   records(range: number): Uint8Array[] {
     const old = this.oldRecords.get(range);
     const start = range * this.recordsPerRange;
-    const end = Math.min(start + this.recordsPerRange, this.count);
+    const end = Math.min(start + this.recordsPerRange, this.frozenCount);
     const records: Uint8Array[] = [];
     for (let number = start; number < end; number += 1) {
       records.push(old?.get(number) ?? this.slab.record(number));
@@ -88,24 +93,25 @@ class FrozenSlab {
     return records;
   }
 
-  takeFirstRange(): Uint8Array[] {
-    const records = this.records(this.firstRange);
-    this.oldRecords.delete(this.firstRange);
-    this.firstRange += 1;
+  takeNextRange(): Uint8Array[] {
+    const records = this.records(this.nextRange);
+    this.oldRecords.delete(this.nextRange);
+    this.nextRange += 1;
     return records;
   }
 
-  /** Copies a record at its first change, unless it is new or released. */
-  keep(number: number, copyRecord: () => Uint8Array): void {
+  /** Returns false if no reader needs this slot, or if its old record is already saved. */
+  saveOldRecord(number: number, copyRecord: () => Uint8Array): boolean {
     const range = Math.floor(number / this.recordsPerRange);
-    if (number >= this.count || range < this.firstRange) return;
+    if (number >= this.frozenCount || range < this.nextRange) return false;
     const old = this.oldRecords.get(range) ?? new Map<number, Uint8Array>();
-    this.oldRecords.set(range, old);
-    if (!old.has(number)) old.set(number, copyRecord());
+    if (old.has(number)) return false;
+    this.oldRecords.set(range, old.set(number, copyRecord()));
+    return true;
   }
 
   release(): void {
-    this.firstRange = this.rangeCount;
+    this.nextRange = this.rangeCount;
     this.oldRecords.clear();
   }
 }

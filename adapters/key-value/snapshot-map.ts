@@ -3,6 +3,7 @@
  * taken in steps while they change: it keeps the old records of keys that it has not read yet.
  */
 import { randomInt } from 'node:crypto';
+import type { Change } from './frozen-map.js';
 import { FrozenMap } from './frozen-map.js';
 import { keyOf, recordHeadBytes, sizeClassOf, Slab, valueOf } from './slabs.js';
 
@@ -41,7 +42,7 @@ export class SnapshotMap {
     const slab = (this.slabs[sizeClass] ??= new Slab(sizeClass));
     if (shard.slab(slot) === slab) {
       const number = shard.recordNumber(slot);
-      this.beforeChange(slab, number);
+      this.beforeChange(slab, number, 'overwrite');
       this.bytes += value.length - slab.valueBytes(number);
       return slab.write(number, key, value);
     }
@@ -62,7 +63,7 @@ export class SnapshotMap {
     return true;
   }
 
-  /** The map as it is now. Copies nothing. It expires when `maxChangedBytes` have changed. */
+  /** The map as it is now. Copies nothing. For `maxChangedBytes`, see `FrozenMap`. */
   freeze(maxChangedBytes = Infinity): FrozenMap {
     const snapshot = new FrozenMap(this.slabs, maxChangedBytes);
     this.snapshots.add(new WeakRef(snapshot));
@@ -79,9 +80,9 @@ export class SnapshotMap {
     const number = shard.recordNumber(slot);
     this.size -= 1;
     this.bytes -= key.length + slab.valueBytes(number);
-    this.beforeChange(slab, number);
+    this.beforeChange(slab, number, 'remove');
     // The slab moves its last record into the gap.
-    if (number < slab.count - 1) this.beforeChange(slab, slab.count - 1);
+    if (number < slab.count - 1) this.beforeChange(slab, slab.count - 1, 'move');
     const moved = keyOf(slab.record(slab.count - 1));
     const hash = this.hashOf(moved);
     const other = this.shardOf(hash);
@@ -90,14 +91,14 @@ export class SnapshotMap {
     shard.remove(slot);
   }
 
-  private beforeChange(slab: Slab, number: number): void {
+  private beforeChange(slab: Slab, number: number, change: Change): void {
     if (this.snapshots.size === 0) return;
     let copy: Uint8Array | undefined;
     const copyRecord = () => (copy ??= slab.record(number).slice());
     for (const each of this.snapshots) {
       const snapshot = each.deref();
       if (snapshot === undefined || snapshot.isReleased) this.snapshots.delete(each);
-      else snapshot.beforeChange(slab, number, copyRecord);
+      else snapshot.beforeChange(slab, number, change, copyRecord);
     }
   }
 }

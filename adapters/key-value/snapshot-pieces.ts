@@ -58,11 +58,11 @@ function* encodePieces(ranges: Iterable<Records>, reuseBuffer: boolean): Generat
   }
 }
 
-/** Joins the lists until they have the size of a piece. */
-function* groupBySize(lists: Iterable<Records>): Generator<Records> {
+/** Joins the ranges until they have the size of a piece. */
+function* groupBySize(ranges: Iterable<Records>): Generator<Records> {
   let step: Uint8Array[] = [];
   let bytes = 0;
-  for (const records of lists) {
+  for (const records of ranges) {
     for (const record of records) {
       step.push(record);
       bytes += Math.max(record.length, minRecordBytes);

@@ -116,7 +116,7 @@ describe('a snapshot of the map', () => {
     expect(seen.sort()).toEqual(expected.sort());
   });
 
-  it('keeps no old value of a key that is newer than itself', async () => {
+  it('does not copy records that were appended after it', async () => {
     const store = new SnapshotMap();
     const value = new Uint8Array(mebibyte);
     store.set(bytes('old'), value);
@@ -126,6 +126,23 @@ describe('a snapshot of the map', () => {
     for (let key = 0; key < 50; key += 1) store.delete(bytes(`${key}`));
     expect(await memoryInUse()).toBeLessThan(before + 10);
     expect([...frozen.read()].flat()).toHaveLength(1);
+  });
+
+  it.each([
+    ['once, if the same slots move again and again', 'resize', 55],
+    ['twice, if each moves another record', 'delete', 30],
+  ])('counts changes towards its limit %s', (_, kind, allowedChanges) => {
+    const store = new SnapshotMap();
+    const set = (key: number, isLong: boolean) =>
+      store.set(bytes(`${key}`), new Uint8Array(isLong ? 102_000 : 98_000));
+    for (let key = 0; key < 200; key += 1) set(key, key % 2 === 0);
+    const frozen = store.freeze(6_400_000);
+    for (let key = 0; key < allowedChanges + 10; key += 1) {
+      if (key === allowedChanges) expect(frozen.isReleased).toBe(false);
+      if (kind === 'resize') set(key, key % 2 === 1);
+      else store.delete(bytes(`${key}`));
+    }
+    expect(frozen.isReleased).toBe(true);
   });
 
   it('yields no more records after it is released', () => {
