@@ -37,13 +37,13 @@ export function youngCollectionTrigger(collect = collectYoung): (command: Uint8A
   };
 }
 
-/** A full collection is due when memory has grown by `bytes` plus this `fraction`. */
+/** A full collection is due when memory has grown by `bytes` plus a `fraction` of its size. */
 const allowedGrowth = { bytes: 4 << 20, fraction: 1 / 32 };
 
 /**
  * Takes samples of the memory in use, and emits when a full collection is due. By default, V8 waits
  * for 64 MiB of old buffers. Uses the lowest sample of each period, to ignore short-lived buffers.
- * With periods of three samples, and an allowed growth of 4:
+ * Below, each digit is a sample, a period has three samples, and the allowed growth is 4:
  *
  *     samples   175-384-967-285-978
  *     lowest    --1---3---6---2---7
@@ -92,7 +92,10 @@ const growthLimitBytes = 12 << 20;
 /** Must be shorter than the time between two doublings. */
 const checkIntervalMs = 50;
 
-/** With large values, 150 ms would save up to 17 MB, but take up to a fifth more CPU time. */
+/**
+ * The minimum time between full collections. With large values, 150 ms would save up to 17 MB, but
+ * take up to a fifth more CPU time.
+ */
 const collectionPeriodMs = 500;
 
 /** Sets process-wide flags of V8. Call it only in a process that runs nothing else. */

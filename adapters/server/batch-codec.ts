@@ -1,4 +1,4 @@
-/** Packs and unpacks batches. Pools short ones, and caches the last few decoded ones. */
+/** Packs and unpacks batches. Has a pool for short batches, and a cache of decoded batches. */
 import type { Codec } from '../codec/values.js';
 import type { LogItem } from '../replica/command-log.js';
 import { packBatch, unpackBatch } from '../replica/command-log.js';

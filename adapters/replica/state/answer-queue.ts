@@ -23,7 +23,7 @@ export class AnswerQueue {
   #first: Link | null = null;
   #last: Link | null = null;
   #highestNumber = 0;
-  /** `find` builds the index. It is dropped when all answers from that time are removed. */
+  /** `find` builds the index. Removing the answer `lastWhenBuilt` drops it. */
   #index: { readonly byNumber: Map<number, Link>; readonly lastWhenBuilt: Link | null } | null =
     null;
 

@@ -203,7 +203,7 @@ class FileWriter implements SnapshotWriter<SnapshotFile> {
   private readonly logStart: number;
   private logAtLastStep: number;
   private logGrewAt = -Infinity;
-  /** The bytes to write before the next pause. Each byte of the log adds `minSpeedup`. */
+  /** The bytes to write before the next pause. Grows by `minSpeedup` for each logged byte. */
   private deficitBytes = 0;
   private resumedAt = performance.now();
   private isAborted = false;
