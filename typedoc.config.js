@@ -11,6 +11,8 @@ export default {
   ),
   readme: 'README.md',
   out: 'docs/reference',
+  // `npm run types` checks the types.
+  skipErrorChecking: true,
   excludePrivate: true,
   validation: { notExported: false, invalidLink: true },
 };
