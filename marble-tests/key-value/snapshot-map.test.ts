@@ -145,11 +145,11 @@ describe('a snapshot of the map', () => {
     expect(frozen.isReleased).toBe(true);
   });
 
-  it('yields no more records after it is released', () => {
+  it.each(['read', 'drain'] as const)('ends its %s when it is released', (method) => {
     const store = new SnapshotMap();
     for (let key = 0; key < 3000; key += 1) store.set(bytes(`${key}`), bytes(''));
     const frozen = store.freeze();
-    const ranges = steps(frozen.read(), 1);
+    const ranges = steps(frozen[method](), 1);
     frozen.release();
     expect([...ranges]).toHaveLength(0);
   });
