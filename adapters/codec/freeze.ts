@@ -9,7 +9,7 @@
  * in immutable collections. Never throws, and returns the value.
  */
 export function freeze<T>(value: T): T {
-  return freezeEach(value, () => undefined);
+  return freezeEach(value);
 }
 
 /**
@@ -17,32 +17,44 @@ export function freeze<T>(value: T): T {
  * node that was restored from one would answer differently.
  */
 export function freezeState<T>(state: T): T {
-  return freezeEach(state, (value) => {
-    const prototype: unknown = Object.getPrototypeOf(value);
-    if (value instanceof Uint8Array && prototype !== Uint8Array.prototype) {
-      throw new TypeError("a state can't have a Buffer: use new Uint8Array(buffer)");
-    }
-    if (prototype === null) {
-      throw new TypeError("a state can't have an object without a prototype: use a Map, or {}");
-    }
-  });
+  return freezeEach(state, checkRestorable);
 }
 
-function freezeEach<T>(value: T, check: (value: object) => void): T {
-  const rest: unknown[] = [value];
-  while (rest.length > 0) {
-    const each = rest.pop();
-    if (typeof each === 'object' && each !== null) check(each);
+function checkRestorable(value: object): void {
+  const prototype: unknown = Object.getPrototypeOf(value);
+  if (value instanceof Uint8Array && prototype !== Uint8Array.prototype) {
+    throw new TypeError("a state can't have a Buffer: use new Uint8Array(buffer)");
+  }
+  if (prototype === null) {
+    throw new TypeError("a state can't have an object without a prototype: use a Map, or {}");
+  }
+}
+
+function freezeEach<T>(value: T, check?: (value: object) => void): T {
+  const rest: object[] = [];
+  for (let each: unknown = value; isObject(each); each = rest.pop()) {
+    check?.(each);
     if (!freezeContainer(each)) continue;
-    const items = each instanceof Map || each instanceof Set ? each.values() : Object.values(each);
-    for (const item of items) if (typeof item === 'object') rest.push(item);
+    if (Array.isArray(each) || each instanceof Map || each instanceof Set) {
+      for (const item of each.values()) if (isObject(item)) rest.push(item);
+      continue;
+    }
+    // Faster than `Object.values`, which allocates an array.
+    for (const key in each) {
+      const item = (each as Record<string, unknown>)[key];
+      if (isObject(item) && Object.hasOwn(each, key)) rest.push(item);
+    }
   }
   return value;
 }
 
+function isObject(value: unknown): value is object {
+  return typeof value === 'object' && value !== null;
+}
+
 /** Freezes one level. Returns false if the value is not a plain container, or already frozen. */
 export function freezeContainer(value: unknown): value is object {
-  if (typeof value !== 'object' || value === null || Object.isFrozen(value)) return false;
+  if (!isObject(value) || Object.isFrozen(value)) return false;
   if (value instanceof Map) Object.defineProperties(value, { set: refused, ...refusedMethods });
   else if (value instanceof Set)
     Object.defineProperties(value, { add: refused, ...refusedMethods });

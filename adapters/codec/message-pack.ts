@@ -57,9 +57,15 @@ export interface Limits {
   readonly maxValues?: number;
 }
 
+/** Short values are decoded from here: copying them is faster than creating two views. */
+const scratch = new Uint8Array(1024);
+
 /** Decodes a value that does not alias the bytes. Throws a DecodeError. */
 export function unpack(bytes: Uint8Array, limits: Limits): unknown {
-  return unpackBy(copying, bytes, limits);
+  new Structure(bytes, limits).check();
+  if (bytes.length > scratch.length) return unpackBy(copying, plainView(bytes));
+  scratch.set(bytes);
+  return unpackBy(copying, scratch, bytes.length);
 }
 
 /**
@@ -67,17 +73,22 @@ export function unpack(bytes: Uint8Array, limits: Limits): unknown {
  * that of log entries, where a list of configurations has lists of node ids.
  */
 export function unpackList(bytes: Uint8Array, limits: Limits = { depth: 3 }): readonly unknown[] {
-  const list = unpackBy(viewing, bytes, limits);
+  const view = plainView(bytes);
+  new Structure(view, limits).check();
+  const list = unpackBy(viewing, view);
   if (!Array.isArray(list)) throw new DecodeError('expected a list');
   return list;
 }
 
-function unpackBy(packr: Packr, bytes: Uint8Array, limits: Limits): unknown {
-  // A plain view: msgpackr would return Buffers for a Buffer, and add a property to it.
-  const view = new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.byteLength);
-  new Structure(view, limits).check();
+/** msgpackr would return Buffers for a Buffer, and add a property to it. */
+function plainView(bytes: Uint8Array): Uint8Array {
+  return new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+}
+
+/** Check the structure first. */
+function unpackBy(packr: Packr, bytes: Uint8Array, length = bytes.length): unknown {
   try {
-    return packr.unpack(view);
+    return packr.unpack(bytes, length);
   } catch {
     // The error of msgpackr may quote the whole value, so it is not kept as the cause.
     throw new DecodeError('invalid MessagePack');

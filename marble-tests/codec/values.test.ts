@@ -52,6 +52,14 @@ describe('valueCodec', () => {
     expect(Object.keys(bytes)).toHaveLength(bytes.length);
   });
 
+  it('does not change a decoded value when it decodes others, of any length', () => {
+    const all = Array.from({ length: 2000 }, (_, at) => [
+      Uint8Array.of(at),
+      ''.padEnd(at, `${at}`),
+    ]);
+    expect(all.map((value) => values.decode(values.encode(value)))).toEqual(all);
+  });
+
   it('returns bytes in a buffer of their own', () => {
     const [a, b] = [values.encode('a'), values.encode('b')];
     expect(a.buffer).not.toBe(b.buffer);
