@@ -125,6 +125,8 @@ export class ReducerApplication<State, Command, Result> implements Application {
   private readonly immutable: ImmutableCollection | null;
   private readonly purity: PurityWarning;
   private readonly slowReducer: SlowReducerWarning;
+  /** The bytes of null, undefined, true and false, which most commands return. */
+  private readonly constantResults = new Map<Result, Uint8Array>();
 
   /** Throws a ConfigError. `memory`: see `StateMemory`. Default: it is unlimited. */
   constructor(
@@ -153,9 +155,9 @@ export class ReducerApplication<State, Command, Result> implements Application {
   apply(bytes: Uint8Array, at: CommandPosition): Applied {
     const before = this.versions.state;
     const command = freeze(this.codecs.commands.decode(bytes));
-    const begin = performance.now();
+    const begin = this.slowReducer.nextIsTimed() ? performance.now() : null;
     const outcome = this.purity.run(() => this.versions.run(command, at));
-    this.slowReducer.onApplied(performance.now() - begin, before);
+    if (begin !== null) this.slowReducer.onApplied(performance.now() - begin, before);
     if (!('state' in outcome)) throw new TypeError('a reducer must return { state, result }');
     // Checked first: what can't be sent or stored refuses the command on every node alike.
     const result = this.encoded(outcome.result);
@@ -214,6 +216,17 @@ export class ReducerApplication<State, Command, Result> implements Application {
   }
 
   private encoded(result: Result): Uint8Array {
+    const isConstant = result === null || result === undefined || typeof result === 'boolean';
+    if (!isConstant) return this.encode(result);
+    let bytes = this.constantResults.get(result);
+    if (bytes === undefined) {
+      bytes = this.encode(result);
+      this.constantResults.set(result, bytes);
+    }
+    return bytes;
+  }
+
+  private encode(result: Result): Uint8Array {
     try {
       return this.codecs.results.encode(result);
     } catch (cause) {
@@ -245,18 +258,26 @@ const slowMs = 2;
  */
 const slowCommands = 20;
 
+/** While the reducer is fast, one in this many commands is timed. A prime avoids most patterns. */
+const sampleInterval = 13;
+
 /** Copying fewer entries than this can't explain a slow reducer. */
 const manyEntries = 1000;
 
 /** Warns once when a reducer is slow, and names the collection that it probably copies. */
 export class SlowReducerWarning {
   private slow = 0;
+  private commands = 0;
 
   constructor(private readonly warn: (text: string) => void) {}
 
-  /**
-   * Call it for each command, with the time that the reducer took, and the state that it received.
-   */
+  /** Call it once before each command. Returns whether to time the reducer. */
+  nextIsTimed(): boolean {
+    this.commands = (this.commands + 1) % sampleInterval;
+    return this.slow > 0 || this.commands === 1;
+  }
+
+  /** Takes the time of a timed command, and the state that the reducer received. */
   onApplied(ms: number, state: unknown): void {
     if (ms < slowMs) {
       this.slow = Math.max(this.slow - 1, 0);

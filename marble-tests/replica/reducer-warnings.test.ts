@@ -13,7 +13,7 @@ import { PurityWarning } from '../../adapters/state-machine/purity.js';
 function warningsAfter(times: readonly number[], state: unknown): readonly string[] {
   const warnings: string[] = [];
   const warning = new SlowReducerWarning((text) => warnings.push(text));
-  for (const ms of times) warning.onApplied(ms, state);
+  for (const ms of times) if (warning.nextIsTimed()) warning.onApplied(ms, state);
   return warnings;
 }
 
@@ -35,6 +35,11 @@ describe('the warning about a slow reducer', () => {
     expect(warnings).toHaveLength(1);
     expect(warnings[0]).toContain('the reducer takes 25 ms for a command');
     expect(warnings[0]).toContain(text);
+  });
+
+  it('comes for a reducer that becomes slow later', () => {
+    const fast = new Array<number>(1000).fill(0.1);
+    expect(warningsAfter([...fast, ...slow.slice(0, 40)], record)).toHaveLength(1);
   });
 
   it.each([
