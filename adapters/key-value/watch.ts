@@ -30,6 +30,7 @@ const maxChangedBytes = 64 << 20;
 interface View {
   readonly index: LogIndex;
   readonly frozen: FrozenMap;
+  readonly keyCount: number;
   readers: number;
 }
 
@@ -125,7 +126,7 @@ async function* currentValues(
   }
   let view = views.get(store)?.deref();
   if (view === undefined || view.frozen.isReleased || view.index < recent.startIndex) {
-    view = { index, frozen: store.freeze(maxChangedBytes), readers: 0 };
+    view = { index, frozen: store.freeze(maxChangedBytes), keyCount: store.size, readers: 0 };
     views.set(store, new WeakRef(view));
   }
   view.readers += 1;
@@ -140,13 +141,15 @@ async function* currentValues(
 
 /** The values of a view in pieces, with a turn of the event loop after each. */
 async function* piecesOf(
-  { index, frozen }: View,
+  { index, frozen, keyCount }: View,
   request: WatchRequest,
 ): AsyncGenerator<WatchAnswer> {
   let piece: KeyChange[] = [];
   let bytes = 0;
   let compared = 0;
+  let unread = keyCount;
   for (const records of frozen.read()) {
+    unread -= records.length;
     const watched = records.filter((record) => isWatched(keyOf(record), request));
     for (const copy of watched.map((record) => record.slice())) {
       piece.push({ key: keyOf(copy), value: valueOf(copy) });
@@ -162,6 +165,6 @@ async function* piecesOf(
     compared = 0;
     await new Promise(setImmediate);
   }
-  if (frozen.isReleased) throw new Error('the client reads the current values too slowly');
+  if (unread > 0) throw new Error('the client reads the current values too slowly');
   yield { type: 'current', index, isLast: true, values: piece };
 }

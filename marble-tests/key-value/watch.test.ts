@@ -127,19 +127,23 @@ describe('a watch', () => {
     }
   });
 
-  it('ends if very much changes while its client reads the current values', async () => {
+  it.each([
+    ['ends', 4, 'too slowly'],
+    ['goes on', 5, 'complete'],
+  ])('%s if very much changes after its client has read %i of 5 values', async (_, count, text) => {
     const store = new Store();
     const value = new Uint8Array(1 << 20);
     for (let key = 0; key < 5; key += 1) store.values.set(bytes(`${key}`), value);
     store.reset(9);
     const watch = store.watch('', true, 1);
     await watch.next();
-    await watch.next();
+    for (let read = 0; read < count; read += 1) await watch.next();
     for (let times = 0; times < 64; times += 1) store.values.set(bytes('0'), value);
-    const readRest = async (): Promise<void> => {
+    const readRest = async (): Promise<string> => {
       while (!(await next(watch)).endsWith('!'));
+      return 'complete';
     };
-    await expect(readRest()).rejects.toThrow('too slowly');
+    expect(await readRest().catch(String)).toContain(text);
   });
 
   it('limits the number of values in an answer', async () => {
