@@ -65,6 +65,9 @@ export class SnapshotMap {
 
   /** The map as it is now. Copies nothing. For `maxChangedBytes`, see `FrozenMap`. */
   freeze(maxChangedBytes = Infinity): FrozenMap {
+    for (const each of this.snapshots) {
+      if (!isInUse(each.deref())) this.snapshots.delete(each);
+    }
     const snapshot = new FrozenMap(this.slabs, maxChangedBytes);
     this.snapshots.add(new WeakRef(snapshot));
     return snapshot;
@@ -97,10 +100,14 @@ export class SnapshotMap {
     const copyRecord = () => (copy ??= slab.record(number).slice());
     for (const each of this.snapshots) {
       const snapshot = each.deref();
-      if (snapshot === undefined || snapshot.isReleased) this.snapshots.delete(each);
-      else snapshot.beforeChange(slab, number, change, copyRecord);
+      if (isInUse(snapshot)) snapshot.beforeChange(slab, number, change, copyRecord);
+      else this.snapshots.delete(each);
     }
   }
+}
+
+function isInUse(snapshot: FrozenMap | undefined): snapshot is FrozenMap {
+  return snapshot !== undefined && !snapshot.isReleased;
 }
 
 /** A shard doubles when a greater part of its slots is used. */

@@ -103,6 +103,15 @@ describe('a snapshot of the map', () => {
     expect(held).toHaveLength(4);
   });
 
+  it('leaves nothing in memory after its release, even if no record changes', async () => {
+    const store = new SnapshotMap();
+    const before = await memoryInUse();
+    for (let times = 0; times < 200_000; times += 1) store.freeze().release();
+    expect(await memoryInUse()).toBeLessThan(before + 4);
+    // Keeps the store alive during the measurement.
+    expect(store.size).toBe(0);
+  });
+
   it('has the old records of all ranges, while keys are deleted, added and overwritten', () => {
     const store = new SnapshotMap();
     const model = new Map(Array.from({ length: 3000 }, (_, key) => [`${key}`, 'old']));
