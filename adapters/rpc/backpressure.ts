@@ -26,6 +26,7 @@ const maxPauseMs = 500;
 const stallTimeoutMs = 500;
 
 interface Socket {
+  readonly isPaused: boolean;
   pause(): void;
   resume(): void;
 }
@@ -57,12 +58,13 @@ export class Backpressure {
     this.addBytes(client, bytes);
     const isStalled = now - this.lastProgressAt >= stallTimeoutMs;
     if (this.bytes < maxPendingBytes || !this.isBusy(client) || isStalled) return;
+    // Check the socket itself: the server also resumes it, some time after a refusal.
+    if (!socket.isPaused) socket.pause();
     const pause = this.paused.get(socket);
     if (pause !== undefined) {
       pause.bytes += bytes;
       return;
     }
-    socket.pause();
     this.paused.set(socket, { client, pausedAt: now, bytes });
     this.resumeSoon();
   }
