@@ -18,6 +18,7 @@ if (plantsBugs) {
   const vitest = 'node_modules/vitest/vitest.mjs';
   run(process.execPath, vitest, 'run', '--mode', 'mutants', '--reporter=verbose', ...rest);
 } else {
-  run('npm', 'run', '--silent', 'build');
+  // `--ignore-scripts` skips the build, as it does for scripts with a pre script.
+  if (process.env.npm_config_ignore_scripts !== 'true') run('npm', 'run', '--silent', 'build');
   run(process.execPath, 'dist/adapters/cli/main.js', 'simulate', ...args);
 }

@@ -80,7 +80,14 @@ export class Run {
     const limits = `${files}ulimit -f ${fileBlocks} && exec "$0" "$@"`;
     this.process = spawn('sh', ['-c', limits, ...command], {
       cwd: options.folder ?? tmpdir(),
-      env: { ...process.env, RXRAFT_NODES: '', NO_COLOR: '1', ...options.env },
+      env: {
+        ...process.env,
+        // Node would parse these certificates at each start, and no test needs them.
+        NODE_EXTRA_CA_CERTS: '',
+        RXRAFT_NODES: '',
+        NO_COLOR: '1',
+        ...options.env,
+      },
     });
     running.add(this.process);
     const stdout: Buffer[] = [];

@@ -99,6 +99,8 @@ describe('the reference', () => {
     run(
       'typedoc',
       '--disableSources',
+      // `npm run types` checks the types.
+      '--skipErrorChecking',
       '--treatWarningsAsErrors',
       '--logLevel',
       'Warn',
