@@ -78,3 +78,26 @@ describe('a bundle for browsers', () => {
     },
   );
 });
+
+it('the command line loads the core, server, disk store and simulator only on demand', async () => {
+  const main = 'adapters/cli/main.ts';
+  const { metafile } = await build({
+    ...{ entryPoints: [main], absWorkingDir: root, bundle: true, write: false, metafile: true },
+    ...{ format: 'esm', platform: 'node', packages: 'external' },
+  });
+  const loaded = new Set([main]);
+  for (const file of loaded) {
+    for (const { kind, path } of metafile?.inputs[file]?.imports ?? []) {
+      if (kind !== 'dynamic-import') loaded.add(path);
+    }
+  }
+  const onDemand = Object.keys(metafile?.inputs ?? {}).filter((file) => !loaded.has(file));
+  expect(onDemand).toEqual(
+    expect.arrayContaining([
+      'lib/node.ts',
+      'adapters/server/host.ts',
+      'adapters/storage/disk/disk-store.ts',
+      'adapters/testing/simulation/simulate.ts',
+    ]),
+  );
+});

@@ -14,8 +14,6 @@ import { maxNameLength } from '../network/network.js';
 import type { BackupHead } from '../server/backup.js';
 import { BackupError, receiveBackup, verifyBackup, withBackup } from '../server/backup.js';
 import type { StoppedNode } from '../server/new-cluster.js';
-import { withStoppedNode, writeNewCluster } from '../server/new-cluster.js';
-import { setDataAside } from '../server/resync.js';
 import { stripControlChars, table } from '../server/text.js';
 import type { ClientFlags } from './client-commands.js';
 import { client, tlsOf } from './client-commands.js';
@@ -48,6 +46,7 @@ export function addBackupCommands(program: Command): void {
     .description('Make a stopped node get all data from the others again.')
     .requiredOption('--data <folder>', 'folder of the node; its files are kept in a subfolder')
     .action(async ({ data }: { readonly data: string }) => {
+      const { setDataAside } = await import('../server/resync.js');
       const copy = await setDataAside(resolve(data));
       process.stdout.write(
         'Start the node again: it gets the data from the other nodes. They must be a\n' +
@@ -112,6 +111,7 @@ async function restore(path: string, id: NodeId, flags: NewClusterFlags): Promis
   if (other !== undefined) {
     throw new InputError(`${folder} has ${other} in it: choose a new or an empty folder`);
   }
+  const { writeNewCluster } = await import('../server/new-cluster.js');
   await withBackup(path, async ({ head, pieces }) => {
     const cluster = nameOf(flags, head.cluster);
     await writeNewCluster({ folder, cluster, id, pieces, entries: emptyEntries(head) });
@@ -121,6 +121,7 @@ async function restore(path: string, id: NodeId, flags: NewClusterFlags): Promis
 
 async function recover(flags: NewClusterFlags, isConfirmed: boolean): Promise<void> {
   const folder = resolve(flags.data);
+  const { withStoppedNode, writeNewCluster } = await import('../server/new-cluster.js');
   await withStoppedNode(folder, async (node) => {
     const cluster = nameOf(flags, node.cluster);
     process.stdout.write(warning(folder, node));

@@ -1,5 +1,8 @@
 #!/usr/bin/env node
-/** The program `rxraft`: runs a cluster or a single node, and sends requests to a cluster. */
+/**
+ * The program `rxraft`: runs a cluster or a single node, and sends requests to a cluster. Commands
+ * import the server, the disk store and the simulator on demand, so that the others start faster.
+ */
 import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -27,8 +30,6 @@ import {
   positiveInteger,
   startMembers,
 } from './node-options.js';
-import { nodeProcess } from './node-process.js';
-import { start } from './start.js';
 import { stripControlCharsInLines, paintFor, wrapped } from '../server/text.js';
 
 interface KeyFlags extends ClientFlags {
@@ -123,6 +124,7 @@ function addServerCommands(program: Command): void {
     .option('--page <port>', 'port of the dashboard (7100, or any free port)', portNumber)
     .action(async (flags: StartFlags) => {
       const members = startMembers(flags.ports);
+      const { start } = await import('./start.js');
       const stop$ = new ReplaySubject<unknown>(1);
       const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'];
       // Stay subscribed: without a listener a second Ctrl-C would end the process at once.
@@ -184,6 +186,7 @@ function addServerCommands(program: Command): void {
       positiveInteger,
     )
     .action(async (flags: Parameters<typeof nodeOptions>[0]) => {
+      const { nodeProcess } = await import('./node-process.js');
       await nodeProcess(nodeOptions(flags));
       process.exit();
     });

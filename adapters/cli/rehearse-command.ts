@@ -4,9 +4,7 @@ import { pathToFileURL } from 'node:url';
 import { inspect } from 'node:util';
 import type { Command } from 'commander';
 import { errorMessage } from '../errors.js';
-import { withStoppedNode } from '../server/new-cluster.js';
 import type { Outcome, Rehearsal, RehearsalOptions } from '../server/rehearsal.js';
-import { rehearse } from '../server/rehearsal.js';
 import { stripControlChars, table } from '../server/text.js';
 import { InputError } from './input.js';
 import { exitCodes } from './output.js';
@@ -23,6 +21,8 @@ export function addRehearseCommand(program: Command): void {
     .requiredOption('--data <folder>', 'the copy')
     .requiredOption('--reducer <file>', 'module with reducer, initialState, version and previous')
     .action(async ({ data, reducer }: RehearseFlags) => {
+      const { withStoppedNode } = await import('../server/new-cluster.js');
+      const { rehearse } = await import('../server/rehearsal.js');
       const options = await optionsIn(reducer);
       const rehearsal = await withStoppedNode(resolve(data), ({ state }) =>
         rehearse(state, options),

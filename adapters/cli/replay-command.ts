@@ -4,7 +4,6 @@ import type { Command } from 'commander';
 import type { RecordedInput } from '../trace/turn-text.js';
 import { summaryOf, textOfMessage } from '../trace/turn-text.js';
 import type { ReplayedTurn } from '../trace/replay.js';
-import { isRecording, replay } from '../trace/replay.js';
 import { errorMessage } from '../errors.js';
 import { stripControlCharsInLines } from '../server/text.js';
 import { InputError } from './input.js';
@@ -15,8 +14,13 @@ export function addReplayCommand(program: Command): void {
     .command('replay')
     .description('Repeat what nodes have recorded with --record, step by step.')
     .argument('<files...>', 'the recordings of one or more nodes')
-    .action((files: string[]) => {
-      const texts = [...new Set(files.flatMap(pathsOf))].map(textOf);
+    .action(async (files: string[]) => {
+      const { isRecording, replay } = await import('../trace/replay.js');
+      const texts = [...new Set(files.flatMap(pathsOf))].map((path) => {
+        const text = textOf(path);
+        if (isRecording(text)) return text;
+        throw new InputError(`${path} is not a recording. "rxraft node --record FILE" writes one`);
+      });
       let steps = 0;
       for (const turn of replay(texts)) {
         process.stdout.write(`${stripControlCharsInLines(describeTurn(turn))}\n`);
@@ -38,14 +42,11 @@ function pathsOf(path: string): string[] {
 
 /** Throws an InputError. */
 function textOf(path: string): string {
-  let text: string;
   try {
-    text = readFileSync(path, 'utf8');
+    return readFileSync(path, 'utf8');
   } catch (cause) {
     throw new InputError(`${path} can't be read: ${errorMessage(cause)}`, { cause });
   }
-  if (isRecording(text)) return text;
-  throw new InputError(`${path} is not a recording. "rxraft node --record FILE" writes one`);
 }
 
 export function describeTurn(turn: ReplayedTurn): string {

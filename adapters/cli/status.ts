@@ -3,7 +3,7 @@ import { defer, fromEvent, lastValueFrom, merge, repeat, takeUntil, tap } from '
 import type { NodeId } from '../../lib/position.js';
 import type { DialTls } from '../network/websocket/options.js';
 import { isAccessFault } from '../rpc/node-connection.js';
-import { askStatus } from '../server/start/join.js';
+import { askStatus } from '../server/ask-node.js';
 import type { NodeStatus } from '../key-value/protocol.js';
 import { paintFor, stripControlChars, table, wrapped } from '../server/text.js';
 import { newestOf, verdictOf } from '../server/monitoring/verdict.js';

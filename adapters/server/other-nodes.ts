@@ -7,7 +7,7 @@ import { nodeProtocol } from '../replica/protocol.js';
 import { connect, isAccessFault } from '../rpc/node-connection.js';
 import type { Failure } from '../rpc/protocol.js';
 import type { SnapshotFile } from '../storage/disk/disk-store.js';
-import { askNode, askStatus } from './start/join.js';
+import { askNode, askStatus } from './ask-node.js';
 import { verdictOf } from './monitoring/verdict.js';
 import type { Security } from './security/security.js';
 import type { Connection } from '../rpc/node-connection.js';

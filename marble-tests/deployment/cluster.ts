@@ -1,6 +1,6 @@
 /** Three nodes, each a `replica()` in a simulated process, and their clients. */
 import type { NodeRequest } from '../../adapters/replica/protocol.js';
-import { askNode } from '../../adapters/server/start/join.js';
+import { askNode } from '../../adapters/server/ask-node.js';
 import type { HostEvent, ReplicaStatus } from '../../adapters/server/replica.js';
 import { replica } from '../../adapters/server/replica.js';
 import type { Priority } from '../../lib/config.js';

@@ -3,7 +3,7 @@ import { request as plainRequest } from 'node:http';
 import { request as tlsRequest } from 'node:https';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { askNode, askStatus } from '../../adapters/server/start/join.js';
+import { askNode, askStatus } from '../../adapters/server/ask-node.js';
 import { Certificates } from '../../adapters/server/security/certificates.js';
 import { attack, floods } from '../../bench/flood/floods.js';
 import { cleanUp, freePorts, Run, temporaryFolder, until } from '../cluster/cluster.js';

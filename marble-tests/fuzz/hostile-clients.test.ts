@@ -10,7 +10,7 @@ import { byteCodec } from '../../adapters/codec/values.js';
 import type { Answer } from '../../adapters/key-value/protocol.js';
 import { keyValueProtocol } from '../../adapters/key-value/protocol.js';
 import { messageCodec } from '../../adapters/codec/messages.js';
-import { askStatus } from '../../adapters/server/start/join.js';
+import { askStatus } from '../../adapters/server/ask-node.js';
 import { Random } from '../../adapters/testing/simulation/faults.js';
 import { cleanUp, freePorts, Run, temporaryFolder, until } from '../cluster/cluster.js';
 import { get, LoadClient, put } from '../cluster/load.js';

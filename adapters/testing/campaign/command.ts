@@ -5,10 +5,8 @@ import { availableParallelism } from 'node:os';
 import type { FaultKind } from '../simulation/faults.js';
 import { faultKinds } from '../simulation/faults.js';
 import type { SimulationOptions } from '../simulation/simulate.js';
-import { simulate } from '../simulation/simulate.js';
 import { Violation } from '../simulation/violation.js';
 import type { Campaign, CustomParts, Totals } from './campaign.js';
-import { runCampaign, runOf, runParallelCampaign } from './campaign.js';
 
 interface Output {
   write(text: string): unknown;
@@ -60,6 +58,7 @@ export function addSimulateCommand(program: Command, settings: SimulateSettings 
 }
 
 async function run(flags: Flags, { out = process.stdout, parts }: SimulateSettings) {
+  const { runCampaign, runOf, runParallelCampaign } = await import('./campaign.js');
   const { seed, steps = null, nodes, faults, threads } = flags;
   const seeds = flags.seeds ?? (seed === undefined ? 5000 : 1);
   const campaign: Campaign = { firstSeed: seed ?? 1, seeds, steps, nodes, faults };
@@ -78,6 +77,7 @@ async function run(flags: Flags, { out = process.stdout, parts }: SimulateSettin
 
 /** Repeats a run that broke an invariant, and describes its shortened history. */
 async function reproduce(run: SimulationOptions, parts: CustomParts = {}): Promise<string> {
+  const { simulate } = await import('../simulation/simulate.js');
   try {
     await simulate({ ...run, ...parts });
     return `seed ${run.seed}: a second run does not reproduce the violation. Please report it\n`;
