@@ -36,7 +36,9 @@ function freezeEach<T>(value: T, check?: (value: object) => void): T {
     check?.(each);
     if (!freezeContainer(each)) continue;
     if (Array.isArray(each) || each instanceof Map || each instanceof Set) {
-      for (const item of each.values()) if (isObject(item)) rest.push(item);
+      // Unlike an iterator, `Object.values` skips holes and includes named properties.
+      const items: Iterable<unknown> = Array.isArray(each) ? Object.values(each) : each.values();
+      for (const item of items) if (isObject(item)) rest.push(item);
       continue;
     }
     // Faster than `Object.values`, which allocates an array.

@@ -78,3 +78,16 @@ it.each([
   expect(() => freezeState(state)).toThrow(hint);
   expect(freeze(state)).toBe(state);
 });
+
+it('refuses a match with named groups in a state: a snapshot would lose the groups', () => {
+  expect(() => freezeState({ match: /(?<user>\w+)@/.exec('a@') })).toThrow('without a prototype');
+});
+
+it('does not visit the holes of a sparse array', () => {
+  let reads = 0;
+  const sparse = new Proxy(Object.assign([], { 1000: {} }), {
+    get: (...args): unknown => ((reads += 1), Reflect.get(...args)),
+  });
+  freeze(sparse);
+  expect(reads).toBe(1);
+});
