@@ -15,8 +15,8 @@ const maxPendingBytes = 1.25 * 2 ** 20;
 const busyClientBytes = 256 << 10;
 
 /**
- * Above the limit, sockets are still read at these rates. Otherwise large writes would starve a
- * socket with smaller ones.
+ * Above the limit, the socket with the smallest write is still read at these rates. Otherwise large
+ * writes would starve it.
  */
 const extraBytesPerMs = { perSocket: 2000, total: 4000 };
 
@@ -45,7 +45,7 @@ export class Backpressure {
   private lastProgressAt = 0;
   /** Oldest first. */
   private readonly paused = new Map<Socket, Pause>();
-  /** When the total of `extraBytesPerMs` allows the next read. */
+  /** The earliest time of the next read above the limit. */
   private nextExtraReadAt = 0;
   private timer: Subscription | null = null;
 
@@ -58,7 +58,7 @@ export class Backpressure {
     this.addBytes(client, bytes);
     const isStalled = now - this.lastProgressAt >= stallTimeoutMs;
     if (this.bytes < maxPendingBytes || !this.isBusy(client) || isStalled) return;
-    // Check the socket itself: the server also resumes it, some time after a refusal.
+    // A socket in `paused` may be reading again: `ServerConnection.refuse` resumes it on a timer.
     if (!socket.isPaused) socket.pause();
     const pause = this.paused.get(socket);
     if (pause !== undefined) {
@@ -103,11 +103,13 @@ export class Backpressure {
     const now = this.scheduler.now();
     const resumedClients = new Set<string>();
     let freeBytes = maxPendingBytes - this.bytes;
+    let fewestBytes = Infinity;
+    for (const { bytes } of this.paused.values()) fewestBytes = Math.min(fewestBytes, bytes);
     for (const [socket, { client, pausedAt, bytes }] of this.paused) {
       const needsFreeBytes = this.isBusy(client) || resumedClients.has(client);
       if (needsFreeBytes && freeBytes <= 0 && now < pausedAt + maxPauseMs) {
         const dueAt = Math.max(pausedAt + bytes / extraBytesPerMs.perSocket, this.nextExtraReadAt);
-        if (now < dueAt) continue;
+        if (bytes > fewestBytes || now < dueAt) continue;
         this.nextExtraReadAt = now + bytes / extraBytesPerMs.total;
       }
       freeBytes -= bytes;

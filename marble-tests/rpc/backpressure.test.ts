@@ -129,3 +129,13 @@ it('limits the rate of all paused sockets together', () => {
 it('has no timer after its end', () => {
   expect(run([[0, 'a1', 2 * MiB]], 10)).toBe('0 pause a1');
 });
+
+it('gives the extra read to the socket with the smallest write, not to the oldest one', () => {
+  const events = run([
+    [0, 'a1', 2 * MiB],
+    [0, 'a2', 100_000],
+    [0, 'a3', 100_000],
+    [49, 'a4', 6000],
+  ]);
+  expect(events).toContain('52 resume a4');
+});
