@@ -1,7 +1,7 @@
 #!/usr/bin/env node
 /**
  * The program `rxraft`: runs a cluster or a single node, and sends requests to a cluster. Commands
- * import the server, the disk store and the simulator on demand, so that the others start faster.
+ * import the server, the disk store and the simulator on demand, so that clients start faster.
  */
 import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';

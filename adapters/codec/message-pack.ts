@@ -57,7 +57,7 @@ export interface Limits {
   readonly maxValues?: number;
 }
 
-/** Short values are decoded from here: copying them is faster than creating two views. */
+/** A reused buffer for short values. A copy is faster than a new Uint8Array and DataView. */
 const scratch = new Uint8Array(1024);
 
 /** Decodes a value that does not alias the bytes. Throws a DecodeError. */
@@ -80,12 +80,12 @@ export function unpackList(bytes: Uint8Array, limits: Limits = { depth: 3 }): re
   return list;
 }
 
-/** msgpackr would return Buffers for a Buffer, and add a property to it. */
+/** Without a plain view, msgpackr would return Buffers and add a property to its input. */
 function plainView(bytes: Uint8Array): Uint8Array {
   return new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 }
 
-/** Check the structure first. */
+/** The caller must check the structure. */
 function unpackBy(packr: Packr, bytes: Uint8Array, length = bytes.length): unknown {
   try {
     return packr.unpack(bytes, length);

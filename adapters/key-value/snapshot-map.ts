@@ -63,7 +63,7 @@ export class SnapshotMap {
     return true;
   }
 
-  /** The map as it is now. Copies nothing. For `maxChangedBytes`, see `FrozenMap`. */
+  /** The map as it is now. Copies nothing. It is released after `maxChangedBytes` of changes. */
   freeze(maxChangedBytes = Infinity): FrozenMap {
     for (const each of this.snapshots) {
       if (!isInUse(each.deref())) this.snapshots.delete(each);

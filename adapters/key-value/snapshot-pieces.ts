@@ -10,7 +10,7 @@ const version = 1;
 /** A piece is full at this size. */
 const pieceBytes = 256 << 10;
 
-/** Limits the time of a step with short records. A checksum takes longer than a copy. */
+/** A step ends after this many records. A checksum takes longer than a copy. */
 const recordsPerStep = { piece: 2048, checksum: 512 };
 
 /**
@@ -34,7 +34,7 @@ type Records = readonly Uint8Array[];
 function* runningSums(ranges: Iterable<Records>): Generator<number> {
   let sum = 0;
   yield sum;
-  for (const records of groupBySize(ranges, recordsPerStep.checksum)) {
+  for (const records of groupIntoSteps(ranges, recordsPerStep.checksum)) {
     for (const record of records) {
       const key = keyOf(record);
       sum = (sum + crc32(valueOf(record), crc32(key, key.length))) >>> 0;
@@ -45,7 +45,7 @@ function* runningSums(ranges: Iterable<Records>): Generator<number> {
 
 function* encodePieces(ranges: Iterable<Records>, reuseBuffer: boolean): Generator<Uint8Array> {
   let buffer = new Uint8Array();
-  for (const records of groupBySize(ranges, recordsPerStep.piece)) {
+  for (const records of groupIntoSteps(ranges, recordsPerStep.piece)) {
     const length = records.reduce((sum, record) => sum + record.length, 1);
     if (!reuseBuffer || buffer.length < length) buffer = new Uint8Array(length);
     buffer[0] = version;
@@ -59,7 +59,7 @@ function* encodePieces(ranges: Iterable<Records>, reuseBuffer: boolean): Generat
 }
 
 /** Joins the ranges until they have the size of a piece, or at least `count` records. */
-function* groupBySize(ranges: Iterable<Records>, count: number): Generator<Records> {
+function* groupIntoSteps(ranges: Iterable<Records>, count: number): Generator<Records> {
   let step: Uint8Array[] = [];
   let bytes = 0;
   for (const records of ranges) {

@@ -155,7 +155,7 @@ export class ReducerApplication<State, Command, Result> implements Application {
   apply(bytes: Uint8Array, at: CommandPosition): Applied {
     const before = this.versions.state;
     const command = freeze(this.codecs.commands.decode(bytes));
-    const begin = this.slowReducer.nextIsTimed() ? performance.now() : null;
+    const begin = this.slowReducer.sampleNextCommand() ? performance.now() : null;
     const outcome = this.purity.run(() => this.versions.run(command, at));
     if (begin !== null) this.slowReducer.onApplied(performance.now() - begin, before);
     if (!('state' in outcome)) throw new TypeError('a reducer must return { state, result }');
@@ -217,16 +217,16 @@ export class ReducerApplication<State, Command, Result> implements Application {
 
   private encoded(result: Result): Uint8Array {
     const isConstant = result === null || result === undefined || typeof result === 'boolean';
-    if (!isConstant) return this.encode(result);
+    if (!isConstant) return this.encodeUncached(result);
     let bytes = this.constantResults.get(result);
     if (bytes === undefined) {
-      bytes = this.encode(result);
+      bytes = this.encodeUncached(result);
       this.constantResults.set(result, bytes);
     }
     return bytes;
   }
 
-  private encode(result: Result): Uint8Array {
+  private encodeUncached(result: Result): Uint8Array {
     try {
       return this.codecs.results.encode(result);
     } catch (cause) {
@@ -258,7 +258,7 @@ const slowMs = 2;
  */
 const slowCommands = 20;
 
-/** While the reducer is fast, one in this many commands is timed. A prime avoids most patterns. */
+/** While the reducer is fast, one in this many commands is timed. */
 const sampleInterval = 13;
 
 /** Copying fewer entries than this can't explain a slow reducer. */
@@ -267,17 +267,17 @@ const manyEntries = 1000;
 /** Warns once when a reducer is slow, and names the collection that it probably copies. */
 export class SlowReducerWarning {
   private slow = 0;
-  private commands = 0;
+  private samplePosition = 0;
 
   constructor(private readonly warn: (text: string) => void) {}
 
   /** Call it once before each command. Returns whether to time the reducer. */
-  nextIsTimed(): boolean {
-    this.commands = (this.commands + 1) % sampleInterval;
-    return this.slow > 0 || this.commands === 1;
+  sampleNextCommand(): boolean {
+    this.samplePosition = (this.samplePosition + 1) % sampleInterval;
+    return this.slow > 0 || this.samplePosition === 1;
   }
 
-  /** Takes the time of a timed command, and the state that the reducer received. */
+  /** Records the duration of a sampled command. `state` is the reducer's input. */
   onApplied(ms: number, state: unknown): void {
     if (ms < slowMs) {
       this.slow = Math.max(this.slow - 1, 0);

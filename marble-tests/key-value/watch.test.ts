@@ -130,7 +130,7 @@ describe('a watch', () => {
   it.each([
     ['ends', 4, 'too slowly'],
     ['goes on', 5, 'complete'],
-  ])('%s if very much changes after its client has read %i of 5 values', async (_, count, text) => {
+  ])('%s if its view expires after its client has read %i of 5 values', async (_, count, text) => {
     const store = new Store();
     const value = new Uint8Array(1 << 20);
     for (let key = 0; key < 5; key += 1) store.values.set(bytes(`${key}`), value);

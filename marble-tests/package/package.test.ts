@@ -99,8 +99,6 @@ describe('the reference', () => {
     run(
       'typedoc',
       '--disableSources',
-      // `npm run types` checks the types.
-      '--skipErrorChecking',
       '--treatWarningsAsErrors',
       '--logLevel',
       'Warn',

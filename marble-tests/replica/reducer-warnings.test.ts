@@ -13,7 +13,7 @@ import { PurityWarning } from '../../adapters/state-machine/purity.js';
 function warningsAfter(times: readonly number[], state: unknown): readonly string[] {
   const warnings: string[] = [];
   const warning = new SlowReducerWarning((text) => warnings.push(text));
-  for (const ms of times) if (warning.nextIsTimed()) warning.onApplied(ms, state);
+  for (const ms of times) if (warning.sampleNextCommand()) warning.onApplied(ms, state);
   return warnings;
 }
 
