@@ -125,7 +125,7 @@ export class ReducerApplication<State, Command, Result> implements Application {
   private readonly immutable: ImmutableCollection | null;
   private readonly purity: PurityWarning;
   private readonly slowReducer: SlowReducerWarning;
-  /** The bytes of null, undefined, true and false, which most commands return. */
+  /** Caches the bytes of the results null, undefined, true and false. */
   private readonly constantResults = new Map<Result, Uint8Array>();
 
   /** Throws a ConfigError. `memory`: see `StateMemory`. Default: it is unlimited. */
