@@ -18,7 +18,6 @@ if (plantsBugs) {
   const vitest = 'node_modules/vitest/vitest.mjs';
   run(process.execPath, vitest, 'run', '--mode', 'mutants', '--reporter=verbose', ...rest);
 } else {
-  // CI passes `--ignore-scripts` to skip the build.
-  if (process.env.npm_config_ignore_scripts !== 'true') run('npm', 'run', '--silent', 'build');
+  run('npm', 'run', '--silent', 'build');
   run(process.execPath, 'dist/adapters/cli/main.js', 'simulate', ...args);
 }
