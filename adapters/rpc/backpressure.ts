@@ -26,7 +26,6 @@ const maxPauseMs = 500;
 const stallTimeoutMs = 500;
 
 interface Socket {
-  readonly isPaused: boolean;
   pause(): void;
   resume(): void;
 }
@@ -58,13 +57,12 @@ export class Backpressure {
     this.addBytes(client, bytes);
     const isStalled = now - this.lastProgressAt >= stallTimeoutMs;
     if (this.bytes < maxPendingBytes || !this.isBusy(client) || isStalled) return;
-    // A socket in `paused` may be reading again: `ServerConnection.refuse` resumes it on a timer.
-    if (!socket.isPaused) socket.pause();
     const pause = this.paused.get(socket);
     if (pause !== undefined) {
       pause.bytes += bytes;
       return;
     }
+    socket.pause();
     this.paused.set(socket, { client, pausedAt: now, bytes });
     this.resumeSoon();
   }

@@ -66,6 +66,9 @@ export class ServerConnection<Request, Answer extends Typed> {
   private droppedBytes = 0;
   private readonly disconnected = new AbortController();
   private readonly client: string;
+  /** A refusal and backpressure can pause the socket at the same time. */
+  private pauses = 0;
+  private isPausedByRefusal = false;
 
   constructor(
     private readonly socket: WebSocket,
@@ -94,6 +97,17 @@ export class ServerConnection<Request, Answer extends Typed> {
     socket.on('message', (data, isBinary) => this.onFrame(data as Buffer, isBinary));
   }
 
+  /** Stops reading requests until each `pause` is followed by a `resume`. */
+  pause(): void {
+    this.pauses += 1;
+    if (this.pauses === 1) this.socket.pause();
+  }
+
+  resume(): void {
+    this.pauses -= 1;
+    if (this.pauses === 0) this.socket.resume();
+  }
+
   private onFrame(frame: Uint8Array, isBinary: boolean): void {
     if (this.socket.readyState !== this.socket.OPEN) return;
     const { protocol } = this.options;
@@ -120,7 +134,7 @@ export class ServerConnection<Request, Answer extends Typed> {
     requests.add(client, 1);
     const usesBackpressure =
       bytes >= minLargeWriteBytes && canPause(this.socket) && this.isDirectWrite(asked);
-    if (usesBackpressure) backpressure.add(client, bytes, this.socket);
+    if (usesBackpressure) backpressure.add(client, bytes, this);
     const onAnswer = (answer: Answer | Failure | null): void => {
       requests.add(client, -1);
       requestBytes.add(client, -bytes);
@@ -137,7 +151,7 @@ export class ServerConnection<Request, Answer extends Typed> {
     }
   }
 
-  /** Whether this is a write that no node forwarded. A forwarding node pauses its own clients. */
+  /** Whether a client sent this write directly. A forwarding node pauses its own clients. */
   private isDirectWrite({ request, forwarded }: RpcRequest<Request>): boolean {
     const isForwarded = forwarded && this.who.role === 'node';
     return !isForwarded && !this.options.protocol.isRead(request);
@@ -153,11 +167,15 @@ export class ServerConnection<Request, Answer extends Typed> {
     const { socket } = this;
     this.send(id, this.overloaded('requests'));
     // The connection of a forwarding node also has the requests of other clients.
-    if (!canPause(socket) || socket.isPaused || who !== this.who) return;
-    socket.pause();
+    if (!canPause(socket) || this.isPausedByRefusal || who !== this.who) return;
+    this.isPausedByRefusal = true;
+    this.pause();
     timer(readDelayMs)
       .pipe(takeUntil(fromEvent(socket, 'close')))
-      .subscribe(() => socket.resume());
+      .subscribe(() => {
+        this.isPausedByRefusal = false;
+        this.resume();
+      });
   }
 
   /** `onAnswer` gets null when all answers of a stream were sent. */

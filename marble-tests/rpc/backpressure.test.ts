@@ -6,7 +6,7 @@ import { Backpressure } from '../../adapters/rpc/backpressure.js';
 const MiB = 1 << 20;
 
 /** The name of a socket begins with the letter of its client. Negative bytes release a write. */
-type Step = readonly [ms: number, socket: string, bytes: number | 'resume', outcome?: 'refused'];
+type Step = readonly [ms: number, socket: string, bytes: number, outcome?: 'refused'];
 
 /** Returns the pauses and resumes, with their times. */
 function run(steps: readonly Step[], endMs?: number): string {
@@ -14,22 +14,14 @@ function run(steps: readonly Step[], endMs?: number): string {
   const backpressure = new Backpressure(scheduler);
   const events: string[] = [];
   const socketOf = (name: string) => ({
-    isPaused: false,
-    pause() {
-      this.isPaused = true;
-      events.push(`${scheduler.now()} pause ${name}`);
-    },
-    resume() {
-      this.isPaused = false;
-      events.push(`${scheduler.now()} resume ${name}`);
-    },
+    pause: () => events.push(`${scheduler.now()} pause ${name}`),
+    resume: () => events.push(`${scheduler.now()} resume ${name}`),
   });
   const sockets = new Map(steps.map(([, name]) => [name, socketOf(name)]));
   for (const [ms, name, bytes, outcome] of steps) {
     const [client, socket] = [name.charAt(0), sockets.get(name) ?? socketOf(name)];
     scheduler.schedule(() => {
-      if (bytes === 'resume') socket.resume();
-      else if (bytes > 0) backpressure.add(client, bytes, socket);
+      if (bytes > 0) backpressure.add(client, bytes, socket);
       else backpressure.release(client, -bytes, outcome !== 'refused');
     }, ms);
   }
@@ -47,15 +39,6 @@ it('pauses the socket that reaches the limit, once, until there is room', () => 
     [20, 'a2', -MiB],
   ]);
   expect(events).toBe('1 pause a2, 20 resume a2');
-});
-
-it('pauses a socket again if other code has resumed it', () => {
-  const events = run([
-    [0, 'a1', 2 * MiB],
-    [100, 'a1', 'resume'],
-    [101, 'a1', MiB],
-  ]);
-  expect(events).toBe('0 pause a1, 100 resume a1, 101 pause a1, 500 resume a1');
 });
 
 it('resumes sockets oldest first, even if a resumed socket sends nothing', () => {

@@ -696,6 +696,30 @@ describe('backpressure', { timeout: 60_000 }, () => {
     expect(await pausesFor(large)).toBe(1);
   });
 
+  it.each([
+    ['answered', 100],
+    ['pending', 500],
+  ])('after a refusal, with %s writes, resumes at %i ms', async (writes, ms) => {
+    const releases: ((answer: Answer) => void)[] = [];
+    const answer = (): Promise<Answer> => new Promise((resolve) => releases.push(resolve));
+    await open({ answer, limits: { requests: 4 } });
+    vi.useFakeTimers({
+      toFake: ['setTimeout', 'clearTimeout', 'setInterval', 'clearInterval', 'performance'],
+    });
+    onTestFinished(() => void vi.useRealTimers().restoreAllMocks());
+    const resume = vi.spyOn(WebSocket.prototype, 'resume');
+    const paused = new Promise<void>((resolve) => {
+      vi.spyOn(WebSocket.prototype, 'pause').mockImplementation(resolve);
+    });
+    void closeOf('/client', [frameOf(300_000), encodeBatch([frameOf(1 << 20), frameOf(1)])]);
+    await paused;
+    if (writes === 'answered') for (const release of releases) release(done);
+    await vi.advanceTimersByTimeAsync(ms - 1);
+    expect(resume).not.toHaveBeenCalled();
+    await vi.advanceTimersByTimeAsync(1);
+    expect(resume).toHaveBeenCalledOnce();
+  });
+
   it('does not pause if the writes are answered at once', async () => {
     expect(await pausesFor(large, { answer: () => done })).toBe(0);
   });
