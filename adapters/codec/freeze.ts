@@ -9,45 +9,63 @@
  * in immutable collections. Never throws, and returns the value.
  */
 export function freeze<T>(value: T): T {
-  return freezeEach(value);
+  const rest: object[] = [];
+  for (let each: unknown = value; isObject(each); each = rest.pop()) {
+    if (freezeContainer(each)) addChildren(each, rest);
+  }
+  return value;
 }
 
 /**
- * Like `freeze`, but throws a TypeError for a value that a snapshot restores as another type: a
- * node that was restored from one would answer differently.
+ * Like `freeze`, but throws a TypeError for a value that a snapshot restores differently: see
+ * `validateRestorable`. Then it freezes nothing, so it refuses the same value the next time too.
  */
 export function freezeState<T>(state: T): T {
-  return freezeEach(state, checkRestorable);
-}
-
-function checkRestorable(value: object): void {
-  const prototype: unknown = Object.getPrototypeOf(value);
-  if (value instanceof Uint8Array && prototype !== Uint8Array.prototype) {
-    throw new TypeError("a state can't have a Buffer: use new Uint8Array(buffer)");
-  }
-  if (prototype === null) {
-    throw new TypeError("a state can't have an object without a prototype: use a Map, or {}");
-  }
-}
-
-function freezeEach<T>(value: T, check?: (value: object) => void): T {
+  const unfrozen = new Set<object>();
   const rest: object[] = [];
-  for (let each: unknown = value; isObject(each); each = rest.pop()) {
-    check?.(each);
-    if (!freezeContainer(each)) continue;
-    if (Array.isArray(each) || each instanceof Map || each instanceof Set) {
-      // Unlike an iterator, `Object.values` skips holes and includes named properties.
-      const items: Iterable<unknown> = Array.isArray(each) ? Object.values(each) : each.values();
-      for (const item of items) if (isObject(item)) rest.push(item);
-      continue;
-    }
-    // Faster than `Object.values`, which allocates an array.
-    for (const key in each) {
-      const item = (each as Record<string, unknown>)[key];
-      if (isObject(item) && Object.hasOwn(each, key)) rest.push(item);
-    }
+  for (let each: unknown = state; isObject(each); each = rest.pop()) {
+    const isDone = Object.isFrozen(each) || unfrozen.has(each);
+    // Validating an array takes time for each item.
+    if (isDone && Array.isArray(each)) continue;
+    const fault = validateRestorable(each);
+    if (fault !== null) throw new TypeError(`a state can't have ${fault}`);
+    if (isDone || !isContainer(each)) continue;
+    unfrozen.add(each);
+    addChildren(each, rest);
   }
-  return value;
+  unfrozen.forEach(freezeContainer);
+  return state;
+}
+
+/**
+ * Returns why a snapshot would restore this object differently, or null. A node that was restored
+ * from it could give other results. Does not check the items of the object.
+ */
+export function validateRestorable(value: object): string | null {
+  const prototype: unknown = Object.getPrototypeOf(value);
+  if (prototype === Object.prototype) return null;
+  if (prototype === null) return 'an object without a prototype: use a Map, or {}';
+  if (Array.isArray(value) && !hasOnlyItems(value)) {
+    return 'an array with holes or named properties, such as a match: use [...array]';
+  }
+  const type = builtInTypes.find((each) => value instanceof each);
+  if (type === undefined || prototype === type.prototype) return null;
+  if (type === Uint8Array) return 'a Buffer: use new Uint8Array(buffer)';
+  return `a subclass of ${type.name}: use ${type.name} itself`;
+}
+
+const builtInTypes = [Array, Map, Set, Date, Uint8Array];
+
+function hasOnlyItems(array: readonly unknown[]): boolean {
+  if (Object.values(array).length !== array.length) return false;
+  // The array may have as many holes as names. `filter` skips holes.
+  return !array.includes(undefined) || array.filter(() => true).length === array.length;
+}
+
+function addChildren(container: object, list: object[]): void {
+  const isCollection = container instanceof Map || container instanceof Set;
+  const items: Iterable<unknown> = isCollection ? container.values() : Object.values(container);
+  for (const item of items) if (isObject(item)) list.push(item);
 }
 
 function isObject(value: unknown): value is object {
@@ -56,16 +74,16 @@ function isObject(value: unknown): value is object {
 
 /** Freezes one level. Returns false if the value is not a plain container, or already frozen. */
 export function freezeContainer(value: unknown): value is object {
-  if (!isObject(value) || Object.isFrozen(value)) return false;
+  if (!isObject(value) || Object.isFrozen(value) || !isContainer(value)) return false;
   if (value instanceof Map) Object.defineProperties(value, { set: refused, ...refusedMethods });
   else if (value instanceof Set)
     Object.defineProperties(value, { add: refused, ...refusedMethods });
-  else if (!Array.isArray(value) && !isRecord(value)) return false;
   Object.freeze(value);
   return true;
 }
 
-function isRecord(value: object): boolean {
+function isContainer(value: object): boolean {
+  if (Array.isArray(value) || value instanceof Map || value instanceof Set) return true;
   const prototype: unknown = Object.getPrototypeOf(value);
   return prototype === Object.prototype || prototype === null;
 }

@@ -74,13 +74,26 @@ class Buffer extends Uint8Array {}
 it.each([
   ['a Buffer', { hash: new Buffer(1) }, 'new Uint8Array(buffer)'],
   ['an object without a prototype', [Object.create(null) as object], 'use a Map'],
-])('refuses %s in a state: a snapshot brings back another type', (_, state, hint) => {
+  ['a frozen object without a prototype', [Object.freeze({ __proto__: null })], 'use a Map'],
+  ['a match', { match: /@/.exec('a@') }, '[...array]'],
+  ['a match with named groups', { match: /(?<user>\w+)@/.exec('a@') }, '[...array]'],
+  ['an array with holes', { board: new Array<number>(9) }, '[...array]'],
+  ['an array with one hole and one name', Object.assign(new Array(1), { a: 1 }), '[...array]'],
+  ['a subclass of Array', new (class extends Array {})(), 'subclass'],
+  ['a subclass of Map', new (class extends Map {})(), 'subclass'],
+])('refuses %s in a state: a snapshot restores another value', (_, state, hint) => {
   expect(() => freezeState(state)).toThrow(hint);
   expect(freeze(state)).toBe(state);
 });
 
-it('refuses a match with named groups in a state: a snapshot would lose the groups', () => {
-  expect(() => freezeState({ match: /(?<user>\w+)@/.exec('a@') })).toThrow('without a prototype');
+it('accepts undefined in an array', () => {
+  expect(freezeState([undefined, 1, undefined])).toHaveLength(3);
+});
+
+it('refuses a constant of the reducer each time, as a restarted node does', () => {
+  const constant = { hash: new Buffer(1) };
+  expect(() => freezeState({ constant })).toThrow('Buffer');
+  expect(() => freezeState({ constant })).toThrow('Buffer');
 });
 
 it('does not visit the holes of a sparse array', () => {
