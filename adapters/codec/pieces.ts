@@ -22,8 +22,8 @@ export interface PiecesOptions {
    * with such collections are refused.
    */
   readonly immutable?: ImmutableCollection | null;
-  /** Called when a value that is being encoded has a NaN in it. */
-  readonly onNaN?: () => void;
+  /** Called for each value before it is encoded, at any depth. */
+  readonly onValue?: (value: unknown) => void;
 }
 
 const defaultDepth = 512;
@@ -46,8 +46,8 @@ export function* encodePieces(
   options: PiecesOptions = {},
 ): Generator<Uint8Array, void, undefined> {
   const { depth = defaultDepth, pieceBytes = 256 << 10, immutable = null } = options;
-  const { onNaN = () => undefined } = options;
-  const path = new Path(value, { depth, pieceBytes, immutable, onNaN });
+  const { onValue = () => undefined } = options;
+  const path = new Path(value, { depth, pieceBytes, immutable, onValue });
   while (!path.isDone) yield path.nextPiece();
 }
 
@@ -99,10 +99,10 @@ class Path {
 
   private onValue(level: Level, value: unknown): number {
     const { depth, pieceBytes, immutable } = this.options;
+    this.options.onValue(value);
     const container = containerOf(value, pieceBytes / 2);
     if (container === null) {
       level.at += 1;
-      if (Number.isNaN(value)) this.options.onNaN();
       return weightOf(value);
     }
     const { kind, items, record, batches } = container;

@@ -2,7 +2,7 @@
 import type { LogIndex } from '../../lib/position.js';
 import type { Codec } from '../codec/values.js';
 import { crc32 } from '../codec/checksum.js';
-import { freeze, freezeState } from '../codec/freeze.js';
+import { freeze, freezeState, validateRestorable } from '../codec/freeze.js';
 import type { ImmutableCollection } from '../codec/immutable.js';
 import { findImmutable } from '../codec/immutable.js';
 import { decodePieces, encodePieces } from '../codec/pieces.js';
@@ -212,7 +212,7 @@ export class ReducerApplication<State, Command, Result> implements Application {
   }
 
   checksums(): Iterable<number | null> {
-    return checksumsOf(this.versions.state, this.immutable);
+    return checksumsOf(this.versions.state, this.immutable, (text) => this.warn(text));
   }
 
   private encoded(result: Result): Uint8Array {
@@ -235,17 +235,35 @@ export class ReducerApplication<State, Command, Result> implements Application {
   }
 }
 
+/** Validating a longer array would block the event loop. */
+const maxValidatedItems = 10_000;
+
+/** Also warns of values that `freezeState` does not see, such as those in immutable collections. */
 function* checksumsOf(
   state: unknown,
   immutable: ImmutableCollection | null,
+  warn: (text: string) => void,
 ): Generator<number | null> {
   let checksum = 0;
   let hasNaN = false;
-  // The bytes of NaN depend on how it was computed.
-  const onNaN = (): void => void (hasNaN = true);
-  for (const piece of encodePieces(state, { immutable, onNaN })) {
-    checksum = crc32(piece, checksum);
-    yield hasNaN ? null : checksum;
+  let fault: string | null = null;
+  const onValue = (value: unknown): void => {
+    // The bytes of NaN depend on how it was computed.
+    if (Number.isNaN(value)) hasNaN = true;
+    if (fault !== null || typeof value !== 'object' || value === null) return;
+    if (Array.isArray(value) && value.length > maxValidatedItems) return;
+    fault = validateRestorable(value);
+    if (fault !== null) warn(`a restarted node may differ, because the state has ${fault}`);
+  };
+  try {
+    for (const piece of encodePieces(state, { immutable, onValue })) {
+      checksum = crc32(piece, checksum);
+      yield hasNaN ? null : checksum;
+    }
+  } catch (error) {
+    // All nodes have this state, so an exception would end the cluster.
+    warn(`the state can't be compared or saved in a snapshot: ${errorMessage(error)}`);
+    yield null;
   }
 }
 

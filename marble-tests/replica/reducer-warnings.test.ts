@@ -1,7 +1,7 @@
 /** Warnings about a reducer that copies a large state, or differs between nodes. */
 import { runInThisContext } from 'node:vm';
 import { OrderedMap } from 'immutable';
-import { describe, expect, it, vi } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import {
   codecsOf,
   ReducerApplication,
@@ -141,4 +141,38 @@ it('a full heap refuses commands that do not shrink the state, or may not', () =
   expect(warnings).toEqual(['shrinksState threw: no such command']);
   // `apply` refuses what can't be decoded, on every node alike.
   expect(application.refuseFull(Uint8Array.of(0xc1, 0xff))).toBeNull();
+});
+
+it('the state check warns once of values in an OrderedMap that a snapshot would change', () => {
+  const initialState = OrderedMap({ a: { match: /a/.exec('a') }, b: { match: /b/.exec('b') } });
+  const reducer = () => ({ state: initialState, result: null });
+  const warn = vi.fn();
+  const application = new ReducerApplication({ reducer, initialState }, codecsOf(), warn);
+  expect([...application.checksums()]).toEqual([expect.any(Number)]);
+  expect(warn.mock.calls).toEqual([[expect.stringContaining('use [...array]')]]);
+});
+
+it('a state that can be encoded only in part has no checksum', () => {
+  const initialState = ['x'.repeat(1 << 20), new Date(NaN)];
+  const reducer = () => ({ state: initialState, result: null });
+  const checksums = [...new ReducerApplication({ reducer, initialState }, codecsOf()).checksums()];
+  expect([checksums[0], checksums.at(-1)]).toEqual([expect.any(Number), null]);
+});
+
+it('applies commands with a slow reducer, and warns once', () => {
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  const reducer = (state: number, result: unknown) => {
+    vi.advanceTimersByTime(25);
+    return { state, result };
+  };
+  const [codecs, warn] = [codecsOf(), vi.fn()];
+  const application = new ReducerApplication({ reducer, initialState: 0 }, codecs, warn);
+  // The bytes of the first four results are cached.
+  const values = new Array<unknown[]>(5).fill([null, undefined, true, false, 0, '']).flat();
+  const results = values.map((value, index) =>
+    application.apply(codecs.commands.encode(value), { term: 1, index, offset: 0 }),
+  );
+  expect(results.map(({ result }) => codecs.results.decode(result))).toStrictEqual(values);
+  expect(warn.mock.calls).toEqual([[expect.stringContaining('takes 25 ms')]]);
 });

@@ -75,6 +75,18 @@ it('equal states are no reason to end, nor are those with a NaN, whose bytes can
   expect(warnings).toEqual([]);
 });
 
+it('a state that can not be encoded gives a warning, and ends no node', async () => {
+  const cut = (_: unknown, length: number) => ({ state: '\u{1f600}'.slice(0, length), result: 0 });
+  for (const id of cluster.ids) await restart(id, cut as unknown as Sum);
+  await settled(cluster.node('a').dispatch(1));
+  await pass();
+  expect(warnings).toEqual(Array(3).fill(expect.stringContaining('a lone surrogate')));
+  // The log still has the check.
+  for (const id of cluster.ids) await restart(id, cut as unknown as Sum);
+  await pass();
+  for (const id of cluster.ids) expect(await settled(cluster.node(id).dispatch(2))).toBe(0);
+});
+
 it('there is a check each hour if there are new entries', async () => {
   await cluster.stop();
   const slow = { electionTimeoutMs: { minimum: 100_000, jitter: 1000 }, heartbeatMs: 30_000 };
