@@ -119,6 +119,14 @@ it('has the same checksum for the same keys and values, whatever happened before
   expect(checksumOf(other)).not.toBe(checksumOf(store));
 });
 
+it('computes its checksum in steps of a few hundred records', () => {
+  const store = new KeyValueApplication();
+  for (let number = 10_000; number < 15_120; number += 1) {
+    store.change({ type: 'put', key: bytes(`${number}`), value: bytes('x'), condition: null });
+  }
+  expect([...store.checksums()].length).toBeGreaterThanOrEqual(10);
+});
+
 describe('a snapshot', () => {
   it('has the state as it was, and leaves it as it is until the end', async () => {
     const store = new KeyValueApplication();
