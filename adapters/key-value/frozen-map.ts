@@ -10,7 +10,7 @@ const rangeLimit = { records: 256, bytes: 32 << 10 };
 /** The memory that an old record takes in addition to its bytes. */
 const recordOverheadBytes = 512;
 
-export type Change = 'overwrite' | 'remove' | 'move';
+export type ChangeKind = 'overwrite' | 'remove' | 'move';
 
 export class FrozenMap {
   isReleased = false;
@@ -59,7 +59,7 @@ export class FrozenMap {
    * Call it before a record is overwritten, removed or moved. A move counts towards the limit only
    * if it needs a copy: it belongs to a removal, which is already counted.
    */
-  beforeChange(slab: Slab, number: number, change: Change, copyRecord: () => Uint8Array): void {
+  beforeChange(slab: Slab, number: number, change: ChangeKind, copyRecord: () => Uint8Array): void {
     const isCopied = this.slabs.get(slab)?.saveOldRecord(number, copyRecord) === true;
     if (change !== 'move' || isCopied) this.remainingBytes -= recordOverheadBytes + slab.slotBytes;
     if (this.remainingBytes < 0) this.release();

@@ -94,7 +94,7 @@ const checkIntervalMs = 50;
 
 /**
  * The minimum time between full collections. With large values, 150 ms would save up to 17 MB, but
- * take up to a fifth more CPU time.
+ * take up to 20 % more CPU time.
  */
 const collectionPeriodMs = 500;
 

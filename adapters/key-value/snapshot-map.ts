@@ -3,7 +3,7 @@
  * taken in steps while they change: it keeps the old records of keys that it has not read yet.
  */
 import { randomInt } from 'node:crypto';
-import type { Change } from './frozen-map.js';
+import type { ChangeKind } from './frozen-map.js';
 import { FrozenMap } from './frozen-map.js';
 import { keyOf, recordHeadBytes, sizeClassOf, Slab, valueOf } from './slabs.js';
 
@@ -94,7 +94,7 @@ export class SnapshotMap {
     shard.remove(slot);
   }
 
-  private beforeChange(slab: Slab, number: number, change: Change): void {
+  private beforeChange(slab: Slab, number: number, change: ChangeKind): void {
     if (this.snapshots.size === 0) return;
     let copy: Uint8Array | undefined;
     const copyRecord = () => (copy ??= slab.record(number).slice());

@@ -47,7 +47,7 @@ export const recordPart: Part = {
     }),
 };
 
-/** `least` is the target ratio. Selecting by function has none: functions run for every state. */
+/** `least` is the target ratio. Functions have no target, because they run for every state. */
 const selections = [
   { name: 'by key', flag: '--subscribers=1000', least: 0.97 },
   { name: 'by function', flag: '--selectors=1000', least: null },

@@ -23,7 +23,7 @@ export class AnswerQueue {
   #first: Link | null = null;
   #last: Link | null = null;
   #highestNumber = 0;
-  /** `find` builds the index. Removing the answer `lastWhenBuilt` drops it. */
+  /** `find` builds the index. It is dropped once all answers of that time are removed. */
   #index: { readonly byNumber: Map<number, Link>; readonly lastWhenBuilt: Link | null } | null =
     null;
 
