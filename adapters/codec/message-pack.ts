@@ -61,8 +61,8 @@ export interface Limits {
 const scratch = new Uint8Array(1024);
 
 /** Decodes a value that does not alias the bytes. Throws a DecodeError. */
-export function unpack(bytes: Uint8Array, limits: Limits): unknown {
-  new Structure(bytes, limits).check();
+export function unpack(input: Uint8Array, limits: Limits): unknown {
+  const bytes = new Structure(input, limits).checkedBytes();
   if (bytes.length > scratch.length) return unpackBy(copying, plainView(bytes));
   scratch.set(bytes);
   return unpackBy(copying, scratch, bytes.length);
@@ -73,9 +73,7 @@ export function unpack(bytes: Uint8Array, limits: Limits): unknown {
  * that of log entries, where a list of configurations has lists of node ids.
  */
 export function unpackList(bytes: Uint8Array, limits: Limits = { depth: 3 }): readonly unknown[] {
-  const view = plainView(bytes);
-  new Structure(view, limits).check();
-  const list = unpackBy(viewing, view);
+  const list = unpackBy(viewing, new Structure(plainView(bytes), limits).checkedBytes());
   if (!Array.isArray(list)) throw new DecodeError('expected a list');
   return list;
 }
@@ -95,21 +93,57 @@ function unpackBy(packr: Packr, bytes: Uint8Array, length = bytes.length): unkno
   }
 }
 
+/**
+ * Without its optional addon, as in a browser, msgpackr drops a leading byte order mark (BOM) from
+ * texts of at least this many bytes. Nodes with and without the addon would have different states.
+ */
+const longTextBytes = 65;
+const textWithBom = '\ufeff'.padEnd(longTextBytes);
+const dropsBom = copying.unpack(pack(textWithBom)) !== textWithBom;
+const bom = [0xef, 0xbb, 0xbf];
+
+/** The offsets of the header and the content of a text, and the length of the content. */
+type TextPosition = readonly [header: number, content: number, length: number];
+
+/** Returns a copy in which these texts begin with a second BOM, for msgpackr to drop. */
+function withExtraBoms(bytes: Uint8Array, texts: readonly TextPosition[]): Uint8Array {
+  const prefix = Uint8Array.of(0xdb, 0, 0, 0, 0, ...bom);
+  const copy = new Uint8Array(bytes.length + texts.length * prefix.length);
+  let [read, written] = [0, 0];
+  const append = (part: Uint8Array): void => {
+    copy.set(part, written);
+    written += part.length;
+  };
+  for (const [header, content, length] of texts) {
+    append(bytes.subarray(read, header));
+    new DataView(prefix.buffer).setUint32(1, length + bom.length);
+    append(prefix);
+    read = content;
+  }
+  append(bytes.subarray(read));
+  return copy.subarray(0, written);
+}
+
 /** Checks the structure of a value, in time proportional to its bytes. */
 class Structure {
   private at = 0;
   private values = 0;
+  private textsWithBom: TextPosition[] | null = null;
 
   constructor(
     private readonly bytes: Uint8Array,
     private readonly limits: Limits,
   ) {}
 
-  /** Throws a DecodeError unless the bytes are exactly one value, of types that `pack` writes. */
-  check(): void {
+  /**
+   * Returns the bytes to give to msgpackr. Throws a DecodeError unless they are exactly one value,
+   * of types that `pack` writes.
+   */
+  checkedBytes(): Uint8Array {
     this.value(this.limits.depth);
     const rest = this.bytes.length - this.at;
     if (rest > 0) throw new DecodeError(`${rest} bytes follow the value`);
+    return this.textsWithBom === null ? this.bytes : withExtraBoms(this.bytes, this.textsWithBom);
   }
 
   private value(depth: number): void {
@@ -128,10 +162,17 @@ class Structure {
     if (type < 0xca) return this.extension(this.integer(1 << (type - 0xc7)));
     if (type < 0xd4) return void this.take(1 << (type & 3));
     if (type < 0xd9) return this.extension(1 << (type - 0xd4));
-    if (type < 0xdc) return void this.take(this.integer(1 << (type - 0xd9)));
+    if (type < 0xdc) return this.text(this.at - 1, this.integer(1 << (type - 0xd9)));
     // Lists and maps
     if (type < 0xde) return this.container(this.integer(2 << (type - 0xdc)), depth);
     this.container(2 * this.integer(2 << (type - 0xde)), depth);
+  }
+
+  private text(header: number, length: number): void {
+    const content = this.take(length);
+    if (!dropsBom || length < longTextBytes) return;
+    const hasBom = bom.every((byte, index) => this.bytes[content + index] === byte);
+    if (hasBom) (this.textsWithBom ??= []).push([header, content, length]);
   }
 
   private container(values: number, depth: number): void {
