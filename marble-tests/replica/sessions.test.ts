@@ -13,6 +13,7 @@ import {
 } from '../../adapters/replica/state/sessions.js';
 import { ReplicaNode } from '../../adapters/replica/node.js';
 import { DecodeError } from '../../adapters/codec/values.js';
+import { memoryInUse } from '../memory.js';
 import { ReplicaCluster, settled } from './replica-cluster.js';
 
 const copyOf = (table: SessionTable): SessionTable => {
@@ -50,6 +51,38 @@ it('removes the oldest answers above the limit in bytes, but never the newest', 
     undefined,
     2,
   ]);
+});
+
+it('frees the rest of a long error message', async () => {
+  const table = new SessionTable();
+  const before = await memoryInUse();
+  for (let i = 0; i < 50; i += 1) {
+    table.add(parseRequestId(`${i}`), { digest: 0, result: `${i}`.padEnd(1 << 20, 'x') });
+  }
+  expect((await memoryInUse()) - before).toBeLessThan(10);
+  expect(table.find(parseRequestId('0'))?.result).toHaveLength(maxErrorLength);
+});
+
+it('counts a short answer as 32 bytes, which limits the number of answers', () => {
+  const table = new SessionTable();
+  table.add(parseRequestId('a'), { digest: 0, result: new Uint8Array(rememberedBytes - 32) });
+  const isKept = ['b', 'c'].map((id) => {
+    table.add(parseRequestId(id), { digest: 0, result: new Uint8Array(1) });
+    return table.find(parseRequestId('a')) !== undefined;
+  });
+  expect(isKept).toEqual([true, false]);
+});
+
+it('encodes each piece when it is taken, with the answers at the start of the snapshot', () => {
+  const table = new SessionTable();
+  const result = new Uint8Array(1 << 20);
+  for (const id of ['a', 'b']) table.add(parseRequestId(id), { digest: 0, result });
+  const pieces = table.pieces();
+  table.add(parseRequestId('c'), { digest: 0, result });
+  // Only this test changes a result, to see when it is encoded.
+  result.fill(7);
+  expect(pieces).toHaveLength(2);
+  expect([...pieces].map((piece) => piece.at(-1))).toEqual([7, 7]);
 });
 
 it('keeps error messages with lone surrogates', () => {

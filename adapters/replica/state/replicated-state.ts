@@ -56,12 +56,12 @@ export class ReplicatedState {
    * pieces of the application. In the second format the version of the reducer is before the ids.
    */
   snapshot(reuseBuffer = false): Iterable<Uint8Array> {
-    const sessions = [...this.sessions.pieces()];
+    const sessions = this.sessions.pieces();
     const version = this.application.versions?.logged ?? 1;
     const counts = [sessions.length, ...(version === 1 ? [] : [version])];
     const format = version === 1 ? snapshotFormat : versionedFormat;
     const head = pack([format, ...counts, ...[...this.addresses].flat()]);
-    return concat([head, ...sessions], this.application.snapshot(reuseBuffer));
+    return concat([head], sessions, this.application.snapshot(reuseBuffer));
   }
 
   /**

@@ -4,6 +4,7 @@
  * state: only the log may decide what it contains (E13).
  */
 import { DecodeError, pack, unpackList } from '../../codec/message-pack.js';
+import { textCodec } from '../../codec/values.js';
 import { OutcomeUnknown } from '../../errors.js';
 import type { ParsedRequestId } from '../command-log.js';
 import { isCount } from '../command-log.js';
@@ -66,20 +67,30 @@ export class SessionTable {
   }
 
   /**
-   * Encodes the table as it is now, session by session. A piece is a flat list of rows `client,
-   * answered, number, digest, result`. The last row of an idle or empty session has the number 0,
-   * and holds `idleHours` in `digest`.
+   * Copies the table as it is now, and encodes each piece when it is taken.
+   *
+   * A piece is a flat list of rows `client, answered, number, digest, result`. The last row of an
+   * idle or empty session has the number 0, and holds `idleHours` in `digest`.
    */
-  pieces(): Iterable<Uint8Array> {
-    const copies = [...this.customIds.sessions, ...this.generatedIds.sessions].map(
-      ([client, { answered, idleHours, answers }]): Kept => {
-        const list = [...answers];
-        if (idleHours > 0 || list.length === 0)
-          list.push({ number: 0, digest: idleHours, result: '' });
-        return [client, answered, list];
-      },
-    );
-    return packed(copies);
+  pieces(): Iterable<Uint8Array> & { readonly length: number } {
+    const lists: unknown[][] = [];
+    let bytes = pieceBytes;
+    const addRow = (client: Client, { answered }: Session, answer: NumberedAnswer): void => {
+      if (bytes >= pieceBytes) {
+        lists.push([]);
+        bytes = 0;
+      }
+      lists.at(-1)?.push(client, answered, answer.number, answer.digest, answer.result);
+      bytes += fieldBytes + answer.result.length;
+    };
+    for (const [client, session] of [...this.customIds.sessions, ...this.generatedIds.sessions]) {
+      const { answers, idleHours } = session;
+      for (const answer of answers) addRow(client, session, answer);
+      if (idleHours > 0 || answers.first === null) {
+        addRow(client, session, { number: 0, digest: idleHours, result: '' });
+      }
+    }
+    return Object.assign(packEach(lists), { length: lists.length });
   }
 
   /** Adds the answers of a piece. Throws a DecodeError. */
@@ -181,32 +192,22 @@ const pieceBytes = 256 << 10;
 /** The size of the numbers of an answer. */
 const fieldBytes = 32;
 
-type Kept = readonly [client: Client, answered: number, answers: readonly NumberedAnswer[]];
-
-function* packed(sessions: readonly Kept[]): Generator<Uint8Array> {
-  let fields: unknown[] = [];
-  let bytes = 0;
-  for (const [client, answered, answers] of sessions) {
-    for (const { number, digest, result } of answers) {
-      fields.push(client, answered, number, digest, result);
-      bytes += fieldBytes + result.length;
-      if (bytes < pieceBytes) continue;
-      yield pack(fields);
-      fields = [];
-      bytes = 0;
-    }
-  }
-  if (fields.length > 0) yield pack(fields);
+function* packEach(lists: readonly unknown[]): Generator<Uint8Array> {
+  for (const list of lists) yield pack(list);
 }
 
+/** A shorter result counts as this many bytes, which limits the table to 524,288 answers. */
+const minResultBytes = 32;
+
 function sizeOf({ result }: Answer): number {
-  return typeof result === 'string' ? maxErrorLength : result.length;
+  return typeof result === 'string' ? maxErrorLength : Math.max(result.length, minResultBytes);
 }
 
 /** Shortens an error message, and replaces lone surrogates with U+FFFD, as encoding would. */
 function truncate(result: Answer['result']): Answer['result'] {
   if (typeof result !== 'string') return result;
-  return result.slice(0, maxErrorLength).replace(/\p{Surrogate}/gu, '\ufffd');
+  // Make a copy: a slice keeps the whole message in memory.
+  return textCodec.decode(new TextEncoder().encode(result.slice(0, maxErrorLength)));
 }
 
 /** FNV-1a with 32 bits. It detects mistakes, not attacks. */
