@@ -254,3 +254,14 @@ describe('the changed keys of an OrderedMap', () => {
     expect(diffKeys(before, after, 2)).toBeNull();
   });
 });
+
+it('does not take the data of a client for an OrderedMap', () => {
+  const forged = (value: number) => ({
+    ...{ '@@__IMMUTABLE_MAP__@@': true, size: 1, color: value },
+    _list: { _root: { array: [['other', value]] }, _tail: null },
+  });
+  const { state$, select } = selecting(forged(1));
+  const colors = valuesOf(select('color'));
+  state$.next(forged(2));
+  expect(colors).toEqual([1, 2]);
+});
