@@ -4,6 +4,7 @@
  */
 import { firstValueFrom, timer } from 'rxjs';
 import type { LogIndex } from '../../lib/position.js';
+import { turnScheduler } from '../clock/turn-scheduler.js';
 import type { Receiver } from '../clock/virtual-time.js';
 import { promiseOf } from '../clock/virtual-time.js';
 import type { Application, NodeView } from './application.js';
@@ -81,11 +82,7 @@ async function* backupOf(
 ): AsyncGenerator<NodeAnswer> {
   await promiseOf((receiver: Receiver<null>) => node.client.read(receiver));
   const head = { type: 'snapshot', index: node.appliedIndex, version: 1 } as const;
-  for (const update of snapshotUpdates(head, backup())) {
-    yield update;
-    // The node works between two pieces.
-    await firstValueFrom(timer(0));
-  }
+  yield* snapshotUpdates(head, backup());
 }
 
 /** The approximate size of an update. */
@@ -134,13 +131,17 @@ export async function* replicaUpdates(
   }
 }
 
-function* snapshotUpdates(
+/** Lets the event loop run between two pieces. */
+async function* snapshotUpdates(
   { type, index, version }: Omit<SnapshotUpdate, 'piece' | 'isLast'>,
   pieces: Iterable<Uint8Array>,
-): Generator<SnapshotUpdate> {
+): AsyncGenerator<SnapshotUpdate> {
   let last: Uint8Array | null = null;
   for (const piece of pieces) {
-    if (last !== null) yield { type, index, version, piece: last, isLast: false };
+    if (last !== null) {
+      yield { type, index, version, piece: last, isLast: false };
+      await firstValueFrom(timer(0, turnScheduler));
+    }
     last = piece;
   }
   yield { type, index, version, piece: last ?? new Uint8Array(), isLast: true };

@@ -158,3 +158,12 @@ it('clients that read a batch at the same time share its commands', () => {
   const { recent } = new Source(1);
   expect(recent.after(0, 1)[0]?.commands).toBe(recent.after(0, 1)[0]?.commands);
 });
+
+it('lets the event loop run between two pieces of the state', async () => {
+  const updates = replicaUpdates(new Source(1), null, new AbortController().signal);
+  await updates.next();
+  let hasRun = false;
+  setImmediate(() => (hasRun = true));
+  await updates.next();
+  expect(hasRun).toBe(true);
+});
