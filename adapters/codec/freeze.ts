@@ -48,13 +48,33 @@ export function validateRestorable(value: object): string | null {
   if (Array.isArray(value) && !hasOnlyItems(value)) {
     return 'an array with holes or named properties, such as a match: use [...array]';
   }
-  const type = builtInTypes.find((each) => value instanceof each);
-  if (type === undefined || prototype === type.prototype) return null;
+  const type = builtInTypeOf(value);
+  if (type === null || prototype === type.prototype) return null;
   if (type === Uint8Array) return 'a Buffer: use new Uint8Array(buffer)';
   return `a subclass of ${type.name}: use ${type.name} itself`;
 }
 
 const builtInTypes = [Array, Map, Set, Date, Uint8Array];
+type BuiltInType = (typeof builtInTypes)[number];
+
+/** A cache, because `instanceof` is slow where it sees many types. */
+const typesByPrototype = new WeakMap<object, BuiltInType | null>();
+
+function builtInTypeOf(value: object): BuiltInType | null {
+  const prototype = Object.getPrototypeOf(value) as object | null;
+  if (prototype === Object.prototype || prototype === null) return null;
+  let type = typesByPrototype.get(prototype);
+  if (type === undefined) {
+    type = builtInTypes.find((each) => value instanceof each) ?? null;
+    typesByPrototype.set(prototype, type);
+  }
+  return type;
+}
+
+function isMapOrSet(value: object): value is Map<unknown, unknown> | Set<unknown> {
+  const type = builtInTypeOf(value);
+  return type === Map || type === Set;
+}
 
 function hasOnlyItems(array: readonly unknown[]): boolean {
   if (Object.values(array).length !== array.length) return false;
@@ -63,8 +83,9 @@ function hasOnlyItems(array: readonly unknown[]): boolean {
 }
 
 function addChildren(container: object, list: object[]): void {
-  const isCollection = container instanceof Map || container instanceof Set;
-  const items: Iterable<unknown> = isCollection ? container.values() : Object.values(container);
+  const items: Iterable<unknown> = isMapOrSet(container)
+    ? container.values()
+    : Object.values(container);
   for (const item of items) if (isObject(item)) list.push(item);
 }
 
@@ -75,15 +96,16 @@ function isObject(value: unknown): value is object {
 /** Freezes one level. Returns false if the value is not a plain container, or already frozen. */
 export function freezeContainer(value: unknown): value is object {
   if (!isObject(value) || Object.isFrozen(value) || !isContainer(value)) return false;
-  if (value instanceof Map) Object.defineProperties(value, { set: refused, ...refusedMethods });
-  else if (value instanceof Set)
-    Object.defineProperties(value, { add: refused, ...refusedMethods });
+  if (isMapOrSet(value)) {
+    const write = value instanceof Map ? 'set' : 'add';
+    Object.defineProperties(value, { [write]: refused, delete: refused, clear: refused });
+  }
   Object.freeze(value);
   return true;
 }
 
 function isContainer(value: object): boolean {
-  if (Array.isArray(value) || value instanceof Map || value instanceof Set) return true;
+  if (Array.isArray(value) || isMapOrSet(value)) return true;
   const prototype: unknown = Object.getPrototypeOf(value);
   return prototype === Object.prototype || prototype === null;
 }
@@ -94,4 +116,3 @@ const refused = {
     throw new TypeError("a state can't be changed in place: return a changed copy");
   },
 };
-const refusedMethods = { delete: refused, clear: refused };
