@@ -107,7 +107,7 @@ export function builderOf(kind: unknown, immutable: ImmutableCollection | null =
   if (kind === kinds.list) return listBuilder((list) => list);
   if (kind === kinds.record) return recordBuilder();
   if (kind === kinds.map) return mapBuilder(new Map(), (map) => map);
-  if (kind === kinds.set) return listBuilder((items) => new Set(items));
+  if (kind === kinds.set) return setBuilder(new Set(), (set) => set);
   if (kind === kinds.text) return listBuilder(joinText);
   if (kind === kinds.bytes) return listBuilder(joinBytes);
   if (kind !== kinds.OrderedMap && kind !== kinds.OrderedSet && kind !== kinds.List) {
@@ -125,10 +125,16 @@ export function builderOf(kind: unknown, immutable: ImmutableCollection | null =
       () => list.asImmutable(),
     );
   }
-  const set = empty.toOrderedSet().asMutable();
+  return setBuilder(empty.toOrderedSet().asMutable(), (set) => set.asImmutable());
+}
+
+function setBuilder<S extends { add(item: unknown): unknown }>(
+  set: S,
+  finish: (set: S) => unknown,
+): Builder {
   return itemBuilder(
     (item) => set.add(item),
-    () => set.asImmutable(),
+    () => finish(set),
   );
 }
 

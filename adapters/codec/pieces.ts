@@ -10,7 +10,7 @@ import { builderOf, containerOf, kinds, noImmutable } from './containers.js';
 import { freeze, freezeContainer } from './freeze.js';
 import type { ImmutableCollection } from './immutable.js';
 import { DecodeError, pack, unpack } from './message-pack.js';
-import { refusal, validateValue } from './values.js';
+import { refusal, sizeOfValue, validateValue } from './values.js';
 
 export interface PiecesOptions {
   /** The deepest nesting of containers. Default 512. */
@@ -168,6 +168,7 @@ function weightOf(value: unknown): number {
   if (typeof value === 'number') return valueWeight;
   const fault = validateValue(value, 1);
   if (fault !== null) throw refusal(fault);
+  if (typeof value === 'bigint') return valueWeight + sizeOfValue(value);
   const length = typeof value === 'string' || value instanceof Uint8Array ? value.length : 0;
   return valueWeight + length;
 }

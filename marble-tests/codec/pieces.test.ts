@@ -1,7 +1,7 @@
 /** Values that are split into pieces and come back as they were, and damaged pieces. */
 import fc from 'fast-check';
 import { pack } from 'msgpackr';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { checksumOf } from '../../adapters/codec/checksum.js';
 import { decodePieces, encodePieces, PiecesDecoder } from '../../adapters/codec/pieces.js';
 import { DecodeError, valueCodec } from '../../adapters/codec/values.js';
@@ -159,4 +159,18 @@ describe('damaged pieces', () => {
       { ...seeded, numRuns: 500 },
     );
   });
+});
+
+it('counts the bytes of bigints towards the size of a piece', () => {
+  const pieces = [...encodePieces(new Array(1000).fill(1n << 8000n))];
+  expect(Math.max(...pieces.map(({ length }) => length))).toBeLessThan(300_000);
+});
+
+it('fills a Set piece by piece, not at its end', () => {
+  const [first = new Uint8Array()] = encodePieces(new Set('abcdefgh'), { pieceBytes: 128 });
+  const add = vi.spyOn(Set.prototype, 'add');
+  new PiecesDecoder().add(first);
+  const added = add.mock.calls.flat();
+  add.mockRestore();
+  expect(added).toContain('a');
 });
