@@ -3,6 +3,7 @@
  * the commands whose effects are not done yet, so a new leader continues where the old one stopped.
  */
 import type { CommandPosition } from '../state-machine/options.js';
+import { requireOutcome } from '../state-machine/options.js';
 import type { ReplicaPart, Slice } from './slices.js';
 import type { Leadership } from './while-leader.js';
 import { whileLeader } from './while-leader.js';
@@ -46,6 +47,7 @@ export function withEffects<State, Command, Result>(
         return { state: { state, due: due.filter(isOther) }, result: null };
       }
       const outcome = slice.reducer(state, command.command, at);
+      requireOutcome(outcome);
       if (!hasEffect(command.command, outcome.result)) {
         return { state: { state: outcome.state, due }, result: outcome.result };
       }

@@ -16,7 +16,7 @@ import {
   switchMap,
   timer,
 } from 'rxjs';
-import { requireStorableName } from './slices.js';
+import { requireNumbers, requireStorableName } from './slices.js';
 import type { ReplicaPart, Slice } from './slices.js';
 import { cancellable, whileLeader } from './while-leader.js';
 
@@ -40,6 +40,7 @@ export const jobs: Slice<Jobs, JobClaim, boolean> = {
   initialState: {},
   reducer(state, { job, firing }) {
     requireStorableName(job);
+    requireNumbers({ firing });
     const known = firingsOf(state, job);
     if (known.includes(firing)) return { state, result: false };
     return { state: { ...state, [job]: [...known, firing].slice(-knownFirings) }, result: true };

@@ -86,7 +86,7 @@ export const locks: Slice<Locks, LockCommand, LockResult> = {
 };
 
 /** A longer timer would fire at once. */
-const isLease = (ms: number): boolean => ms > 0 && ms <= maxDelayMs;
+const isLease = (ms: number): boolean => Number.isFinite(ms) && ms > 0 && ms <= maxDelayMs;
 
 /** The lock could not be renewed in time. Subscribe again to wait for it. */
 export class LockLost extends Error {

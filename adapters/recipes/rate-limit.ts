@@ -7,7 +7,7 @@
 import type { Observable } from 'rxjs';
 import { AsyncSubject, defer, filter, map, of, repeat, take, tap } from 'rxjs';
 import { observablePromise } from '../clock/virtual-time.js';
-import { requireStorableName } from './slices.js';
+import { requireNumbers, requireStorableName } from './slices.js';
 import type { ReplicaPart, Slice } from './slices.js';
 
 export interface RateWindow {
@@ -45,6 +45,7 @@ export const rates: Slice<Rates, RateRequest, RateResult> = {
   initialState: {},
   reducer(state, { key, window, ageMs, want, limit, windowMs }) {
     requireStorableName(key);
+    requireNumbers({ ageMs, want, limit, windowMs });
     const before = (Object.hasOwn(state, key) ? state[key] : undefined) ?? {
       ...{ window: 0, ageMs: windowMs, leased: 0 },
     };

@@ -2,6 +2,7 @@
 import type { Replica } from '../replica/options.js';
 import { selectFrom } from '../replica/select.js';
 import type { CommandPosition, Reducer } from '../state-machine/options.js';
+import { requireOutcome } from '../state-machine/options.js';
 
 /** A reducer with its initial state: options of `replica`. */
 export interface Slice<State, Command, Result> {
@@ -66,6 +67,7 @@ export function slices<S extends Slices>(
       if (!Object.hasOwn(parts, name)) throw new RangeError(`there is no slice ${name}`);
       const reducer = parts[name]?.reducer as unknown as Reducer<unknown, unknown, unknown>;
       const outcome = reducer(stateOf(state, parts, name), command, at);
+      requireOutcome(outcome);
       return { state: { ...state, [name]: outcome.state }, result: outcome.result };
     },
   };
@@ -98,12 +100,17 @@ export function slice<S extends Slices, Name extends keyof S & string>(
   };
 }
 
-/**
- * Throws a RangeError for `__proto__`. Snapshots can't contain this key, so a node that applied the
- * command would fail at its next snapshot, and again after each restart.
- */
-export function requireStorableName(name: string): void {
+/** Throws a RangeError unless the name is a text that a snapshot can have as a key. */
+export function requireStorableName(name: unknown): void {
+  if (typeof name !== 'string') throw new RangeError('a name must be a text');
   if (name === '__proto__') throw new RangeError('the name __proto__ can not be saved');
+}
+
+/** Throws a RangeError unless all these fields of a command are finite numbers. */
+export function requireNumbers(fields: Readonly<Record<string, unknown>>): void {
+  for (const [name, value] of Object.entries(fields)) {
+    if (!Number.isFinite(value)) throw new RangeError(`${name} must be a finite number`);
+  }
 }
 
 /** What a recipe needs: a replica, or one slice of it. */

@@ -9,6 +9,7 @@ import { decodePieces, encodePieces } from '../codec/pieces.js';
 import { valueCodec } from '../codec/values.js';
 import { errorMessage } from '../errors.js';
 import type { CommandPosition } from '../state-machine/options.js';
+import { requireOutcome } from '../state-machine/options.js';
 import { PurityWarning } from '../state-machine/purity.js';
 import type { VersionedReducer } from '../state-machine/versions.js';
 import { VersionedState } from '../state-machine/versions.js';
@@ -158,7 +159,7 @@ export class ReducerApplication<State, Command, Result> implements Application {
     const begin = this.slowReducer.sampleNextCommand() ? performance.now() : null;
     const outcome = this.purity.run(() => this.versions.run(command, at));
     if (begin !== null) this.slowReducer.onApplied(performance.now() - begin, before);
-    if (!('state' in outcome)) throw new TypeError('a reducer must return { state, result }');
+    requireOutcome(outcome);
     // Checked first: what can't be sent or stored refuses the command on every node alike.
     const result = this.encoded(outcome.result);
     this.versions.state = freezeState(outcome.state);

@@ -228,3 +228,9 @@ function atLeastOne(limits: Record<string, number>): void {
     throw new ConfigError(field, `it is ${value}, but must be a number of at least 1`);
   }
 }
+
+/** Throws a TypeError unless a reducer has returned `{ state, result }`. */
+export function requireOutcome(outcome: unknown): void {
+  if (typeof outcome === 'object' && outcome !== null && 'state' in outcome) return;
+  throw new TypeError('a reducer must return { state, result }');
+}
