@@ -71,7 +71,7 @@ describe('a frozen state', () => {
 /** As the Buffer of Node. */
 class Buffer extends Uint8Array {}
 
-it.each([
+it.each<[string, unknown, string]>([
   ['a Buffer', { hash: new Buffer(1) }, 'new Uint8Array(buffer)'],
   ['an object without a prototype', [Object.create(null) as object], 'use a Map'],
   ['a frozen object without a prototype', [Object.freeze({ __proto__: null })], 'use a Map'],
