@@ -107,12 +107,15 @@ export async function* replicaUpdates(
   });
   let seen = after;
   let isFirst = true;
+  let piecesPerTurn = 1;
   while (!signal.aborted) {
     const index = source.appliedIndex();
     if (seen === null || seen < recent.startIndex) {
       seen = index;
       const head = { type: 'snapshot', index, version: source.version() } as const;
-      yield* snapshotUpdates(head, source.snapshot());
+      yield* snapshotUpdates(head, source.snapshot(), piecesPerTurn);
+      // If `recent` has overflowed meanwhile, the next snapshot must be faster.
+      piecesPerTurn = seen < recent.startIndex ? 4 * piecesPerTurn : 1;
     } else if (seen < index) {
       const batches = recent.after(seen, updateBytes);
       const last = batches.at(-1);
@@ -131,16 +134,19 @@ export async function* replicaUpdates(
   }
 }
 
-/** Lets the event loop run between two pieces. */
+/** Lets the event loop run after every `piecesPerTurn` pieces. */
 async function* snapshotUpdates(
   { type, index, version }: Omit<SnapshotUpdate, 'piece' | 'isLast'>,
   pieces: Iterable<Uint8Array>,
+  piecesPerTurn = 1,
 ): AsyncGenerator<SnapshotUpdate> {
+  let sent = 0;
   let last: Uint8Array | null = null;
   for (const piece of pieces) {
     if (last !== null) {
       yield { type, index, version, piece: last, isLast: false };
-      await firstValueFrom(timer(0, turnScheduler));
+      sent += 1;
+      if (sent % piecesPerTurn === 0) await firstValueFrom(timer(0, turnScheduler));
     }
     last = piece;
   }

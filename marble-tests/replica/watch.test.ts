@@ -167,3 +167,16 @@ it('lets the event loop run between two pieces of the state', async () => {
   await updates.next();
   expect(hasRun).toBe(true);
 });
+
+it('sends the state faster if the commands after the last snapshot are no longer kept', async () => {
+  const source = new Source(1);
+  const updates = replicaUpdates(source, null, new AbortController().signal);
+  await updates.next();
+  source.apply(maxBatches + 3);
+  await updates.next();
+  expect((await updates.next()).value).toMatchObject({ type: 'snapshot', isLast: false });
+  let hasRun = false;
+  setImmediate(() => (hasRun = true));
+  await updates.next();
+  expect(hasRun).toBe(false);
+});
