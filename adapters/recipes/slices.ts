@@ -100,16 +100,16 @@ export function slice<S extends Slices, Name extends keyof S & string>(
   };
 }
 
-/** Throws a RangeError unless the name is a text that a snapshot can have as a key. */
+/** Throws a RangeError for a name that becomes the key `__proto__`, which snapshots can't have. */
 export function requireStorableName(name: unknown): void {
-  if (typeof name !== 'string') throw new RangeError('a name must be a text');
-  if (name === '__proto__') throw new RangeError('the name __proto__ can not be saved');
+  if (String(name) === '__proto__') throw new RangeError('the name __proto__ can not be saved');
 }
 
-/** Throws a RangeError unless all these fields of a command are finite numbers. */
+/** Throws a RangeError unless all these fields of a command are numbers other than NaN. */
 export function requireNumbers(fields: Readonly<Record<string, unknown>>): void {
   for (const [name, value] of Object.entries(fields)) {
-    if (!Number.isFinite(value)) throw new RangeError(`${name} must be a finite number`);
+    if (typeof value !== 'number' || Number.isNaN(value))
+      throw new RangeError(`${name} must be a number`);
   }
 }
 

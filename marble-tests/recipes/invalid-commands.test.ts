@@ -1,4 +1,4 @@
-/** Clients in JavaScript can send any value. None may damage the state of a recipe. */
+/** Recipes refuse names and numbers that would damage their state. */
 import { expect, it } from 'vitest';
 import { jobs, locks, rates, settings, slices, withEffects } from '../../adapters/recipes/index.js';
 
@@ -35,4 +35,11 @@ it('refuses a command if an inner reducer returns only its state', () => {
   const command = { slice: 'redux', command: 1 } as never;
   expect(() => sliced.reducer(sliced.initialState, command, at)).toThrow('{ state, result }');
   expect(() => effects.reducer(effects.initialState, command, at)).toThrow('{ state, result }');
+});
+
+it('accepts a numeric key, and a window without an end', () => {
+  const command = { ...valid.rates, key: 42, windowMs: Infinity };
+  expect(reducer(initialState, { slice: 'rates', command }, at).result).toMatchObject({
+    granted: 1,
+  });
 });
