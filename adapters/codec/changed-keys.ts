@@ -182,7 +182,7 @@ const none: readonly Tree[] = [];
 function hasTrees(value: unknown): value is OrderedMapFields {
   if (typeof value !== 'object' || value === null || !('@@__IMMUTABLE_MAP__@@' in value))
     return false;
-  // The data of a client can have the same fields, but no methods.
+  // Client data can imitate these fields, but can't contain a function.
   if (typeof Reflect.get(value, 'get') !== 'function') return false;
   const list = Object(Reflect.get(value, '_list')) as object;
   return '_root' in list && '_tail' in list;

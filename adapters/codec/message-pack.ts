@@ -62,7 +62,7 @@ const scratch = new Uint8Array(1024);
 
 /** Decodes a value that does not alias the bytes. Throws a DecodeError. */
 export function unpack(input: Uint8Array, limits: Limits): unknown {
-  const bytes = new Structure(input, limits).checkedBytes();
+  const bytes = new Structure(input, limits).bytesToDecode();
   if (bytes.length > scratch.length) return unpackBy(copying, plainView(bytes));
   scratch.set(bytes);
   return unpackBy(copying, scratch, bytes.length);
@@ -73,7 +73,7 @@ export function unpack(input: Uint8Array, limits: Limits): unknown {
  * that of log entries, where a list of configurations has lists of node ids.
  */
 export function unpackList(bytes: Uint8Array, limits: Limits = { depth: 3 }): readonly unknown[] {
-  const list = unpackBy(viewing, new Structure(plainView(bytes), limits).checkedBytes());
+  const list = unpackBy(viewing, new Structure(plainView(bytes), limits).bytesToDecode());
   if (!Array.isArray(list)) throw new DecodeError('expected a list');
   return list;
 }
@@ -139,7 +139,7 @@ class Structure {
    * Returns the bytes to give to msgpackr. Throws a DecodeError unless they are exactly one value,
    * of types that `pack` writes.
    */
-  checkedBytes(): Uint8Array {
+  bytesToDecode(): Uint8Array {
     this.value(this.limits.depth);
     const rest = this.bytes.length - this.at;
     if (rest > 0) throw new DecodeError(`${rest} bytes follow the value`);

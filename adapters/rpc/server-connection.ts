@@ -97,7 +97,7 @@ export class ServerConnection<Request, Answer extends Typed> {
     socket.on('message', (data, isBinary) => this.onFrame(data as Buffer, isBinary));
   }
 
-  /** Stops reading requests until each `pause` is followed by a `resume`. */
+  /** Stops reading requests. Pauses nest: reading continues after the last `resume`. */
   pause(): void {
     this.pauses += 1;
     if (this.pauses === 1) this.socket.pause();

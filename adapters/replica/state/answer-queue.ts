@@ -23,7 +23,7 @@ export class AnswerQueue {
   #first: Link | null = null;
   #last: Link | null = null;
   #highestNumber = 0;
-  /** `find` builds the index. It is dropped once all answers of that time are removed. */
+  /** `find` builds the index. Removing `lastWhenBuilt` drops the index. */
   #index: { readonly byNumber: Map<number, Link>; readonly lastWhenBuilt: Link | null } | null =
     null;
 

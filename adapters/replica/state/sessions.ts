@@ -196,7 +196,7 @@ function* packEach(lists: readonly unknown[]): Generator<Uint8Array> {
   for (const list of lists) yield pack(list);
 }
 
-/** A shorter result counts as this many bytes, which limits the table to 524,288 answers. */
+/** A shorter result counts as this many bytes, so each kind of id has at most 524,288 answers. */
 const minResultBytes = 32;
 
 function sizeOf({ result }: Answer): number {
