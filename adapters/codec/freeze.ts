@@ -9,84 +9,79 @@
  * in immutable collections. Never throws, and returns the value.
  */
 export function freeze<T>(value: T): T {
-  const rest: object[] = [];
-  for (let each: unknown = value; isObject(each); each = rest.pop()) {
-    if (freezeContainer(each)) addChildren(each, rest);
-  }
-  return value;
+  return freezeEach(value);
 }
 
 /**
- * Like `freeze`, but throws a TypeError for a value that a snapshot restores differently: see
- * `validateRestorable`. Then it freezes nothing, so it refuses the same value the next time too.
+ * Like `freeze`, but throws a TypeError for a value that a snapshot restores as another type: a
+ * node that was restored from one would answer differently.
  */
 export function freezeState<T>(state: T): T {
-  const unfrozen = new Set<object>();
-  const rest: object[] = [];
-  for (let each: unknown = state; isObject(each); each = rest.pop()) {
-    const isDone = Object.isFrozen(each) || unfrozen.has(each);
-    // Validating an array takes time for each item.
-    if (isDone && Array.isArray(each)) continue;
-    const fault = validateRestorable(each);
-    if (fault !== null) throw new TypeError(`a state can't have ${fault}`);
-    if (isDone || !isContainer(each)) continue;
-    unfrozen.add(each);
-    addChildren(each, rest);
-  }
-  unfrozen.forEach(freezeContainer);
-  return state;
+  return freezeEach(state, validatePrototype);
+}
+
+function validatePrototype(value: object): string | null {
+  const prototype: unknown = Object.getPrototypeOf(value);
+  if (prototype === null) return 'an object without a prototype: use a Map, or {}';
+  const isBuffer = value instanceof Uint8Array && prototype !== Uint8Array.prototype;
+  return isBuffer ? 'a Buffer: use new Uint8Array(buffer)' : null;
 }
 
 /**
- * Returns why a snapshot would restore this object differently, or null. A node that was restored
- * from it could give other results. Does not check the items of the object.
+ * Returns why a snapshot would restore this object differently, or null. Finds more than
+ * `freezeState`, and is slower. Does not check the items of the object.
  */
 export function validateRestorable(value: object): string | null {
   const prototype: unknown = Object.getPrototypeOf(value);
   if (prototype === Object.prototype) return null;
-  if (prototype === null) return 'an object without a prototype: use a Map, or {}';
-  if (Array.isArray(value) && !hasOnlyItems(value)) {
+  if (Array.isArray(value) && value.length <= maxValidatedItems && !isDenseArray(value)) {
     return 'an array with holes or named properties, such as a match: use [...array]';
   }
-  const type = builtInTypeOf(value);
-  if (type === null || prototype === type.prototype) return null;
-  if (type === Uint8Array) return 'a Buffer: use new Uint8Array(buffer)';
+  const type = [Array, Map, Set, Date].find((each) => value instanceof each);
+  if (type === undefined || prototype === type.prototype) return validatePrototype(value);
   return `a subclass of ${type.name}: use ${type.name} itself`;
 }
 
-const builtInTypes = [Array, Map, Set, Date, Uint8Array];
-type BuiltInType = (typeof builtInTypes)[number];
+/** Validating a longer array would block the event loop. */
+const maxValidatedItems = 10_000;
 
-/** A cache, because `instanceof` is slow where it sees many types. */
-const typesByPrototype = new WeakMap<object, BuiltInType | null>();
+function isDenseArray(array: readonly unknown[]): boolean {
+  // `Object.values` includes named properties. `filter` does not, and both skip holes.
+  return [Object.values(array), array.filter(() => true)].every(
+    ({ length }) => length === array.length,
+  );
+}
 
-function builtInTypeOf(value: object): BuiltInType | null {
-  const prototype = Object.getPrototypeOf(value) as object | null;
-  if (prototype === Object.prototype || prototype === null) return null;
-  let type = typesByPrototype.get(prototype);
-  if (type === undefined) {
-    type = builtInTypes.find((each) => value instanceof each) ?? null;
-    typesByPrototype.set(prototype, type);
+/**
+ * The frozen containers of refused states. They must be validated again: otherwise an invalid
+ * constant of a reducer would pass the second time, except on a restarted node.
+ */
+const unvalidated = new WeakSet();
+
+function freezeEach<T>(value: T, validate?: (value: object) => string | null): T {
+  const rest: object[] = [];
+  const visited: object[] = [];
+  for (let each: unknown = value; isObject(each); each = rest.pop()) {
+    const fault = validate?.(each) ?? null;
+    if (fault !== null) {
+      for (const container of visited) unvalidated.add(container);
+      throw new TypeError(`a state can't have ${fault}`);
+    }
+    if (!freezeContainer(each) && !(validate && unvalidated.delete(each))) continue;
+    if (validate) visited.push(each);
+    if (Array.isArray(each) || each instanceof Map || each instanceof Set) {
+      // Unlike an iterator, `Object.values` skips holes and includes named properties.
+      const items: Iterable<unknown> = Array.isArray(each) ? Object.values(each) : each.values();
+      for (const item of items) if (isObject(item)) rest.push(item);
+      continue;
+    }
+    // Faster than `Object.values`, which allocates an array.
+    for (const key in each) {
+      const item = (each as Record<string, unknown>)[key];
+      if (isObject(item) && Object.hasOwn(each, key)) rest.push(item);
+    }
   }
-  return type;
-}
-
-function isMapOrSet(value: object): value is Map<unknown, unknown> | Set<unknown> {
-  const type = builtInTypeOf(value);
-  return type === Map || type === Set;
-}
-
-function hasOnlyItems(array: readonly unknown[]): boolean {
-  if (Object.values(array).length !== array.length) return false;
-  // The array may have as many holes as names. `filter` skips holes.
-  return !array.includes(undefined) || array.filter(() => true).length === array.length;
-}
-
-function addChildren(container: object, list: object[]): void {
-  const items: Iterable<unknown> = isMapOrSet(container)
-    ? container.values()
-    : Object.values(container);
-  for (const item of items) if (isObject(item)) list.push(item);
+  return value;
 }
 
 function isObject(value: unknown): value is object {
@@ -94,18 +89,17 @@ function isObject(value: unknown): value is object {
 }
 
 /** Freezes one level. Returns false if the value is not a plain container, or already frozen. */
-export function freezeContainer(value: unknown): value is object {
-  if (!isObject(value) || Object.isFrozen(value) || !isContainer(value)) return false;
-  if (isMapOrSet(value)) {
-    const write = value instanceof Map ? 'set' : 'add';
-    Object.defineProperties(value, { [write]: refused, delete: refused, clear: refused });
-  }
+export function freezeContainer(value: unknown): boolean {
+  if (!isObject(value) || Object.isFrozen(value)) return false;
+  if (value instanceof Map) Object.defineProperties(value, { set: refused, ...refusedMethods });
+  else if (value instanceof Set)
+    Object.defineProperties(value, { add: refused, ...refusedMethods });
+  else if (!Array.isArray(value) && !isRecord(value)) return false;
   Object.freeze(value);
   return true;
 }
 
-function isContainer(value: object): boolean {
-  if (Array.isArray(value) || isMapOrSet(value)) return true;
+function isRecord(value: object): boolean {
   const prototype: unknown = Object.getPrototypeOf(value);
   return prototype === Object.prototype || prototype === null;
 }
@@ -116,3 +110,4 @@ const refused = {
     throw new TypeError("a state can't be changed in place: return a changed copy");
   },
 };
+const refusedMethods = { delete: refused, clear: refused };

@@ -23,13 +23,16 @@ export interface PiecesOptions {
    */
   readonly immutable?: ImmutableCollection | null;
   /** Called for each value before it is encoded, at any depth. */
-  readonly onValue?: (value: unknown) => void;
+  readonly visit?: (value: unknown) => void;
 }
 
 const defaultDepth = 512;
 const end = 0;
 
-/** Each value counts as this many extra bytes, which limits the time that a piece takes. */
+/**
+ * Each value counts as this many extra bytes, which limits the time that a piece takes. Do not
+ * change the weights: nodes of different versions compare the checksums of their pieces.
+ */
 const valueWeight = 32;
 const containerWeight = 64;
 
@@ -46,8 +49,8 @@ export function* encodePieces(
   options: PiecesOptions = {},
 ): Generator<Uint8Array, void, undefined> {
   const { depth = defaultDepth, pieceBytes = 256 << 10, immutable = null } = options;
-  const { onValue = () => undefined } = options;
-  const path = new Path(value, { depth, pieceBytes, immutable, onValue });
+  const { visit = () => undefined } = options;
+  const path = new Path(value, { depth, pieceBytes, immutable, visit });
   while (!path.isDone) yield path.nextPiece();
 }
 
@@ -99,7 +102,7 @@ class Path {
 
   private onValue(level: Level, value: unknown): number {
     const { depth, pieceBytes, immutable } = this.options;
-    this.options.onValue(value);
+    this.options.visit(value);
     const container = containerOf(value, pieceBytes / 2);
     if (container === null) {
       level.at += 1;
@@ -168,7 +171,8 @@ function weightOf(value: unknown): number {
   if (typeof value === 'number') return valueWeight;
   const fault = validateValue(value, 1);
   if (fault !== null) throw refusal(fault);
-  if (typeof value === 'bigint') return valueWeight + sizeOfValue(value);
+  // Shorter bigints can't make a piece too large for a store.
+  if (typeof value === 'bigint' && sizeOfValue(value) > 256) return sizeOfValue(value);
   const length = typeof value === 'string' || value instanceof Uint8Array ? value.length : 0;
   return valueWeight + length;
 }

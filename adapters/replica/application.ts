@@ -236,10 +236,7 @@ export class ReducerApplication<State, Command, Result> implements Application {
   }
 }
 
-/** Validating a longer array would block the event loop. */
-const maxValidatedItems = 10_000;
-
-/** Also warns of values that `freezeState` does not see, such as those in immutable collections. */
+/** Also warns of the first value that a snapshot would restore differently. */
 function* checksumsOf(
   state: unknown,
   immutable: ImmutableCollection | null,
@@ -248,16 +245,15 @@ function* checksumsOf(
   let checksum = 0;
   let hasNaN = false;
   let fault: string | null = null;
-  const onValue = (value: unknown): void => {
+  const visit = (value: unknown): void => {
     // The bytes of NaN depend on how it was computed.
     if (Number.isNaN(value)) hasNaN = true;
     if (fault !== null || typeof value !== 'object' || value === null) return;
-    if (Array.isArray(value) && value.length > maxValidatedItems) return;
     fault = validateRestorable(value);
     if (fault !== null) warn(`a restarted node may differ, because the state has ${fault}`);
   };
   try {
-    for (const piece of encodePieces(state, { immutable, onValue })) {
+    for (const piece of encodePieces(state, { immutable, visit })) {
       checksum = crc32(piece, checksum);
       yield hasNaN ? null : checksum;
     }

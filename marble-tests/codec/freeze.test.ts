@@ -1,7 +1,7 @@
 /** States that can't be changed in place. */
 import { List } from 'immutable';
 import { describe, expect, it } from 'vitest';
-import { freeze, freezeState } from '../../adapters/codec/freeze.js';
+import { freeze, freezeState, validateRestorable } from '../../adapters/codec/freeze.js';
 import { encodePieces, PiecesDecoder } from '../../adapters/codec/pieces.js';
 
 interface State {
@@ -71,29 +71,16 @@ describe('a frozen state', () => {
 /** As the Buffer of Node. */
 class Buffer extends Uint8Array {}
 
-it.each<[string, unknown, string]>([
+it.each([
   ['a Buffer', { hash: new Buffer(1) }, 'new Uint8Array(buffer)'],
   ['an object without a prototype', [Object.create(null) as object], 'use a Map'],
-  ['a frozen object without a prototype', [Object.freeze({ __proto__: null })], 'use a Map'],
-  ['a match', { match: /@/.exec('a@') }, '[...array]'],
-  ['a match with named groups', { match: /(?<user>\w+)@/.exec('a@') }, '[...array]'],
-  ['an array with holes', { board: new Array<number>(9) }, '[...array]'],
-  ['an array with one hole and one name', Object.assign(new Array(1), { a: 1 }), '[...array]'],
-  ['a subclass of Array', new (class extends Array {})(), 'subclass'],
-  ['a subclass of Map', new (class extends Map {})(), 'subclass'],
-])('refuses %s in a state: a snapshot restores another value', (_, state, hint) => {
+])('refuses %s in a state: a snapshot brings back another type', (_, state, hint) => {
   expect(() => freezeState(state)).toThrow(hint);
   expect(freeze(state)).toBe(state);
 });
 
-it('accepts undefined in an array', () => {
-  expect(freezeState([undefined, 1, undefined])).toHaveLength(3);
-});
-
-it('refuses a constant of the reducer each time, as a restarted node does', () => {
-  const constant = { hash: new Buffer(1) };
-  expect(() => freezeState({ constant })).toThrow('Buffer');
-  expect(() => freezeState({ constant })).toThrow('Buffer');
+it('refuses a match with named groups in a state: a snapshot would lose the groups', () => {
+  expect(() => freezeState({ match: /(?<user>\w+)@/.exec('a@') })).toThrow('without a prototype');
 });
 
 it('does not visit the holes of a sparse array', () => {
@@ -103,4 +90,28 @@ it('does not visit the holes of a sparse array', () => {
   });
   freeze(sparse);
   expect(reads).toBe(1);
+});
+
+it('refuses a constant of the reducer each time, as a restarted node does', () => {
+  const constant = { inner: { hash: new Buffer(1) }, self: {} };
+  constant.self = constant;
+  for (let times = 0; times < 3; times += 1) {
+    expect(() => freezeState({ constant })).toThrow('Buffer');
+  }
+});
+
+it.each<[string, object, string]>([
+  ['a match', /@/.exec('a@') ?? [], '[...array]'],
+  ['an array with holes', new Array<number>(9), '[...array]'],
+  ['an array with one hole and one name', Object.assign(new Array(1), { a: 1 }), '[...array]'],
+  ['a subclass of Array', new (class extends Array {})(), 'subclass'],
+  ['a subclass of Map', new (class extends Map {})(), 'subclass'],
+  ['a Buffer', new Buffer(1), 'Buffer'],
+])('finds that a snapshot would change %s', (_, value, hint) => {
+  expect(validateRestorable(value)).toContain(hint);
+});
+
+it('finds no fault in values that a snapshot restores', () => {
+  const values = [{}, [undefined, 1], new Map(), new Set(), new Date(0), Uint8Array.of(1), List()];
+  expect(values.filter(validateRestorable)).toEqual([]);
 });

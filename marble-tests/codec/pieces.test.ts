@@ -174,3 +174,8 @@ it('fills a Set piece by piece, not at its end', () => {
   add.mockRestore();
   expect(added).toContain('a');
 });
+
+it('splits a state as earlier versions do: nodes compare checksums during an upgrade', () => {
+  const state = Array.from({ length: 6000 }, (_, id) => ({ id, name: `${id}`, cents: BigInt(id) }));
+  expect(checksumOf(encodePieces(state))).toBe(989042709);
+});
