@@ -184,8 +184,8 @@ export const replicaBugs: readonly PlantedBug[] = [
   {
     bug: 'snapshots do not have the answers to earlier requests',
     file: 'dist/adapters/replica/state/sessions.js',
-    before: 'return packed(copies);',
-    after: 'return packed([]);',
+    before: 'packEach(lists), { length: lists.length }',
+    after: 'packEach([]), { length: 0 }',
     found: appliedAgain,
   },
   {
