@@ -100,9 +100,11 @@ export function slice<S extends Slices, Name extends keyof S & string>(
   };
 }
 
-/** Throws a RangeError for a name that becomes the key `__proto__`, which snapshots can't have. */
+/** Throws a RangeError for an object, and for `__proto__`, which snapshots can't have as a key. */
 export function requireStorableName(name: unknown): void {
-  if (String(name) === '__proto__') throw new RangeError('the name __proto__ can not be saved');
+  // As a key, an array can become `__proto__`, and a Date depends on the time zone of the node.
+  if (typeof name === 'object') throw new RangeError('a name must be a string or a number');
+  if (name === '__proto__') throw new RangeError('the name __proto__ can not be saved');
 }
 
 /** Throws a RangeError unless all these fields of a command are numbers other than NaN. */

@@ -16,6 +16,7 @@ it.each([
   ['locks', { name: ['__proto__'] }],
   ['rates', { key: ['__proto__'] }],
   ['settings', { name: ['__proto__'] }],
+  ['settings', { name: new Date(0) }],
   ['jobs', { firing: 1n }],
   ['jobs', { firing: NaN }],
   ['locks', { forMs: 5n }],
