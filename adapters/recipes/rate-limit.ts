@@ -54,7 +54,9 @@ export const rates: Slice<Rates, RateRequest, RateResult> = {
       age >= windowMs
         ? { window: before.window + 1, ageMs: 0, leased: 0 }
         : { ...before, ageMs: age };
-    const granted = Math.max(0, Math.min(want, limit - current.leased));
+    // Infinity minus Infinity would be NaN.
+    const left = limit === Infinity ? limit : limit - current.leased;
+    const granted = Math.max(0, Math.min(want, left));
     const next = { ...current, leased: current.leased + granted };
     return { state: { ...state, [key]: next }, result: { window: next.window, granted } };
   },

@@ -44,3 +44,9 @@ it('accepts a numeric key, and a window without an end', () => {
     granted: 1,
   });
 });
+
+it('grants each request if the limit is Infinity', () => {
+  const command = { ...valid.rates, want: Infinity, limit: Infinity };
+  const { state } = rates.reducer({}, command, at);
+  expect(rates.reducer(state, command, at).result.granted).toBe(Infinity);
+});
