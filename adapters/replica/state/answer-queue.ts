@@ -63,6 +63,11 @@ export class AnswerQueue {
     this.#index?.byNumber.delete(link.number);
   }
 
+  /** Unlike the iterator, it does not copy the answers. */
+  forEach(visit: (answer: NumberedAnswer) => void): void {
+    for (let link = this.#first; link !== null; link = link.next) visit(link);
+  }
+
   *[Symbol.iterator](): Generator<NumberedAnswer> {
     for (let link = this.#first; link !== null; link = link.next) {
       yield { number: link.number, digest: link.digest, result: link.result };

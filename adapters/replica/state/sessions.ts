@@ -73,21 +73,27 @@ export class SessionTable {
    * idle or empty session has the number 0, and holds `idleHours` in `digest`.
    */
   pieces(): Iterable<Uint8Array> & { readonly length: number } {
-    const lists: unknown[][] = [];
+    const lists: Rows[][] = [];
     let bytes = pieceBytes;
-    const addRow = (client: Client, { answered }: Session, answer: NumberedAnswer): void => {
-      if (bytes >= pieceBytes) {
-        lists.push([]);
-        bytes = 0;
-      }
-      lists.at(-1)?.push(client, answered, answer.number, answer.digest, answer.result);
-      bytes += fieldBytes + answer.result.length;
-    };
     for (const [client, session] of [...this.customIds.sessions, ...this.generatedIds.sessions]) {
-      const { answers, idleHours } = session;
-      for (const answer of answers) addRow(client, session, answer);
+      const { answers, answered, idleHours } = session;
+      let rows: Rows | null = null;
+      const addRow = (answer: NumberedAnswer): void => {
+        if (bytes >= pieceBytes) {
+          lists.push([]);
+          bytes = 0;
+          rows = null;
+        }
+        if (rows === null) {
+          rows = { client, answered, answers: [] };
+          lists.at(-1)?.push(rows);
+        }
+        rows.answers.push(answer);
+        bytes += fieldBytes + answer.result.length;
+      };
+      answers.forEach(addRow);
       if (idleHours > 0 || answers.first === null) {
-        addRow(client, session, { number: 0, digest: idleHours, result: '' });
+        addRow({ number: 0, digest: idleHours, result: '' });
       }
     }
     return Object.assign(packEach(lists), { length: lists.length });
@@ -192,8 +198,22 @@ const pieceBytes = 256 << 10;
 /** The size of the numbers of an answer. */
 const fieldBytes = 32;
 
-function* packEach(lists: readonly unknown[]): Generator<Uint8Array> {
-  for (const list of lists) yield pack(list);
+/** The rows of one session in one piece. */
+interface Rows {
+  readonly client: Client;
+  readonly answered: number;
+  readonly answers: NumberedAnswer[];
+}
+
+function* packEach(lists: readonly Rows[][]): Generator<Uint8Array> {
+  for (const list of lists) {
+    const fields: unknown[] = [];
+    for (const { client, answered, answers } of list) {
+      for (const each of answers)
+        fields.push(client, answered, each.number, each.digest, each.result);
+    }
+    yield pack(fields);
+  }
 }
 
 /** A shorter result counts as this many bytes, so each kind of id has at most 524,288 answers. */
