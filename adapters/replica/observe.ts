@@ -131,6 +131,14 @@ export function observe<State, Command, Result>(
   };
 }
 
+type EntriesUpdate = Extract<ReplicaUpdate, { type: 'entries' }>;
+
+interface PartialSnapshot {
+  readonly decoder: PiecesDecoder<unknown>;
+  /** The commands to apply after the last piece. */
+  readonly backlog: EntriesUpdate[];
+}
+
 class Follower<State, Command, Result> {
   readonly state$: Observable<State>;
   private readonly codecs: ReplicaCodecs<Command, Result>;
@@ -138,8 +146,7 @@ class Follower<State, Command, Result> {
   private seen: LogIndex | null = null;
   private behindSince: number | null = null;
   private urlIndex = 0;
-  /** Has the pieces of an incomplete snapshot. */
-  private decoder: PiecesDecoder<unknown>;
+  private partial: PartialSnapshot | null = null;
 
   constructor(
     private readonly urls: readonly string[],
@@ -150,7 +157,6 @@ class Follower<State, Command, Result> {
     const { scheduler = asyncScheduler, idleTimeoutMs = 15_000 } = options;
     this.codecs = codecsOf(options.codecs);
     this.scheduler = scheduler;
-    this.decoder = this.newDecoder();
     this.state$ = defer(() => this.updates()).pipe(
       timeout({ each: idleTimeoutMs, scheduler }),
       // An array of one state or none: a state can be any value, so no value can mean "none".
@@ -168,7 +174,7 @@ class Follower<State, Command, Result> {
   private updates(): Observable<ReplicaUpdate> {
     const { cluster, webSocket, scheduler } = this.options;
     const url = this.urls[this.urlIndex % this.urls.length] as string;
-    this.decoder = this.newDecoder();
+    this.partial = null;
     const isOutdated = this.status$.value.phase === 'outdated';
     this.updateStatus({ phase: isOutdated ? 'outdated' : 'connecting', url });
     const socketOptions = {
@@ -190,15 +196,21 @@ class Follower<State, Command, Result> {
   private onUpdate(update: ReplicaUpdate): boolean {
     if (update.type === 'entries') return this.onEntries(update);
     this.versions.require(update.version);
-    this.decoder.add(update.piece);
+    const { decoder, backlog } = (this.partial ??= { decoder: this.newDecoder(), backlog: [] });
+    decoder.add(update.piece);
     if (!update.isLast) return false;
-    this.versions.replace(this.decoder.end(), update.version);
-    this.decoder = this.newDecoder();
-    this.onSeen(update.index);
+    this.partial = null;
+    this.versions.replace(decoder.end(), update.version);
+    for (const entries of backlog) this.apply(entries, update.index);
+    this.onSeen((backlog.at(-1) ?? update).index);
     return true;
   }
 
-  private onEntries(update: Extract<ReplicaUpdate, { type: 'entries' }>): boolean {
+  private onEntries(update: EntriesUpdate): boolean {
+    if (this.partial !== null) {
+      this.partial.backlog.push(update);
+      return false;
+    }
     const before = this.seen;
     if (before === null || update.index < before) {
       this.onBehind(update.index);
@@ -215,7 +227,7 @@ class Follower<State, Command, Result> {
     this.updateStatus({ phase: 'live', index, error: null });
   }
 
-  private apply({ batches }: Extract<ReplicaUpdate, { type: 'entries' }>, seen: LogIndex): void {
+  private apply({ batches }: EntriesUpdate, seen: LogIndex): void {
     // If a command fails halfway, the next connection starts with a snapshot.
     this.seen = null;
     for (const { term, index, commands } of batches) {

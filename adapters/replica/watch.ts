@@ -24,7 +24,10 @@ interface SnapshotUpdate {
 
 export type ReplicaUpdate =
   | SnapshotUpdate
-  /** The next commands, after which the state is at `index`. */
+  /**
+   * The next commands, after which the state is at `index`. Between the pieces of a snapshot, they
+   * follow that snapshot: the client keeps them until its last piece.
+   */
   | {
       readonly type: 'entries';
       readonly index: LogIndex;
@@ -107,21 +110,18 @@ export async function* replicaUpdates(
   });
   let seen = after;
   let isFirst = true;
-  let piecesPerTurn = 1;
   while (!signal.aborted) {
     const index = source.appliedIndex();
     if (seen === null || seen < recent.startIndex) {
       seen = index;
       const head = { type: 'snapshot', index, version: source.version() } as const;
-      yield* snapshotUpdates(head, source.snapshot(), piecesPerTurn);
-      // If `recent` has overflowed meanwhile, the next snapshot must be faster.
-      piecesPerTurn = seen < recent.startIndex ? 4 * piecesPerTurn : 1;
+      for await (const piece of snapshotUpdates(head, source.snapshot())) {
+        yield piece;
+        // Send new commands now: `recent` may drop them before a large snapshot ends.
+        seen = yield* entriesAfter(source, seen);
+      }
     } else if (seen < index) {
-      const batches = recent.after(seen, updateBytes);
-      const last = batches.at(-1);
-      const isAll = last === undefined || recent.after(last.index, 1).length === 0;
-      seen = isAll ? index : last.index;
-      yield { type: 'entries', index: seen, batches };
+      seen = yield* entriesAfter(source, seen);
     } else if (isFirst) {
       // The index tells a client that is ahead of this node to try another one.
       yield idle();
@@ -134,19 +134,34 @@ export async function* replicaUpdates(
   }
 }
 
-/** Lets the event loop run after every `piecesPerTurn` pieces. */
+/**
+ * Yields the commands after an index that are applied now, and returns the last index it has sent.
+ * Stops early if the next commands are no longer kept.
+ */
+function* entriesAfter(source: WatchSource, after: LogIndex): Generator<ReplicaUpdate, LogIndex> {
+  const { recent } = source;
+  const target = source.appliedIndex();
+  let index = after;
+  while (index < target && index >= recent.startIndex) {
+    const batches = recent.after(index, updateBytes);
+    const last = batches.at(-1);
+    const isAll = last === undefined || recent.after(last.index, 1).length === 0;
+    index = isAll ? source.appliedIndex() : last.index;
+    yield { type: 'entries', index, batches };
+  }
+  return index;
+}
+
+/** Lets the event loop run between two pieces. */
 async function* snapshotUpdates(
   { type, index, version }: Omit<SnapshotUpdate, 'piece' | 'isLast'>,
   pieces: Iterable<Uint8Array>,
-  piecesPerTurn = 1,
 ): AsyncGenerator<SnapshotUpdate> {
-  let sent = 0;
   let last: Uint8Array | null = null;
   for (const piece of pieces) {
     if (last !== null) {
       yield { type, index, version, piece: last, isLast: false };
-      sent += 1;
-      if (sent % piecesPerTurn === 0) await firstValueFrom(timer(0, turnScheduler));
+      await firstValueFrom(timer(0, turnScheduler));
     }
     last = piece;
   }

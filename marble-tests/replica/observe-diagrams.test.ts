@@ -117,6 +117,26 @@ describe('an observer', () => {
     }),
   );
 
+  it.each([
+    ['applies them after the last piece', ['opefsg'], '----ab', { a: 'xyz', b: 'xyz!' }],
+    ['drops them with the connection', ['opef|', 'ose'], '-------ab', { a: 'x', b: 'xy' }],
+    ['does not apply them to its old state', ['orpes'], '-a--b', { a: 'old', b: 'xy' }],
+  ])('gets entries between the pieces of a snapshot, and %s', (_, diagrams, expected, states) => {
+    const emptyPiece = Uint8Array.of(0x90);
+    const updates: Record<string, Update> = {
+      p: { type: 'snapshot', index: 4, version: 1, piece: emptyPiece, isLast: false },
+      ...{ r: snapshot(1, 'old'), s: snapshot(4, 'x') },
+      ...{ e: entries(5, 'y'), f: entries(6, 'z'), g: entries(7, '!') },
+    };
+    marbles((m) => {
+      const { webSocket } = drawn(
+        m,
+        diagrams.map((diagram) => [diagram, updates]),
+      );
+      m.expect(follow(webSocket).state$, '^---------!').toBeObservable(expected, states);
+    })();
+  });
+
   it('requests everything first, and later the entries after the last index', () => {
     let asked: NodeRequest[] = [];
     marbles((m) => {

@@ -168,15 +168,32 @@ it('lets the event loop run between two pieces of the state', async () => {
   expect(hasRun).toBe(true);
 });
 
-it('sends the state faster if the commands after the last snapshot are no longer kept', async () => {
+it.each([
+  [
+    'sends the commands between the pieces',
+    maxBatches / 2,
+    'piece 1, entries, piece 1, entries, last 1, entries',
+  ],
+  [
+    'sends no commands after a gap',
+    maxBatches + 1,
+    `piece 1, piece 1, last 1, piece ${3 * maxBatches + 4}`,
+  ],
+])('during a snapshot, a node %s', async (_, entriesPerPiece, expected) => {
   const source = new Source(1);
-  const updates = replicaUpdates(source, null, new AbortController().signal);
-  await updates.next();
-  source.apply(maxBatches + 3);
-  await updates.next();
-  expect((await updates.next()).value).toMatchObject({ type: 'snapshot', isLast: false });
-  let hasRun = false;
-  setImmediate(() => (hasRun = true));
-  await updates.next();
-  expect(hasRun).toBe(false);
+  source.snapshot = () => [state, state, state];
+  const sent: string[] = [];
+  let next = 2;
+  for await (const update of replicaUpdates(source, null, new AbortController().signal)) {
+    if (update.type === 'snapshot') {
+      sent.push(`${update.isLast ? 'last' : 'piece'} ${update.index}`);
+      source.apply(source.appliedIndex() + entriesPerPiece);
+    } else {
+      expect(update.batches[0]?.index).toBe(next);
+      next = update.index + 1;
+      if (sent.at(-1) !== 'entries') sent.push('entries');
+    }
+    if (sent.at(-2) === 'last 1') break;
+  }
+  expect(sent.join(', ')).toBe(expected);
 });
