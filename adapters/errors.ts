@@ -42,7 +42,7 @@ export class StateFull extends RequestError {
   readonly outcome = 'notApplied';
 }
 
-/** The command exceeds `limits.maxCommandBytes`. */
+/** The command exceeds `limits.maxCommandBytes`, or needs too much heap. */
 export class CommandTooLarge extends RequestError {
   override readonly name = 'CommandTooLarge';
   readonly outcome = 'notApplied';
@@ -50,11 +50,10 @@ export class CommandTooLarge extends RequestError {
   constructor(
     readonly bytes: number,
     readonly limit: number,
+    message = `the command has more than ${limit} bytes, the limit maxCommandBytes. Split it, or ` +
+      'raise the limit, and maxFrameBytes of the network to at least four times that',
   ) {
-    super(
-      `the command has more than ${limit} bytes, the limit maxCommandBytes. Split it, or raise ` +
-        'the limit, and maxFrameBytes of the network to at least four times that',
-    );
+    super(message);
   }
 }
 

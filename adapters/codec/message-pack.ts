@@ -125,13 +125,13 @@ function withExtraBoms(bytes: Uint8Array, texts: readonly TextPosition[]): Uint8
 }
 
 /** Checks the structure of a value, in time proportional to its bytes. */
-class Structure {
-  private at = 0;
+export class Structure {
+  protected at = 0;
   private values = 0;
   private textsWithBom: TextPosition[] | null = null;
 
   constructor(
-    private readonly bytes: Uint8Array,
+    protected readonly bytes: Uint8Array,
     private readonly limits: Limits,
   ) {}
 
@@ -146,13 +146,13 @@ class Structure {
     return this.textsWithBom === null ? this.bytes : withExtraBoms(this.bytes, this.textsWithBom);
   }
 
-  private value(depth: number): void {
+  protected value(depth: number): void {
     const type = this.bytes[this.take(1)] as number;
     // Small integers
     if (type < 0x80 || type >= 0xe0) return;
     // Short maps, lists and texts
-    if (type < 0x90) return this.container(2 * (type & 0x0f), depth);
-    if (type < 0xa0) return this.container(type & 0x0f, depth);
+    if (type < 0x90) return this.map(type & 0x0f, depth);
+    if (type < 0xa0) return this.list(type & 0x0f, depth);
     if (type < 0xc0) return void this.take(type & 0x1f);
     // null, false and true; 0xc1 is unused
     if (type === 0xc1) throw unknownType();
@@ -164,8 +164,8 @@ class Structure {
     if (type < 0xd9) return this.extension(1 << (type - 0xd4));
     if (type < 0xdc) return this.text(this.at - 1, this.integer(1 << (type - 0xd9)));
     // Lists and maps
-    if (type < 0xde) return this.container(this.integer(2 << (type - 0xdc)), depth);
-    this.container(2 * this.integer(2 << (type - 0xde)), depth);
+    if (type < 0xde) return this.list(this.integer(2 << (type - 0xdc)), depth);
+    this.map(this.integer(2 << (type - 0xde)), depth);
   }
 
   private text(header: number, length: number): void {
@@ -175,14 +175,23 @@ class Structure {
     if (hasBom) (this.textsWithBom ??= []).push([header, content, length]);
   }
 
-  private container(values: number, depth: number): void {
+  protected map(entries: number, depth: number): void {
+    this.list(2 * entries, depth);
+  }
+
+  private list(values: number, depth: number): void {
+    this.enter(values, depth);
+    for (let left = values; left > 0; left -= 1) this.value(depth - 1);
+  }
+
+  /** Throws a DecodeError if a list or map with this many values exceeds a limit. */
+  protected enter(values: number, depth: number): void {
     const { maxValues = Infinity } = this.limits;
     if (depth === 0) throw new DecodeError('the value is nested too deeply');
     this.values += values;
     if (this.values > maxValues) {
       throw new DecodeError(`${this.values} values, and the limit is ${maxValues}`);
     }
-    for (let left = values; left > 0; left -= 1) this.value(depth - 1);
   }
 
   /** 0: undefined. 0x42: an integer of more than eight bytes. 0xff: a date. */

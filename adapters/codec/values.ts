@@ -2,6 +2,7 @@
  * Codecs for commands and snapshots, and the plain values that every wire and disk can hold.
  * Decoding throws only a DecodeError, whatever the bytes.
  */
+import { heapBytesOf } from './heap-bytes.js';
 import { DecodeError, maxBigIntBytes, packTemporary, unpack } from './message-pack.js';
 
 export { DecodeError } from './message-pack.js';
@@ -12,6 +13,11 @@ export interface Codec<T> {
   encode(value: T): Uint8Array;
   /** The value does not alias the bytes. Throws only a DecodeError. */
   decode(bytes: Uint8Array): T;
+  /**
+   * Estimates the heap that the decoded value needs, in bytes, without decoding it. `replica()`
+   * refuses commands that need too much. Throws only if `decode` does. Default: `bytes.length`.
+   */
+  heapBytes?(bytes: Uint8Array): number;
 }
 
 /** For values that are bytes already. */
@@ -67,6 +73,7 @@ export function valueCodec<T>(options: ValueCodecOptions = {}): Codec<T> {
       if (bytes.length > limit) throw new DecodeError(tooLarge);
       return unpack(bytes, { depth }) as T;
     },
+    heapBytes: (bytes) => heapBytesOf(bytes, { depth }),
   };
 }
 

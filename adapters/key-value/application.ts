@@ -4,6 +4,8 @@
  * The map is changed in place, because a copy for each command would cost in proportion to the
  * store. So all bytes that enter or leave it are copied.
  */
+import type { Receiver } from '../clock/virtual-time.js';
+import { StateFull } from '../errors.js';
 import type { Application, Applied, NodeView, Pieces } from '../replica/application.js';
 import type { Command } from './commands.js';
 import { decodeCommand, validateEncoded } from './commands.js';
@@ -49,12 +51,14 @@ export class KeyValueApplication implements Application {
     return `uses ${percent} % of its ${limit} MB: delete keys, or raise --max-state`;
   }
 
-  refuseFull(bytes: Uint8Array): string | null {
+  admit<T>(bytes: Uint8Array, receiver: Receiver<T>): Receiver<T> | null {
     // The length of the command is an upper bound for that of its key and value.
-    if (this.bytes + bytes.length + bytesPerKey <= this.maxBytes) return null;
-    if (decodeCommand(bytes).type === 'delete') return null;
+    if (this.bytes + bytes.length + bytesPerKey <= this.maxBytes) return receiver;
+    if (decodeCommand(bytes).type === 'delete') return receiver;
     const limit = `the store is full: its limit is ${Math.round(this.maxBytes / 1e6)} MB`;
-    return `${limit}. Delete keys, or start the nodes with a higher --max-state`;
+    const advice = 'Delete keys, or start the nodes with a higher --max-state';
+    receiver.reject(new StateFull(`${limit}. ${advice}`));
+    return null;
   }
 
   apply(bytes: Uint8Array): Applied {

@@ -1,7 +1,6 @@
 /** Tunes garbage collection for a key-value node. */
 import type { HeapSpaceInfo } from 'node:v8';
 import { getHeapSpaceStatistics, getHeapStatistics, setFlagsFromString } from 'node:v8';
-import { runInNewContext } from 'node:vm';
 import type { OperatorFunction } from 'rxjs';
 import {
   bufferCount,
@@ -16,8 +15,7 @@ import {
   Subscription,
   tap,
 } from 'rxjs';
-
-const isNode = !('bun' in process.versions || 'deno' in process.versions);
+import { collectYoung, isNode, startCollection } from '../server/monitoring/collect.js';
 
 /** This many bytes of commands leave up to 12 MiB of garbage. By default, V8 waits for 32 MiB. */
 const bytesPerYoungCollection = 3 << 20;
@@ -62,28 +60,6 @@ export function fullCollectionsDue(samplesPerPeriod: number): OperatorFunction<n
     ),
     filter(({ isDue }) => isDue),
   );
-}
-
-let gc: NodeJS.GCFunction | undefined;
-
-/** Collects the young generation, which takes about a millisecond. */
-export function collectYoung(): void {
-  if (!isNode) return;
-  if (gc === undefined) setFlagsFromString('--expose-gc');
-  gc ??= runInNewContext('gc') as NodeJS.GCFunction;
-  gc({ type: 'minor' });
-}
-
-/**
- * A large buffer makes V8 start a collection that runs in short steps, while `gc()` would block the
- * event loop. The buffer takes no memory, because its pages are never used.
- */
-export function startCollection(): void {
-  try {
-    Buffer.allocUnsafeSlow(80 << 20);
-  } catch {
-    // The address space is limited. V8 has collected before it gave up.
-  }
 }
 
 /** A semi-space may grow only below this size. V8 doubles it, so it stops at 16 MiB. */

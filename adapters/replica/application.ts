@@ -1,5 +1,6 @@
 /** What a node replicates: a deterministic state machine, whose commands and results are bytes. */
 import type { LogIndex } from '../../lib/position.js';
+import type { Receiver } from '../clock/virtual-time.js';
 import type { Codec } from '../codec/values.js';
 import { crc32 } from '../codec/checksum.js';
 import { freeze, freezeState, validateRestorable } from '../codec/freeze.js';
@@ -15,6 +16,8 @@ import type { VersionedReducer } from '../state-machine/versions.js';
 import { VersionedState } from '../state-machine/versions.js';
 import { unpackBatch } from './command-log.js';
 import type { RecentCommands } from './recent-commands.js';
+import type { StateMemory } from './state/heap-admission.js';
+import { HeapAdmission } from './state/heap-admission.js';
 
 /** The pieces of a snapshot, in their order. */
 export type Pieces = AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
@@ -61,9 +64,10 @@ export interface Application {
   /** Says what is wrong with a command that comes from a client, or null. */
   validate?(command: Uint8Array): string | null;
   /**
-   * Called on the leader before it logs a command. Says why the state has no room for it, or null.
+   * Called on the leader before it logs a command. Returns the receiver for its outcome. If there
+   * is no room for the command, rejects `receiver` and returns null.
    */
-  refuseFull?(command: Uint8Array): string | null;
+  admit?<T>(command: Uint8Array, receiver: Receiver<T>): Receiver<T> | null;
   /**
    * Yields a running checksum after each piece of the state as it is at the call. The last value is
    * the checksum of the state. Null: the state can't be compared. Default: the states of the nodes
@@ -110,13 +114,6 @@ export function codecsOf<Command, Result>(
   return { commands: valueCodec(), results: valueCodec(), ...codecs };
 }
 
-/** Decides which commands are accepted while there is little memory left. */
-export interface StateMemory<Command> {
-  readonly isNearlyFull: () => boolean;
-  /** Returns whether a command makes the state smaller. */
-  readonly shrinksState: (command: Command) => boolean;
-}
-
 /**
  * A reducer over a state that it never changes in place: snapshots are written while it works. The
  * state is frozen, so that a change in place fails at once.
@@ -126,6 +123,7 @@ export class ReducerApplication<State, Command, Result> implements Application {
   private readonly immutable: ImmutableCollection | null;
   private readonly purity: PurityWarning;
   private readonly slowReducer: SlowReducerWarning;
+  private readonly admission: HeapAdmission<Command> | null;
   /** Caches the bytes of the results null, undefined, true and false. */
   private readonly constantResults = new Map<Result, Uint8Array>();
 
@@ -141,6 +139,7 @@ export class ReducerApplication<State, Command, Result> implements Application {
     this.immutable = findImmutable(this.versions.initialStates);
     this.purity = new PurityWarning(warn, String(reducer.reducer));
     this.slowReducer = new SlowReducerWarning(warn);
+    this.admission = memory && new HeapAdmission(memory, codecs.commands, warn);
   }
 
   /** The state, migrated to the newest version of the reducer. */
@@ -172,25 +171,12 @@ export class ReducerApplication<State, Command, Result> implements Application {
     return JSON.stringify(this.codecs.commands.decode(bytes) ?? null, withoutBigInts);
   }
 
-  refuseFull(bytes: Uint8Array): string | null {
-    const { memory } = this;
-    if (memory === null || !memory.isNearlyFull()) return null;
-    let command: Command;
-    try {
-      command = this.codecs.commands.decode(bytes);
-    } catch {
-      // `apply` refuses it, on every node alike.
-      return null;
-    }
-    try {
-      if (memory.shrinksState(command)) return null;
-    } catch (error) {
-      this.warn(`shrinksState threw: ${errorMessage(error)}`);
-    }
-    return (
-      'the heap of the leader is nearly full: only commands for which shrinksState returns true ' +
-      'are accepted. To accept others, give the nodes more: node --max-old-space-size=8192'
-    );
+  validate(command: Uint8Array): string | null {
+    return this.admission?.validate(command) ?? null;
+  }
+
+  admit<T>(command: Uint8Array, receiver: Receiver<T>): Receiver<T> | null {
+    return this.admission === null ? receiver : this.admission.admit(command, receiver);
   }
 
   snapshot(): Iterable<Uint8Array> {

@@ -3,7 +3,7 @@ import type { Observable } from 'rxjs';
 import type { NodeId } from '../../lib/position.js';
 import type { Receiver } from '../clock/virtual-time.js';
 import { converting } from '../clock/virtual-time.js';
-import { ChangeRefused, errorMessage, NotApplied, Refused, StateFull } from '../errors.js';
+import { ChangeRefused, errorMessage, NotApplied, Refused } from '../errors.js';
 import type { Forwarding, ForwardingOptions, OnAnswer } from '../rpc/forwarding.js';
 import { forwarding } from '../rpc/forwarding.js';
 import type { Identity } from '../rpc/identity.js';
@@ -134,9 +134,9 @@ export class NodeRequests {
 
   private dispatch(command: LoggedCommand, receiver: Receiver<NodeAnswer>): void {
     const { application, stateMachine } = this.options;
-    const fault = application.refuseFull?.(command.command) ?? null;
-    if (fault !== null) return receiver.reject(new StateFull(fault));
-    const answer = converting(receiver, resultAnswer);
+    const admitted = application.admit ? application.admit(command.command, receiver) : receiver;
+    if (admitted === null) return;
+    const answer = converting(admitted, resultAnswer);
     if (application.versions?.logged === 0) this.logVersionThenDispatch(command, answer);
     else stateMachine.requests.dispatch(command, answer);
   }

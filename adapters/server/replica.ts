@@ -15,7 +15,7 @@ import { HostedNode } from './host.js';
 import type { OnRequest } from './http.js';
 import { parseAddress, validateAddress, validateNodeAddress } from './listen.js';
 import { stripControlChars } from './text.js';
-import { isHeapNearlyFull } from './monitoring/heap.js';
+import { heapMonitor } from './monitoring/heap.js';
 import type { Meter } from './monitoring/open-telemetry.js';
 import type { Authorize } from './security/rights.js';
 import { neededRole } from './security/rights.js';
@@ -156,8 +156,9 @@ export function replica<State, Command, Result>(
   const { nodes, cluster = 'replica' } = options;
   const listen = validate(options);
   const { shrinksState = () => false } = options;
+  const { isNearlyFull, maxPendingBytes } = heapMonitor();
   const { application, codecs } = reducerApplication(options, {
-    ...{ isNearlyFull: isHeapNearlyFull, shrinksState },
+    ...{ isNearlyFull, maxPendingBytes, shrinksState },
   });
   const warn = (event: HostEvent): void => {
     if (!warningEvents.includes(event.type)) return;

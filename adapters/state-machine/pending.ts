@@ -16,7 +16,7 @@ import { TransientMap } from './transient-map.js';
 /** A request that counts towards the limits until its outcome is known. */
 export class PendingRequest<Result> {
   constructor(
-    private readonly limit: AdmissionLimit,
+    private readonly limit: Pick<AdmissionLimit, 'release'>,
     private readonly bytes: number,
     private readonly receiver: Receiver<Result>,
   ) {}

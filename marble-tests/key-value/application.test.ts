@@ -1,6 +1,7 @@
 /** The key-value store against a simple model, and its snapshots. */
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { admissionError } from '../replica/admission-error.js';
 import { DecodeError } from '../../adapters/codec/values.js';
 import type { Command } from '../../adapters/key-value/commands.js';
 import { encodeCommand } from '../../adapters/key-value/commands.js';
@@ -87,7 +88,7 @@ it('refuses puts beyond its limit, and accepts deletes', () => {
   const store = new KeyValueApplication(1000);
   const put = (value: string) => {
     const command = { type: 'put', key: bytes('a'), value: bytes(value), condition: null } as const;
-    return store.refuseFull(encodeCommand(command));
+    return admissionError(store, encodeCommand(command));
   };
   expect(put('x'.repeat(500))).toBeNull();
   expect(put('x'.repeat(990))).toContain('--max-state');
@@ -95,7 +96,7 @@ it('refuses puts beyond its limit, and accepts deletes', () => {
   expect(put('x')).toContain('the store is full');
   expect(store.notice).toMatch(/^uses 102 % .* --max-state$/);
   const removal = encodeCommand({ type: 'delete', key: bytes('b'), condition: null });
-  expect(store.refuseFull(removal)).toBeNull();
+  expect(admissionError(store, removal)).toBeNull();
 });
 
 it('has the same checksum for the same keys and values, whatever happened before', async () => {

@@ -1,12 +1,8 @@
 /** When a node of the store starts a garbage collection. */
 import { Subject } from 'rxjs';
 import { expect, it, vi } from 'vitest';
-import {
-  collectYoung,
-  fullCollectionsDue,
-  startCollection,
-  youngCollectionTrigger,
-} from '../../adapters/key-value/garbage.js';
+import { fullCollectionsDue, youngCollectionTrigger } from '../../adapters/key-value/garbage.js';
+import { collectYoung, startCollection } from '../../adapters/server/monitoring/collect.js';
 import { memoryInUse } from '../memory.js';
 
 it.each([

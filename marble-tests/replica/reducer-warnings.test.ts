@@ -120,29 +120,6 @@ it('a warning that can not be reported does not change what a command does', () 
   expect(application.state).toBe(1);
 });
 
-it('a full heap refuses commands that do not shrink the state, or may not', () => {
-  const codecs = codecsOf<string, null>();
-  const reducer = (state: string): { state: string; result: null } => ({ state, result: null });
-  const warnings: string[] = [];
-  const memory = {
-    isNearlyFull: () => true,
-    shrinksState: (command: string) => {
-      if (command === 'bad') throw new Error('no such command');
-      return command === 'delete';
-    },
-  };
-  const warn = (text: string): number => warnings.push(text);
-  const application = new ReducerApplication({ reducer, initialState: '' }, codecs, warn, memory);
-  const refusalOf = (command: string): string | null =>
-    application.refuseFull(codecs.commands.encode(command));
-  expect(refusalOf('delete')).toBeNull();
-  expect(refusalOf('add')).toContain('the heap of the leader is nearly full');
-  expect(refusalOf('bad')).toContain('the heap of the leader is nearly full');
-  expect(warnings).toEqual(['shrinksState threw: no such command']);
-  // `apply` refuses what can't be decoded, on every node alike.
-  expect(application.refuseFull(Uint8Array.of(0xc1, 0xff))).toBeNull();
-});
-
 it('the state check warns once of values in an OrderedMap that a snapshot would change', () => {
   const initialState = OrderedMap({ a: { match: /a/.exec('a') }, b: { match: /b/.exec('b') } });
   const reducer = () => ({ state: initialState, result: null });

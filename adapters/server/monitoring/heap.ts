@@ -1,42 +1,105 @@
 /** Notices that the heap of this process is nearly full, before Node ends it. */
 import { constants, PerformanceObserver } from 'node:perf_hooks';
 import { getHeapStatistics } from 'node:v8';
+import { resourceLimits } from 'node:worker_threads';
+import { collectYoung, isNode, startCollection } from './collect.js';
 
-/** V8 counts its space for young objects towards the limit, but old ones can't use it. */
-const youngBytes = 64 << 20;
-
-/** Beyond this part, V8 soon spends most of the time on garbage collection, and then gives up. */
-const maxUsed = 0.8;
+const mebibyte = 2 ** 20;
 
 /**
- * A process that refuses commands allocates little, so the next full collection can be far away.
- * After this time it accepts some again, and their garbage leads to the next one.
+ * The limit for long-lived objects, in bytes. V8 reports only `heapLimit`, which includes the young
+ * generation: by default up to 48 MiB on Node 22, and up to 192 MiB on Node 24.
  */
-const validMs = 10_000;
-
-let fullUntil = 0;
-let observer: PerformanceObserver | null = null;
-
-/**
- * Whether a full garbage collection has left little room for more objects, within the last seconds.
- * The first call returns false, and begins to observe. Always false on runtimes that do not report
- * garbage collections.
- */
-export function isHeapNearlyFull(): boolean {
-  observer ??= observe();
-  return performance.now() < fullUntil;
+export function oldGenerationLimit(heapLimit: number, flags: string, workerMiB?: number): number {
+  const flag = (name: string): number | undefined => {
+    const matches = flags.replaceAll('_', '-').matchAll(new RegExp(`-${name}=(\\d+)`, 'g'));
+    return Number([...matches].at(-1)?.[1]) || undefined;
+  };
+  const oldBytes = (flag('max-old-space-size') ?? workerMiB ?? Infinity) * mebibyte;
+  if (oldBytes < heapLimit) return oldBytes;
+  // The young generation has three semi-spaces. Without flags, it is below a tenth of the heap.
+  const youngBytes = 3 * (flag('max-semi-space-size') ?? 0) * mebibyte;
+  return heapLimit - Math.max(youngBytes, heapLimit / 10);
 }
 
-function observe(): PerformanceObserver {
-  const limit = (getHeapStatistics().heap_size_limit - youngBytes) * maxUsed;
-  const created = new PerformanceObserver((list) => {
-    const isFull = list.getEntries().some((entry: object) => {
-      const { detail } = entry as { detail?: { kind?: number } };
-      return detail?.kind === constants.NODE_PERFORMANCE_GC_MAJOR;
-    });
-    if (!isFull) return;
-    fullUntil = getHeapStatistics().used_heap_size > limit ? performance.now() + validMs : 0;
-  });
-  created.observe({ entryTypes: ['gc'] });
-  return created;
+/** Fractions of the limit. */
+const fractions = {
+  /** After a full collection. From 0.8 on, V8 ends a process that mostly collects garbage. */
+  live: 0.7,
+  /** Between collections. V8 usually collects when half of the free heap is used. */
+  withGarbage: 0.85,
+  /** Pending commands, which can still be added to a nearly full heap. */
+  pending: 1 / 16,
+  /** Commands between two samples of the heap. */
+  unsampled: 0.01,
+};
+
+/** Buffers have the same limit as the heap, but the node's own buffers must always fit. */
+const minBufferLimit = 256 * mebibyte;
+
+/** While the heap is nearly full, a collection starts this often to find freed memory. */
+const collectionIntervalMs = 5000;
+
+class HeapMonitor {
+  private readonly limit = oldGenerationLimit(
+    getHeapStatistics().heap_size_limit,
+    [process.env['NODE_OPTIONS'], ...process.execArgv].join(' '),
+    resourceLimits.maxOldGenerationSizeMb,
+  );
+  readonly maxPendingBytes = fractions.pending * this.limit;
+  private isFull = false;
+  private collectedAt = 0;
+  private unsampledBytes = 0;
+
+  constructor() {
+    new PerformanceObserver((list) => {
+      if (!list.getEntries().some(isFullCollection)) return;
+      this.isFull = this.isOverLimit();
+      this.collectedAt = performance.now();
+    }).observe({ entryTypes: ['gc'] });
+  }
+
+  /**
+   * `commandBytes`: the heap that a new command may need. Always false on runtimes that do not
+   * report collections.
+   */
+  readonly isNearlyFull = (commandBytes = 0): boolean => {
+    this.unsampledBytes += commandBytes;
+    if (this.unsampledBytes > fractions.unsampled * this.limit) this.sample();
+    // V8 frees buffers some time after a collection.
+    this.isFull &&= this.isOverLimit();
+    if (this.isFull && performance.now() > this.collectedAt + collectionIntervalMs) {
+      this.collectedAt = performance.now();
+      startCollection();
+    }
+    return this.isFull;
+  };
+
+  /** A heap that grows fast can be exhausted before V8 reports a collection. */
+  private sample(): void {
+    this.unsampledBytes = 0;
+    const limit = fractions.withGarbage * this.limit;
+    if (!isNode || this.isFull || getHeapStatistics().used_heap_size <= limit) return;
+    collectYoung();
+    this.isFull = getHeapStatistics().used_heap_size > limit;
+    this.collectedAt = -Infinity;
+  }
+
+  private isOverLimit(): boolean {
+    const { used_heap_size: heapBytes, external_memory: bufferBytes } = getHeapStatistics();
+    const limit = fractions.live * this.limit;
+    return heapBytes > limit || bufferBytes > Math.max(limit, minBufferLimit);
+  }
+}
+
+let monitor: HeapMonitor | undefined;
+
+/** All nodes of a process share one monitor. The first call starts it. */
+export function heapMonitor(): Pick<HeapMonitor, 'isNearlyFull' | 'maxPendingBytes'> {
+  return (monitor ??= new HeapMonitor());
+}
+
+function isFullCollection(entry: object): boolean {
+  const { detail } = entry as { detail?: { kind?: number } };
+  return detail?.kind === constants.NODE_PERFORMANCE_GC_MAJOR;
 }

@@ -1,0 +1,27 @@
+/** Starts garbage collections that do not block the event loop for long. */
+import { setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
+
+export const isNode = !('bun' in process.versions || 'deno' in process.versions);
+
+let gc: NodeJS.GCFunction | undefined;
+
+/** Collects the young generation, which takes about a millisecond. */
+export function collectYoung(): void {
+  if (!isNode) return;
+  if (gc === undefined) setFlagsFromString('--expose-gc');
+  gc ??= runInNewContext('gc') as NodeJS.GCFunction;
+  gc({ type: 'minor' });
+}
+
+/**
+ * A large buffer makes V8 start a collection that runs in short steps, while `gc()` would block the
+ * event loop. The buffer takes no memory, because its pages are never used.
+ */
+export function startCollection(): void {
+  try {
+    Buffer.allocUnsafeSlow(80 << 20);
+  } catch {
+    // The address space is limited. V8 has collected before it gave up.
+  }
+}

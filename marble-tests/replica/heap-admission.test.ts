@@ -1,0 +1,55 @@
+/** The leader refuses commands that would not fit into the heap. */
+import { expect, it, vi } from 'vitest';
+import { textCodec, valueCodec } from '../../adapters/codec/values.js';
+import { codecsOf, ReducerApplication } from '../../adapters/replica/application.js';
+import { admissionError } from './admission-error.js';
+
+/** `textCodec` has no estimate, so its commands count by their length. */
+function start({ isFull = false, commands = textCodec } = {}) {
+  const reducer = (state: string) => ({ state, result: null });
+  const warn = vi.fn();
+  const shrinksState = (command: string): boolean => {
+    if (command === 'bad') throw new Error('no such command');
+    return command === 'delete';
+  };
+  const memory = { isNearlyFull: () => isFull, maxPendingBytes: 8e6, shrinksState };
+  const codecs = codecsOf<string, null>({ commands });
+  const application = new ReducerApplication({ reducer, initialState: '' }, codecs, warn, memory);
+  return { application, warn, errorOf: (bytes: Uint8Array) => admissionError(application, bytes) };
+}
+
+it('a full heap refuses commands that do not shrink the state, or may not', () => {
+  const commands = valueCodec<string>();
+  const { errorOf, warn } = start({ isFull: true, commands });
+  expect(errorOf(commands.encode('delete'))).toBeNull();
+  expect(errorOf(commands.encode('add'))).toContain('StateFull: the heap of the leader is');
+  expect(errorOf(commands.encode('bad'))).toContain('StateFull');
+  expect(warn.mock.calls).toEqual([['shrinksState threw: no such command']]);
+  // `apply` refuses what can't be decoded, on every node alike.
+  expect(errorOf(Uint8Array.of(0xc1, 0xff))).toBeNull();
+});
+
+it('refuses a short command that needs too much heap, without decoding it', () => {
+  const commands = { ...valueCodec<string>(), decode: vi.fn<() => string>() };
+  const { application, errorOf } = start({ isFull: true, commands });
+  const command = valueCodec().encode(Array(1000).fill({ 1000: 0 }));
+  const text = 'the decoded command may need 13 MB of heap, and the limit is 4 MB';
+  expect(application.validate(command)).toContain(text);
+  expect(errorOf(command)).toContain(`CommandTooLarge: ${text}`);
+  expect(commands.decode).not.toHaveBeenCalled();
+});
+
+it('large pending commands leave room for small ones', () => {
+  const { errorOf } = start();
+  expect(errorOf(new Uint8Array(4e6))).toBeNull();
+  expect(errorOf(new Uint8Array(4e6))).toContain('Overloaded');
+  expect(errorOf(new Uint8Array(2e6))).toBeNull();
+});
+
+it.each(['resolve', 'reject'] as const)('%s frees the room of a pending command', (outcome) => {
+  const { application, errorOf } = start();
+  const receiver = { resolve: vi.fn(), reject: vi.fn() };
+  application.admit(new Uint8Array(4e6), receiver)?.[outcome]('outcome');
+  expect(receiver[outcome].mock.calls).toEqual([['outcome']]);
+  expect(errorOf(new Uint8Array(4e6))).toBeNull();
+});

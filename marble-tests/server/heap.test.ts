@@ -1,0 +1,99 @@
+/** Clients can't exhaust the heap of a replica. The details depend on the version of Node. */
+import { execFile } from 'node:child_process';
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { build } from 'esbuild';
+import { expect, it } from 'vitest';
+import { oldGenerationLimit } from '../../adapters/server/monitoring/heap.js';
+import { freeAddresses } from '../free-addresses.js';
+
+/** Runs a module in a new process, and returns its output. `env.FOLDER` is an empty folder. */
+async function run(flag: string, contents: string): Promise<string> {
+  const FOLDER = await mkdtemp(join(tmpdir(), 'heap-'));
+  const { outputFiles } = await build({
+    stdin: { contents, resolveDir: '.' },
+    bundle: true,
+    packages: 'external',
+    format: 'esm',
+    write: false,
+  });
+  const options = { env: { FOLDER }, timeout: 100_000 };
+  const running = promisify(execFile)(process.execPath, [flag, '--input-type=module'], options);
+  running.child.stdin?.end(outputFiles[0]?.text);
+  return (await running.finally(() => rm(FOLDER, { recursive: true }))).stdout;
+}
+
+it.each([
+  [1000, '', undefined, 900],
+  [342, '--max-old-space-size=150', undefined, 150],
+  [342, '--max-old-space-size=99 --max_old_space_size=150', undefined, 150],
+  [1000, '--max-semi-space-size=128', undefined, 616],
+  [148, '', 100, 100],
+])(
+  'a heap of %i MiB with flags "%s" and worker limit %s holds %i MiB',
+  (heap, flags, worker, old) => {
+    expect(oldGenerationLimit(heap * 2 ** 20, flags, worker) / 2 ** 20).toBe(old);
+  },
+);
+
+it('no kind of value needs more heap than its estimate', async () => {
+  const program = `
+    import { freeze } from './adapters/codec/freeze.js';
+    import { valueCodec } from './adapters/codec/values.js';
+    const kinds = [
+      () => 0.5, () => [], () => ({}), () => new Uint8Array(64), (n) => new Date(1e12 + n),
+      (n) => 7n ** 900n + BigInt(n), (n) => '€' + String(n).padEnd(200), (n) => ({ ['k' + n]: 0 }),
+      () => ({ 0: 0 }), () => ({ 1000: 0 }), () => ({ 1000: 0, 2500: 0 }), () => ({ 99999: 0 }),
+    ];
+    const codec = valueCodec();
+    const noiseBytes = 600_000;
+    const used = () => (gc(), gc(), process.memoryUsage().heapUsed);
+    const encode = (kind) => codec.encode(Array.from({ length: 5000 }, (_, n) => kind(n)));
+    const measure = (bytes) => {
+      const before = used();
+      globalThis.value = freeze(codec.decode(bytes));
+      return (used() - before - noiseBytes) / codec.heapBytes(bytes);
+    };
+    for (const kind of kinds) {
+      globalThis.value = null;
+      const ratio = measure(encode(kind));
+      if (ratio > 1) console.log(String(kind), ratio);
+    }`;
+  expect(await run('--expose-gc', program)).toBe('');
+}, 120_000);
+
+it.for([
+  ['sparse objects', 'Array(100).fill({ 1000: 0 })', 100],
+  ['bytes', 'new Uint8Array(250_000)', 20],
+])(
+  'a replica that is full of %s accepts only commands that shrink it',
+  { timeout: 120_000 },
+  async ([, value, atOnce]) => {
+    const [address] = await freeAddresses(1);
+    const program = `
+    import { setTimeout } from 'node:timers/promises';
+    import { replica } from './adapters/server/replica.js';
+    const reducer = (list, add) => ({ state: add ? [...list, add] : [], result: null });
+    const node = replica({
+      ...{ id: 'a', nodes: { a: '${address}' }, folder: process.env.FOLDER, timeoutMs: 60_000 },
+      ...{ reducer, initialState: [], shrinksState: (command) => command === null },
+    });
+    const value = ${value};
+    const add = () => node.dispatch(value).then(() => 'done', (error) => error.name);
+    const burst = () => Promise.all(Array.from({ length: ${atOnce} }, add));
+    while (node.state.length < 3000 && !(await burst()).includes('StateFull'));
+    console.log(node.state.length < 3000 ? 'full' : 'unlimited');
+    // A client goes on trying, while ten minutes pass for the node.
+    let skippedMs = 0;
+    const now = performance.now.bind(performance);
+    performance.now = () => now() + skippedMs;
+    for (; skippedMs < 600_000; skippedMs += 60_000) await burst().then(() => setTimeout(20));
+    await node.dispatch(null);
+    for (; (await add()) !== 'done'; skippedMs += 1000) await setTimeout(100);
+    console.log('works');
+    await node.stop();`;
+    expect(await run('--max-old-space-size=100', program)).toBe('full\nworks\n');
+  },
+);
