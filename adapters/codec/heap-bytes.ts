@@ -1,7 +1,6 @@
 /**
  * Estimates the heap that MessagePack needs when it is decoded, without decoding it. That can be
- * 2,000 times its bytes. The weights are for V8 on 64 bits, and for the worst case: ordinary records
- * need about a fifth of the estimate.
+ * 2,000 times its bytes. The weights are for V8 on 64 bits, and for the worst case.
  */
 import type { Limits } from './message-pack.js';
 import { Structure } from './message-pack.js';
@@ -21,7 +20,7 @@ const weights = {
 /** For a higher index, V8 uses a hash table instead of a sparse array. */
 const maxSparseIndex = 5000;
 
-/** Throws a DecodeError. Does not count the contents of long byte strings: they are off the heap. */
+/** Throws a DecodeError. The contents of long byte strings are off the heap and not counted. */
 export function heapBytesOf(bytes: Uint8Array, limits: Limits): number {
   const estimate = new Estimate(bytes, limits);
   estimate.bytesToDecode();

@@ -22,12 +22,17 @@ export function oldGenerationLimit(heapLimit: number, flags: string, workerMiB?:
   return heapLimit - Math.max(youngBytes, heapLimit / 10);
 }
 
-/** Fractions of the limit. */
+/**
+ * Fractions of the limit. The last three must add up to less than 0.8: above that, V8 ends a
+ * process that spends most of its time on garbage collection.
+ */
 const fractions = {
-  /** After a full collection. From 0.8 on, V8 ends a process that mostly collects garbage. */
-  live: 0.7,
-  /** Between collections. V8 usually collects when half of the free heap is used. */
-  withGarbage: 0.85,
+  /** The heap is nearly full if a full collection leaves more than this. */
+  live: 0.6,
+  /** Above this, a collection starts, so that garbage alone does not reach `withGarbage`. */
+  collect: 0.64,
+  /** Above this, the heap is nearly full without waiting for a collection. */
+  withGarbage: 0.72,
   /** Pending commands, which can still be added to a nearly full heap. */
   pending: 1 / 16,
   /** Commands between two samples of the heap. */
@@ -48,14 +53,14 @@ class HeapMonitor {
   );
   readonly maxPendingBytes = fractions.pending * this.limit;
   private isFull = false;
-  private collectedAt = 0;
+  private nextCollectionAt = 0;
   private unsampledBytes = 0;
 
   constructor() {
     new PerformanceObserver((list) => {
       if (!list.getEntries().some(isFullCollection)) return;
       this.isFull = this.isOverLimit();
-      this.collectedAt = performance.now();
+      this.nextCollectionAt = this.isFull ? performance.now() + collectionIntervalMs : 0;
     }).observe({ entryTypes: ['gc'] });
   }
 
@@ -68,21 +73,24 @@ class HeapMonitor {
     if (this.unsampledBytes > fractions.unsampled * this.limit) this.sample();
     // V8 frees buffers some time after a collection.
     this.isFull &&= this.isOverLimit();
-    if (this.isFull && performance.now() > this.collectedAt + collectionIntervalMs) {
-      this.collectedAt = performance.now();
-      startCollection();
-    }
+    if (this.isFull) this.collect();
     return this.isFull;
   };
 
   /** A heap that grows fast can be exhausted before V8 reports a collection. */
   private sample(): void {
     this.unsampledBytes = 0;
-    const limit = fractions.withGarbage * this.limit;
-    if (!isNode || this.isFull || getHeapStatistics().used_heap_size <= limit) return;
+    const used = (): number => getHeapStatistics().used_heap_size / this.limit;
+    if (!isNode || this.isFull || used() <= fractions.collect) return;
     collectYoung();
-    this.isFull = getHeapStatistics().used_heap_size > limit;
-    this.collectedAt = -Infinity;
+    if (used() > fractions.collect) this.collect();
+    this.isFull = used() > fractions.withGarbage;
+  }
+
+  private collect(): void {
+    if (performance.now() < this.nextCollectionAt) return;
+    this.nextCollectionAt = performance.now() + collectionIntervalMs;
+    startCollection();
   }
 
   private isOverLimit(): boolean {
