@@ -1,20 +1,19 @@
 /**
- * Estimates the heap that MessagePack needs when it is decoded, without decoding it. That can be
- * 2,000 times its bytes. The weights are for V8 on 64 bits, and for the worst case.
+ * Estimates the heap size of a value from its encoding. The value can be 2,000 times larger. The
+ * weights are the worst known cases of V8 on 64 bits: uniform records need much less.
  */
 import type { Limits } from './message-pack.js';
 import { Structure } from './message-pack.js';
 
 const weights = {
-  /** A reference, and a boxed number. */
-  value: 24,
+  /** A reference, and a boxed number or the header of a text. */
+  value: 32,
   container: 64,
   /** A new key needs a hidden class, and another one when its object is frozen. */
   key: 224,
-  /** A Uint8Array or a Date. */
-  object: 320,
+  bytesOrDate: 320,
   /** An object with the key "1000" has an array with room for 1,500 references. */
-  index: 12,
+  arrayIndex: 12,
 };
 
 /** For a higher index, V8 uses a hash table instead of a sparse array. */
@@ -23,7 +22,7 @@ const maxSparseIndex = 5000;
 /** Throws a DecodeError. The contents of long byte strings are off the heap and not counted. */
 export function heapBytesOf(bytes: Uint8Array, limits: Limits): number {
   const estimate = new Estimate(bytes, limits);
-  estimate.bytesToDecode();
+  estimate.scan();
   return estimate.heapBytes;
 }
 
@@ -42,14 +41,14 @@ class Estimate extends Structure {
     for (let left = entries; left > 0; left -= 1) {
       const start = this.at;
       this.value(depth - 1);
-      highestIndex = Math.max(highestIndex, this.indexOfKey(start));
+      highestIndex = Math.max(highestIndex, this.keyAsArrayIndex(start));
       this.value(depth - 1);
     }
-    this.heapBytes += entries * weights.key + highestIndex * weights.index;
+    this.heapBytes += entries * weights.key + highestIndex * weights.arrayIndex;
   }
 
   /** The key from `start` to the current position as an index of a sparse array, or 0. */
-  private indexOfKey(start: number): number {
+  private keyAsArrayIndex(start: number): number {
     const type = this.bytes[start] as number;
     // `pack` writes only texts as keys, but msgpackr converts numbers and lists as well.
     if (!isText(type)) return maxSparseIndex;
@@ -73,8 +72,8 @@ function ownBytes(type: number, length: number): number {
   // One character beyond Latin-1 makes all characters take two bytes.
   if (isText(type)) return 2 * length;
   if ((type >= 0x80 && type < 0xa0) || (type >= 0xdc && type < 0xe0)) return weights.container;
-  if (type >= 0xc4 && type < 0xc7) return weights.object;
-  // Without 0xd4, which is undefined.
+  if (type >= 0xc4 && type < 0xc7) return weights.bytesOrDate;
+  // 0xd4 encodes `undefined`, which needs no heap.
   const isExtension = (type >= 0xc7 && type < 0xca) || (type >= 0xd5 && type < 0xd9);
-  return isExtension ? weights.object + length : 0;
+  return isExtension ? weights.bytesOrDate + length : 0;
 }

@@ -135,14 +135,16 @@ export class Structure {
     private readonly limits: Limits,
   ) {}
 
-  /**
-   * Returns the bytes to give to msgpackr. Throws a DecodeError unless they are exactly one value,
-   * of types that `pack` writes.
-   */
-  bytesToDecode(): Uint8Array {
+  /** Throws a DecodeError unless the bytes are exactly one value, of types that `pack` writes. */
+  scan(): void {
     this.value(this.limits.depth);
     const rest = this.bytes.length - this.at;
     if (rest > 0) throw new DecodeError(`${rest} bytes follow the value`);
+  }
+
+  /** Returns the bytes to give to msgpackr. Throws as `scan` does. */
+  bytesToDecode(): Uint8Array {
+    this.scan();
     return this.textsWithBom === null ? this.bytes : withExtraBoms(this.bytes, this.textsWithBom);
   }
 

@@ -64,8 +64,8 @@ export interface Application {
   /** Says what is wrong with a command that comes from a client, or null. */
   validate?(command: Uint8Array): string | null;
   /**
-   * Called on the leader before it logs a command. Returns the receiver for its outcome. If there
-   * is no room for the command, rejects `receiver` and returns null.
+   * Called on the leader before it logs a command. Returns a receiver to use instead of `receiver`:
+   * settling it frees the reserved memory. Without room, rejects `receiver` and returns null.
    */
   admit?<T>(command: Uint8Array, receiver: Receiver<T>): Receiver<T> | null;
   /**
@@ -148,8 +148,8 @@ export class ReducerApplication<State, Command, Result> implements Application {
   }
 
   get notice(): string | undefined {
-    if (this.memory?.isNearlyFull() !== true) return undefined;
-    return 'has a nearly full heap: shrink the state, or raise --max-old-space-size';
+    if (this.memory?.heap.isNearlyFull() !== true) return undefined;
+    return 'is near its limit of heap or buffers: free some, or raise --max-old-space-size';
   }
 
   apply(bytes: Uint8Array, at: CommandPosition): Applied {

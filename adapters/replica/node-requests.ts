@@ -20,6 +20,7 @@ import type { MembershipChange, NodeAnswer, NodeRequest, NodeStatus } from './pr
 import { nodeProtocol } from './protocol.js';
 import type { RejoinOptions } from './rejoin.js';
 import { commitBarrierAndDemote, promoteNonVoters } from './rejoin.js';
+import type { ReplicatedState } from './state/replicated-state.js';
 import type { Snapshots } from './state/snapshots.js';
 
 interface NodeParts {
@@ -37,8 +38,7 @@ export interface NodeRequestsOptions
     StateMachine<unknown, LogItem, Uint8Array>,
     'adapter' | 'takeSnapshot'
   >;
-  /** The addresses that the log has. */
-  readonly memberAddresses: () => ReadonlyMap<NodeId, string>;
+  readonly state: Pick<ReplicatedState, 'addresses' | 'sessions'>;
 }
 
 export class NodeRequests {
@@ -55,13 +55,27 @@ export class NodeRequests {
     private readonly node: NodeParts,
     private readonly options: NodeRequestsOptions,
   ) {
-    const { id, connect, timeoutMs, scheduler, stateMachine, askStatus, memberAddresses } = options;
+    const { id, connect, timeoutMs, scheduler, stateMachine, askStatus, state } = options;
     const { config$, leader$, sender$ } = node.tracker;
+    const memberAddresses = (): ReadonlyMap<NodeId, string> => state.addresses;
     this.membership = new MembershipChanger({
-      ...{ id, config$, leader$, sender$, askStatus, stateMachine, addresses: memberAddresses },
+      ...{
+        id,
+        config$,
+        leader$,
+        sender$,
+        askStatus,
+        stateMachine,
+        addresses: memberAddresses,
+      },
       addressOf: (each) => node.addresses.addressOf(each),
     });
-    this.rejoin = { ...options, tracker: node.tracker, membership: this.membership };
+    this.rejoin = {
+      ...options,
+      memberAddresses,
+      tracker: node.tracker,
+      membership: this.membership,
+    };
     this.promotions$ = promoteNonVoters(this.rejoin);
     this.forwarding = forwarding({
       ...{ id, connect, leader$, scheduler, protocol: nodeProtocol() },
@@ -134,11 +148,21 @@ export class NodeRequests {
 
   private dispatch(command: LoggedCommand, receiver: Receiver<NodeAnswer>): void {
     const { application, stateMachine } = this.options;
-    const admitted = application.admit ? application.admit(command.command, receiver) : receiver;
+    const admitted = this.admit(command, receiver);
     if (admitted === null) return;
     const answer = converting(admitted, resultAnswer);
     if (application.versions?.logged === 0) this.logVersionThenDispatch(command, answer);
     else stateMachine.requests.dispatch(command, answer);
+  }
+
+  private admit<T>(
+    { requestId, command }: LoggedCommand,
+    receiver: Receiver<T>,
+  ): Receiver<T> | null {
+    const { application, state } = this.options;
+    // A repetition needs no room, and a refusal would claim that the command was not applied.
+    const isRepeated = typeof requestId === 'string' && state.sessions.has(requestId);
+    return isRepeated || !application.admit ? receiver : application.admit(command, receiver);
   }
 
   private logVersionThenDispatch(command: LoggedCommand, receiver: Receiver<Uint8Array>): void {

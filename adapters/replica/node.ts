@@ -130,7 +130,7 @@ export class ReplicaNode<S = Bytes> {
     this.requests = new NodeRequests(this, {
       ...{ id, timeoutMs, application, stateMachine: this.stateMachine, askStatus, connect },
       scheduler: this.scheduler,
-      memberAddresses: () => this.replicated.addresses,
+      state: this.replicated,
     });
     this.client = new LocalClient(this);
     const { versions } = application;

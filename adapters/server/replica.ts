@@ -155,11 +155,8 @@ export function replica<State, Command, Result>(
 ): Replica<State, Command, Result> {
   const { nodes, cluster = 'replica' } = options;
   const listen = validate(options);
-  const { shrinksState = () => false } = options;
-  const { isNearlyFull, maxPendingBytes } = heapMonitor();
-  const { application, codecs } = reducerApplication(options, {
-    ...{ isNearlyFull, maxPendingBytes, shrinksState },
-  });
+  const memory = { heap: heapMonitor(), shrinksState: options.shrinksState };
+  const { application, codecs } = reducerApplication(options, memory);
   const warn = (event: HostEvent): void => {
     if (!warningEvents.includes(event.type)) return;
     application.warn(

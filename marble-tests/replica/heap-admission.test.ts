@@ -12,17 +12,18 @@ function start({ isFull = false, commands = textCodec } = {}) {
     if (command === 'bad') throw new Error('no such command');
     return command === 'delete';
   };
-  const memory = { isNearlyFull: () => isFull, maxPendingBytes: 8e6, shrinksState };
+  const heap = { onCommand: vi.fn(), isNearlyFull: () => isFull, roomForPending: 8e6 };
+  const memory = { heap, shrinksState };
   const codecs = codecsOf<string, null>({ commands });
   const application = new ReducerApplication({ reducer, initialState: '' }, codecs, warn, memory);
   return { application, warn, errorOf: (bytes: Uint8Array) => admissionError(application, bytes) };
 }
 
-it('a full heap refuses commands that do not shrink the state, or may not', () => {
+it('a full heap refuses a command unless shrinksState returns true', () => {
   const commands = valueCodec<string>();
   const { errorOf, warn } = start({ isFull: true, commands });
   expect(errorOf(commands.encode('delete'))).toBeNull();
-  expect(errorOf(commands.encode('add'))).toContain('StateFull: the heap of the leader is');
+  expect(errorOf(commands.encode('add'))).toContain('StateFull: the heap or the buffers');
   expect(errorOf(commands.encode('bad'))).toContain('StateFull');
   expect(warn.mock.calls).toEqual([['shrinksState threw: no such command']]);
   // `apply` refuses what can't be decoded, on every node alike.
@@ -33,7 +34,7 @@ it('refuses a short command that needs too much heap, without decoding it', () =
   const commands = { ...valueCodec<string>(), decode: vi.fn<() => string>() };
   const { application, errorOf } = start({ isFull: true, commands });
   const command = valueCodec().encode(Array(1000).fill({ 1000: 0 }));
-  const text = 'the decoded command may need 13 MB of heap, and the limit is 4 MB';
+  const text = 'the decoded command may need 13 MB of heap, and there is room for 4 MB';
   expect(application.validate(command)).toContain(text);
   expect(errorOf(command)).toContain(`CommandTooLarge: ${text}`);
   expect(commands.decode).not.toHaveBeenCalled();

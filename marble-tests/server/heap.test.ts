@@ -38,34 +38,37 @@ it.each([
   },
 );
 
-it('no kind of value needs more heap than its estimate', async () => {
+it('costly kinds of values need at most their estimated heap, within 5 %', async () => {
   const program = `
     import { freeze } from './adapters/codec/freeze.js';
     import { valueCodec } from './adapters/codec/values.js';
     const kinds = [
+      () => 'abc', () => 2n ** 62n,
       () => 0.5, () => [], () => ({}), () => new Uint8Array(64), (n) => new Date(1e12 + n),
-      (n) => 7n ** 900n + BigInt(n), (n) => '€' + String(n).padEnd(200), (n) => ({ ['k' + n]: 0 }),
+      (n) => 7n ** 90n + BigInt(n), (n) => '€' + String(n).padEnd(200), (n) => ({ ['k' + n]: 0 }),
       () => ({ 0: 0 }), () => ({ 1000: 0 }), () => ({ 1000: 0, 2500: 0 }), () => ({ 99999: 0 }),
     ];
     const codec = valueCodec();
-    const noiseBytes = 600_000;
     const used = () => (gc(), gc(), process.memoryUsage().heapUsed);
-    const encode = (kind) => codec.encode(Array.from({ length: 5000 }, (_, n) => kind(n)));
+    const encode = (kind) => {
+      const length = 12e6 / codec.heapBytes(codec.encode(kind(0)));
+      return codec.encode(Array.from({ length }, (_, n) => kind(n)));
+    };
     const measure = (bytes) => {
       const before = used();
       globalThis.value = freeze(codec.decode(bytes));
-      return (used() - before - noiseBytes) / codec.heapBytes(bytes);
+      return (used() - before) / codec.heapBytes(bytes);
     };
     for (const kind of kinds) {
       globalThis.value = null;
       const ratio = measure(encode(kind));
-      if (ratio > 1) console.log(String(kind), ratio);
+      if (ratio > 1.05) console.log(String(kind), ratio);
     }`;
   expect(await run('--expose-gc', program)).toBe('');
 }, 120_000);
 
 it.for([
-  ['sparse objects', 'Array(100).fill({ 1000: 0 })', 100],
+  ['sparse objects', 'Array(100).fill({ 1000: 0 })', 30],
   ['bytes', 'new Uint8Array(250_000)', 20],
 ])(
   'a replica that is full of %s accepts only commands that shrink it',
@@ -83,6 +86,8 @@ it.for([
     const value = ${value};
     const add = () => node.dispatch(value).then(() => 'done', (error) => error.name);
     const burst = () => Promise.all(Array.from({ length: ${atOnce} }, add));
+    const addOnce = () => node.dispatch('first', { requestId: 'once' });
+    await addOnce();
     while (node.state.length < 3000 && !(await burst()).includes('StateFull'));
     console.log(node.state.length < 3000 ? 'full' : 'unlimited');
     // A client goes on trying, while ten minutes pass for the node.
@@ -90,6 +95,8 @@ it.for([
     const now = performance.now.bind(performance);
     performance.now = () => now() + skippedMs;
     for (; skippedMs < 600_000; skippedMs += 60_000) await burst().then(() => setTimeout(20));
+    // A repeated request still gets its first result.
+    await addOnce();
     await node.dispatch(null);
     for (; (await add()) !== 'done'; skippedMs += 1000) await setTimeout(100);
     console.log('works');

@@ -7,13 +7,18 @@ import type { Codec } from '../../codec/values.js';
 import { CommandTooLarge, errorMessage, Overloaded, StateFull } from '../../errors.js';
 import { PendingRequest } from '../../state-machine/pending.js';
 
+export interface Heap {
+  /** Reports the estimated size of a new command. Call it before you read the other members. */
+  onCommand(heapBytes: number): void;
+  isNearlyFull(): boolean;
+  /** The bytes that all pending commands may need when they are decoded. */
+  readonly roomForPending: number;
+}
+
 export interface StateMemory<Command> {
-  /** `commandBytes`: the heap that a new command may need. */
-  readonly isNearlyFull: (commandBytes?: number) => boolean;
-  /** The heap that all pending commands may need when they are decoded, in bytes. */
-  readonly maxPendingBytes: number;
-  /** Returns whether a command makes the state smaller. */
-  readonly shrinksState: (command: Command) => boolean;
+  readonly heap: Heap;
+  /** Returns whether a command makes the state smaller. Undefined: no command does. */
+  readonly shrinksState: ((command: Command) => boolean) | undefined;
 }
 
 const moreMemory = 'give the nodes a higher --max-old-space-size';
@@ -27,15 +32,16 @@ export class HeapAdmission<Command> {
     private readonly warn: (text: string) => void,
   ) {}
 
-  /** Says that a command is too large to decode, or null. */
+  /** Returns an error message if the command is too large to decode, otherwise null. */
   validate(command: Uint8Array): string | null {
-    return this.tooLarge(this.heapBytesOf(command))?.message ?? null;
+    return this.tooLargeError(this.measure(command))?.message ?? null;
   }
 
   /** See `Application.admit`. */
   admit<T>(command: Uint8Array, receiver: Receiver<T>): Receiver<T> | null {
-    const bytes = this.heapBytesOf(command);
-    const error = this.tooLarge(bytes) ?? this.overloaded(bytes) ?? this.full(command, bytes);
+    const bytes = this.measure(command);
+    const error =
+      this.tooLargeError(bytes) ?? this.overloadedError(bytes) ?? this.fullError(command);
     if (error !== null) {
       receiver.reject(error);
       return null;
@@ -48,47 +54,55 @@ export class HeapAdmission<Command> {
     this.pendingBytes -= bytes;
   }
 
-  private heapBytesOf(command: Uint8Array): number {
+  private measure(command: Uint8Array): number {
     try {
-      return this.codec.heapBytes?.(command) ?? command.length;
+      const bytes = this.codec.heapBytes?.(command) ?? command.length;
+      this.memory.heap.onCommand(bytes);
+      return bytes;
     } catch {
       // `apply` refuses it, on every node alike.
       return 0;
     }
   }
 
-  private tooLarge(bytes: number): Error | null {
-    const limit = this.memory.maxPendingBytes / 2;
+  private tooLargeError(bytes: number): Error | null {
+    const limit = this.memory.heap.roomForPending / 2;
     if (bytes <= limit) return null;
     const text =
-      `the decoded command may need ${Math.ceil(bytes / 1e6)} MB of heap, and the limit is ` +
+      `the decoded command may need ${Math.ceil(bytes / 1e6)} MB of heap, and there is room for ` +
       `${Math.floor(limit / 1e6)} MB. Split it, or ${moreMemory}`;
     return new CommandTooLarge(bytes, limit, text);
   }
 
   /** A command may take half of the free room, so that large ones leave room for small ones. */
-  private overloaded(bytes: number): Error | null {
-    const fits = bytes <= (this.memory.maxPendingBytes - this.pendingBytes) / 2;
+  private overloadedError(bytes: number): Error | null {
+    const fits = bytes <= (this.memory.heap.roomForPending - this.pendingBytes) / 2;
     return fits ? null : new Overloaded('the heap for pending commands');
   }
 
-  private full(bytes: Uint8Array, heapBytes: number): Error | null {
-    if (!this.memory.isNearlyFull(heapBytes)) return null;
+  private fullError(command: Uint8Array): Error | null {
+    if (!this.memory.heap.isNearlyFull() || this.isAllowedWhenFull(command)) return null;
+    return new StateFull(
+      "the heap or the buffers of the leader's process are near their limit: only commands for " +
+        `which shrinksState returns true are accepted. To accept others, ${moreMemory}`,
+    );
+  }
+
+  private isAllowedWhenFull(encoded: Uint8Array): boolean {
+    const { shrinksState } = this.memory;
+    if (shrinksState === undefined) return false;
     let command: Command;
     try {
-      command = this.codec.decode(bytes);
+      command = this.codec.decode(encoded);
     } catch {
       // `apply` refuses it, on every node alike.
-      return null;
+      return true;
     }
     try {
-      if (this.memory.shrinksState(command)) return null;
+      return shrinksState(command);
     } catch (error) {
       this.warn(`shrinksState threw: ${errorMessage(error)}`);
+      return false;
     }
-    return new StateFull(
-      'the heap of the leader is nearly full: only commands for which shrinksState returns true ' +
-        `are accepted. To accept others, ${moreMemory}`,
-    );
   }
 }

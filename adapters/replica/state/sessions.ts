@@ -44,6 +44,11 @@ export class SessionTable {
     return this.customIds.sessions.size + this.generatedIds.sessions.size === 0;
   }
 
+  /** Whether a command with this custom request id was applied. */
+  has(requestId: string): boolean {
+    return this.customIds.sessions.has(requestId);
+  }
+
   /** Throws an OutcomeUnknown if the table no longer has the answer to this command. */
   find({ client, number }: ParsedRequestId): Answer | undefined {
     const session = this.tableOf(client).sessions.get(client);

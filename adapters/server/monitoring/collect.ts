@@ -4,13 +4,16 @@ import { runInNewContext } from 'node:vm';
 
 export const isNode = !('bun' in process.versions || 'deno' in process.versions);
 
-let gc: NodeJS.GCFunction | undefined;
+let { gc } = globalThis;
 
 /** Collects the young generation, which takes about a millisecond. */
 export function collectYoung(): void {
   if (!isNode) return;
-  if (gc === undefined) setFlagsFromString('--expose-gc');
-  gc ??= runInNewContext('gc') as NodeJS.GCFunction;
+  if (gc === undefined) {
+    setFlagsFromString('--expose-gc');
+    gc = runInNewContext('gc') as NodeJS.GCFunction;
+    setFlagsFromString('--no-expose-gc');
+  }
   gc({ type: 'minor' });
 }
 

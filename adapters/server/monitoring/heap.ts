@@ -1,7 +1,8 @@
 /** Notices that the heap of this process is nearly full, before Node ends it. */
 import { constants, PerformanceObserver } from 'node:perf_hooks';
-import { getHeapStatistics } from 'node:v8';
+import { getHeapSpaceStatistics, getHeapStatistics } from 'node:v8';
 import { resourceLimits } from 'node:worker_threads';
+import type { Heap } from '../../replica/state/heap-admission.js';
 import { collectYoung, isNode, startCollection } from './collect.js';
 
 const mebibyte = 2 ** 20;
@@ -18,43 +19,45 @@ export function oldGenerationLimit(heapLimit: number, flags: string, workerMiB?:
   const oldBytes = (flag('max-old-space-size') ?? workerMiB ?? Infinity) * mebibyte;
   if (oldBytes < heapLimit) return oldBytes;
   // The young generation has three semi-spaces. Without flags, it is below a tenth of the heap.
-  const youngBytes = 3 * (flag('max-semi-space-size') ?? 0) * mebibyte;
-  return heapLimit - Math.max(youngBytes, heapLimit / 10);
+  const youngLimit = 3 * (flag('max-semi-space-size') ?? 0) * mebibyte;
+  return heapLimit - Math.max(youngLimit, heapLimit / 10);
 }
 
 /**
- * Fractions of the limit. The last three must add up to less than 0.8: above that, V8 ends a
- * process that spends most of its time on garbage collection.
+ * Fractions of the limit. `fullBeforeGc + minPending + unsampled` must stay below 0.8: above that,
+ * V8 ends a process that spends most of its time on garbage collection.
  */
 const fractions = {
-  /** The heap is nearly full if a full collection leaves more than this. */
-  live: 0.6,
-  /** Above this, a collection starts, so that garbage alone does not reach `withGarbage`. */
-  collect: 0.64,
-  /** Above this, the heap is nearly full without waiting for a collection. */
-  withGarbage: 0.72,
-  /** Pending commands, which can still be added to a nearly full heap. */
-  pending: 1 / 16,
-  /** Commands between two samples of the heap. */
+  fullAfterGc: 0.6,
+  /** An early collection keeps garbage from reaching `fullBeforeGc`. */
+  startGc: 0.64,
+  fullBeforeGc: 0.72,
+  /** The room for pending commands in a nearly full heap. */
+  minPending: 1 / 16,
+  /** The commands between two samples of the heap. */
   unsampled: 0.01,
 };
 
-/** Buffers have the same limit as the heap, but the node's own buffers must always fit. */
+/** Pending commands may take this much of the free heap, if `minPending` is less. */
+const usualPendingBytes = 256 * mebibyte;
+
+/** The lowest limit for buffers. It leaves room for the log and the sockets. */
 const minBufferLimit = 256 * mebibyte;
 
 /** While the heap is nearly full, a collection starts this often to find freed memory. */
 const collectionIntervalMs = 5000;
 
-class HeapMonitor {
+/** Works only on Node. Other runtimes get a fixed limit for pending commands. */
+class HeapMonitor implements Heap {
   private readonly limit = oldGenerationLimit(
     getHeapStatistics().heap_size_limit,
     [process.env['NODE_OPTIONS'], ...process.execArgv].join(' '),
     resourceLimits.maxOldGenerationSizeMb,
   );
-  readonly maxPendingBytes = fractions.pending * this.limit;
+  roomForPending = usualPendingBytes;
   private isFull = false;
   private nextCollectionAt = 0;
-  private unsampledBytes = 0;
+  private unsampledBytes = Infinity;
 
   constructor() {
     new PerformanceObserver((list) => {
@@ -64,27 +67,29 @@ class HeapMonitor {
     }).observe({ entryTypes: ['gc'] });
   }
 
-  /**
-   * `commandBytes`: the heap that a new command may need. Always false on runtimes that do not
-   * report collections.
-   */
-  readonly isNearlyFull = (commandBytes = 0): boolean => {
-    this.unsampledBytes += commandBytes;
-    if (this.unsampledBytes > fractions.unsampled * this.limit) this.sample();
+  onCommand(heapBytes: number): void {
+    this.unsampledBytes += heapBytes;
+    if (isNode && this.unsampledBytes > fractions.unsampled * this.limit) this.sample();
+  }
+
+  isNearlyFull(): boolean {
     // V8 frees buffers some time after a collection.
     this.isFull &&= this.isOverLimit();
     if (this.isFull) this.collect();
     return this.isFull;
-  };
+  }
 
   /** A heap that grows fast can be exhausted before V8 reports a collection. */
   private sample(): void {
+    const { limit } = this;
     this.unsampledBytes = 0;
-    const used = (): number => getHeapStatistics().used_heap_size / this.limit;
-    if (!isNode || this.isFull || used() <= fractions.collect) return;
-    collectYoung();
-    if (used() > fractions.collect) this.collect();
-    this.isFull = used() > fractions.withGarbage;
+    // Do this in a full heap too: the garbage of refused commands can survive a full collection.
+    if (getHeapStatistics().used_heap_size > fractions.fullBeforeGc * limit) collectYoung();
+    const used = getHeapStatistics().used_heap_size;
+    this.isFull ||= used > fractions.fullBeforeGc * limit;
+    if (used - youngBytes() > fractions.startGc * limit) this.collect();
+    const free = Math.min(fractions.fullAfterGc * limit - used, usualPendingBytes);
+    this.roomForPending = Math.max(free, fractions.minPending * limit);
   }
 
   private collect(): void {
@@ -95,15 +100,20 @@ class HeapMonitor {
 
   private isOverLimit(): boolean {
     const { used_heap_size: heapBytes, external_memory: bufferBytes } = getHeapStatistics();
-    const limit = fractions.live * this.limit;
+    const limit = fractions.fullAfterGc * this.limit;
     return heapBytes > limit || bufferBytes > Math.max(limit, minBufferLimit);
   }
+}
+
+function youngBytes(): number {
+  const young = getHeapSpaceStatistics().find(({ space_name }) => space_name === 'new_space');
+  return young?.space_used_size ?? 0;
 }
 
 let monitor: HeapMonitor | undefined;
 
 /** All nodes of a process share one monitor. The first call starts it. */
-export function heapMonitor(): Pick<HeapMonitor, 'isNearlyFull' | 'maxPendingBytes'> {
+export function heapMonitor(): Heap {
   return (monitor ??= new HeapMonitor());
 }
 
