@@ -163,10 +163,14 @@ export class ReplicaNode<S = Bytes> {
   }
 
   /** The answers to a request that has many: `watch`, `subscribe`, `backup`. Null for others. */
-  watch(request: NodeRequest, signal: AbortSignal): AsyncIterable<NodeAnswer> | null {
+  watch(
+    request: NodeRequest,
+    signal: AbortSignal,
+    keepsBacklog = false,
+  ): AsyncIterable<NodeAnswer> | null {
     const { application } = this.options;
     const backup = (): Iterable<Bytes> => this.replicated.snapshot();
-    return answersTo(request, { node: this, application, backup }, signal);
+    return answersTo(request, { node: this, application, backup, keepsBacklog }, signal);
   }
 
   get hasLeader(): boolean {

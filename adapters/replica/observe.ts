@@ -27,7 +27,7 @@ import type { WebSocketClass } from '../rpc/connection.js';
 import { socketConnection, clientUrl, socketClass } from '../rpc/connection.js';
 import { isFailure } from '../rpc/protocol.js';
 import { backoffMs } from '../network/network.js';
-import type { ReplicaUpdate } from './watch.js';
+import type { EntriesUpdate, ReplicaUpdate } from './watch.js';
 import { nodeProtocol } from './protocol.js';
 import type { Select } from './select.js';
 import { selectFrom } from './select.js';
@@ -130,8 +130,6 @@ export function observe<State, Command, Result>(
     select: selectFrom(state$, () => newest),
   };
 }
-
-type EntriesUpdate = Extract<ReplicaUpdate, { type: 'entries' }>;
 
 interface PartialSnapshot {
   readonly decoder: PiecesDecoder<unknown>;

@@ -19,6 +19,10 @@ export const maxBytes = 8 << 20;
 /** The memory of a byte array, without its bytes. */
 const bytesPerCommand = 128;
 
+export function memoryOf(command: Uint8Array | null): number {
+  return bytesPerCommand + (command?.length ?? 0);
+}
+
 type Commands = readonly (Uint8Array | null)[];
 
 interface Kept extends Omit<CommandBatch, 'commands'> {
@@ -53,7 +57,7 @@ export class RecentCommands {
       batch = { term, index, start: ring.end, end: ring.end, bytes: 0, cached: null };
       this.batches.push(batch);
     }
-    const bytes = bytesPerCommand + (command?.length ?? 0);
+    const bytes = memoryOf(command);
     batch.bytes += bytes;
     this.bytes += bytes;
     this.shorten();

@@ -11,6 +11,7 @@ import type { Application, NodeView } from './application.js';
 import type { LocalClient } from './local-client.js';
 import type { NodeAnswer, NodeRequest } from './protocol.js';
 import type { CommandBatch, RecentCommands } from './recent-commands.js';
+import { memoryOf } from './recent-commands.js';
 
 /** The next piece of the state at `index`. */
 interface SnapshotUpdate {
@@ -25,14 +26,16 @@ interface SnapshotUpdate {
 export type ReplicaUpdate =
   | SnapshotUpdate
   /**
-   * The next commands, after which the state is at `index`. Between the pieces of a snapshot, they
-   * follow that snapshot: the client keeps them until its last piece.
+   * The next commands, after which the state is at `index`. If they arrive during a snapshot, the
+   * client applies them after its last piece.
    */
   | {
       readonly type: 'entries';
       readonly index: LogIndex;
       readonly batches: readonly CommandBatch[];
     };
+
+export type EntriesUpdate = Extract<ReplicaUpdate, { type: 'entries' }>;
 
 export interface WatchSource {
   readonly recent: RecentCommands;
@@ -41,6 +44,8 @@ export interface WatchSource {
   snapshot(): Iterable<Uint8Array>;
   /** The version of the reducer that is active there. A switch resets `recent`. */
   version(): number;
+  /** After this many bytes of commands during one snapshot, the node sends only the pieces. */
+  readonly maxBacklogBytes: number;
 }
 
 /** The node that answers. */
@@ -51,12 +56,14 @@ interface Answering {
   readonly application: Application;
   /** The state with the request ids, in pieces. */
   readonly backup: () => Iterable<Uint8Array>;
+  /** Whether the client accepts commands during a snapshot. */
+  readonly keepsBacklog: boolean;
 }
 
 /** The answers to a request that has many. Null for others. */
 export function answersTo(
   request: NodeRequest,
-  { node, application, backup }: Answering,
+  { node, application, backup, keepsBacklog }: Answering,
   signal: AbortSignal,
 ): AsyncIterable<NodeAnswer> | null {
   if (request.type === 'subscribe') {
@@ -70,6 +77,7 @@ export function answersTo(
     appliedIndex: () => node.appliedIndex,
     snapshot: () => application.snapshot(),
     version: () => application.versions?.active ?? 1,
+    maxBacklogBytes: keepsBacklog ? 128 << 20 : 0,
   };
   return replicaUpdates(source, request.after, signal);
 }
@@ -113,15 +121,11 @@ export async function* replicaUpdates(
   while (!signal.aborted) {
     const index = source.appliedIndex();
     if (seen === null || seen < recent.startIndex) {
-      seen = index;
-      const head = { type: 'snapshot', index, version: source.version() } as const;
-      for await (const piece of snapshotUpdates(head, source.snapshot())) {
-        yield piece;
-        // Send new commands now: `recent` may drop them before a large snapshot ends.
-        seen = yield* entriesAfter(source, seen);
-      }
+      seen = yield* snapshotWithBacklog(source);
     } else if (seen < index) {
-      seen = yield* entriesAfter(source, seen);
+      const update = entriesAfter(source, seen);
+      seen = update.index;
+      yield update;
     } else if (isFirst) {
       // The index tells a client that is ahead of this node to try another one.
       yield idle();
@@ -135,21 +139,35 @@ export async function* replicaUpdates(
 }
 
 /**
- * Yields the commands after an index that are applied now, and returns the last index it has sent.
- * Stops early if the next commands are no longer kept.
+ * Yields the state, and new commands between its pieces: `recent` may drop them before a large
+ * snapshot ends. Returns the last index that it has sent.
  */
-function* entriesAfter(source: WatchSource, after: LogIndex): Generator<ReplicaUpdate, LogIndex> {
-  const { recent } = source;
-  const target = source.appliedIndex();
-  let index = after;
-  while (index < target && index >= recent.startIndex) {
-    const batches = recent.after(index, updateBytes);
-    const last = batches.at(-1);
-    const isAll = last === undefined || recent.after(last.index, 1).length === 0;
-    index = isAll ? source.appliedIndex() : last.index;
-    yield { type: 'entries', index, batches };
+async function* snapshotWithBacklog(source: WatchSource): AsyncGenerator<ReplicaUpdate, LogIndex> {
+  let index = source.appliedIndex();
+  let backlogBytes = 0;
+  const canSend = (): boolean =>
+    index >= source.recent.startIndex && backlogBytes < source.maxBacklogBytes;
+  const head = { type: 'snapshot', index, version: source.version() } as const;
+  for await (const piece of snapshotUpdates(head, source.snapshot())) {
+    yield piece;
+    const target = source.appliedIndex();
+    while (index < target && canSend()) {
+      const update = entriesAfter(source, index);
+      for (const { commands } of update.batches) {
+        for (const command of commands) backlogBytes += memoryOf(command);
+      }
+      index = update.index;
+      yield update;
+    }
   }
   return index;
+}
+
+function entriesAfter(source: WatchSource, after: LogIndex): EntriesUpdate {
+  const batches = source.recent.after(after, updateBytes);
+  const last = batches.at(-1);
+  const isAll = last === undefined || source.recent.after(last.index, 1).length === 0;
+  return { type: 'entries', index: isAll ? source.appliedIndex() : last.index, batches };
 }
 
 /** Lets the event loop run between two pieces. */

@@ -28,22 +28,31 @@ export const clientPath = '/client';
 
 /**
  * The query of a client's URL. `cluster`: nodes of other clusters refuse the connection. `batches`:
- * the client reads batches of answers. Older clients don't, and older nodes send none.
+ * the client reads batches of answers. Older clients don't, and older nodes send none. `backlog`:
+ * an observer accepts commands between the pieces of a snapshot. Older ones would lose them.
  */
 export function clientQuery(cluster: string | undefined, existingQuery = ''): string {
   const query = new URLSearchParams(existingQuery);
   query.set('batches', '1');
+  query.set('backlog', '1');
   if (cluster !== undefined) query.set('cluster', cluster);
   return query.toString();
 }
 
-/** Reads what `clientQuery` has written into a URL. */
-export function parseClientQuery(url = ''): {
+export interface ClientQuery {
   readonly cluster: string | null;
   readonly readsBatches: boolean;
-} {
+  readonly keepsBacklog: boolean;
+}
+
+/** Reads what `clientQuery` has written into a URL. */
+export function parseClientQuery(url = ''): ClientQuery {
   const query = new URLSearchParams(url.split('?')[1]);
-  return { cluster: query.get('cluster'), readsBatches: query.has('batches') };
+  return {
+    cluster: query.get('cluster'),
+    readsBatches: query.has('batches'),
+    keepsBacklog: query.has('backlog'),
+  };
 }
 
 /** Requests or answers in one frame. A longer batch of requests closes its connection. */

@@ -5,10 +5,9 @@ import type { FairLimit } from '../network/websocket/fair-limit.js';
 import { clientOf, isAnonymous } from '../network/websocket/fair-limit.js';
 import type { Backpressure } from './backpressure.js';
 import { minLargeWriteBytes } from './backpressure.js';
-import type { OnAnswer } from './forwarding.js';
 import type { Identity } from './identity.js';
 import { decodeIdentity } from './identity.js';
-import type { RpcRequest, Failure, Protocol, Received, Typed } from './protocol.js';
+import type { ClientQuery, RpcRequest, Failure, Received, Typed } from './protocol.js';
 import {
   batchesOf,
   decodeRequests,
@@ -17,7 +16,8 @@ import {
   isCertain,
   parseClientQuery,
 } from './protocol.js';
-import type { IncomingHttpHeaders, IncomingMessage } from 'node:http';
+import type { RpcServerLimits, RpcServerOptions } from './server-options.js';
+import type { IncomingMessage } from 'node:http';
 import {
   asyncScheduler,
   filter,
@@ -66,6 +66,7 @@ export class ServerConnection<Request, Answer extends Typed> {
   private droppedBytes = 0;
   private readonly disconnected = new AbortController();
   private readonly client: string;
+  private readonly query: ClientQuery;
   /** A refusal and backpressure can pause the socket at the same time. */
   private pauses = 0;
   private isPausedByRefusal = false;
@@ -79,7 +80,8 @@ export class ServerConnection<Request, Answer extends Typed> {
     private readonly who: Identity,
   ) {
     this.client = clientOf(who, request.socket);
-    const { readsBatches } = parseClientQuery(request.url);
+    this.query = parseClientQuery(request.url);
+    const { readsBatches } = this.query;
     this.batchBytes = readsBatches ? Math.min(maxAnswerBatchBytes, this.maxAnswerBytes) : 0;
     const { pingMs = 10_000 } = options;
     const heartbeat = pulse(socket, request.socket, {
@@ -185,7 +187,7 @@ export class ServerConnection<Request, Answer extends Typed> {
     onAnswer: (answer: Answer | Failure | null) => void,
   ): void {
     const { answer, watch } = this.options;
-    const stream = watch?.(request, this.disconnected.signal, who) ?? null;
+    const stream = watch?.(request, this.disconnected.signal, who, this.query) ?? null;
     if (stream === null) answer(request, forwarded && this.who.role === 'node', onAnswer, who);
     else this.sendAll(id, stream).then(onAnswer, (error: unknown) => onAnswer(failed(error)));
   }
@@ -303,75 +305,3 @@ function answerDropped(bytes: number): Failure {
   const text = `the answer of ${bytes} bytes was dropped: the client has not read earlier answers`;
   return { type: 'unknown', text };
 }
-
-/** Limits for the clients of a node. One client can take half of each: see `FairLimit`. */
-export interface RpcServerLimits {
-  /** Open connections. Beyond the limit, new ones are refused. Default 8,192. */
-  readonly clients: number;
-  /** Pending requests of all clients. Beyond the limit, new ones are refused. Default 65,536. */
-  readonly requests: number;
-  /** Bytes of these requests. Default 64 MiB, as in the queue of the state machine. */
-  readonly requestBytes: number;
-  /**
-   * Bytes of buffered answers of all clients, with their overhead. Beyond the limit, reads are
-   * refused, and a watch pauses until its client has read everything. Default 128 MiB.
-   */
-  readonly answerBytes: number;
-  /**
-   * The same for one client. An answer beyond the limit is dropped, and the client gets `unknown`
-   * instead. After four times as many dropped bytes the connection is closed. A single answer may
-   * be longer if the client has read all answers before it. Default 64 MiB.
-   */
-  readonly unreadBytes: number;
-  /** Watches of all clients. Beyond the limit, new ones are refused. Default 2,048. */
-  readonly watches: number;
-  /** Buffered bytes of one client at which its watches pause until it has read. Default 4 MiB. */
-  readonly watchBytes: number;
-  /** Time limit of such a pause, after which the connection is closed. Default 10,000. */
-  readonly watchMs: number;
-}
-
-export interface RpcServerOptions<Request, Answer extends Typed> {
-  readonly cluster: () => string;
-  readonly protocol: Protocol<Request, Answer>;
-  /**
-   * Calls `onAnswer` exactly once, possibly synchronously. If it throws, it must not call it.
-   * `forwarded`: the request comes from another node, not from a client. `who`: the client in both
-   * cases.
-   */
-  readonly answer: (
-    request: Request,
-    forwarded: boolean,
-    onAnswer: OnAnswer<Answer>,
-    who: Identity,
-  ) => void;
-  /**
-   * The answers to a request that has many. The signal aborts when the client is gone. Null: the
-   * request has one answer. Default: all requests have one answer.
-   */
-  readonly watch?: (
-    request: Request,
-    signal: AbortSignal,
-    who: Identity,
-  ) => AsyncIterable<Answer> | null;
-  /** Who has opened a connection; null refuses it. Default: every client has all rights. */
-  readonly identify?: (request: IncomingMessage) => Identity | null;
-  readonly limits?: Partial<RpcServerLimits>;
-  /** Called for each unknown client, and each request that is refused at a limit. */
-  readonly onRefused?: (reason: 'unidentified' | 'overloaded') => void;
-  /** Returns why a web page may not connect, or null if it may. */
-  readonly refusePage: (headers: IncomingHttpHeaders) => string | null;
-  /** Ping interval. A client that does not react within one interval is lost. Default 10,000. */
-  readonly pingMs?: number;
-}
-
-export const defaultLimits: RpcServerLimits = Object.freeze({
-  clients: 8192,
-  requests: 65_536,
-  requestBytes: 64 << 20,
-  answerBytes: 128 << 20,
-  unreadBytes: 64 << 20,
-  watches: 2048,
-  watchBytes: 4 << 20,
-  watchMs: 10_000,
-});

@@ -5,8 +5,10 @@ import { FairLimit } from '../network/websocket/fair-limit.js';
 import { acceptSockets } from '../network/websocket/upgrade.js';
 import { Backpressure } from './backpressure.js';
 import { anonymous, unidentified } from './identity.js';
-import type { RpcServerOptions, Usage } from './server-connection.js';
-import { defaultLimits, ServerConnection } from './server-connection.js';
+import type { Usage } from './server-connection.js';
+import { ServerConnection } from './server-connection.js';
+import type { RpcServerOptions } from './server-options.js';
+import { defaultLimits } from './server-options.js';
 import type { Typed } from './protocol.js';
 import { clientPath, parseClientQuery } from './protocol.js';
 

@@ -5,7 +5,7 @@ import { limitConnections } from '../network/websocket/fair-limit.js';
 import type { ReplicaNode } from '../replica/node.js';
 import type { NodeAnswer, NodeRequest } from '../replica/protocol.js';
 import { nodeProtocol } from '../replica/protocol.js';
-import type { RpcServerOptions } from '../rpc/server-connection.js';
+import type { RpcServerOptions } from '../rpc/server-options.js';
 import { rpcServer } from '../rpc/server.js';
 import type { SnapshotFile } from '../storage/disk/disk-store.js';
 import { refusePage } from './access.js';
@@ -66,8 +66,8 @@ export function servePort(server: Server, host: Host, options: HostOptions): () 
       onRefused: metrics.onRefused,
       answer: (request, isForwarded, onAnswer, who) =>
         host.answerWith(request, isForwarded, onAnswer, who),
-      watch: (request, signal, who) => {
-        const answers = node.watch(request, signal);
+      watch: (request, signal, who, { keepsBacklog }) => {
+        const answers = node.watch(request, signal, keepsBacklog);
         // `answer` refuses it.
         if (answers === null || security.refuse(who, request) !== null) return null;
         security.record(who, request, null);

@@ -270,6 +270,6 @@ it.each([
   ['https://a', 'wss://a/client'],
   ['wss://a/b', 'wss://a/b'],
 ])('the address %s means %s', (address, url) => {
-  expect(clientUrl(address)).toBe(`${url}?batches=1`);
-  expect(clientUrl(address, 'my cluster')).toBe(`${url}?batches=1&cluster=my+cluster`);
+  expect(clientUrl(address)).toBe(`${url}?batches=1&backlog=1`);
+  expect(clientUrl(address, 'my cluster')).toBe(`${url}?batches=1&backlog=1&cluster=my+cluster`);
 });

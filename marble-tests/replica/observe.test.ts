@@ -2,10 +2,12 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { filter, firstValueFrom } from 'rxjs';
+import { filter, firstValueFrom, switchMap } from 'rxjs';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { WebSocket } from 'ws';
 import type { WebSocketClass } from '../../adapters/rpc/connection.js';
+import { socketConnection } from '../../adapters/rpc/connection.js';
+import { nodeProtocol } from '../../adapters/replica/protocol.js';
 import type { CommandPosition } from '../../adapters/state-machine/state-machine.js';
 import type { ObserveOptions, ObserverStatus } from '../../adapters/replica/observe.js';
 import { observe } from '../../adapters/replica/observe.js';
@@ -182,3 +184,30 @@ describe('an observer', () => {
     }
   });
 });
+
+it.each([
+  ['during', 'backlog=1', 'entries'],
+  ['only after', 'older=1', 'snapshot'],
+])(
+  'a node sends commands %s a snapshot to a client with %s',
+  async (_, query, expected) => {
+    // More than the buffers of the node and the socket hold.
+    await Promise.all(Array.from({ length: 12 }, () => node.dispatch('x'.repeat(2e6))));
+    class PausingSocket extends WebSocket {
+      constructor(url: string, protocol: string) {
+        super(url.replace('backlog=1', query), protocol);
+        this.once('message', () => {
+          this.pause();
+          void node.dispatch('new').then(() => this.resume());
+        });
+      }
+    }
+    const options = { webSocket: PausingSocket as unknown as WebSocketClass };
+    const lastPieceOrEntries$ = socketConnection(address, nodeProtocol(), options).pipe(
+      switchMap((connection) => connection.answers({ type: 'watch', after: null })),
+      filter((answer) => answer.type !== 'snapshot' || answer.isLast),
+    );
+    expect((await firstValueFrom(lastPieceOrEntries$)).type).toBe(expected);
+  },
+  60_000,
+);

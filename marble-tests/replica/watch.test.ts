@@ -10,6 +10,7 @@ const state = new Uint8Array(Buffer.from('state'));
 /** A node that has applied one command at each index up to this one. */
 class Source implements WatchSource {
   readonly recent = new RecentCommands();
+  maxBacklogBytes = Infinity;
   private index = 0;
 
   constructor(applied: number) {
@@ -172,15 +173,20 @@ it.each([
   [
     'sends the commands between the pieces',
     maxBatches / 2,
+    Infinity,
     'piece 1, entries, piece 1, entries, last 1, entries',
   ],
   [
     'sends no commands after a gap',
     maxBatches + 1,
+    Infinity,
     `piece 1, piece 1, last 1, piece ${3 * maxBatches + 4}`,
   ],
-])('during a snapshot, a node %s', async (_, entriesPerPiece, expected) => {
+  ['stops at the limit of the backlog', 1, 1, 'piece 1, entries, piece 1, last 1, entries'],
+  ['sends only pieces to an older client', 1, 0, 'piece 1, piece 1, last 1, entries'],
+])('during a snapshot, a node %s', async (_, entriesPerPiece, maxBacklogBytes, expected) => {
   const source = new Source(1);
+  source.maxBacklogBytes = maxBacklogBytes;
   source.snapshot = () => [state, state, state];
   const sent: string[] = [];
   let next = 2;

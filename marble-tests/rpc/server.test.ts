@@ -6,7 +6,7 @@ import type { AddressInfo } from 'node:net';
 import type { Subscription } from 'rxjs';
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { WebSocket, WebSocketServer } from 'ws';
-import type { RpcServerOptions } from '../../adapters/rpc/server-connection.js';
+import type { RpcServerOptions } from '../../adapters/rpc/server-options.js';
 import { rpcServer } from '../../adapters/rpc/server.js';
 import type { RpcRequest } from '../../adapters/rpc/protocol.js';
 import {

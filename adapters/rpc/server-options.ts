@@ -1,0 +1,78 @@
+/** The options and limits of `rpcServer`. */
+import type { IncomingHttpHeaders, IncomingMessage } from 'node:http';
+import type { OnAnswer } from './forwarding.js';
+import type { Identity } from './identity.js';
+import type { ClientQuery, Protocol, Typed } from './protocol.js';
+
+/** Limits for the clients of a node. One client can take half of each: see `FairLimit`. */
+export interface RpcServerLimits {
+  /** Open connections. Beyond the limit, new ones are refused. Default 8,192. */
+  readonly clients: number;
+  /** Pending requests of all clients. Beyond the limit, new ones are refused. Default 65,536. */
+  readonly requests: number;
+  /** Bytes of these requests. Default 64 MiB, as in the queue of the state machine. */
+  readonly requestBytes: number;
+  /**
+   * Bytes of buffered answers of all clients, with their overhead. Beyond the limit, reads are
+   * refused, and a watch pauses until its client has read everything. Default 128 MiB.
+   */
+  readonly answerBytes: number;
+  /**
+   * The same for one client. An answer beyond the limit is dropped, and the client gets `unknown`
+   * instead. After four times as many dropped bytes the connection is closed. A single answer may
+   * be longer if the client has read all answers before it. Default 64 MiB.
+   */
+  readonly unreadBytes: number;
+  /** Watches of all clients. Beyond the limit, new ones are refused. Default 2,048. */
+  readonly watches: number;
+  /** Buffered bytes of one client at which its watches pause until it has read. Default 4 MiB. */
+  readonly watchBytes: number;
+  /** Time limit of such a pause, after which the connection is closed. Default 10,000. */
+  readonly watchMs: number;
+}
+
+export interface RpcServerOptions<Request, Answer extends Typed> {
+  readonly cluster: () => string;
+  readonly protocol: Protocol<Request, Answer>;
+  /**
+   * Calls `onAnswer` exactly once, possibly synchronously. If it throws, it must not call it.
+   * `forwarded`: the request comes from another node, not from a client. `who`: the client in both
+   * cases.
+   */
+  readonly answer: (
+    request: Request,
+    forwarded: boolean,
+    onAnswer: OnAnswer<Answer>,
+    who: Identity,
+  ) => void;
+  /**
+   * The answers to a request that has many. The signal aborts when the client is gone. Null: the
+   * request has one answer. Default: all requests have one answer.
+   */
+  readonly watch?: (
+    request: Request,
+    signal: AbortSignal,
+    who: Identity,
+    query: ClientQuery,
+  ) => AsyncIterable<Answer> | null;
+  /** Who has opened a connection; null refuses it. Default: every client has all rights. */
+  readonly identify?: (request: IncomingMessage) => Identity | null;
+  readonly limits?: Partial<RpcServerLimits>;
+  /** Called for each unknown client, and each request that is refused at a limit. */
+  readonly onRefused?: (reason: 'unidentified' | 'overloaded') => void;
+  /** Returns why a web page may not connect, or null if it may. */
+  readonly refusePage: (headers: IncomingHttpHeaders) => string | null;
+  /** Ping interval. A client that does not react within one interval is lost. Default 10,000. */
+  readonly pingMs?: number;
+}
+
+export const defaultLimits: RpcServerLimits = Object.freeze({
+  clients: 8192,
+  requests: 65_536,
+  requestBytes: 64 << 20,
+  answerBytes: 128 << 20,
+  unreadBytes: 64 << 20,
+  watches: 2048,
+  watchBytes: 4 << 20,
+  watchMs: 10_000,
+});
