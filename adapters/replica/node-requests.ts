@@ -160,8 +160,8 @@ export class NodeRequests {
     receiver: Receiver<T>,
   ): Receiver<T> | null {
     const { application, state } = this.options;
-    // A repetition needs no room, and a refusal would claim that the command was not applied.
-    const isRepeated = typeof requestId === 'string' && state.sessions.has(requestId);
+    // A repetition needs no room: it only gets the first result again.
+    const isRepeated = typeof requestId === 'string' && state.sessions.hasCustomId(requestId);
     return isRepeated || !application.admit ? receiver : application.admit(command, receiver);
   }
 

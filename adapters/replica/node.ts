@@ -166,11 +166,11 @@ export class ReplicaNode<S = Bytes> {
   watch(
     request: NodeRequest,
     signal: AbortSignal,
-    keepsBacklog = false,
+    acceptsBacklog = false,
   ): AsyncIterable<NodeAnswer> | null {
     const { application } = this.options;
     const backup = (): Iterable<Bytes> => this.replicated.snapshot();
-    return answersTo(request, { node: this, application, backup, keepsBacklog }, signal);
+    return answersTo(request, { node: this, application, backup, acceptsBacklog }, signal);
   }
 
   get hasLeader(): boolean {

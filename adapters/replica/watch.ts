@@ -57,13 +57,13 @@ interface Answering {
   /** The state with the request ids, in pieces. */
   readonly backup: () => Iterable<Uint8Array>;
   /** Whether the client accepts commands during a snapshot. */
-  readonly keepsBacklog: boolean;
+  readonly acceptsBacklog: boolean;
 }
 
 /** The answers to a request that has many. Null for others. */
 export function answersTo(
   request: NodeRequest,
-  { node, application, backup, keepsBacklog }: Answering,
+  { node, application, backup, acceptsBacklog }: Answering,
   signal: AbortSignal,
 ): AsyncIterable<NodeAnswer> | null {
   if (request.type === 'subscribe') {
@@ -77,7 +77,7 @@ export function answersTo(
     appliedIndex: () => node.appliedIndex,
     snapshot: () => application.snapshot(),
     version: () => application.versions?.active ?? 1,
-    maxBacklogBytes: keepsBacklog ? 128 << 20 : 0,
+    maxBacklogBytes: acceptsBacklog ? 128 << 20 : 0,
   };
   return replicaUpdates(source, request.after, signal);
 }

@@ -42,7 +42,7 @@ export function clientQuery(cluster: string | undefined, existingQuery = ''): st
 export interface ClientQuery {
   readonly cluster: string | null;
   readonly readsBatches: boolean;
-  readonly keepsBacklog: boolean;
+  readonly acceptsBacklog: boolean;
 }
 
 /** Reads what `clientQuery` has written into a URL. */
@@ -51,7 +51,7 @@ export function parseClientQuery(url = ''): ClientQuery {
   return {
     cluster: query.get('cluster'),
     readsBatches: query.has('batches'),
-    keepsBacklog: query.has('backlog'),
+    acceptsBacklog: query.has('backlog'),
   };
 }
 

@@ -66,8 +66,8 @@ export function servePort(server: Server, host: Host, options: HostOptions): () 
       onRefused: metrics.onRefused,
       answer: (request, isForwarded, onAnswer, who) =>
         host.answerWith(request, isForwarded, onAnswer, who),
-      watch: (request, signal, who, { keepsBacklog }) => {
-        const answers = node.watch(request, signal, keepsBacklog);
+      watch: (request, signal, who, { acceptsBacklog }) => {
+        const answers = node.watch(request, signal, acceptsBacklog);
         // `answer` refuses it.
         if (answers === null || security.refuse(who, request) !== null) return null;
         security.record(who, request, null);

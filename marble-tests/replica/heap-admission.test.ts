@@ -12,7 +12,12 @@ function start({ isFull = false, commands = textCodec } = {}) {
     if (command === 'bad') throw new Error('no such command');
     return command === 'delete';
   };
-  const heap = { onCommand: vi.fn(), isNearlyFull: () => isFull, roomForPending: 8e6 };
+  const heap = {
+    onCommand: vi.fn(),
+    isNearlyFull: () => isFull,
+    pendingLimitBytes: 8e6,
+    maxCommandBytes: 5e6,
+  };
   const memory = { heap, shrinksState };
   const codecs = codecsOf<string, null>({ commands });
   const application = new ReducerApplication({ reducer, initialState: '' }, codecs, warn, memory);
@@ -34,10 +39,16 @@ it('refuses a short command that needs too much heap, without decoding it', () =
   const commands = { ...valueCodec<string>(), decode: vi.fn<() => string>() };
   const { application, errorOf } = start({ isFull: true, commands });
   const command = valueCodec().encode(Array(1000).fill({ 1000: 0 }));
-  const text = 'the decoded command may need 13 MB of heap, and there is room for 4 MB';
+  const text = 'the decoded command may need 13 MB of heap, and the limit is 5 MB';
   expect(application.validate(command)).toContain(text);
   expect(errorOf(command)).toContain(`CommandTooLarge: ${text}`);
   expect(commands.decode).not.toHaveBeenCalled();
+});
+
+it('a command that fits only into an emptier heap is valid, and can be tried again', () => {
+  const { application, errorOf } = start();
+  expect(application.validate(new Uint8Array(5e6))).toBeNull();
+  expect(errorOf(new Uint8Array(5e6))).toContain('Overloaded');
 });
 
 it('large pending commands leave room for small ones', () => {

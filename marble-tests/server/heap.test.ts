@@ -88,7 +88,7 @@ it.for([
     const burst = () => Promise.all(Array.from({ length: ${atOnce} }, add));
     const addOnce = () => node.dispatch('first', { requestId: 'once' });
     await addOnce();
-    while (node.state.length < 3000 && !(await burst()).includes('StateFull'));
+    while (node.state.length < 3000 && !(await burst()).includes('StateFull')) await setTimeout(1);
     console.log(node.state.length < 3000 ? 'full' : 'unlimited');
     // A client goes on trying, while ten minutes pass for the node.
     let skippedMs = 0;
@@ -97,7 +97,8 @@ it.for([
     for (; skippedMs < 600_000; skippedMs += 60_000) await burst().then(() => setTimeout(20));
     // A repeated request still gets its first result.
     await addOnce();
-    await node.dispatch(null);
+    const clear = () => node.dispatch(null).catch(() => setTimeout(20).then(clear));
+    await clear();
     for (; (await add()) !== 'done'; skippedMs += 1000) await setTimeout(100);
     console.log('works');
     await node.stop();`;

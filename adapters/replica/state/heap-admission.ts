@@ -8,11 +8,13 @@ import { CommandTooLarge, errorMessage, Overloaded, StateFull } from '../../erro
 import { PendingRequest } from '../../state-machine/pending.js';
 
 export interface Heap {
-  /** Reports the estimated size of a new command. Call it before you read the other members. */
+  /** Reports the estimated size of a new command. May collect garbage. */
   onCommand(heapBytes: number): void;
   isNearlyFull(): boolean;
-  /** The bytes that all pending commands may need when they are decoded. */
-  readonly roomForPending: number;
+  /** The bytes that all pending commands may need when they are decoded. It varies. */
+  readonly pendingLimitBytes: number;
+  /** The bytes that one command may need in an empty heap. */
+  readonly maxCommandBytes: number;
 }
 
 export interface StateMemory<Command> {
@@ -34,12 +36,13 @@ export class HeapAdmission<Command> {
 
   /** Returns an error message if the command is too large to decode, otherwise null. */
   validate(command: Uint8Array): string | null {
-    return this.tooLargeError(this.measure(command))?.message ?? null;
+    return this.tooLargeError(this.heapBytesOf(command))?.message ?? null;
   }
 
   /** See `Application.admit`. */
   admit<T>(command: Uint8Array, receiver: Receiver<T>): Receiver<T> | null {
-    const bytes = this.measure(command);
+    const bytes = this.heapBytesOf(command);
+    this.memory.heap.onCommand(bytes);
     const error =
       this.tooLargeError(bytes) ?? this.overloadedError(bytes) ?? this.fullError(command);
     if (error !== null) {
@@ -54,11 +57,9 @@ export class HeapAdmission<Command> {
     this.pendingBytes -= bytes;
   }
 
-  private measure(command: Uint8Array): number {
+  private heapBytesOf(command: Uint8Array): number {
     try {
-      const bytes = this.codec.heapBytes?.(command) ?? command.length;
-      this.memory.heap.onCommand(bytes);
-      return bytes;
+      return this.codec.heapBytes?.(command) ?? command.length;
     } catch {
       // `apply` refuses it, on every node alike.
       return 0;
@@ -66,18 +67,20 @@ export class HeapAdmission<Command> {
   }
 
   private tooLargeError(bytes: number): Error | null {
-    const limit = this.memory.heap.roomForPending / 2;
+    const limit = this.memory.heap.maxCommandBytes;
     if (bytes <= limit) return null;
     const text =
-      `the decoded command may need ${Math.ceil(bytes / 1e6)} MB of heap, and there is room for ` +
+      `the decoded command may need ${Math.ceil(bytes / 1e6)} MB of heap, and the limit is ` +
       `${Math.floor(limit / 1e6)} MB. Split it, or ${moreMemory}`;
     return new CommandTooLarge(bytes, limit, text);
   }
 
   /** A command may take half of the free room, so that large ones leave room for small ones. */
   private overloadedError(bytes: number): Error | null {
-    const fits = bytes <= (this.memory.heap.roomForPending - this.pendingBytes) / 2;
-    return fits ? null : new Overloaded('the heap for pending commands');
+    const fits = bytes <= (this.memory.heap.pendingLimitBytes - this.pendingBytes) / 2;
+    return fits
+      ? null
+      : new Overloaded('the free heap of the leader; try later, or send a smaller command');
   }
 
   private fullError(command: Uint8Array): Error | null {

@@ -45,7 +45,7 @@ export class SessionTable {
   }
 
   /** Whether a command with this custom request id was applied. */
-  has(requestId: string): boolean {
+  hasCustomId(requestId: string): boolean {
     return this.customIds.sessions.has(requestId);
   }
 

@@ -25,6 +25,6 @@ export function startCollection(): void {
   try {
     Buffer.allocUnsafeSlow(80 << 20);
   } catch {
-    // The address space is limited. V8 has collected before it gave up.
+    // The address space is limited. V8 collects garbage before it throws.
   }
 }

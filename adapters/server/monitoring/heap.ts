@@ -24,100 +24,145 @@ export function oldGenerationLimit(heapLimit: number, flags: string, workerMiB?:
 }
 
 /**
- * Fractions of the limit. `fullBeforeGc + minPending + unsampled` must stay below 0.8: above that,
- * V8 ends a process that spends most of its time on garbage collection.
+ * Fractions of the limit. `block + minPending + unsampled` must stay below 0.8: above that, V8 ends
+ * a process that spends most of its time on garbage collection.
  */
 const fractions = {
-  fullAfterGc: 0.6,
-  /** An early collection keeps garbage from reaching `fullBeforeGc`. */
-  startGc: 0.64,
-  fullBeforeGc: 0.72,
-  /** The room for pending commands in a nearly full heap. */
+  /** Commands are refused from `block` on, until the used heap is below `unblock`. */
+  block: 0.72,
+  unblock: 0.66,
+  /** The limit for pending commands in a nearly full heap, and in an empty one. */
   minPending: 1 / 16,
+  maxPending: 1 / 4,
   /** The commands between two samples of the heap. */
   unsampled: 0.01,
 };
 
-/** Pending commands may take this much of the free heap, if `minPending` is less. */
-const usualPendingBytes = 256 * mebibyte;
+/** Decoding more than this at once would block the event loop for too long. */
+const pendingCapBytes = 256 * mebibyte;
 
 /** The lowest limit for buffers. It leaves room for the log and the sockets. */
 const minBufferLimit = 256 * mebibyte;
 
-/** While the heap is nearly full, a collection starts this often to find freed memory. */
-const collectionIntervalMs = 5000;
+/** A collection keeps what became garbage while it ran, so one is not enough to tell. */
+const collectionsUntilFull = 3;
 
-/** Works only on Node. Other runtimes get a fixed limit for pending commands. */
-class HeapMonitor implements Heap {
-  private readonly limit = oldGenerationLimit(
-    getHeapStatistics().heap_size_limit,
-    [process.env['NODE_OPTIONS'], ...process.execArgv].join(' '),
-    resourceLimits.maxOldGenerationSizeMb,
-  );
-  roomForPending = usualPendingBytes;
-  private isFull = false;
-  private nextCollectionAt = 0;
+/** The time between collections while commands are refused. It doubles with each. */
+const collectionDelayMs = { first: 20, longest: 5000 };
+
+/** What the monitor needs from V8. All sizes are in bytes. */
+export interface HeapRuntime {
+  readonly limit: number;
+  /** `heap` includes `young`. All three include garbage. */
+  usage(): { readonly heap: number; readonly young: number; readonly buffers: number };
+  collectYoung(): void;
+  startCollection(): void;
+}
+
+export class HeapMonitor implements Heap {
+  readonly maxCommandBytes: number;
+  private freeBytes = Infinity;
+  private isBlocked = false;
+  private collectionsWhileBlocked = 0;
+  private usedAfterCollection = 0;
+  private isCollecting = false;
+  /** When the last collection began or ended. */
+  private collectedAt = -Infinity;
   private unsampledBytes = Infinity;
 
-  constructor() {
-    new PerformanceObserver((list) => {
-      if (!list.getEntries().some(isFullCollection)) return;
-      this.isFull = this.isOverLimit();
-      this.nextCollectionAt = this.isFull ? performance.now() + collectionIntervalMs : 0;
-    }).observe({ entryTypes: ['gc'] });
+  constructor(private readonly runtime: HeapRuntime) {
+    this.maxCommandBytes = Math.min(fractions.maxPending * runtime.limit, pendingCapBytes) / 2;
+  }
+
+  get pendingLimitBytes(): number {
+    if (this.isBlocked && this.collectionsWhileBlocked < collectionsUntilFull) return 0;
+    const bytes = Math.max(this.freeBytes, fractions.minPending * this.runtime.limit);
+    return Math.min(bytes, 2 * this.maxCommandBytes);
   }
 
   onCommand(heapBytes: number): void {
     this.unsampledBytes += heapBytes;
-    if (isNode && this.unsampledBytes > fractions.unsampled * this.limit) this.sample();
+    if (this.unsampledBytes > fractions.unsampled * this.runtime.limit) this.sample();
+    if (this.isBlocked) this.tryToUnblock();
+    // Garbage may take the room that this command needs.
+    else if (heapBytes > this.pendingLimitBytes / 2) this.collectAfter(collectionDelayMs.longest);
+  }
+
+  /** V8 has finished a major collection. */
+  onCollected(): void {
+    const { heap, buffers } = this.runtime.usage();
+    this.usedAfterCollection = heap;
+    this.isCollecting = false;
+    this.collectedAt = performance.now();
+    if (this.isBlocked) this.collectionsWhileBlocked += 1;
+    this.isBlocked ||= heap > fractions.block * this.runtime.limit || buffers > this.bufferLimit;
   }
 
   isNearlyFull(): boolean {
-    // V8 frees buffers some time after a collection.
-    this.isFull &&= this.isOverLimit();
-    if (this.isFull) this.collect();
-    return this.isFull;
+    if (this.isBlocked) this.tryToUnblock();
+    return this.collectionsWhileBlocked >= collectionsUntilFull;
+  }
+
+  private get bufferLimit(): number {
+    return Math.max(fractions.unblock * this.runtime.limit, minBufferLimit);
   }
 
   /** A heap that grows fast can be exhausted before V8 reports a collection. */
   private sample(): void {
-    const { limit } = this;
+    const { runtime } = this;
+    const blockBytes = fractions.block * runtime.limit;
     this.unsampledBytes = 0;
-    // Do this in a full heap too: the garbage of refused commands can survive a full collection.
-    if (getHeapStatistics().used_heap_size > fractions.fullBeforeGc * limit) collectYoung();
-    const used = getHeapStatistics().used_heap_size;
-    this.isFull ||= used > fractions.fullBeforeGc * limit;
-    if (used - youngBytes() > fractions.startGc * limit) this.collect();
-    const free = Math.min(fractions.fullAfterGc * limit - used, usualPendingBytes);
-    this.roomForPending = Math.max(free, fractions.minPending * limit);
+    // Needed while blocked, too: decoded commands can survive a major collection that is running.
+    if (runtime.usage().heap > blockBytes) runtime.collectYoung();
+    const { heap, young } = runtime.usage();
+    this.freeBytes = blockBytes - heap;
+    this.isBlocked ||= heap > blockBytes;
+    // Collect earlier than V8 would, so that garbage does not block commands.
+    const isHalfway = heap - young > (this.usedAfterCollection + blockBytes) / 2;
+    if (isHalfway && !this.isBlocked) this.collectAfter(0);
   }
 
-  private collect(): void {
-    if (performance.now() < this.nextCollectionAt) return;
-    this.nextCollectionAt = performance.now() + collectionIntervalMs;
-    startCollection();
+  private tryToUnblock(): void {
+    const { heap, buffers } = this.runtime.usage();
+    const { first, longest } = collectionDelayMs;
+    this.isBlocked = heap > fractions.unblock * this.runtime.limit || buffers > this.bufferLimit;
+    if (!this.isBlocked) this.collectionsWhileBlocked = 0;
+    else this.collectAfter(Math.min(first * 2 ** this.collectionsWhileBlocked, longest));
   }
 
-  private isOverLimit(): boolean {
-    const { used_heap_size: heapBytes, external_memory: bufferBytes } = getHeapStatistics();
-    const limit = fractions.fullAfterGc * this.limit;
-    return heapBytes > limit || bufferBytes > Math.max(limit, minBufferLimit);
+  /** Starts a collection, unless the last one is more recent than `delayMs`, or still runs. */
+  private collectAfter(delayMs: number): void {
+    const now = performance.now();
+    if (now < this.collectedAt + (this.isCollecting ? collectionDelayMs.longest : delayMs)) return;
+    this.isCollecting = true;
+    this.collectedAt = now;
+    this.runtime.startCollection();
   }
-}
-
-function youngBytes(): number {
-  const young = getHeapSpaceStatistics().find(({ space_name }) => space_name === 'new_space');
-  return young?.space_used_size ?? 0;
 }
 
 let monitor: HeapMonitor | undefined;
 
-/** All nodes of a process share one monitor. The first call starts it. */
+/** All nodes of a process share one monitor. Deno and Bun get only a limit for pending commands. */
 export function heapMonitor(): Heap {
-  return (monitor ??= new HeapMonitor());
+  if (monitor !== undefined) return monitor;
+  const flags = [process.env['NODE_OPTIONS'], ...process.execArgv].join(' ');
+  const { heap_size_limit: heapLimit } = getHeapStatistics();
+  const limit = oldGenerationLimit(heapLimit, flags, resourceLimits.maxOldGenerationSizeMb);
+  monitor = new HeapMonitor({ limit, usage, collectYoung, startCollection });
+  new PerformanceObserver((list) => {
+    if (list.getEntries().some(isMajorCollection)) monitor?.onCollected();
+  }).observe({ entryTypes: ['gc'] });
+  return monitor;
 }
 
-function isFullCollection(entry: object): boolean {
+function usage(): ReturnType<HeapRuntime['usage']> {
+  if (!isNode) return { heap: 0, young: 0, buffers: 0 };
+  const { used_heap_size: heap, external_memory: buffers } = getHeapStatistics();
+  const space = getHeapSpaceStatistics().find(({ space_name }) => space_name === 'new_space');
+  return { heap, young: space?.space_used_size ?? 0, buffers };
+}
+
+function isMajorCollection(entry: object): boolean {
   const { detail } = entry as { detail?: { kind?: number } };
   return detail?.kind === constants.NODE_PERFORMANCE_GC_MAJOR;
 }

@@ -1,0 +1,67 @@
+/** The decisions of the heap monitor, for a simulated heap of 800 MB. */
+import { afterEach, beforeEach, expect, it, vi } from 'vitest';
+import type { HeapRuntime } from '../../adapters/server/monitoring/heap.js';
+import { HeapMonitor } from '../../adapters/server/monitoring/heap.js';
+
+class SimulatedHeap implements HeapRuntime {
+  readonly limit = 800e6;
+  readonly monitor = new HeapMonitor(this);
+  private collections = 0;
+
+  constructor(
+    public oldMB: number,
+    private youngMB = 0,
+  ) {}
+
+  usage() {
+    return { heap: (this.oldMB + this.youngMB) * 1e6, young: this.youngMB * 1e6, buffers: 0 };
+  }
+
+  collectYoung(): void {
+    this.youngMB = 0;
+  }
+
+  startCollection(): void {
+    this.collections += 1;
+    setTimeout(() => this.monitor.onCollected(), 50);
+  }
+
+  /** Reports a command every 10 ms, and returns the decisions after the last one. */
+  commands(count: number, commandMB = 10) {
+    const { monitor } = this;
+    for (let left = count; left > 0; left -= 1) {
+      vi.advanceTimersByTime(10);
+      monitor.onCommand(commandMB * 1e6);
+    }
+    const pendingMB = monitor.pendingLimitBytes / 1e6;
+    return { pendingMB, isFull: monitor.isNearlyFull(), collections: this.collections };
+  }
+}
+
+beforeEach(() => void vi.useFakeTimers());
+afterEach(() => void vi.useRealTimers());
+
+it.each([
+  [10, 0, { pendingMB: 200, collections: 0 }],
+  [250, 200, { pendingMB: 126, collections: 0 }],
+  [250, 400, { pendingMB: 200, collections: 0 }],
+  [550, 0, { pendingMB: 50, collections: 1 }],
+  [600, 0, { pendingMB: 0, collections: 1 }],
+])('%i MB of old objects and %i MB of young garbage: %o', (oldMB, youngMB, expected) => {
+  expect(new SimulatedHeap(oldMB, youngMB).commands(3)).toEqual({ ...expected, isFull: false });
+});
+
+it('is full from the third collection until memory is freed, and collects less and less often', () => {
+  const heap = new SimulatedHeap(600);
+  expect(heap.commands(20)).toEqual({ pendingMB: 0, isFull: false, collections: 2 });
+  expect(heap.commands(20)).toEqual({ pendingMB: 50, isFull: true, collections: 3 });
+  expect(heap.commands(6000)).toEqual({ pendingMB: 50, isFull: true, collections: 18 });
+  heap.oldMB = 500;
+  expect(heap.commands(1)).toMatchObject({ pendingMB: 76, isFull: false });
+});
+
+it('collects every five seconds while a large command does not fit', () => {
+  const heap = new SimulatedHeap(500);
+  expect(heap.commands(1000).collections).toBe(1);
+  expect(heap.commands(1000, 90).collections).toBe(3);
+});
