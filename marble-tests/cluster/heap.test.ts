@@ -3,6 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { expect, it } from 'vitest';
 
 const garbage = new URL('../../dist/adapters/key-value/garbage.js', import.meta.url).href;
+const collect = new URL('../../dist/adapters/server/monitoring/collect.js', import.meta.url).href;
 
 /** Makes objects that survive a collection, and prints the largest semi-space in MiB. */
 const program = (isTuned: boolean): string => `
@@ -34,7 +35,8 @@ it('a semi-space stops growing at 16 MiB', () => {
 /** Drops 10 MB of old buffers, and prints how many MB are left after up to five seconds. */
 const droppingProgram = (isTuned: boolean): string => `
   import { setTimeout } from 'node:timers/promises';
-  import { collectYoung, tuneHeap } from '${garbage}';
+  import { collectYoung } from '${collect}';
+  import { tuneHeap } from '${garbage}';
   if (${isTuned}) tuneHeap();
   await setTimeout(1000);
   const kept = [Buffer.alloc(10e6)];
