@@ -35,7 +35,8 @@ export function unreadinessOf(progress: Progress, timeoutMs = 1000): Promise<str
     return Promise.resolve(`${id} knows no leader${replay}`);
   }
   // A rolling restart must not stop the next node until this one votes again.
-  if (!isVoter()) return Promise.resolve(`${id} is not a voter`);
+  const notVoter = `${id} is not a voter`;
+  if (!isVoter()) return Promise.resolve(notVoter);
   const isLeader = leaderId === id;
   const caughtUp$ = timer(0, 20).pipe(
     filter(() => applied() >= target),
@@ -51,6 +52,8 @@ export function unreadinessOf(progress: Progress, timeoutMs = 1000): Promise<str
       timeout(timeoutMs),
       // A leader whose queue is full is busy. One without a majority steps down soon.
       catchError((error: unknown) => of(error instanceof Overloaded ? null : reason())),
+      // Check again: the new entries may have made this node a non-voter.
+      map((text) => (isVoter() ? text : notVoter)),
     ),
   );
 }

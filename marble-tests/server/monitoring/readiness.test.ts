@@ -35,6 +35,14 @@ describe('a node', () => {
     expect(await unreadinessOf({ ...follower, isVoter: () => false })).toBe('n1 is not a voter');
   });
 
+  it('is not ready if the entries that it waits for make it a non-voter', async () => {
+    let applied = 3;
+    const demoted = { ...follower, applied: () => applied, isVoter: () => applied < 7 };
+    const waiting = unreadinessOf(demoted);
+    applied = 7;
+    expect(await waiting).toBe('n1 is not a voter');
+  });
+
   it('is not ready while it loads a snapshot, and says how far it is', async () => {
     const reason = await unreadinessOf({ ...follower, loaded: () => 0.456 });
     expect(reason).toBe('n1 is loading its state: 45 % done');
