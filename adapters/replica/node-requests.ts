@@ -59,15 +59,7 @@ export class NodeRequests {
     const { config$, leader$, sender$ } = node.tracker;
     const memberAddresses = (): ReadonlyMap<NodeId, string> => state.addresses;
     this.membership = new MembershipChanger({
-      ...{
-        id,
-        config$,
-        leader$,
-        sender$,
-        askStatus,
-        stateMachine,
-        addresses: memberAddresses,
-      },
+      ...{ id, config$, leader$, sender$, askStatus, stateMachine, addresses: memberAddresses },
       addressOf: (each) => node.addresses.addressOf(each),
     });
     this.rejoin = {

@@ -65,3 +65,11 @@ it('collects every five seconds while a large command does not fit', () => {
   expect(heap.commands(1000).collections).toBe(1);
   expect(heap.commands(1000, 90).collections).toBe(3);
 });
+
+it('refuses commands if the heap has filled without large commands', () => {
+  const heap = new SimulatedHeap(10);
+  heap.commands(1);
+  heap.oldMB = 600;
+  heap.monitor.onCollected();
+  expect(heap.commands(1, 0.001).pendingMB).toBe(0);
+});

@@ -1,4 +1,4 @@
-/** Starts garbage collections that do not block the event loop for long. */
+/** Starts garbage collections that are usually short. Near its limit, V8 may do a full one. */
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 
@@ -6,7 +6,7 @@ export const isNode = !('bun' in process.versions || 'deno' in process.versions)
 
 let { gc } = globalThis;
 
-/** Collects the young generation, which takes about a millisecond. */
+/** Collects the young generation, which usually takes about a millisecond. */
 export function collectYoung(): void {
   if (!isNode) return;
   if (gc === undefined) {

@@ -38,13 +38,13 @@ const fractions = {
   unsampled: 0.01,
 };
 
-/** Decoding more than this at once would block the event loop for too long. */
+/** The highest limit for pending commands, because decoding them blocks the event loop. */
 const pendingCapBytes = 256 * mebibyte;
 
 /** The lowest limit for buffers. It leaves room for the log and the sockets. */
 const minBufferLimit = 256 * mebibyte;
 
-/** A collection keeps what became garbage while it ran, so one is not enough to tell. */
+/** Objects that die during a collection survive it, so one collection overstates the live heap. */
 const collectionsUntilFull = 3;
 
 /** The time between collections while commands are refused. It doubles with each. */
