@@ -18,7 +18,10 @@ import { ReplicaCluster, settled } from './replica-cluster.js';
 
 const copyOf = (table: SessionTable): SessionTable => {
   const copy = new SessionTable();
-  for (const piece of table.pieces()) copy.restore(piece);
+  const pieces = table.pieces();
+  const all = [...pieces];
+  expect(all).toHaveLength(pieces.length);
+  for (const piece of all) copy.restore(piece);
   return copy;
 };
 const answer = (text: string) => ({ digest: digestOf(Buffer.from(text)), result: text });
@@ -81,9 +84,21 @@ it('encodes each piece when it is taken, with the answers at the start of the sn
   table.add(parseRequestId('c'), { digest: 0, result });
   // Only this test changes a result, to see when it is encoded.
   result.fill(7);
-  expect(pieces).toHaveLength(2);
-  expect([...pieces].map((piece) => piece.at(-1))).toEqual([7, 7]);
+  const nonEmpty = [...pieces].filter(({ length }) => length > 1);
+  expect(nonEmpty.map((piece) => piece.at(-1))).toEqual([7, 7]);
 });
+
+it.each([-65, -64, -33, -32, -31, 0, 1])(
+  'states its number of pieces in advance, with an answer %i bytes from the end of one',
+  (offset) => {
+    const table = new SessionTable();
+    table.add(parseRequestId('a'), { digest: 0, result: new Uint8Array((256 << 10) + offset) });
+    table.expire();
+    expect(
+      Buffer.concat([...copyOf(table).pieces()]).compare(Buffer.concat([...table.pieces()])),
+    ).toBe(0);
+  },
+);
 
 it('keeps error messages with lone surrogates', () => {
   const answered = new SessionTable();

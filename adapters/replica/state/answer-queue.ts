@@ -11,72 +11,66 @@ export interface NumberedAnswer extends Answer {
   readonly number: number;
 }
 
-interface Link extends NumberedAnswer {
-  next: Link | null;
-}
-
 /**
- * A linked list. `find` returns at once for a number above all earlier ones, which is the usual
- * case. `toEqual` ignores `#` fields, so tests compare queues by their answers.
+ * `find` returns at once for a number above all earlier ones, which is the usual case. `toEqual`
+ * ignores `#` fields, so tests compare queues by their answers.
  */
 export class AnswerQueue {
-  #first: Link | null = null;
-  #last: Link | null = null;
+  /** The items before `#start` are null. */
+  #answers: (NumberedAnswer | null)[] = [];
+  #start = 0;
   #highestNumber = 0;
   /** `find` builds the index. Removing `lastWhenBuilt` drops the index. */
-  #index: { readonly byNumber: Map<number, Link>; readonly lastWhenBuilt: Link | null } | null =
+  #index: { readonly byNumber: Map<number, Answer>; readonly lastWhenBuilt: Answer | null } | null =
     null;
 
   get first(): NumberedAnswer | null {
-    return this.#first;
+    return this.#answers[this.#start] ?? null;
   }
 
   get last(): NumberedAnswer | null {
-    return this.#last;
+    return this.#answers.at(-1) ?? null;
   }
 
   find(number: number): Answer | undefined {
-    if (number > this.#highestNumber || this.#first === null) return undefined;
-    this.#index ??= { byNumber: this.#linksByNumber(), lastWhenBuilt: this.#last };
-    const link = this.#index.byNumber.get(number);
-    return link && { digest: link.digest, result: link.result };
+    if (number > this.#highestNumber || this.first === null) return undefined;
+    this.#index ??= { byNumber: this.#answersByNumber(), lastWhenBuilt: this.last };
+    const answer = this.#index.byNumber.get(number);
+    return answer && { digest: answer.digest, result: answer.result };
   }
 
   /** The queue must not have this number yet. */
   add(number: number, digest: number, result: Answer['result']): void {
-    const link: Link = { number, digest, result, next: null };
-    if (this.#last === null) this.#first = link;
-    else this.#last.next = link;
-    this.#last = link;
+    const answer = { number, digest, result };
+    this.#answers.push(answer);
     if (number > this.#highestNumber) this.#highestNumber = number;
-    this.#index?.byNumber.set(number, link);
+    this.#index?.byNumber.set(number, answer);
   }
 
   removeFirst(): void {
-    const link = this.#first;
-    if (link === null) return;
-    this.#first = link.next;
-    if (link === this.#last) this.#last = null;
-    // Unlink it: a dead link in the old generation keeps all later links alive.
-    link.next = null;
-    if (link === this.#index?.lastWhenBuilt) this.#index = null;
-    this.#index?.byNumber.delete(link.number);
+    const { first } = this;
+    if (first === null) return;
+    this.#answers[this.#start] = null;
+    this.#start += 1;
+    if (first === this.#index?.lastWhenBuilt) this.#index = null;
+    this.#index?.byNumber.delete(first.number);
+    if (2 * this.#start < this.#answers.length) return;
+    this.#answers = this.toArray();
+    this.#start = 0;
   }
 
-  /** Unlike the iterator, it does not copy the answers. */
-  forEach(visit: (answer: NumberedAnswer) => void): void {
-    for (let link = this.#first; link !== null; link = link.next) visit(link);
+  /** Copies only the references, which is much faster than visiting each answer. */
+  toArray(): NumberedAnswer[] {
+    return this.#answers.slice(this.#start) as NumberedAnswer[];
   }
 
-  *[Symbol.iterator](): Generator<NumberedAnswer> {
-    for (let link = this.#first; link !== null; link = link.next) {
-      yield { number: link.number, digest: link.digest, result: link.result };
-    }
+  [Symbol.iterator](): Iterator<NumberedAnswer> {
+    return this.toArray().values();
   }
 
-  #linksByNumber(): Map<number, Link> {
-    const links = new Map<number, Link>();
-    for (let link = this.#first; link !== null; link = link.next) links.set(link.number, link);
-    return links;
+  #answersByNumber(): Map<number, Answer> {
+    const answers = new Map<number, Answer>();
+    for (const answer of this) answers.set(answer.number, answer);
+    return answers;
   }
 }

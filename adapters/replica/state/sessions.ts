@@ -78,30 +78,15 @@ export class SessionTable {
    * idle or empty session has the number 0, and holds `idleHours` in `digest`.
    */
   pieces(): Iterable<Uint8Array> & { readonly length: number } {
-    const lists: Rows[][] = [];
-    let bytes = pieceBytes;
-    for (const [client, session] of [...this.customIds.sessions, ...this.generatedIds.sessions]) {
-      const { answers, answered, idleHours } = session;
-      let rows: Rows | null = null;
-      const addRow = (answer: NumberedAnswer): void => {
-        if (bytes >= pieceBytes) {
-          lists.push([]);
-          bytes = 0;
-          rows = null;
-        }
-        if (rows === null) {
-          rows = { client, answered, answers: [] };
-          lists.at(-1)?.push(rows);
-        }
-        rows.answers.push(answer);
-        bytes += fieldBytes + answer.result.length;
-      };
-      answers.forEach(addRow);
-      if (idleHours > 0 || answers.first === null) {
-        addRow({ number: 0, digest: idleHours, result: '' });
-      }
+    const copies: SessionCopy[] = [];
+    let bytes = 0;
+    for (const table of [this.customIds, this.generatedIds]) {
+      table.sessions.forEach(({ answered, idleHours, answers }, client) => {
+        copies.push({ client, answered, idleHours, answers: answers.toArray() });
+      });
+      bytes += table.bytes + table.sessions.size * sessionBytes;
     }
-    return Object.assign(packEach(lists), { length: lists.length });
+    return Object.assign(encodeSessions(copies), { length: Math.ceil(bytes / pieceBytes) });
   }
 
   /** Adds the answers of a piece. Throws a DecodeError. */
@@ -132,8 +117,9 @@ export class SessionTable {
 class Sessions {
   /** The one with the newest command is last. */
   readonly sessions = new Map<Client, Session>();
+  /** The sum of `sizeOf` over all answers. */
+  bytes = 0;
   private newest: Client | null = null;
-  private bytes = 0;
 
   /** Returns the session of a client, and makes it the newest one. */
   touch(client: Client, answered: number): Session {
@@ -198,27 +184,33 @@ class Sessions {
   }
 }
 
-const pieceBytes = 256 << 10;
+const pieceBytes = 128 << 10;
 
-/** The size of the numbers of an answer. */
-const fieldBytes = 32;
+/** A session counts as this many bytes of a piece, in addition to its answers. */
+const sessionBytes = 32;
 
-/** The rows of one session in one piece. */
-interface Rows {
+interface SessionCopy extends Omit<Session, 'answers'> {
   readonly client: Client;
-  readonly answered: number;
-  readonly answers: NumberedAnswer[];
+  readonly answers: readonly NumberedAnswer[];
 }
 
-function* packEach(lists: readonly Rows[][]): Generator<Uint8Array> {
-  for (const list of lists) {
-    const fields: unknown[] = [];
-    for (const { client, answered, answers } of list) {
-      for (const each of answers)
-        fields.push(client, answered, each.number, each.digest, each.result);
+/**
+ * Yields one piece for every `pieceBytes`, because the snapshot states their number in advance. So
+ * empty pieces may follow a large answer.
+ */
+function* encodeSessions(sessions: readonly SessionCopy[]): Generator<Uint8Array> {
+  const fields: unknown[] = [];
+  let bytes = 0;
+  for (const { client, answered, idleHours, answers } of sessions) {
+    for (const answer of answers) {
+      fields.push(client, answered, answer.number, answer.digest, answer.result);
+      bytes += sizeOf(answer);
+      for (; bytes >= pieceBytes; bytes -= pieceBytes) yield pack(fields.splice(0));
     }
-    yield pack(fields);
+    if (idleHours > 0 || answers.length === 0) fields.push(client, answered, 0, idleHours, '');
+    bytes += sessionBytes;
   }
+  for (; bytes > 0; bytes -= pieceBytes) yield pack(fields.splice(0));
 }
 
 /** A shorter result counts as this many bytes, so each kind of id has at most 524,288 answers. */
