@@ -5,7 +5,7 @@
  * store. So all bytes that enter or leave it are copied.
  */
 import type { Receiver } from '../clock/virtual-time.js';
-import { StateFull } from '../errors.js';
+import { NotApplied, StateFull } from '../errors.js';
 import type { Application, Applied, NodeView, Pieces } from '../replica/application.js';
 import type { Command } from './commands.js';
 import { decodeCommand, validateEncoded } from './commands.js';
@@ -26,7 +26,8 @@ const applied = Object.fromEntries(
 ) as Record<Result, Applied>;
 
 export class KeyValueApplication implements Application {
-  values = new SnapshotMap();
+  /** Null while a snapshot is being loaded. */
+  private map: SnapshotMap | null = new SnapshotMap();
 
   /** `maxBytes`: the limit of the state. */
   constructor(
@@ -35,13 +36,19 @@ export class KeyValueApplication implements Application {
     private readonly onApplied: (command: Uint8Array) => void = () => undefined,
   ) {}
 
+  /** Throws a NotApplied while a snapshot is being loaded. */
+  get values(): SnapshotMap {
+    if (this.map === null) throw new NotApplied('this node is loading a snapshot');
+    return this.map;
+  }
+
   get keys(): number {
-    return this.values.size;
+    return this.map?.size ?? 0;
   }
 
   /** An estimate of the memory that the keys and values take. */
   get bytes(): number {
-    return this.values.bytes + this.values.size * bytesPerKey;
+    return (this.map?.bytes ?? 0) + this.keys * bytesPerKey;
   }
 
   get notice(): string | undefined {
@@ -113,9 +120,11 @@ export class KeyValueApplication implements Application {
     return sumOfChecksums(this.values);
   }
 
+  /** Drops the old keys first, so that the node never needs memory for two states. */
   async restore(pieces: Pieces): Promise<() => void> {
+    this.map = null;
     const values = await readSnapshot(pieces);
-    return () => (this.values = values);
+    return () => (this.map = values);
   }
 }
 

@@ -52,7 +52,8 @@ export interface Application {
   /**
    * Reads the pieces of a snapshot, and resolves with a function that replaces the state. Version 0
    * is the initial state, maybe without any pieces. Rejects with a DecodeError, or with a
-   * ReducerVersionError if it lacks this version of the reducer.
+   * ReducerVersionError if it lacks this version of the reducer. It may drop the old state at once:
+   * methods that read the state must then throw until it is replaced.
    */
   restore(pieces: Pieces, version: number): Promise<() => void>;
   /** Answers a client from the state. Throws a DecodeError for a query that it does not know. */

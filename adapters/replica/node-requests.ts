@@ -26,6 +26,7 @@ import type { Snapshots } from './state/snapshots.js';
 interface NodeParts {
   readonly tracker: StatusTracker;
   readonly addresses: AddressBook;
+  readonly loaded: number | null;
   status(): NodeStatus;
 }
 
@@ -105,11 +106,16 @@ export class NodeRequests {
   }
 
   /** What any node answers by itself; null: only the leader can. */
-  private answerLocally(request: NodeRequest): Promise<NodeAnswer | Failure> | NodeAnswer | null {
+  private answerLocally(
+    request: NodeRequest,
+  ): Promise<NodeAnswer | Failure> | NodeAnswer | Failure | null {
     if (request.type === 'status') return { type: 'status', status: this.node.status() };
     if (request.type === 'snapshot') return this.takeSnapshot();
-    if (request.type === 'query' && request.stale) return this.query(request.query);
-    return null;
+    if (request.type !== 'query' || !request.stale) return null;
+    if (this.node.loaded === null) return this.query(request.query);
+    // This reason makes clients try the next node.
+    const text = `${this.options.id} is loading a snapshot: ask another node, or try later`;
+    return { type: 'refused', reason: 'noLeader', text };
   }
 
   /** Rejects as the state machine does. */

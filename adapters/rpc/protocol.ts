@@ -99,7 +99,7 @@ export interface RpcRequest<Request> {
 export type RefusalReason =
   /** The node does not lead. Only forwarding nodes get this answer. */
   | 'notLeader'
-  /** The node found no leader within its time limit. */
+  /** The node found no leader within its time limit, or is loading a snapshot. */
   | 'noLeader'
   /** A limit on pending requests or bytes is reached. */
   | 'overloaded'

@@ -129,14 +129,15 @@ it('computes its checksum in steps of a few hundred records', () => {
 });
 
 describe('a snapshot', () => {
-  it('has the state as it was, and leaves it as it is until the end', async () => {
+  it('has the state as it was, and drops the old state when it is loaded', async () => {
     const store = new KeyValueApplication();
     const key = bytes('color');
     store.change({ type: 'put', key, value: bytes('blue'), condition: null });
     const pieces = store.snapshot();
     store.change({ type: 'put', key, value: bytes('red'), condition: null });
     const replace = await store.restore(pieces);
-    expect(store.get(key)).toEqual(bytes('red'));
+    expect(() => store.get(key)).toThrow('this node is loading a snapshot');
+    expect(store.bytes).toBe(0);
     replace();
     expect(store.get(key)).toEqual(bytes('blue'));
   });

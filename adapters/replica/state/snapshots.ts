@@ -32,6 +32,8 @@ export class SavedState<S> {
 
   /** Resolves with undefined if the snapshot failed. Then the node keeps its log. */
   async save(): Promise<S | undefined> {
+    // The snapshot that is being loaded is newer.
+    if (this.loaded !== null) return undefined;
     // Captures the current state: commands are applied while the pieces are written.
     const pieces = this.state.snapshot(true);
     try {
@@ -44,7 +46,7 @@ export class SavedState<S> {
     }
   }
 
-  /** Reads a snapshot, without changing the state. Call `replace` next. */
+  /** Reads a snapshot. Call `replace` next. */
   async load(snapshot: S): Promise<void> {
     this.loaded$.next(0);
     this.replaceState = await this.state.restore(this.read(snapshot));

@@ -1,0 +1,57 @@
+/** A key-value node has no state while it loads a snapshot. */
+import { NEVER } from 'rxjs';
+import { expect, it, vi } from 'vitest';
+import { inlineSnapshots, writeSnapshot } from '../../adapters/codec/snapshot-store.js';
+import { KeyValueApplication } from '../../adapters/key-value/application.js';
+import { encodeValue } from '../../adapters/key-value/protocol.js';
+import { ReplicaNode } from '../../adapters/replica/node.js';
+import { ReplicatedState } from '../../adapters/replica/state/replicated-state.js';
+import { SavedState } from '../../adapters/replica/state/snapshots.js';
+import { clusterOf, emptyEntries } from '../../lib/index.js';
+
+const [key, value] = [Uint8Array.of(1), Uint8Array.of(2)];
+
+/** A snapshot with one key, and a store whose reads end only after `finish`. */
+async function slowSnapshot() {
+  const source = new KeyValueApplication();
+  source.values.set(key, value);
+  const data = await writeSnapshot(new ReplicatedState(source).snapshot(), inlineSnapshots);
+  let finish = (): void => undefined;
+  const finished = new Promise<void>((resolve) => (finish = resolve));
+  async function* read(): AsyncGenerator<Uint8Array> {
+    yield* inlineSnapshots.read(data);
+    await finished;
+  }
+  return { data, finish, snapshots: { ...inlineSnapshots, read } };
+}
+
+it('sends stale reads to another node, instead of reporting that the key is missing', async () => {
+  const { data, finish, snapshots } = await slowSnapshot();
+  const position = { term: 1, index: 5 };
+  const snapshot = { position, data, config: clusterOf(['a', 'b']) };
+  const entries = emptyEntries<Uint8Array>(position);
+  const recovered = { generation: 1, currentTerm: 1, votedFor: null, snapshot, entries };
+  const node = new ReplicaNode({
+    ...{ id: 'a', initialVoters: [], network: () => NEVER, clock: () => NEVER },
+    application: new KeyValueApplication(),
+    store: () => ({ recovered, snapshots, storage: () => NEVER, close: async () => undefined }),
+  });
+  const get = () => node.answer({ type: 'query', query: key, stale: true }, false);
+  await vi.waitUntil(() => node.loaded);
+  expect(await get()).toMatchObject({ type: 'refused', reason: 'noLeader' });
+  finish();
+  await vi.waitUntil(() => node.appliedIndex);
+  expect(await get()).toEqual({ type: 'reply', reply: encodeValue(value) });
+  void node.stop();
+});
+
+it('takes no snapshot, and reports no failure', async () => {
+  const { data, snapshots } = await slowSnapshot();
+  const onSaved = vi.fn();
+  const saved = new SavedState<Uint8Array>(new ReplicatedState(new KeyValueApplication()), onSaved);
+  saved.store = snapshots;
+  void saved.load(data);
+  await vi.waitUntil(() => saved.loaded);
+  expect(await saved.save()).toBeUndefined();
+  expect(onSaved).not.toHaveBeenCalled();
+});
