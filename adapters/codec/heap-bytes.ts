@@ -20,10 +20,10 @@ const weights = {
 const maxSparseIndex = 5000;
 
 /** Throws a DecodeError. The contents of long byte strings are off the heap and not counted. */
-export function heapBytesOf(bytes: Uint8Array, limits: Limits): number {
+export function heapBytesOf(bytes: Uint8Array, limits: Limits, extraBytesPerValue = 0): number {
   const estimate = new Estimate(bytes, limits);
   estimate.scan();
-  return estimate.heapBytes;
+  return estimate.heapBytes + extraBytesPerValue * estimate.values;
 }
 
 class Estimate extends Structure {

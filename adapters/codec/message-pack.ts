@@ -126,8 +126,9 @@ function withExtraBoms(bytes: Uint8Array, texts: readonly TextPosition[]): Uint8
 
 /** Checks the structure of a value, in time proportional to its bytes. */
 export class Structure {
+  /** The number of values in the lists and maps scanned so far, keys included. */
+  values = 0;
   protected at = 0;
-  private values = 0;
   private textsWithBom: TextPosition[] | null = null;
 
   constructor(

@@ -14,6 +14,7 @@ function start({ isFull = false, commands = textCodec } = {}) {
   };
   const heap = {
     onCommand: vi.fn(),
+    onSettled: vi.fn(),
     isNearlyFull: () => isFull,
     pendingLimitBytes: 8e6,
     maxCommandBytes: 5e6,
@@ -21,7 +22,12 @@ function start({ isFull = false, commands = textCodec } = {}) {
   const memory = { heap, shrinksState };
   const codecs = codecsOf<string, null>({ commands });
   const application = new ReducerApplication({ reducer, initialState: '' }, codecs, warn, memory);
-  return { application, warn, errorOf: (bytes: Uint8Array) => admissionError(application, bytes) };
+  return {
+    application,
+    heap,
+    warn,
+    errorOf: (bytes: Uint8Array) => admissionError(application, bytes),
+  };
 }
 
 it('a full heap refuses a command unless shrinksState returns true', () => {
@@ -43,6 +49,14 @@ it('refuses a short command that needs too much heap, without decoding it', () =
   expect(application.validate(command)).toContain(text);
   expect(errorOf(command)).toContain(`CommandTooLarge: ${text}`);
   expect(commands.decode).not.toHaveBeenCalled();
+});
+
+it('counts only admitted commands towards the size of the state', () => {
+  const { application, heap } = start();
+  for (const bytes of [5e6, 100]) {
+    application.admit(new Uint8Array(bytes), { resolve: vi.fn(), reject: vi.fn() })?.resolve(null);
+  }
+  expect(heap.onSettled.mock.calls).toEqual([[100]]);
 });
 
 it('a command that fits only into an emptier heap is valid, and can be tried again', () => {

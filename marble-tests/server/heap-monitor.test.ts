@@ -43,9 +43,9 @@ afterEach(() => void vi.useRealTimers());
 
 it.each([
   [10, 0, { pendingMB: 200, collections: 0 }],
-  [250, 200, { pendingMB: 126, collections: 0 }],
-  [250, 400, { pendingMB: 200, collections: 0 }],
-  [550, 0, { pendingMB: 50, collections: 1 }],
+  [250, 200, { pendingMB: 95, collections: 0 }],
+  [250, 400, { pendingMB: 195, collections: 0 }],
+  [550, 0, { pendingMB: 26, collections: 1 }],
   [600, 0, { pendingMB: 0, collections: 1 }],
 ])('%i MB of old objects and %i MB of young garbage: %o', (oldMB, youngMB, expected) => {
   expect(new SimulatedHeap(oldMB, youngMB).commands(3)).toEqual({ ...expected, isFull: false });
@@ -54,10 +54,35 @@ it.each([
 it('is full from the third collection until memory is freed, and collects less and less often', () => {
   const heap = new SimulatedHeap(600);
   expect(heap.commands(20)).toEqual({ pendingMB: 0, isFull: false, collections: 2 });
-  expect(heap.commands(20)).toEqual({ pendingMB: 50, isFull: true, collections: 3 });
-  expect(heap.commands(6000)).toEqual({ pendingMB: 50, isFull: true, collections: 18 });
+  expect(heap.commands(20)).toEqual({ pendingMB: 25, isFull: true, collections: 3 });
+  expect(heap.commands(6000)).toEqual({ pendingMB: 25, isFull: true, collections: 18 });
   heap.oldMB = 500;
-  expect(heap.commands(1)).toMatchObject({ pendingMB: 76, isFull: false });
+  expect(heap.commands(1)).toMatchObject({ pendingMB: 70, isFull: false });
+});
+
+it.each([
+  [310, Infinity, false],
+  [330, Infinity, true],
+  [500, 130, false],
+  [500, 150, true],
+])(
+  'keeps room for a second state: %i MB used, %d MB of state, full: %s',
+  (usedMB, stateMB, isFull) => {
+    const heap = new SimulatedHeap(usedMB);
+    vi.spyOn(heap.monitor.stateSize, 'refresh').mockReturnValue();
+    heap.monitor.onSettled(stateMB * 1e6);
+    expect(heap.commands(40).isFull).toBe(isFull);
+  },
+);
+
+it('measures the state only if more than a quarter of the heap is used', () => {
+  const areMeasured = [190, 210].map((usedMB) => {
+    const heap = new SimulatedHeap(usedMB);
+    const refresh = vi.spyOn(heap.monitor.stateSize, 'refresh');
+    heap.commands(1);
+    return refresh.mock.calls.length > 0;
+  });
+  expect(areMeasured).toEqual([false, true]);
 });
 
 it('collects every five seconds while a large command does not fit', () => {

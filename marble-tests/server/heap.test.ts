@@ -77,6 +77,7 @@ it.for([
     const [address] = await freeAddresses(1);
     const program = `
     import { setTimeout } from 'node:timers/promises';
+    import { decodePieces, encodePieces } from './adapters/codec/pieces.js';
     import { replica } from './adapters/server/replica.js';
     const reducer = (list, add) => ({ state: add ? [...list, add] : [], result: null });
     const node = replica({
@@ -90,6 +91,8 @@ it.for([
     await addOnce();
     while (node.state.length < 3000 && !(await burst()).includes('StateFull')) await setTimeout(1);
     console.log(node.state.length < 3000 ? 'full' : 'unlimited');
+    // A follower that loads the leader's snapshot needs room for a second state.
+    await decodePieces(encodePieces(node.state, { pieceBytes: 20_000 }));
     // A client goes on trying, while ten minutes pass for the node.
     let skippedMs = 0;
     const now = performance.now.bind(performance);

@@ -10,6 +10,8 @@ import { PendingRequest } from '../../state-machine/pending.js';
 export interface Heap {
   /** Reports the estimated size of a new command. May collect garbage. */
   onCommand(heapBytes: number): void;
+  /** Reports that an admitted command was applied, or has failed. */
+  onSettled(heapBytes: number): void;
   isNearlyFull(): boolean;
   /** The bytes that all pending commands may need when they are decoded. It varies. */
   readonly pendingLimitBytes: number;
@@ -55,6 +57,7 @@ export class HeapAdmission<Command> {
 
   release(bytes: number): void {
     this.pendingBytes -= bytes;
+    this.memory.heap.onSettled(bytes);
   }
 
   private heapBytesOf(command: Uint8Array): number {

@@ -4,6 +4,7 @@ import { getHeapSpaceStatistics, getHeapStatistics } from 'node:v8';
 import { resourceLimits } from 'node:worker_threads';
 import type { Heap } from '../../replica/state/heap-admission.js';
 import { collectYoung, isNode, startCollection } from './collect.js';
+import { StateSize } from './state-size.js';
 
 const mebibyte = 2 ** 20;
 
@@ -24,19 +25,28 @@ export function oldGenerationLimit(heapLimit: number, flags: string, workerMiB?:
 }
 
 /**
- * Fractions of the limit. `block + minPending + unsampled` must stay below 0.8: above that, V8 ends
+ * Fractions of the limit. `maxUsed + minPending + unsampled` must stay below 0.8: above that, V8 ends
  * a process that spends most of its time on garbage collection.
  */
 const fractions = {
-  /** Commands are refused from `block` on, until the used heap is below `unblock`. */
-  block: 0.72,
-  unblock: 0.66,
+  maxUsed: 0.72,
+  /**
+   * The limit for the used heap plus a copy of the state. A follower holds two states while it
+   * loads the leader's snapshot. So a state that fills the heap alone may take half of this.
+   */
+  maxUsedWithCopy: 0.8,
+  /** Below this usage, the size of the state does not matter, and is not measured. */
+  unmeasured: 0.25,
+  maxBuffers: 0.66,
   /** The limit for pending commands in a nearly full heap, and in an empty one. */
-  minPending: 1 / 16,
+  minPending: 1 / 32,
   maxPending: 1 / 4,
   /** The commands between two samples of the heap. */
   unsampled: 0.01,
 };
+
+/** Commands are accepted again when the used heap could grow by this factor. */
+const unblockFactor = 1.09;
 
 /** The highest limit for pending commands, because decoding them blocks the event loop. */
 const pendingCapBytes = 256 * mebibyte;
@@ -61,6 +71,7 @@ export interface HeapRuntime {
 
 export class HeapMonitor implements Heap {
   readonly maxCommandBytes: number;
+  readonly stateSize: StateSize;
   private freeBytes = Infinity;
   private isBlocked = false;
   private collectionsWhileBlocked = 0;
@@ -72,6 +83,7 @@ export class HeapMonitor implements Heap {
 
   constructor(private readonly runtime: HeapRuntime) {
     this.maxCommandBytes = Math.min(fractions.maxPending * runtime.limit, pendingCapBytes) / 2;
+    this.stateSize = new StateSize((fractions.maxUsedWithCopy / 2) * runtime.limit);
   }
 
   get pendingLimitBytes(): number {
@@ -88,6 +100,10 @@ export class HeapMonitor implements Heap {
     else if (heapBytes > this.pendingLimitBytes / 2) this.collectAfter(collectionDelayMs.longest);
   }
 
+  onSettled(heapBytes: number): void {
+    this.stateSize.onCommand(heapBytes);
+  }
+
   /** V8 has finished a major collection. */
   onCollected(): void {
     const { heap, buffers } = this.runtime.usage();
@@ -95,7 +111,7 @@ export class HeapMonitor implements Heap {
     this.isCollecting = false;
     this.collectedAt = performance.now();
     if (this.isBlocked) this.collectionsWhileBlocked += 1;
-    this.isBlocked ||= heap > fractions.block * this.runtime.limit || buffers > this.bufferLimit;
+    this.isBlocked ||= this.roomAt(heap) < 0 || buffers > this.bufferLimit;
   }
 
   isNearlyFull(): boolean {
@@ -104,28 +120,38 @@ export class HeapMonitor implements Heap {
   }
 
   private get bufferLimit(): number {
-    return Math.max(fractions.unblock * this.runtime.limit, minBufferLimit);
+    return Math.max(fractions.maxBuffers * this.runtime.limit, minBufferLimit);
+  }
+
+  /** The bytes by which the state may grow at this usage. Negative above the limit. */
+  private roomAt(usedBytes: number): number {
+    const { limit } = this.runtime;
+    if (usedBytes > fractions.unmeasured * limit) this.stateSize.refresh();
+    const copyBytes = Math.min(this.stateSize.bytes, usedBytes);
+    return Math.min(
+      fractions.maxUsed * limit - usedBytes,
+      (fractions.maxUsedWithCopy * limit - usedBytes - copyBytes) / 2,
+    );
   }
 
   /** A heap that grows fast can be exhausted before V8 reports a collection. */
   private sample(): void {
     const { runtime } = this;
-    const blockBytes = fractions.block * runtime.limit;
     this.unsampledBytes = 0;
     // Needed while blocked, too: decoded commands can survive a major collection that is running.
-    if (runtime.usage().heap > blockBytes) runtime.collectYoung();
+    if (this.roomAt(runtime.usage().heap) < 0) runtime.collectYoung();
     const { heap, young } = runtime.usage();
-    this.freeBytes = blockBytes - heap;
-    this.isBlocked ||= heap > blockBytes;
+    this.freeBytes = this.roomAt(heap);
+    this.isBlocked ||= this.freeBytes < 0;
     // Collect earlier than V8 would, so that garbage does not block commands.
-    const isHalfway = heap - young > (this.usedAfterCollection + blockBytes) / 2;
+    const isHalfway = this.roomAt(heap - young) < this.roomAt(this.usedAfterCollection) / 2;
     if (isHalfway && !this.isBlocked) this.collectAfter(0);
   }
 
   private tryToUnblock(): void {
     const { heap, buffers } = this.runtime.usage();
     const { first, longest } = collectionDelayMs;
-    this.isBlocked = heap > fractions.unblock * this.runtime.limit || buffers > this.bufferLimit;
+    this.isBlocked = this.roomAt(unblockFactor * heap) < 0 || buffers > this.bufferLimit;
     if (!this.isBlocked) this.collectionsWhileBlocked = 0;
     else this.collectAfter(Math.min(first * 2 ** this.collectionsWhileBlocked, longest));
   }
@@ -143,7 +169,7 @@ export class HeapMonitor implements Heap {
 let monitor: HeapMonitor | undefined;
 
 /** All nodes of a process share one monitor. Deno and Bun get only a limit for pending commands. */
-export function heapMonitor(): Heap {
+export function heapMonitor(): HeapMonitor {
   if (monitor !== undefined) return monitor;
   const flags = [process.env['NODE_OPTIONS'], ...process.execArgv].join(' ');
   const { heap_size_limit: heapLimit } = getHeapStatistics();
