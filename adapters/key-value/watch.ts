@@ -1,7 +1,7 @@
 /** Reports the changes of keys to a client, starting at an index of the log. */
 import type { LogIndex } from '../../lib/position.js';
 import type { NodeView } from '../replica/application.js';
-import type { CommandBatch } from '../replica/recent-commands.js';
+import type { CommandBatch, RecentCommands } from '../replica/recent-commands.js';
 import { decodeCommand } from './commands.js';
 import type { FrozenMap } from './frozen-map.js';
 import { keyOf, valueOf } from './slabs.js';
@@ -112,7 +112,47 @@ function isWatched(key: Uint8Array, { key: watched, isPrefix }: WatchRequest): b
   return Buffer.compare(key.subarray(0, watched.length), watched) === 0;
 }
 
-/** Yields the watched values, and returns their index. A prefix may reuse an older view. */
+/**
+ * Collects the changes of watched keys while the current values are read. Otherwise, writes of
+ * other keys could push them out of `recent`, and the client would get the values again and again.
+ */
+class Backlog {
+  readonly answers: WatchAnswer[] = [];
+  private bytes = 0;
+
+  constructor(
+    /** `answers` is complete up to this index. */
+    public index: LogIndex,
+    private readonly recent: RecentCommands,
+    private readonly request: WatchRequest,
+  ) {}
+
+  /** Stops at a gap, and at `answerBytes`. */
+  collect(): void {
+    while (this.index >= this.recent.startIndex && this.bytes <= answerBytes) {
+      const [batch] = this.recent.after(this.index, 1);
+      if (batch === undefined) return;
+      const changes = changesIn(batch, this.request);
+      for (const { key, value } of changes) {
+        this.bytes += pairBytes + key.length + (value?.length ?? 0);
+      }
+      if (this.bytes > answerBytes) return;
+      this.index = batch.index;
+      // Make copies: a view keeps its whole batch in memory.
+      const copies = changes.map(({ key, value }) => ({
+        key: key.slice(),
+        value: value && value.slice(),
+      }));
+      if (copies.length > 0)
+        this.answers.push({ type: 'changes', index: this.index, changes: copies });
+    }
+  }
+}
+
+/**
+ * Yields the watched values and their backlog, and returns the last index that these cover. A
+ * prefix may reuse an older view.
+ */
 async function* currentValues(
   store: SnapshotMap,
   { recent, appliedIndex: index }: NodeView,
@@ -129,26 +169,30 @@ async function* currentValues(
     view = { index, frozen: store.freeze(maxChangedBytes), keyCount: store.size, readers: 0 };
     views.set(store, new WeakRef(view));
   }
+  const backlog = new Backlog(view.index, recent, request);
   view.readers += 1;
   try {
-    yield* piecesOf(view, request);
-    return view.index;
+    yield* piecesOf(view, request, backlog);
   } finally {
     view.readers -= 1;
     if (view.readers === 0) view.frozen.release();
   }
+  yield* backlog.answers;
+  return backlog.index;
 }
 
 /** The values of a view in pieces, with a turn of the event loop after each. */
 async function* piecesOf(
   { index, frozen, keyCount }: View,
   request: WatchRequest,
+  backlog: Backlog,
 ): AsyncGenerator<WatchAnswer> {
   let piece: KeyChange[] = [];
   let bytes = 0;
   let compared = 0;
   let unread = keyCount;
   for (const records of frozen.read()) {
+    backlog.collect();
     unread -= records.length;
     const watched = records.filter((record) => isWatched(keyOf(record), request));
     for (const copy of watched.map((record) => record.slice())) {

@@ -146,6 +146,28 @@ describe('a watch', () => {
     expect(await readRest().catch(String)).toContain(text);
   });
 
+  it.each([
+    ['few', 1, ['changes 10 w', 'changes 18 w']],
+    ['too many', 300_000, ['current 49 w', 'current 49 !']],
+  ])(
+    'with %s changes of its keys while other keys push them out of memory',
+    async (_, length, expected) => {
+      const store = new Store();
+      for (let i = 0; i < 50_000; i += 1) store.values.set(bytes(`k${i}`), bytes(''));
+      store.reset(9);
+      const watch = store.watch('w', true, 1);
+      await watch.next();
+      const current = next(watch);
+      for (let turn = 0; turn < 5; turn += 1) {
+        store.put('w', 'v'.repeat(length));
+        for (let times = 0; times < 7; times += 1) store.put('other', 'v'.repeat(400_000));
+        await new Promise(setImmediate);
+      }
+      expect(await current).toBe('current 9 !');
+      expect([await next(watch), await next(watch)]).toEqual(expected);
+    },
+  );
+
   it('limits the number of values in an answer', async () => {
     const store = new Store();
     for (let i = 0; i < 5000; i += 1) store.values.set(bytes(`k${i}`), bytes(''));
