@@ -49,6 +49,8 @@ export interface Application {
    * only until the next one is taken. Default false.
    */
   snapshot(reuseBuffer?: boolean): Iterable<Uint8Array>;
+  /** The node starts to save a snapshot. It calls the returned function when that has ended. */
+  onSave?(): (() => void) | undefined;
   /**
    * Reads the pieces of a snapshot, and resolves with a function that replaces the state. Version 0
    * is the initial state, maybe without any pieces. Rejects with a DecodeError, or with a
@@ -182,6 +184,10 @@ export class ReducerApplication<State, Command, Result> implements Application {
 
   snapshot(): Iterable<Uint8Array> {
     return encodePieces(this.versions.state, { immutable: this.immutable });
+  }
+
+  onSave(): (() => void) | undefined {
+    return this.memory?.heap.onSnapshot();
   }
 
   async restore(pieces: Pieces, version: number): Promise<() => void> {

@@ -1,7 +1,10 @@
 /** The leader refuses commands that would not fit into the heap. */
 import { expect, it, vi } from 'vitest';
+import { inlineSnapshots } from '../../adapters/codec/snapshot-store.js';
 import { textCodec, valueCodec } from '../../adapters/codec/values.js';
 import { codecsOf, ReducerApplication } from '../../adapters/replica/application.js';
+import { ReplicatedState } from '../../adapters/replica/state/replicated-state.js';
+import { SavedState } from '../../adapters/replica/state/snapshots.js';
 import { admissionError } from './admission-error.js';
 
 /** `textCodec` has no estimate, so its commands count by their length. */
@@ -14,6 +17,7 @@ function start({ isFull = false, commands = textCodec } = {}) {
   };
   const heap = {
     onCommand: vi.fn(),
+    onSnapshot: vi.fn(),
     onSettled: vi.fn(),
     isNearlyFull: () => isFull,
     pendingLimitBytes: 8e6,
@@ -57,6 +61,19 @@ it('counts only admitted commands towards the size of the state', () => {
     application.admit(new Uint8Array(bytes), { resolve: vi.fn(), reject: vi.fn() })?.resolve(null);
   }
   expect(heap.onSettled.mock.calls).toEqual([[100]]);
+});
+
+it.each([
+  ['is saved', inlineSnapshots],
+  ['fails', null],
+])('reports the end of a snapshot that %s', async (_, store) => {
+  const { application, heap } = start();
+  const onEnd = vi.fn();
+  heap.onSnapshot.mockReturnValue(onEnd);
+  const saved = new SavedState<Uint8Array>(new ReplicatedState(application), vi.fn());
+  saved.store = store;
+  await saved.save();
+  expect(onEnd).toHaveBeenCalledOnce();
 });
 
 it('a command that fits only into an emptier heap is valid, and can be tried again', () => {

@@ -85,6 +85,17 @@ it('measures the state only if more than a quarter of the heap is used', () => {
   expect(areMeasured).toEqual([false, true]);
 });
 
+it('is not full while a snapshot keeps old values, and collects when that ends', () => {
+  const heap = new SimulatedHeap(600);
+  const endSnapshot = heap.monitor.onSnapshot();
+  expect(heap.commands(700)).toEqual({ pendingMB: 0, isFull: false, collections: 8 });
+  endSnapshot();
+  // A later snapshot keeps no old values, so it must not delay commands that shrink the state.
+  heap.monitor.onSnapshot();
+  expect(heap.commands(1).collections).toBe(9);
+  expect(heap.commands(40).isFull).toBe(true);
+});
+
 it('collects every five seconds while a large command does not fit', () => {
   const heap = new SimulatedHeap(500);
   expect(heap.commands(1000).collections).toBe(1);

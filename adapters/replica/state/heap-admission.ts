@@ -12,6 +12,8 @@ export interface Heap {
   onCommand(heapBytes: number): void;
   /** Reports that an admitted command was applied, or has failed. */
   onSettled(heapBytes: number): void;
+  /** Reports a snapshot, which keeps overwritten values alive. Call the result when it ends. */
+  onSnapshot(): () => void;
   isNearlyFull(): boolean;
   /** The bytes that all pending commands may need when they are decoded. It varies. */
   readonly pendingLimitBytes: number;

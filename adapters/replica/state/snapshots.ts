@@ -36,6 +36,7 @@ export class SavedState<S> {
     if (this.loaded !== null) return undefined;
     // Captures the current state: commands are applied while the pieces are written.
     const pieces = this.state.snapshot(true);
+    const onEnd = this.state.application.onSave?.();
     try {
       const snapshot = await writeSnapshot(pieces, this.opened);
       this.onSaved(null);
@@ -43,6 +44,8 @@ export class SavedState<S> {
     } catch (error) {
       this.onSaved(errorMessage(error));
       return undefined;
+    } finally {
+      onEnd?.();
     }
   }
 

@@ -25,8 +25,8 @@ export function oldGenerationLimit(heapLimit: number, flags: string, workerMiB?:
 }
 
 /**
- * Fractions of the limit. `maxUsed + minPending + unsampled` must stay below 0.8: above that, V8 ends
- * a process that spends most of its time on garbage collection.
+ * Fractions of the limit. `maxUsed + minPending + unsampled` must stay below 0.8: above that, V8
+ * ends a process that spends most of its time on garbage collection.
  */
 const fractions = {
   maxUsed: 0.72,
@@ -74,7 +74,11 @@ export class HeapMonitor implements Heap {
   readonly stateSize: StateSize;
   private freeBytes = Infinity;
   private isBlocked = false;
-  private collectionsWhileBlocked = 0;
+  /** Collections since commands were blocked, without those during `snapshotsBeforeBlock`. */
+  private confirmations = 0;
+  /** The number of running snapshots that began while commands were accepted. */
+  private snapshotsBeforeBlock = 0;
+  private retryDelayMs = collectionDelayMs.first;
   private usedAfterCollection = 0;
   private isCollecting = false;
   /** When the last collection began or ended. */
@@ -87,7 +91,7 @@ export class HeapMonitor implements Heap {
   }
 
   get pendingLimitBytes(): number {
-    if (this.isBlocked && this.collectionsWhileBlocked < collectionsUntilFull) return 0;
+    if (this.isBlocked && this.confirmations < collectionsUntilFull) return 0;
     const bytes = Math.max(this.freeBytes, fractions.minPending * this.runtime.limit);
     return Math.min(bytes, 2 * this.maxCommandBytes);
   }
@@ -104,19 +108,29 @@ export class HeapMonitor implements Heap {
     this.stateSize.onCommand(heapBytes);
   }
 
+  onSnapshot(): () => void {
+    const count = this.isBlocked ? 0 : 1;
+    this.snapshotsBeforeBlock += count;
+    return () => {
+      this.snapshotsBeforeBlock -= count;
+      this.retryDelayMs = collectionDelayMs.first;
+    };
+  }
+
   /** V8 has finished a major collection. */
   onCollected(): void {
     const { heap, buffers } = this.runtime.usage();
     this.usedAfterCollection = heap;
     this.isCollecting = false;
     this.collectedAt = performance.now();
-    if (this.isBlocked) this.collectionsWhileBlocked += 1;
+    if (this.isBlocked) this.retryDelayMs *= 2;
+    if (this.isBlocked && this.snapshotsBeforeBlock === 0) this.confirmations += 1;
     this.isBlocked ||= this.roomAt(heap) < 0 || buffers > this.bufferLimit;
   }
 
   isNearlyFull(): boolean {
     if (this.isBlocked) this.tryToUnblock();
-    return this.collectionsWhileBlocked >= collectionsUntilFull;
+    return this.confirmations >= collectionsUntilFull;
   }
 
   private get bufferLimit(): number {
@@ -152,8 +166,9 @@ export class HeapMonitor implements Heap {
     const { heap, buffers } = this.runtime.usage();
     const { first, longest } = collectionDelayMs;
     this.isBlocked = this.roomAt(unblockFactor * heap) < 0 || buffers > this.bufferLimit;
-    if (!this.isBlocked) this.collectionsWhileBlocked = 0;
-    else this.collectAfter(Math.min(first * 2 ** this.collectionsWhileBlocked, longest));
+    if (this.isBlocked) return this.collectAfter(Math.min(this.retryDelayMs, longest));
+    this.confirmations = 0;
+    this.retryDelayMs = first;
   }
 
   /** Starts a collection, unless the last one is more recent than `delayMs`, or still runs. */
