@@ -44,7 +44,7 @@ export interface ForwardingOptions<Request, Answer extends Typed> {
   /**
    * Answers the requests that every node can answer. Null: only the leader can. Never rejects.
    */
-  readonly answerLocally: (request: Request) => Answer | Promise<Answer | Failure> | null;
+  readonly answerLocally: (request: Request) => Answer | Failure | Promise<Answer | Failure> | null;
   /** Answers a request on the leader. Passes errors of the state machine to `receiver.reject`. */
   readonly answerAsLeader: (request: Request, receiver: Receiver<Answer>) => void;
   /** The leader that this node knows. Must replay the latest value. */

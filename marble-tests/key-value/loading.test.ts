@@ -29,7 +29,7 @@ it('sends stale reads to another node, instead of reporting that the key is miss
   const { data, finish, snapshots } = await slowSnapshot();
   const position = { term: 1, index: 5 };
   const snapshot = { position, data, config: clusterOf(['a', 'b']) };
-  const entries = emptyEntries<Uint8Array>(position);
+  const entries = emptyEntries(position);
   const recovered = { generation: 1, currentTerm: 1, votedFor: null, snapshot, entries };
   const node = new ReplicaNode({
     ...{ id: 'a', initialVoters: [], network: () => NEVER, clock: () => NEVER },

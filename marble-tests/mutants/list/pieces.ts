@@ -55,8 +55,8 @@ export const pieces: readonly Mutant[] = [
     name: 'a snapshot that can not be written ends the node',
     failure: 'C10',
     file: 'adapters/replica/state/snapshots.ts',
-    before: 'return undefined;',
-    after: 'throw error;',
+    before: 'return undefined;\n    } finally',
+    after: 'throw error;\n    } finally',
     scenario: 'written: full disk',
   },
   {
