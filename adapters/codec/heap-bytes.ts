@@ -23,7 +23,7 @@ const maxSparseIndex = 5000;
 export function heapBytesOf(bytes: Uint8Array, limits: Limits, extraBytesPerValue = 0): number {
   const estimate = new Estimate(bytes, limits);
   estimate.scan();
-  return estimate.heapBytes + extraBytesPerValue * estimate.values;
+  return estimate.heapBytes + extraBytesPerValue * estimate.valueCount;
 }
 
 class Estimate extends Structure {

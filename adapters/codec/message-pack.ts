@@ -127,7 +127,7 @@ function withExtraBoms(bytes: Uint8Array, texts: readonly TextPosition[]): Uint8
 /** Checks the structure of a value, in time proportional to its bytes. */
 export class Structure {
   /** The number of values in the lists and maps scanned so far, keys included. */
-  values = 0;
+  valueCount = 0;
   protected at = 0;
   private textsWithBom: TextPosition[] | null = null;
 
@@ -191,9 +191,9 @@ export class Structure {
   protected enter(values: number, depth: number): void {
     const { maxValues = Infinity } = this.limits;
     if (depth === 0) throw new DecodeError('the value is nested too deeply');
-    this.values += values;
-    if (this.values > maxValues) {
-      throw new DecodeError(`${this.values} values, and the limit is ${maxValues}`);
+    this.valueCount += values;
+    if (this.valueCount > maxValues) {
+      throw new DecodeError(`${this.valueCount} values, and the limit is ${maxValues}`);
     }
   }
 

@@ -49,13 +49,13 @@ export interface Application {
    * only until the next one is taken. Default false.
    */
   snapshot(reuseBuffer?: boolean): Iterable<Uint8Array>;
-  /** The node starts to save a snapshot. It calls the returned function when that has ended. */
-  onSave?(): (() => void) | undefined;
+  /** Called when the node starts to save a snapshot. Returns a callback for the end. */
+  onSaveStarted?(): (() => void) | undefined;
   /**
    * Reads the pieces of a snapshot, and resolves with a function that replaces the state. Version 0
    * is the initial state, maybe without any pieces. Rejects with a DecodeError, or with a
-   * ReducerVersionError if it lacks this version of the reducer. It may drop the old state at once:
-   * methods that read the state must then throw until it is replaced.
+   * ReducerVersionError if it lacks this version of the reducer. It may drop the old state first.
+   * Queries, snapshots and checksums must then throw until it is replaced.
    */
   restore(pieces: Pieces, version: number): Promise<() => void>;
   /** Answers a client from the state. Throws a DecodeError for a query that it does not know. */
@@ -186,8 +186,8 @@ export class ReducerApplication<State, Command, Result> implements Application {
     return encodePieces(this.versions.state, { immutable: this.immutable });
   }
 
-  onSave(): (() => void) | undefined {
-    return this.memory?.heap.onSnapshot();
+  onSaveStarted(): (() => void) | undefined {
+    return this.memory?.heap.onSnapshotStarted();
   }
 
   async restore(pieces: Pieces, version: number): Promise<() => void> {

@@ -157,7 +157,7 @@ export function replica<State, Command, Result>(
   const listen = validate(options);
   const memory = { heap: heapMonitor(), shrinksState: options.shrinksState };
   const { application, codecs } = reducerApplication(options, memory);
-  memory.heap.stateSize.add(application);
+  memory.heap.stateSize.track(application);
   const warn = (event: HostEvent): void => {
     if (!warningEvents.includes(event.type)) return;
     application.warn(

@@ -168,6 +168,19 @@ describe('a watch', () => {
     },
   );
 
+  it('gets the values again if changes were dropped while it read them', async () => {
+    const store = new Store();
+    for (let i = 0; i < 10_000; i += 1) store.values.set(bytes(`k${i}`), bytes(''));
+    store.reset(9);
+    const watch = store.watch('w', true, 1);
+    await watch.next();
+    const current = next(watch);
+    store.put('w1');
+    store.reset();
+    store.put('w2');
+    expect([await current, await next(watch)]).toEqual(['current 9 !', 'current 11 w1,w2!']);
+  });
+
   it('limits the number of values in an answer', async () => {
     const store = new Store();
     for (let i = 0; i < 5000; i += 1) store.values.set(bytes(`k${i}`), bytes(''));

@@ -17,7 +17,7 @@ function start({ isFull = false, commands = textCodec } = {}) {
   };
   const heap = {
     onCommand: vi.fn(),
-    onSnapshot: vi.fn(),
+    onSnapshotStarted: vi.fn(),
     onSettled: vi.fn(),
     isNearlyFull: () => isFull,
     pendingLimitBytes: 8e6,
@@ -69,7 +69,7 @@ it.each([
 ])('reports the end of a snapshot that %s', async (_, store) => {
   const { application, heap } = start();
   const onEnd = vi.fn();
-  heap.onSnapshot.mockReturnValue(onEnd);
+  heap.onSnapshotStarted.mockReturnValue(onEnd);
   const saved = new SavedState<Uint8Array>(new ReplicatedState(application), vi.fn());
   saved.store = store;
   await saved.save();

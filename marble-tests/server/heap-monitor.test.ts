@@ -70,7 +70,7 @@ it.each([
   (usedMB, stateMB, isFull) => {
     const heap = new SimulatedHeap(usedMB);
     vi.spyOn(heap.monitor.stateSize, 'refresh').mockReturnValue();
-    heap.monitor.onSettled(stateMB * 1e6);
+    vi.spyOn(heap.monitor.stateSize, 'bytes', 'get').mockReturnValue(stateMB * 1e6);
     expect(heap.commands(40).isFull).toBe(isFull);
   },
 );
@@ -87,13 +87,38 @@ it('measures the state only if more than a quarter of the heap is used', () => {
 
 it('is not full while a snapshot keeps old values, and collects when that ends', () => {
   const heap = new SimulatedHeap(600);
-  const endSnapshot = heap.monitor.onSnapshot();
+  const endSnapshot = heap.monitor.onSnapshotStarted();
   expect(heap.commands(700)).toEqual({ pendingMB: 0, isFull: false, collections: 8 });
   endSnapshot();
   // A later snapshot keeps no old values, so it must not delay commands that shrink the state.
-  heap.monitor.onSnapshot();
+  heap.monitor.onSnapshotStarted();
   expect(heap.commands(1).collections).toBe(9);
   expect(heap.commands(40).isFull).toBe(true);
+});
+
+it('is not full because of overwrites that are not measured yet', () => {
+  const heap = new SimulatedHeap(550);
+  const refresh = vi.spyOn(heap.monitor.stateSize, 'refresh').mockReturnValue();
+  heap.monitor.onSettled(200e6);
+  expect(heap.commands(100)).toMatchObject({ pendingMB: 0, isFull: false });
+  expect(refresh).toHaveBeenLastCalledWith(true);
+  refresh.mockRestore();
+  expect(heap.commands(1).pendingMB).toBe(26);
+});
+
+it('notices that short commands fill the heap', () => {
+  const heap = new SimulatedHeap(10);
+  heap.commands(1);
+  heap.oldMB = 600;
+  expect(heap.commands(260, 0.0001).pendingMB).toBe(0);
+});
+
+it('unblocks after a collection without any command, as on a follower', () => {
+  const heap = new SimulatedHeap(600);
+  heap.monitor.onCollected();
+  heap.oldMB = 100;
+  heap.monitor.onCollected();
+  expect(heap.monitor.pendingLimitBytes).toBe(200e6);
 });
 
 it('collects every five seconds while a large command does not fit', () => {

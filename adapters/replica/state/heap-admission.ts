@@ -12,8 +12,8 @@ export interface Heap {
   onCommand(heapBytes: number): void;
   /** Reports that an admitted command was applied, or has failed. */
   onSettled(heapBytes: number): void;
-  /** Reports a snapshot, which keeps overwritten values alive. Call the result when it ends. */
-  onSnapshot(): () => void;
+  /** A snapshot keeps overwritten values alive. Call the returned function when it ends. */
+  onSnapshotStarted(): () => void;
   isNearlyFull(): boolean;
   /** The bytes that all pending commands may need when they are decoded. It varies. */
   readonly pendingLimitBytes: number;
@@ -91,8 +91,9 @@ export class HeapAdmission<Command> {
   private fullError(command: Uint8Array): Error | null {
     if (!this.memory.heap.isNearlyFull() || this.isAllowedWhenFull(command)) return null;
     return new StateFull(
-      "the heap or the buffers of the leader's process are near their limit: only commands for " +
-        `which shrinksState returns true are accepted. To accept others, ${moreMemory}`,
+      "the heap or the buffers of the leader's process are near their limit, counting a second " +
+        'copy of the state: only commands for which shrinksState returns true are accepted. ' +
+        `To accept others, ${moreMemory}`,
     );
   }
 

@@ -30,13 +30,13 @@ export class SavedState<S> {
     return this.loaded$.value;
   }
 
-  /** Resolves with undefined if the snapshot failed. Then the node keeps its log. */
+  /** Resolves with undefined if the snapshot failed or was skipped. Then the node keeps its log. */
   async save(): Promise<S | undefined> {
-    // The snapshot that is being loaded is newer.
+    // Skip the save: a newer snapshot is replacing the state.
     if (this.loaded !== null) return undefined;
     // Captures the current state: commands are applied while the pieces are written.
     const pieces = this.state.snapshot(true);
-    const onEnd = this.state.application.onSave?.();
+    const onEnd = this.state.application.onSaveStarted?.();
     try {
       const snapshot = await writeSnapshot(pieces, this.opened);
       this.onSaved(null);

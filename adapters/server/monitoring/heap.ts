@@ -32,11 +32,11 @@ const fractions = {
   maxUsed: 0.72,
   /**
    * The limit for the used heap plus a copy of the state. A follower holds two states while it
-   * loads the leader's snapshot. So a state that fills the heap alone may take half of this.
+   * loads the leader's snapshot. If the heap holds only the state, the limit is 40 %.
    */
   maxUsedWithCopy: 0.8,
   /** Below this usage, the size of the state does not matter, and is not measured. */
-  unmeasured: 0.25,
+  measureStateAbove: 0.25,
   maxBuffers: 0.66,
   /** The limit for pending commands in a nearly full heap, and in an empty one. */
   minPending: 1 / 32,
@@ -45,8 +45,11 @@ const fractions = {
   unsampled: 0.01,
 };
 
-/** Commands are accepted again when the used heap could grow by this factor. */
-const unblockFactor = 1.09;
+/** Accept commands again when 3 % more heap would still be within the limits. */
+const unblockFactor = 1.03;
+
+/** A reducer can create much more data than its command has. */
+const maxCommandsPerSample = 256;
 
 /** The highest limit for pending commands, because decoding them blocks the event loop. */
 const pendingCapBytes = 256 * mebibyte;
@@ -74,7 +77,7 @@ export class HeapMonitor implements Heap {
   readonly stateSize: StateSize;
   private freeBytes = Infinity;
   private isBlocked = false;
-  /** Collections since commands were blocked, without those during `snapshotsBeforeBlock`. */
+  /** Collections since blocking began, except those that `onCollected` finds inconclusive. */
   private confirmations = 0;
   /** The number of running snapshots that began while commands were accepted. */
   private snapshotsBeforeBlock = 0;
@@ -97,22 +100,23 @@ export class HeapMonitor implements Heap {
   }
 
   onCommand(heapBytes: number): void {
-    this.unsampledBytes += heapBytes;
-    if (this.unsampledBytes > fractions.unsampled * this.runtime.limit) this.sample();
+    const intervalBytes = fractions.unsampled * this.runtime.limit;
+    this.unsampledBytes += Math.max(heapBytes, intervalBytes / maxCommandsPerSample);
+    if (this.unsampledBytes > intervalBytes) this.sample();
     if (this.isBlocked) this.tryToUnblock();
     // Garbage may take the room that this command needs.
     else if (heapBytes > this.pendingLimitBytes / 2) this.collectAfter(collectionDelayMs.longest);
   }
 
   onSettled(heapBytes: number): void {
-    this.stateSize.onCommand(heapBytes);
+    this.stateSize.addCommandBytes(heapBytes);
   }
 
-  onSnapshot(): () => void {
-    const count = this.isBlocked ? 0 : 1;
-    this.snapshotsBeforeBlock += count;
+  onSnapshotStarted(): () => void {
+    const keepsOldValues = !this.isBlocked;
+    if (keepsOldValues) this.snapshotsBeforeBlock += 1;
     return () => {
-      this.snapshotsBeforeBlock -= count;
+      if (keepsOldValues) this.snapshotsBeforeBlock -= 1;
       this.retryDelayMs = collectionDelayMs.first;
     };
   }
@@ -123,9 +127,16 @@ export class HeapMonitor implements Heap {
     this.usedAfterCollection = heap;
     this.isCollecting = false;
     this.collectedAt = performance.now();
-    if (this.isBlocked) this.retryDelayMs *= 2;
-    if (this.isBlocked && this.snapshotsBeforeBlock === 0) this.confirmations += 1;
-    this.isBlocked ||= this.roomAt(heap) < 0 || buffers > this.bufferLimit;
+    if (this.isBlocked) {
+      // A running snapshot keeps old values alive, and unmeasured commands may be overwrites.
+      const isMeasured = this.stateSize.unmeasuredBytes === 0 || buffers > this.bufferLimit;
+      const isConclusive = isMeasured && this.snapshotsBeforeBlock === 0;
+      if (isConclusive && this.confirmations === 0) this.retryDelayMs = collectionDelayMs.first;
+      if (isConclusive) this.confirmations += 1;
+      this.retryDelayMs *= 2;
+      this.tryToUnblock();
+    }
+    this.isBlocked ||= this.allowedGrowthBytes(heap) < 0 || buffers > this.bufferLimit;
   }
 
   isNearlyFull(): boolean {
@@ -138,12 +149,17 @@ export class HeapMonitor implements Heap {
   }
 
   /** The bytes by which the state may grow at this usage. Negative above the limit. */
-  private roomAt(usedBytes: number): number {
+  private allowedGrowthBytes(usedBytes: number): number {
     const { limit } = this.runtime;
-    if (usedBytes > fractions.unmeasured * limit) this.stateSize.refresh();
+    if (usedBytes > fractions.measureStateAbove * limit) {
+      const { bytes, unmeasuredBytes } = this.stateSize;
+      const mayBlockSoon = bytes < usedBytes && unmeasuredBytes > this.freeBytes / 2;
+      this.stateSize.refresh(this.isBlocked || mayBlockSoon);
+    }
     const copyBytes = Math.min(this.stateSize.bytes, usedBytes);
     return Math.min(
       fractions.maxUsed * limit - usedBytes,
+      // Each new byte counts twice: in the state and in its copy.
       (fractions.maxUsedWithCopy * limit - usedBytes - copyBytes) / 2,
     );
   }
@@ -153,19 +169,21 @@ export class HeapMonitor implements Heap {
     const { runtime } = this;
     this.unsampledBytes = 0;
     // Needed while blocked, too: decoded commands can survive a major collection that is running.
-    if (this.roomAt(runtime.usage().heap) < 0) runtime.collectYoung();
+    if (this.allowedGrowthBytes(runtime.usage().heap) < 0) runtime.collectYoung();
     const { heap, young } = runtime.usage();
-    this.freeBytes = this.roomAt(heap);
+    this.freeBytes = this.allowedGrowthBytes(heap);
     this.isBlocked ||= this.freeBytes < 0;
     // Collect earlier than V8 would, so that garbage does not block commands.
-    const isHalfway = this.roomAt(heap - young) < this.roomAt(this.usedAfterCollection) / 2;
-    if (isHalfway && !this.isBlocked) this.collectAfter(0);
+    const hasUsedHalfOfRoom =
+      this.allowedGrowthBytes(heap - young) < this.allowedGrowthBytes(this.usedAfterCollection) / 2;
+    if (hasUsedHalfOfRoom && !this.isBlocked) this.collectAfter(0);
   }
 
   private tryToUnblock(): void {
     const { heap, buffers } = this.runtime.usage();
     const { first, longest } = collectionDelayMs;
-    this.isBlocked = this.roomAt(unblockFactor * heap) < 0 || buffers > this.bufferLimit;
+    this.isBlocked =
+      this.allowedGrowthBytes(unblockFactor * heap) < 0 || buffers > this.bufferLimit;
     if (this.isBlocked) return this.collectAfter(Math.min(this.retryDelayMs, longest));
     this.confirmations = 0;
     this.retryDelayMs = first;

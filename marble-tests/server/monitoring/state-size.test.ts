@@ -11,7 +11,7 @@ function start(...pieceCounts: number[]) {
   const states = pieceCounts.map((count) => ({
     snapshot: vi.fn(() => Array<Uint8Array>(count).fill(piece)),
   }));
-  for (const state of states) size.add(state);
+  for (const state of states) size.track(state);
   return { size, states, megabytes: () => Math.round(size.bytes / 1e6) };
 }
 
@@ -33,22 +33,40 @@ it.each([
 
 it('counts a command until a measurement that began after it has ended', () => {
   const { size, megabytes } = start(5);
-  size.onCommand(4e6);
+  size.addCommandBytes(4e6);
   size.refresh();
-  size.onCommand(2e6);
+  size.addCommandBytes(2e6);
   expect(megabytes()).toBe(6);
   vi.runAllTimers();
   expect(megabytes()).toBe(7);
 });
 
-it('waits 20 times the duration of a measurement before the next one', () => {
-  const { size, states } = start(9);
-  for (let ms = 0; ms < 200; ms += 1) {
+it.each([
+  [false, 1, 1000],
+  [true, 0, 1000],
+  [true, 1, 100],
+])(
+  'after 50 ms of work, with urgent: %s and %i new bytes, waits %i ms',
+  (isUrgent, bytes, delayMs) => {
+    const size = new StateSize(10e6);
+    const snapshot = vi.fn(() => {
+      vi.advanceTimersByTime(50);
+      return [piece, piece, piece];
+    });
+    size.track({ snapshot });
     size.refresh();
-    vi.advanceTimersByTime(1);
-  }
-  expect(states[0]?.snapshot).toHaveBeenCalledTimes(2);
-});
+    vi.runAllTimers();
+    size.addCommandBytes(bytes);
+    for (const [ms, calls] of [
+      [delayMs - 1, 1],
+      [1, 2],
+    ] as const) {
+      vi.advanceTimersByTime(ms);
+      size.refresh(isUrgent);
+      expect(snapshot).toHaveBeenCalledTimes(calls);
+    }
+  },
+);
 
 it('counts a state that can not be encoded as unknown', () => {
   const { size, states } = start(1);
