@@ -28,6 +28,8 @@ const applied = Object.fromEntries(
 export class KeyValueApplication implements Application {
   /** Null while a snapshot is being loaded. */
   private map: SnapshotMap | null = new SnapshotMap();
+  /** The quota and the status use these numbers while a snapshot is being loaded. */
+  private dropped = { size: 0, bytes: 0 };
 
   /** `maxBytes`: the limit of the state. */
   constructor(
@@ -43,12 +45,12 @@ export class KeyValueApplication implements Application {
   }
 
   get keys(): number {
-    return this.map?.size ?? 0;
+    return (this.map ?? this.dropped).size;
   }
 
   /** An estimate of the memory that the keys and values take. */
   get bytes(): number {
-    return (this.map?.bytes ?? 0) + this.keys * bytesPerKey;
+    return (this.map ?? this.dropped).bytes + this.keys * bytesPerKey;
   }
 
   get notice(): string | undefined {
@@ -97,7 +99,7 @@ export class KeyValueApplication implements Application {
     node: NodeView,
     signal: AbortSignal,
   ): AsyncGenerator<Uint8Array> {
-    const answers = watchKeys(decodeWatch(query), () => this.values, node, signal);
+    const answers = watchKeys(decodeWatch(query), () => this.map, node, signal);
     for await (const answer of answers) yield encodeWatchAnswer(answer);
   }
 
@@ -120,8 +122,10 @@ export class KeyValueApplication implements Application {
     return sumOfChecksums(this.values);
   }
 
-  /** Drops the old keys first, so that the node never needs memory for two states. */
+  /** Drops the old keys first, to save memory. A running watch or backup may still hold them. */
   async restore(pieces: Pieces): Promise<() => void> {
+    const { size, bytes } = this.map ?? this.dropped;
+    this.dropped = { size, bytes };
     this.map = null;
     const values = await readSnapshot(pieces);
     return () => (this.map = values);

@@ -11,6 +11,9 @@ import type { KeyChange, WatchAnswer, WatchRequest } from './protocol.js';
 /** The approximate size of an answer, in bytes of keys and values. */
 const answerBytes = 256 << 10;
 
+/** The limit of a `Backlog`. It is low, because each client has its own. */
+const maxBacklogBytes = 256 << 10;
+
 /** The overhead of each pair, counted as bytes. */
 const pairBytes = 256;
 
@@ -41,14 +44,14 @@ const views = new WeakMap<SnapshotMap, WeakRef<View>>();
  * Yields the changes from the index `from` on. Without `from`, starts after the last entry that
  * this node has applied. If the changes are no longer kept, because `from` is too old or the client
  * too slow, yields the current values instead. After `idleMs` without an answer, yields one without
- * changes.
+ * changes. `store` returns null while a snapshot is being loaded.
  *
  * Throws if this node can't report changes, because it knows no leader or has not reached the
  * index: the client should ask another node. Ends when the signal aborts or the node stops.
  */
 export async function* watchKeys(
   request: WatchRequest,
-  store: () => SnapshotMap,
+  store: () => SnapshotMap | null,
   node: NodeView,
   signal: AbortSignal,
   idleMs = 5000,
@@ -60,12 +63,14 @@ export async function* watchKeys(
   let idleAnswers = 0;
   yield { type: 'watching', index: after };
   while (!signal.aborted) {
-    if (after < recent.startIndex) {
-      after = sentIndex = yield* currentValues(store(), node, request);
+    const isBehind = after < recent.startIndex;
+    const values = isBehind ? store() : null;
+    if (values !== null) {
+      after = sentIndex = yield* currentValues(values, node, request);
       sentAt = performance.now();
       continue;
     }
-    const [batch] = recent.after(after, 1);
+    const [batch] = isBehind ? [] : recent.after(after, 1);
     const remainingMs = sentAt + idleMs - performance.now();
     if (batch === undefined && remainingMs > 0) {
       if ((await recent.next(signal, remainingMs)) === 'ended') return;
@@ -127,18 +132,18 @@ class Backlog {
     private readonly request: WatchRequest,
   ) {}
 
-  /** Stops at a gap, and at `answerBytes`. */
+  /** Copies new changes from `recent`. Stops if that has dropped some, or the backlog is full. */
   collect(): void {
-    while (this.index >= this.recent.startIndex && this.bytes <= answerBytes) {
+    while (this.index >= this.recent.startIndex && this.bytes <= maxBacklogBytes) {
       const [batch] = this.recent.after(this.index, 1);
       if (batch === undefined) return;
       const changes = changesIn(batch, this.request);
       for (const { key, value } of changes) {
         this.bytes += pairBytes + key.length + (value?.length ?? 0);
       }
-      if (this.bytes > answerBytes) return;
+      if (this.bytes > maxBacklogBytes) return;
       this.index = batch.index;
-      // Make copies: a view keeps its whole batch in memory.
+      // Make copies: a subarray keeps its whole batch in memory.
       const copies = changes.map(({ key, value }) => ({
         key: key.slice(),
         value: value && value.slice(),
@@ -150,8 +155,8 @@ class Backlog {
 }
 
 /**
- * Yields the watched values and their backlog, and returns the last index that these cover. A
- * prefix may reuse an older view.
+ * Yields the current values, then the changes made meanwhile. Returns the index to continue after.
+ * A prefix may reuse an older view.
  */
 async function* currentValues(
   store: SnapshotMap,

@@ -21,12 +21,11 @@ import { nodeProtocol } from './protocol.js';
 import type { RejoinOptions } from './rejoin.js';
 import { commitBarrierAndDemote, promoteNonVoters } from './rejoin.js';
 import type { ReplicatedState } from './state/replicated-state.js';
-import type { Snapshots } from './state/snapshots.js';
+import type { SavedState, Snapshots } from './state/snapshots.js';
 
 interface NodeParts {
   readonly tracker: StatusTracker;
   readonly addresses: AddressBook;
-  readonly loaded: number | null;
   status(): NodeStatus;
 }
 
@@ -40,6 +39,7 @@ export interface NodeRequestsOptions
     'adapter' | 'takeSnapshot'
   >;
   readonly state: Pick<ReplicatedState, 'addresses' | 'sessions'>;
+  readonly saved: Pick<SavedState<unknown>, 'isLoading'>;
 }
 
 export class NodeRequests {
@@ -112,9 +112,9 @@ export class NodeRequests {
     if (request.type === 'status') return { type: 'status', status: this.node.status() };
     if (request.type === 'snapshot') return this.takeSnapshot();
     if (request.type !== 'query' || !request.stale) return null;
-    if (this.node.loaded === null) return this.query(request.query);
-    // This reason makes clients try the next node.
-    const text = `${this.options.id} is loading a snapshot: ask another node, or try later`;
+    if (!this.options.saved.isLoading) return this.query(request.query);
+    // Use `noLeader`, because clients then try the next node.
+    const text = `${this.options.id} has not loaded its state yet: ask another node, or try later`;
     return { type: 'refused', reason: 'noLeader', text };
   }
 

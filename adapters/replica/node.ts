@@ -131,6 +131,7 @@ export class ReplicaNode<S = Bytes> {
       ...{ id, timeoutMs, application, stateMachine: this.stateMachine, askStatus, connect },
       scheduler: this.scheduler,
       state: this.replicated,
+      saved: this.saved,
     });
     this.client = new LocalClient(this);
     const { versions } = application;
@@ -302,7 +303,7 @@ export class ReplicaNode<S = Bytes> {
     const { requests } = this.stateMachine;
     const { recovered, reader } = store;
     this.reader = reader;
-    this.saved.store = store.snapshots;
+    this.saved.open(store.snapshots, recovered.snapshot !== null);
     this.addresses.readLog(recovered.entries);
     const snapshots = new Snapshots({ stateMachine: this.stateMachine, store });
     this.requests.snapshots = snapshots;

@@ -129,7 +129,7 @@ it('computes its checksum in steps of a few hundred records', () => {
 });
 
 describe('a snapshot', () => {
-  it('has the state as it was, and drops the old state when it is loaded', async () => {
+  it('ignores later writes, and drops the old keys when loading starts', async () => {
     const store = new KeyValueApplication();
     const key = bytes('color');
     store.change({ type: 'put', key, value: bytes('blue'), condition: null });
@@ -137,7 +137,7 @@ describe('a snapshot', () => {
     store.change({ type: 'put', key, value: bytes('red'), condition: null });
     const replace = await store.restore(pieces);
     expect(() => store.get(key)).toThrow('this node is loading a snapshot');
-    expect(store.bytes).toBe(0);
+    expect([store.keys, store.bytes]).toEqual([1, 40]);
     replace();
     expect(store.get(key)).toEqual(bytes('blue'));
   });

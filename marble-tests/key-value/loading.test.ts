@@ -34,9 +34,15 @@ it('sends stale reads to another node, instead of reporting that the key is miss
   const node = new ReplicaNode({
     ...{ id: 'a', initialVoters: [], network: () => NEVER, clock: () => NEVER },
     application: new KeyValueApplication(),
-    store: () => ({ recovered, snapshots, storage: () => NEVER, close: async () => undefined }),
+    store: async () => ({
+      recovered,
+      snapshots,
+      storage: () => NEVER,
+      close: async () => undefined,
+    }),
   });
   const get = () => node.answer({ type: 'query', query: key, stale: true }, false);
+  expect(await get()).toMatchObject({ type: 'refused', reason: 'noLeader' });
   await vi.waitUntil(() => node.loaded);
   expect(await get()).toMatchObject({ type: 'refused', reason: 'noLeader' });
   finish();
@@ -49,7 +55,7 @@ it('takes no snapshot, and reports no failure', async () => {
   const { data, snapshots } = await slowSnapshot();
   const onSaved = vi.fn();
   const saved = new SavedState<Uint8Array>(new ReplicatedState(new KeyValueApplication()), onSaved);
-  saved.store = snapshots;
+  saved.open(snapshots, false);
   void saved.load(data);
   await vi.waitUntil(() => saved.loaded);
   expect(await saved.save()).toBeUndefined();

@@ -15,6 +15,7 @@ class Store {
   readonly client = new AbortController();
   appliedIndex = 0;
   hasLeader = true;
+  isLoading = false;
 
   put(name: string, text = 'v', index = this.appliedIndex + 1): void {
     const [key, value] = [bytes(name), bytes(text)];
@@ -39,7 +40,13 @@ class Store {
     idleMs = 60_000,
   ): AsyncGenerator<WatchAnswer> {
     const request = { type: 'watch', key: bytes(key), isPrefix, from } as const;
-    return watchKeys(request, () => this.values, this, this.client.signal, idleMs);
+    return watchKeys(
+      request,
+      () => (this.isLoading ? null : this.values),
+      this,
+      this.client.signal,
+      idleMs,
+    );
   }
 }
 
@@ -147,26 +154,23 @@ describe('a watch', () => {
   });
 
   it.each([
-    ['few', 1, ['changes 10 w', 'changes 18 w']],
-    ['too many', 300_000, ['current 49 w', 'current 49 !']],
-  ])(
-    'with %s changes of its keys while other keys push them out of memory',
-    async (_, length, expected) => {
-      const store = new Store();
-      for (let i = 0; i < 50_000; i += 1) store.values.set(bytes(`k${i}`), bytes(''));
-      store.reset(9);
-      const watch = store.watch('w', true, 1);
-      await watch.next();
-      const current = next(watch);
-      for (let turn = 0; turn < 5; turn += 1) {
-        store.put('w', 'v'.repeat(length));
-        for (let times = 0; times < 7; times += 1) store.put('other', 'v'.repeat(400_000));
-        await new Promise(setImmediate);
-      }
-      expect(await current).toBe('current 9 !');
-      expect([await next(watch), await next(watch)]).toEqual(expected);
-    },
-  );
+    ['the missed changes', 1, ['changes 10 w', 'changes 18 w']],
+    ['the values again', 300_000, ['current 49 w', 'current 49 !']],
+  ])('gets %s after other writes overflow the recent commands', async (_, length, expected) => {
+    const store = new Store();
+    for (let i = 0; i < 50_000; i += 1) store.values.set(bytes(`k${i}`), bytes(''));
+    store.reset(9);
+    const watch = store.watch('w', true, 1);
+    await watch.next();
+    const current = next(watch);
+    for (let turn = 0; turn < 5; turn += 1) {
+      store.put('w', 'v'.repeat(length));
+      for (let times = 0; times < 7; times += 1) store.put('other', 'v'.repeat(400_000));
+      await new Promise(setImmediate);
+    }
+    expect(await current).toBe('current 9 !');
+    expect([await next(watch), await next(watch)]).toEqual(expected);
+  });
 
   it('gets the values again if changes were dropped while it read them', async () => {
     const store = new Store();
@@ -179,6 +183,17 @@ describe('a watch', () => {
     store.reset();
     store.put('w2');
     expect([await current, await next(watch)]).toEqual(['current 9 !', 'current 11 w1,w2!']);
+  });
+
+  it('waits for the current values while a snapshot is being loaded', async () => {
+    const store = new Store();
+    store.reset(9);
+    store.put('a');
+    store.isLoading = true;
+    const watch = store.watch('', true, 1, 1);
+    expect([await next(watch), await next(watch)]).toEqual(['watching 0', 'watching 0']);
+    store.isLoading = false;
+    expect(await next(watch)).toBe('current 10 a!');
   });
 
   it('limits the number of values in an answer', async () => {

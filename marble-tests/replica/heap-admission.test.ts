@@ -71,7 +71,7 @@ it.each([
   const onEnd = vi.fn();
   heap.onSnapshotStarted.mockReturnValue(onEnd);
   const saved = new SavedState<Uint8Array>(new ReplicatedState(application), vi.fn());
-  saved.store = store;
+  if (store !== null) saved.open(store, false);
   await saved.save();
   expect(onEnd).toHaveBeenCalledOnce();
 });

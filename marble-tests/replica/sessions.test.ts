@@ -89,7 +89,7 @@ it('encodes each piece when it is taken, with the answers at the start of the sn
 });
 
 it.each([-65, -64, -33, -32, -31, 0, 1])(
-  'states its number of pieces in advance, with an answer %i bytes from the end of one',
+  'yields the announced number of pieces if an answer ends %i bytes from a piece boundary',
   (offset) => {
     const table = new SessionTable();
     table.add(parseRequestId('a'), { digest: 0, result: new Uint8Array((256 << 10) + offset) });

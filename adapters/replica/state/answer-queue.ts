@@ -54,6 +54,7 @@ export class AnswerQueue {
     this.#start += 1;
     if (first === this.#index?.lastWhenBuilt) this.#index = null;
     this.#index?.byNumber.delete(first.number);
+    // Compact when half of the slots are empty.
     if (2 * this.#start < this.#answers.length) return;
     this.#answers = this.toArray();
     this.#start = 0;

@@ -195,8 +195,8 @@ interface SessionCopy extends Omit<Session, 'answers'> {
 }
 
 /**
- * Yields one piece for every `pieceBytes`, because the snapshot states their number in advance. So
- * empty pieces may follow a large answer.
+ * Yields exactly as many pieces as `pieces()` announced. An answer larger than a piece may be
+ * followed by empty pieces.
  */
 function* encodeSessions(sessions: readonly SessionCopy[]): Generator<Uint8Array> {
   const fields: unknown[] = [];

@@ -13,7 +13,8 @@ import { headOf } from './replicated-state.js';
 /** Saves the replicated state, and loads it. */
 export class SavedState<S> {
   /** Null until the node has opened its store. */
-  store: SnapshotStore<S> | null = null;
+  private store: SnapshotStore<S> | null = null;
+  private isStarting = true;
   private readonly loaded$ = new BehaviorSubject<number | null>(null);
   /** Emits once, when no snapshot is being loaded. */
   readonly ready$ = this.loaded$.pipe(first((loaded) => loaded === null));
@@ -25,9 +26,19 @@ export class SavedState<S> {
     private readonly onSaved: (fault: string | null) => void,
   ) {}
 
+  /** Also true from the start of the node until it has loaded its own snapshot. */
+  get isLoading(): boolean {
+    return this.isStarting || this.loaded !== null;
+  }
+
   /** The loaded part of a snapshot, from 0 to 1. Null if none is being loaded. */
   get loaded(): number | null {
     return this.loaded$.value;
+  }
+
+  open(store: SnapshotStore<S>, hasSnapshot: boolean): void {
+    this.store = store;
+    this.isStarting = hasSnapshot;
   }
 
   /** Resolves with undefined if the snapshot failed or was skipped. Then the node keeps its log. */
@@ -52,6 +63,7 @@ export class SavedState<S> {
   /** Reads a snapshot. Call `replace` next. */
   async load(snapshot: S): Promise<void> {
     this.loaded$.next(0);
+    this.isStarting = false;
     this.replaceState = await this.state.restore(this.read(snapshot));
   }
 
