@@ -95,18 +95,16 @@ export const keyValueBugs: readonly PlantedBug[] = [
   {
     bug: 'a stale read returns a value that was never written',
     file: 'dist/adapters/replica/node-requests.js',
-    before: "if (request.type === 'query' && request.stale)",
+    before: 'if (!this.options.saved.isLoading)',
     after:
-      "if (request.type === 'query' && request.stale)\n" +
-      "return { type: 'reply', reply: new Uint8Array(Buffer.from('\\x01made up')) };\n" +
-      'if (false)',
+      "return { type: 'reply', reply: new Uint8Array(Buffer.from('\\x01made up')) }; if (false)",
     found: /^a stale read of a value that was not written: /,
   },
   {
     bug: 'a watch skips changes that the node no longer keeps',
     file: 'dist/adapters/key-value/watch.js',
-    before: 'if (after < recent.startIndex) {',
-    after: 'if (after < 0) {',
+    before: 'isBehind = after < recent.startIndex',
+    after: 'isBehind = false',
     found: /^watch: .* missed \d+, /,
   },
   {
@@ -184,8 +182,8 @@ export const replicaBugs: readonly PlantedBug[] = [
   {
     bug: 'snapshots do not have the answers to earlier requests',
     file: 'dist/adapters/replica/state/sessions.js',
-    before: 'packEach(lists), { length: lists.length }',
-    after: 'packEach([]), { length: 0 }',
+    before: 'encodeSessions(copies), { length: Math.ceil(bytes / pieceBytes) }',
+    after: 'encodeSessions([]), { length: 0 }',
     found: appliedAgain,
   },
   {
