@@ -55,7 +55,8 @@ it('takes no snapshot, and reports no failure', async () => {
   const { data, snapshots } = await slowSnapshot();
   const onSaved = vi.fn();
   const saved = new SavedState<Uint8Array>(new ReplicatedState(new KeyValueApplication()), onSaved);
-  saved.open(snapshots, false);
+  saved.open(snapshots, true);
+  expect(saved.isLoading).toBe(true);
   void saved.load(data);
   await vi.waitUntil(() => saved.loaded);
   expect(await saved.save()).toBeUndefined();

@@ -121,6 +121,35 @@ it('unblocks after a collection without any command, as on a follower', () => {
   expect(heap.monitor.pendingLimitBytes).toBe(200e6);
 });
 
+it.each([
+  ['few commands are unmeasured', 400, 10, false],
+  ['unmeasured commands may soon block others', 400, 100, true],
+  ['the estimate exceeds the used heap anyway', 300, 400, false],
+  ['commands are blocked', 330, 400, true],
+])('%s (%i MB used, %i MB unmeasured), urgent measurement: %s', (_, usedMB, newMB, isUrgent) => {
+  const heap = new SimulatedHeap(usedMB);
+  const refresh = vi.spyOn(heap.monitor.stateSize, 'refresh').mockReturnValue();
+  heap.monitor.onSettled(newMB * 1e6);
+  heap.commands(2);
+  expect(refresh).toHaveBeenLastCalledWith(isUrgent);
+});
+
+it('confirms a full heap without long delays after a slow measurement', () => {
+  const heap = new SimulatedHeap(600);
+  const refresh = vi.spyOn(heap.monitor.stateSize, 'refresh').mockReturnValue();
+  heap.monitor.onSettled(1e6);
+  expect(heap.commands(1000).isFull).toBe(false);
+  refresh.mockRestore();
+  expect(heap.commands(550).isFull).toBe(true);
+});
+
+it('stays full just below the limit', () => {
+  const heap = new SimulatedHeap(600);
+  heap.commands(40);
+  heap.oldMB = 570;
+  expect(heap.commands(1).isFull).toBe(true);
+});
+
 it('collects every five seconds while a large command does not fit', () => {
   const heap = new SimulatedHeap(500);
   expect(heap.commands(1000).collections).toBe(1);

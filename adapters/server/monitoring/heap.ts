@@ -148,7 +148,10 @@ export class HeapMonitor implements Heap {
     return Math.max(fractions.maxBuffers * this.runtime.limit, minBufferLimit);
   }
 
-  /** The bytes by which the state may grow at this usage. Negative above the limit. */
+  /**
+   * The bytes by which the state may grow at this usage. Negative above the limit. May start a
+   * measurement of the state.
+   */
   private allowedGrowthBytes(usedBytes: number): number {
     const { limit } = this.runtime;
     if (usedBytes > fractions.measureStateAbove * limit) {
