@@ -77,17 +77,11 @@ const browserProjects = [
   },
 ];
 
-/** Excluded during mutation tests, because they do not run the core or take too long. */
+/** Mutation tests run only the tests of the core. */
 const withoutEffect =
   process.env['STRYKER_MUTATOR_WORKER'] === undefined
     ? []
-    : [
-        ...['cli', 'clock', 'codec', 'key-value', 'network', 'recipes', 'replica', 'rpc'],
-        ...['server', 'state-machine', 'storage'],
-        ...['testing', 'trace', 'linearizability'].map((folder) => `marble-tests/${folder}/**`),
-        ...['mutants', 'bench'].map((folder) => `marble-tests/${folder}/**`),
-        ...['docs', 'marbles', 'bundles'].map((file) => `marble-tests/${file}.test.ts`),
-      ];
+    : ['marble-tests/*.test.ts', 'marble-tests/!(lib|determinism)/**'];
 
 function suiteOf(mode: string) {
   if (mode === 'browser') return { projects: browserProjects };

@@ -28,8 +28,6 @@ export interface CampaignOptions {
   readonly seed: number;
   /** Whether nodes are added and removed. */
   readonly changes: boolean;
-  /** Default: the program of this package. */
-  readonly program?: string;
   readonly report: (text: string) => void;
 }
 
@@ -45,18 +43,18 @@ export function campaign(options: CampaignOptions): Promise<readonly string[]> {
 
 /**
  * Runs a campaign on a new cluster, and returns its violations. They are followed by the last lines
- * of its logs, unless a bug was planted.
+ * of its logs.
  */
 export async function onCluster(
-  { nodes, seed, program, report }: CampaignOptions,
+  { nodes, seed, report }: CampaignOptions,
   run: (cluster: ChaosCluster) => Promise<void>,
-  defaultProgram?: string,
+  program?: string,
 ): Promise<readonly string[]> {
-  const cluster = await ChaosCluster.open(nodes, seed, program ?? defaultProgram);
-  let keepsFolder = program === undefined;
+  const cluster = await ChaosCluster.open(nodes, seed, program);
+  let keepsFolder = true;
   try {
     await run(cluster);
-    keepsFolder &&= cluster.violations.length > 0;
+    keepsFolder = cluster.violations.length > 0;
     return keepsFolder ? [...cluster.violations, ...cluster.lastLines] : cluster.violations;
   } finally {
     await cluster.close(keepsFolder);

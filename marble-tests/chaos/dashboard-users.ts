@@ -6,7 +6,7 @@ import type { NodeStatus } from '../../adapters/key-value/protocol.js';
 import type { Send } from '../../adapters/server/dashboard/page/connection.js';
 import type { Model } from '../../adapters/server/dashboard/page/model.js';
 import { isResponding } from '../../adapters/server/dashboard/page/model.js';
-import { program as built, until } from '../cluster/cluster.js';
+import { until } from '../cluster/cluster.js';
 import { Random } from '../../adapters/testing/simulation/faults.js';
 import { DashboardChecker } from '../views/checker.js';
 import { stamp } from './clock.js';
@@ -16,9 +16,8 @@ import { fetchMembers, DashboardPage } from './dashboard-page.js';
 import type { ReadingPattern, PausableConnection } from './keep-open.js';
 import { keepOpen } from './keep-open.js';
 
-/** The timeout after the faults, on a busy machine. It is shorter for planted bugs. */
+/** The timeout after the faults, on a busy machine. */
 const currentMs = 120_000;
-const plantedMs = 30_000;
 
 /** The pause before a page is loaded again. */
 const retryDelayMs = 100;
@@ -103,8 +102,7 @@ export class DashboardUsers {
       wrong = users.flatMap((user) => user.differences(statuses));
       return wrong.length === 0;
     };
-    const timeoutMs = cluster.program === built ? currentMs : plantedMs;
-    await until('all dashboards show the current status', areRight, timeoutMs).catch(
+    await until('all dashboards show the current status', areRight, currentMs).catch(
       (error: unknown) => cluster.reportViolation(`view: ${String(error)}: ${wrong.join('; ')}`),
     );
     await this.stop();

@@ -3,7 +3,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { connect } from '../store-connection.js';
 import { get } from '../cluster/load.js';
-import { program as built, until } from '../cluster/cluster.js';
+import { until } from '../cluster/cluster.js';
 import type { Operation } from '../../adapters/testing/linearizability/history.js';
 import { Random } from '../../adapters/testing/simulation/faults.js';
 import { checkWatches, isUpToDate } from '../watches/checker.js';
@@ -17,9 +17,8 @@ import type { OpenWatch } from './watch-connections.js';
 import { watchByClient, watchByCommand, watchBySocket } from './watch-connections.js';
 import { Watcher } from './watcher.js';
 
-/** The timeout after the faults, on a busy machine. It is shorter for planted bugs. */
+/** The timeout after the faults, on a busy machine. */
 const currentMs = 120_000;
-const plantedMs = 30_000;
 
 /** At most so many violations are reported. */
 const maxViolations = 20;
@@ -85,8 +84,7 @@ export class Watchers {
       return late.length === 0;
     };
     // The checker reports what they lack in detail.
-    const timeoutMs = cluster.program === built ? currentMs : plantedMs;
-    await until('all watchers are up to date', isSettled, timeoutMs).catch((error: unknown) =>
+    await until('all watchers are up to date', isSettled, currentMs).catch((error: unknown) =>
       cluster.reportViolation(String(error)),
     );
     await this.stop();

@@ -1,9 +1,10 @@
 /**
  * `npm run simulate -- --mutants`: plants each bug of the list, and expects the simulator or the
- * named test to find it. Prints which seed or test did. `RXRAFT_MUTANTS`: how many of them, at
- * equal distances on the list, without those that need a simulated deployment. Default: all.
+ * named test to find it. Prints which seed or test did. `RXRAFT_MUTANTS`: how many of them (default:
+ * all). `RXRAFT_SEED` chooses which.
  */
 import { availableParallelism } from 'node:os';
+import fc from 'fast-check';
 import { afterAll, describe, expect, it, vi } from 'vitest';
 import type { Catch } from './hunt-process.js';
 import { reasons } from './mutant.js';
@@ -34,11 +35,12 @@ afterAll(() => {
 });
 
 const count = Number(process.env['RXRAFT_MUTANTS'] ?? mutants.length);
-const listed = mutants.filter(({ scenario }) => count >= mutants.length || scenario === undefined);
-const step = Math.max(1, Math.floor(listed.length / count));
-const named = listed
-  .filter((_, at) => at % step === 0)
-  .map((mutant) => [mutant.name, mutant] as const);
+const [sample = []] = fc.sample(fc.shuffledSubarray([...mutants], { minLength: mutants.length }), {
+  seed: Number(process.env['RXRAFT_SEED'] ?? 1),
+  numRuns: 1,
+  unbiased: true,
+});
+const named = sample.slice(0, count).map((mutant) => [mutant.name, mutant] as const);
 
 describe.concurrent('is found', { timeout: 600_000 }, () => {
   it.each(named)('%s', async (name, mutant) => {

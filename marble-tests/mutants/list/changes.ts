@@ -67,18 +67,6 @@ export const changes: readonly Mutant[] = [
     scenario: 'a rolling upgrade',
   },
   {
-    name: 'an announced address is ignored',
-    failure: 'addresses',
-    file: 'adapters/replica/address-book.ts',
-    before: "return this.onAnnounced(event.from, event.address ?? '');",
-    after: 'return;',
-    test: {
-      file: 'replica/address-book.test.ts',
-      title: 'announces its new address, for this node and for others',
-    },
-    because: 'guarded',
-  },
-  {
     name: 'the leader does not log a new address',
     failure: 'addresses',
     file: 'adapters/replica/address-book.ts',
@@ -93,18 +81,6 @@ export const changes: readonly Mutant[] = [
     before: 'this.stored = addresses;',
     after: '',
     scenario: ['a rolling move', 'an old disk'],
-  },
-  {
-    name: 'a loaded snapshot lacks the addresses',
-    failure: 'addresses',
-    file: 'adapters/replica/state/replicated-state.ts',
-    before: 'this.addresses = addresses;',
-    after: '',
-    test: {
-      file: 'replica/replicated-state.test.ts',
-      title: 'a loaded snapshot replaces the addresses of the members',
-    },
-    because: 'guarded',
   },
   {
     name: 'only the first address of a node is tried',

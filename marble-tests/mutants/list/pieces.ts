@@ -3,6 +3,14 @@ import type { Mutant } from '../mutant.js';
 
 export const pieces: readonly Mutant[] = [
   {
+    name: 'a snapshot with a wrong digest is accepted',
+    failure: 'C12',
+    file: 'adapters/network/websocket/snapshot.ts',
+    before: 'snapshots.describe(data).digest !== download.digest',
+    after: 'data === undefined',
+    scenario: 'sent: flipped bit',
+  },
+  {
     name: 'the log refers to a snapshot whose pieces are not durable',
     failure: 'C8',
     file: 'adapters/storage/disk/snapshot-files.ts',

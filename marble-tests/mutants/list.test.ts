@@ -1,10 +1,10 @@
-/** Checks the list of planted bugs. `npm run simulate -- --mutants` checks that each is found. */
+/** Checks the list of planted bugs. `mutants.test.ts` checks that each is found. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { transform } from 'esbuild';
 import { describe, expect, it } from 'vitest';
-import { mutants } from '../mutants/mutants.js';
-import { planted, root } from '../mutants/workshop.js';
+import { mutants } from './mutants.js';
+import { planted, root } from './workshop.js';
 
 const read = (file: string): string => readFileSync(join(root, file), 'utf8');
 
@@ -32,14 +32,11 @@ describe('the planted bugs', () => {
   });
 
   it('name existing tests, and say why the simulator does not find the bug', () => {
-    const suites = ['clock', 'state-machine', 'network', 'storage'].map((contract) =>
-      read(`adapters/testing/${contract}-acceptance.ts`),
-    );
     for (const { name, test, because } of mutants) {
       expect(because === undefined, name).toBe(test === undefined);
       if (test === undefined) continue;
-      const texts = [read(join('marble-tests', test.file)), ...suites].join('');
-      expect(texts.replaceAll('\\', ''), name).toContain(test.title.replace(/^keeps /, ''));
+      const text = read(join('marble-tests', test.file));
+      expect(text.replaceAll('\\', ''), name).toContain(test.title);
     }
   });
 });
