@@ -1,6 +1,6 @@
 /** What operators do to a cluster under load. Each change begins with three nodes that work. */
 import type { Cluster, Member } from './cluster.js';
-import { Folder } from './files.js';
+import { Folder } from './disk.js';
 
 function shuffled(cluster: Cluster): readonly [Member, Member, Member] {
   const first = cluster.any();

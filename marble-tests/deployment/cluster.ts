@@ -5,7 +5,8 @@ import type { HostEvent, ReplicaStatus } from '../../adapters/server/replica.js'
 import { replica } from '../../adapters/server/replica.js';
 import type { Priority } from '../../lib/config.js';
 import { Log } from '../../lib/log.js';
-import { Files, Folder, folderPath } from './files.js';
+import { Folder } from './disk.js';
+import { Files, folderPath } from './files.js';
 import type { Running } from './program.js';
 import { Program } from './program.js';
 import { Sockets } from './sockets.js';
@@ -30,7 +31,7 @@ export class Member {
   expectedError: RegExp | null = null;
 
   constructor(readonly id: string) {
-    this.process = { id, isAlive: false };
+    this.process = { id, folder: this.folder, isAlive: false };
   }
 
   get address(): string {
@@ -51,7 +52,7 @@ export class Cluster {
 
   constructor(readonly system: System) {
     const random = (this.random = system.random);
-    this.files = new Files(system, (id) => this.member(id).folder);
+    this.files = new Files(system);
     this.sockets = new Sockets(system, this.files);
     this.program = new Program(random, (rule) => this.hold(false, rule));
     // As `trailingEntries: 0`, for which a replica has no option. Otherwise only a node that lacks
@@ -81,7 +82,11 @@ export class Cluster {
     if (member.process.isAlive) return;
     const { id, nodes, version, priority } = member;
     this.note(`${id} starts with version ${version} and ${Object.values(nodes).join(' ')}`);
-    Object.assign(member, { process: { id, isAlive: true }, events: [], expectedError: null });
+    Object.assign(member, {
+      process: { id, folder: member.folder, isAlive: true },
+      events: [],
+      expectedError: null,
+    });
     this.system.after(member.process, 0, () => {
       member.running = replica({
         ...{ id, nodes, priority, folder: folderPath, insecure: true },
@@ -115,7 +120,7 @@ export class Cluster {
       member.running = member.status = null;
       this.sockets.reset(id);
     };
-    if (how === 'power loss') member.folder.losePower();
+    if (how === 'power loss') member.folder.losePower(this.random);
     if (how !== 'stop') return exit();
     // The delay lets its last packets arrive.
     const exitSoon = () => setTimeout(exit, this.sockets.maxLatencyMs);
@@ -182,9 +187,5 @@ export class Cluster {
 
   note(text: string): void {
     this.lines.push(`${this.system.time.now.toFixed(1).padStart(9)} ms  ${text}`);
-  }
-
-  private member(id: string): Member {
-    return this.members.find((each) => each.id === id) as Member;
   }
 }

@@ -1,13 +1,8 @@
-/** Replaces `node:fs/promises`: each node has one folder in memory, and each call takes time. */
+/** Replaces `node:fs`: each process has a folder in memory, and asynchronous calls take time. */
 import fs, { constants } from 'node:fs';
-import { basename } from 'node:path';
+import { basename, dirname } from 'node:path';
+import { asFile, asFolder, File, Folder, systemError } from './disk.js';
 import type { System } from './system.js';
-
-/** The buffers never change in place. */
-interface File {
-  bytes: Buffer;
-  durable: Buffer;
-}
 
 export interface FileCall {
   /** Of the node. */
@@ -16,126 +11,238 @@ export interface FileCall {
   readonly name: string;
 }
 
+/** The folder of the current process. */
 export const folderPath = '/simulated';
+/** One folder for all processes. */
+export const sharedPath = '/simulated-shared';
+
+/** Far above the real ones. */
+const firstDescriptor = 1e6;
 
 /** Reading the zeros of a whole segment would take most of the time of a run. */
-const maxPreallocatedBytes = 4096;
+const zeros = Buffer.alloc(4096);
 
 /** Shortens the zeros with which the log allocates blocks. */
-function withFewerZeros(bytes: Uint8Array): Uint8Array {
-  const zerosAt = Buffer.from(bytes).indexOf(Buffer.alloc(maxPreallocatedBytes));
-  return zerosAt < 0 ? bytes : bytes.subarray(0, zerosAt + maxPreallocatedBytes);
+function withFewerZeros(bytes: Buffer): Buffer {
+  const zerosAt = bytes.indexOf(zeros);
+  return zerosAt < 0 ? bytes : bytes.subarray(0, zerosAt + zeros.length);
 }
 
-export const systemError = (code: string): Error => Object.assign(new Error(code), { code });
-
-export class Folder {
-  private durable: ReadonlyMap<string, File>;
-
-  /** `inode`: of all its files. */
-  constructor(
-    public files = new Map<string, File>(),
-    public inode = 1,
-  ) {
-    this.durable = new Map(files);
-  }
-
-  get(name: string): File {
-    const file = this.files.get(name);
-    if (file === undefined) throw systemError('ENOENT');
-    return file;
-  }
-
-  sync(): void {
-    this.durable = new Map(this.files);
-  }
-
-  /** Loses all that was not synced. `storage/disk/power-loss.test.ts` also loses parts of it. */
-  losePower(): void {
-    this.files = new Map(this.durable);
-    for (const file of this.files.values()) file.bytes = file.durable;
-  }
-
-  /** A snapshot of the file system. */
-  copy(): Folder {
-    return new Folder(
-      new Map([...this.files].map(([name, file]) => [name, { ...file }])),
-      this.inode,
-    );
-  }
+interface Descriptor {
+  readonly entry: File | Folder;
+  readonly path: string;
+  readonly syncsWrites: boolean;
+  position: number;
 }
+
+type Data = string | Uint8Array;
+type Options = { encoding?: BufferEncoding; flag?: string; force?: true; recursive?: true };
+type Call = (...values: unknown[]) => unknown;
+
+const callTypes: Readonly<Record<string, FileCall['type']>> = {
+  ...{ open: 'open', read: 'read', readFile: 'read', fsync: 'sync', fdatasync: 'sync' },
+  ...{ write: 'write', writeFile: 'write', ftruncate: 'write' },
+  ...{ rename: 'rename', rm: 'remove', unlink: 'remove' },
+};
 
 export class Files {
   /** Called before each call takes effect. It may end the process, or throw to fail the call. */
   onCall: (call: FileCall) => void = () => undefined;
+  /** Calls of these types wait in these folders. */
+  readonly hanging = new Map<Folder, RegExp>();
+  private readonly shared = new Folder();
+  private readonly descriptors = new Map<number, Descriptor>();
+  private nextDescriptor = firstDescriptor;
   private readonly maxCallMs: number;
 
-  constructor(
-    private readonly system: System,
-    private readonly folderOf: (id: string) => Folder,
-  ) {
+  /** The synchronous functions of `node:fs`, without `Sync` in their names. */
+  readonly calls = {
+    exists: (path: string): boolean => this.find(path) !== undefined,
+    access: (path: string): void => void this.entry(path),
+    chmod: (path: string): void => void this.entry(path),
+    realpath: (path: string): string => path,
+    stat: (path: string | number): object => this.stat(this.entry(path)),
+    lstat: (path: string): object => this.calls.stat(path),
+    fstat: (fd: number): object => this.calls.stat(fd),
+    statfs: (): object => ({ type: 0xef53, bsize: 4096, bavail: 1e9 }),
+    readdir: (path: string): string[] => asFolder(this.find(path)).names(),
+    mkdir: (path: string, options?: Options): string | undefined => {
+      if (options?.recursive && this.calls.exists(path)) return undefined;
+      const first = options?.recursive && this.calls.mkdir(dirname(path), options);
+      this.add(path, new Folder());
+      return first ?? path;
+    },
+    link: (path: string, to: string): void => this.add(to, this.entry(path)),
+    copyFile: (path: string, to: string): void => this.calls.writeFile(to, this.file(path).bytes),
+    rename: (path: string, to: string): void => {
+      const [entry, { files }] = [this.entry(path), this.parent(to)];
+      this.calls.unlink(path);
+      files.set(basename(to), entry);
+    },
+    unlink: (path: string): void => {
+      if (!this.parent(path).files.delete(basename(path))) throw systemError('ENOENT');
+    },
+    rm: (path: string, options?: Options): void => {
+      if (options?.force && !this.calls.exists(path)) return;
+      if (!options?.recursive) this.file(path);
+      this.calls.unlink(path);
+    },
+    utimes: (path: string | number, _: unknown, time: Date | number): void => {
+      this.entry(path).mtimeMs = typeof time === 'number' ? time * 1000 : time.getTime();
+    },
+    readFile: (path: string | number, options?: Options | BufferEncoding): Data => {
+      const encoding = typeof options === 'string' ? options : options?.encoding;
+      const { bytes } = this.file(path);
+      return encoding ? bytes.toString(encoding) : Buffer.from(bytes);
+    },
+    writeFile: (path: string | number, data: Data, options?: Options & { flush?: true }): void => {
+      const fd = typeof path === 'number' ? path : this.open(path, options?.flag ?? 'w');
+      this.calls.write(fd, Buffer.from(data));
+      if (options?.flush) this.calls.fsync(fd);
+      if (fd !== path) this.calls.close(fd);
+    },
+    open: (path: string, flags: string | number = 'r'): number => this.open(path, flags),
+    close: (fd: number): void => void this.descriptors.delete(fd),
+    fsync: (fd: number): void => this.entry(fd).sync(),
+    fdatasync: (fd: number): void => this.entry(fd).sync(),
+    ftruncate: (fd: number, size = 0): void => {
+      const file = this.file(fd);
+      file.truncate(Math.min(size, file.bytes.length + zeros.length));
+    },
+    read: (fd: number, target: Uint8Array, offset: number, length: number, at: number): number =>
+      this.file(fd)
+        .bytes.subarray(at, at + length)
+        .copy(target, offset),
+    write: (fd: number, data: Data, offset?: number, length?: number, at?: number): number => {
+      if (typeof data === 'string')
+        return this.calls.write(fd, Buffer.from(data), 0, undefined, offset);
+      const descriptor = this.descriptor(fd);
+      const bytes = Buffer.from(data.subarray(offset).subarray(0, length));
+      const kept = descriptor.syncsWrites ? withFewerZeros(bytes) : bytes;
+      this.file(fd).write(kept, at ?? descriptor.position);
+      if (at === undefined) descriptor.position += bytes.length;
+      return bytes.length;
+    },
+  };
+
+  constructor(private readonly system: System) {
     this.maxCallMs = system.random.oneOf(0.5, 3, 10);
-    system.replace(fs.promises, {
-      mkdir: (path: string) => this.call('other', path, () => undefined),
-      readdir: (path: string) => this.call('other', path, ({ files }) => [...files.keys()]),
-      stat: (path: string) => this.call('other', path, ({ inode }) => ({ ino: inode })),
-      readFile: (path: string) => this.call('read', path, (folder, name) => folder.get(name).bytes),
-      rm: (path: string) => this.call('remove', path, ({ files }, name) => files.delete(name)),
-      rename: (path: string, to: string) =>
-        this.call('rename', path, (folder, name) => {
-          folder.files.set(basename(to), folder.get(name)).delete(name);
-        }),
-      open: (path: string, flags: string | number = 'r') =>
-        this.call('open', path, (folder) => this.open(folder, path, flags)),
-    });
+    const synchronous: Record<string, Call> = {};
+    const promises: Record<string, Call> = {};
+    for (const [name, simulated] of Object.entries(this.calls) as [keyof Files['calls'], Call][]) {
+      // Other paths stay real, because Node loads modules with these functions.
+      const real = fs[`${name}Sync`] as Call;
+      synchronous[`${name}Sync`] = (...values) =>
+        (isSimulated(values[0]) ? simulated : real)(...values);
+      if (!(name in fs.promises)) continue;
+      promises[name] = async (path, ...rest) => {
+        if (!isSimulated(path) && name !== 'open') return real(path, ...rest);
+        const result = await this.call(name, String(path), path, ...rest);
+        return name === 'open' ? this.handle(result as number) : result;
+      };
+    }
+    system.replace(fs, synchronous);
+    system.replace(fs.promises, promises);
   }
 
-  /** Adds an empty file to the folder of the current process. */
-  create(path: string): void {
-    const bytes = Buffer.alloc(0);
-    this.folderOf(this.system.current.id).files.set(basename(path), { bytes, durable: bytes });
+  find(path: string): File | Folder | undefined {
+    if (path === folderPath) return this.system.current.folder;
+    if (path === sharedPath) return this.shared;
+    if (dirname(path) === '/proc/self/fd')
+      return this.descriptors.get(Number(basename(path)))?.entry;
+    const parent = path === dirname(path) ? undefined : this.find(dirname(path));
+    return parent instanceof Folder ? parent.files.get(basename(path)) : undefined;
   }
 
-  private open(folder: Folder, path: string, flags: string | number): object {
-    const call = <T>(type: FileCall['type'], effect: () => T) => this.call(type, path, effect);
-    const close = () => call('other', () => undefined);
-    if (path === folderPath) return { close, sync: () => call('sync', () => folder.sync()) };
-    const has = (flag: number): boolean => typeof flags === 'number' && (flags & flag) !== 0;
-    const creates = has(constants.O_CREAT) || /[aw]/.test(String(flags));
-    if (creates && !folder.files.has(basename(path))) this.create(path);
-    const file = folder.get(basename(path));
-    const resize = (size: number) => (file.bytes = Buffer.concat([file.bytes], size));
-    const sync = () => call('sync', () => (file.durable = file.bytes));
-    if (has(constants.O_TRUNC)) resize(0);
+  private descriptor(fd: number): Descriptor {
+    const descriptor = this.descriptors.get(fd);
+    if (descriptor === undefined) throw systemError('EBADF');
+    return descriptor;
+  }
+
+  private entry(path: string | number): File | Folder {
+    const entry = typeof path === 'number' ? this.descriptor(path).entry : this.find(path);
+    if (entry === undefined) throw systemError('ENOENT');
+    return entry;
+  }
+
+  private file(path: string | number): File {
+    return asFile(this.entry(path));
+  }
+
+  private parent(path: string): Folder {
+    return asFolder(this.find(dirname(path)));
+  }
+
+  private add(path: string, entry: File | Folder): void {
+    if (this.calls.exists(path)) throw systemError('EEXIST');
+    this.parent(path).files.set(basename(path), entry);
+  }
+
+  private stat(entry: File | Folder): object {
+    const { mtimeMs } = entry;
+    const isFile = entry instanceof File;
     return {
-      ...{ close, sync, datasync: sync },
-      stat: () => call('other', () => ({ size: file.bytes.length })),
-      truncate: (size: number) => call('write', () => resize(Math.min(size, maxPreallocatedBytes))),
-      read: (target: Uint8Array, offset: number, length: number, at: number) =>
-        call('read', () => ({
-          bytesRead: file.bytes.subarray(at, at + length).copy(target, offset),
-        })),
-      write: (source: Uint8Array, offset: number, length: number, at: number) =>
-        call('write', () => {
-          const written = source.subarray(offset, offset + length);
-          const kept = has(constants.O_DSYNC) ? withFewerZeros(written) : written;
-          const bytes = resize(Math.max(file.bytes.length, at + kept.length));
-          bytes.set(kept, at);
-          if (has(constants.O_DSYNC)) file.durable = bytes;
-          return { bytesWritten: length };
-        }),
+      ...{ ino: this.system.current.folder.inode, size: isFile ? entry.bytes.length : 0 },
+      ...{ mtimeMs, mtime: new Date(mtimeMs), birthtimeMs: 0 },
+      ...{ isFile: () => isFile, isDirectory: () => !isFile },
     };
   }
 
-  private async call<T>(
-    type: FileCall['type'],
-    path: string,
-    effect: (folder: Folder, name: string) => T,
-  ): Promise<T> {
-    const { current, random } = this.system;
-    const name = basename(path);
-    await this.system.delay(random.next() * this.maxCallMs);
-    this.onCall({ id: current.id, type, name });
-    return current.isAlive ? effect(this.folderOf(current.id), name) : new Promise(() => undefined);
+  private open(path: string, flags: string | number): number {
+    const has = (bit: number, letter: RegExp): boolean =>
+      typeof flags === 'number' ? (flags & bit) !== 0 : letter.test(flags);
+    const isNew = has(constants.O_EXCL, /x/) || !this.calls.exists(path);
+    if (has(constants.O_CREAT, /[aw]/) && isNew) this.add(path, new File());
+    if (has(constants.O_TRUNC, /w/)) this.file(path).truncate(0);
+    this.descriptors.set((this.nextDescriptor += 1), {
+      ...{ entry: this.entry(path), path, syncsWrites: has(constants.O_DSYNC, /s/) },
+      position: has(constants.O_APPEND, /a/) ? this.file(path).bytes.length : 0,
+    });
+    return this.nextDescriptor;
   }
+
+  /** A `FileHandle`. Its `close` waits for the calls that are under way. */
+  private handle(fd: number): object {
+    const { path, entry, syncsWrites } = this.descriptor(fd);
+    let pending: Promise<unknown> = Promise.resolve();
+    const method =
+      (name: keyof Files['calls']) =>
+      (...values: unknown[]) => {
+        const result = this.call(name, path, fd, ...values);
+        pending = Promise.allSettled([pending, result]).then(() => undefined);
+        return result;
+      };
+    return {
+      ...{ fd, sync: method('fsync'), datasync: method('fsync'), stat: method('stat') },
+      ...{ truncate: method('ftruncate'), utimes: method('utimes'), chmod: method('chmod') },
+      ...{ readFile: method('readFile'), writeFile: method('writeFile') },
+      close: () => pending.then(() => this.call('close', path, fd)),
+      read: async (...values: unknown[]) => ({ bytesRead: await method('read')(...values) }),
+      write: async (...values: unknown[]) => {
+        const bytesWritten = await method('write')(...values);
+        // A power loss during this delay tears the write.
+        if (syncsWrites) await this.system.delay(this.maxCallMs / 10).then(() => entry.sync());
+        return { bytesWritten };
+      },
+    };
+  }
+
+  private async call(
+    name: keyof Files['calls'],
+    path: string,
+    ...values: unknown[]
+  ): Promise<unknown> {
+    const { current, random } = this.system;
+    const type = callTypes[name] ?? 'other';
+    await this.system.delay(random.next() * this.maxCallMs);
+    while (this.hanging.get(current.folder)?.test(type)) await this.system.delay(50);
+    this.onCall({ id: current.id, type, name: basename(path) });
+    return current.isAlive ? (this.calls[name] as Call)(...values) : new Promise(() => undefined);
+  }
+}
+
+function isSimulated(path: unknown): boolean {
+  if (typeof path === 'number') return path >= firstDescriptor;
+  return /^\/(simulated|proc\/self\/fd\/\d{7})/.test(String(path));
 }

@@ -1,6 +1,6 @@
 /** Cuts a snapshot at one of its steps, while it is written, sent or loaded. */
 import type { Cluster, Member } from './cluster.js';
-import { systemError } from './files.js';
+import { flipBit, systemError } from './disk.js';
 
 /** Steps count from 0. Resolves with false if the snapshot has fewer steps. */
 export type Cut = (cluster: Cluster, step: number) => Promise<boolean>;
@@ -113,10 +113,6 @@ function checkPieces(cluster: Cluster, { events }: Member): void {
 /** The first byte of a WebSocket frame with bytes (RFC 6455 §5.2). */
 const binaryFrame = 0x82;
 
-function flipBit(bytes: Buffer, at: number): void {
-  bytes.writeUInt8(bytes.readUInt8(at) ^ 1, at);
-}
-
 /** A step is a read from the file, at the start of a node. */
 function loaded(how: End): Cut {
   return async (cluster, step) => {
@@ -145,7 +141,7 @@ const damaged: Cut = async (cluster, step) => {
   const files = names.map((name) => member.folder.get(name));
   const isWithin = files.every(({ bytes }) => step * 3000 < bytes.length);
   if (isWithin) {
-    for (const file of files) flipBit((file.bytes = Buffer.from(file.bytes)), step * 3000);
+    for (const file of files) flipBit(file.bytes, step * 3000);
     cluster.sockets.isolated = member.id;
     cluster.start(member);
     member.expectedError = /StoreError.*snapshot-/;

@@ -2,7 +2,7 @@
 import net from 'node:net';
 import { Duplex } from 'node:stream';
 import type { Files } from './files.js';
-import { systemError } from './files.js';
+import { systemError } from './disk.js';
 import type { Process, System } from './system.js';
 
 /** TCP repeats lost packets. */
@@ -27,7 +27,7 @@ export class Sockets {
     system.replace(net.Server.prototype, {
       listen(this: net.Server, port: number | { path: string }, ...rest: unknown[]) {
         // The lock of a folder is a Unix socket.
-        if (typeof port === 'object') files.create(port.path);
+        if (typeof port === 'object') files.calls.writeFile(port.path, '');
         else servers.set(`${String(rest[0])}:${port}`, [this, system.current]);
         setImmediate(rest.at(-1) as () => void);
       },

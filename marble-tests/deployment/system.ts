@@ -2,16 +2,20 @@
  * Simulated processes in the virtual time of the simulator. During a run, the timers, clocks and
  * random numbers of Node are replaced, so that the product runs unchanged.
  */
+import nodeCrypto from 'node:crypto';
 import { syncBuiltinESMExports } from 'node:module';
 import timers from 'node:timers/promises';
 import { Random } from '../../adapters/testing/simulation/faults.js';
 import { Digest } from '../../adapters/testing/simulation/history.js';
 import { VirtualTime } from '../../adapters/testing/simulation/node-time.js';
+import { Folder } from './disk.js';
 
+const epochMs = Date.UTC(2026);
 const realTurn = timers.setImmediate;
 
 export interface Process {
   readonly id: string;
+  readonly folder: Folder;
   /** False: none of its code runs again. */
   isAlive: boolean;
 }
@@ -22,7 +26,7 @@ export class System {
   /** Of the times of all events. */
   readonly digest = new Digest();
   /** Runs the clients, and injects the faults. */
-  readonly operator: Process = { id: 'operator', isAlive: true };
+  readonly operator: Process = { id: 'operator', folder: new Folder(), isAlive: true };
   /** The process whose event is running. */
   current = this.operator;
   private readonly undo: (() => void)[] = [];
@@ -42,11 +46,22 @@ export class System {
       setImmediate: () => this.delay(0),
     });
     this.replace(performance, { now: () => time.now });
-    this.replace(Date, { now: () => Math.floor(time.now) });
+    this.replace(Date, { now: () => epochMs + Math.floor(time.now) });
+    const construct = (real: DateConstructor, values: unknown[]): Date =>
+      Reflect.construct(real, values.length > 0 ? values : [Date.now()]) as Date;
+    this.replace(globalThis, { Date: new Proxy(Date, { construct }) });
     this.replace(Math, { random: () => random.next() });
-    this.replace(crypto, {
-      getRandomValues: (values: Uint32Array) => values.map(() => random.below(2 ** 32)),
-    });
+    const getRandomValues = <T extends Uint8Array | Uint32Array>(values: T): T => {
+      values.set(values.map(() => random.below(2 ** 32)));
+      return values;
+    };
+    const randomBytes = (size: number): Buffer => getRandomValues(Buffer.alloc(size));
+    const randomUUID = (): string =>
+      [4, 2, 2, 2, 6].map((size) => randomBytes(size).toString('hex')).join('-');
+    const randomInt = (first: number, end?: number): number =>
+      end === undefined ? random.below(first) : random.between(first, end - 1);
+    this.replace(crypto, { getRandomValues, randomUUID });
+    this.replace(nodeCrypto, { randomBytes, randomUUID, randomInt });
   }
 
   /** Replaces properties until `restore`. */
