@@ -6,6 +6,8 @@ import { validateNodeId } from '../../lib/cluster-config.js';
 import type { NodeId } from '../../lib/position.js';
 import { DecodeError, packTemporary, unpackList } from '../codec/message-pack.js';
 import { partsOfAddress } from '../rpc/address.js';
+import type { Note } from './state/notes.js';
+import { fieldsOfNote, noteOf } from './state/notes.js';
 
 /** A text that the caller has chosen, or an id of `RequestIds`. */
 export type RequestId = string | Uint8Array;
@@ -38,7 +40,8 @@ export interface SessionExpiry {
   readonly expire: true;
 }
 
-export type LogItem = LoggedCommand | MemberAddress | VersionSwitch | StateCheck | SessionExpiry;
+export type LogItem =
+  LoggedCommand | MemberAddress | Note | VersionSwitch | StateCheck | SessionExpiry;
 
 /** The longest request id, in characters. */
 export const maxRequestIdLength = 128;
@@ -52,6 +55,7 @@ export const expiryVersion = 4;
 /** The approximate number of bytes that an item takes in a batch. */
 export function sizeOfItem(item: LogItem): number {
   if ('command' in item) return 8 + (item.requestId?.length ?? 0) + item.command.length;
+  if ('note' in item) return 32 + 3 * (item.note.length + (item.value?.length ?? 0));
   // Text may take three bytes for each character.
   return 16 + ('id' in item ? 3 * (item.id.length + (item.address?.length ?? 0)) : 0);
 }
@@ -72,6 +76,7 @@ export function packBatch(
   for (const item of items) {
     if ('command' in item) add(commandsVersion, item.requestId, item.command);
     else if ('id' in item) add(addressesVersion, item.id, item.address);
+    else if ('note' in item) add(addressesVersion, ...fieldsOfNote(item));
     else if ('version' in item) add(switchesVersion, null, item.version);
     else if ('check' in item) add(switchesVersion, null, null);
     else add(expiryVersion, null, true);
@@ -113,7 +118,8 @@ function itemOf(first: unknown, second: unknown): LogItem {
   if (first === null && isVersion(second)) return { version: second };
   if (first === null && second === null) return { check: true };
   if (first === null && second === true) return { expire: true };
-  return second instanceof Uint8Array ? commandOf(first, second) : memberAddressOf(first, second);
+  if (second instanceof Uint8Array) return commandOf(first, second);
+  return noteOf(first, second) ?? memberAddressOf(first, second);
 }
 
 /** For error messages. */

@@ -48,6 +48,7 @@ import { StatusTracker } from './node-status.js';
 import type { NodeIdentity, NodeOptions, ReplicaStore } from './options.js';
 import type { NodeAnswer, NodeRequest, NodeStatus } from './protocol.js';
 import { RecentCommands } from './recent-commands.js';
+import type { Note } from './state/notes.js';
 import { ReplicatedState } from './state/replicated-state.js';
 import { expireSessions } from './state/session-expiry.js';
 import { SavedState, Snapshots } from './state/snapshots.js';
@@ -152,6 +153,16 @@ export class ReplicaNode<S = Bytes> {
 
   get appliedIndex(): LogIndex {
     return this.stateMachine.appliedIndex;
+  }
+
+  /** The notes of the applied log. */
+  get notes(): ReadonlyMap<string, string> {
+    return this.replicated.notes;
+  }
+
+  /** As the leader: resolves when the note is applied. Rejects as the state machine does. */
+  logNote(note: Note): Promise<unknown> {
+    return this.stateMachine.dispatch(note);
   }
 
   /** Answers a client or, with `isForwarded`, another node. Never rejects. */

@@ -48,10 +48,15 @@ export type NodeRequest =
   | { readonly type: 'backup' }
   /** This voter is to lead; null: any other one (thesis §3.10). */
   | { readonly type: 'transfer'; readonly to: NodeId | null }
-  /** Another node starts, and has not taken part yet: see `server/start/disk-check.ts`. */
+  /** Another node starts, and has not taken part yet: see `server/start/rules.ts`. */
   | ({ readonly type: 'start' } & NodeStart)
   /** For a node that has lost its disk: logs an entry now, and makes the node a non-voter. */
-  | { readonly type: 'barrier'; readonly id: NodeId }
+  | {
+      readonly type: 'barrier';
+      readonly id: NodeId;
+      /** The index of an earlier barrier: the leader logs it as the incarnation of the node. */
+      readonly incarnation?: LogIndex;
+    }
   | MembershipChange;
 
 /** One run of a node, and its disk. */
@@ -92,12 +97,35 @@ export type NodeAnswer =
       /** A committed entry that it lacks. Not sent for an outdated disk. */
       readonly missing?: LogPosition | null;
       readonly knownAddress: string | null;
+      /** Not sent by older nodes. */
+      readonly standing?: Standing;
     } & NodeStart)
   /** The new entry is committed. */
-  | ({ readonly type: 'barrier'; readonly isMember: boolean } & LogPosition)
+  | ({
+      readonly type: 'barrier';
+      readonly isMember: boolean;
+      readonly logsIncarnations?: boolean;
+    } & LogPosition)
   | ReplicaUpdate;
 
 const count = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
+
+const standing = v.object({
+  /** The newest known incarnation of the node that starts. */
+  knownIncarnation: count,
+  /** The identity of the history of the asked node. Null: it knows none. */
+  history: v.nullable(v.string()),
+  /** Its last durable entry. Null while it writes, or if its disk may lack more than one write. */
+  last: v.nullable(v.object({ term: count, index: count })),
+  /** Of its newest configuration. */
+  voters: v.array(v.string()),
+  /** The last term in which this run of it led, or 0. */
+  ledTerm: count,
+  phase: v.picklist(['starting', 'running', 'leading']),
+});
+
+/** What the start rules need to know of another node. */
+export type Standing = v.InferOutput<typeof standing>;
 
 // Not strict: later versions of this program add fields.
 const nodeStatus = v.object({
@@ -199,7 +227,7 @@ function fieldsOfRequest(request: NodeRequest): readonly unknown[] {
     case 'start':
       return [20, ...fieldsOfStart(request)];
     case 'barrier':
-      return [21, request.id];
+      return [21, request.id, ...(request.incarnation === undefined ? [] : [request.incarnation])];
   }
 }
 
@@ -250,6 +278,9 @@ function requestOf([kind, ...fields]: readonly unknown[]): NodeRequest {
   if (kind === 12 && length === 0) return { type: 'backup' };
   if (kind === 20) return { type: 'start', ...startOf(fields) };
   if (kind === 21 && length === 1 && isNodeId(first)) return { type: 'barrier', id: first };
+  if (kind === 21 && length === 2 && isNodeId(first) && isIndex(second)) {
+    return { type: 'barrier', id: first, incarnation: second };
+  }
   throw new DecodeError('the request has an unknown kind or invalid fields');
 }
 
@@ -278,11 +309,23 @@ function fieldsOfAnswer(answer: NodeAnswer): readonly unknown[] {
       return [9, answer.index];
     case 'started': {
       const { isOutdated, missing, mayBeCopy = false, knownAddress } = answer;
-      const disk = isOutdated || [missing?.term ?? null, missing?.index ?? null, mayBeCopy];
+      const more = answer.standing ? [JSON.stringify(answer.standing)] : [];
+      const disk = isOutdated || [
+        missing?.term ?? null,
+        missing?.index ?? null,
+        mayBeCopy,
+        ...more,
+      ];
       return [20, disk, knownAddress, ...fieldsOfStart(answer)];
     }
     case 'barrier':
-      return [21, answer.index, answer.term, answer.isMember];
+      return [
+        21,
+        answer.index,
+        answer.term,
+        answer.isMember,
+        ...(answer.logsIncarnations ? [true] : []),
+      ];
   }
 }
 
@@ -298,21 +341,29 @@ function answerOf([kind, first, ...fields]: readonly unknown[]): NodeAnswer {
   if (kind === 6 && reason !== undefined && typeof second === 'string') {
     return { type: 'changeRefused', reason, text: second };
   }
-  if (kind === 8 && typeof first === 'string') return { type: 'status', status: statusOf(first) };
+  if (kind === 8 && typeof first === 'string')
+    return { type: 'status', status: parsed(nodeStatus, first) };
   if (kind === 20 && (second === null || isAddress(second))) {
-    const [term, index, mayBeCopy] = Array.isArray(first) ? (first as unknown[]) : [];
+    const [term, index, mayBeCopy, more] = Array.isArray(first) ? (first as unknown[]) : [];
     const missing = isIndex(term) && isIndex(index) && { missing: { term, index } };
     const started = {
       isOutdated: first === true,
       ...missing,
       ...(mayBeCopy === true && { mayBeCopy }),
+      ...(typeof more === 'string' && { standing: parsed(standing, more) }),
       knownAddress: second,
     };
     return { type: 'started', ...started, ...startOf(fields.slice(1)) };
   }
   if (isIndex(first)) {
     if (kind === 21 && isIndex(second)) {
-      return { type: 'barrier', index: first, term: second, isMember: fields[1] === true };
+      return {
+        type: 'barrier',
+        index: first,
+        term: second,
+        isMember: fields[1] === true,
+        ...(fields[2] === true && { logsIncarnations: true }),
+      };
     }
     if (kind === 2) return { type: 'readIndex', index: first };
     const version = kind === 3 ? 1 : fields[2];
@@ -374,9 +425,9 @@ function isNodeId(value: unknown): value is NodeId {
   return validateNodeId(value) === null;
 }
 
-function statusOf(text: string): NodeStatus {
+function parsed<T>(schema: v.GenericSchema<unknown, T>, text: string): T {
   try {
-    return v.parse(nodeStatus, JSON.parse(text));
+    return v.parse(schema, JSON.parse(text));
   } catch (error) {
     throw new DecodeError('the status is invalid', { cause: error });
   }

@@ -1,6 +1,6 @@
 /**
  * Everything that the log replicates: the application's state and the version of its reducer, the
- * answers to requests that may be repeated, and the addresses of the members.
+ * answers to requests that may be repeated, the addresses of the members, and the notes.
  */
 import type { LogIndex, NodeId } from '../../../lib/position.js';
 import { naturalOf } from '../../codec/entries.js';
@@ -11,6 +11,8 @@ import type { Application, Pieces } from '../application.js';
 import type { LoggedCommand, LogItem } from '../command-log.js';
 import { formatOf, parseRequestId } from '../command-log.js';
 import { RecentCommands } from '../recent-commands.js';
+import type { Note } from './notes.js';
+import { fieldsOfNote, noteOf } from './notes.js';
 import { digestOf, SessionTable } from './sessions.js';
 
 /** The second format has the version of the reducer. The first one is for version 1. */
@@ -25,6 +27,7 @@ export const initialSnapshot: Pieces = [pack([versionedFormat, 0, 0])];
 export class ReplicatedState {
   /** Where members listen, as the log says. */
   addresses = new Map<NodeId, string>();
+  notes = new Map<string, string>();
   sessions = new SessionTable();
 
   constructor(
@@ -60,7 +63,8 @@ export class ReplicatedState {
     const version = this.application.versions?.logged ?? 1;
     const counts = [sessions.length, ...(version === 1 ? [] : [version])];
     const format = version === 1 ? snapshotFormat : versionedFormat;
-    const head = pack([format, ...counts, ...[...this.addresses].flat()]);
+    const notes = [...this.notes].flatMap(([note, value]) => fieldsOfNote({ note, value }));
+    const head = pack([format, ...counts, ...[...this.addresses].flat(), ...notes]);
     return concat([head], sessions, this.application.snapshot(reuseBuffer));
   }
 
@@ -77,13 +81,14 @@ export class ReplicatedState {
       return value;
     };
     try {
-      const { addresses, sessionPieces, version } = headOf(await next());
+      const { addresses, notes, sessionPieces, version } = headOf(await next());
       const sessions = new SessionTable();
       for (let left = sessionPieces; left > 0; left -= 1) sessions.restore(await next());
       const replace = await this.application.restore(rest, version);
       return () => {
         replace();
         this.addresses = addresses;
+        this.notes = notes;
         this.sessions = sessions;
       };
     } finally {
@@ -98,6 +103,7 @@ export class ReplicatedState {
       this.recent.reset(index);
     } else if ('check' in item) this.onCheck(index);
     else if ('expire' in item) this.sessions.expire();
+    else if ('note' in item) applyNote(this.notes, item);
     else if (item.address === null) this.addresses.delete(item.id);
     else this.addresses.set(item.id, item.address);
   }
@@ -130,6 +136,11 @@ export class ReplicatedState {
   }
 }
 
+function applyNote(notes: Map<string, string>, { note, value }: Note): void {
+  if (value === null) notes.delete(note);
+  else notes.set(note, value);
+}
+
 async function* inOrder(pieces: Pieces): AsyncGenerator<Uint8Array, void> {
   yield* pieces;
 }
@@ -144,6 +155,7 @@ export function headOf(piece: Uint8Array): {
   /** Of the reducer. */
   readonly version: number;
   readonly addresses: Map<NodeId, string>;
+  readonly notes: Map<string, string>;
 } {
   const [format, sessionPieces, ...fields] = unpackList(piece);
   if (format !== snapshotFormat && format !== versionedFormat) {
@@ -154,12 +166,15 @@ export function headOf(piece: Uint8Array): {
   }
   const version = format === versionedFormat ? naturalOf(fields.shift()) : 1;
   const addresses = new Map<NodeId, string>();
+  const notes = new Map<string, string>();
   for (let at = 0; at < fields.length; at += 2) {
     const [id, address] = fields.slice(at, at + 2);
     if (typeof id !== 'string' || typeof address !== 'string') {
       throw new DecodeError('the snapshot has an invalid address');
     }
-    addresses.set(id, address);
+    const note = noteOf(id, address);
+    if (note === null) addresses.set(id, address);
+    else applyNote(notes, note);
   }
-  return { sessionPieces: naturalOf(sessionPieces), version, addresses };
+  return { sessionPieces: naturalOf(sessionPieces), version, addresses, notes };
 }
