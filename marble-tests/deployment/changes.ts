@@ -3,9 +3,7 @@ import type { Cluster, Member } from './cluster.js';
 import { Folder } from './disk.js';
 
 function shuffled(cluster: Cluster): readonly [Member, Member, Member] {
-  const first = cluster.any();
-  const second = cluster.any(first);
-  return [first, second, cluster.any(first, second)];
+  return cluster.shuffled() as [Member, Member, Member];
 }
 
 /** Sometimes from a snapshot, and sometimes from the log. */
@@ -109,12 +107,12 @@ async function replaceDisk(cluster: Cluster, by: 'empty' | 'old' | 'copied'): Pr
   if (by === 'copied') folder.inode += 1;
   // The third node can only recognize a copy from before the last start.
   if (by === 'old') await restart(cluster, member);
-  cluster.sockets.isolated = behind.id;
+  cluster.isolate(behind);
   await cluster.applied(10, [member, complete]);
   cluster.end(member, 'kill');
   cluster.note(`${member.id} gets its ${by} disk, and reaches only ${behind.id}`);
   member.folder = folder;
-  cluster.sockets.isolated = complete.id;
+  cluster.isolate(complete);
   for (let starts = 0; starts < 2; starts += 1) {
     await cluster.down(member);
     cluster.start(member);
@@ -127,13 +125,12 @@ async function replaceDisk(cluster: Cluster, by: 'empty' | 'old' | 'copied'): Pr
  * leader can recognize it. It restarts before that, and is lost afterwards.
  */
 async function rollBackDisk(cluster: Cluster): Promise<void> {
-  const { sockets } = cluster;
   await cluster.wait(1000);
   const leader = cluster.leader ?? cluster.any();
   const member = cluster.any(leader);
   const behind = cluster.any(leader, member);
   const folder = member.folder.copy();
-  sockets.isolated = behind.id;
+  cluster.isolate(behind);
   await cluster.applied(10, [member, leader]);
   await cluster.wait(300);
   for (const each of cluster.members) cluster.end(each, 'kill');
@@ -144,25 +141,24 @@ async function rollBackDisk(cluster: Cluster): Promise<void> {
   await cluster.wait(4500);
   const waits = member.events.some(({ type }) => type === 'waitingForNodes');
   cluster.hold(waits, `(G11) ${member.id} takes part with a copy of its disk`);
-  sockets.isolated = leader.id;
+  cluster.isolate(leader);
   cluster.start(behind);
   await cluster.wait(3000);
 }
 
 /** The leader returns on such a copy. Its only follower is lost right after the start. */
 async function rollBackLeader(cluster: Cluster): Promise<void> {
-  const { sockets } = cluster;
   await cluster.wait(1000);
   const leader = cluster.leader ?? cluster.any();
   const complete = cluster.any(leader);
   const folder = leader.folder.copy();
-  sockets.isolated = cluster.any(leader, complete).id;
+  cluster.isolate(cluster.any(leader, complete));
   await cluster.applied(10, [leader, complete]);
   cluster.end(leader, 'kill');
   leader.folder = folder;
   cluster.start(leader);
   await cluster.until('the node takes part', () => (leader.status?.term ?? 0) > 0);
-  sockets.isolated = complete.id;
+  cluster.isolate(complete);
   await cluster.wait(4000);
 }
 
@@ -260,9 +256,9 @@ async function neverLead(cluster: Cluster): Promise<void> {
   await cluster.ask({ type: 'transfer', to: member.id }, member);
   await cluster.ask({ type: 'transfer', to: complete.id }, member);
   await cluster.until('the transfer succeeds', () => cluster.leader === complete);
-  cluster.sockets.isolated = behind.id;
+  cluster.isolate(behind);
   await cluster.applied(10, [member, complete]);
-  cluster.sockets.isolated = complete.id;
+  cluster.isolate(complete);
   await cluster.wait(8000);
   // What the manual advises.
   await cluster.down(member);
@@ -284,7 +280,7 @@ async function moveUnseen(cluster: Cluster, who: 'never leads' | 'non-voter'): P
   await cluster.wait(20);
   cluster.end(member, 'kill');
   giveNewAddress(member);
-  cluster.sockets.isolated = member.id;
+  cluster.isolate(member);
   cluster.start(member);
   await cluster.wait(4000);
   await logAddress(cluster);
@@ -302,8 +298,8 @@ async function overlap(cluster: Cluster): Promise<void> {
     const member = cluster.any();
     await random.oneOf<() => unknown>(
       () => cluster.down(member),
-      () => sockets.reset(member.id),
-      () => (sockets.isolated = random.oneOf(member.id, null, null)),
+      () => sockets.reset(member.process),
+      () => (random.chance(1 / 3) ? cluster.isolate(member) : cluster.heal()),
       () => cluster.ask({ type: 'snapshot' }, member),
       () => cluster.ask({ type: 'transfer', to: member.id }, member),
     )();

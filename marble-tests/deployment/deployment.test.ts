@@ -1,10 +1,12 @@
 /**
- * `npm run test:deployment`. `RXRAFT_SEEDS`: a seed, or a range such as `1-100`. Default 1.
+ * `npm run test:deployment`. `RXRAFT_SEED`: the seed, default 1. `RXRAFT_SEEDS`: a range of seeds
+ * instead, such as `1-100`.
  */
 import { describe, expect, it } from 'vitest';
 import { faults, simulateDeployment } from './scenarios.js';
 
-const [first = 1, last = first] = process.env['RXRAFT_SEEDS']?.split('-').map(Number) ?? [];
+const range = process.env['RXRAFT_SEEDS'] ?? process.env['RXRAFT_SEED'];
+const [first = 1, last = first] = range?.split('-').map(Number) ?? [];
 const seeds = Array.from({ length: last - first + 1 }, (_, at) => first + at);
 
 describe.each(seeds)('a deployment with seed %i', (seed) => {
@@ -17,7 +19,7 @@ describe.each(seeds)('a deployment with seed %i', (seed) => {
   });
 
   it('takes the same steps in each run', async () => {
-    const run = () => simulateDeployment('a move of all nodes', seed);
+    const run = () => simulateDeployment(['a move of all nodes', 'a recovery from one node'], seed);
     expect(await run()).toBe(await run());
   });
 });

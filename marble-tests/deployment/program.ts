@@ -1,49 +1,76 @@
-/** The program of the simulated nodes, in any version, and its clients. */
+/** The program of the simulated nodes, in any version, and its requests. */
+import { crc32 } from '../../adapters/codec/checksum.js';
 import type { Replica, VersionedReducer } from '../../adapters/server/replica.js';
 import { RequestError } from '../../adapters/server/replica.js';
 import type { Random } from '../../adapters/testing/simulation/faults.js';
 import type { TrackedState } from '../../adapters/testing/simulation/invariants/operations.js';
-import { OperationHistory } from '../../adapters/testing/simulation/invariants/operations.js';
+import { History } from './history.js';
+import type { RecipesCommand, RecipesState } from './recipes.js';
+import { recipes } from './recipes.js';
 
-type State = TrackedState<{ readonly version: number; readonly filler: readonly number[] }>;
+export type State = TrackedState<{ readonly version: number; readonly filler: readonly number[] }> &
+  RecipesState;
 
-/** A command is the id of its operation. */
-export type Running = Replica<State, number, number>;
+/** A number is the id of an operation. */
+type Command = number | RecipesCommand;
+
+export type Running = Replica<State, Command, unknown>;
+export type Code = VersionedReducer<State, Command, unknown>;
+type Sender = Pick<Running, 'id' | 'dispatch'>;
 
 /** Fills three pieces of a snapshot. Two more have the addresses and the sessions. */
 const filler = Array.from({ length: 20_000 }, (_, at) => at % 127);
 
+/** Each version gives other states and results. It has all versions before it. */
+export function codeOf(
+  version: number,
+  wrap = (reducer: Code['reducer'], _version: number) => reducer,
+): Code {
+  const reducer: Code['reducer'] = (state, command, at) => {
+    if (typeof command !== 'number') {
+      const outcome = recipes.reducer(state, command, at);
+      return { ...outcome, state: { ...state, ...outcome.state } };
+    }
+    // The chain covers the recipes, so it shows any difference in their states.
+    const rest = crc32(Buffer.from(JSON.stringify(recipes.migrate({ ...state }))));
+    const chain = Math.imul(state.chain ^ command, 0x9e3779b1) ^ version ^ rest;
+    return { state: { ...state, count: state.count + 1, chain }, result: chain };
+  };
+  return {
+    version,
+    initialState: { inner: { version, filler }, count: 0, chain: 0, ...recipes.initialState },
+    reducer: wrap(reducer, version),
+    migrate: (state: State) => ({
+      ...state,
+      inner: { ...state.inner, version: state.inner.version + 1 },
+    }),
+    ...(version > 1 && { previous: codeOf(version - 1, wrap) }),
+  };
+}
+
+/** Checks the nodes and the clients of one history. */
 export class Program {
-  readonly operations: OperationHistory;
-  /** Commands that were acknowledged under a request id of the client, with their results. */
-  private readonly repeatable: (readonly [number, number])[] = [];
   private readonly checkedFillers = new WeakSet([filler]);
 
   constructor(
     private readonly random: Random,
     private readonly fail: (rule: string) => void,
-  ) {
-    this.operations = new OperationHistory(fail);
+    readonly operations = new History(fail),
+  ) {}
+
+  /** For a new cluster that begins with at least `count` commands of this one. */
+  branch(count: number): Program {
+    return new Program(this.random, this.fail, this.operations.branch(count));
   }
 
-  /** Each version gives other states and results. It has all versions before it. */
-  reducer(node: string, version: number): VersionedReducer<State, number, number> {
-    return {
-      version,
-      initialState: { inner: { version, filler }, count: 0, chain: 0 },
-      reducer: ({ inner, count, chain: before }, id, at) => {
-        this.check(node, inner, version);
-        const chain = Math.imul(before ^ id, 0x9e3779b1) ^ version;
-        const state = { inner, count: count + 1, chain };
-        this.operations.onApplied(node, state, { id, at, chain, result: chain });
-        return { state, result: chain };
-      },
-      migrate: (state: State) => ({
-        ...state,
-        inner: { ...state.inner, version: state.inner.version + 1 },
-      }),
-      ...(version > 1 && { previous: this.reducer(node, version - 1) }),
-    };
+  code(node: string, newest: number): Code {
+    return codeOf(newest, (reducer, version) => (before, id, at) => {
+      this.check(node, before, version);
+      const { state, result } = reducer(before, id, at);
+      if (typeof id === 'number')
+        this.operations.onApplied(node, state, { id, at, chain: state.chain, result });
+      return { state, result };
+    });
   }
 
   /** Writes, reads, or repeats an earlier command. Never rejects. */
@@ -53,14 +80,14 @@ export class Program {
   }
 
   /** Resolves with true if the command was acknowledged. */
-  async write(node: Running): Promise<boolean> {
+  async write(node: Sender): Promise<boolean> {
     const operation = this.operations.begin('write', node.id);
     const { id } = operation;
     const hasId = this.random.chance(0.2);
     try {
       const result = await node.dispatch(id, hasId ? { requestId: `${id}` } : {});
       this.operations.onWritten(operation, result);
-      if (hasId) this.repeatable.push([id, result]);
+      if (hasId) this.operations.repeatable.push([id, result]);
     } catch (error) {
       const outcome = error instanceof RequestError ? error.outcome : 'failed';
       if (outcome === 'failed') this.fail(`command ${id} fails with ${String(error)}`);
@@ -75,13 +102,15 @@ export class Program {
   }
 
   private async repeat(node: Running): Promise<void> {
-    const [id, first] = this.random.pick(this.repeatable) ?? [];
+    const [id, first] = this.random.pick(this.operations.repeatable) ?? [];
     if (id === undefined) return;
     const result = await node.dispatch(id, { requestId: `${id}` });
     if (result !== first) this.fail(`(E12) command ${id} has another result when it is repeated`);
   }
 
-  private check(node: string, inner: State['inner'], version: number): void {
+  private check(node: string, state: State, version: number): void {
+    const { inner } = state;
+    if (!this.operations.has(state)) this.fail(`${node} has a state of another history`);
     if (inner.version !== version) {
       this.fail(`${node} applies version ${version} to a state of version ${inner.version}`);
     }

@@ -84,7 +84,7 @@ function sent(how: 'reset' | 'reset under load' | 'kill of the sender' | 'flippe
     const countdown = new Countdown(step, (bytes = Buffer.alloc(0)) => {
       if (how === 'flipped bit') flipBit(bytes, bytes.length - 3);
       else if (how === 'kill of the sender') cluster.end(cluster.leader ?? member, 'kill');
-      else cluster.sockets.reset(member.id);
+      else cluster.sockets.reset(member.process);
       cluster.hasClients = how === 'reset under load';
     });
     let connection: unknown = null;
@@ -142,7 +142,7 @@ const damaged: Cut = async (cluster, step) => {
   const isWithin = files.every(({ bytes }) => step * 3000 < bytes.length);
   if (isWithin) {
     for (const file of files) flipBit(file.bytes, step * 3000);
-    cluster.sockets.isolated = member.id;
+    cluster.isolate(member);
     cluster.start(member);
     member.expectedError = /StoreError.*snapshot-/;
     await cluster.ended(member);

@@ -3,67 +3,89 @@ import net from 'node:net';
 import { Duplex } from 'node:stream';
 import type { Files } from './files.js';
 import { systemError } from './disk.js';
+import { Names } from './names.js';
 import type { Process, System } from './system.js';
 
 /** TCP repeats lost packets. */
 const retransmitMs = 200;
 
 export class Sockets {
-  /** No packet passes between this node and the others. */
-  isolated: string | null = null;
+  /** Whether packets in this direction are lost. */
+  isCut: (from: Process, to: Process) => boolean = () => false;
+  readonly names: Names;
   /** Called before bytes arrive at a node. It may change them, or end the connection. */
   onBytes: (to: Socket, bytes: Buffer) => void = () => undefined;
   readonly open = new Set<Socket>();
   readonly maxLatencyMs: number;
-  private readonly servers = new Map<string, readonly [net.Server, Process]>();
+  /** By address, or by the file of a Unix socket. */
+  private readonly servers = new Map<unknown, readonly [net.Server, Process]>();
 
   constructor(
     readonly system: System,
-    files: Files,
+    private readonly files: Files,
   ) {
     const { servers } = this;
+    this.names = new Names(system);
     this.maxLatencyMs = system.random.oneOf(1, 5, 15);
-    system.replace(net, { connect: (to: net.TcpNetConnectOpts) => this.connect(to) });
+    system.replace(net, { connect: (to: net.TcpNetConnectOpts | string) => this.connect(to) });
     system.replace(net.Server.prototype, {
       listen(this: net.Server, port: number | { path: string }, ...rest: unknown[]) {
         // The lock of a folder is a Unix socket.
         if (typeof port === 'object') files.calls.writeFile(port.path, '');
-        else servers.set(`${String(rest[0])}:${port}`, [this, system.current]);
+        const key = typeof port === 'object' ? files.find(port.path) : `${String(rest[0])}:${port}`;
+        servers.set(key, [this, system.current]);
+        if (typeof port === 'object')
+          this.once('close', () => files.calls.rm(port.path, { force: true }));
         setImmediate(rest.at(-1) as () => void);
       },
       close(this: net.Server, onClosed: () => void) {
         for (const [address, [server]] of servers) if (server === this) servers.delete(address);
+        this.emit('close');
         setImmediate(onClosed);
       },
     });
   }
 
-  /** Ends all connections of a node. Bytes on their way are lost. */
-  reset(id: string): void {
+  /** Ends all connections of a process. Bytes on their way are lost. */
+  reset(process: Process): void {
     for (const socket of this.open) {
-      if (socket.process.id !== id) continue;
+      if (socket.process !== process) continue;
       socket.fail('ECONNRESET');
       socket.peer?.fail('ECONNRESET');
     }
   }
 
-  private connect({ host, port }: net.TcpNetConnectOpts): Socket {
-    const client = new Socket(this, this.system.current);
-    const [server, process] = this.servers.get(`${host}:${port}`) ?? [];
-    if (process?.isAlive === true) {
-      const accepted = new Socket(this, process);
-      [client.peer, accepted.peer] = [accepted, client];
-      client.send(() => server?.emit('connection', accepted));
-    } else {
-      client.fail('ECONNREFUSED');
+  private connect(to: net.TcpNetConnectOpts | string): Socket {
+    const { system } = this;
+    const client = new Socket(this, system.current);
+    if (typeof to === 'string') {
+      this.accept(client, this.files.find(to));
+      return client;
     }
+    const { host = '', port, lookup = this.names.lookup } = to;
+    lookup(host, { all: true }, (error) => {
+      if (error) client.fail(error.message);
+      else system.after(client.process, 0, () => this.accept(client, `${host}:${port}`));
+    });
     return client;
+  }
+
+  private accept(client: Socket, key: unknown): void {
+    if (!this.open.has(client)) return;
+    const [server, process] = this.servers.get(key) ?? [];
+    if (process?.isAlive !== true) return client.fail('ECONNREFUSED');
+    const accepted = new Socket(this, process);
+    [client.peer, accepted.peer] = [accepted, client];
+    client.send(() => server?.emit('connection', accepted));
+    accepted.send(() => client.emit('connect'));
+    client.emit('routed');
   }
 }
 
 class Socket extends Duplex {
   peer: Socket | null = null;
   bytesRead = 0;
+  private lost = 0;
   /** The packets on their way to the peer. */
   private readonly packets: (() => void)[] = [];
 
@@ -83,9 +105,9 @@ class Socket extends Duplex {
 
   override _writev(chunks: readonly { readonly chunk: Buffer }[], done: () => void): void {
     const { network, peer } = this;
+    if (peer === null) return void this.once('routed', () => this._writev(chunks, done));
     const bytes = Buffer.concat(chunks.map(({ chunk }) => chunk));
     this.send(() => {
-      if (peer === null) return;
       network.onBytes(peer, bytes);
       peer.bytesRead += bytes.length;
       if (network.open.has(peer)) peer.push(bytes);
@@ -115,9 +137,16 @@ class Socket extends Duplex {
     if (peer === null) return;
     const arrive = (): void => {
       if (!network.open.has(peer)) return;
-      const isCut = [process.id, peer.process.id].includes(network.isolated ?? '');
-      if (isCut) system.after(peer.process, retransmitMs, arrive);
-      else packets.shift()?.();
+      if (!network.isCut(process, peer.process)) return packets.shift()?.();
+      // One timer for all lost packets.
+      if ((this.lost += 1) > 1) return;
+      system.after(peer.process, retransmitMs, retransmit);
+    };
+    const retransmit = (): void => {
+      if (!network.open.has(peer)) return;
+      if (network.isCut(process, peer.process))
+        system.after(peer.process, retransmitMs, retransmit);
+      else for (; this.lost > 0; this.lost -= 1) system.after(peer.process, 0, arrive);
     };
     packets.push(packet);
     system.after(peer.process, system.random.next() * maxLatencyMs, arrive);

@@ -13,11 +13,20 @@ import { Folder } from './disk.js';
 const epochMs = Date.UTC(2026);
 const realTurn = timers.setImmediate;
 
-export interface Process {
-  readonly id: string;
-  readonly folder: Folder;
+export class Process {
   /** False: none of its code runs again. */
-  isAlive: boolean;
+  isAlive = true;
+  /** The events that wait while it is frozen. */
+  backlog: (() => void)[] | null = null;
+  /** Time stands still while it has no event to wait for, because `import()` takes real time. */
+  loadsModules = false;
+  pendingEvents = 0;
+
+  constructor(
+    readonly id: string,
+    readonly machine: string,
+    readonly folder: Folder,
+  ) {}
 }
 
 export class System {
@@ -26,7 +35,7 @@ export class System {
   /** Of the times of all events. */
   readonly digest = new Digest();
   /** Runs the clients, and injects the faults. */
-  readonly operator: Process = { id: 'operator', folder: new Folder(), isAlive: true };
+  readonly operator = new Process('operator', 'operator', new Folder());
   /** The process whose event is running. */
   current = this.operator;
   private readonly undo: (() => void)[] = [];
@@ -64,17 +73,23 @@ export class System {
     this.replace(nodeCrypto, { randomBytes, randomUUID, randomInt });
   }
 
-  /** Replaces properties until `restore`. */
-  replace(owner: object, properties: Readonly<Record<string, unknown>>): void {
+  /** Replaces properties until `restore`, or until the returned function is called. */
+  replace(owner: object, properties: Readonly<Record<string, unknown>>): () => void {
+    const before = Object.keys(properties).map(
+      (name) => [name, Object.getOwnPropertyDescriptor(owner, name)] as const,
+    );
     for (const [name, value] of Object.entries(properties)) {
-      const before = Object.getOwnPropertyDescriptor(owner, name);
       Object.defineProperty(owner, name, { value, configurable: true, writable: true });
-      this.undo.unshift(() => {
-        if (before === undefined) Reflect.deleteProperty(owner, name);
-        else Object.defineProperty(owner, name, before);
-      });
     }
     syncBuiltinESMExports();
+    const undo = (): void => {
+      for (const [name, descriptor] of before.splice(0)) {
+        if (descriptor === undefined) Reflect.deleteProperty(owner, name);
+        else Object.defineProperty(owner, name, descriptor);
+      }
+    };
+    this.undo.unshift(undo);
+    return undo;
   }
 
   restore(): void {
@@ -84,10 +99,18 @@ export class System {
 
   /** Runs work in a process, unless that has ended by then. */
   after(process: Process, ms: number, work: () => void) {
+    process.pendingEvents += 1;
     return this.time.after(ms, () => {
+      process.pendingEvents -= 1;
       this.current = process;
-      if (process.isAlive) work();
+      if (process.backlog !== null) process.backlog.push(work);
+      else if (process.isAlive) work();
     });
+  }
+
+  thaw(process: Process): void {
+    for (const work of process.backlog ?? []) this.after(process, 0, work);
+    process.backlog = null;
   }
 
   /** Resolves in the current process. */
@@ -99,18 +122,27 @@ export class System {
   async step(): Promise<void> {
     this.time.step();
     this.digest.add(Math.round(this.time.now * 1000));
-    await realTurn();
+    const { current } = this;
+    do await realTurn();
+    while (current.loadsModules && current.isAlive && current.pendingEvents === 0);
     this.current = this.operator;
   }
 
   private timer(work: () => void, ms: number, repeats: boolean) {
     const process = this.current;
+    let isCancelled = false;
     const fire = (): void => {
+      if (isCancelled) return;
       if (repeats) job = this.after(process, ms, fire);
       work();
     };
     let job = this.after(process, ms, fire);
-    const timer = { cancel: () => (job.work = null), unref: () => timer };
+    const cancel = (): void => {
+      // The job may be in the backlog of a frozen process already.
+      isCancelled = true;
+      job.work = null;
+    };
+    const timer = { cancel, unref: () => timer, ref: () => timer };
     return timer;
   }
 }

@@ -1,0 +1,214 @@
+/** Faults after which a node must not count in a quorum, or a majority must serve without it. */
+import type { Cluster, Member } from './cluster.js';
+import { endOfData, flipBit, Folder } from './disk.js';
+import { add, remove, resync, testVerdict } from './operator.js';
+
+/** A smallest majority, which has `member`, and the other nodes. */
+function split(cluster: Cluster, member = cluster.any()) {
+  const rest = cluster.shuffled().filter((each) => each !== member);
+  const partners = rest.splice(0, cluster.members.length >> 1);
+  return { member, partners, majority: [member, ...partners], minority: rest };
+}
+
+/**
+ * A node is replaced on an empty disk while its process is frozen or cut off. The successor
+ * acknowledges writes. Then the old process reaches the nodes that lack them.
+ */
+async function wakeReplaced(cluster: Cluster): Promise<void> {
+  const { random, system } = cluster;
+  const { member: old, partners, minority } = split(cluster);
+  if (random.chance(0.7)) cluster.freeze(old);
+  else cluster.isolate(old);
+  const successor = cluster.replace(old, random.oneOf('same address', 'new address'));
+  // Of five nodes, one can miss the replacement.
+  const absent = minority.slice(1, random.between(1, 2));
+  await cluster.down(...absent);
+  cluster.start(successor);
+  await cluster.voting(cluster.members.filter((each) => !absent.includes(each)));
+  await cluster.wait(random.oneOf(0, 1000));
+  if (random.chance(0.5)) await cluster.down(...minority);
+  cluster.partition([successor, ...partners], minority, [old]);
+  await cluster.applied(10, [successor, ...partners]);
+  if (random.chance(0.5)) await cluster.down(...partners);
+  cluster.partition([successor, ...partners], [old, ...minority]);
+  system.thaw(old.process);
+  for (const each of minority) cluster.start(each);
+  await cluster.wait(6000);
+  await cluster.recover();
+}
+
+/** One bit of the last acknowledged write flips. The node then reaches only nodes without it. */
+async function damageLastRecord(cluster: Cluster): Promise<void> {
+  const { random } = cluster;
+  const { member, partners, majority, minority } = split(cluster);
+  await cluster.pause();
+  cluster.partition(majority, minority);
+  await cluster.serves('a majority serves', [random.oneOf(member, ...partners)]);
+  await cluster.wait(random.oneOf(0, 0, 0, 200));
+  for (const each of majority) cluster.end(each, random.oneOf('kill', 'power loss'));
+  const segments = member.folder.names(/^log-/).map((name) => member.folder.get(name).bytes);
+  const bytes = segments.filter((each) => each.includes('rxl')).at(-1) as Buffer;
+  flipBit(bytes, random.between(bytes.lastIndexOf('rxl'), endOfData(bytes) - 1), random.below(8));
+  cluster.partition([member, ...minority], partners);
+  cluster.hasClients = true;
+  // The second start finds a log without damage.
+  for (const ms of [random.next() * random.oneOf(200, 3000), 4000]) {
+    await cluster.down(member);
+    cluster.start(member);
+    member.expectedError = /StoreError/;
+    await cluster.wait(ms);
+  }
+  if (!member.process.isAlive) await resync(cluster, member);
+}
+
+/** The power of all nodes fails during writes, and again while they start. */
+async function blackOut(cluster: Cluster): Promise<void> {
+  const { members, random, system } = cluster;
+  const isWriting = ({ folder }: Member): boolean =>
+    folder.names(/^log-/).some((name) => !folder.get(name).isSynced);
+  for (let count = random.between(1, 4); count > 0; count -= 1) {
+    // Each machine lasts a moment longer, so that all of them can tear a write.
+    const end = system.time.now + random.oneOf(30, 300);
+    await cluster.until('the power fails', () => {
+      const running = members.filter(({ process }) => process.isAlive);
+      for (const each of running)
+        if (isWriting(each) || system.time.now > end) cluster.end(each, 'power loss');
+      return running.length === 0;
+    });
+    for (const each of cluster.shuffled()) {
+      cluster.start(each);
+      await cluster.wait(random.next() * random.oneOf(0, 500));
+    }
+    if (random.chance(0.5)) await cluster.recover();
+  }
+}
+
+/** A follower needs the snapshot of the leader, in which a bit has flipped. */
+async function damageLeaderSnapshot(cluster: Cluster): Promise<void> {
+  const { random } = cluster;
+  const behind = cluster.any(await cluster.elected());
+  await cluster.down(behind);
+  await cluster.applied(20, cluster.others(behind));
+  await cluster.pause();
+  await cluster.ask({ type: 'snapshot' }, ...cluster.others(behind));
+  const leader = await cluster.elected();
+  for (const name of leader.folder.names(/^snapshot-\w+$/)) {
+    const { bytes } = leader.folder.get(name);
+    flipBit(bytes, random.below(bytes.length), random.below(8));
+  }
+  leader.expectedError = /StoreError/;
+  cluster.start(behind);
+  const { applied } = cluster.program.operations;
+  await cluster.until('the follower catches up', () => behind.count >= applied, 20_000);
+  await cluster.wait(2000);
+  await testVerdict(cluster);
+  await cluster.down(leader);
+  await resync(cluster, leader);
+}
+
+/** New nodes replace old ones while a member is down. Then that member is needed. */
+async function missChange(cluster: Cluster): Promise<void> {
+  const { member, partners } = split(cluster);
+  cluster.end(member, 'kill');
+  const added: Member[] = [];
+  for (const old of partners) {
+    added.push(await add(cluster));
+    await remove(cluster, old);
+  }
+  await cluster.applied(5, cluster.others(member));
+  for (const each of cluster.others(member)) cluster.end(each, 'kill');
+  const majority = cluster.shuffled().filter((each) => each === member || added.includes(each));
+  for (const each of majority) {
+    cluster.start(each);
+    await cluster.wait(cluster.random.oneOf(0, 1000));
+  }
+  await cluster.serves('a majority serves, of which one has missed a change', majority);
+  cluster.updateOptions(...cluster.members);
+}
+
+/** The disks of a minority hang, from their start on or later. Another node restarts. */
+async function hangDisks(cluster: Cluster): Promise<void> {
+  const { random, files } = cluster;
+  const { member, majority, minority } = split(cluster);
+  for (const each of minority) {
+    if (random.chance(0.7)) cluster.end(each, 'kill');
+    files.hanging.set(each.folder, random.oneOf(/write|sync/, /read/, /./));
+    cluster.start(each);
+  }
+  await cluster.serves('a majority with good disks serves', majority);
+  cluster.end(member, 'kill');
+  cluster.start(member);
+  await cluster.serves('a node starts beside a hanging disk', [member], 8000);
+  await cluster.wait(6000);
+  await testVerdict(cluster);
+}
+
+/** The names of dead nodes take seconds to fail. Another node restarts. */
+async function slowLookups(cluster: Cluster): Promise<void> {
+  const { member, majority, minority } = split(cluster);
+  const [dead = member] = minority;
+  cluster.sockets.names.slowMs.set(dead.host, cluster.random.oneOf(5000, 10_000, 20_000));
+  await cluster.down(...minority);
+  await cluster.pause();
+  await cluster.wait(30_000);
+  cluster.end(member, 'kill');
+  cluster.start(member);
+  await cluster.serves('a majority serves beside a slow lookup', majority, 10_000);
+}
+
+/** A disk is lost at any moment of a change of members. */
+async function loseDiskInChange(cluster: Cluster): Promise<void> {
+  const { random } = cluster;
+  const member = cluster.any();
+  const loseDisk = (): void => {
+    cluster.end(member, 'kill');
+    member.folder = new Folder();
+    cluster.updateOptions(member);
+    cluster.start(member);
+  };
+  const grows = cluster.members.length === 3;
+  setTimeout(loseDisk, (grows ? 200 : 0) + random.next() * random.oneOf(50, 500));
+  await (grows ? add(cluster) : remove(cluster, cluster.any(member)));
+  await cluster.wait(700);
+  cluster.updateOptions(...cluster.members);
+}
+
+/** Faults of processes, links and disks that do not wait for each other. One disk is lost. */
+async function storm(cluster: Cluster): Promise<void> {
+  const { random, system, files, sockets } = cluster;
+  const lossAt = random.below(40);
+  for (let count = 0; count < 40; count += 1) {
+    const { member, majority, minority } = split(cluster);
+    if (count === lossAt) {
+      cluster.end(member, 'kill');
+      member.folder = new Folder();
+    }
+    random.oneOf<() => unknown>(
+      () => cluster.end(member, 'kill'),
+      () => cluster.freeze(member),
+      () => files.hanging.set(member.folder, /write|sync/),
+      () => sockets.reset(member.process),
+      () => cluster.partition(majority, minority),
+      () => cluster.cutLinks(),
+      () => cluster.heal(),
+      () => cluster.heal(),
+    )();
+    cluster.start(cluster.any());
+    system.thaw(cluster.any().process);
+    await cluster.wait(random.next() * random.oneOf(20, 1500));
+  }
+  await cluster.recover();
+  await testVerdict(cluster);
+}
+
+export const votes = {
+  'a replaced node that wakes up': wakeReplaced,
+  'a damaged last record': damageLastRecord,
+  'a power loss of all nodes': blackOut,
+  'a damaged snapshot of the leader': damageLeaderSnapshot,
+  'a member that has missed a change': missChange,
+  'hanging disks': hangDisks,
+  'slow lookups': slowLookups,
+  'a lost disk during a change of members': loseDiskInChange,
+  'freezes, partitions and a lost disk': storm,
+};
