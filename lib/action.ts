@@ -175,7 +175,10 @@ export type DropReason =
   | 'fromSelf'
   /** The message is malformed or violates the protocol, for example by entries out of order. */
   | 'invalid'
-  /** The message conflicts with committed entries: one of the two nodes has lost data. */
+  /**
+   * Safety is broken, for example because a node has lost data: the message or snapshot conflicts
+   * with committed entries, or comes from a second leader of one term.
+   */
   | 'contradiction'
   /**
    * A vote request within the minimum election timeout after a message of the leader (thesis

@@ -4,8 +4,8 @@
  * node's own snapshot, the log keeps the newest entries that the snapshot covers, until a restart.
  */
 import { validateConfig } from './cluster-config.js';
-import { raiseTermToLimit, followLeader } from './election.js';
-import type { LogIndex, NodeId, Term } from './position.js';
+import { raiseTermToLimit, followLeader, isSecondLeader } from './election.js';
+import type { LogIndex, LogPosition, NodeId, Term } from './position.js';
 import { isSafePosition } from './position.js';
 import type { Snapshot } from './snapshot.js';
 import type { DueSnapshot, State } from './state.js';
@@ -61,9 +61,12 @@ export function onSnapshotReceived<C, S>(
     state.drop(from, 'staleTerm');
     return;
   }
-  const rival = term === state.currentTerm && state.leaderId !== null && state.leaderId !== from;
-  if (rival || snapshot.position.term > term || validateConfig(snapshot.config) !== null) {
+  if (snapshot.position.term > term || validateConfig(snapshot.config) !== null) {
     state.drop(from, 'invalid');
+    return;
+  }
+  if (isSecondLeader(state, from, term) || contradictsCommitted(state, snapshot.position)) {
+    state.drop(from, 'contradiction');
     return;
   }
   followLeader(state, from, term);
@@ -76,6 +79,13 @@ export function onSnapshotReceived<C, S>(
   install(state, snapshot);
   state.commitIndex = position.index;
   state.matchedIndex = Math.max(state.matchedIndex, position.index);
+}
+
+/** Compares a position with the nearest committed entry. Terms never decrease along a log. */
+function contradictsCommitted<C, S>(state: State<C, S>, { index, term }: LogPosition): boolean {
+  const { log, commitIndex } = state;
+  const own = log.positionAt(Math.max(log.base.index, Math.min(index, commitIndex)));
+  return (index <= own.index && term > own.term) || (index >= own.index && term < own.term);
 }
 
 function install<C, S>(state: State<C, S>, snapshot: Snapshot<S>): void {

@@ -123,6 +123,11 @@ function becomeLeader<C, S>(state: State<C, S>): void {
   state.callsDue = true;
 }
 
+/** True if a leader contradicts "at most one leader can be elected in a given term" (§5.2). */
+export function isSecondLeader<C, S>(state: State<C, S>, id: NodeId, term: Term): boolean {
+  return term === state.currentTerm && state.leaderId !== null && state.leaderId !== id;
+}
+
 /** A candidate with the votes of a quorum wins. Its own vote counts when it is durable. */
 export function countVotes<C, S>(state: State<C, S>): void {
   if (state.role !== 'candidate' || !state.hardStateDurable) return;

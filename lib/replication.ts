@@ -4,7 +4,7 @@
 import type { Refusal } from './action.js';
 import type { Peer } from './calls.js';
 import { advanceCommit } from './commitment.js';
-import { becomeFollower, followLeader } from './election.js';
+import { becomeFollower, followLeader, isSecondLeader } from './election.js';
 import type { LogEntries, TermRun } from './entries.js';
 import { maxEntriesPerMessage } from './config.js';
 import { areWellFormed, lastIndex, lastTerm } from './entries.js';
@@ -78,15 +78,12 @@ function isStale<C, S>(state: State<C, S>, call: AppendEntriesCall<C>): boolean 
 
 /** Rejects malformed entries and a second leader in one term, before any effect. */
 function isValidCall<C, S>(state: State<C, S>, call: AppendEntriesCall<C>): boolean {
-  const rival = call.term === state.currentTerm && state.leaderId !== null;
-  const { entries, term } = call;
+  const { entries, from, term } = call;
   const sound =
-    (!rival || state.leaderId === call.from) &&
-    areWellFormed(entries) &&
-    entries.length <= maxEntriesPerMessage &&
-    lastTerm(entries) <= term;
-  if (!sound) state.drop(call.from, 'invalid');
-  return sound;
+    areWellFormed(entries) && entries.length <= maxEntriesPerMessage && lastTerm(entries) <= term;
+  if (sound && !isSecondLeader(state, from, term)) return true;
+  state.drop(from, sound ? 'contradiction' : 'invalid');
+  return false;
 }
 
 /**

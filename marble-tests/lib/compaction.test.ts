@@ -351,7 +351,7 @@ describe('a snapshot from the leader', () => {
     const node = follower([1, 1], 1);
     const wrong: [TestInput, TestAction][] = [
       [snapshotReceived('b', 2, snapshotAt(at(1, 4))), dropped('b', 'staleTerm')],
-      [snapshotReceived('c', 3, snapshotAt(at(1, 4))), dropped('c', 'invalid')],
+      [snapshotReceived('c', 3, snapshotAt(at(1, 4))), dropped('c', 'contradiction')],
       [snapshotReceived('b', 3, snapshotAt(at(4, 4))), dropped('b', 'invalid')],
       [
         snapshotReceived('b', 3, snapshotAt(at(1, 4), { ...abc, voters: [] })),

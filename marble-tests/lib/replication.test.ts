@@ -244,7 +244,7 @@ describe('an invalid call is dropped', () => {
     const follower = node();
     handle(follower, received(call('b', 2, { prev: at(1, 2), terms: [2] })));
     expect(handle(follower, received(call('c', 2, { prev: at(1, 1), terms: [2] })))).toEqual([
-      dropped('c', 'invalid'),
+      dropped('c', 'contradiction'),
     ]);
     expect(drawn(follower)).toEqual([1, 1, 2]);
   });
