@@ -27,6 +27,8 @@ import { DecodeError, pack, unpackList } from '../../codec/message-pack.js';
 import { valueCodec } from '../../codec/values.js';
 import { errorMessage } from '../../errors.js';
 import type { SnapshotStore, SnapshotWriter } from '../../codec/snapshot-store.js';
+import { SnapshotUnavailable } from '../../storage/snapshot-unavailable.js';
+import { StoreError } from '../../storage/store.js';
 import type { InstallSnapshot } from '../network.js';
 import { backoffMs } from '../network.js';
 import { decodeControlFrame } from './handshake.js';
@@ -45,6 +47,7 @@ const digests = valueCodec<string>();
 /**
  * One transfer. Completes when the peer has stored the snapshot. If the transfer fails, it reports
  * the cause and completes after a delay, so that the leader does not repeat it at once.
+ * Errors with a StoreError if the snapshot is damaged: only another leader can help the peer.
  */
 export function transferSnapshot<C, S>(
   install: InstallSnapshot<C, S>,
@@ -69,6 +72,7 @@ export function transferSnapshot<C, S>(
     takeWhile((isDone) => !isDone),
     catchError((error: unknown) => {
       report({ type: 'transferFailed', to, cause: errorMessage(error) });
+      if (error instanceof StoreError && !(error instanceof SnapshotUnavailable)) throw error;
       return timer(backoffMs(Infinity, settings), scheduler);
     }),
     ignoreElements(),

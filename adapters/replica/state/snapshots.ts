@@ -171,6 +171,11 @@ export class Snapshots<C, S> {
     );
   }
 
+  /** Whether the snapshot on disk has all that is applied. */
+  get isCurrent(): boolean {
+    return this.index$.value >= this.options.stateMachine.appliedIndex;
+  }
+
   /**
    * Resolves when the disk has a snapshot with all that is applied now, with its index. Rejects
    * with a NotApplied when it can't be written, and with an OutcomeUnknown when the node ends.

@@ -10,6 +10,7 @@ import { setTimeout } from 'node:timers/promises';
 import { crc32 } from '../../codec/checksum.js';
 import { damaged, replaceNode } from '../records.js';
 import type { SnapshotStore, SnapshotWriter } from '../../codec/snapshot-store.js';
+import { SnapshotUnavailable } from '../snapshot-unavailable.js';
 import { StoreError } from '../store.js';
 import { fileMode, removeInSteps, storeErrorOf, syncFolder, writeWhole } from './folder.js';
 import type { SnapshotFile } from './log-blocks.js';
@@ -116,6 +117,13 @@ export class SnapshotFiles implements SnapshotStore<SnapshotFile> {
         }
         position += length;
       }
+    } catch (cause) {
+      const error = storeErrorOf(path, cause);
+      const { code } = (error.cause ?? {}) as NodeJS.ErrnoException;
+      const isReplaced = error.reason === 'missing' && !this.has(snapshot);
+      if (!isReplaced && code !== 'EMFILE' && code !== 'ENFILE') throw error;
+      const text = isReplaced ? 'a newer snapshot has replaced it' : 'too many files are open';
+      throw new SnapshotUnavailable(error.reason, path, text, { cause });
     } finally {
       this.readers.delete(reader);
       await file?.close();
