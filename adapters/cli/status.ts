@@ -6,7 +6,8 @@ import { isAccessFault } from '../rpc/node-connection.js';
 import { askStatus } from '../server/ask-node.js';
 import type { NodeStatus } from '../key-value/protocol.js';
 import { paintFor, stripControlChars, table, wrapped } from '../server/text.js';
-import { newestOf, verdictOf } from '../server/monitoring/verdict.js';
+import { isSameProcess } from '../server/monitoring/safety.js';
+import { isUnsafe, newestOf, verdictOf } from '../server/monitoring/verdict.js';
 import type { ClientFlags } from './client-commands.js';
 import { tlsOf } from './client-commands.js';
 import { exitCodes, flushAndExit, announceWait } from './output.js';
@@ -65,7 +66,8 @@ export async function status(flags: StatusFlags): Promise<void> {
         ? `${JSON.stringify(report)}\n`
         : formatReport(report, stdout.columns, paintFor(stdout));
       stdout.write(isScreen ? onScreen(text) : text);
-      process.exitCode = report.leader === null ? exitCodes.refused : exitCodes.done;
+      const hasFailed = report.leader === null || isUnsafe(report.verdict);
+      process.exitCode = hasFailed ? exitCodes.refused : exitCodes.done;
     }),
   );
   if (watch !== true) return lastValueFrom(report$).then(() => undefined);
@@ -104,6 +106,7 @@ export async function clusterReport(
     for (const [id, address] of members) ids.set(address, id);
   }
   await ask([...ids.keys()].filter((address) => !asked.has(address)));
+  deleteAliases(asked, ids);
 
   const statuses = [...asked.values()].flatMap((each) => (each instanceof Error ? [] : [each]));
   const membershipOf = membershipIn(statuses);
@@ -123,6 +126,21 @@ export async function clusterReport(
   const isDenied = statuses.length === 0 && denial !== undefined;
   const verdict = isDenied ? `No access to ${denial}.` : verdictOf(statuses);
   return { verdict, leader: leaderOf(nodes), nodes };
+}
+
+/** Keeps one address for each process that answers, if possible the one that the members use. */
+function deleteAliases(
+  asked: Map<string, NodeStatus | Error>,
+  ids: ReadonlyMap<string, NodeId>,
+): void {
+  const aliasesFirst = [...asked].sort(([a], [b]) => Number(ids.has(a)) - Number(ids.has(b)));
+  for (const [address, status] of aliasesFirst) {
+    const isAlias = [...asked.values()].some((other) => {
+      if (other === status || other instanceof Error) return false;
+      return status instanceof Error ? ids.get(address) === other.id : isSameProcess(status, other);
+    });
+    if (isAlias) asked.delete(address);
+  }
 }
 
 /** The columns that do not fit into `width` are left out, from the right. */
@@ -152,7 +170,7 @@ export function formatReport(
   const below = versions.length === 0 ? '' : `\n${versions.join('\n')}\n`;
   const color = verdict.startsWith('Healthy')
     ? paint.green
-    : verdict.startsWith('No ')
+    : verdict.startsWith('No ') || isUnsafe(verdict)
       ? paint.red
       : paint.bold;
   return `${color(wrapped(stripControlChars(verdict), width))}\n\n${fitting}\n${below}`;

@@ -1,6 +1,6 @@
 /** One node of the key-value store: the store's application on a node with a disk and a port. */
 import type { Observable } from 'rxjs';
-import { delay, filter, map, take, tap } from 'rxjs';
+import { debounceTime, distinctUntilChanged, filter, map, take, tap } from 'rxjs';
 import type { NodeId } from '../../lib/position.js';
 import type { PageAnswer, PageRequest } from '../server/dashboard/requests.js';
 import type { Identity } from '../rpc/identity.js';
@@ -64,7 +64,7 @@ export type KeyValueEvent =
 /** Lower values save disk space and shorten a restart, but reduce the throughput. */
 const snapshotAfter = { bytes: 128 << 20, commands: 500_000 };
 
-/** A removed node still answers the client that removed it. */
+/** A removed node still answers the client that removed it, and stays if it is added again. */
 const removalDelayMs = 1000;
 
 /**
@@ -110,10 +110,11 @@ export async function runNode(
     node.tracker.status$
       .pipe(
         map(({ isRemoved }) => isRemoved),
+        distinctUntilChanged(),
+        debounceTime(removalDelayMs),
         filter(Boolean),
         take(1),
         tap(() => onEvent({ type: 'removed' })),
-        delay(removalDelayMs),
       )
       .subscribe({ next: stop, error: () => undefined }),
   );

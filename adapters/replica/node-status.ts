@@ -7,6 +7,7 @@ import { isMember, noCluster } from '../../lib/cluster-config.js';
 import type { Priority } from '../../lib/config.js';
 import type { NetworkInput } from '../../lib/input.js';
 import type { LogIndex, NodeId, Term } from '../../lib/position.js';
+import { HealthTracker } from './health.js';
 
 export interface ReplicaStatus {
   readonly id: NodeId;
@@ -28,7 +29,7 @@ export interface ReplicaStatus {
    * state is too long. Until a snapshot succeeds the log grows. Else null.
    */
   readonly snapshotFault: string | null;
-  /** The cluster has removed this node: it may be stopped. */
+  /** The cluster has removed this node: it may be stopped. False again if it is added again. */
   readonly isRemoved: boolean;
 }
 
@@ -54,6 +55,9 @@ export class StatusTracker {
   readonly sender$ = new Subject<NodeId>();
   /** The commit index that the leader sent last: this node may still lack entries up to it. */
   private leaderCommitIndex: LogIndex = 0;
+  /** The index of the newest committed configuration that is known to lack this node. */
+  private removalIndex: LogIndex = 0;
+  readonly health: HealthTracker;
 
   constructor(
     private readonly id: NodeId,
@@ -64,6 +68,7 @@ export class StatusTracker {
       ...{ commitIndex: 0, appliedIndex: 0, version: 1, config: noCluster, isRemoved: false },
       snapshotFault: null,
     };
+    this.health = new HealthTracker(id, priority);
     this.status$ = new BehaviorSubject(this.current);
   }
 
@@ -82,6 +87,7 @@ export class StatusTracker {
   }
 
   onAction(action: Action): void {
+    this.health.onAction(action);
     switch (action.type) {
       case 'roleChanged': {
         const { role, currentTerm: term, leaderId } = action;
@@ -90,7 +96,8 @@ export class StatusTracker {
       }
       case 'configChanged': {
         const { config, index } = action;
-        const isRemoved = this.status$.value.isRemoved && !isMember(config, this.id);
+        const isAdded = index > this.removalIndex && isMember(config, this.id);
+        const isRemoved = this.current.isRemoved && !isAdded;
         this.set({ config, isRemoved });
         return this.onConfig({ config, index, isCommitted: index <= this.commitIndex });
       }
@@ -112,6 +119,11 @@ export class StatusTracker {
     this.sender$.next(message.from);
     if (message.type === 'appendEntriesCall' && message.term >= this.status$.value.term) {
       this.leaderCommitIndex = message.commitIndex;
+      if (this.current.isRemoved && this.isCalledAfter(this.removalIndex)) {
+        this.set({ isRemoved: false });
+      }
+    } else if (message.type === 'appendEntriesReply') {
+      this.health.onReply(message);
     } else if (message.type === 'removalNotice') {
       this.onRemovalNotice(message.position.index);
     }
@@ -151,19 +163,32 @@ export class StatusTracker {
 
   private onConfig(current: CurrentConfig): void {
     this.config$.next(current);
-    const { config, isCommitted } = current;
+    const { config, index, isCommitted } = current;
     // A leader may remove itself. A follower may just lack the later entry that adds it.
     const isLeader = this.status$.value.role === 'leader';
-    if (isLeader && isCommitted && !isMember(config, this.id)) this.set({ isRemoved: true });
+    if (isLeader && isCommitted && !isMember(config, this.id)) this.onRemoved(index);
   }
 
   /** A removed follower does not receive the entry that removes it, only this notice. */
   private onRemovalNotice(noticed: LogIndex): void {
     const { config, index } = this.config$.value;
-    if (index === 0) return;
+    if (index === 0 || this.isCalledAfter(noticed)) return;
     if (noticed > index || (noticed === index && !isMember(config, this.id))) {
-      this.set({ isRemoved: true });
+      this.onRemoved(noticed);
     }
+  }
+
+  private onRemoved(index: LogIndex): void {
+    this.removalIndex = Math.max(this.removalIndex, index);
+    this.set({ isRemoved: true });
+  }
+
+  /**
+   * A leader calls only members. If it has committed the removal, it has added this node again, and
+   * can make it a voter before that entry arrives here.
+   */
+  private isCalledAfter(removalIndex: LogIndex): boolean {
+    return this.leaderCommitIndex >= removalIndex;
   }
 
   /** Runs twice for each batch. It lists all fields, because a spread is many times slower. */

@@ -14,6 +14,11 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: '{{ $labels.instance }} knows no leader: a majority must run and reach each other'
+      - alert: RxraftSafetyViolation
+        expr: rxraft_server_safety_violations_total > 0
+        labels: { severity: critical }
+        annotations:
+          summary: '{{ $labels.instance }} has evidence that writes may be lost: see rxraft status'
       - alert: RxraftManyLeaderChanges
         expr: increase(rxraft_server_leader_changes_seen_total[15m]) > 3
         labels: { severity: warning }

@@ -3,11 +3,11 @@ import type { Server } from 'node:http';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import type { Subscription } from 'rxjs';
-import { afterEach, expect, it } from 'vitest';
+import { afterEach, expect, it, onTestFinished, vi } from 'vitest';
 import { rpcServer } from '../../adapters/rpc/server.js';
 import type { NodeStatus } from '../../adapters/key-value/protocol.js';
 import { keyValueProtocol } from '../../adapters/key-value/protocol.js';
-import { clusterReport } from '../../adapters/cli/status.js';
+import { clusterReport, status } from '../../adapters/cli/status.js';
 
 const open: (readonly [Server, Subscription])[] = [];
 
@@ -57,6 +57,26 @@ it('without a leader the node with the highest commit index decides', async () =
     node({ ...now, id: 'n4' }),
   ]);
   expect(await membersOf(addresses)).toEqual({ n3: 'voter', n4: 'voter' });
+});
+
+it('lists a node once, under the address that the members have', async () => {
+  const members: Record<string, string> = {};
+  const address = (members['n1'] = await node({ members }));
+  const { nodes } = await clusterReport([address.replace('127.0.0.1', 'localhost')]);
+  expect(nodes).toMatchObject([{ id: 'n1', address }]);
+});
+
+it('lists both processes of one id, and fails although there is a leader', async () => {
+  const leads = { role: 'leader', leader: 'n1' } as const;
+  const nodes = [await node(leads), await node({ pid: 2 })];
+  const write = vi.spyOn(process.stdout, 'write').mockReturnValue(true);
+  onTestFinished(() => {
+    write.mockRestore();
+    process.exitCode = undefined;
+  });
+  await status({ nodes, timeout: 5 });
+  expect(write.mock.lastCall?.[0]).toMatch(/Unsafe: two processes.*\nn1 .*\nn1 /s);
+  expect(process.exitCode).toBe(1);
 });
 
 it('asks at most 64 of the members that one node reports', async () => {

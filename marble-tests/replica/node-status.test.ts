@@ -19,6 +19,10 @@ const notice = (index: number): NetworkInput => ({
   type: 'received',
   message: { type: 'removalNotice', from: 'n2', term: 1, position: { term: 1, index } },
 });
+const call = (commitIndex: number): NetworkInput => ({
+  type: 'received',
+  message: { type: 'appendEntriesCall', from: 'n2', term: 1, commitIndex } as Message,
+});
 
 it('can be read after an error has ended the node', async () => {
   const node = new ReplicaNode({
@@ -98,6 +102,19 @@ describe('a node', () => {
     expect(isRemoved(all)).toBe(true);
   });
 
+  it.each<[string, NetworkInput[], boolean]>([
+    ['stays removed after a delayed call', [notice(5), call(4)], true],
+    ['is not removed once a leader calls it again', [notice(5), call(5)], false],
+    ['ignores a notice that arrives after such a call', [call(5), notice(5)], false],
+    ['can be removed a second time', [notice(5), call(6), notice(7)], true],
+  ])('%s', (_, inputs, expected) => {
+    const all = new StatusTracker('n1');
+    config(all, clusterOf(['n1', 'n2']), 3);
+    for (const input of inputs) all.onInput(input);
+    config(all, clusterOf(['n1', 'n2', 'n3']), 4);
+    expect(isRemoved(all)).toBe(expected);
+  });
+
   it('without a cluster is not removed', () => {
     const all = new StatusTracker('n1');
     all.onInput(notice(5));
@@ -109,7 +126,6 @@ it('knows the higher of its own commit index and that of the leader', () => {
   const tracker = new StatusTracker('a');
   tracker.onAction({ type: 'committed', commitIndex: 5 });
   expect(tracker.knownCommitIndex).toBe(5);
-  const call = { type: 'appendEntriesCall', from: 'b', term: 1, commitIndex: 9 };
-  tracker.onInput({ type: 'received', message: call as Message });
+  tracker.onInput(call(9));
   expect(tracker.knownCommitIndex).toBe(9);
 });

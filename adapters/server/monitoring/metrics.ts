@@ -83,6 +83,10 @@ export class NodeMetrics {
     'server_leader_changes_seen_total',
     'Changes of the leader.',
   );
+  private readonly contradictions = this.counter(
+    'server_safety_violations_total',
+    'Messages of a second leader in one term, or in conflict with committed entries.',
+  );
   private readonly committed = this.bufferedCounter(
     'server_proposals_committed_total',
     'Committed log entries.',
@@ -192,6 +196,9 @@ export class NodeMetrics {
         // These entries were committed in an earlier run, or on another node.
         this.commitIndex = Math.max(this.commitIndex, action.snapshot.position.index);
         this.snapshotBytes = action.snapshot.data.bytes;
+        return;
+      case 'dropped':
+        if (action.reason === 'contradiction') this.contradictions.inc();
         return;
       case 'configChanged':
         return this.roundTrips.onConfig(action.config);

@@ -4,6 +4,10 @@
  */
 import type { Role } from '../../../lib/action.js';
 import type { LogIndex, NodeId, Term } from '../../../lib/position.js';
+import type { Health } from '../../replica/health.js';
+import { safetyFaultOf } from './safety.js';
+
+export { conflictNotice } from './safety.js';
 
 /** What a verdict needs of the status of a node. */
 export interface NodeReport {
@@ -17,6 +21,11 @@ export interface NodeReport {
   readonly paused?: number | undefined;
   readonly writeMs?: number | undefined;
   readonly notice?: string | undefined;
+  readonly health?: Health | undefined;
+  readonly cluster?: string;
+  readonly history?: string | undefined;
+  readonly address?: string;
+  readonly pid?: number;
 }
 
 /** A node is slow if it is paused for a greater part of the time. */
@@ -28,27 +37,66 @@ const maxWriteMs = 100;
 /** The maximum number of nodes to name: a report can have any number. */
 const maxNamed = 5;
 
-/** The notice of a node that can't follow, because it would have to delete committed entries. */
-export const conflictNotice =
-  'has committed entries that the leader lacks, so a node has run on old files: see "When a ' +
-  'disk dies" in OPERATING.md';
+const unsafePrefix = 'Unsafe:';
 
 const nonVoterText = 'is a non-voter until it has caught up';
 
 /** `reports`: of all nodes that answer. */
 export function verdictOf(reports: readonly NodeReport[]): string {
   if (reports.length === 0) return 'No node answers: start the nodes, or check their addresses.';
+  const fault = safetyFaultOf(reports);
+  if (fault !== null) return `${unsafePrefix} ${fault}.`;
   const newest = newestOf(reports);
   const notices = noticesOf(reports);
   if (newest === null) {
     if (notices.length > 0) return `Not ready: ${notices.join(' ')}`;
     return `No cluster yet: add ${named(reports.map(({ id }) => id))} with rxraft add.`;
   }
-  const { voters, nonVoters } = newest;
   const byId = new Map(reports.map((report) => [report.id, report]));
+  const leader = leaderOf(reports);
+  const groups = newest.health?.joint ?? [newest.voters];
+  const [outage] = groups.flatMap((voters) => outageOf(voters, byId, leader) ?? []);
+  if (outage !== undefined) return outage;
+
+  const problems = problemsOf(newest, byId, leader);
+  const spareOf = (counts: (id: NodeId) => boolean): number =>
+    Math.min(...groups.map((voters) => voters.filter(counts).length - majorityOf(voters)));
+  const spare = spareOf((id) => !problems.has(id));
+  // A voter that never leads still refuses its vote to candidates with shorter logs (§5.4.1).
+  const passive = newest.voters.filter((id) => byId.get(id)?.health?.neverLeads);
+  const sureSpare = spareOf((id) => !problems.has(id) && !passive.includes(id));
+  const sentences = new Set([...[...problems.values()].slice(0, maxNamed), ...notices]);
+  if (spare > 0 && sureSpare < spare) {
+    sentences.add(`With priority never, ${named(passive)} can block an election: prefer 0.`);
+  }
+  if (groups.length > 1) sentences.add('A change of the voters is in progress.');
+  if (sentences.size > 0) return [...sentences, outlook(spare, sureSpare)].join(' ');
+  return spare > 0
+    ? `Healthy: survives the loss of ${counted(spare, 'more node')}.`
+    : 'Works, but the loss of 1 node stops it: run at least 3 nodes.';
+}
+
+/** Whether a verdict reports evidence of broken safety. */
+export function isUnsafe(verdict: string): boolean {
+  return verdict.startsWith(unsafePrefix);
+}
+
+type ReportsById = ReadonlyMap<NodeId, NodeReport>;
+
+function majorityOf(voters: readonly NodeId[]): number {
+  return (voters.length >> 1) + 1;
+}
+
+/** The verdict if no majority of these voters follows a leader, or else null. */
+function outageOf(
+  voters: readonly NodeId[],
+  byId: ReportsById,
+  leader: NodeId | null,
+): string | null {
+  const reports = [...byId.values()];
   const silent = voters.filter((id) => !byId.has(id));
   const answering = voters.length - silent.length;
-  const needed = (voters.length >> 1) + 1;
+  const needed = majorityOf(voters);
   const count = `${answering} of ${counted(voters.length, 'node')}`;
   if (answering < needed) {
     const verbs = [answering === 1 ? 'answers' : 'answer', needed === 1 ? 'is' : 'are'] as const;
@@ -64,26 +112,38 @@ export function verdictOf(reports: readonly NodeReport[]): string {
     if (silent.length > 0) return `${text} Start ${named(silent)}. ${causes}`;
     return `${text} ${causes} If this lasts, see rxraft recover.`;
   }
-  const leader = leaderOf(reports);
   const following = voters.filter((id) => id === leader || byId.get(id)?.leader === leader);
   if (leader === null || following.length < needed) {
     const advice = 'If this lasts, check the network between them.';
-    return [`No leader: ${count} are electing one. ${advice}`, ...notices].join(' ');
+    return [`No leader: ${count} are electing one. ${advice}`, ...noticesOf(reports)].join(' ');
   }
+  return null;
+}
 
+/** A sentence for each member that the cluster can't count on. */
+function problemsOf(
+  { voters, nonVoters, health }: NodeReport,
+  byId: ReportsById,
+  leader: NodeId | null,
+): Map<NodeId, string> {
   const problems = new Map<NodeId, string>();
   for (const id of [...voters, ...nonVoters]) {
     const report = byId.get(id);
     const isUnexplained = nonVoters.includes(id) && !report?.notice;
-    const problem = problemOf(id, report, leader) ?? (isUnexplained ? nonVoterText : null);
+    const isBehind = [health, report?.health].some((each) => each?.behind?.includes(id));
+    const problem =
+      problemOf(id, report, leader) ??
+      (isUnexplained ? nonVoterText : null) ??
+      (isBehind ? `is behind: if this lasts, read its output and that of ${leader}` : null);
     if (problem !== null) problems.set(id, `${id} ${problem}.`);
   }
-  const spare = voters.filter((id) => !problems.has(id)).length - needed;
-  const sentences = new Set([...[...problems.values()].slice(0, maxNamed), ...notices]);
-  if (sentences.size > 0) return [...sentences, outlook(spare)].join(' ');
-  return spare > 0
-    ? `Healthy: survives the loss of ${counted(spare, 'more node')}.`
-    : 'Works, but the loss of 1 node stops it: run at least 3 nodes.';
+  // The voters that count must all reach each other, because any of them may have to lead next.
+  const counts = (id: NodeId): boolean => !problems.has(id) && voters.includes(id);
+  for (const id of voters.filter((each) => !problems.has(each))) {
+    const other = byId.get(id)?.health?.unreachable?.find(counts);
+    if (other !== undefined) problems.set(id, `${id} can't reach ${other}: check the network.`);
+  }
+  return problems;
 }
 
 /** Each text once: nodes with the same state have the same notice. */
@@ -96,7 +156,11 @@ function noticesOf(reports: readonly NodeReport[]): string[] {
 }
 
 /** What is wrong with a member while there is a leader, or null. */
-function problemOf(id: NodeId, report: NodeReport | undefined, leader: NodeId): string | null {
+function problemOf(
+  id: NodeId,
+  report: NodeReport | undefined,
+  leader: NodeId | null,
+): string | null {
   if (report === undefined) {
     return id === leader
       ? 'leads, but does not answer here: if this lasts, check the network'
@@ -112,18 +176,21 @@ function problemOf(id: NodeId, report: NodeReport | undefined, leader: NodeId): 
   }
   const blocker = blockerOf(report);
   if (blocker !== null) return blocker;
+  if (report.health?.isLoading) return 'is loading its state';
   return report.leader === leader ? null : `does not follow ${leader}: check the network`;
 }
 
 /** Why a node that answers takes no part in the cluster, or null. */
 function blockerOf({ term, notice }: NodeReport): string | null {
-  return term === 0 || notice === conflictNotice ? (notice ?? null) : null;
+  return term === 0 ? (notice ?? null) : null;
 }
 
-function outlook(spare: number): string {
-  if (spare < 0) return 'The cluster works, but has to wait for slow nodes.';
+/** `sureSpare`: without the voters that never lead. */
+function outlook(spare: number, sureSpare: number): string {
+  if (spare < 0) return 'Writes may have to wait for these nodes.';
   if (spare === 0) return 'The cluster works, but the loss of 1 more node stops it.';
-  return `The cluster works, and survives the loss of ${counted(spare, 'more node')}.`;
+  if (sureSpare <= 0) return 'The cluster works, but the loss of 1 more node can stop it.';
+  return `The cluster works, and survives the loss of ${counted(sureSpare, 'more node')}.`;
 }
 
 /** The leader of the newest term, also one that does not answer. */

@@ -26,6 +26,18 @@ const works2 = 'The cluster works, and survives the loss of 1 more node.';
 const elects = 'are electing one. If this lasts, check the network between them.';
 const alone = { role: 'candidate', leader: null } as const;
 const waiting = { term: 0, leader: null, notice: 'waits' };
+const behind = 'is behind: if this lasts, read its output and that of n1.';
+const never = { health: { neverLeads: true } };
+const blocks = 'With priority never, n3 can block an election: prefer 0.';
+const changes = 'A change of the voters is in progress.';
+const joint: Partial<NodeReport> = {
+  health: {
+    joint: [
+      ['n1', 'n2', 'n3'],
+      ['n1', 'n4', 'n5'],
+    ],
+  },
+};
 
 describe('the verdict on a cluster', () => {
   it.each<[string, NodeReport[]]>([
@@ -56,7 +68,7 @@ describe('the verdict on a cluster', () => {
     ],
     [
       `n2 does not answer: start it. n3 is slow: its disk needs 2000 ms for a write. ` +
-        'The cluster works, but has to wait for slow nodes.',
+        'Writes may have to wait for these nodes.',
       cluster(3, { n2: null, n3: { writeMs: 1999 } }),
     ],
     [
@@ -70,10 +82,30 @@ describe('the verdict on a cluster', () => {
       cluster(3, { n2: { term: 0, leader: null, notice: 'is starting' } }),
     ],
 
-    [`n2 ${conflictNotice}. ${works1}`, cluster(3, { n2: { notice: conflictNotice } })],
+    [`n2 ${behind} ${works1}`, cluster(3, { n1: { health: { behind: ['n2'] } } })],
+    [`n3 ${behind} ${works1}`, cluster(3, { n3: { health: { behind: ['n3'] } } })],
+    [`n2 is loading its state. ${works1}`, cluster(3, { n2: { health: { isLoading: true } } })],
     [
-      `No quorum: 1 of 3 nodes can take part, 2 are needed. Start n3. n2 ${conflictNotice}.`,
-      cluster(3, { n2: { notice: conflictNotice }, n3: null }),
+      `n2 can't reach n3: check the network. ${works1}`,
+      cluster(3, {
+        n2: { health: { unreachable: ['n3'] } },
+        n3: { health: { unreachable: ['n2'] } },
+      }),
+    ],
+    [
+      `n3 does not answer: start it. ${works1}`,
+      cluster(3, { n2: { health: { unreachable: ['n3'] } }, n3: null }),
+    ],
+    [
+      `${blocks} The cluster works, but the loss of 1 more node can stop it.`,
+      cluster(3, { n3: never }),
+    ],
+    [`${blocks} ${works2}`, cluster(5, { n3: never })],
+    [`${changes} ${works2}`, cluster(5, { n1: joint })],
+    [`n5 does not answer: start it. ${changes} ${works1}`, cluster(5, { n1: joint, n5: null })],
+    [
+      'No quorum: 1 of 3 nodes answers, 2 are needed. Start n4 or n5.',
+      cluster(5, { n1: joint, n4: null, n5: null }),
     ],
     [
       'No quorum: 1 of 3 nodes can take part, 2 are needed. n2 waits. ' +
@@ -121,6 +153,35 @@ describe('the verdict on a cluster', () => {
     ['the leader has lost its followers', cluster(3, { n2: alone, n3: alone })],
   ])('is that there is no leader if %s', (_, reports) => {
     expect(verdictOf(reports)).toBe(`No leader: 3 of 3 nodes ${elects}`);
+  });
+
+  it.each<[string, NodeReport[]]>([
+    [`n2 ${conflictNotice}`, cluster(3, { n2: { notice: conflictNotice }, n3: null })],
+    ['n1 and n2 both lead in term 3', cluster(3, { n2: { role: 'leader', leader: 'n2' } })],
+    ['n1 and n3 both lead in term 3', cluster(3, { n2: { leader: 'n3' }, n3: null })],
+    [
+      'n1 and n3 have different histories',
+      cluster(3, { n1: { history: 'a' }, n3: { history: 'b', leader: 'n3' } }),
+    ],
+    [
+      'n1 and n2 belong to different clusters',
+      cluster(3, { n1: { cluster: 'a' }, n2: { cluster: 'b' } }),
+    ],
+    ['two processes run as n2', cluster(3, { n2: { pid: 1 }, n4: { id: 'n2', pid: 2 } })],
+    [
+      'two processes run as n3',
+      cluster(3, { n3: { health: { startedAt: 1 } }, n4: { id: 'n3', health: { startedAt: 2 } } }),
+    ],
+  ])('Unsafe: %s', (text, reports) => {
+    expect(verdictOf(reports)).toContain(`Unsafe: ${text}`);
+  });
+
+  it.each<[string, NodeReport[]]>([
+    ['a leader of an older term', cluster(3, { n2: { role: 'leader', leader: 'n2', term: 2 } })],
+    ['a node that knows no history', cluster(3, { n1: { history: 'a' } })],
+    ['a node that answers twice', cluster(3, { n2: waiting, n4: { ...waiting, id: 'n2' } })],
+  ])('is that the cluster works with %s', (_, reports) => {
+    expect(verdictOf(reports)).toMatch(/Healthy|The cluster works/);
   });
 
   it('names a node that is cut off from the leader, whatever its term', () => {
