@@ -47,7 +47,7 @@ export function withEffects<State, Command, Result>(
         return { state: { state, due: due.filter(isOther) }, result: null };
       }
       const outcome = slice.reducer(state, command.command, at);
-      requireOutcome(outcome);
+      requireOutcome(outcome, state);
       if (!hasEffect(command.command, outcome.result)) {
         return { state: { state: outcome.state, due }, result: outcome.result };
       }

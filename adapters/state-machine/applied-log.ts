@@ -5,7 +5,7 @@
 import type { BehaviorSubject, Observable, Subscriber } from 'rxjs';
 import { asyncScheduler, Subject } from 'rxjs';
 import type { StateMachineAction } from '../../lib/action.js';
-import type { LogEntries } from '../../lib/entries.js';
+import type { LogEntries, PositionedEntry } from '../../lib/entries.js';
 import { positionedEntries } from '../../lib/entries.js';
 import type { StateMachineInput } from '../../lib/input.js';
 import { ensure } from '../../lib/invariant.js';
@@ -14,7 +14,7 @@ import { origin, samePosition } from '../../lib/position.js';
 import type { Snapshot } from '../../lib/snapshot.js';
 import { CommandFailed, OutcomeUnknown, ReducerVersionError } from '../errors.js';
 import type { StateMachineSettings } from './options.js';
-import { byteLength } from './options.js';
+import { byteLength, requireOutcome } from './options.js';
 import type { Requests } from './requests.js';
 import type { PendingRequest } from './pending.js';
 
@@ -35,6 +35,7 @@ export class AppliedLog<State, Command, Result, Batch, Data> {
   private bytesSinceSnapshot = 0;
   private snapshotAt: number;
   private isSaving = false;
+  private isSnapshotPostponed = false;
   private isLoading = false;
   private lastSnapshotBytes = 0;
   /** Actions that wait for a load of entries or of a snapshot. Null if no action has to wait. */
@@ -134,20 +135,34 @@ export class AppliedLog<State, Command, Result, Batch, Data> {
       samePosition(entries.prevPosition, this.applied),
       () => `entries after ${format(entries.prevPosition)} do not follow ${format(this.applied)}`,
     );
-    let changed = false;
-    for (const { position, entry } of positionedEntries(entries)) {
+    this.entriesSinceSnapshot += entries.length;
+    this.applyEntries(positionedEntries(entries), false);
+  }
+
+  private applyEntries(rest: Iterator<PositionedEntry<Batch>>, hasChanged: boolean): void {
+    const { check } = this.settings;
+    let changed = hasChanged;
+    for (let next = rest.next(); next.done !== true; next = rest.next()) {
+      const { position, entry } = next.value;
       if (entry.type === 'command') {
         this.applyBatch(entry.command, position);
         changed = true;
       } else {
         this.skipEntry(position);
       }
+      const verified = check?.isPending === true ? check.verify(position.index) : undefined;
+      if (verified !== undefined) {
+        return this.whenLoaded(verified, () => {
+          this.applied = position;
+          this.applyEntries(rest, changed);
+        });
+      }
       this.applied = position;
     }
-    this.entriesSinceSnapshot += entries.length;
+    check?.onApplied(this.applied.index);
     if (changed) this.state$.next(this.state);
     this.applied$.next(this.applied.index);
-    if (this.snapshotIsDue()) this.snapshot();
+    if (this.isSnapshotPostponed || this.snapshotIsDue()) this.snapshot();
   }
 
   private applyBatch(batch: Batch, position: LogPosition): void {
@@ -185,7 +200,7 @@ export class AppliedLog<State, Command, Result, Batch, Data> {
   ): void {
     try {
       const outcome = this.settings.reducer(this.state, command, { term, index, offset });
-      if (!('state' in outcome)) throw new TypeError('a reducer must return { state, result }');
+      requireOutcome(outcome, this.state);
       this.state = outcome.state;
       request?.resolve(outcome.result);
     } catch (error) {
@@ -263,7 +278,9 @@ export class AppliedLog<State, Command, Result, Batch, Data> {
     this.entriesSinceSnapshot = this.commandsSinceSnapshot = this.bytesSinceSnapshot = 0;
     this.requests.proposals.onRestored(position.index);
     this.state$.next(state);
+    this.settings.check?.onRestored(position.index);
     this.applied$.next(position.index);
+    if (this.isSnapshotPostponed) this.snapshot();
   }
 
   private snapshotIsDue(): boolean {
@@ -282,7 +299,9 @@ export class AppliedLog<State, Command, Result, Batch, Data> {
 
   /** Takes one snapshot at a time. Entries applied meanwhile count towards the next one. */
   private snapshot(): void {
-    if (this.isSaving) return;
+    const { check } = this.settings;
+    this.isSnapshotPostponed = check?.isPending === true;
+    if (this.isSaving || this.isSnapshotPostponed) return;
     this.entriesSinceSnapshot = this.commandsSinceSnapshot = this.bytesSinceSnapshot = 0;
     this.snapshotAt = this.now();
     const { index } = this.applied;
@@ -293,6 +312,7 @@ export class AppliedLog<State, Command, Result, Batch, Data> {
       this.subscriber?.next({ type: 'snapshotTaken', index, data });
     };
     this.isSaving = true;
+    check?.onSnapshot(index);
     const saved = this.settings.save(this.state);
     if (!(saved instanceof Promise)) return onSaved(saved);
     saved.then(onSaved, (error: unknown) => this.subscriber?.error(error));

@@ -2,8 +2,9 @@
 import type { SchedulerLike } from 'rxjs';
 import { ConfigError } from '../../lib/config.js';
 import type { LogEntries } from '../../lib/entries.js';
-import type { LogPosition } from '../../lib/position.js';
+import type { LogIndex, LogPosition } from '../../lib/position.js';
 import { validateValue, sizeOfValue } from '../codec/values.js';
+import { isBareState } from './outcome.js';
 
 /**
  * The position of a command: its log entry, and its offset in the entry, from 0 on, because the
@@ -47,6 +48,18 @@ export interface StateMachineLimits {
   readonly maxBatchCommands: number;
   /** Bytes of the commands in one batch, by `sizeOf`. One command always fits. Default 1 MiB. */
   readonly maxBatchBytes: number;
+}
+
+/** Follows a state machine, to compare its replay of the log with an earlier run. */
+export interface ApplyCheck {
+  /** While this is true, `verify` is called, and snapshots are postponed. */
+  readonly isPending: boolean;
+  /** Called after each entry. The next one waits for its promise. An error ends the node. */
+  verify(index: LogIndex): Promise<void> | undefined;
+  /** Called after each list of entries, before `state$` emits. */
+  onApplied(index: LogIndex): void;
+  onSnapshot(index: LogIndex): void;
+  onRestored(index: LogIndex): void;
 }
 
 export interface StateMachineOptions<
@@ -94,6 +107,8 @@ export interface StateMachineOptions<
    * maximum length in MessagePack.
    */
   readonly sizeOf?: (command: Command) => number;
+  /** Default: none. */
+  readonly check?: ApplyCheck | undefined;
   readonly limits?: Partial<StateMachineLimits>;
   /**
    * Batches the requests of one turn of this scheduler; use `turnScheduler`. Default: no batching,
@@ -132,6 +147,7 @@ export interface StateMachineSettings<State, Command, Result, Batch, Data> {
   readonly snapshotEvery: Required<SnapshotPolicy>;
   readonly sizeOfSnapshot: (data: Data) => number;
   readonly sizeOf: (command: Command) => number;
+  readonly check: ApplyCheck | undefined;
   readonly limits: StateMachineLimits;
   readonly scheduler: SchedulerLike | null;
 }
@@ -174,6 +190,7 @@ export function stateMachineSettings<State, Command, Result, Batch, Data>(
     snapshotEvery: { entries, commands, bytes, ms },
     sizeOfSnapshot: options.sizeOfSnapshot ?? byteLength,
     sizeOf: options.sizeOf ?? ((command) => sizeOfValue(command, limits.maxCommandBytes)),
+    check: options.check,
     limits,
     scheduler: options.scheduler ?? null,
   };
@@ -229,8 +246,11 @@ function atLeastOne(limits: Record<string, number>): void {
   }
 }
 
-/** Throws a TypeError unless a reducer has returned `{ state, result }`. */
-export function requireOutcome(outcome: unknown): void {
-  if (typeof outcome === 'object' && outcome !== null && 'state' in outcome) return;
-  throw new TypeError('a reducer must return { state, result }');
+/** Throws a TypeError unless a reducer has returned `{ state, result }` for the state `before`. */
+export function requireOutcome(outcome: unknown, before?: unknown): void {
+  const rule = 'a reducer must return { state, result }';
+  if (typeof outcome !== 'object' || outcome === null || !('state' in outcome)) {
+    throw new TypeError(rule);
+  }
+  if (isBareState(outcome, before)) throw new TypeError(`${rule}, not the next state itself`);
 }

@@ -15,6 +15,7 @@ const observedCommands = 1000;
 
 /** Warns once when a reducer calls a clock or a random function. */
 export class PurityWarning {
+  hasWarned = false;
   private left = observedCommands;
 
   /** `source`: the source text of the reducer. */
@@ -37,8 +38,9 @@ export class PurityWarning {
   }
 
   private onCall(name: string): void {
-    if (this.left < 0) return;
-    this.left = -1;
+    if (this.hasWarned) return;
+    this.hasWarned = true;
+    this.left = 0;
     const advice = 'gives another value on each node: put the value into the command';
     this.warn(`the reducer calls ${name}, which ${advice}`);
   }

@@ -28,6 +28,7 @@ export {
 } from '../errors.js';
 export type { Outcome } from '../errors.js';
 export type {
+  ApplyCheck,
   CommandPosition,
   StateMachineLimits,
   StateMachineOptions,

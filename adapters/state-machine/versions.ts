@@ -45,6 +45,12 @@ export interface VersionedReducer<State, Command, Result> {
    * snapshot since then, it can be left out.
    */
   readonly previous?: PreviousReducer;
+  /**
+   * A restarted node ends with a ReplayDiffers if the reducer makes something else of its log than
+   * before. True: it warns, and continues with the new state, which may lack acknowledged commands.
+   * For a reducer that is not deterministic, or whose old code is lost. Default false.
+   */
+  readonly allowReplayDifferences?: boolean;
 }
 
 /** An earlier version of a reducer, whose state and commands may have other types. */
@@ -73,6 +79,7 @@ export class VersionedState<State, Command, Result> {
   /** Why the newest version can't be activated, as the leader has found out. Else null. */
   fault: string | null = null;
   private readonly versions = new Map<number, PreviousReducer>();
+  private held: { readonly state: unknown; readonly active: number } | null = null;
   private lastMigrated: { readonly from: unknown; readonly state: State } | null = null;
 
   /** Throws a ConfigError. */
@@ -102,15 +109,30 @@ export class VersionedState<State, Command, Result> {
     return this.logged || this.oldest;
   }
 
+  /** The state that the program may see. */
+  get visible(): unknown {
+    return (this.held ?? this).state;
+  }
+
+  /** Keeps the current state visible until `release`, while later commands are applied. */
+  hold(): void {
+    this.held = { state: this.state, active: this.active };
+  }
+
+  release(): void {
+    this.held = this.lastMigrated = null;
+  }
+
   /**
-   * The state in the format of the newest version, even before that is active. Throws a
+   * The visible state in the format of the newest version, even before that is active. Throws a
    * ReducerVersionError if `migrate` throws.
    */
   migrated(): State {
-    const { active, newest, state } = this;
+    const { newest } = this;
+    const { active, state } = this.held ?? this;
     if (active === newest) return state as State;
     if (this.lastMigrated === null || this.lastMigrated.from !== state) {
-      this.lastMigrated = { from: state, state: this.migrate(newest) as State };
+      this.lastMigrated = { from: state, state: this.migrate(state, active, newest) as State };
     }
     return this.lastMigrated.state;
   }
@@ -143,7 +165,7 @@ export class VersionedState<State, Command, Result> {
   switchTo(version: number): void {
     this.require(version);
     if (version > this.active) {
-      this.state = this.migrate(version);
+      this.state = this.migrate(this.state, this.active, version);
       this.lastMigrated = null;
     }
     this.logged = Math.max(version, this.logged);
@@ -174,9 +196,9 @@ export class VersionedState<State, Command, Result> {
     return this.versions.get(version) as PreviousReducer;
   }
 
-  private migrate(to: number): unknown {
-    let { state } = this;
-    for (let version = this.active + 1; version <= to; version += 1) {
+  private migrate(old: unknown, from: number, to: number): unknown {
+    let state = old;
+    for (let version = from + 1; version <= to; version += 1) {
       const { migrate } = this.get(version);
       try {
         if (migrate !== undefined) state = freezeState(migrate(state as never));

@@ -6,7 +6,8 @@
  * end looks like an incomplete write, unless the record number shows that it was acknowledged. The
  * index lets a restarted node apply what it knows to be committed.
  *
- * The file also says how long the logs of other nodes were, to recognize older copies of them.
+ * The file also says how long the logs of other nodes were, to recognize older copies of them,
+ * and holds the marks with which the next run checks its replay.
  */
 import type { FileHandle } from 'node:fs/promises';
 import { open, readFile } from 'node:fs/promises';
@@ -14,6 +15,7 @@ import { join } from 'node:path';
 import type { LogIndex, NodeId, Term } from '../../../lib/position.js';
 import { crc32 } from '../../codec/checksum.js';
 import { numberBytes, readNumber } from '../records.js';
+import type { ReplayMarks } from '../replay-marks.js';
 import { fileMode, writeWhole } from './folder.js';
 
 const fileName = 'acknowledged';
@@ -36,21 +38,31 @@ export interface Noted {
   /** Entries up to this index were committed. */
   readonly commitIndex: LogIndex;
   readonly peerLogs: ReadonlyMap<NodeId, PeerLog>;
+  readonly marks?: ReplayMarks | undefined;
 }
 
 /** A number that is missing or unreadable is 0. */
 export async function readAcknowledged(folder: string): Promise<Noted> {
   const bytes = await readFile(join(folder, fileName)).catch(() => Buffer.alloc(0));
   const [number = 0, commitIndex = 0] = [0, 1].map((at) => numberAt(bytes, at));
-  return { number, commitIndex, peerLogs: peerLogsOf(bytes) };
+  const [peerLogs = [], marks] = linesOf(bytes.subarray(2 * checkedBytes));
+  return {
+    ...{ number, commitIndex, peerLogs: new Map(peerLogs as [NodeId, PeerLog][]) },
+    ...(marks !== undefined && { marks: marks as ReplayMarks }),
+  };
 }
 
-/** The third number is the checksum of a line of JSON, which follows it. */
-function peerLogsOf(bytes: Buffer): Noted['peerLogs'] {
-  const rest = bytes.subarray(3 * checkedBytes);
+/** Lines of JSON follow the two numbers, each after its checksum. Stops at an invalid one. */
+function linesOf(bytes: Buffer): unknown[] {
+  const rest = bytes.subarray(checkedBytes);
   const line = rest.subarray(0, rest.indexOf('\n') + 1);
-  const isValid = line.length > 0 && numberAt(bytes, 2) === crc32(line);
-  return new Map(isValid ? (JSON.parse(line.toString()) as [NodeId, PeerLog][]) : []);
+  const isValid = line.length > 0 && numberAt(bytes, 0) === crc32(line);
+  return isValid ? [JSON.parse(line.toString()), ...linesOf(rest.subarray(line.length))] : [];
+}
+
+function checkedLine(value: unknown): Buffer {
+  const line = Buffer.from(`${JSON.stringify(value)}\n`);
+  return Buffer.concat([checked(crc32(line)), line]);
 }
 
 /** Each number is followed by its checksum. */
@@ -73,6 +85,7 @@ function checked(number: number): Buffer {
 export class Acknowledged {
   private timer: NodeJS.Timeout | null = null;
   private writing: Promise<void> = Promise.resolve();
+  private isQueued = false;
 
   private constructor(
     private readonly file: FileHandle,
@@ -96,26 +109,35 @@ export class Acknowledged {
     return acknowledged;
   }
 
-  /** Writes the numbers soon. */
-  note(change: Partial<Noted>): void {
+  /** Writes the numbers soon, or with `isUrgent` at once. */
+  note(change: Partial<Noted>, isUrgent = false): void {
     Object.assign(this.noted, change);
-    this.timer ??= setTimeout(() => {
-      this.timer = null;
-      this.writing = this.write().catch(ignore);
-    }, intervalMs).unref();
+    if (isUrgent) this.flush();
+    else if (!this.isQueued) this.timer ??= setTimeout(() => this.flush(), intervalMs).unref();
   }
 
   async close(): Promise<void> {
-    if (this.timer !== null) clearTimeout(this.timer);
+    this.flush();
     await this.writing;
-    await this.write().catch(ignore);
     await this.file.close();
   }
 
+  /** One write runs at a time, and at most one waits. */
+  private flush(): void {
+    if (this.timer !== null) clearTimeout(this.timer);
+    this.timer = null;
+    if (this.isQueued) return;
+    this.isQueued = true;
+    this.writing = this.writing.then(() => {
+      this.isQueued = false;
+      return this.write().catch(ignore);
+    });
+  }
+
   private async write(): Promise<void> {
-    const { number, commitIndex, peerLogs } = this.noted;
-    const line = Buffer.from(`${JSON.stringify([...peerLogs])}\n`);
-    const bytes = Buffer.concat([...[number, commitIndex, crc32(line)].map(checked), line]);
+    const { number, commitIndex, peerLogs, marks } = this.noted;
+    const lines = [[...peerLogs], ...(marks ? [marks] : [])].map(checkedLine);
+    const bytes = Buffer.concat([...[number, commitIndex].map(checked), ...lines]);
     await writeWhole(this.file, bytes, 0);
   }
 }
