@@ -5,6 +5,7 @@
 import type { Observable, SchedulerLike } from 'rxjs';
 import {
   asyncScheduler,
+  BehaviorSubject,
   catchError,
   defer,
   delay,
@@ -48,7 +49,9 @@ import { StatusTracker } from './node-status.js';
 import type { NodeIdentity, NodeOptions, ReplicaStore } from './options.js';
 import type { NodeAnswer, NodeRequest, NodeStatus } from './protocol.js';
 import { RecentCommands } from './recent-commands.js';
+import { HistoryNaming } from './state/history-naming.js';
 import type { Note } from './state/notes.js';
+import { historyNote } from './state/notes.js';
 import { ReplicatedState } from './state/replicated-state.js';
 import { expireSessions } from './state/session-expiry.js';
 import { SavedState, Snapshots } from './state/snapshots.js';
@@ -75,6 +78,10 @@ export class ReplicaNode<S = Bytes> {
   readonly requests: NodeRequests;
   private readonly checks: StateChecks;
   private readonly expiry$: Observable<never>;
+  /** Null for a node without a port: its log has only what its program proposes. */
+  private readonly naming: HistoryNaming | null;
+  /** The identity of the history. Null until it is applied; then it never changes. */
+  readonly history$ = new BehaviorSubject<string | null>(null);
   readonly timeoutMs: number;
   /** Emits when the node is asked to stop. */
   readonly stop$ = new ReplaySubject<void>(1);
@@ -123,6 +130,8 @@ export class ReplicaNode<S = Bytes> {
       if (this.saved.replace()) this.recent.reset(this.appliedIndex);
     });
     this.stateMachine.appliedIndex$.subscribe((index) => {
+      const history = this.history$.value === null ? this.notes.get(historyNote) : undefined;
+      if (history !== undefined) this.history$.next(history);
       this.tracker.onApplied(index, application.versions?.active);
       this.recent.notify();
       this.addresses.logMoves();
@@ -146,6 +155,7 @@ export class ReplicaNode<S = Bytes> {
     if (versions !== undefined) switchVersions({ ...parts, versions, status$: tracker.status$ });
     this.checks = new StateChecks({ ...parts, application });
     this.expiry$ = expireSessions({ ...parts, state: this.replicated });
+    this.naming = options.identity ? new HistoryNaming({ ...parts, node: this }) : null;
     this.ended = this.run();
     // `status$` has the error as well: `stop()` need not be called to learn of it.
     this.ended.catch(() => undefined);
@@ -256,7 +266,9 @@ export class ReplicaNode<S = Bytes> {
       ...{ voters, nonVoters: [...config.nonVoters], members: Object.fromEntries(members) },
       ...(versions !== undefined && versions.newest > 1 && { reducer: versions.status }),
       ...(this.checks.newest !== null && { state: this.checks.newest }),
+      ...(this.history$.value !== null && { history: this.history$.value }),
       logFormat: expiryVersion,
+      keepsNotes: true,
     };
   }
 
@@ -316,6 +328,7 @@ export class ReplicaNode<S = Bytes> {
     this.reader = reader;
     this.saved.open(store.snapshots, recovered.snapshot !== null);
     this.addresses.readLog(recovered.entries);
+    this.naming?.onStored(recovered);
     const snapshots = new Snapshots({ stateMachine: this.stateMachine, store });
     this.requests.snapshots = snapshots;
     const loading =
@@ -367,12 +380,20 @@ export class ReplicaNode<S = Bytes> {
     });
     const end$ = action$.pipe(
       tap((action) => {
+        this.naming?.onAction(action);
         this.tracker.onAction(action);
         loading?.onAction(action);
         onAction?.(action);
       }),
       ignoreElements(),
-      takeUntil(merge(this.checks.run$, this.expiry$, this.requests.promotions$)),
+      takeUntil(
+        merge(
+          this.checks.run$,
+          this.expiry$,
+          this.requests.promotions$,
+          this.naming?.run$ ?? EMPTY,
+        ),
+      ),
     );
     return lastValueFrom(end$, { defaultValue: undefined });
   }

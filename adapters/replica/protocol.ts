@@ -149,6 +149,8 @@ const nodeStatus = v.object({
   paused: v.optional(v.pipe(v.number(), v.minValue(0))),
   writeMs: v.optional(count),
   logFormat: v.optional(count),
+  history: v.optional(v.string()),
+  keepsNotes: v.optional(v.boolean()),
 });
 
 /**
@@ -159,7 +161,9 @@ const nodeStatus = v.object({
  * checksum of its state at the last check. `paused`: the part of the last 5 to 10 seconds in which
  * the process stood still, from 0 to 1. `writeMs`: the mean time of a write to the disk in these
  * seconds. `notice`: what needs attention, as a sentence that follows the id of the node.
- * `logFormat`: the newest format of log entries that it can read.
+ * `logFormat`: the newest format of log entries that it can read. `history`: the identity of the
+ * founding, restore or recovery that its data is from, once it is applied. `keepsNotes`: it keeps
+ * that identity when it changes the members.
  */
 export type NodeStatus = v.InferOutput<typeof nodeStatus>;
 

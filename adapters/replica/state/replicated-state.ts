@@ -12,7 +12,7 @@ import type { LoggedCommand, LogItem } from '../command-log.js';
 import { formatOf, parseRequestId } from '../command-log.js';
 import { RecentCommands } from '../recent-commands.js';
 import type { Note } from './notes.js';
-import { fieldsOfNote, noteOf } from './notes.js';
+import { fieldsOfNote, historyNote, noteOf } from './notes.js';
 import { digestOf, SessionTable } from './sessions.js';
 
 /** The second format has the version of the reducer. The first one is for version 1. */
@@ -88,6 +88,8 @@ export class ReplicatedState {
       return () => {
         replace();
         this.addresses = addresses;
+        // The snapshot of an older node may lack the identity.
+        applyNote(notes, { note: historyNote, value: this.notes.get(historyNote) ?? null });
         this.notes = notes;
         this.sessions = sessions;
       };
@@ -137,6 +139,8 @@ export class ReplicatedState {
 }
 
 function applyNote(notes: Map<string, string>, { note, value }: Note): void {
+  // An older leader removes notes, but the identity of a history is final.
+  if (note === historyNote && notes.has(note)) return;
   if (value === null) notes.delete(note);
   else notes.set(note, value);
 }

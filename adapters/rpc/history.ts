@@ -1,0 +1,27 @@
+/**
+ * A history is the log of one founding, restore or recovery. Indexes and request ids have a meaning
+ * only within one history.
+ *
+ *     5c1e0f6a9b3d7e42                         the identity of a founding: random
+ *     5c1e0f6a9b3d7e42-220575600000-9a41c07e   of a restore of it: the first index, and a random part
+ */
+import type { LogIndex } from '../../lib/position.js';
+
+export function foundedHistory(): string {
+  return randomHex(8);
+}
+
+/** `source`: the history of the data, if it has an identity. */
+export function restoredHistory(source: string | undefined, start: LogIndex): string {
+  return `${partsOf(source ?? foundedHistory()).founding}-${start}-${randomHex(4)}`;
+}
+
+function partsOf(history: string): { readonly founding: string; readonly start: LogIndex } {
+  const [founding = '', start = 0] = history.split('-');
+  return { founding, start: Number(start) };
+}
+
+function randomHex(length: number): string {
+  const bytes = crypto.getRandomValues(new Uint8Array(length));
+  return Array.from(bytes, (byte) => byte.toString(16).padStart(2, '0')).join('');
+}
