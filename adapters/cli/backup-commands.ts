@@ -1,19 +1,19 @@
 /** The commands for the loss of data: on one node, on a majority, or on all. */
 import { randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
-import { readdir } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { createInterface } from 'node:readline';
 import type { Readable } from 'node:stream';
 import type { Command } from 'commander';
+import { InvalidArgumentError } from 'commander';
 import { uniqueNodes, validateNodeId } from '../../lib/cluster-config.js';
-import { emptyEntries } from '../../lib/entries.js';
-import type { NodeId } from '../../lib/position.js';
+import type { LogIndex, NodeId } from '../../lib/position.js';
 import { errorMessage } from '../errors.js';
 import { maxNameLength } from '../network/network.js';
 import type { BackupHead } from '../server/backup.js';
 import { BackupError, receiveBackup, verifyBackup, withBackup } from '../server/backup.js';
 import type { StoppedNode } from '../server/new-cluster.js';
+import { maxAfterIndex } from '../server/start-position.js';
 import { stripControlChars, table } from '../server/text.js';
 import type { ClientFlags } from './client-commands.js';
 import { client, tlsOf } from './client-commands.js';
@@ -72,6 +72,14 @@ export function addBackupCommands(program: Command): void {
 interface NewClusterFlags {
   readonly data: string;
   readonly cluster?: string;
+  readonly afterIndex?: LogIndex;
+}
+
+function parseAfterIndex(text: string): LogIndex {
+  if (/^\d+$/.test(text) && Number(text) <= maxAfterIndex) return Number(text);
+  throw new InvalidArgumentError(
+    `It must be a log index of at most ${maxAfterIndex}. Divide a lock token by 4096.`,
+  );
 }
 
 function newCluster(program: Command, name: string, description: string): Command {
@@ -79,7 +87,8 @@ function newCluster(program: Command, name: string, description: string): Comman
     .command(name)
     .description(description)
     .requiredOption('--data <folder>', 'folder for the data of the node')
-    .option('--cluster <name>', 'name of the new cluster (default: a random one)');
+    .option('--cluster <name>', 'name of the new cluster (default: a random one)')
+    .option('--after-index <index>', 'begin the log after this index at least', parseAfterIndex);
 }
 
 /** Asks one node after the other. */
@@ -106,28 +115,38 @@ async function restore(path: string, id: NodeId, flags: NewClusterFlags): Promis
   const fault = validateNodeId(id);
   if (fault !== null) throw new UsageError(`--id: ${fault}`);
   const folder = resolve(flags.data);
-  const names = existsSync(folder) ? await readdir(folder) : [];
+  const { clearInterrupted, writeNewCluster } = await import('../server/new-cluster.js');
+  const names = existsSync(folder) ? await clearInterrupted(folder) : [];
   const other = names.find((name) => name !== 'lost+found');
   if (other !== undefined) {
     throw new InputError(`${folder} has ${other} in it: choose a new or an empty folder`);
   }
-  const { writeNewCluster } = await import('../server/new-cluster.js');
+  // A damaged backup must be reported as that, before its first piece is decoded.
+  await verifyBackup(path);
   await withBackup(path, async ({ head, pieces }) => {
     const cluster = nameOf(flags, head.cluster);
-    await writeNewCluster({ folder, cluster, id, pieces, entries: emptyEntries(head) });
+    await writeNewCluster({
+      folder,
+      cluster,
+      id,
+      pieces,
+      source: head,
+      afterIndex: flags.afterIndex,
+    });
     process.stdout.write(`${folder} has ${describe(head)}\n${nextSteps(folder, cluster, id)}`);
   });
 }
 
 async function recover(flags: NewClusterFlags, isConfirmed: boolean): Promise<void> {
   const folder = resolve(flags.data);
-  const { withStoppedNode, writeNewCluster } = await import('../server/new-cluster.js');
+  const { withStoppedNode } = await import('../server/new-cluster.js');
+  const { planRecovery } = await import('../server/recovery.js');
   await withStoppedNode(folder, async (node) => {
     const cluster = nameOf(flags, node.cluster);
     process.stdout.write(warning(folder, node));
     if (!isConfirmed && !(await isYes(process.stdin))) throw new InputError('nothing was changed');
-    const { id, state } = node;
-    const copy = await writeNewCluster({ folder, cluster, id, ...state });
+    const { id } = node;
+    const copy = await planRecovery(folder, { cluster, afterIndex: flags.afterIndex });
     const kept = `The old files are in ${copy}: delete them when the new cluster works.`;
     process.stdout.write(`${kept}\n${nextSteps(folder, cluster, id)}`);
   });

@@ -10,22 +10,30 @@ import { lastValueFrom, of } from 'rxjs';
 import type { ClusterConfig } from '../../lib/cluster-config.js';
 import { clusterOf } from '../../lib/cluster-config.js';
 import type { LogEntries } from '../../lib/entries.js';
-import { appendEntries, lastTerm } from '../../lib/entries.js';
-import type { LogIndex, LogPosition, NodeId } from '../../lib/position.js';
+import type { LogIndex, LogPosition, NodeId, Term } from '../../lib/position.js';
 import { writeSnapshot } from '../codec/snapshot-store.js';
 import type { Codec } from '../codec/values.js';
 import { byteCodec } from '../codec/values.js';
 import type { Pieces } from '../replica/application.js';
-import { packBatch } from '../replica/command-log.js';
-import { initialSnapshot } from '../replica/state/replicated-state.js';
+import { historyNote } from '../replica/state/notes.js';
+import { headOf, initialSnapshot, packHead } from '../replica/state/replicated-state.js';
+import { restoredHistory } from '../rpc/history.js';
 import { readAcknowledged } from '../storage/disk/acknowledged.js';
 import { diskStore, ownerOf } from '../storage/disk/disk-store.js';
 import { markAsCopy } from '../storage/disk/copy-detection.js';
 import { lockFolder } from '../storage/disk/folder-lock.js';
-import { segmentPath, segmentsIn, storeFile, syncFolder } from '../storage/disk/folder.js';
+import {
+  segmentPath,
+  segmentsIn,
+  storeErrorOf,
+  storeFile,
+  syncFolder,
+} from '../storage/disk/folder.js';
 import { recoverLog } from '../storage/disk/log-recovery.js';
 import { SnapshotFiles } from '../storage/disk/snapshot-files.js';
 import { StoreError } from '../storage/store.js';
+import type { SourcePosition } from './start-position.js';
+import { startPosition } from './start-position.js';
 
 type Bytes = Uint8Array;
 
@@ -35,67 +43,70 @@ export interface NewCluster {
   /** The name of the new cluster. */
   readonly cluster: string;
   readonly id: NodeId;
-  /** The snapshot at the start of `entries`. */
+  /** The snapshot of the state at `source`. */
   readonly pieces: Pieces;
-  readonly entries: LogEntries<Bytes>;
+  readonly source: SourcePosition;
+  /** See `startPosition`. */
+  readonly afterIndex?: LogIndex | undefined;
 }
+
+/** The subfolder in which the new store is written. */
+const partName = 'new-cluster.part';
 
 /**
  * Writes the folder of the only node of a new cluster. Until all is on the disk, the folder stays
- * as it is; then the new files replace the old ones in one step. Resolves with the folder to which
- * the old files were moved, or with null if there were none. Rejects with a StoreError, or as
+ * as it is; then the new log replaces the old one in one step. Rejects with a StoreError, or as
  * `pieces` does.
  */
-export async function writeNewCluster(options: NewCluster): Promise<string | null> {
+export async function writeNewCluster(options: NewCluster): Promise<void> {
   const { folder, cluster, id, pieces } = options;
-  const part = join(folder, 'new');
+  const position = startPosition(options.source, options.afterIndex);
+  const part = join(folder, partName);
+  const removePart = (): Promise<void> => rm(part, { recursive: true, force: true });
   try {
-    await rm(part, { recursive: true, force: true });
+    await removePart();
     const store = await diskStore({ folder: part, cluster, node: id, commands: byteCodec });
     try {
-      const data = await writeSnapshot(pieces, store.snapshots);
-      // The node can have another address now: the one with which it is started.
-      const command = packBatch([{ id, address: null }]);
-      const entries = appendEntries(entriesOfOne(options), { type: 'command', command });
-      const snapshot = { position: entries.prevPosition, config: clusterOf([id]), data };
-      const hardState = { currentTerm: lastTerm(entries), votedFor: null };
-      const write = { type: 'persist', sequence: 1, hardState, entries, snapshot } as const;
+      const data = await writeSnapshot(inNewHistory(pieces, position.index), store.snapshots);
+      const snapshot = { position, config: clusterOf([id]), data };
+      const hardState = { currentTerm: position.term, votedFor: null };
+      const write = { type: 'persist', sequence: 1, hardState, entries: null, snapshot } as const;
       await lastValueFrom(of(write).pipe(store.storage));
     } finally {
       await store.close();
     }
-    return await replaceStore(folder, part);
   } catch (error) {
-    await rm(part, { recursive: true, force: true });
+    await removePart();
     throw error;
+  }
+  await replaceStore(folder, part).catch((error: unknown) => {
+    throw storeErrorOf(folder, error);
+  });
+  await removePart();
+}
+
+/** Replaces the addresses and the notes of the old cluster with a new identity. */
+async function* inNewHistory(pieces: Pieces, start: LogIndex): AsyncGenerator<Bytes, void> {
+  let isFirst = true;
+  for await (const piece of pieces) {
+    if (isFirst) {
+      const head = headOf(piece);
+      const notes = new Map([[historyNote, restoredHistory(head.notes.get(historyNote), start)]]);
+      yield packHead({ ...head, addresses: new Map(), notes });
+    } else yield piece;
+    isFirst = false;
   }
 }
 
-/**
- * The log begins far after the old one, and later each time. Otherwise fencing tokens would be
- * given twice, and a client that follows the state would not notice the loss of entries.
- */
-function laterIndex(old: LogIndex): LogIndex {
-  const millisecondsSince2020 = Date.now() - Date.UTC(2020);
-  return Math.max(old + 1e9, millisecondsSince2020);
-}
-
-const skippedTerms = 1e6;
-
-/** The same entries at later positions, in a cluster that had no other node. */
-function entriesOfOne({ id, entries }: NewCluster): LogEntries<Bytes> {
-  const skipped = laterIndex(entries.prevPosition.index) - entries.prevPosition.index;
-  const move = ({ index, term }: LogPosition): LogPosition => ({
-    index: index + skipped,
-    term: term + skippedTerms,
-  });
-  const config = clusterOf([id]);
-  return {
-    ...entries,
-    prevPosition: move(entries.prevPosition),
-    terms: entries.terms.map(move),
-    configs: entries.configs.map(({ index }) => ({ index: index + skipped, config })),
-  };
+/** Removes what an interrupted restore has left, and resolves with the names that remain. */
+export async function clearInterrupted(folder: string): Promise<string[]> {
+  const names = await readdir(folder);
+  if (!names.includes(partName) || (await segmentsIn(folder)).length > 0) return names;
+  const made = names.filter((name) => storeFile.test(name));
+  // Without `acknowledged`, a node would take the other files for an empty store.
+  for (const name of made.sort().reverse()) await rm(join(folder, name));
+  await syncFolder(folder);
+  return names.filter((name) => name !== partName && !made.includes(name));
 }
 
 /** Links the files of a store into a new subfolder, if there are any. */
@@ -115,18 +126,25 @@ export async function keepOldFiles(
 }
 
 /** Each step leaves a folder that has the old store or the new one, or that no node accepts. */
-async function replaceStore(folder: string, part: string): Promise<string | null> {
-  const { old, copy } = await keepOldFiles(folder);
-  const made = (await readdir(part)).filter((name) => /^(snapshot-|acknowledged$)/.test(name));
-  for (const name of made) await rename(join(part, name), join(folder, name));
-  await syncFolder(folder);
+async function replaceStore(folder: string, part: string): Promise<void> {
+  const snapshots = (await readdir(part)).filter((name) => name.startsWith('snapshot-'));
+  for (const name of ['acknowledged', ...snapshots]) {
+    await rename(join(part, name), join(folder, name));
+    await syncFolder(folder);
+  }
   // Segments before a gap in the numbers are no part of the log, so this step replaces the old one.
   const last = (await segmentsIn(folder)).at(-1) ?? 0;
   await rename(segmentPath(part, 1), segmentPath(folder, last + 2));
   await syncFolder(folder);
-  for (const name of old) if (!made.includes(name)) await rm(join(folder, name));
-  await rm(part, { recursive: true });
-  return copy;
+}
+
+/** Removes the marks of a replaced store. The next opening removes its segments and snapshots. */
+export async function removeReplaced(folder: string): Promise<void> {
+  for (const name of await readdir(folder)) {
+    const isMark = storeFile.test(name) && !/^(log-|lock-|snapshot-|acknowledged$)/.test(name);
+    if (isMark || name === partName) await rm(join(folder, name), { recursive: true });
+  }
+  await syncFolder(folder);
 }
 
 /** What a stopped node has left in its folder. */
@@ -134,11 +152,12 @@ export interface StoppedNode {
   readonly id: NodeId;
   readonly cluster: string;
   readonly last: LogPosition;
+  readonly term: Term;
   /** The newest members that its log has. */
   readonly config: ClusterConfig;
   readonly writtenAt: Date;
   /** The snapshot, and the entries after it. */
-  readonly state: Pick<NewCluster, 'pieces' | 'entries'>;
+  readonly state: { readonly pieces: Pieces; readonly entries: LogEntries<Bytes> };
 }
 
 /**
@@ -165,7 +184,8 @@ export async function withStoppedNode<T>(
     if (config === undefined) throw noData(folder);
     const pieces = snapshot ? new SnapshotFiles(folder).read(snapshot.data) : initialSnapshot;
     const { cluster, node: id } = owner;
-    return await use({ id, cluster, last, config, writtenAt, state: { pieces, entries } });
+    const term = content.head?.currentTerm ?? last.term;
+    return await use({ id, cluster, last, term, config, writtenAt, state: { pieces, entries } });
   } finally {
     await lock.release();
   }

@@ -7,6 +7,7 @@ import { lockFolder } from '../storage/disk/folder-lock.js';
 import { syncFolder, writeLostPosition } from '../storage/disk/folder.js';
 import { StoreError } from '../storage/store.js';
 import { keepOldFiles, noData, withStoppedNode } from './new-cluster.js';
+import { removeRecoveryPlan } from './recovery.js';
 
 /**
  * Moves the files of a stopped node into a subfolder, and resolves with its path. They may be
@@ -30,6 +31,7 @@ export async function setDataAside(folder: string): Promise<string> {
     if (copy === null) throw noData(folder);
     // If this is interrupted, the node must not vote with the files that are left.
     await writeLostPosition(folder, origin);
+    await removeRecoveryPlan(folder);
     for (const name of old) if (!name.startsWith('lost-')) await rm(join(folder, name));
     await syncFolder(folder);
     return copy;

@@ -3,7 +3,6 @@ import { mkdtemp, readdir, readFile, rm, stat, writeFile } from 'node:fs/promise
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { emptyEntries } from '../../lib/entries.js';
 import {
   BackupError,
   receiveBackup,
@@ -11,6 +10,7 @@ import {
   withBackup,
 } from '../../adapters/server/backup.js';
 import { withStoppedNode, writeNewCluster } from '../../adapters/server/new-cluster.js';
+import { planRecovery } from '../../adapters/server/recovery.js';
 import type { Replica } from '../../adapters/server/replica.js';
 import { replica } from '../../adapters/server/replica.js';
 import { freeAddresses } from '../free-addresses.js';
@@ -51,7 +51,7 @@ it('a backup becomes a new cluster, with later positions and the answers to old 
 
   await withBackup(path, ({ head, pieces }) =>
     writeNewCluster({
-      ...{ folder: file('new'), cluster: 'shop 2', id: 'a', pieces, entries: emptyEntries(head) },
+      ...{ folder: file('new'), cluster: 'shop 2', id: 'a', pieces, source: head },
     }),
   );
   const node = start('new', 'shop 2');
@@ -74,9 +74,9 @@ it('a stopped node becomes a new cluster, again and again, and keeps its old fil
     ['second', 12],
     ['third', 13],
   ] as const) {
-    await withStoppedNode(file('lost'), async ({ id, config, state }) => {
+    await withStoppedNode(file('lost'), async ({ id, config }) => {
       expect([id, config.voters]).toEqual(['a', ['a']]);
-      copy = await writeNewCluster({ folder: file('lost'), cluster, id, ...state });
+      copy = await planRecovery(file('lost'), { cluster });
     });
     const node = start('lost', cluster);
     expect(await node.dispatch(1)).toContain(expected);
@@ -126,7 +126,7 @@ describe('a backup is refused', () => {
     await writeFile(file('cut'), bytes.subarray(0, -1));
     const target = { folder: file('target'), cluster: 'shop 2', id: 'a' };
     const restored = withBackup(file('cut'), ({ head, pieces }) =>
-      writeNewCluster({ ...target, pieces, entries: emptyEntries(head) }),
+      writeNewCluster({ ...target, pieces, source: head }),
     );
     await expect(restored).rejects.toThrow('incomplete or damaged');
     expect(await readdir(file('target'))).toEqual([]);

@@ -61,10 +61,8 @@ export class ReplicatedState {
   snapshot(reuseBuffer = false): Iterable<Uint8Array> {
     const sessions = this.sessions.pieces();
     const version = this.application.versions?.logged ?? 1;
-    const counts = [sessions.length, ...(version === 1 ? [] : [version])];
-    const format = version === 1 ? snapshotFormat : versionedFormat;
-    const notes = [...this.notes].flatMap(([note, value]) => fieldsOfNote({ note, value }));
-    const head = pack([format, ...counts, ...[...this.addresses].flat(), ...notes]);
+    const { addresses, notes } = this;
+    const head = packHead({ sessionPieces: sessions.length, version, addresses, notes });
     return concat([head], sessions, this.application.snapshot(reuseBuffer));
   }
 
@@ -153,14 +151,23 @@ function* concat<T>(...parts: readonly Iterable<T>[]): Generator<T> {
   for (const part of parts) yield* part;
 }
 
-/** Reads the first piece of a snapshot. Throws a DecodeError if this program can't read it. */
-export function headOf(piece: Uint8Array): {
+interface SnapshotHead {
   readonly sessionPieces: number;
   /** Of the reducer. */
   readonly version: number;
   readonly addresses: Map<NodeId, string>;
   readonly notes: Map<string, string>;
-} {
+}
+
+export function packHead({ sessionPieces, version, addresses, notes }: SnapshotHead): Uint8Array {
+  const counts = [sessionPieces, ...(version === 1 ? [] : [version])];
+  const format = version === 1 ? snapshotFormat : versionedFormat;
+  const noted = [...notes].flatMap(([note, value]) => fieldsOfNote({ note, value }));
+  return pack([format, ...counts, ...[...addresses].flat(), ...noted]);
+}
+
+/** Reads the first piece of a snapshot. Throws a DecodeError if this program can't read it. */
+export function headOf(piece: Uint8Array): SnapshotHead {
   const [format, sessionPieces, ...fields] = unpackList(piece);
   if (format !== snapshotFormat && format !== versionedFormat) {
     throw new DecodeError(

@@ -1,0 +1,125 @@
+/**
+ * Recovers a cluster from the folder of one node. Reducers see the position of each command, so the
+ * old log must be applied as it is, and only the node's own program can do that. `rxraft recover`
+ * therefore only writes the file `recovery`. The next start applies the log, and restores the
+ * resulting state like a backup. It removes the file last, so an interrupted start is repeated.
+ */
+import { open, readFile, rename, rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import { setImmediate } from 'node:timers/promises';
+import * as v from 'valibot';
+import { positionedEntries } from '../../lib/entries.js';
+import { ReducerVersionError } from '../errors.js';
+import type { Application } from '../replica/application.js';
+import { unpackBatch } from '../replica/command-log.js';
+import { ReplicatedState } from '../replica/state/replicated-state.js';
+import { fileMode, storeErrorOf, syncFolder, writeWhole } from '../storage/disk/folder.js';
+import { rejectOtherOwner } from '../storage/records.js';
+import { StoreError } from '../storage/store.js';
+import type { NewCluster, StoppedNode } from './new-cluster.js';
+import { keepOldFiles, removeReplaced, withStoppedNode, writeNewCluster } from './new-cluster.js';
+
+const fileName = 'recovery';
+const maxStepMs = 5;
+
+const planSchema = v.object({
+  cluster: v.string(),
+  afterIndex: v.optional(v.pipe(v.number(), v.safeInteger())),
+});
+
+type RecoveryPlan = v.InferOutput<typeof planSchema>;
+
+/** The caller has the lock of the folder. Resolves with the subfolder that keeps the old files. */
+export async function planRecovery(folder: string, plan: RecoveryPlan): Promise<string | null> {
+  const path = join(folder, fileName);
+  try {
+    const { copy } = await keepOldFiles(folder);
+    const file = await open(`${path}.part`, 'w', fileMode);
+    try {
+      await writeWhole(file, Buffer.from(JSON.stringify(plan)), 0);
+      await file.sync();
+    } finally {
+      await file.close();
+    }
+    await rename(`${path}.part`, path);
+    await syncFolder(folder);
+    return copy;
+  } catch (error) {
+    throw storeErrorOf(folder, error);
+  }
+}
+
+/** Rejects with a StoreError. */
+export async function plannedRecovery(folder: string): Promise<RecoveryPlan | null> {
+  const path = join(folder, fileName);
+  const bytes = await readFile(path).catch((error: unknown) => {
+    // Opening the store explains a folder that can't be used.
+    const { code = '' } = error as NodeJS.ErrnoException;
+    if (['ENOENT', 'ENOTDIR', 'EISDIR'].includes(code)) return null;
+    throw storeErrorOf(folder, error);
+  });
+  try {
+    return bytes && v.parse(planSchema, JSON.parse(bytes.toString()));
+  } catch (cause) {
+    throw new StoreError('failed', path, 'it is damaged: run rxraft recover again', { cause });
+  }
+}
+
+export async function removeRecoveryPlan(folder: string): Promise<void> {
+  await rm(join(folder, fileName), { force: true });
+  await syncFolder(folder);
+}
+
+/**
+ * Completes a planned recovery, if there is one. Call it before the store is opened. If the
+ * application can't apply the log, it rejects as a node would end, and leaves the folder unchanged.
+ */
+export async function completeRecovery(
+  { folder, cluster, id }: Pick<NewCluster, 'folder' | 'cluster' | 'id'>,
+  application: Application,
+): Promise<void> {
+  if ((await plannedRecovery(folder)) === null) return;
+  await withStoppedNode(folder, async (node) => {
+    // Another process may have completed it before this one got the lock.
+    const plan = await plannedRecovery(folder);
+    if (plan === null) return;
+    rejectOtherOwner(
+      { cluster: plan.cluster, node: node.id },
+      { cluster, node: id, where: folder },
+    );
+    if (node.cluster !== cluster) {
+      const source = {
+        index: node.last.index,
+        term: node.term,
+        time: node.writtenAt.toISOString(),
+      };
+      const pieces = (await replay(node, application)).snapshot();
+      await writeNewCluster({ ...plan, folder, id, source, pieces });
+    }
+    await removeReplaced(folder);
+    await removeRecoveryPlan(folder);
+  });
+}
+
+/** Applies all entries: the lost nodes may have committed those that this one has not. */
+async function replay(node: StoppedNode, application: Application): Promise<ReplicatedState> {
+  const { pieces, entries } = node.state;
+  const state = new ReplicatedState(application);
+  (await state.restore(pieces))();
+  let resumedAt = performance.now();
+  for (const { position, entry } of positionedEntries(entries)) {
+    const items = entry.type === 'command' ? unpackBatch(entry.command) : [];
+    for (const [offset, item] of items.entries()) {
+      try {
+        state.apply(item, { term: position.term, index: position.index, offset });
+      } catch (error) {
+        // Any other error refuses the command, as it did in the old cluster.
+        if (error instanceof ReducerVersionError) throw error;
+      }
+    }
+    if (performance.now() - resumedAt < maxStepMs) continue;
+    await setImmediate();
+    resumedAt = performance.now();
+  }
+  return state;
+}
