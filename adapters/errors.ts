@@ -106,6 +106,26 @@ export class StateDiffers extends Error {
 }
 
 /**
+ * After a restart, the reducer makes something else of the log than it did before: commands have
+ * other results or fail, or the state differs. The node ends before it shows or saves that state.
+ */
+export class ReplayDiffers extends Error {
+  override readonly name = 'ReplayDiffers';
+
+  constructor(
+    readonly index: number,
+    readonly part: 'results' | 'state',
+  ) {
+    super(
+      `the reducer does not repeat the ${part} that it had before the restart, up to log entry ` +
+        `${index}. No data is lost: start the program with the old reducer and initialState, or ` +
+        'give the new ones the next version, and keep the old ones in previous. If the reducer ' +
+        'is not deterministic, or you want the new state, set allowReplayDifferences: true',
+    );
+  }
+}
+
+/**
  * The log needs a version of the reducer that this program lacks, or whose `migrate` throws. The
  * node ends before it applies anything by another version. Its data is intact: start a program
  * that has the version.

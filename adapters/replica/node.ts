@@ -53,6 +53,7 @@ import { HistoryNaming } from './state/history-naming.js';
 import type { Note } from './state/notes.js';
 import { historyNote } from './state/notes.js';
 import { ReplicatedState } from './state/replicated-state.js';
+import { rescueState } from './state/rescue.js';
 import { expireSessions } from './state/session-expiry.js';
 import { SavedState, Snapshots } from './state/snapshots.js';
 import { StateChecks } from './state/state-checks.js';
@@ -263,6 +264,7 @@ export class ReplicaNode<S = Bytes> {
     return {
       ...{ ...own, id, address: members.get(id) ?? own.address, role, term, commit, applied },
       ...{ leader, ...(keys !== undefined && { keys }), ...(bytes !== undefined && { bytes }) },
+      health: this.tracker.health.report(this.saved.isLoading),
       ...{ voters, nonVoters: [...config.nonVoters], members: Object.fromEntries(members) },
       ...(versions !== undefined && versions.newest > 1 && { reducer: versions.status }),
       ...(this.checks.newest !== null && { state: this.checks.newest }),
@@ -367,6 +369,7 @@ export class ReplicaNode<S = Bytes> {
       network: pipe(
         loadOutgoingEntries<S>(reader),
         network,
+        rescueState(snapshots, this.saved, this.scheduler),
         tap((input) => {
           this.tracker.onInput(input);
           onInput?.(input);

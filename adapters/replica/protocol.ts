@@ -11,6 +11,7 @@ import { partsOfAddress } from '../rpc/address.js';
 import type { Protocol } from '../rpc/protocol.js';
 import type { LoggedCommand } from './command-log.js';
 import { commandOf, isVersion } from './command-log.js';
+import { healthSchema } from './health.js';
 import type { CommandBatch } from './recent-commands.js';
 import type { ReplicaUpdate } from './watch.js';
 
@@ -142,8 +143,9 @@ const nodeStatus = v.object({
   bytes: v.optional(count),
   notice: v.optional(v.string()),
   reducer: v.optional(v.object({ version: count, newest: count, fault: v.optional(v.string()) })),
-  state: v.optional(v.object({ index: count, checksum: count })),
+  state: v.optional(v.object({ index: count, checksum: count, fingerprint: v.optional(count) })),
   members: v.record(v.string(), v.string()),
+  health: v.optional(healthSchema),
   voters: v.array(v.string()),
   nonVoters: v.array(v.string()),
   paused: v.optional(v.pipe(v.number(), v.minValue(0))),

@@ -10,6 +10,7 @@
 import type { Role } from '../../../lib/action.js';
 import type { ClusterConfig } from '../../../lib/cluster-config.js';
 import type { LogIndex, LogPosition, NodeId, Term } from '../../../lib/position.js';
+import type { Health } from '../../replica/health.js';
 import type { MessageKind } from '../../views/message-kinds.js';
 
 export const dashboardPath = '/live';
@@ -40,6 +41,7 @@ export interface StatusFrame {
   readonly paused?: number | undefined;
   readonly writeMs?: number | undefined;
   readonly notice?: string | undefined;
+  readonly health?: Health | undefined;
   readonly log: LogTail;
   /** The progress of the followers. Empty unless this node leads. */
   readonly peers: readonly PeerProgress[];
