@@ -5,6 +5,7 @@ import { defer, ignoreElements, interval, observeOn, tap } from 'rxjs';
 import type { ClientOptions } from 'ws';
 import { WebSocket } from 'ws';
 import { turnScheduler } from '../../clock/turn-scheduler.js';
+import { lookup } from './lookup.js';
 import type { DialTls } from './options.js';
 
 /** The path for connections between nodes. */
@@ -22,7 +23,7 @@ export function openSocket(
   // changes the bytes, and one buffer can be sent to all peers.
   const unmasked = { ...options, generateMask: () => undefined };
   // As an object, because the types of `ws` differ from those of `node:tls`.
-  const all = { ...unmasked, ...(tls as object | undefined) };
+  const all = { ...unmasked, lookup, ...(tls as object | undefined) };
   return new WebSocket(`${scheme}://${target}`, protocols, all);
 }
 

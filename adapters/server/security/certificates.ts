@@ -18,6 +18,7 @@ import { WebSocket } from 'ws';
 import { ConfigError } from '../../../lib/config.js';
 import type { NodeId } from '../../../lib/position.js';
 import { errorMessage } from '../../errors.js';
+import { lookup } from '../../network/websocket/lookup.js';
 import type { DialTls, PeerTls } from '../../network/websocket/options.js';
 import type { WebSocketClass } from '../../rpc/connection.js';
 import type { Identity } from '../../rpc/identity.js';
@@ -160,7 +161,8 @@ export function certifiedWebSocket(folder: string, token?: string): WebSocketCla
       } catch {
         // The files are being replaced. The old ones may still be valid.
       }
-      super(url.replace(/^ws:/, 'wss:'), protocol, certificates.dial());
+      const options = { ...certificates.dial(), lookup };
+      super(url.replace(/^ws:/, 'wss:'), protocol, options);
     }
   };
 }
