@@ -1,5 +1,5 @@
 /** The command `certs`: makes an authority, and certificates for nodes and clients. */
-import { createPrivateKey, KeyObject, randomBytes, webcrypto } from 'node:crypto';
+import { createPrivateKey, KeyObject, randomBytes, webcrypto, X509Certificate } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { mkdir, readdir, readFile, rename, writeFile } from 'node:fs/promises';
 import { isIP } from 'node:net';
@@ -112,6 +112,11 @@ function clientOf(text: string): Owner {
   const [name = '', ...rest] = text.split('=');
   const rights = rest.join('=').trim();
   const role = parseRights(rights)?.role;
+  // As in "web=write $PREFIX" with an empty variable.
+  if (/^(read|write)$/.test(rights) && text !== text.trimEnd()) {
+    const hint = 'add the prefix, or remove the space to allow all keys';
+    throw new UsageError(`--client: ${JSON.stringify(text)} has an empty prefix: ${hint}`);
+  }
   if (role !== undefined && role !== 'node') return { name: nameOf(name), rights, hosts: [] };
   const hint = 'write NAME=read, "NAME=write PREFIX" or NAME=admin';
   throw new UsageError(`--client: ${JSON.stringify(text)} is invalid: ${hint}`);
@@ -131,7 +136,9 @@ function nameOf(name: string): string {
 export async function addAuthority(folder: string): Promise<void> {
   const path = join(folder, authorityFile);
   const before = await readFile(path, 'utf8').catch((cause: unknown) => {
-    throw new InputError(`${path} can't be read: make certificates first`, { cause });
+    throw new InputError(`${path} can't be read: put it back, or make certificates first`, {
+      cause,
+    });
   });
   const { trusted } = await Authority.create(folder, before);
   for (const { name } of await readdir(folder, { withFileTypes: true })) {
@@ -151,14 +158,19 @@ class Authority {
     readonly trusted: string,
   ) {}
 
-  /** Opens the authority in a folder, or makes one. */
+  /** Opens the authority in a folder, or makes the first one. Rejects with an InputError. */
   static async open(folder: string): Promise<Authority> {
     const path = join(folder, 'ca.key');
-    if (!existsSync(path)) return Authority.create(folder, '');
-    const key = await readFile(path, 'utf8').catch((cause: unknown) => {
-      throw new InputError(`${path} can't be read: ${errorMessage(cause)}`, { cause });
-    });
-    const trusted = await readFile(join(folder, authorityFile), 'utf8');
+    const hint =
+      'put the key of the authority there, or replace the authority with --new-authority';
+    if (!existsSync(path)) {
+      if (!(await hasCertificates(folder))) return Authority.create(folder, '');
+      throw new InputError(`${folder} has certificates, but ${path} is missing: ${hint}`);
+    }
+    const [key, trusted] = [await read(path), await read(join(folder, authorityFile))];
+    if (!isKeyOf(trusted, key)) {
+      throw new InputError(`${path} is not the key of the first certificate in ca.pem: ${hint}`);
+    }
     return new Authority(await library(), folder, await importKey(key), trusted);
   }
 
@@ -196,8 +208,13 @@ class Authority {
     const { clientAuth, serverAuth } = x509.ExtendedKeyUsage;
     const certificate = await x509.X509CertificateGenerator.create({
       ...{ signingAlgorithm: algorithm, ...validity(days) },
-      ...{ issuer: issuer.subject, publicKey: keys.publicKey, signingKey: this.key },
-      subject: [{ O: [organization] }, { OU: [rights] }, { CN: [name] }],
+      ...{ issuer: issuer.subjectName, publicKey: keys.publicKey, signingKey: this.key },
+      // The library parses quotes and backslashes in a plain string.
+      subject: new x509.Name([
+        { O: [organization] },
+        { OU: [{ utf8String: rights }] },
+        { CN: [name] },
+      ]),
       extensions: [
         new x509.BasicConstraintsExtension(false, undefined, true),
         new x509.KeyUsagesExtension(x509.KeyUsageFlags.digitalSignature, true),
@@ -214,6 +231,25 @@ class Authority {
     await write(join(folder, 'node.pem'), `${certificate.toString('pem')}\n`);
     await write(join(folder, authorityFile), this.trusted);
   }
+}
+
+async function hasCertificates(folder: string): Promise<boolean> {
+  const names = existsSync(folder) ? await readdir(folder) : [];
+  return names.some((name) => name === authorityFile || existsSync(join(folder, name, 'node.pem')));
+}
+
+function isKeyOf(certificate: string, key: string): boolean {
+  try {
+    return new X509Certificate(certificate).checkPrivateKey(createPrivateKey(key));
+  } catch {
+    return false;
+  }
+}
+
+function read(path: string): Promise<string> {
+  return readFile(path, 'utf8').catch((cause: unknown) => {
+    throw new InputError(`${path} can't be read: ${errorMessage(cause)}`, { cause });
+  });
 }
 
 /** Loaded only by this command. */

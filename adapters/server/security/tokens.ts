@@ -1,6 +1,6 @@
 /**
  * The bearer tokens of clients, from a file with a line for each: the token, the name of the
- * client, its role, and prefixes of keys. `#` begins a comment.
+ * client, its role, and prefixes of keys. `# ` begins a comment; in a prefix, `%23` is a `#`.
  *
  *     4f6c1d0a9b3e5f72  web     write shop/ cart/
  *     a90c7e15d2b84f36  backup  read
@@ -8,6 +8,7 @@
 import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import type { IncomingMessage } from 'node:http';
+import { isDeepStrictEqual } from 'node:util';
 import { ConfigError } from '../../../lib/config.js';
 import { errorMessage } from '../../errors.js';
 import type { Identity } from '../../rpc/identity.js';
@@ -46,19 +47,41 @@ function readTokens(path: string): ReadonlyMap<string, Owner> {
     throw new ConfigError('tokens', `${path} can't be read: ${errorMessage(error)}`);
   }
   const owners = new Map<string, Owner>();
-  for (const [at, line] of text.split('\n').entries()) {
-    const content = line.replace(/(^|\s)#.*/, '').trim();
-    if (content === '') continue;
-    const [, token = '', name = '', rest = ''] = /^(\S+)\s+(\S+)\s+(.*)$/.exec(content) ?? [];
-    const rights = parseRights(rest);
-    if (!/^[\w.~+/=-]{16,}$/.test(token) || rights === null || rights.role === 'node') {
-      const hint =
-        'a token of 16 or more letters and digits, a name, read, write or admin, prefixes';
-      throw new ConfigError('tokens', `line ${at + 1} of ${path} is invalid. Write: ${hint}`);
+  for (const [at, line] of text.split(/\r*\n|[\r\u0085\u2028\u2029]/).entries()) {
+    if (/^\s*(#|$)/.test(line)) continue;
+    const invalid = (hint: string): ConfigError =>
+      new ConfigError('tokens', `line ${at + 1} of ${path} is invalid. ${hint}`);
+    const entry = parseLine(line);
+    if (typeof entry === 'string') throw invalid(entry);
+    const { digest, owner } = entry;
+    if (!isDeepStrictEqual(owners.get(digest) ?? owner, owner)) {
+      throw invalid('An earlier line has the same token: give each line its own');
     }
-    owners.set(digestOf(token), { name, ...rights });
+    owners.set(digest, owner);
   }
   return owners;
+}
+
+/** Returns a hint for a line that is invalid, or that may grant more than its author meant. */
+function parseLine(line: string): { readonly digest: string; readonly owner: Owner } | string {
+  const [content = '', comment] = line.split(/\s(#.*)/);
+  if (content.includes('\ufffd') || content.includes('\0')) return 'Save the file as UTF-8';
+  const [token = '', name = '', ...words] = content.trim().split(/\s+/);
+  const rights = parseRights(words.join(' '));
+  if (!/^[\w.~+/=-]{16,}$/.test(token) || rights === null || rights.role === 'node') {
+    return 'Write: a token of 16 or more letters and digits, a name, read, write or admin, prefixes';
+  }
+  const hasAllKeys = rights.prefixes.length === 0 && rights.role !== 'admin';
+  if (hasAllKeys && comment !== undefined && !/^#+\s+\S/.test(comment)) {
+    return 'Write %23 for a # that begins a prefix, and "# text" for a comment';
+  }
+  if (words.some((word) => ['//', ';', '--'].includes(word))) {
+    return 'Begin a comment with #. Percent-encode a prefix that is only //, ; or --';
+  }
+  if (['read', 'write'].includes(name) && name !== rights.role) {
+    return 'It has two roles: write the name of the client after the token';
+  }
+  return { digest: digestOf(token), owner: { name, ...rights } };
 }
 
 function digestOf(token: string): string {

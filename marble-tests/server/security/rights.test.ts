@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import type { IncomingMessage } from 'node:http';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import type { Request } from '../../../adapters/key-value/protocol.js';
 import { refuseKeys, toNodeRequest } from '../../../adapters/key-value/protocol.js';
 import { Tokens } from '../../../adapters/server/security/tokens.js';
@@ -23,14 +23,42 @@ describe('rights', () => {
   });
 });
 
-it('a file of tokens may have comments, which are no prefixes', () => {
-  const path = join(mkdtempSync(join(tmpdir(), 'tokens-')), 'tokens');
-  writeFileSync(path, '# all\n\n  secret-of-the-shop web write shop/ # the shop\n');
-  const headers = { authorization: 'Bearer secret-of-the-shop' };
-  const request = { headers, socket: {} } as unknown as IncomingMessage;
-  const who = { name: 'web', role: 'write', prefixes: ['shop/'], address: '' };
-  expect(new Tokens(path).identify(request)).toEqual(who);
-  rmSync(dirname(path), { recursive: true });
+describe('a file of tokens', () => {
+  const token = 'secret-of-the-shop';
+
+  /** In `text`, T stands for the token. */
+  function ownerIn(text: string, encoding: BufferEncoding = 'utf8'): unknown {
+    const path = join(mkdtempSync(join(tmpdir(), 'tokens-')), 'tokens');
+    onTestFinished(() => rmSync(dirname(path), { recursive: true }));
+    writeFileSync(path, text.replaceAll('T', token), encoding);
+    const request = { headers: { authorization: `Bearer ${token}` }, socket: {} };
+    return new Tokens(path).identify(request as unknown as IncomingMessage);
+  }
+
+  it.each([
+    ['# all\n\n  T web write shop/ # the shop\n', ['shop/']],
+    ['#all\rT web write shop/ #comment\rT2 ops admin #comment\r', ['shop/']],
+    ['\ufeffT\tweb\twrite\t%23chat/ user#\r\n', ['#chat/', 'user#']],
+    ['T web write a\nT web write a', ['a']],
+    ['T web write # all keys', []],
+  ])('%j grants %j', (text, prefixes) => {
+    expect(ownerIn(text)).toEqual({ name: 'web', role: 'write', prefixes, address: '' });
+  });
+
+  it.each([
+    ['T bot write #chat/', /line 1 .*%23/],
+    ['T bot read #', /%23/],
+    ['T web read shop/\r\nT ops admin', /line 2 .*same token/],
+    ['T web write shop/ // a shop', /comment with #/],
+    ['T read admin', /two roles/],
+  ])('%j is refused', (text, hint) => {
+    expect(() => ownerIn(text)).toThrow(hint);
+    expect(() => ownerIn(text)).not.toThrow(token);
+  });
+
+  it.each(['latin1', 'utf16le'] as const)('is refused in %s', (encoding) => {
+    expect(() => ownerIn('T web write café/', encoding)).toThrow('UTF-8');
+  });
 });
 
 describe('a client with the prefixes shop/ and é', () => {
