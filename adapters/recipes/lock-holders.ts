@@ -1,17 +1,22 @@
 /**
- * Shares a lock between the subscriptions of one replica that have the same owner: the last one
- * releases it.
+ * The subscriptions of one replica to one lock. Those that name the same owner share it, and the last
+ * one releases it. Those without an owner take turns.
  */
-import { BehaviorSubject, filter, from, take } from 'rxjs';
+import type { ObservableInput } from 'rxjs';
+import { BehaviorSubject, filter, from, Observable, Subscription, take } from 'rxjs';
 import type { LockResult } from './locks.js';
 
 /** The subscriptions of one replica that want the same lock under the same owner. */
 class LockHolders {
   private count = 0;
   private pending = 0;
+  /** In the order of their arrival. The first one has the turn. */
+  private readonly queue = new Set<() => void>();
   private readonly releasing$ = new BehaviorSubject(0);
-  private unreleased: { readonly token: number; readonly send: () => Promise<LockResult> } | null =
-    null;
+  private unreleased: {
+    readonly token: number;
+    readonly send: () => ObservableInput<LockResult>;
+  } | null = null;
 
   /** Emits when no release is under way: it would release a lock that is acquired meanwhile. */
   readonly released$ = this.releasing$.pipe(
@@ -31,8 +36,34 @@ class LockHolders {
     this.settle();
   }
 
+  /** Subscribes to `held$` when all earlier subscribers have unsubscribed. Never completes. */
+  inTurn(held$: Observable<number>): Observable<number> {
+    return new Observable((subscriber) => {
+      const holding = new Subscription();
+      const start = (): void =>
+        holding.add(
+          held$.subscribe({
+            next: (token) => subscriber.next(token),
+            error: (error: unknown) => subscriber.error(error),
+          }),
+        );
+      if (this.queue.add(start).size === 1) start();
+      return () => {
+        // Release first, so that the next subscriber gets a new token.
+        holding.unsubscribe();
+        const [first, second] = this.queue;
+        this.queue.delete(start);
+        this.settle();
+        if (first === start) second?.();
+      };
+    });
+  }
+
   /** Counts a request as pending. Calls `onEnd` with its result, or with null when it fails. */
-  track(request: Promise<LockResult>, onEnd: (granted: LockResult) => void): Promise<LockResult> {
+  track(
+    request: ObservableInput<LockResult>,
+    onEnd: (granted: LockResult) => void,
+  ): ObservableInput<LockResult> {
     this.pending += 1;
     const end = (granted: LockResult): void => {
       this.pending -= 1;
@@ -44,7 +75,7 @@ class LockHolders {
   }
 
   /** Releases the lock with `send` as soon as no subscription is left. */
-  release(token: number, send: () => Promise<LockResult>): void {
+  release(token: number, send: () => ObservableInput<LockResult>): void {
     if (this.unreleased === null || this.unreleased.token < token)
       this.unreleased = { token, send };
     this.settle();
@@ -59,7 +90,7 @@ class LockHolders {
       releasing$.next(releasing$.value + 1);
       void this.track(send(), () => releasing$.next(releasing$.value - 1));
     }
-    if (this.pending === 0) this.onIdle();
+    if (this.pending === 0 && this.queue.size === 0) this.onIdle();
   }
 }
 

@@ -10,13 +10,14 @@ import { maxDelayMs } from '../clock/turn-scheduler.js';
 import { commandsPerEntry } from '../state-machine/options.js';
 import { lockHolders } from './lock-holders.js';
 import type { ReplicaPart, Slice } from './slices.js';
-import { requireStorableName } from './slices.js';
+import { pathOf, requireStorableName } from './slices.js';
 import { cancellable, endOf } from './while-leader.js';
 import type { Observable, ObservableInput } from 'rxjs';
 import {
   EMPTY,
   catchError,
   concat,
+  defaultIfEmpty,
   defer,
   dematerialize,
   exhaustMap,
@@ -100,7 +101,8 @@ export class LockLost extends Error {
 export interface LockOptions {
   /**
    * Identifies the holder. Subscriptions with the same owner on one replica hold the lock together,
-   * and the last one releases it. Default: the id of the node.
+   * and the last one releases it. Default: subscriptions hold the lock one after the other, under
+   * the id of the node. So work under a lock must not wait for the same lock.
    */
   readonly owner?: string;
   /**
@@ -172,15 +174,25 @@ export function lock(
     throw new ConfigError('leaseMs', `must be above 0 and at most ${maxDelayMs}, not ${forMs}`);
   }
   const { scheduler } = r;
-  return defer(() => {
+  const key = JSON.stringify([...pathOf(r), owner, name]);
+  const isShared = options.owner !== undefined;
+  const sendRelease = (token: number): ObservableInput<LockResult> => {
+    const send = (): Promise<LockResult> => r.dispatch({ type: 'release', name, token });
+    if (isShared) return send();
+    // Without the release, the next subscription of this node would get the same token.
+    return defer(send).pipe(
+      retry({ delay: () => timer(Math.ceil(forMs / 3), scheduler).pipe(takeUntil(endOf(r))) }),
+      defaultIfEmpty(null),
+    );
+  };
+  const held$ = defer(() => {
     let token: number | null = null;
     /** The end of the lease, by the clock of this node. */
     let until = 0;
     let isOver = false;
-    const holders = lockHolders(r.status$, JSON.stringify([owner, name]));
+    const holders = lockHolders(r.status$, key);
     holders.add();
-    const release = (granted: number): void =>
-      holders.release(granted, () => r.dispatch({ type: 'release', name, token: granted }));
+    const release = (granted: number): void => holders.release(granted, () => sendRelease(granted));
     /** The cluster can grant the lock after this subscription has ended. */
     const releaseLateGrant = (granted: LockResult): void => {
       if (isOver && granted !== null && granted !== token) release(granted);
@@ -243,7 +255,6 @@ export function lock(
       );
     return acquired$.pipe(
       switchMap((granted) => concat(of(granted), lost$(granted))),
-      takeUntil(endOf(r)),
       finalize(() => {
         isOver = true;
         if (token !== null) release(token);
@@ -251,4 +262,6 @@ export function lock(
       }),
     );
   });
+  const own$ = isShared ? held$ : defer(() => lockHolders(r.status$, key).inTurn(held$));
+  return own$.pipe(takeUntil(endOf(r)));
 }

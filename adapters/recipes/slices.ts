@@ -78,6 +78,14 @@ function stateOf(state: Readonly<Record<string, unknown>>, parts: Slices, name: 
   return Object.hasOwn(state, name) ? state[name] : parts[name]?.initialState;
 }
 
+/** By the `state$` of a slice. */
+const paths = new WeakMap<object, readonly string[]>();
+
+/** The names that lead from a replica to one of its slices. Empty for the replica itself. */
+export function pathOf({ state$ }: { readonly state$: object }): readonly string[] {
+  return paths.get(state$) ?? [];
+}
+
 /** One slice of a replica, with the interface of a replica. `parts` is what `slices` got. */
 export function slice<S extends Slices, Name extends keyof S & string>(
   whole: ReplicaPart<SlicesState<S>, SliceCommand<keyof S & string>, unknown>,
@@ -88,6 +96,7 @@ export function slice<S extends Slices, Name extends keyof S & string>(
   const { id, scheduler, status$, dispatch, read } = whole;
   const partOf = (state: SlicesState<S>): State => stateOf(state, parts, name) as State;
   const state$ = whole.select(partOf);
+  paths.set(state$, [...pathOf(whole), name]);
   return {
     ...{ id, scheduler, status$, state$ },
     get state() {

@@ -106,7 +106,7 @@ function drawTwo(
   const { end, begin, until, releaseFrames = 0 } = diagram;
   const { r, sent } = replicaThatAnswers(answers, of(undefined), { releaseFrames });
   marbles((m: Context) => {
-    const held$ = lock(r, 'printer', { leaseMs: 9 });
+    const held$ = lock(r, 'printer', { owner: 'a', leaseMs: 9 });
     const first$ = held$.pipe(takeUntil(timer(end)));
     const both$ = merge(first$, timer(begin).pipe(mergeMap(() => held$)));
     m.expect(both$, until).toBeObservable(diagram.lock, { t: 12, u: 15 });
