@@ -3,7 +3,7 @@
  *
  * Node has no `flock`, and the id of a process says nothing in another container. So a store
  * listens on a Unix socket in the folder: a connection to the socket of an ended process is
- * refused, in all containers that share the folder.
+ * refused, in all containers that share the folder. For other machines, see `lock-origin.ts`.
  */
 import { randomBytes } from 'node:crypto';
 import type { FileHandle } from 'node:fs/promises';
@@ -14,6 +14,8 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { errorMessage } from '../../errors.js';
 import { StoreError } from '../store.js';
+import type { LockOrigin } from './lock-origin.js';
+import { lockOriginOf, provesEnd } from './lock-origin.js';
 
 export interface FolderLock {
   release(): Promise<void>;
@@ -21,16 +23,23 @@ export interface FolderLock {
 
 const attempts = 4;
 
+/** The name of a lock is `lock-`, 16 random digits, and its origin. */
+const originAt = 21;
+
 /** Longer paths of sockets are truncated silently. */
 const maxPathBytes = 100;
+
+const held = 'another process, or another store in this one, holds it: close that first';
 
 /** Rejects with a StoreError 'locked' if another store has the folder. */
 export async function lockFolder(folder: string): Promise<FolderLock> {
   const handle = await open(folder);
   try {
-    for (let attempt = 1; attempt <= attempts; attempt += 1) {
-      const lock = await tryLock(folder, handle);
-      if (lock !== null) return lock;
+    const origin = await lockOriginOf(folder, handle.fd);
+    for (let attempt = 1; ; attempt += 1) {
+      const lock = await tryLock(folder, handle, origin);
+      if (typeof lock !== 'string') return lock;
+      if (attempt === attempts) throw new StoreError('locked', folder, lock);
       // Two stores that open the folder at the same time refuse each other.
       await sleep(Math.random() * 10 * attempt);
     }
@@ -38,16 +47,18 @@ export async function lockFolder(folder: string): Promise<FolderLock> {
     await handle.close();
     throw error;
   }
-  await handle.close();
-  const text = 'another process, or another store in this one, holds it: close that first';
-  throw new StoreError('locked', folder, text);
 }
 
 /**
+ * Resolves with the lock, or with the reason why it is refused.
  * Of two stores, at least one sees the socket of the other, because each listens before it looks.
  */
-async function tryLock(folder: string, handle: FileHandle): Promise<FolderLock | null> {
-  const name = `lock-${randomBytes(8).toString('hex')}`;
+async function tryLock(
+  folder: string,
+  handle: FileHandle,
+  origin: LockOrigin,
+): Promise<FolderLock | string> {
+  const name = `lock-${randomBytes(8).toString('hex')}${origin}`;
   // The path by the descriptor is short, whatever the folder's is.
   const place = process.platform === 'linux' ? `/proc/self/fd/${handle.fd}` : folder;
   if (Buffer.byteLength(join(place, name)) > maxPathBytes) {
@@ -58,20 +69,22 @@ async function tryLock(folder: string, handle: FileHandle): Promise<FolderLock |
       'no socket, which is its lock, can be created in it: choose a folder on a local disk';
     throw new StoreError('failed', folder, `${text} (${errorMessage(cause)})`, { cause });
   });
+  let refusal: string;
   try {
     const others = (await readdir(folder)).filter((each) => /^lock-/.test(each) && each !== name);
-    const found = await Promise.all(others.map((each) => isHeld(join(place, each))));
-    const dead = others.filter((_, at) => found[at] === false);
+    const found = await Promise.all(others.map((each) => refusalBy(place, each, origin)));
+    const dead = others.filter((_, at) => found[at] === null);
     await Promise.all(dead.map((each) => rm(join(folder, each), { force: true })));
     // Another store may have deleted the socket between its creation and the first `listen`.
     const isAlone = dead.length === others.length && (await readdir(folder)).includes(name);
     if (isAlone) return { release: () => close(server).then(() => handle.close()) };
+    refusal = found.find((each) => each !== null) ?? held;
   } catch (error) {
     await close(server);
     throw error;
   }
   await close(server);
-  return null;
+  return refusal;
 }
 
 function listen(path: string): Promise<Server> {
@@ -88,15 +101,26 @@ function close(server: Server): Promise<void> {
   return new Promise((resolve) => server.close(() => resolve()));
 }
 
-function isHeld(path: string): Promise<boolean> {
+/** Why another lock keeps this store out. Null: its holder has ended. */
+async function refusalBy(place: string, name: string, origin: LockOrigin): Promise<string | null> {
+  const code = await connectionError(join(place, name));
+  // The queue of connections of a frozen holder can be full.
+  if (code === null || code === 'EAGAIN') return held;
+  const isRefused = code === 'ECONNREFUSED';
+  if (code === 'ENOENT' || (isRefused && provesEnd(origin, name.slice(originAt)))) return null;
+  const cause = isRefused
+    ? 'it is on a shared volume, and a process on another machine or mount may hold it'
+    : `a process of another user may hold it (${code})`;
+  return `${cause}: make sure that this process has ended, then delete ${name} in the folder`;
+}
+
+function connectionError(path: string): Promise<string | null> {
   return new Promise((resolve) => {
     const socket = connect(path);
     socket.once('connect', () => {
       socket.destroy();
-      resolve(true);
+      resolve(null);
     });
-    socket.once('error', ({ code }: NodeJS.ErrnoException) =>
-      resolve(code !== 'ECONNREFUSED' && code !== 'ENOENT'),
-    );
+    socket.once('error', ({ code }: NodeJS.ErrnoException) => resolve(code ?? 'unknown'));
   });
 }
