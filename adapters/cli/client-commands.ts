@@ -1,4 +1,5 @@
 /** Options and requests that the client commands share. */
+import { fstatSync, writeFileSync } from 'node:fs';
 import { ConnectionLost, errorMessage } from '../errors.js';
 import type { Answer, Request, StoreAnswer } from '../key-value/protocol.js';
 import { keyValueProtocol } from '../key-value/protocol.js';
@@ -89,10 +90,17 @@ export async function ask(requested: Request, flags: ClientFlags): Promise<void>
   const endWait = announceWait(`Waiting up to ${flags.timeout} s for ${reason}.`);
   const { exitCode, value, text } = outcomeOf(requested, await request(requested, options));
   endWait();
-  if (value !== null) process.stdout.write(value);
-  if (value !== null && process.stdout.isTTY) process.stdout.write('\n');
+  if (value !== null) print(value);
   if (text !== null) process.stderr.write(`${wrapped(text, process.stderr.columns)}\n`);
   process.exitCode = exitCode;
+}
+
+function print(value: Uint8Array | string): void {
+  const { stdout } = process;
+  // The stream reports no error if a file takes only a part of the bytes.
+  if (fstatSync(stdout.fd).isFile()) writeFileSync(stdout.fd, value);
+  else stdout.write(value);
+  if (stdout.isTTY) stdout.write('\n');
 }
 
 export interface ClientOptions {

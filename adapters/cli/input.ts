@@ -16,7 +16,7 @@ export class InputError extends Error {
 
 /** The UTF-8 of a text, or the bytes of hexadecimal digits. Throws a UsageError. */
 export function keyOf(text: string, isHex: boolean): Uint8Array {
-  if (!isHex) return Buffer.from(text);
+  if (!isHex) return utf8Of(text, 'the key', 'give its bytes with --hex');
   if (text.length % 2 === 0 && /^[0-9a-f]*$/i.test(text)) return Buffer.from(text, 'hex');
   throw new UsageError(`${JSON.stringify(text)} is not hexadecimal: give two digits per byte`);
 }
@@ -36,7 +36,15 @@ export async function valueOf({ text, file, stdin }: ValueSource): Promise<Uint8
   if (file !== undefined) return readFile(file);
   if (text === undefined)
     throw new UsageError('the value is missing: give a text, - for standard input, or --file');
-  return text === '-' ? readAll(stdin, 'standard input') : Buffer.from(text);
+  return text === '-'
+    ? readAll(stdin, 'standard input')
+    : utf8Of(text, 'the value', 'use --file, or - for standard input');
+}
+
+/** Node replaces the bytes of an argument that are not UTF-8 with U+FFFD. */
+function utf8Of(text: string, name: string, hint: string): Uint8Array {
+  if (!text.includes('\ufffd')) return Buffer.from(text);
+  throw new UsageError(`${name} is not UTF-8, or has the character U+FFFD: ${hint}`);
 }
 
 async function readFile(path: string): Promise<Uint8Array> {

@@ -82,8 +82,18 @@ function conditionOf(flags: ChangeFlags): Condition {
   return flags.if === undefined ? null : Buffer.from(flags.if);
 }
 
+/** A key or a value can look like `-h`. Then the exit code must not say that the request was done. */
+function keyCommand(program: Command, name: string, description: string): Command {
+  const hint = 'Write -- before a key or a value that begins with -.';
+  const command = client(program, name, description);
+  return command.showHelpAfterError(`See --help of the command. ${hint}`).exitOverride((error) => {
+    const isAmbiguous = error.code === 'commander.helpDisplayed' && program.args.length > 2;
+    throw isAmbiguous ? new UsageError(`no request was sent. ${hint}`) : error;
+  });
+}
+
 function addClientCommands(program: Command): void {
-  client(program, 'put', 'Set the value of a key.')
+  keyCommand(program, 'put', 'Set the value of a key.')
     .argument('<key>', 'text of at most 64 KiB')
     .argument('[value]', 'text of at most 1 MiB; - reads it from standard input')
     .option('--file <path>', 'read the value from a file')
@@ -96,7 +106,7 @@ function addClientCommands(program: Command): void {
       const value = await valueOf({ text, file: flags.file, stdin: process.stdin });
       await ask({ type: 'command', command: { type: 'put', key, value, condition } }, flags);
     });
-  client(program, 'get', 'Print the value of a key, byte for byte.')
+  keyCommand(program, 'get', 'Print the value of a key, byte for byte.')
     .argument('<key>')
     .option('--stale', 'read from one node without asking a majority; may be outdated')
     .option('--hex', 'the key is given in hexadecimal')
@@ -104,7 +114,7 @@ function addClientCommands(program: Command): void {
       const key = keyOf(name, flags.hex === true);
       await ask({ type: 'get', key, stale: flags.stale === true }, flags);
     });
-  client(program, 'delete', 'Delete a key and its value.')
+  keyCommand(program, 'delete', 'Delete a key and its value.')
     .argument('<key>')
     .option('--if <value>', 'only if the current value equals this one')
     .option('--hex', 'the key is given in hexadecimal')
@@ -234,8 +244,16 @@ function argumentsOf(program: Command): string[] {
   return isCommand ? argv : [...argv.slice(0, 2), ...argv.slice(3)];
 }
 
+/** The command goes on, because a node must outlast a full disk for its output. */
+function onOutputError({ code, message }: NodeJS.ErrnoException): void {
+  // A closed pipe, as in `rxraft watch | head`, or a closed terminal is not an error.
+  if (code === 'EPIPE' || code === 'ECONNRESET' || process.stdout.isTTY) return;
+  process.stderr.write(`rxraft: the output is incomplete: ${message}\n`);
+  process.once('exit', () => (process.exitCode ||= exitCodes.refused));
+}
+
 async function main(): Promise<void> {
-  // A closed pipe, as in `rxraft watch | head`, is not an error.
+  process.stdout.once('error', onOutputError);
   for (const stream of [process.stdout, process.stderr]) stream.on('error', () => undefined);
   // Treat an empty variable as unset.
   if (process.env['RXRAFT_NODES'] === '') delete process.env['RXRAFT_NODES'];
@@ -244,6 +262,8 @@ async function main(): Promise<void> {
   const program = new Command('rxraft')
     .description('A replicated key-value store: durable, linearizable, and fault-tolerant.')
     .version(version())
+    // Otherwise a key, a value or an id that begins with -V would only print the version.
+    .enablePositionalOptions(process.argv.slice(3).join(' ') !== '--version')
     .configureHelp({ minWidthToWrap: 20 })
     .showHelpAfterError('See --help of the command.')
     .addHelpText('before', examples)

@@ -46,7 +46,19 @@ async function replyTo(request: RouteRequest, ask: Ask): Promise<Reply> {
     const text = 'the bytes are stored as they are sent: send them without a content encoding';
     return errorReply(415, 'encoding', text);
   }
+  // Node removes only the chunks of `gzip, chunked`.
+  if ((headers['transfer-encoding'] ?? 'chunked').toLowerCase() !== 'chunked') {
+    return errorReply(415, 'encoding', 'the only supported transfer encoding is chunked');
+  }
+  if (!isWhole(headers['content-range'], request.body)) {
+    return malformed('Content-Range: a PUT replaces the whole value, so send all of it');
+  }
   return change(ask, key, request.body, precondition);
+}
+
+/** A resumed upload has only a part of the value (RFC 9110, §14.5). */
+function isWhole(range: string | undefined, { length }: Uint8Array): boolean {
+  return range === undefined || range === `bytes 0-${length - 1}/${length}`;
 }
 
 async function change(

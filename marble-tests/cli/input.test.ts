@@ -64,3 +64,9 @@ describe('a value', () => {
     expect((await valueOf({ text: '-', stdin: exact })).length).toBe(maxValueBytes);
   });
 });
+
+it('an argument whose bytes Node has replaced is refused', async () => {
+  const text = Buffer.from('café', 'latin1').toString();
+  expect(() => keyOf(text, false)).toThrow('--hex');
+  await expect(valueOf({ text, stdin: Readable.from([]) })).rejects.toThrow('--file');
+});

@@ -18,12 +18,10 @@ afterEach(async () => {
 
 it('are answered as if they offered nothing, with their bodies, on one connection', async () => {
   server = createServer((request, response) => {
-    const { method = '', url = '', headers } = request;
+    const { method = '', url = '' } = request;
     let body = '';
     request.on('data', (chunk: Buffer) => (body += chunk.toString()));
-    request.on('end', () =>
-      response.end(`<${method} ${url} ${headers.upgrade ?? 'none'} ${body}>`),
-    );
+    request.on('end', () => response.end(`<${method} ${url} ${body}>`));
   });
   serving = acceptSockets(server, { path: '/client', maxPayload: 10 }).subscribe();
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
@@ -39,14 +37,18 @@ it('are answered as if they offered nothing, with their bodies, on one connectio
     socket.write(`PUT /${at} HTTP/1.1\r\n${offer}Content-Length: 4\r\n\r\nbl`);
     await new Promise(setImmediate);
     socket.write('ue');
-    expected.push(`<PUT /${at} none blue>`);
+    expected.push(`<PUT /${at} blue>`);
     await expect.poll(() => output.match(/<.*>/g)).toEqual(expected);
     socket.write(`GET /${at} HTTP/1.1\r\n${offer}\r\n`);
-    expected.push(`<GET /${at} none >`);
+    expected.push(`<GET /${at} >`);
     await expect.poll(() => output.match(/<.*>/g)).toEqual(expected);
   }
   // The second request arrives before the reply to the first has ended.
   socket.write(`GET /a HTTP/1.1\r\n${offer}\r\nGET /b HTTP/1.1\r\n${offer}\r\n`);
-  await expect.poll(() => output).toMatch(/<GET \/a none >.*<GET \/b none >/s);
+  await expect.poll(() => output).toMatch(/<GET \/a >.*<GET \/b >/s);
+  socket.write(
+    `PUT /c HTTP/1.1\r\n${offer}Transfer-Encoding: chunked\r\n\r\n3\r\nred\r\n0\r\n\r\n`,
+  );
+  await expect.poll(() => output).toContain('<PUT /c red>');
   socket.destroy();
 });

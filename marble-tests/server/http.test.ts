@@ -611,6 +611,18 @@ describe('an invalid request', () => {
       'PUT /kv/k HTTP/1.1\r\nHost: localhost\r\nExpect: tea\r\nContent-Length: 1\r\n\r\nx',
       /^HTTP\/1.1 417 /,
     ],
+    ...['6-10/11', '0-4/11', '0-4/*'].map((range): [string, string, RegExp] => [
+      `the bytes ${range} of a value`,
+      `PUT /kv/k HTTP/1.1\r\nHost: localhost\r\nContent-Range: bytes ${range}\r\n` +
+        'Content-Length: 5\r\n\r\nworld',
+      /^HTTP\/1.1 400 .*whole value/s,
+    ]),
+    [
+      'compressed chunks',
+      'PUT /kv/k HTTP/1.1\r\nHost: localhost\r\nTransfer-Encoding: gzip, chunked\r\n\r\n' +
+        '1\r\nx\r\n0\r\n\r\n',
+      /^HTTP\/1.1 415 /,
+    ],
     [
       'compressed bytes',
       'PUT /kv/k HTTP/1.1\r\nHost: localhost\r\nContent-Encoding: gzip\r\n' +

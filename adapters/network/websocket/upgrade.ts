@@ -38,7 +38,7 @@ type Handler = (request: IncomingMessage, stream: Duplex, head: Buffer) => void;
 
 interface Router {
   readonly routes: Map<string, Handler>;
-  readonly onUpgrade: Handler;
+  readonly remove: () => void;
 }
 
 const routers = new WeakMap<Server, Router>();
@@ -79,30 +79,50 @@ export function acceptSockets(
 }
 
 function addRoute(server: Server, path: string, handler: Handler): () => void {
-  const { routes, onUpgrade } = routers.get(server) ?? addRouter(server);
+  const { routes, remove } = routers.get(server) ?? addRouter(server);
   routes.set(path, handler);
   return () => {
     routes.delete(path);
-    if (routes.size > 0) return;
-    routers.delete(server);
-    server.off('upgrade', onUpgrade);
+    if (routes.size === 0) remove();
   };
 }
 
-function addRouter(server: Server): Router {
+/** Newer versions of Node ask the server which offers of another protocol it accepts. */
+type SelectiveServer = Server & { shouldUpgradeCallback?: (request: IncomingMessage) => boolean };
+
+function offersWebSocket({ headers }: IncomingMessage): boolean {
+  return headers.upgrade?.toLowerCase() === 'websocket';
+}
+
+function hasBody({ headers }: IncomingMessage): boolean {
+  return Number(headers['content-length']) > 0 || headers['transfer-encoding'] !== undefined;
+}
+
+function addRouter(server: SelectiveServer): Router {
   const routes = new Map<string, Handler>();
   const onUpgrade: Handler = (request, stream, head) => {
     // Node also emits requests that came before the connection was closed.
     if (stream.destroyed) return;
-    const isSocket = request.headers.upgrade?.toLowerCase() === 'websocket';
-    if (!isSocket) return ignoreUpgrade(server, request, stream, head);
+    if (!offersWebSocket(request)) return ignoreUpgrade(server, request, stream, head);
     const found = routes.get((request.url ?? '').split('?', 1)[0] ?? '');
     if (found !== undefined) return found(request, stream, head);
     if (server.listenerCount('upgrade') > 1) return;
     reject(stream, `404 Not Found: the WebSocket paths are ${[...routes.keys()].join(', ')}`);
   };
   server.on('upgrade', onUpgrade);
-  const router = { routes, onUpgrade };
+  const { shouldUpgradeCallback: accepts } = server;
+  if (accepts !== undefined) {
+    // Node 26 consumes the body of an accepted offer, so `ignoreUpgrade` must not get one.
+    // Other offers still go there: Node drops what is pipelined behind a declined offer.
+    server.shouldUpgradeCallback = (request) =>
+      (offersWebSocket(request) || !hasBody(request)) && accepts.call(server, request);
+  }
+  const remove = (): void => {
+    routers.delete(server);
+    server.off('upgrade', onUpgrade);
+    if (accepts !== undefined) server.shouldUpgradeCallback = accepts;
+  };
+  const router = { routes, remove };
   routers.set(server, router);
   return router;
 }
