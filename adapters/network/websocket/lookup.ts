@@ -28,7 +28,7 @@ const maxHosts = 1024;
 export function sharedLookup(resolve: LookupFunction): LookupFunction {
   /** The least recently used host is first. */
   const hosts = new Map<string, Host>();
-  let lastInTurn: Promise<unknown> = Promise.resolve();
+  let lastInTurn: Promise<Answer> | undefined;
 
   const hostOf = (key: string): Host => {
     const host = hosts.get(key) ?? { pending: null, found: null, hasFailedSlowly: false };
@@ -51,7 +51,7 @@ export function sharedLookup(resolve: LookupFunction): LookupFunction {
       host.hasFailedSlowly = host.found === null && performance.now() - startedAt >= slowMs;
       return answer;
     };
-    host.pending ??= host.hasFailedSlowly ? (lastInTurn = lastInTurn.then(ask)) : ask();
+    host.pending ??= host.hasFailedSlowly ? (lastInTurn = lastInTurn?.then(ask) ?? ask()) : ask();
     const { pending, found } = host;
     from(pending)
       .pipe(timeout({ first: slowMs, with: () => (found === null ? pending : of(found)) }))

@@ -35,8 +35,8 @@ function runOn(machine: Machine): void {
     async (path) => files.find(([name]) => (path as string).includes(name))?.[1] ?? '',
   );
   vi.spyOn(fs.promises, 'readlink').mockResolvedValue(`pid:[${pids}]`);
-  vi.spyOn(fs.promises, 'statfs').mockResolvedValue({ type } as fs.StatsFs);
-  vi.spyOn(fs.promises, 'stat').mockResolvedValue({ dev } as fs.Stats);
+  vi.spyOn(fs.promises, 'statfs').mockResolvedValue(Object.assign(fs.statfsSync('.'), { type }));
+  vi.spyOn(fs.promises, 'stat').mockResolvedValue(Object.assign(fs.statSync('.'), { dev }));
   vi.spyOn(os, 'hostname').mockReturnValue(host);
   syncBuiltinESMExports();
 }
