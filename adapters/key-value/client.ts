@@ -136,7 +136,7 @@ function watchOf<Key, Value>(
     if (fault !== null) return throwError(() => new NotApplied(fault));
     return watchThroughReconnects({
       ...{ nodes: urls, key, isPrefix, from, timeoutMs: Infinity },
-      connect: (url) => socketConnection(url, keyValueProtocol, options),
+      connect: (url, history) => socketConnection(url, keyValueProtocol, { ...options, history }),
       retryDelayMs: (failures) => backoffMs(failures, { reconnectDelayMs, random }),
     });
   }).pipe(map((answer) => eventOf(answer, codecs)));
@@ -206,8 +206,9 @@ export type WatchEvent<Key, Value> =
       readonly changes: readonly Pair<Key, Value>[];
     }
   /**
-   * Older changes were compacted: these are the watched values at this index instead. They can come
-   * in several events; after the last one, a key that was not reported does not exist.
+   * Older changes were compacted, or the cluster has another history: these are the watched values
+   * at this index instead. They can come in several events; after the last one, a key
+   * that was not reported does not exist.
    */
   | {
       readonly type: 'current';

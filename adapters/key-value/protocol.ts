@@ -21,7 +21,7 @@ export interface WatchRequest {
   readonly type: 'watch';
   readonly key: Uint8Array;
   readonly isPrefix: boolean;
-  /** The log index to begin with; null: from now on. */
+  /** The log index to begin with; null: from now on; 0: with the current values. */
   readonly from: LogIndex | null;
 }
 

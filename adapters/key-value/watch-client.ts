@@ -15,6 +15,8 @@ import {
 } from 'rxjs';
 import type { LogIndex } from '../../lib/position.js';
 import { errorMessage, NotApplied } from '../errors.js';
+import type { HistoryCheck } from '../rpc/followed-history.js';
+import { FollowedHistory } from '../rpc/followed-history.js';
 import type { Answer, Request, WatchAnswer } from './protocol.js';
 
 /** The part of a connection that a watch uses. */
@@ -29,7 +31,7 @@ export interface FollowOptions {
   /** The first log index to report. Null: start now. */
   readonly from: LogIndex | null;
   /** Opens a connection. Unsubscribing closes it. */
-  readonly connect: (address: string) => Observable<Watchable>;
+  readonly connect: (address: string, history: HistoryCheck) => Observable<Watchable>;
   /** Errors when no node has answered for this time. Default 10,000. */
   readonly timeoutMs?: number;
   /** The delay before the next node is tried, by the number of failures in a row. Default 200. */
@@ -69,7 +71,12 @@ export function watchThroughReconnects(options: FollowOptions): Observable<Watch
     let nodeIndex = 0;
     let failures = 0;
     const idle$ = throwError(() => new Error(`the node sent nothing for ${idleTimeoutMs} ms`));
-    const answer$ = defer(() => connect(nodes[nodeIndex % nodes.length] ?? '')).pipe(
+    // The indexes of another history mean nothing there, so get its current values.
+    const history = new FollowedHistory(() => (from = 0));
+    const answer$ = defer(() => {
+      const address = nodes[nodeIndex % nodes.length] ?? '';
+      return connect(address, history.check(address));
+    }).pipe(
       switchMap((connection) => connection.answers({ type: 'watch', key, isPrefix, from })),
       timeout({ each: idleTimeoutMs, with: () => idle$, scheduler }),
       map((answer) => {

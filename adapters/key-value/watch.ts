@@ -61,7 +61,7 @@ export async function* watchKeys(
   let sentIndex = after;
   let sentAt = performance.now();
   let idleAnswers = 0;
-  yield { type: 'watching', index: after };
+  if (after >= 0) yield { type: 'watching', index: after };
   while (!signal.aborted) {
     const isBehind = after < recent.startIndex;
     const values = isBehind ? store() : null;
@@ -85,7 +85,7 @@ export async function* watchKeys(
       const fault = whyUnavailable(node, after);
       idleAnswers = fault === null ? 0 : idleAnswers + 1;
       if (fault !== null && idleAnswers > maxIdleAnswers) throw new Error(fault);
-      yield { type: 'watching', index: after };
+      if (after >= 0) yield { type: 'watching', index: after };
     } else {
       continue;
     }

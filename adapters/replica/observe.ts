@@ -25,6 +25,7 @@ import { PiecesDecoder } from '../codec/pieces.js';
 import { errorMessage, ReducerVersionError } from '../errors.js';
 import type { WebSocketClass } from '../rpc/connection.js';
 import { socketConnection, clientUrl, socketClass } from '../rpc/connection.js';
+import { FollowedHistory } from '../rpc/followed-history.js';
 import { isFailure } from '../rpc/protocol.js';
 import { backoffMs } from '../network/network.js';
 import type { EntriesUpdate, ReplicaUpdate } from './watch.js';
@@ -63,8 +64,8 @@ export interface ObserveOptions<State, Command, Result> extends Omit<
    */
   readonly idleTimeoutMs?: number;
   /**
-   * If all nodes are behind the last seen index for this time, accept their older state: the
-   * cluster was restored from a backup. Default 10,000.
+   * If all nodes are behind the last seen index for this time, or have an unrelated history, accept
+   * their state. Default 10,000.
    */
   readonly rollbackTimeoutMs?: number;
   /** Returns a number from 0 to below 1. Default `Math.random`. */
@@ -143,6 +144,7 @@ class Follower<State, Command, Result> {
   private readonly scheduler: SchedulerLike;
   private seen: LogIndex | null = null;
   private behindSince: number | null = null;
+  private history = this.anyHistory();
   private urlIndex = 0;
   private partial: PartialSnapshot | null = null;
 
@@ -165,6 +167,10 @@ class Follower<State, Command, Result> {
     );
   }
 
+  private anyHistory(): FollowedHistory {
+    return new FollowedHistory(() => (this.seen = this.behindSince = null));
+  }
+
   private newDecoder(): PiecesDecoder<unknown> {
     return new PiecesDecoder({ immutable: findImmutable(this.versions.initialStates) });
   }
@@ -175,7 +181,13 @@ class Follower<State, Command, Result> {
     this.partial = null;
     const isOutdated = this.status$.value.phase === 'outdated';
     this.updateStatus({ phase: isOutdated ? 'outdated' : 'connecting', url });
+    const check = this.history.check(url);
+    const onReported = (history: string): void => {
+      check.onReported(history);
+      if (history !== this.history.current) this.startOverIfDue();
+    };
     const socketOptions = {
+      history: { ...check, onReported },
       ...(cluster !== undefined && { cluster }),
       ...(webSocket && { webSocket }),
       ...(scheduler && { scheduler }),
@@ -240,10 +252,17 @@ class Follower<State, Command, Result> {
   }
 
   private onBehind(index: LogIndex): never {
+    this.startOverIfDue();
+    throw new Error(`the node is at index ${index}, behind the last seen state`);
+  }
+
+  /** A node can't continue the state. If that lasts, the state of any node replaces it. */
+  private startOverIfDue(): void {
     const now = this.scheduler.now();
     this.behindSince ??= now;
-    if (now - this.behindSince >= (this.options.rollbackTimeoutMs ?? 10_000)) this.seen = null;
-    throw new Error(`the node is at index ${index}, behind the last seen state`);
+    if (now - this.behindSince < (this.options.rollbackTimeoutMs ?? 10_000)) return;
+    this.seen = null;
+    this.history = this.anyHistory();
   }
 
   private onLost(error: unknown, tries: number): Observable<unknown> {

@@ -7,6 +7,8 @@ import { ConnectionLost, errorMessage } from '../errors.js';
 import { backoffMs } from '../network/network.js';
 import type { ClientConnection, WebSocketClass } from './connection.js';
 import { socketConnection, clientUrl, socketClass } from './connection.js';
+import type { HistoryCheck } from './followed-history.js';
+import { FollowedHistory } from './followed-history.js';
 import type { LeaderQuery } from './leader-search.js';
 import { LeaderSearch } from './leader-search.js';
 import type { Failure, Protocol, Typed } from './protocol.js';
@@ -66,6 +68,9 @@ class RetryingClient<Request, Answer extends Typed> implements RpcClient<Request
   private isClosed = false;
   private urlIndex = 0;
   private underway = 0;
+  /** How often another history has replaced the one of this client. */
+  private replacements = 0;
+  private readonly history = new FollowedHistory(() => (this.replacements += 1));
 
   constructor(
     private readonly urls: readonly string[],
@@ -106,8 +111,11 @@ class RetryingClient<Request, Answer extends Typed> implements RpcClient<Request
     const isRepeatable = this.protocol.isRepeatable(request);
     /** The first try that may have been done. */
     let unknownOutcome: Failure | null = null;
+    let { replacements } = this;
     let lastFailure = 'the client is closed';
     for (let tries = 0; !this.isClosed; tries += 1) {
+      if (unknownOutcome !== null && replacements !== this.replacements) return replacedMeanwhile;
+      replacements = this.replacements;
       const asked = this.urlIndex;
       const answer = await this.attempt(request, deadline);
       if (typeof answer === 'string') {
@@ -194,7 +202,15 @@ class RetryingClient<Request, Answer extends Typed> implements RpcClient<Request
   private dial(url: string): ManagedConnection<Request, Answer> {
     const { timeoutMs = 10_000, connectTimeoutMs = 3000 } = this.options;
     const limitMs = Math.min(timeoutMs, connectTimeoutMs);
-    return dial(url, this.protocol, { ...this.options, connectTimeoutMs: limitMs });
+    // A search for the leader must not change the history of the connection in use.
+    const history = this.history.check(url, (): boolean => this.current === target);
+    const target = dial(
+      url,
+      this.protocol,
+      { ...this.options, connectTimeoutMs: limitMs },
+      history,
+    );
+    return target;
   }
 
   /** Sends further requests to the next node. Closes the connection after its last answer. */
@@ -232,6 +248,12 @@ class RetryingClient<Request, Answer extends Typed> implements RpcClient<Request
   }
 }
 
+/** The new history may lack the request id, so a repetition could apply the command twice. */
+const replacedMeanwhile: Failure = {
+  type: 'unknown',
+  text: 'the cluster has another history since the request was sent: read the state',
+};
+
 function overloaded(what: string): Failure {
   return { type: 'refused', reason: 'overloaded', text: `limit reached: ${what}` };
 }
@@ -261,10 +283,12 @@ export function dial<Request, Answer extends Typed>(
   url: string,
   protocol: Protocol<Request, Answer>,
   { cluster, webSocket, connectTimeoutMs = 3000 }: DialOptions,
+  history?: HistoryCheck,
 ): ManagedConnection<Request, Answer> {
   const socketOptions = {
     ...(cluster !== undefined && { cluster }),
     ...(webSocket && { webSocket }),
+    history,
   };
   const open$ = new Subject<ClientConnection<Request, Answer> | string>();
   const timeout$ = timer(connectTimeoutMs).pipe(map(() => `${url}: no connection in time`));

@@ -6,6 +6,7 @@ import type { SchedulerLike } from 'rxjs';
 import { Observable } from 'rxjs';
 import { errorMessage, ConnectionLost } from '../errors.js';
 import { DecodeError } from '../codec/values.js';
+import type { HistoryCheck } from './followed-history.js';
 import { RequestManager } from './request-manager.js';
 import type { Failure, Protocol, Typed } from './protocol.js';
 import { clientPath, clientQuery } from './protocol.js';
@@ -46,13 +47,13 @@ export function socketClass(given?: WebSocketClass): WebSocketClass {
 }
 
 /** Takes `host:port`, or an http or ws URL with any path. Throws a TypeError for anything else. */
-export function clientUrl(address: string, cluster?: string): string {
+export function clientUrl(address: string, cluster?: string, history?: HistoryCheck): string {
   const url = urlOf(address);
   if (url === null) {
     throw new TypeError(`${JSON.stringify(address)} is not an address: use host:port or a URL`);
   }
   if (url.pathname === '/') url.pathname = clientPath;
-  url.search = clientQuery(cluster, url.search);
+  url.search = clientQuery(cluster, url.search, history);
   return url.href;
 }
 
@@ -69,6 +70,7 @@ function urlOf(address: string): URL | null {
 
 export interface SocketOptions {
   readonly cluster?: string;
+  readonly history?: HistoryCheck | undefined;
   readonly webSocket?: WebSocketClass;
   /** Requests of one turn of this scheduler share a frame. Default `turnScheduler`. */
   readonly scheduler?: SchedulerLike;
@@ -82,7 +84,8 @@ export function socketConnection<Request, Answer extends Typed>(
 ): Observable<ClientConnection<Request, Answer>> {
   return new Observable((subscriber) => {
     const Socket = socketClass(options.webSocket);
-    const socket = new Socket(clientUrl(address, options.cluster), protocol.name);
+    const url = clientUrl(address, options.cluster, options.history);
+    const socket = new Socket(url, protocol.name);
     const connection = new SocketConnection<Request, Answer>(address, protocol, socket, options);
     socket.binaryType = 'arraybuffer';
     socket.onopen = () => subscriber.next(connection);
@@ -107,13 +110,14 @@ class SocketConnection<Request, Answer extends Typed> implements ClientConnectio
     readonly address: string,
     protocol: Protocol<Request, Answer>,
     private readonly socket: WebSocketLike,
-    { scheduler }: SocketOptions,
+    { scheduler, history }: SocketOptions,
   ) {
     const send = (frames: readonly Uint8Array[]): void =>
       frames.forEach((each) => socket.send(each));
     this.requests = new RequestManager(protocol, {
       address,
       send,
+      history,
       ...(scheduler && { scheduler }),
     });
   }

@@ -16,6 +16,12 @@ export function restoredHistory(source: string | undefined, start: LogIndex): st
   return `${partsOf(source ?? foundedHistory()).founding}-${start}-${randomHex(4)}`;
 }
 
+/** Whether `history` has data of the same founding as `than`, and was made after it. */
+export function isLaterRestore(history: string, than: string): boolean {
+  const [later, earlier] = [partsOf(history), partsOf(than)];
+  return later.founding === earlier.founding && later.start > earlier.start;
+}
+
 function partsOf(history: string): { readonly founding: string; readonly start: LogIndex } {
   const [founding = '', start = 0] = history.split('-');
   return { founding, start: Number(start) };

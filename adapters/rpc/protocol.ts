@@ -8,6 +8,7 @@
  *     node      [id, 1, reason, text]        refused: certainly not done
  *     node      [id, 2, text]                unknown: done or not done
  *     node      [bytes, bytes, …]            a batch of encoded answers, if the client asked for it
+ *     node      [0, 2, history]              its history, once, if the client asked for it
  *
  * All frames are MessagePack, on WebSockets at the path `/client`. Raft messages use another path
  * and format. The name of the WebSocket subprotocol is the version.
@@ -23,24 +24,35 @@ import {
   OutcomeUnknown,
   Overloaded,
 } from '../state-machine/state-machine.js';
+import type { HistoryCheck } from './followed-history.js';
 
 export const clientPath = '/client';
+
+/** No request has this id. */
+export const historyReportId = 0;
 
 /**
  * The query of a client's URL. `cluster`: nodes of other clusters refuse the connection. `batches`:
  * the client reads batches of answers. Older clients don't, and older nodes send none. `backlog`:
  * an observer accepts commands between the pieces of a snapshot. Older ones would lose them.
+ * `history`: the node reports its history, and refuses requests unless it is this one, or empty.
  */
-export function clientQuery(cluster: string | undefined, existingQuery = ''): string {
+export function clientQuery(
+  cluster: string | undefined,
+  existingQuery = '',
+  history?: HistoryCheck,
+): string {
   const query = new URLSearchParams(existingQuery);
   query.set('batches', '1');
   query.set('backlog', '1');
   if (cluster !== undefined) query.set('cluster', cluster);
+  if (history !== undefined) query.set('history', history.expected ?? '');
   return query.toString();
 }
 
 export interface ClientQuery {
   readonly cluster: string | null;
+  readonly history: string | null;
   readonly readsBatches: boolean;
   readonly acceptsBacklog: boolean;
 }
@@ -50,6 +62,7 @@ export function parseClientQuery(url = ''): ClientQuery {
   const query = new URLSearchParams(url.split('?')[1]);
   return {
     cluster: query.get('cluster'),
+    history: query.get('history'),
     readsBatches: query.has('batches'),
     acceptsBacklog: query.has('backlog'),
   };

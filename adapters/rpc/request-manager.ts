@@ -4,13 +4,22 @@ import { Observable } from 'rxjs';
 import { turnScheduler } from '../clock/turn-scheduler.js';
 import { ConnectionLost } from '../errors.js';
 import { TransientMap } from '../state-machine/transient-map.js';
+import type { HistoryCheck } from './followed-history.js';
 import type { Failure, Protocol, Typed } from './protocol.js';
-import { batchesOf, decodeAnswers, encodeBatch, encodeRequest } from './protocol.js';
+import {
+  batchesOf,
+  decodeAnswers,
+  encodeBatch,
+  encodeRequest,
+  historyReportId,
+  isFailure,
+} from './protocol.js';
 
 export interface RequestManagerOptions {
   readonly address: string;
   /** The requests come from clients of a node, which forwards them. Default false. */
   readonly forwarded?: boolean;
+  readonly history?: HistoryCheck | undefined;
   readonly send: (frames: readonly Uint8Array[]) => void;
   /** Requests of one turn of this scheduler share a frame. Default `turnScheduler`. */
   readonly scheduler?: SchedulerLike;
@@ -66,7 +75,9 @@ export class RequestManager<Request, Answer extends Typed> {
 
   onFrame(frame: Uint8Array): void {
     for (const { id, answer } of decodeAnswers(this.protocol, frame)) {
-      this.listeners.get(id)?.(answer, id);
+      if (id === historyReportId && isFailure(answer))
+        this.options.history?.onReported(answer.text);
+      else this.listeners.get(id)?.(answer, id);
     }
   }
 

@@ -13,6 +13,7 @@ import {
   decodeRequests,
   encodeAnswer,
   encodeBatch,
+  historyReportId,
   isCertain,
   parseClientQuery,
 } from './protocol.js';
@@ -67,6 +68,7 @@ export class ServerConnection<Request, Answer extends Typed> {
   private readonly disconnected = new AbortController();
   private readonly client: string;
   private readonly query: ClientQuery;
+  private history: string | null = null;
   /** A refusal and backpressure can pause the socket at the same time. */
   private pauses = 0;
   private isPausedByRefusal = false;
@@ -90,9 +92,11 @@ export class ServerConnection<Request, Answer extends Typed> {
     }).subscribe({
       error: () => socket.terminate(),
     });
+    const reports = options.history$?.subscribe((history) => this.onHistory(history));
     socket.on('error', () => undefined);
     socket.on('close', () => {
       heartbeat.unsubscribe();
+      reports?.unsubscribe();
       this.disconnected.abort();
     });
     clearFragments(socket);
@@ -108,6 +112,12 @@ export class ServerConnection<Request, Answer extends Typed> {
   resume(): void {
     this.pauses -= 1;
     if (this.pauses === 0) this.socket.resume();
+  }
+
+  private onHistory(history: string | null): void {
+    this.history = history;
+    if (history === null || this.query.history === null) return;
+    this.send(historyReportId, { type: 'unknown', text: history });
   }
 
   private onFrame(frame: Uint8Array, isBinary: boolean): void {
@@ -129,6 +139,8 @@ export class ServerConnection<Request, Answer extends Typed> {
     const { id, request } = asked;
     const fault = this.options.protocol.validate(request);
     if (fault !== null) return this.send(id, { type: 'refused', reason: 'tooLarge', text: fault });
+    const expected = this.query.history;
+    if (expected && expected !== this.history) return this.send(id, otherHistory(this.history));
     const who = this.senderOf(asked);
     const client = who === this.who ? this.client : clientOf(who, this.request.socket);
     const { requests, requestBytes, backpressure } = this.usage;
@@ -295,6 +307,16 @@ export class ServerConnection<Request, Answer extends Typed> {
 /** False on Bun. */
 function canPause(socket: Partial<WebSocket>): boolean {
   return socket.pause !== undefined;
+}
+
+/** Uses `noLeader`, because clients then try the next node. */
+function otherHistory(own: string | null): Failure {
+  const text =
+    own === null
+      ? 'the node has not loaded the data of its cluster yet: ask another node, or try later'
+      : 'the node has another history: its cluster was founded again, restored or recovered. If ' +
+        'this lasts, restart the client with the addresses of one cluster';
+  return { type: 'refused', reason: 'noLeader', text };
 }
 
 function failed(error: unknown): Failure {

@@ -1,5 +1,6 @@
 /** The options and limits of `rpcServer`. */
 import type { IncomingHttpHeaders, IncomingMessage } from 'node:http';
+import type { Observable } from 'rxjs';
 import type { OnAnswer } from './forwarding.js';
 import type { Identity } from './identity.js';
 import type { ClientQuery, Protocol, Typed } from './protocol.js';
@@ -33,6 +34,8 @@ export interface RpcServerLimits {
 
 export interface RpcServerOptions<Request, Answer extends Typed> {
   readonly cluster: () => string;
+  /** Replays the identity of the history, or null while it is unknown. Default: null. */
+  readonly history$?: Observable<string | null>;
   readonly protocol: Protocol<Request, Answer>;
   /**
    * Calls `onAnswer` exactly once, possibly synchronously. If it throws, it must not call it.

@@ -60,6 +60,7 @@ export function servePort(server: Server, host: Host, options: HostOptions): () 
     }),
     rpcServer<NodeRequest, NodeAnswer>(server, {
       cluster: () => others.cluster,
+      history$: node.history$,
       protocol: nodeProtocol((command) => node.validate(command)),
       refusePage: (headers) => refusePage(headers, access),
       identify,

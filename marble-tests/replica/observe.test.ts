@@ -117,7 +117,7 @@ describe('an observer', () => {
     following.unsubscribe();
   });
 
-  it('accepts an older state after the rollback timeout', async () => {
+  it('accepts the shorter log of a cluster that was founded again', async () => {
     const { state$, status$ } = follow({ rollbackTimeoutMs: 200 });
     const seen: State[] = [];
     const following = state$.subscribe((state) => seen.push(state));
@@ -130,7 +130,7 @@ describe('an observer', () => {
     start();
     await node.dispatch('new');
     await expect.poll(() => seen.at(-1)?.words).toEqual(['new']);
-    expect(errors.join()).toContain('behind the last seen state');
+    expect(errors.join()).toContain('another history');
     following.unsubscribe();
   });
 
