@@ -14,6 +14,7 @@ export default {
     ...[...targets, ...Object.values(manifest.bin)].map(sourceOf).filter((f) => f.endsWith('.ts')),
     'marble-tests/**/*.test.ts',
     'marble-tests/mutants/hunt-process.ts',
+    'marble-tests/releases/build-release.ts',
   ],
   project: ['lib/**/*.ts', 'adapters/**/*.ts', 'marble-tests/**/*.ts'],
   ignoreExportsUsedInFile: true,

@@ -8,7 +8,7 @@ import { chromium } from './marble-tests/browser/chromium.js';
 /** Suites that use processes or browsers, or take long. Each is a folder. `--mode` selects one. */
 const slowSuites = [
   ...['cluster', 'chaos', 'evidence', 'browser', 'fuzz', 'package'],
-  ...['mutants', 'deployment'],
+  ...['mutants', 'deployment', 'releases'],
 ];
 
 const source = (file: string): string => fileURLToPath(new URL(file, import.meta.url));
@@ -83,13 +83,35 @@ const withoutEffect =
     ? []
     : ['marble-tests/*.test.ts', 'marble-tests/!(lib|determinism)/**'];
 
+/** `--mode runtime`: the unit tests of sockets, files and memory, which depend on Node's version. */
+const ofRuntime = [
+  ...['network/{websocket-*,upgrade,message-frames}', 'rpc/{client,node-connection,server}'],
+  ...['server/{http*,replica,backup,heap}', 'server/security/*', 'server/dashboard/server'],
+  ...['storage/disk/!(damage|power-loss)', 'formats/*', 'trace/trace-file', 'clock/runtime'],
+  ...[
+    'key-value/{client,garbage,http*,snapshot-map}',
+    'replica/{client,observe,sessions,unloading}',
+  ],
+  'cli/{child-process,input,page-server}',
+].map((name) => `marble-tests/${name}.test.ts`);
+
 function suiteOf(mode: string) {
   if (mode === 'browser') return { projects: browserProjects };
   const include = [`marble-tests/${mode}/**/*.test.ts`];
   if (mode === 'fuzz') include.push('marble-tests/storage/disk/{damage,power-loss}.test.ts');
+  if (mode === 'releases') {
+    const globalSetup = 'marble-tests/releases/build-release.ts';
+    // Node itself loads both builds, as it does for users.
+    return {
+      include,
+      ...slowOptions,
+      globalSetup,
+      server: { deps: { external: [/\/dist\/(lib|adapters)\//] } },
+    };
+  }
   if (slowSuites.includes(mode)) return { include, ...slowOptions };
   return {
-    include: ['marble-tests/**/*.test.ts'],
+    include: mode === 'runtime' ? ofRuntime : ['marble-tests/**/*.test.ts'],
     exclude: [...slowSuites.map((suite) => `marble-tests/${suite}/**`), ...withoutEffect],
     testTimeout: 60_000,
     allowOnly: false,

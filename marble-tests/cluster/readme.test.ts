@@ -5,7 +5,7 @@
 import type { ChildProcess } from 'node:child_process';
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { cpSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
@@ -50,7 +50,7 @@ describe('the README', { timeout: 400_000 }, () => {
   });
 
   afterAll(async () => {
-    cluster?.kill('SIGKILL');
+    if (cluster?.pid && cluster.exitCode === null) process.kill(-cluster.pid, 'SIGKILL');
     await cleanUp();
     // Deleting what npm installed takes long on a busy disk.
   }, 240_000);
@@ -64,7 +64,10 @@ describe('the README', { timeout: 400_000 }, () => {
     await until('a leader', async () => /kill -9 \d+/.test(output), 300_000);
 
     expect(commands.split('\n')).toHaveLength(3);
+    const builtAt = (): number => statSync(join(folder, 'dist/lib/index.js')).mtimeMs;
+    const firstBuild = builtAt();
     expect(shell(commands, folder)).toBe('blue');
+    expect(builtAt(), 'a command has built the package again').toBe(firstBuild);
     await until('the killed node', async () => /n\d runs again/.test(output), 30_000);
 
     const ended = once(running, 'close');

@@ -27,8 +27,10 @@ const manifest = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as
 /** Runs a tool, expects success, and returns its output. */
 function run(program: string, ...output: string[]): string {
   const path = join(root, 'node_modules/.bin', program);
+  // Tools that pack the package would build it again.
+  const env = { ...process.env, npm_config_ignore_scripts: 'true' };
   try {
-    return execFileSync(path, output, { cwd: root, encoding: 'utf8', stdio: 'pipe' });
+    return execFileSync(path, output, { cwd: root, env, encoding: 'utf8', stdio: 'pipe' });
   } catch (error) {
     // The compiler prints errors to the standard output.
     throw new Error((error as { readonly stdout: string }).stdout, { cause: error });

@@ -1,0 +1,29 @@
+/** Reads the exports of modules with the TypeScript compiler. */
+import ts from 'typescript';
+
+export const compile = (files: readonly string[]): ts.Program =>
+  ts.createProgram(files, {
+    strict: true,
+    target: ts.ScriptTarget.ES2022,
+    module: ts.ModuleKind.NodeNext,
+    types: ['node'],
+  });
+
+export const resolved = (checker: ts.TypeChecker, symbol: ts.Symbol): ts.Symbol =>
+  symbol.flags & ts.SymbolFlags.Alias ? checker.getAliasedSymbol(symbol) : symbol;
+
+export function exportsOf(program: ts.Program, file: string): ReadonlyMap<string, ts.Symbol> {
+  const checker = program.getTypeChecker();
+  const source = program.getSourceFile(file);
+  const module = source && checker.getSymbolAtLocation(source);
+  if (module === undefined) throw new Error(`"${file}" is not a module`);
+  return new Map(
+    checker.getExportsOfModule(module).map((each) => [each.name, resolved(checker, each)]),
+  );
+}
+
+export const isOwn = (node: ts.Node): boolean =>
+  !node.getSourceFile().fileName.includes('/node_modules/');
+
+export const isPublic = (node: ts.Node): boolean =>
+  !(ts.getCombinedModifierFlags(node as ts.Declaration) & ts.ModifierFlags.Private);

@@ -1,0 +1,96 @@
+/** What the release has written still opens. `formats/` has recorded samples, too. */
+import 'fake-indexeddb/auto';
+import { cpSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import { ignoreElements, lastValueFrom, of, pipe, tap } from 'rxjs';
+import { afterEach, expect, it, vi } from 'vitest';
+import { byteCodec } from '../../adapters/codec/values.js';
+import { cleanUp, temporaryFolder, untilReady } from '../cluster/cluster.js';
+import { freeAddresses } from '../free-addresses.js';
+import { fakeLocks } from '../storage/fake-locks.js';
+import { MixedCluster } from './mixed-cluster.js';
+import { current, release, type Version } from './versions.js';
+import { countDuring, expectCount, workloads } from './workloads.js';
+
+afterEach(cleanUp);
+
+it.each(workloads)('$name is restarted after a crash, restored and recovered', async (workload) => {
+  const cluster = await MixedCluster.start(workload.program, release);
+  const { addresses, folders } = cluster;
+  const count = await countDuring(workload.connect(addresses), (moreWrites) => moreWrites());
+  await expect.poll(workload.connect(addresses.slice(0, 1)).read, { timeout: 30_000 }).toBe(count);
+  const backup = join(temporaryFolder(), 'backup');
+  await release.rxraft('backup', backup, '--nodes', addresses.join());
+  await cluster.stop('SIGKILL');
+  const survivor = join(temporaryFolder(), 'data');
+  cpSync(folders[0] ?? '', survivor, {
+    recursive: true,
+    filter: (path) => !statSync(path).isSocket(),
+  });
+
+  await cluster.start(current);
+  await expectCount(workload, addresses, count);
+  await cluster.stop('SIGKILL');
+
+  expect(await current.rxraft('verify', backup)).toContain('complete');
+  for (const instructions of [
+    await current.rxraft('restore', backup, '--id', 'n0', '--data', temporaryFolder()),
+    await release.rxraft('restore', backup, '--id', 'n0', '--data', temporaryFolder()),
+    await current.rxraft('recover', '--data', survivor, '--yes'),
+  ]) {
+    const alone = await freeAddresses(1);
+    const command = /rxraft (node .*--alone.*)/.exec(instructions)?.[1] ?? '';
+    current.start(command.replace('HOST:PORT', alone.join()).split(' '), workload.program);
+    await untilReady(alone);
+    await expectCount(workload, alone, count);
+  }
+});
+
+/** A node with recipes, as in a page. */
+async function startOnIndexedDb(version: Version) {
+  const { indexedDbStore } = await version.import<typeof import('rxraft/storage/indexed-db')>(
+    'rxraft/storage/indexed-db',
+  );
+  const { customReplica } =
+    await version.import<typeof import('rxraft/replica/custom')>('rxraft/replica/custom');
+  const { effects, locks, slice, slices, whileLocked, withEffects } =
+    await version.import<typeof import('rxraft/recipes')>('rxraft/recipes');
+  const reducer = (sum: number, by: number) => ({ state: sum + by, result: sum + by });
+  const parts = { locks, sum: withEffects({ reducer, initialState: 0 }, () => true) };
+  const codecs = { commands: byteCodec, snapshots: byteCodec };
+  const node = customReplica({
+    ...slices(parts),
+    ...{ id: 'a', initialVoters: ['a'], snapshotEvery: { entries: 5 } },
+    network: ignoreElements(),
+    store: indexedDbStore({ database: 'tabs', cluster: 'tabs', node: 'a', ...codecs }),
+  });
+  const sum = slice(node, parts, 'sum');
+  return {
+    add: (command: number) =>
+      sum.dispatch({ type: 'do', command }, { requestId: `add ${command}` }),
+    token: () =>
+      lastValueFrom(
+        whileLocked(slice(node, parts, 'locks'), 'lock', ({ token }) => of(token), {
+          leaseMs: 3000,
+        }),
+      ),
+    firstEffect: () =>
+      new Promise((resolve) => effects(sum, pipe(tap(resolve), ignoreElements())).subscribe()),
+    stop: () => node.stop(),
+  };
+}
+
+it('a database in IndexedDB keeps its state, answers, due effects and lock tokens', async () => {
+  vi.stubGlobal('navigator', { locks: fakeLocks() });
+  const old = await startOnIndexedDb(release);
+  const token = await old.token();
+  for (let by = 1; by <= 12; by += 1) await old.add(by);
+  const effect = await old.firstEffect();
+  await old.stop();
+
+  const now = await startOnIndexedDb(current);
+  expect([await now.add(2), await now.add(100)]).toEqual([3, 178]);
+  expect(await now.firstEffect()).toMatchObject(effect as object);
+  expect(await now.token()).toBeGreaterThan(token);
+  await now.stop();
+});

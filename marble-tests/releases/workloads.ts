@@ -1,0 +1,103 @@
+/** A counter in the key-value store, and one in a `replica()`, used by clients of the release. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import { firstValueFrom, map, mergeMap, type Observable } from 'rxjs';
+import { expect, onTestFinished } from 'vitest';
+import { WebSocket } from 'ws';
+import { until } from '../cluster/cluster.js';
+import { commandLine, release } from './versions.js';
+
+export const { keyValueClient } =
+  await release.import<typeof import('rxraft/key-value')>('rxraft/key-value');
+const { client, observe, RequestError } =
+  await release.import<typeof import('rxraft/client')>('rxraft/client');
+
+interface Counter {
+  /** Raises the counter to `next`, and returns its value. It is safe to repeat. */
+  readonly increment: (next: number) => Promise<number>;
+  /** The value that the connected node has. */
+  readonly read: () => Promise<number>;
+  readonly value$: Observable<number>;
+}
+
+export interface Workload {
+  readonly name: string;
+  readonly program: string;
+  /** The connection ends with the test. */
+  readonly connect: (addresses: readonly string[]) => Counter;
+}
+
+const options = { webSocket: WebSocket };
+
+function keyCounter(addresses: readonly string[]): Counter {
+  const store = keyValueClient(addresses, options);
+  onTestFinished(() => store.close());
+  return {
+    async increment(next) {
+      await store.compareAndSet('count', next === 1 ? undefined : String(next - 1), String(next));
+      return Number(await store.get('count'));
+    },
+    read: async () => Number(await store.get('count', { consistency: 'stale' })),
+    value$: store.watch$({ key: 'count' }).pipe(
+      mergeMap((event) =>
+        'changes' in event ? event.changes : 'values' in event ? event.values : [],
+      ),
+      map(({ value }) => Number(value)),
+    ),
+  };
+}
+
+function reducerCounter(addresses: readonly string[]): Counter {
+  const counter = client<number, number>(addresses, options);
+  onTestFinished(() => counter.close());
+  const reducer = (sum: number, by: number) => ({ state: sum + by, result: sum + by });
+  const { state$ } = observe(addresses, { ...options, reducer });
+  return {
+    increment: (next) => counter.dispatch(1, { requestId: `to ${next}` }),
+    read: () => firstValueFrom(state$),
+    value$: state$,
+  };
+}
+
+export const workloads: readonly Workload[] = [
+  { name: 'the key-value store', program: commandLine, connect: keyCounter },
+  { name: 'a replica', program: 'marble-tests/releases/counter.mjs', connect: reducerCounter },
+];
+
+/**
+ * Counts while `work` runs, and returns the last value. Each write builds on the one before, so a
+ * lost or doubled write fails the next. `moreWrites` waits for more than a snapshot's worth.
+ */
+export async function countDuring(
+  counter: Counter,
+  work: (moreWrites: () => Promise<void>) => Promise<void>,
+): Promise<number> {
+  let count = 0;
+  const done = new AbortController();
+  const increment = (tries: number): Promise<number> =>
+    counter.increment(count + 1).catch(async (error: unknown) => {
+      if (!(error instanceof RequestError) || tries === 1) throw error;
+      await sleep(200);
+      return increment(tries - 1);
+    });
+  const write = async (): Promise<void> => {
+    for (; !done.signal.aborted; count += 1) expect(await increment(20)).toBe(count + 1);
+  };
+  const moreWrites = (): Promise<void> => {
+    const goal = count + 30;
+    return until('further writes', async () => count >= goal, 60_000);
+  };
+  await Promise.all([write(), work(moreWrites).finally(() => done.abort())]);
+  return count;
+}
+
+/** Each node has this value, and the next write builds on it. */
+export async function expectCount(
+  { connect }: Workload,
+  addresses: readonly string[],
+  count: number,
+): Promise<void> {
+  for (const address of addresses) {
+    await expect.poll(connect([address]).read, { timeout: 30_000 }).toBe(count);
+  }
+  expect(await connect(addresses).increment(count + 1)).toBe(count + 1);
+}
