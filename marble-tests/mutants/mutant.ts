@@ -28,12 +28,8 @@ export interface Mutant {
 /** Why the simulator does not find some bugs. */
 export const reasons = {
   honest: 'nodes and clients of the simulator send only valid data',
-  keeping: 'disks of the simulator keep every acknowledged write',
-  elsewhere: 'the simulator replaces this part with a model',
-  small: 'no simulation reaches this limit',
   slow: 'the cluster recovers, but more slowly',
   cost: 'the result is the same, at a higher cost',
-  guarded: 'another check catches the same bug',
   rare: 'too rare for 1,000 seeds',
 } as const;
 
