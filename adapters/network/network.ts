@@ -108,6 +108,8 @@ export type NetworkEvent =
       readonly type: 'refused';
       readonly from: NodeId | null;
       readonly reason: HandshakeFault;
+      /** Where an unknown sender says that others reach it. Not validated. */
+      readonly address?: string;
     }
   /** A message was not sent. */
   | { readonly type: 'unsent'; readonly to: NodeId; readonly reason: UnsentReason }
@@ -121,6 +123,21 @@ export type NetworkEvent =
   /** A snapshot could not be transferred. */
   | { readonly type: 'transferFailed'; readonly to: NodeId; readonly cause: string };
 
+/** Where the log of a node comes from. */
+export interface Lineage {
+  /** Grows whenever the id gets another disk. */
+  readonly incarnation: number;
+  /** The identity of the founding, restore or recovery of its cluster. Null: not known. */
+  readonly history: string | null;
+}
+
+export interface LineageCheck {
+  /** What this node tells the peers that it connects to. */
+  own(): Lineage;
+  /** Returns the check of one connection. It runs at the handshake, and before each input. */
+  checkOf(from: NodeId, lineage: Lineage): () => HandshakeFault | null;
+}
+
 /** Why a node rejects a connection. */
 export type HandshakeFault =
   /** Not a valid handshake. */
@@ -131,6 +148,10 @@ export type HandshakeFault =
   | 'cluster'
   /** The peer's cluster started with other voters. */
   | 'initialVoters'
+  /** The peer's cluster was founded, restored or recovered separately. */
+  | 'history'
+  /** The id of the peer has a newer incarnation. */
+  | 'replaced'
   /** The connection is for another node, whose address has changed. */
   | 'receiver'
   /** The peer has this node's id, or its address is not known here. */

@@ -19,6 +19,9 @@ import { isPlaceholder } from './unloading.js';
 /** The maximum number of addresses that are taken from other nodes. */
 const maxReported = 1000;
 
+/** The maximum number of unknown nodes that are asked at once. */
+const maxStrangers = 8;
+
 /** A node that can't be reached. */
 export interface UnreachablePeer {
   readonly id: NodeId;
@@ -72,6 +75,7 @@ export class AddressBook {
   private readonly next = new Map<NodeId, string>();
   /** When each node became unreachable. Infinity after `onUnreachable` was called for it. */
   private readonly lostSince = new Map<NodeId, number>();
+  private readonly strangers = new Set<string>();
   private isLogging = false;
   private askedAt = -Infinity;
 
@@ -227,7 +231,7 @@ export class AddressBook {
 
   /** Asks the other nodes for addresses. `isUrgent`: also if they were just asked. */
   async refresh(isUrgent = false): Promise<void> {
-    const { id, cluster, contacts, askStatus, retryDelayMs = 1000 } = this.options;
+    const { id, contacts, retryDelayMs = 1000 } = this.options;
     const now = performance.now();
     if (!isUrgent && now - this.askedAt < retryDelayMs) return;
     this.askedAt = now;
@@ -236,13 +240,21 @@ export class AddressBook {
       const address = this.dialAddressOf(each);
       if (each !== id && address !== undefined) addresses.add(address);
     }
-    await Promise.all(
-      [...addresses].map(async (address) => {
-        const status = await askStatus(address);
-        if (status === null || status.cluster !== cluster()) return;
-        for (const each of Object.entries(status.members)) this.onReported(...each);
-      }),
-    );
+    await Promise.all([...addresses].map((address) => this.learnFrom(address)));
+  }
+
+  /** Asks an unknown node for its members: it may have been added while this one was down. */
+  async askStranger(address: string): Promise<void> {
+    const { strangers } = this;
+    if (!isReachable(address) || strangers.has(address) || strangers.size >= maxStrangers) return;
+    strangers.add(address);
+    await this.learnFrom(address).finally(() => strangers.delete(address));
+  }
+
+  private async learnFrom(address: string): Promise<void> {
+    const status = await this.options.askStatus(address);
+    if (status === null || status.cluster !== this.options.cluster()) return;
+    for (const each of Object.entries(status.members)) this.onReported(...each);
   }
 
   private onReported(id: NodeId, address: string): void {

@@ -21,6 +21,7 @@ import { ReplicaNode } from './node.js';
 import type { CustomReplica, CustomReplicaOptions, ReducerOptions, Replica } from './options.js';
 import { validateCommand, validateVoters } from './protocol.js';
 import { selectFrom } from './select.js';
+import { guardedNode } from './start/custom-start.js';
 
 export { ConfigError } from '../../lib/config.js';
 export {
@@ -50,16 +51,22 @@ export function customReplica<State, Command, Result>(
     if (options[name] === undefined) throw new ConfigError(name, 'it is missing');
   }
   const { application, codecs } = reducerApplication(options);
-  const { store } = options;
+  const { store, startRules = false } = options;
   const withSnapshots = (opened: Store<Uint8Array, Uint8Array>) => ({
     ...{ ...opened, snapshots: inlineSnapshots },
   });
-  const node = new ReplicaNode({
+  const nodeOptions = {
     ...{ ...options, application },
     store: () => ('storage' in store ? withSnapshots(store) : store.then(withSnapshots)),
-  });
+  };
+  const guarded = startRules
+    ? guardedNode(nodeOptions, startRules === true ? [] : startRules.contacts)
+    : null;
+  const node = guarded?.node ?? new ReplicaNode(nodeOptions);
   // A spread would read `state` once, instead of copying its getter.
-  return Object.assign(replicaOn(node, application, codecs), { requests: node });
+  return Object.assign(replicaOn(node, application, codecs), {
+    requests: guarded?.requests ?? node,
+  });
 }
 
 /** Throws a ConfigError. */

@@ -19,7 +19,7 @@ import type { StatusTracker } from './node-status.js';
 import type { MembershipChange, NodeAnswer, NodeRequest, NodeStatus } from './protocol.js';
 import { nodeProtocol } from './protocol.js';
 import type { RejoinOptions } from './rejoin.js';
-import { commitBarrierAndDemote, promoteNonVoters } from './rejoin.js';
+import { Barriers, promoteNonVoters } from './rejoin.js';
 import type { ReplicatedState } from './state/replicated-state.js';
 import type { SavedState, Snapshots } from './state/snapshots.js';
 
@@ -38,7 +38,7 @@ export interface NodeRequestsOptions
     StateMachine<unknown, LogItem, Uint8Array>,
     'adapter' | 'takeSnapshot'
   >;
-  readonly state: Pick<ReplicatedState, 'addresses' | 'sessions'>;
+  readonly state: Pick<ReplicatedState, 'addresses' | 'sessions' | 'notes'>;
   readonly saved: Pick<SavedState<unknown>, 'isLoading'>;
 }
 
@@ -48,7 +48,7 @@ export class NodeRequests {
   private readonly forwarding: Forwarding<NodeRequest, NodeAnswer>;
   private readonly requestIds = new RequestIds();
   private readonly membership: MembershipChanger;
-  private readonly rejoin: RejoinOptions;
+  private readonly barriers: Barriers;
   /** Makes non-voters voters while it is subscribed. */
   readonly promotions$: Observable<never>;
 
@@ -63,13 +63,15 @@ export class NodeRequests {
       ...{ id, config$, leader$, sender$, askStatus, stateMachine, addresses: memberAddresses },
       addressOf: (each) => node.addresses.addressOf(each),
     });
-    this.rejoin = {
+    const rejoin: RejoinOptions = {
       ...options,
       memberAddresses,
+      notes: () => state.notes,
       tracker: node.tracker,
       membership: this.membership,
     };
-    this.promotions$ = promoteNonVoters(this.rejoin);
+    this.promotions$ = promoteNonVoters(rejoin);
+    this.barriers = new Barriers(rejoin);
     this.forwarding = forwarding({
       ...{ id, connect, leader$, scheduler, protocol: nodeProtocol() },
       ...(timeoutMs !== undefined && { timeoutMs }),
@@ -132,7 +134,7 @@ export class NodeRequests {
       case 'transfer':
         return settle(this.transfer(request.to), receiver);
       case 'barrier':
-        return settle(commitBarrierAndDemote(request.id, this.rejoin), receiver);
+        return settle(this.barriers.commit(request), receiver);
       case 'query':
         return requests.read(converting(receiver, () => this.query(request.query)));
       default:

@@ -103,7 +103,7 @@ export interface Replica<State, Command, Result> {
    *
    * A new node must run, with `initialVoters: []` on an empty store, and the others must be able to
    * reach it. A removed node sees `isRemoved` in `status$`, and may be stopped. A `customReplica`
-   * whose log is lost needs a new id: with the old one it could vote twice in a term.
+   * whose log is lost needs a new id or `startRules`: otherwise it could vote twice in a term.
    */
   readonly changeVoters: (voters: readonly NodeId[]) => Promise<void>;
   /**
@@ -174,7 +174,7 @@ export interface ReducerOptions<State, Command, Result> extends VersionedReducer
 /** The part of the status that a node does not know by itself. */
 export type NodeIdentity = Pick<
   NodeStatus,
-  'cluster' | 'address' | 'pid' | 'paused' | 'writeMs' | 'notice'
+  'cluster' | 'address' | 'pid' | 'paused' | 'writeMs' | 'notice' | 'history'
 >;
 
 /** The log, and the snapshots to which it refers. */
@@ -255,4 +255,11 @@ export interface CustomReplicaOptions<State, Command, Result>
     Pick<NodeOptions, 'initialVoters' | 'network' | 'clock' | 'connect' | 'scheduler'> {
   /** The node closes it when it has stopped. It holds each snapshot as one byte array. */
   readonly store: Store<Uint8Array, Uint8Array> | Promise<Store<Uint8Array, Uint8Array>>;
+  /**
+   * Set on all nodes, it lets a node whose store was lost return with its id: it votes only when it
+   * has the data of the others. A new cluster then begins when all its nodes run. It needs
+   * `connect` and a store with `lostMark`, and does not run in a marble diagram. `contacts`: members
+   * that are not among `initialVoters`. Default false: an empty store can lose acknowledged writes.
+   */
+  readonly startRules?: boolean | { readonly contacts: readonly NodeId[] };
 }

@@ -1,17 +1,25 @@
 /**
  * The leader's part when a member returns without its data: the member becomes a non-voter, catches
- * up, and becomes a voter again. The member's part is in `server/start/disk-check.ts`.
+ * up, and becomes a voter again. The member's part is in `start/rules.ts`.
  */
 import type { Observable, SchedulerLike } from 'rxjs';
 import { auditTime, exhaustMap, filter, ignoreElements, merge, switchMap } from 'rxjs';
-import { isMember, isVoter, toDemoted, toJointConsensus } from '../../lib/cluster-config.js';
+import {
+  isMember,
+  isVoter,
+  toDemoted,
+  toJointConsensus,
+  uniqueNodes,
+} from '../../lib/cluster-config.js';
 import type { LogIndex, NodeId } from '../../lib/position.js';
 import { NotApplied } from '../errors.js';
 import type { StateMachine } from '../state-machine/state-machine.js';
 import type { MemberAddress } from './command-log.js';
 import type { MembershipChanger } from './membership.js';
 import type { StatusTracker } from './node-status.js';
-import type { NodeAnswer } from './protocol.js';
+import type { NodeAnswer, NodeRequest } from './protocol.js';
+import { incarnationIn, incarnationNote, surplusNotes } from './start/incarnations.js';
+import type { Note } from './state/notes.js';
 import type { VersionSwitchOptions } from './state/version-switch.js';
 import { statusOf } from './state/version-switch.js';
 
@@ -19,40 +27,78 @@ export interface RejoinOptions extends Pick<VersionSwitchOptions, 'connect'> {
   readonly tracker: StatusTracker;
   readonly membership: Pick<MembershipChanger, 'changeAutomatically'>;
   readonly stateMachine: Pick<
-    StateMachine<unknown, MemberAddress, unknown>,
+    StateMachine<unknown, MemberAddress | Note, unknown>,
     'dispatch' | 'appliedIndex'
   >;
   /** The addresses that the log has. */
   readonly memberAddresses: () => ReadonlyMap<NodeId, string>;
+  readonly notes: () => ReadonlyMap<string, string>;
   readonly scheduler?: SchedulerLike | undefined;
 }
 
 /** The leader asks a non-voter for its progress at most once in this time. */
 const progressIntervalMs = 100;
 
-/**
- * Commits an entry, the barrier, and then makes the asking node a non-voter. Answers with a
- * committed position at or after both. The barrier changes nothing: it repeats the address of this
- * node.
- */
-export async function commitBarrierAndDemote(
-  asking: NodeId,
-  options: RejoinOptions,
-): Promise<NodeAnswer> {
-  const { tracker, membership, stateMachine, memberAddresses } = options;
-  const { id, term } = tracker.current;
-  await stateMachine.dispatch({ id, address: memberAddresses().get(id) ?? null });
-  // The request arrives once per peer. If an earlier copy began the demotion, wait for its commit.
-  const { config: newest, isCommitted } = tracker.config$.value;
-  if (asking !== id && (isVoter(newest, asking) || !isCommitted)) {
-    await membership.changeAutomatically((config) =>
-      config.voters.includes(asking) ? toDemoted(config, asking) : null,
-    );
+export class Barriers {
+  private lastIndex: LogIndex = 0;
+  /** The incarnations that are proposed and not applied yet. */
+  private readonly proposed = new Map<NodeId, LogIndex>();
+
+  constructor(private readonly options: RejoinOptions) {}
+
+  /**
+   * Commits an entry, makes the asking node a non-voter, and then logs its incarnation if it names
+   * one. Answers with a committed position at or after all of them.
+   */
+  async commit(request: Extract<NodeRequest, { type: 'barrier' }>): Promise<NodeAnswer> {
+    const { id: asking, incarnation } = request;
+    const { tracker, membership, stateMachine } = this.options;
+    const { id, term } = tracker.current;
+    if (asking === id) throw new NotApplied(`another node with the id ${id} leads`);
+    await this.commitEntry();
+    // The request can arrive twice. If an earlier copy began the demotion, wait for its commit.
+    const { config: newest, isCommitted } = tracker.config$.value;
+    if (isVoter(newest, asking) || !isCommitted) {
+      await membership.changeAutomatically((config) =>
+        config.voters.includes(asking) ? toDemoted(config, asking) : null,
+      );
+    }
+    if (incarnation !== undefined) await this.logIncarnation(asking, incarnation);
+    // The index can become an incarnation, so two disks must not get the same one.
+    while (stateMachine.appliedIndex === this.lastIndex) await this.commitEntry();
+    // Otherwise the term of the last entry is not known.
+    if (tracker.current.term !== term) throw new NotApplied('the term has changed: try again');
+    const index = (this.lastIndex = stateMachine.appliedIndex);
+    const member = isMember(tracker.current.config, asking);
+    return { type: 'barrier', term, index, isMember: member, logsIncarnations: true };
   }
-  // Otherwise the term of the last entry is not known.
-  if (tracker.current.term !== term) throw new NotApplied('the term has changed: try again');
-  const index = stateMachine.appliedIndex;
-  return { type: 'barrier', term, index, isMember: isMember(tracker.current.config, asking) };
+
+  /** The entry changes nothing: it repeats the address of this node. */
+  private commitEntry(): Promise<unknown> {
+    const { tracker, stateMachine, memberAddresses } = this.options;
+    const { id } = tracker.current;
+    return stateMachine.dispatch({ id, address: memberAddresses().get(id) ?? null });
+  }
+
+  private async logIncarnation(id: NodeId, incarnation: LogIndex): Promise<void> {
+    const { tracker, stateMachine, notes } = this.options;
+    const note = incarnationNote(id);
+    const newest = Math.max(incarnationIn(notes(), note), this.proposed.get(id) ?? 0);
+    if (incarnation < newest || incarnation > stateMachine.appliedIndex) {
+      throw new NotApplied(`${incarnation} is not the newest incarnation of ${id}`);
+    }
+    const surplus = surplusNotes(notes(), [id, ...uniqueNodes(tracker.current.config)]);
+    const items = [
+      { note, value: `${incarnation}` },
+      ...surplus.map((each) => ({ note: each, value: null })),
+    ];
+    this.proposed.set(id, incarnation);
+    try {
+      await Promise.all(items.map((item) => stateMachine.dispatch(item)));
+    } finally {
+      if (this.proposed.get(id) === incarnation) this.proposed.delete(id);
+    }
+  }
 }
 
 /**

@@ -5,7 +5,7 @@ import type { NetworkEvent } from '../network/network.js';
 import { protocolVersion } from '../network/websocket/handshake.js';
 import type { UnreachablePeer } from '../replica/address-book.js';
 import { conflictNotice } from './monitoring/verdict.js';
-import type { DiskEvent } from './start/disk-check.js';
+import type { DiskEvent } from '../replica/start/disk-check.js';
 import type { SecurityEvent } from './security/security.js';
 
 /** Events that an operator should see. */
@@ -35,6 +35,9 @@ export const warningEvents: readonly HostEvent['type'][] = [
   'peerUnreachable',
   'waitingForNodes',
   'copyUnconfirmed',
+  'tailCut',
+  'tailUnconfirmed',
+  'severalHistories',
   'diskReplaced',
   'logConflict',
   'certificateExpires',
@@ -75,6 +78,15 @@ export function describeEvent(event: HostEvent, folder: string): string | null {
         : `waits for the leader of the other nodes: ${folder} lacks data that they have`;
     case 'copyUnconfirmed':
       return `waits for ${event.missing.join(' and ')}: ${folder} may be an old copy`;
+    case 'tailCut':
+      return `can't read the last write in ${folder}, as after a power loss, and drops it`;
+    case 'tailUnconfirmed':
+      return (
+        `waits for ${event.missing.join(' and ')}: the last write in ${folder} is unreadable, and ` +
+        'may have been acknowledged. If they are lost, see rxraft recover'
+      );
+    case 'severalHistories':
+      return `waits, because ${event.nodes.join(' and ')} have different histories: stop the wrong nodes`;
     case 'diskReplaced':
       return (
         `gets its data from the other nodes up to entry ${event.index}, because ${folder} ` +
@@ -112,9 +124,7 @@ function lineOfNetwork(event: NetworkEvent): string | null {
   }
 }
 
-const unknownPeer =
-  'it is not a known member. If the membership changed while this node was down, restart this ' +
-  'node with --join and the address of a member';
+const unknownPeer = 'it is not a known member. This node looks for changes of the members';
 
 const unknownToPeer =
   'this node is not a known member. See rxraft status: if the node was removed while it was ' +
@@ -125,6 +135,10 @@ function reasonText(reason: string): string {
     return 'its certificate is not for this id. Start each node with its own --certs';
   }
   if (reason === 'cluster') return 'it belongs to another cluster. Check the addresses and --data';
+  if (reason === 'replaced') return 'another process has taken over the id. Stop the older one';
+  if (reason === 'history') {
+    return 'it was founded, restored or recovered separately. Check the addresses and --data';
+  }
   if (reason === 'version') {
     return `the other node does not support protocol ${protocolVersion}. Upgrade the older node`;
   }

@@ -3,10 +3,9 @@
  * health checks.
  */
 import type { IncomingMessage, Server } from 'node:http';
-import { merge, mergeMap, Subject, take } from 'rxjs';
+import { merge, mergeMap, pipe, Subject, take, takeUntil } from 'rxjs';
 import type { Action } from '../../lib/action.js';
 import { ConfigError } from '../../lib/config.js';
-import { lastPosition } from '../../lib/entries.js';
 import type { Input } from '../../lib/input.js';
 import type { LogIndex, NodeId } from '../../lib/position.js';
 import type { Codec } from '../codec/values.js';
@@ -17,20 +16,20 @@ import { mayHaveAddresses } from '../replica/command-log.js';
 import type { NodeIdentity, ReplicaStore } from '../replica/options.js';
 import { ReplicaNode } from '../replica/node.js';
 import type { NodeAnswer, NodeRequest, NodeStatus } from '../replica/protocol.js';
-import { checkedSnapshots, savedAddresses } from '../replica/state/snapshots.js';
+import { Guard } from '../replica/start/guard.js';
+import { checkedSnapshots, savedHead } from '../replica/state/snapshots.js';
 import type { Batch } from '../replica/unloading.js';
 import { placeholderOf } from '../replica/unloading.js';
 import type { OnAnswer } from '../rpc/forwarding.js';
 import type { Identity } from '../rpc/identity.js';
 import type { Failure } from '../rpc/protocol.js';
 import type { DiskStore, SnapshotFile } from '../storage/disk/disk-store.js';
-import { diskStore } from '../storage/disk/disk-store.js';
+import { diskStore, StoreError } from '../storage/disk/disk-store.js';
 import type { SnapshotStore } from '../codec/snapshot-store.js';
 import { BatchCodec } from './batch-codec.js';
 import { DashboardFeed } from './dashboard/feed.js';
-import { DiskCheck, withHint } from './start/disk-check.js';
 import { describeEvent } from './events.js';
-import { findCluster } from './start/join.js';
+import { findCluster } from './join.js';
 import { listen, parseAddress } from './listen.js';
 import { NodeMetrics } from './monitoring/metrics.js';
 import { conflictNotice } from './monitoring/verdict.js';
@@ -57,7 +56,7 @@ export class HostedNode {
   readonly others: OtherNodes;
   /** Null until the node takes part. */
   feed: DashboardFeed | null = null;
-  private readonly diskCheck: DiskCheck;
+  private readonly guard: Guard<SnapshotFile>;
   private readonly batches = new BatchCodec();
   private initialVoters: readonly NodeId[] | undefined;
   private server: Server | null = null;
@@ -110,19 +109,14 @@ export class HostedNode {
       onInput: (input) => this.onInput(input),
       onRequest: (request) => metrics.measure(request),
     });
-    const { tracker, stop$ } = this.node;
-    this.diskCheck = new DiskCheck({
-      ...{ id, address, stop$ },
+    this.guard = new Guard(this.node, {
+      ...{ id, address },
       initialVoters: () => this.initialVoters ?? [],
       openStore: () => this.openStore(),
       others: () => others.all(),
       addressOf: (each) => others.addressOf(each),
       findNodes: () => this.node.addresses.refresh(true),
       onFound: (found) => others.onFound(found.id, found.address),
-      currentTerm: () => tracker.current.term,
-      lastIndex: () => this.feed?.lastIndex ?? 0,
-      applied$: tracker.applied$,
-      config: () => tracker.current.config,
       ask: (each, request, timeoutMs) => others.ask(each, request, timeoutMs),
       onEvent: (event) => {
         this.isCatchingUp = event.type === 'diskReplaced';
@@ -145,20 +139,20 @@ export class HostedNode {
     onAnswer: OnAnswer<NodeAnswer>,
     who: Identity,
   ): void {
-    const { security, metrics, diskCheck } = this;
+    const { security, metrics, guard } = this;
     const refusal = security.refuse(who, request, isForwarded);
     const { type } = request;
     const begin = isForwarded || refusal !== null ? null : metrics.startRequest(type);
     const finish: OnAnswer<NodeAnswer> = (answer) => {
       if (begin !== null) metrics.onAnswer(type, begin, answer);
       if (!isForwarded) security.record(who, request, answer);
-      if (request.type === 'barrier') diskCheck.onBarrierAnswer(request.id, answer);
+      if (request.type === 'barrier') guard.start.onBarrierAnswer(request.id, answer);
       onAnswer(answer);
     };
     if (refusal !== null) {
       metrics.onRefused('forbidden');
       finish(refusal);
-    } else if (request.type === 'start') finish(diskCheck.exchange.answer(request));
+    } else if (request.type === 'start') finish(guard.start.exchange.answer(request));
     else this.node.requests.answer(request, isForwarded, finish, who);
   }
 
@@ -188,7 +182,7 @@ export class HostedNode {
       }));
     if (cluster === null) return null;
     this.others.cluster = cluster;
-    const store = await this.diskCheck.open();
+    const store = await this.guard.start.open();
     if (store === null) return null;
     const { recovered } = store;
     if (!this.isCatchingUp) this.startupNotice = null;
@@ -221,7 +215,7 @@ export class HostedNode {
       const text = `${JSON.stringify(missing)} has no address: add it to nodes`;
       throw new ConfigError('initialVoters', text);
     }
-    this.node.addresses.readLog(recovered.entries, await savedAddresses(store));
+    this.node.addresses.readLog(recovered.entries, (await savedHead(store)).addresses);
     if (this.snapshots === null) onEvent?.({ type: 'listening', address });
     this.snapshots = snapshots;
     return store;
@@ -235,19 +229,29 @@ export class HostedNode {
       (leaderId === null && priority === 'never' ? neverNotice : null) ??
       (fault === null ? application.notice : `can't take snapshots: ${fault}`);
     const { pausedPart: paused, writeMs } = this.metrics;
-    return { address, pid: process.pid, cluster: this.others.cluster, notice, paused, writeMs };
+    const { history } = this.guard;
+    const { cluster } = this.others;
+    return {
+      address,
+      pid: process.pid,
+      cluster,
+      notice,
+      paused,
+      writeMs,
+      ...(history && { history }),
+    };
   }
 
   private network(): ReturnType<typeof websocketNetwork<Bytes, SnapshotFile>> {
     const { id, maxSnapshotBytesPerSecond, onEvent } = this.options;
-    const { others, initialVoters, server, snapshots } = this;
+    const { others, initialVoters, server, snapshots, guard } = this;
     if (server === null || snapshots === null) throw new Error('the node has no store');
     const isPeer = (request: IncomingMessage): boolean =>
       this.security.identify(request)?.role === 'node';
     // Followers connect to each other too, so that a transfer of the leadership is fast.
     const voter$ = this.node.tracker.config$.pipe(mergeMap(({ config }) => config.voters));
     const accepted$ = new Subject<NodeId>();
-    return websocketNetwork<Bytes, SnapshotFile>({
+    const network = websocketNetwork<Bytes, SnapshotFile>({
       ...{ cluster: others.cluster, id, initialVoters, tls: this.security.tls },
       ...(maxSnapshotBytesPerSecond !== undefined && { maxSnapshotBytesPerSecond }),
       sockets: acceptPeers(server, { isPeer }),
@@ -255,34 +259,40 @@ export class HostedNode {
       address: this.node.addresses.own,
       peers: (peer) => others.addressOf(peer),
       commands: this.batches,
-      snapshots: checkedSnapshots(snapshots),
+      snapshots: checkedSnapshots(snapshots, ({ notes }) => guard.log.onSnapshot(notes)),
+      lineage: guard,
       onEvent: (event) => {
         this.node.addresses.onEvent(event);
         if (event.type === 'accepted') accepted$.next(event.from);
+        if (event.type === 'refused' && event.address) others.onStranger(event.address);
         onEvent?.({ type: 'network', event });
+        if (event.type === 'disconnected' && event.cause === 'refused: replaced')
+          guard.onReplaced();
       },
     });
+    return pipe(network, takeUntil(guard.fault$));
   }
 
   /** Asks for the status. A node that has not joined yet also gets the address of this one. */
   private async find(address: string): Promise<NodeStatus | null> {
     const status = await this.others.statusAt(address);
-    if (status?.term === 0) await this.diskCheck.exchange.announce(address);
+    const { history } = this.guard;
+    if (history !== null && history !== (status?.history ?? history)) return null;
+    if (status?.term === 0) await this.guard.start.exchange.announce(address);
     return status;
   }
 
   private onInput(input: Input<Bytes, SnapshotFile>): void {
     this.metrics.onInput(input);
     this.feed?.onInput(input);
-    if (input.type !== 'received' || input.message.type !== 'appendEntriesReply') return;
-    const own = { term: this.node.tracker.current.term, index: this.feed?.lastIndex ?? 0 };
-    this.diskCheck.exchange.disks.onReply(input.message, own);
+    this.guard.onInput(input);
   }
 
   private onAction(action: Action<Batch, SnapshotFile>): void {
     const { onEvent } = this.options;
     this.metrics.onAction(action);
     this.feed?.onAction(action);
+    this.guard.onAction(action);
     if (action.type === 'roleChanged') {
       const { role, currentTerm, leaderId } = action;
       onEvent?.({ type: 'roleChanged', role, currentTerm, leaderId });
@@ -291,14 +301,20 @@ export class HostedNode {
       this.hasLogConflict = true;
     } else if (action.type === 'committed') {
       this.hasLogConflict = false;
-    } else if (action.type === 'apply') {
-      const { role, term, leaderId } = this.node.tracker.current;
-      const last = lastPosition(action.entries);
-      const isOfLeader = role === 'follower' && leaderId !== null && last.term === term;
-      if (isOfLeader) this.diskCheck.exchange.disks.onApplied(leaderId, last);
     } else if (action.type === 'restore') {
       const { index } = action.snapshot.position;
       if (index > this.startIndex) onEvent?.({ type: 'snapshotInstalled', index });
     }
   }
+}
+
+/** Adds to the error of a damaged folder that the node can get its data from the others. */
+function withHint(error: unknown, folder: string): unknown {
+  if (!(error instanceof StoreError)) return error;
+  const { reason, location } = error;
+  if (reason !== 'damaged' && reason !== 'missing' && reason !== 'gap') return error;
+  const text =
+    `data is damaged or missing. If other nodes have it, run "rxraft resync --data ${folder}", ` +
+    'and start this node again. Otherwise restore a backup';
+  return new StoreError(reason, location, text, { cause: error });
 }

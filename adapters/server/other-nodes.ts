@@ -72,6 +72,13 @@ export class OtherNodes {
     const { tracker, addresses } = this.host.node;
     if (tracker.current.term === 0 && this.contacts.size < maxContacts) this.contacts.add(address);
     addresses.onFound(id, address);
+    if (this.addressOf(id) === undefined) this.onStranger(address);
+  }
+
+  /** An unknown node has called. With a leader, this node learns of new members from its log. */
+  onStranger(address: string): void {
+    const { hasLeader, addresses } = this.host.node;
+    if (!hasLeader) void addresses.askStranger(address);
   }
 
   /** Opens a connection for forwarded requests. */

@@ -23,8 +23,10 @@ import {
   emptyHead,
   headKey,
   identityKey,
+  lostKey,
   openHead,
   openIdentity,
+  openLost,
   openNumbered,
   recordKey,
   recordNumberOf,
@@ -32,6 +34,7 @@ import {
   rejectOtherOwner,
   replaceNode,
   sealIdentity,
+  sealLost,
   snapshotKey,
 } from './records.js';
 import type { Store } from './store.js';
@@ -79,6 +82,8 @@ export async function openStore<C, S>(
 async function open<C, S>(backend: KeyValueBackend, place: Place<C, S>): Promise<Store<C, S>> {
   const { where, cluster, node } = place;
   const { recovered, writer, isNew } = await recover(backend, place);
+  const lost = await backend.get(lostKey);
+  const saved = lost === undefined ? null : openLost(lost, `${where}, lost`);
   const generation = recovered.generation + 1;
   const operations = writer.batchOf([], generation);
   const identity = { key: identityKey, value: sealIdentity({ cluster, node }) };
@@ -92,16 +97,22 @@ async function open<C, S>(backend: KeyValueBackend, place: Place<C, S>): Promise
     } catch (cause) {
       throw invalidWrite(where, cause);
     }
+    await commit(operations);
+  };
+  const commit = async (operations: readonly Operation[]): Promise<void> => {
     try {
       await backend.batch(operations);
     } catch (error) {
       throw backend.errorOf(error);
     }
   };
-  return storeOf({
+  const save = (position: LogPosition): Promise<void> =>
+    commit([{ type: 'put', key: lostKey, value: sealLost(position) }]);
+  const store = storeOf({
     recovered: { ...recovered, generation },
     ...{ where, write, close: () => backend.close() },
   });
+  return { ...store, lostMark: { saved, save } };
 }
 
 export interface Recovery<C, S> {

@@ -13,7 +13,7 @@ import {
 } from 'rxjs';
 import type { HardState, StorageAction } from '../../lib/action.js';
 import type { Recovered } from '../../lib/config.js';
-import type { LogIndex } from '../../lib/position.js';
+import type { LogIndex, LogPosition } from '../../lib/position.js';
 import type { Snapshot } from '../../lib/snapshot.js';
 import { groupCommit } from './group-commit.js';
 import { MutableLog } from './mutable-log.js';
@@ -34,6 +34,8 @@ export class MemoryDisk<C = unknown, S = unknown> {
   private generation = 0;
   /** Entries up to this index are committed. */
   commitIndex: LogIndex = 0;
+  /** See `lostMark` of `Store`. */
+  lostMark: LogPosition | null = null;
   private readonly held$ = new BehaviorSubject(false);
   /** The newest run, until it starts to write. */
   private newest: symbol | null = null;
@@ -140,6 +142,7 @@ export function memoryStore<C, S>(
         return asked$.pipe(groupCommit(write), finalize(crash));
       }),
     noteCommitted: (index) => (disk.commitIndex = index),
+    lostMark: { saved: disk.lostMark, save: async (position) => void (disk.lostMark = position) },
     close: () => Promise.resolve(),
   };
 }

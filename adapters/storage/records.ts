@@ -5,6 +5,7 @@
  *     identity   the node and the cluster that the store belongs to
  *     head       the newest batch: its number, term and vote, and the range of live records
  *     snapshot   the number of its batch, and the snapshot
+ *     lost       the `lostMark`, if one was saved
  *     r number   the number of the previous record, and the entries of one append
  */
 import type { GenericSchema } from 'valibot';
@@ -20,7 +21,7 @@ import {
   strictObject,
   string,
 } from 'valibot';
-import type { NodeGeneration, NodeId, Term } from '../../lib/position.js';
+import type { LogPosition, NodeGeneration, NodeId, Term } from '../../lib/position.js';
 import { DecodeError, valueCodec } from '../codec/values.js';
 import { crc32 } from '../codec/checksum.js';
 import { StoreError } from './store.js';
@@ -77,6 +78,7 @@ const headSchema = strictObject({
 
 export const identityKey: Uint8Array = textKey('identity');
 export const headKey: Uint8Array = textKey('head');
+export const lostKey: Uint8Array = textKey('lost');
 export const snapshotKey: Uint8Array = textKey('snapshot');
 
 /** The range of the keys of records, which are sorted by number. */
@@ -105,6 +107,15 @@ export function sealIdentity(identity: Identity): Uint8Array {
 
 export function sealHead(head: Head): Uint8Array {
   return seal(headKey, values.encode(head));
+}
+
+export function sealLost({ term, index }: LogPosition): Uint8Array {
+  return seal(lostKey, values.encode({ term, index }));
+}
+
+export function openLost(sealed: Uint8Array, location: string): LogPosition {
+  const schema = strictObject({ term: count, index: count });
+  return parsed(schema, unseal(lostKey, sealed, location), location);
 }
 
 /** For a record, `number` is the previous record; for the snapshot, its batch. */

@@ -8,7 +8,7 @@ import type { StorageAction } from '../../lib/action.js';
 import type { Recovered } from '../../lib/config.js';
 import type { LogEntries } from '../../lib/entries.js';
 import type { StorageInput } from '../../lib/input.js';
-import type { LogIndex } from '../../lib/position.js';
+import type { LogIndex, LogPosition } from '../../lib/position.js';
 
 /** An open store: one run of one node. */
 export interface Store<C, S> {
@@ -37,11 +37,27 @@ export interface Store<C, S> {
    */
   readonly noteCommitted?: (index: LogIndex) => void;
   /**
+   * One position that is kept, and lost, together with the log. The option `startRules` of
+   * `customReplica` needs it, to know after a restart that the log is incomplete.
+   */
+  readonly lostMark?: {
+    /** What an earlier run saved last, or null. */
+    readonly saved: LogPosition | null;
+    /** Resolves when the position survives a power loss. Called before `storage` is subscribed. */
+    save(position: LogPosition): Promise<void>;
+  };
+  /**
    * Waits for the write in flight, and releases the folder or database, which may then be opened
    * again. Complete or unsubscribe `storage` first. Further calls have no effect.
    */
   close(): Promise<void>;
 }
+
+/**
+ * The generation must grow even if the store is lost. So it continues at the index of
+ * `lostPosition` times this number: a node restarts less often than that per log entry.
+ */
+export const generationsPerEntry = 4096;
 
 /** Reads commands back from an open store, so that a node need not keep them in memory. */
 export interface CommandReader {

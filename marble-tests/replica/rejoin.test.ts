@@ -1,9 +1,11 @@
 /** The leader makes a member without its data a non-voter, and later a voter again. */
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import type { MemberAddress } from '../../adapters/replica/command-log.js';
+import type { Note } from '../../adapters/replica/state/notes.js';
 import { MembershipChanger } from '../../adapters/replica/membership.js';
 import { StatusTracker } from '../../adapters/replica/node-status.js';
 import type { RejoinOptions } from '../../adapters/replica/rejoin.js';
-import { commitBarrierAndDemote, promoteNonVoters } from '../../adapters/replica/rejoin.js';
+import { Barriers, promoteNonVoters } from '../../adapters/replica/rejoin.js';
 import type { ClusterConfig } from '../../lib/cluster-config.js';
 import { clusterOf, isJointConsensus, toDemoted, toFinalConfig } from '../../lib/cluster-config.js';
 
@@ -27,12 +29,16 @@ class Leader {
   readonly options: RejoinOptions = {
     ...{ tracker: this.tracker, membership: this.membership, stateMachine: this },
     memberAddresses: () => new Map(),
+    notes: () => this.notes,
     connect: async () =>
       ({
         ask: async () => ({ type: 'status', status: { applied: this.appliedByC } }),
         close: () => undefined,
       }) as never,
   };
+
+  readonly notes = new Map<string, string>();
+  readonly barriers = new Barriers(this.options);
 
   constructor() {
     this.tracker.onAction({ type: 'roleChanged', role: 'leader', currentTerm: 2, leaderId: 'a' });
@@ -41,9 +47,13 @@ class Leader {
     promoteNonVoters(this.options).subscribe();
   }
 
-  async dispatch(): Promise<void> {
+  async dispatch(item?: MemberAddress | Note): Promise<void> {
     this.lastIndex += 1;
     await new Promise((resolve) => setTimeout(resolve, 10));
+    if (item && 'note' in item) {
+      if (item.value === null) this.notes.delete(item.note);
+      else this.notes.set(item.note, item.value);
+    }
     this.tracker.onAction({ type: 'committed', commitIndex: (this.appliedIndex += 1) });
   }
 
@@ -59,8 +69,10 @@ class Leader {
     if (isJointConsensus(config)) await this.changeConfig(toFinalConfig(config));
   }
 
-  async barrier(id: string): Promise<unknown> {
-    const answer = commitBarrierAndDemote(id, this.options);
+  async barrier(id: string, incarnation?: number): Promise<unknown> {
+    const answer = this.barriers
+      .commit({ type: 'barrier', id, ...(incarnation && { incarnation }) })
+      .catch(String);
     await vi.advanceTimersByTimeAsync(50);
     return answer;
   }
@@ -80,7 +92,7 @@ describe('a member that asks for a barrier', () => {
     const answers = await Promise.all([leader.barrier('c'), leader.barrier('c')]);
     expect(leader.configs).toEqual([toDemoted(abc, 'c')]);
     const barrier = { type: 'barrier', term: 2, index: 13, isMember: true };
-    expect(answers).toEqual([barrier, barrier]);
+    expect(answers).toMatchObject([barrier, { ...barrier, index: 14 }]);
   });
 
   it('becomes a voter only when it has applied the change that made it a non-voter', async () => {
@@ -96,7 +108,7 @@ describe('a member that asks for a barrier', () => {
 
   it('does not make the change of an operator fail, and stays removed', async () => {
     const leader = new Leader();
-    const barrier = commitBarrierAndDemote('c', leader.options);
+    const barrier = leader.barriers.commit({ type: 'barrier', id: 'c' });
     await vi.advanceTimersByTimeAsync(15);
     const removal = leader.membership.change({ type: 'remove', id: 'c' });
     await vi.advanceTimersByTimeAsync(100);
@@ -107,8 +119,36 @@ describe('a member that asks for a barrier', () => {
   });
 });
 
-it.each(['a', 'd'])('a barrier for the leader or a new node changes no member: %s', async (id) => {
+it('a barrier for a new node changes no member', async () => {
   const leader = new Leader();
-  expect(await leader.barrier(id)).toMatchObject({ index: 11, isMember: id === 'a' });
+  expect(await leader.barrier('d')).toMatchObject({ index: 11, isMember: false });
   expect(leader.configs).toEqual([]);
+});
+
+it('a second node with the id of the leader gets no barrier', async () => {
+  expect(await new Leader().barrier('a')).toContain('another node with the id a leads');
+});
+
+describe('the incarnation of an id', () => {
+  it('only grows, and is the index of an entry', async () => {
+    const leader = new Leader();
+    const [, concurrent] = await Promise.all([leader.barrier('d', 9), leader.barrier('d', 8)]);
+    for (const answer of [
+      concurrent,
+      await leader.barrier('d', 7),
+      await leader.barrier('d', 99),
+    ]) {
+      expect(answer).toContain('not the newest incarnation');
+    }
+    expect([...leader.notes.values()]).toEqual(['9']);
+  });
+
+  it('is kept for all members, and for the newest former ones', async () => {
+    const leader = new Leader();
+    await leader.barrier('c', 1);
+    for (let at = 2; at < 300; at += 1) await leader.barrier(`${at}`.padEnd(64, 'x'), at);
+    expect(leader.notes.size).toBe(258);
+    expect([...leader.notes.values()].slice(0, 2)).toEqual(['1', '43']);
+    expect([...leader.notes.keys()].filter((name) => name.length > 63)).toEqual([]);
+  });
 });

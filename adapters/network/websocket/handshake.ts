@@ -3,7 +3,7 @@
  * which cluster, and for what use. Control frames are text, messages and snapshot chunks are
  * binary.
  *
- *     dials      ["rxraft", 2, cluster, from, to, use, token, voters]
+ *     dials      ["rxraft", 2, cluster, from, to, use, token, voters, { incarnation, history }?]
  *     accepts    ["rxraft", 2, cluster, id]
  *     rejects    ["refused", reason], and closes
  *
@@ -16,7 +16,7 @@ import type { Socket } from 'node:net';
 import * as v from 'valibot';
 import { validateNodeId } from '../../../lib/cluster-config.js';
 import type { NodeId } from '../../../lib/position.js';
-import type { HandshakeFault } from '../network.js';
+import type { HandshakeFault, Lineage } from '../network.js';
 import { maxNameLength } from '../network.js';
 import { peerPath } from './connection.js';
 import type { LinkSettings } from './options.js';
@@ -38,6 +38,7 @@ export interface Hello {
   readonly token: string;
   /** A digest of the cluster's initial voters, or empty if the sender does not know them. */
   readonly voters: string;
+  readonly lineage?: Lineage | undefined;
 }
 
 export const maxControlFrameBytes = 4096;
@@ -59,12 +60,18 @@ const helloSchema = v.looseTuple([
   text,
   text,
 ]);
+const lineageSchema = v.object({
+  incarnation: v.pipe(v.number(), v.safeInteger(), v.minValue(0)),
+  history: v.nullable(text),
+});
 const welcomeSchema = v.strictTuple([v.literal(name), v.literal(protocolVersion), text, nodeId]);
 const faults = {
   malformed: 'malformed',
   version: 'version',
   cluster: 'cluster',
   initialVoters: 'initialVoters',
+  history: 'history',
+  replaced: 'replaced',
   receiver: 'receiver',
   sender: 'sender',
   token: 'token',
@@ -86,8 +93,9 @@ export function announcedAddress(url = ''): string | undefined {
 }
 
 export function encodeHello(hello: Hello): string {
-  const { cluster, from, to, use, token, voters } = hello;
-  return JSON.stringify([name, protocolVersion, cluster, from, to, use, token, voters]);
+  const { cluster, from, to, use, token, voters, lineage } = hello;
+  const more = lineage ? [lineage] : [];
+  return JSON.stringify([name, protocolVersion, cluster, from, to, use, token, voters, ...more]);
 }
 
 export function decodeHello(frame: Uint8Array, isBinary: boolean): Hello | HandshakeFault {
@@ -95,8 +103,16 @@ export function decodeHello(frame: Uint8Array, isBinary: boolean): Hello | Hands
   if (versionOf(json) < protocolVersion) return 'version';
   const parsed = v.safeParse(helloSchema, json);
   if (!parsed.success) return 'malformed';
-  const [, , cluster, from, to, use, token, voters] = parsed.output;
-  return { cluster, from, to, use, token, voters };
+  const [, , cluster, from, to, use, token, voters, lineage] = parsed.output;
+  return {
+    cluster,
+    from,
+    to,
+    use,
+    token,
+    voters,
+    ...(v.is(lineageSchema, lineage) && { lineage }),
+  };
 }
 
 /** Returns why this node rejects the connection, or null. */

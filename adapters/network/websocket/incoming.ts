@@ -10,6 +10,7 @@ import {
   Subscription,
   switchMap,
   takeUntil,
+  takeWhile,
   timeout,
   timer,
 } from 'rxjs';
@@ -66,7 +67,8 @@ export function acceptor<C, S>(
       const connection = opened as Connection;
       const { socket, request } = connection;
       const reject = (from: NodeId | null, reason: HandshakeFault): Observable<never> => {
-        report({ type: 'refused', from, reason });
+        const address = reason === 'sender' && announcedAddress(request.url);
+        report({ type: 'refused', from, reason, ...(address && { address }) });
         const timeout$ = timer(handshakeTimeoutMs, scheduler);
         return sendRejection(connection, reason).pipe(takeUntil(timeout$));
       };
@@ -93,10 +95,15 @@ export function acceptor<C, S>(
           const { tls } = settings;
           // The certificate says for which node the connection may speak, not the peer.
           const isForeign = tls !== undefined && tls.peerOf(request) !== hello.from;
-          const fault = isForeign ? 'certificate' : validateHello(hello, settings);
+          const { lineage = { incarnation: 0, history: null } } = hello;
+          const check = settings.lineage?.checkOf(hello.from, lineage) ?? (() => null);
+          const fault = isForeign ? 'certificate' : (validateHello(hello, settings) ?? check());
           if (fault !== null) return reject(hello.from, fault);
           handshake.unsubscribe();
-          return inputsOf(connection, hello, { newest, receiver }, settings);
+          return inputsOf(connection, hello, { newest, receiver }, settings).pipe(
+            // The peer learns the reason when it dials again.
+            takeWhile(() => check() === null),
+          );
         }),
         finalize(() => handshake.unsubscribe()),
       );

@@ -8,7 +8,7 @@ import { asyncScheduler, EMPTY } from 'rxjs';
 import type { NodeId } from '../../../lib/position.js';
 import type { Codec } from '../../codec/values.js';
 import type { SnapshotStore } from '../../codec/snapshot-store.js';
-import type { NetworkEvent } from '../network.js';
+import type { LineageCheck, NetworkEvent } from '../network.js';
 import { checkNetworkSettings } from '../network.js';
 
 /** The used part of a WebSocket of `ws`, so that callers do not need its types. */
@@ -73,6 +73,8 @@ export interface WebsocketNetworkOptions<C, S> {
    * with others are rejected, even if the cluster has the same name. Default: not checked.
    */
   readonly initialVoters?: readonly NodeId[] | undefined;
+  /** Rejects replaced nodes, and those of another history. Default: not checked. */
+  readonly lineage?: LineageCheck | undefined;
   /** A secret that all nodes of the cluster share. Default: none, and none is required. */
   readonly token?: string;
   /** Peers must have a certificate with their id. Default: connections are not encrypted. */
@@ -119,11 +121,12 @@ export interface WebsocketNetworkOptions<C, S> {
 
 /** The options with their defaults. */
 export type Defaulted<C, S> = Required<
-  Omit<WebsocketNetworkOptions<C, S>, 'address' | 'onEvent' | 'initialVoters' | 'tls'>
+  Omit<WebsocketNetworkOptions<C, S>, 'address' | 'onEvent' | 'initialVoters' | 'tls' | 'lineage'>
 > & {
   /** Where others reach this node, or empty. */
   readonly address: string;
   readonly tls?: PeerTls | undefined;
+  readonly lineage?: LineageCheck | undefined;
   /** A digest of the initial voters, or empty. */
   readonly voters: string;
 };

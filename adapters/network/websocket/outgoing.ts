@@ -40,7 +40,7 @@ export function dial(
   settings: LinkSettings,
 ): Observable<WebSocket> {
   const { cluster, id, token, tls, voters, handshakeTimeoutMs, scheduler } = settings;
-  const hello = { cluster, from: id, to, use, token, voters };
+  const hello = { cluster, from: id, to, use, token, voters, lineage: settings.lineage?.own() };
   return new Observable<readonly [WebSocket, Socket | undefined]>((subscriber) => {
     const socket = openSocket(`${address}${announcingPath(settings.address)}`, [], tls?.dial(to), {
       perMessageDeflate: false,

@@ -1,6 +1,6 @@
 /** Snapshots of the replicated state: saved and loaded piece by piece, and taken on request. */
 import { BehaviorSubject, first, firstValueFrom, map, pipe, race, skip, Subject, tap } from 'rxjs';
-import type { LogIndex, NodeId } from '../../../lib/position.js';
+import type { LogIndex } from '../../../lib/position.js';
 import type { SnapshotStore } from '../../codec/snapshot-store.js';
 import { writeSnapshot } from '../../codec/snapshot-store.js';
 import { errorMessage, NotApplied, OutcomeUnknown } from '../../errors.js';
@@ -9,6 +9,8 @@ import type { Store } from '../../storage/store.js';
 import type { ReplicaStore } from '../options.js';
 import type { ReplicatedState } from './replicated-state.js';
 import { headOf } from './replicated-state.js';
+
+type Head = Pick<ReturnType<typeof headOf>, 'addresses' | 'notes'>;
 
 /** Saves the replicated state, and loads it. */
 export class SavedState<S> {
@@ -100,14 +102,17 @@ export class SavedState<S> {
  * A store that rejects a snapshot if this program can't read its first piece. Otherwise a node
  * could store the snapshot of a newer version, and then fail at every start.
  */
-export function checkedSnapshots<S>(store: SnapshotStore<S>): SnapshotStore<S> {
+export function checkedSnapshots<S>(
+  store: SnapshotStore<S>,
+  onHead: (head: Head) => void = () => undefined,
+): SnapshotStore<S> {
   return {
     create: () => {
       const writer = store.create();
       let isFirst = true;
       return {
         write: async (piece) => {
-          if (isFirst) headOf(piece);
+          if (isFirst) onHead(headOf(piece));
           isFirst = false;
           await writer.write(piece);
         },
@@ -120,16 +125,16 @@ export function checkedSnapshots<S>(store: SnapshotStore<S>): SnapshotStore<S> {
   };
 }
 
-/** Reads the addresses of the members from the snapshot of a store, without loading the state. */
-export async function savedAddresses<S>(store: ReplicaStore<S>): Promise<Map<NodeId, string>> {
+/** Reads the addresses and the notes from the snapshot of a store, without loading the state. */
+export async function savedHead<S>(store: ReplicaStore<S>): Promise<Head> {
   const { snapshot } = store.recovered;
   try {
     const pieces = snapshot === null ? [] : store.snapshots.read(snapshot.data);
-    for await (const piece of pieces) return headOf(piece).addresses;
+    for await (const piece of pieces) return headOf(piece);
   } catch {
     // The node ends with this error when it loads the snapshot.
   }
-  return new Map();
+  return { addresses: new Map(), notes: new Map() };
 }
 
 export interface SnapshotsOptions<C, S> {

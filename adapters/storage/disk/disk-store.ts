@@ -7,12 +7,13 @@ import { resolve } from 'node:path';
 import { validateNodeId } from '../../../lib/cluster-config.js';
 import { ConfigError, recoveredOf } from '../../../lib/config.js';
 import type { LogPosition, NodeId } from '../../../lib/position.js';
-import { origin, samePosition } from '../../../lib/position.js';
+import { comparePositions, origin, samePosition } from '../../../lib/position.js';
 import type { Codec } from '../../codec/values.js';
 import { storeOf } from '../group-commit.js';
 import { damaged } from '../records.js';
 import type { SnapshotStore } from '../../codec/snapshot-store.js';
 import type { CommandReader, Store } from '../store.js';
+import { generationsPerEntry } from '../store.js';
 import type { PeerLog } from './acknowledged.js';
 import { Acknowledged, readAcknowledged } from './acknowledged.js';
 import { DiskLog, SegmentWriter } from './disk-log.js';
@@ -29,6 +30,8 @@ import {
 import { isCopy, markAsCopy, saveIdentity } from './copy-detection.js';
 import type { SnapshotFile } from './log-blocks.js';
 import { recoverLog } from './log-recovery.js';
+import type { VoteMarks } from './vote-marks.js';
+import { markAsCut, openVoteMarks } from './vote-marks.js';
 import { SnapshotFiles } from './snapshot-files.js';
 
 export { ConfigError } from '../../../lib/config.js';
@@ -63,11 +66,12 @@ export interface DiskStore<C> extends Store<C, SnapshotFile> {
   /** The last call was `setLostPosition(origin)`. */
   readonly isOutdated: boolean;
   /**
-   * Marks a folder that lacks votes or entries of its node. Null removes the mark. The next opening
+   * VoteMarks a folder that lacks votes or entries of its node. Null removes the mark. The next opening
    * recovers the position as `lostPosition`. The origin: the position is not known yet. Rejects
    * with a StoreError.
    */
   readonly setLostPosition: (position: LogPosition | null) => Promise<void>;
+  readonly voteMarks: VoteMarks;
   /** Whether the files were copied since the last `saveIdentity`. Rejects with a StoreError. */
   readonly isCopy: () => Promise<boolean>;
   /** Makes `isCopy` true. Rejects with a StoreError. */
@@ -75,12 +79,6 @@ export interface DiskStore<C> extends Store<C, SnapshotFile> {
   /** Makes this folder the original. Rejects with a StoreError. */
   readonly saveIdentity: () => Promise<void>;
 }
-
-/**
- * The generation must grow even if the folder is lost. So it continues at the index of
- * `lostPosition` times this number: a node restarts less often than that per log entry.
- */
-const generationsPerEntry = 4096;
 
 /**
  * Opens a folder and durably increments its generation. Rejects with a StoreError if it can't be
@@ -112,20 +110,23 @@ async function openStore<C>(
   const { folder, cluster, node, commands, segmentBytes = 32 << 20 } = options;
   const { number, commitIndex, ...noted } = await readAcknowledged(folder);
   const peerLogs = new Map(noted.peerLogs);
-  const { content, reader, end, obsolete } = await recoverLog(options, number);
+  const { content, reader, end, obsolete, isCut } = await recoverLog(options, number);
   const { snapshot, head: before, last } = content;
   const lostPosition = await readLostPosition(folder);
   const lost = lostPosition ?? origin;
   const { currentTerm = 0, votedFor = null } = before ?? {};
-  const hardState =
-    lost.term > currentTerm
-      ? { currentTerm: lost.term, votedFor: null }
-      : { currentTerm, votedFor };
+  const { voteMarks, bound } = await openVoteMarks(folder, isCut);
+  const term = Math.max(currentTerm, lost.term, bound.term);
+  const hardState = { currentTerm: term, votedFor: term > currentTerm ? null : votedFor };
+  const isBound = [last, lost].every(
+    (each) => each.index === 0 || comparePositions(bound.last, each) > 0,
+  );
+  const least = isBound ? bound.last : lost;
   const generation = Math.max(before?.generation ?? 0, lost.index * generationsPerEntry) + 1;
   const entries = content.log.entries();
   const recovered = {
     ...{ generation, ...hardState, snapshot, entries, commitIndex },
-    ...(lost.index > 0 && { lostPosition: lost }),
+    ...(least.index > 0 && { lostPosition: least }),
   };
   try {
     recoveredOf({ id: node, ...recovered });
@@ -136,6 +137,7 @@ async function openStore<C>(
   await snapshots.begin(snapshot?.data ?? null);
 
   // The checks are done. Nothing above this line writes to the log.
+  if (isCut) await markAsCut(folder);
   const writer = await SegmentWriter.open(folder, segmentBytes, end);
   const log = new DiskLog({
     ...{ folder, commands, writer, reader, snapshots },
@@ -170,7 +172,7 @@ async function openStore<C>(
     throw storeErrorOf(folder, error);
   };
   return {
-    ...{ ...store, snapshots, peerLogs },
+    ...{ ...store, snapshots, peerLogs, voteMarks },
     reader: {
       read: (entries) => reader.read(entries),
       retainAfter: (index) => log.retainAfter(index),

@@ -7,7 +7,7 @@ import { StoreError } from '../store.js';
 
 /** The files of a store. Names of segments sort by their numbers. */
 export const storeFile =
-  /^(log-\d{10}|snapshot-[0-9a-f]+(\.part)?|acknowledged|(lost|identity)-[\d-]+|lock-[0-9a-f]+)$/;
+  /^(log-\d{10}|snapshot-[0-9a-f]+(\.part)?|acknowledged|(lost|identity|cut|incarnation)-[\d-]+|lock-[0-9a-f]+)$/;
 
 /**
  * Rejects with a StoreError 'foreign' if the folder contains files, but no store. A `lost+found`
@@ -75,28 +75,38 @@ async function shrink(deleted: FileHandle, folder: string): Promise<void> {
   }
 }
 
-/**
- * An empty file, whose name has the term and the index of the `lostPosition` of the node. A name is
- * never half written.
- */
-const lostFile = /^lost-(\d+)-(\d+)$/;
-
 export async function readLostPosition(folder: string): Promise<LogPosition | null> {
-  const positions = (await readdir(folder)).flatMap((name) => {
-    const [, term, index] = lostFile.exec(name) ?? [];
-    return index === undefined ? [] : [{ term: Number(term), index: Number(index) }];
-  });
+  const marks = await readMarks(folder, 'lost');
+  const positions = marks.map(([term = 0, index = 0]) => ({ term, index }));
   // A crash can leave an older file beside the newest one.
   return positions.sort((a, b) => b.index - a.index)[0] ?? null;
 }
 
 /** Resolves when a power loss can't undo it. */
-export async function writeLostPosition(
+export function writeLostPosition(folder: string, position: LogPosition | null): Promise<void> {
+  return writeMark(folder, 'lost', position && [position.term, position.index]);
+}
+
+/** A mark is an empty file `KIND-NUMBER-…`. A name is never half written. */
+type MarkKind = 'lost' | 'cut' | 'incarnation';
+
+async function markFiles(folder: string, kind: MarkKind): Promise<string[]> {
+  const form = new RegExp(`^${kind}(-\\d+)+$`);
+  return (await readdir(folder)).filter((name) => form.test(name));
+}
+
+export async function readMarks(folder: string, kind: MarkKind): Promise<number[][]> {
+  return (await markFiles(folder, kind)).map((name) => name.split('-').slice(1).map(Number));
+}
+
+/** Replaces the marks of a kind. Resolves when a power loss can't undo it. */
+export async function writeMark(
   folder: string,
-  position: LogPosition | null,
+  kind: MarkKind,
+  numbers: readonly number[] | null,
 ): Promise<void> {
-  const old = (await readdir(folder)).filter((name) => lostFile.test(name));
-  const name = position && `lost-${position.term}-${position.index}`;
+  const old = await markFiles(folder, kind);
+  const name = numbers && [kind, ...numbers].join('-');
   if (name !== null) {
     await (await open(join(folder, name), 'a')).close();
     await syncFolder(folder);

@@ -33,6 +33,8 @@ export interface RecoveredLog<C> {
   readonly content: LogContent<C>;
   readonly reader: LogReader;
   readonly end: LogEnd;
+  /** Bytes follow the end: of an unfinished write, or of a damaged one. */
+  readonly isCut: boolean;
   /** Segments that are no part of the log any more. */
   readonly obsolete: readonly number[];
 }
@@ -72,7 +74,7 @@ export async function recoverLog<C>(
   }
   const obsolete = [...segments.slice(0, -live.length), ...content.takeCovered()];
   for (const segment of obsolete) reader.remove(segment);
-  return { content, reader, end, obsolete };
+  return { content, reader, end, obsolete, isCut: recovery.isCut && end.number > 0 };
 }
 
 /** The node and the cluster that a folder belongs to, or null without a store. */
@@ -94,6 +96,7 @@ class LogRecovery<C> {
   readonly content = new LogContent<C>('all');
   /** The end of the last complete batch. */
   end: LogEnd;
+  isCut = false;
   readonly reader: LogReader;
   /** The records of a batch whose last record was not read yet. */
   private batch: (RecordRange & { readonly blocks: Block<C>[] })[] = [];
@@ -140,6 +143,7 @@ class LogRecovery<C> {
     }
     const rest = await reader.rest(position, link);
     if (rest === 'later') throw damaged(placeIn(folder, segment, position));
+    if (rest === 'incomplete' || this.batch.length > 0) this.isCut = true;
     const isClean = this.end.segment === segment && this.end.position === position;
     if (rest === 'incomplete' || !isClean) this.end = { ...this.end, isTorn: true };
   }
@@ -170,5 +174,6 @@ class LogRecovery<C> {
     for (const record of this.batch) this.reader.add(record, record.blocks);
     this.batch = [];
     this.end = end;
+    this.isCut = false;
   }
 }

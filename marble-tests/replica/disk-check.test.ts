@@ -2,8 +2,8 @@
 import { Subject } from 'rxjs';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { Random } from '../../adapters/testing/simulation/faults.js';
-import type { DiskCheckOptions, DiskEvent } from '../../adapters/server/start/disk-check.js';
-import { DiskCheck } from '../../adapters/server/start/disk-check.js';
+import type { DiskCheckOptions, DiskEvent } from '../../adapters/replica/start/disk-check.js';
+import { DiskCheck } from '../../adapters/replica/start/disk-check.js';
 import type { NodeAnswer, NodeRequest } from '../../adapters/replica/protocol.js';
 import { nodeProtocol } from '../../adapters/replica/protocol.js';
 import type { Failure } from '../../adapters/rpc/protocol.js';
@@ -153,7 +153,11 @@ class TestNode {
       onFound: () => undefined,
       config: () => (this.isVoter ? clusterOf(ids) : toDemoted(clusterOf(ids), id)),
       currentTerm: () => disk.term,
-      lastIndex: () => disk.index,
+      running: () =>
+        this.state === 'waits'
+          ? null
+          : { last: { term: 1, index: disk.index }, isDurable: true, leads: false, ledTerm: 0 },
+      ...{ history: () => null, incarnationOf: () => 0 },
       ask: (to, request) => cluster.ask(this, to, request),
       onEvent: (event) => this.events.push(event),
       ...options,
@@ -440,11 +444,15 @@ describe('a node whose files were copied', () => {
   });
 });
 
-it('a node waits for one that still reads its disk, but at most ten seconds', async () => {
+it.each([
+  ['a majority answers', [], 1000],
+  ['no other node answers', ['b:1'], 9000],
+])('a node waits a limited time for one that reads its disk, if %s', async (_, down, ms) => {
   await cluster.begin();
+  for (const each of down) cluster.nodes.delete(each);
   cluster.start('a', { openStore: () => new Promise(() => undefined) });
   const c = cluster.start('c');
-  await pass(9000);
+  await pass(ms);
   expect(c.state).toBe('waits');
   await pass(2000);
   expect(c.state).toBe('complete');

@@ -1,9 +1,9 @@
 /** Finds the name of the cluster that a node joins. */
 import type { Observable } from 'rxjs';
 import { defer, filter, firstValueFrom, map, merge, repeat, take } from 'rxjs';
-import type { DialTls } from '../../network/websocket/options.js';
-import { ownerOf } from '../../storage/disk/disk-store.js';
-import { askStatus } from '../ask-node.js';
+import type { DialTls } from '../network/websocket/options.js';
+import { ownerOf } from '../storage/disk/disk-store.js';
+import { askStatus } from './ask-node.js';
 
 export interface JoinOptions {
   readonly folder: string;

@@ -6,7 +6,7 @@
  */
 import type { AppendEntriesReply } from '../../../lib/message.js';
 import type { LogPosition, NodeId } from '../../../lib/position.js';
-import type { NodeStart } from '../../replica/protocol.js';
+import type { NodeStart } from '../protocol.js';
 import type { PeerLog } from '../../storage/disk/acknowledged.js';
 import type { DiskStore } from '../../storage/disk/disk-store.js';
 
