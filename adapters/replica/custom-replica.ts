@@ -31,6 +31,7 @@ export {
   NotLeader,
   OutcomeUnknown,
   Overloaded,
+  ReplayDiffers,
   RequestError,
   StateDiffers,
   StateFull,
@@ -109,7 +110,7 @@ export function replicaOn<State, Command, Result, S>(
   const { versions } = application;
   const current$ = new BehaviorSubject(versions.state);
   applied$.subscribe(() => {
-    if (versions.state !== current$.value) current$.next(versions.state);
+    if (versions.visible !== current$.value) current$.next(versions.visible);
   });
   status$.subscribe({
     error: (error: unknown) => current$.error(error),

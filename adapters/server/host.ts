@@ -3,7 +3,7 @@
  * health checks.
  */
 import type { IncomingMessage, Server } from 'node:http';
-import { merge, mergeMap, pipe, Subject, take, takeUntil } from 'rxjs';
+import { interval, merge, mergeMap, pipe, Subject, take, takeUntil } from 'rxjs';
 import type { Action } from '../../lib/action.js';
 import { ConfigError } from '../../lib/config.js';
 import type { Input } from '../../lib/input.js';
@@ -37,6 +37,7 @@ import { Security } from './security/security.js';
 import type { HostOptions } from './options.js';
 import { OtherNodes } from './other-nodes.js';
 import { servePort } from './port.js';
+import { completeRecovery } from './recovery.js';
 
 type Bytes = Uint8Array;
 
@@ -45,6 +46,8 @@ type Bytes = Uint8Array;
  * would wait for the election, and then for a new connection of its client.
  */
 const followAfterHandOverMs = 150;
+
+const redialMs = 2000;
 
 const priorityNotice = 'leads with priority 0, so no jobs run: if this lasts, use rxraft transfer';
 const neverNotice = 'has priority never: if this lasts, restart all such nodes with priority 0';
@@ -71,7 +74,7 @@ export class HostedNode {
   /** Starts the node. Throws a ConfigError. */
   constructor(
     private readonly options: HostOptions,
-    application: Application,
+    private readonly application: Application,
   ) {
     const { id, nodes, onEvent } = options;
     const address = nodes[id] ?? options.listen;
@@ -203,6 +206,7 @@ export class HostedNode {
       decode: (batch) =>
         mayHaveAddresses(batch) ? this.batches.copy(batch) : placeholderOf(batch, !!trace),
     };
+    await completeRecovery({ folder, cluster, id }, this.application);
     const store = await diskStore({ folder, cluster, node: id, commands });
     const { recovered, snapshots } = store;
     this.initialVoters = initialVotersOf({ ...recovered, initialVoters });
@@ -250,12 +254,15 @@ export class HostedNode {
       this.security.identify(request)?.role === 'node';
     // Followers connect to each other too, so that a transfer of the leadership is fast.
     const voter$ = this.node.tracker.config$.pipe(mergeMap(({ config }) => config.voters));
+    // An idle link is not dialled again, so the status would not show that a partition has ended.
+    const { health } = this.node.tracker;
+    const unreachable$ = interval(redialMs).pipe(mergeMap(() => health.unreachable));
     const accepted$ = new Subject<NodeId>();
     const network = websocketNetwork<Bytes, SnapshotFile>({
       ...{ cluster: others.cluster, id, initialVoters, tls: this.security.tls },
       ...(maxSnapshotBytesPerSecond !== undefined && { maxSnapshotBytesPerSecond }),
       sockets: acceptPeers(server, { isPeer }),
-      connect$: merge(voter$, accepted$),
+      connect$: merge(voter$, accepted$, unreachable$),
       address: this.node.addresses.own,
       peers: (peer) => others.addressOf(peer),
       commands: this.batches,
@@ -263,6 +270,7 @@ export class HostedNode {
       lineage: guard,
       onEvent: (event) => {
         this.node.addresses.onEvent(event);
+        health.onNetworkEvent(event);
         if (event.type === 'accepted') accepted$.next(event.from);
         if (event.type === 'refused' && event.address) others.onStranger(event.address);
         onEvent?.({ type: 'network', event });
@@ -299,8 +307,6 @@ export class HostedNode {
     } else if (action.type === 'dropped' && action.reason === 'contradiction') {
       if (!this.hasLogConflict) onEvent?.({ type: 'logConflict' });
       this.hasLogConflict = true;
-    } else if (action.type === 'committed') {
-      this.hasLogConflict = false;
     } else if (action.type === 'restore') {
       const { index } = action.snapshot.position;
       if (index > this.startIndex) onEvent?.({ type: 'snapshotInstalled', index });

@@ -4,6 +4,7 @@ import { defer, filter, firstValueFrom, map, merge, repeat, take } from 'rxjs';
 import type { DialTls } from '../network/websocket/options.js';
 import { ownerOf } from '../storage/disk/disk-store.js';
 import { askStatus } from './ask-node.js';
+import { plannedRecovery } from './recovery.js';
 
 export interface JoinOptions {
   readonly folder: string;
@@ -23,7 +24,7 @@ export interface JoinOptions {
  */
 export async function findCluster(options: JoinOptions): Promise<string | null> {
   const { folder, contacts, stop$, onNoAnswer, retryDelayMs = 500, tls } = options;
-  const owner = await ownerOf(folder);
+  const owner = (await plannedRecovery(folder)) ?? (await ownerOf(folder));
   if (owner !== null) return owner.cluster;
   let isReported = false;
   const askContacts = async (): Promise<string | null> => {

@@ -9,6 +9,7 @@ import type { Recovered } from '../../lib/config.js';
 import type { LogEntries } from '../../lib/entries.js';
 import type { StorageInput } from '../../lib/input.js';
 import type { LogIndex, LogPosition } from '../../lib/position.js';
+import type { ReplayMarkStore } from './replay-marks.js';
 
 /** An open store: one run of one node. */
 export interface Store<C, S> {
@@ -36,6 +37,8 @@ export interface Store<C, S> {
    * state of its last snapshot until it finds a leader.
    */
   readonly noteCommitted?: (index: LogIndex) => void;
+  /** Without it, a restarted replica does not notice that its reducer was edited. */
+  readonly marks?: ReplayMarkStore;
   /**
    * One position that is kept, and lost, together with the log. The option `startRules` of
    * `customReplica` needs it, to know after a restart that the log is incomplete.

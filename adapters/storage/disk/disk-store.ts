@@ -146,7 +146,12 @@ async function openStore<C>(
   let acknowledged: Acknowledged | null = null;
   try {
     await log.begin({ cluster, node, generation, ...hardState, last });
-    acknowledged = await Acknowledged.open(folder, { number: log.number, commitIndex, peerLogs });
+    acknowledged = await Acknowledged.open(folder, {
+      ...noted,
+      number: log.number,
+      commitIndex,
+      peerLogs,
+    });
     await syncFolder(folder);
     for (const segment of obsolete) await rm(segmentPath(folder, segment), { force: true });
     await snapshots.clean();
@@ -178,6 +183,10 @@ async function openStore<C>(
       retainAfter: (index) => log.retainAfter(index),
     },
     savePeerLogs: () => acknowledged.note({}),
+    marks: {
+      saved: noted.marks ?? null,
+      note: (marks, isUrgent) => acknowledged.note({ marks }, isUrgent),
+    },
     noteCommitted: (index) => {
       // Never lower the saved commit index: a restarted node applies old entries again.
       if (index >= Math.min(commitIndex, last.index)) acknowledged.note({ commitIndex: index });
