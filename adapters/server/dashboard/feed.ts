@@ -160,12 +160,12 @@ export class DashboardFeed {
 
   private statusFrame(load: Load): StatusFrame {
     const { id: node, cluster, pid, role, term, leader, ...rest } = this.options.status();
-    const { commit, applied, keys, members, paused, writeMs, notice, health } = rest;
+    const { commit, applied, keys, members, paused, writeMs, notice, health, history } = rest;
     return {
       ...{ type: 'status', at: this.now(), node, cluster, pid, role, term, leader },
       ...(keys !== undefined && { keys }),
       ...{ commit, applied, members, config: this.config, log: this.log.tail, paused, writeMs },
-      ...{ peers: role === 'leader' ? this.progress.peers : [], load, notice, health },
+      ...{ peers: role === 'leader' ? this.progress.peers : [], load, notice, health, history },
     };
   }
 

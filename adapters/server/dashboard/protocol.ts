@@ -41,6 +41,7 @@ export interface StatusFrame {
   readonly paused?: number | undefined;
   readonly writeMs?: number | undefined;
   readonly notice?: string | undefined;
+  readonly history?: string | undefined;
   readonly health?: Health | undefined;
   readonly log: LogTail;
   /** The progress of the followers. Empty unless this node leads. */

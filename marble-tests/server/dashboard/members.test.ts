@@ -84,6 +84,24 @@ beforeEach(() => {
 
 afterEach(() => running.unsubscribe());
 
+describe('a node with another history', () => {
+  beforeEach(() => socketOf('a').receive({ ...status('a', 'leader', two), history: 'x' }));
+
+  it('gets no requests, and does not change the members', () => {
+    socketOf('b').receive({ ...status('b', 'leader', { b: 'b:1' }), term: 9, history: 'y' });
+    expect(model.requestTarget?.id).toBe('a');
+    expect([...model.nodes.keys()]).toEqual(['a', 'b']);
+    expect(model.nodes.get('b')?.foreignStatus?.history).toBe('y');
+  });
+
+  it('replaces all that the page has shown, if it was restored from this cluster', () => {
+    socketOf('b').receive({ ...status('b', 'leader', two), history: 'x-5-0' });
+    expect(model.timeline.line('a').views).toEqual([]);
+    socketOf('a').receive({ ...status('a', 'leader', two), history: 'x' });
+    expect(model.responding.map(({ id }) => id)).toEqual(['b']);
+  });
+});
+
 describe('connections', () => {
   it('are kept when the leader adds and removes other members', () => {
     const before = [...sockets];

@@ -13,6 +13,7 @@ import { verdictOf } from '../../monitoring/verdict.js';
 import { curves } from './charts.js';
 import type { KeyValueForm } from './key-value-form.js';
 import type { LivePlayer } from './live-player.js';
+import type { Model } from './model.js';
 import type { NodesOptions } from './nodes.js';
 import { nodesView } from './nodes.js';
 import { clusterAt } from './timeline.js';
@@ -31,7 +32,7 @@ export function page(options: PageOptions): TemplateResult {
   const { run, moment, samples } = player;
   const cluster = clusterAt(run, moment);
   const end = player.isPlaying ? 'now' : timeText(run, moment, 1000);
-  const reports = reportsOf(player);
+  const reports = reportsOf(player, model);
   // The page has lost only its own node, whose restart ends all sessions.
   const verdict =
     secureHost !== null && reports.length === 0
@@ -71,8 +72,9 @@ function withoutMeasurements(verdict: string): string {
   return verdict.replace(/\d+ (ms|%)/g, '');
 }
 
-function reportsOf({ run, moment }: LivePlayer): NodeReport[] {
-  return nodesAt(run, moment).flatMap(({ id, view: { status } }) => {
+function reportsOf({ run, moment, isPlaying }: LivePlayer, { nodes }: Model): NodeReport[] {
+  return nodesAt(run, moment).flatMap(({ id, view }) => {
+    const status = (isPlaying ? nodes.get(id)?.foreignStatus : null) ?? view.status;
     if (status === null) return [];
     const voters = uniqueNodes({ ...status.config, nonVoters: [] });
     return { ...status, id, voters, nonVoters: status.config.nonVoters };

@@ -35,6 +35,7 @@ export function connectToMembers(
     tap((event) => {
       model.onConnectionEvent(event, performance.now());
       if (event.type !== 'frame' || event.frame.type !== 'status') return;
+      if (model.nodes.get(event.id)?.foreignStatus) return;
       const { members } = event.frame;
       if (isAuthority(model, event.id, members)) members$.next(members);
       else if (needsMembers(model) && namesMore(members, members$.value)) {

@@ -2,6 +2,7 @@
 import { noCluster } from '../../../../lib/cluster-config.js';
 import type { NodeId } from '../../../../lib/position.js';
 import { hasQuorum } from '../../../../lib/quorum.js';
+import { FollowedHistory } from '../../../rpc/followed-history.js';
 import type { DashboardFrame, StatusFrame } from '../protocol.js';
 import type { ConnectionEvent, Send } from './connection.js';
 import { Samples } from './charts.js';
@@ -28,6 +29,8 @@ export interface Member {
   lastFrameAt: number;
   /** The connection is open but no frame arrives: the process is suspended, or cut off. */
   isUnresponsive: boolean;
+  /** The last status of a node with another history. Only the verdict uses it. */
+  foreignStatus: StatusFrame | null;
 }
 
 /** Is the last status of this node current? */
@@ -40,6 +43,10 @@ export class Model {
   readonly timeline = new Timeline();
   readonly samples = new Samples();
   private watchedAt = 0;
+  private readonly history = new FollowedHistory(() => {
+    this.timeline.clear();
+    for (const node of this.nodes.values()) node.status = null;
+  });
 
   setMembers(members: Readonly<Record<NodeId, string>>): void {
     for (const id of this.nodes.keys()) if (!Object.hasOwn(members, id)) this.nodes.delete(id);
@@ -52,6 +59,7 @@ export class Model {
         status: null,
         lastFrameAt: 0,
         isUnresponsive: false,
+        foreignStatus: null,
       });
     }
   }
@@ -65,7 +73,7 @@ export class Model {
       node.send = event.send;
       node.lastFrameAt = now;
     } else if (event.type === 'frame') this.onFrame(node, event.frame, now);
-    else node.send = null;
+    else node.send = node.foreignStatus = null;
   }
 
   /** Marks nodes as unresponsive. To be called several times a second. */
@@ -144,6 +152,15 @@ export class Model {
     node.lastFrameAt = now;
     if (frame.type === 'answer') return;
     const { timeline } = this;
+    if (frame.type === 'status') {
+      const isOwn = !frame.history || this.history.accepts(node.address, frame.history);
+      node.foreignStatus = isOwn ? null : frame;
+    }
+    if (node.foreignStatus !== null) {
+      timeline.onDisconnected(node.id, now);
+      node.status = null;
+      return;
+    }
     timeline.onClock(node.id, frame.at, now);
     if (frame.type === 'events') return timeline.onEvents(node.id, frame.events);
     // Only a status ends this: until then the last one is outdated.

@@ -91,6 +91,7 @@ function row(options: NodesOptions, cluster: History<LiveView>, id: string): Tem
 function absence({ model, player, processes, isControlLost }: NodesOptions, id: string): string {
   if (!player.isPlaying) return 'no response';
   const node = model.nodes.get(id);
+  if (node?.foreignStatus) return 'another history';
   const process = isControlLost ? undefined : processes?.[id];
   if (node?.isUnresponsive && (process === 'running' || process === undefined)) {
     return `no response for ${Math.floor((performance.now() - node.lastFrameAt) / 1000)} s`;

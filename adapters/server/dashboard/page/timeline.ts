@@ -118,6 +118,12 @@ export class Timeline {
     }
   }
 
+  clear(): void {
+    this.lines.clear();
+    this.messages.length = 0;
+    this.events = [];
+  }
+
   /** Removes what is too old. Sentences stay. */
   prune(now: number): void {
     const since = now - maxAgeMs;
