@@ -347,6 +347,15 @@ describe('a snapshot from the leader', () => {
     ]);
   });
 
+  it.each([at(3, 2), at(1, 3), at(3, 3), at(1, 9)])(
+    'at %o contradicts committed entries',
+    (last) => {
+      const node = follower([1, 2, 2], 3);
+      const input = snapshotReceived('c', 4, snapshotAt(last));
+      expect(handle(node, input)).toEqual([dropped('c', 'contradiction')]);
+    },
+  );
+
   it('is dropped if it is invalid, of an older term, or from a second leader', () => {
     const node = follower([1, 1], 1);
     const wrong: [TestInput, TestAction][] = [

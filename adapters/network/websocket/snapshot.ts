@@ -71,8 +71,8 @@ export function transferSnapshot<C, S>(
     timeout({ each, scheduler, with: onStalled }),
     takeWhile((isDone) => !isDone),
     catchError((error: unknown) => {
-      report({ type: 'transferFailed', to, cause: errorMessage(error) });
       if (error instanceof StoreError && !(error instanceof SnapshotUnavailable)) throw error;
+      report({ type: 'transferFailed', to, cause: errorMessage(error) });
       return timer(backoffMs(Infinity, settings), scheduler);
     }),
     ignoreElements(),

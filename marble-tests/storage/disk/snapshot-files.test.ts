@@ -6,6 +6,7 @@ import { lastValueFrom, of } from 'rxjs';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import type { DiskStore, SnapshotFile } from '../../../adapters/storage/disk/disk-store.js';
 import { diskStore } from '../../../adapters/storage/disk/disk-store.js';
+import { SnapshotUnavailable } from '../../../adapters/storage/snapshot-unavailable.js';
 import type { Bytes } from '../../../adapters/testing/storage-model.js';
 import { clusterOf } from '../../../lib/cluster-config.js';
 import { readSnapshot, writeSnapshot } from './byte-snapshots.js';
@@ -80,6 +81,7 @@ it('a replaced snapshot is read to its end and then freed in steps; an unused on
   expect(lengths).toEqual([3 << 20, 3 << 20, 1 << 20]);
   await expect.poll(() => truncate.mock.calls).toHaveLength(2);
   await expect(piecesOf(store, first)).rejects.toMatchObject({ reason: 'missing' });
+  await expect(piecesOf(store, first)).rejects.toBeInstanceOf(SnapshotUnavailable);
   expect(await piecesOf(store, second)).toHaveLength(4);
   expect(await piecesOf(store, next)).toHaveLength(4);
   await store.close();
