@@ -8,6 +8,7 @@ import { ReplicaNode } from '../node.js';
 import type { CustomReplica, NodeOptions, ReplicaStore } from '../options.js';
 import { Guard } from './guard.js';
 import type { StartExchangeOptions } from './start-exchange.js';
+import { answerTimeoutMs } from './start-exchange.js';
 import type { StartStore } from './start-store.js';
 import { viewsOf } from './start-store.js';
 
@@ -49,10 +50,18 @@ export function guardedNode(
     onAction: (action) => guard.onAction(action),
     onInput: (input) => guard.onInput(input),
   });
+  const ask = askerOf(connect);
+  const others = (): NodeId[] => [...known].filter((each) => each !== id);
+  // Requests of nodes are not forwarded, so this one must find the leader.
+  const findVoters = async (asked: NodeId): Promise<void> => {
+    const answer = await ask(asked, { type: 'status' }, answerTimeoutMs.ownDisk);
+    if ('status' in answer) for (const each of answer.status.voters) known.add(each);
+  };
   const guard = new Guard<Bytes>(node, {
-    ...{ id, address, initialVoters: () => initialVoters, ask: askerOf(connect) },
+    ...{ id, address, initialVoters: () => initialVoters, ask },
+    findNodes: async () => void (await Promise.all(others().map(findVoters))),
     openStore: async () => view(),
-    others: () => new Map([...known].filter((each) => each !== id).map((each) => [each, each])),
+    others: () => new Map(others().map((each) => [each, each])),
     addressOf: (each) => (known.has(each) ? address : undefined),
   });
   const requests: Requests = {

@@ -1,0 +1,63 @@
+/** The option `startRules` of `customReplica`. */
+import { afterEach, beforeEach, expect, it, vi } from 'vitest';
+import { MemoryDisk, memoryStore } from '../../adapters/storage/memory-store.js';
+import { customReplica } from '../../adapters/replica/custom-replica.js';
+import { NEVER } from 'rxjs';
+import { ReplicaCluster, settled } from './replica-cluster.js';
+
+const sum = {
+  initialState: 0,
+  reducer: (state: number, by: number) => ({ state: state + by, result: state + by }),
+};
+
+beforeEach(() => void vi.useFakeTimers());
+afterEach(() => void vi.useRealTimers());
+
+it('a node with an empty store helps to elect no leader that lacks a write', async () => {
+  const cluster = new ReplicaCluster({ ...sum, startRules: true });
+  const leader = await cluster.leader();
+  const [emptied, behind] = await cluster.followers();
+  cluster.cut$.next([behind.id]);
+  expect(await settled(leader.dispatch(7))).toBe(7);
+  await settled(emptied.stop());
+  cluster.cut$.next([leader.id]);
+  cluster.disks.set(emptied.id, new MemoryDisk());
+  const returned = cluster.start(emptied.id);
+  expect(await settled(behind.read((state) => state))).toMatchObject({ name: 'NotLeader' });
+  cluster.cut$.next([]);
+  await vi.advanceTimersByTimeAsync(5000);
+  expect(returned.state).toBe(7);
+
+  // It is a voter again, also after a restart.
+  await settled(Promise.all([leader.stop(), returned.stop()]));
+  expect(await settled(cluster.start(emptied.id).dispatch(1))).toBe(8);
+  await cluster.stop();
+});
+
+it('a new node finds the cluster by its contacts', async () => {
+  const cluster = new ReplicaCluster({ ...sum, startRules: true });
+  const leader = await cluster.leader();
+  expect(String(await settled(cluster.start('d').stop()))).toContain('name a member');
+  const added = cluster.start('d', { startRules: { contacts: ['b'] } });
+  await vi.advanceTimersByTimeAsync(500);
+  expect(await settled(leader.changeVoters(['a', 'b', 'c', 'd']))).toBeUndefined();
+  expect(await settled(added.dispatch(1))).toBe(1);
+  await cluster.stop();
+});
+
+it('names the option or the part of the store that is missing', async () => {
+  const { recovered, storage } = memoryStore<Uint8Array, Uint8Array>();
+  const store = { recovered, storage, close: vi.fn(async () => undefined) };
+  const options = {
+    ...sum,
+    id: 'a',
+    initialVoters: ['a'],
+    network: () => NEVER,
+    store,
+    startRules: true,
+  };
+  expect(() => customReplica(options)).toThrow('needs the option connect');
+  const node = customReplica({ ...options, connect: () => expect.fail() });
+  await expect(node.stop()).rejects.toThrow('no lostMark');
+  expect(store.close).toHaveBeenCalledOnce();
+});
