@@ -108,7 +108,7 @@ export function replicaOn<State, Command, Result, S>(
 ): Replica<State, Command, Result> {
   const { status$, applied$ } = node.tracker;
   const { versions } = application;
-  const current$ = new BehaviorSubject(versions.state);
+  const current$ = new BehaviorSubject(versions.visible);
   applied$.subscribe(() => {
     if (versions.visible !== current$.value) current$.next(versions.visible);
   });
