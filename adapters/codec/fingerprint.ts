@@ -77,8 +77,9 @@ export class Fingerprint {
   }
 }
 
-/** Hashes a value in one step. */
+/** Hashes a value in one step. Compare it only with other results of this function. */
 export function fingerprintOf(value: unknown): number {
+  if (typeof value !== 'object') return hashLeaf(value);
   const fingerprint = new Fingerprint(value);
   while (fingerprint.advance());
   return fingerprint.value;

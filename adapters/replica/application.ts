@@ -18,6 +18,7 @@ import { unpackBatch } from './command-log.js';
 import type { RecentCommands } from './recent-commands.js';
 import type { StateMemory } from './state/heap-admission.js';
 import { HeapAdmission } from './state/heap-admission.js';
+import { ReplayCheck } from './state/replay-check.js';
 
 /** The pieces of a snapshot, in their order. */
 export type Pieces = AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
@@ -81,6 +82,8 @@ export interface Application {
   warn?(text: string): void;
   /** The versions of the reducer. Default: there is only version 1. */
   readonly versions?: VersionedState<unknown, never, unknown>;
+  /** Default: a restarted node does not compare its replay with its last run. */
+  readonly replay?: ReplayCheck;
   /** The number of keys, for the status of the node. */
   readonly keys?: number;
   /** The bytes of the state, for the status of the node. */
@@ -123,6 +126,7 @@ export function codecsOf<Command, Result>(
  */
 export class ReducerApplication<State, Command, Result> implements Application {
   readonly versions: VersionedState<State, Command, Result>;
+  readonly replay: ReplayCheck;
   private readonly immutable: ImmutableCollection | null;
   private readonly purity: PurityWarning;
   private readonly slowReducer: SlowReducerWarning;
@@ -141,6 +145,12 @@ export class ReducerApplication<State, Command, Result> implements Application {
     this.versions = new VersionedState(reducer);
     this.immutable = findImmutable(this.versions.initialStates);
     this.purity = new PurityWarning(warn, String(reducer.reducer));
+    this.replay = new ReplayCheck({
+      versions: this.versions,
+      allowsDifferences: reducer.allowReplayDifferences === true,
+      isImpure: () => this.purity.hasWarned,
+      warn,
+    });
     this.slowReducer = new SlowReducerWarning(warn);
     this.admission = memory && new HeapAdmission(memory, codecs.commands, warn);
   }
@@ -161,10 +171,11 @@ export class ReducerApplication<State, Command, Result> implements Application {
     const begin = this.slowReducer.sampleNextCommand() ? performance.now() : null;
     const outcome = this.purity.run(() => this.versions.run(command, at));
     if (begin !== null) this.slowReducer.onApplied(performance.now() - begin, before);
-    requireOutcome(outcome);
+    requireOutcome(outcome, before);
     // Checked first: what can't be sent or stored refuses the command on every node alike.
     const result = this.encoded(outcome.result);
     this.versions.state = freezeState(outcome.state);
+    this.replay.onResult(at, outcome.result);
     return { result, isChanged: outcome.state !== before };
   }
 

@@ -52,6 +52,7 @@ import { RecentCommands } from './recent-commands.js';
 import { HistoryNaming } from './state/history-naming.js';
 import type { Note } from './state/notes.js';
 import { historyNote } from './state/notes.js';
+import { afterReplay } from './state/replay-check.js';
 import { ReplicatedState } from './state/replicated-state.js';
 import { rescueState } from './state/rescue.js';
 import { expireSessions } from './state/session-expiry.js';
@@ -193,7 +194,10 @@ export class ReplicaNode<S = Bytes> {
   ): AsyncIterable<NodeAnswer> | null {
     const { application } = this.options;
     const backup = (): Iterable<Bytes> => this.replicated.snapshot();
-    return answersTo(request, { node: this, application, backup, acceptsBacklog }, signal);
+    const answers = answersTo(request, { node: this, application, backup, acceptsBacklog }, signal);
+    return answers && application.replay
+      ? afterReplay(application.replay, answers, signal)
+      : answers;
   }
 
   get hasLeader(): boolean {
@@ -289,6 +293,7 @@ export class ReplicaNode<S = Bytes> {
       loadEntries: (entries) => loadEntriesToApply(entries, this.reader),
       save: () => this.saved.save(),
       load: (snapshot) => this.saved.load(snapshot).then(() => this.replicated),
+      check: this.options.application.replay,
       sizeOf: sizeOfItem,
       sizeOfSnapshot: (snapshot) => this.saved.sizeOf(snapshot),
       ...(limits && { limits }),
@@ -311,6 +316,7 @@ export class ReplicaNode<S = Bytes> {
       } finally {
         this.isOver = true;
         this.requests.close();
+        await this.options.application.replay?.close();
         await store.close();
       }
     } catch (error) {
@@ -328,6 +334,7 @@ export class ReplicaNode<S = Bytes> {
     const { requests } = this.stateMachine;
     const { recovered, reader } = store;
     this.reader = reader;
+    this.options.application.replay?.open(store.marks, this.scheduler);
     this.saved.open(store.snapshots, recovered.snapshot !== null);
     this.addresses.readLog(recovered.entries);
     this.naming?.onStored(recovered);

@@ -29,6 +29,7 @@ export {
   NotLeader,
   OutcomeUnknown,
   Overloaded,
+  ReplayDiffers,
   RequestError,
   StateDiffers,
   StateFull,

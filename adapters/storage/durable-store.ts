@@ -11,6 +11,7 @@ import type { LogPosition } from '../../lib/position.js';
 import { origin } from '../../lib/position.js';
 import type { Snapshot } from '../../lib/snapshot.js';
 import { unpackEntries, unpackSnapshot } from '../codec/entries.js';
+import { valueCodec } from '../codec/values.js';
 import { errorMessage } from '../errors.js';
 import { invalidWrite, storeOf } from './group-commit.js';
 import type { Codecs, Operation } from './log-writer.js';
@@ -35,8 +36,10 @@ import {
   replaceNode,
   sealIdentity,
   sealLost,
+  sealNumbered,
   snapshotKey,
 } from './records.js';
+import type { ReplayMarks } from './replay-marks.js';
 import type { Store } from './store.js';
 import { StoreError } from './store.js';
 
@@ -90,6 +93,19 @@ async function open<C, S>(backend: KeyValueBackend, place: Place<C, S>): Promise
   if (isNew) operations.push({ type: 'put', ...identity });
   await backend.batch(operations);
 
+  const savedMarks = await readMarks(backend, where);
+  let unsaved: ReplayMarks | null = null;
+  // Marks join the next batch: a transaction of their own would need another sync.
+  const takeMarks = (): Operation[] => {
+    if (unsaved === null) return [];
+    const value = sealNumbered(marksKey, 0, marksCodec.encode(unsaved));
+    unsaved = null;
+    return [{ type: 'put', key: marksKey, value }];
+  };
+  const close = async (): Promise<void> => {
+    if (unsaved !== null) await backend.batch(takeMarks()).catch(() => undefined);
+    await backend.close();
+  };
   const write = async (actions: readonly StorageAction<C, S>[]): Promise<void> => {
     let operations: Operation[];
     try {
@@ -101,18 +117,31 @@ async function open<C, S>(backend: KeyValueBackend, place: Place<C, S>): Promise
   };
   const commit = async (operations: readonly Operation[]): Promise<void> => {
     try {
-      await backend.batch(operations);
+      await backend.batch([...operations, ...takeMarks()]);
     } catch (error) {
       throw backend.errorOf(error);
     }
   };
   const save = (position: LogPosition): Promise<void> =>
     commit([{ type: 'put', key: lostKey, value: sealLost(position) }]);
-  const store = storeOf({
-    recovered: { ...recovered, generation },
-    ...{ where, write, close: () => backend.close() },
-  });
-  return { ...store, lostMark: { saved, save } };
+  return {
+    ...storeOf({ recovered: { ...recovered, generation }, where, write, close }),
+    lostMark: { saved, save },
+    marks: { saved: savedMarks, note: (marks) => (unsaved = marks) },
+  };
+}
+
+const marksKey = new TextEncoder().encode('marks');
+const marksCodec = valueCodec<ReplayMarks>();
+
+/** Damaged marks count as none, because the log is complete without them. */
+async function readMarks(database: Readable, where: string): Promise<ReplayMarks | null> {
+  try {
+    const sealed = await database.get(marksKey);
+    return sealed ? marksCodec.decode(openNumbered(marksKey, sealed, where).body) : null;
+  } catch {
+    return null;
+  }
 }
 
 export interface Recovery<C, S> {

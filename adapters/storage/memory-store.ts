@@ -17,6 +17,7 @@ import type { LogIndex, LogPosition } from '../../lib/position.js';
 import type { Snapshot } from '../../lib/snapshot.js';
 import { groupCommit } from './group-commit.js';
 import { MutableLog } from './mutable-log.js';
+import type { ReplayMarks } from './replay-marks.js';
 import type { Store } from './store.js';
 import { StoreError } from './store.js';
 
@@ -36,6 +37,8 @@ export class MemoryDisk<C = unknown, S = unknown> {
   commitIndex: LogIndex = 0;
   /** See `lostMark` of `Store`. */
   lostMark: LogPosition | null = null;
+  /** What the reducer of a replica made of these entries. */
+  marks: ReplayMarks | null = null;
   private readonly held$ = new BehaviorSubject(false);
   /** The newest run, until it starts to write. */
   private newest: symbol | null = null;
@@ -143,6 +146,7 @@ export function memoryStore<C, S>(
       }),
     noteCommitted: (index) => (disk.commitIndex = index),
     lostMark: { saved: disk.lostMark, save: async (position) => void (disk.lostMark = position) },
+    marks: { saved: disk.marks, note: (marks) => (disk.marks = marks) },
     close: () => Promise.resolve(),
   };
 }

@@ -48,7 +48,8 @@ it('a node with another state than the majority ends, and says where', async () 
 it('a node that applies an old log with another reducer ends soon after its start', async () => {
   await settled(cluster.node('a').dispatch(5));
   await pass();
-  await restart('c', addMore);
+  await settled(cluster.node('c').stop());
+  cluster.start('c', { reducer: addMore, allowReplayDifferences: true });
   const ended = settled(lastValueFrom(cluster.node('c').status$));
   expect(await ended).toMatchObject({ name: 'StateDiffers' });
 });

@@ -67,6 +67,26 @@ async function opened(database: string): Promise<StoreContent> {
   return recoveredContent(store.recovered);
 }
 
+it('saves the marks of the replay check with the next write, or when it closes', async () => {
+  const marks = {
+    outcomes: { index: 1, fingerprint: -5 },
+    starts: [],
+    state: null,
+    isImpure: false,
+  };
+  for (const writes of [[], history]) {
+    const database = newDatabase();
+    const store = await openAt(database);
+    store.marks?.note(marks, true);
+    const run = new Run(store);
+    for (const write of writes) run.persist(write);
+    await run.close();
+    const next = await openAt(database);
+    await next.close();
+    expect(next.marks?.saved).toEqual(marks);
+  }
+});
+
 async function changed(
   name: string,
   change: (store: { get: Get; put: Put; delete: Delete }) => Promise<unknown>,

@@ -7,6 +7,7 @@
  */
 import type { Observable, SchedulerLike } from 'rxjs';
 import {
+  delayWhen,
   EMPTY,
   exhaustMap,
   filter,
@@ -14,6 +15,7 @@ import {
   last,
   map,
   merge,
+  of,
   scheduled,
   Subject,
   switchMap,
@@ -25,6 +27,7 @@ import {
 import { uniqueNodes } from '../../../lib/cluster-config.js';
 import type { LogIndex } from '../../../lib/position.js';
 import { hasQuorum } from '../../../lib/quorum.js';
+import { Fingerprint } from '../../codec/fingerprint.js';
 import { StateDiffers } from '../../errors.js';
 import type { VersionSwitchOptions } from './version-switch.js';
 import { statusOf } from './version-switch.js';
@@ -35,10 +38,12 @@ import type { StatusTracker } from '../node-status.js';
 export interface StateChecksum {
   readonly index: LogIndex;
   readonly checksum: number;
+  /** Unlike the checksum, it ignores the order of keys. Nodes of earlier releases have none. */
+  readonly fingerprint?: number | undefined;
 }
 
 export interface StateChecksOptions extends Pick<VersionSwitchOptions, 'connect'> {
-  readonly application: Pick<Application, 'checksums' | 'warn'>;
+  readonly application: Pick<Application, 'checksums' | 'warn' | 'versions' | 'replay'>;
   readonly tracker: Pick<StatusTracker, 'current' | 'whileLeader'>;
   /** Adds a check to the log. */
   readonly dispatch: (item: StateCheck) => Promise<unknown>;
@@ -76,9 +81,16 @@ export class StateChecks {
     this.begunIndex = index;
     this.newest = null;
     const checksums = application.checksums?.() ?? [];
-    const checksum$ = scheduled(checksums, scheduler).pipe(
+    const fingerprint = application.versions && new Fingerprint(application.versions.state);
+    const checksum$ = scheduled(after(fingerprint, checksums), scheduler).pipe(
       last(null, null),
-      map((checksum) => (checksum === null ? null : { index, checksum })),
+      map((checksum) =>
+        checksum === null
+          ? null
+          : { index, checksum, ...(fingerprint && { fingerprint: fingerprint.value >>> 0 }) },
+      ),
+      // The state of a wrong replay must not outvote a right one.
+      delayWhen(() => application.replay?.passed$ ?? of(null)),
     );
     this.begun$.next(checksum$);
   }
@@ -102,19 +114,20 @@ export class StateChecks {
   }
 
   /** Resolves with false if too few nodes know their checksum. Rejects with a StateDiffers. */
-  private async compare({ index, checksum }: StateChecksum): Promise<boolean> {
+  private async compare(own: StateChecksum): Promise<boolean> {
+    const { index } = own;
     const { application, connect, tracker } = this.options;
     const { id: self, config } = tracker.current;
-    const checksums = new Map([[self, checksum]]);
+    const checksums = new Map([[self, own]]);
     const ids = uniqueNodes(config);
     const ask = async (id: string): Promise<void> => {
       const state = (await statusOf(id, connect))?.state;
-      if (state?.index === index) checksums.set(id, state.checksum);
+      if (state?.index === index) checksums.set(id, state);
     };
     await Promise.all(ids.filter((id) => id !== self).map(ask));
-    const isCommon = (each: number): boolean =>
-      hasQuorum(config, (id) => checksums.get(id) === each);
-    if (isCommon(checksum)) return true;
+    const isCommon = (each: StateChecksum): boolean =>
+      hasQuorum(config, (id) => isSameState(each, checksums.get(id)));
+    if (isCommon(own)) return true;
     if ([...checksums.values()].some(isCommon)) throw new StateDiffers(index);
     if (!ids.every((id) => checksums.has(id))) return false;
     application.warn?.(
@@ -123,4 +136,20 @@ export class StateChecks {
     );
     return true;
   }
+}
+
+/** Yields null for each slice of the fingerprint, and then the checksums. */
+function* after(
+  fingerprint: Fingerprint | undefined,
+  checksums: Iterable<number | null>,
+): Generator<number | null> {
+  while (fingerprint?.advance() === true) yield null;
+  yield* checksums;
+}
+
+function isSameState({ checksum, fingerprint }: StateChecksum, other?: StateChecksum): boolean {
+  return (
+    checksum === other?.checksum ||
+    (fingerprint !== undefined && fingerprint === other?.fingerprint)
+  );
 }

@@ -58,6 +58,26 @@ it('the next run knows what the followers have acknowledged, unless that is dama
   expect((await readAcknowledged(folder)).peerLogs).toEqual(new Map());
 });
 
+it('the marks of the replay check outlast runs that note none, unless they are damaged', async () => {
+  const folder = newFolder();
+  const marks = {
+    outcomes: { index: 3, fingerprint: 555 },
+    starts: [],
+    state: null,
+    isImpure: false,
+  };
+  for (const saved of [null, marks, marks]) {
+    const store = await diskStore(optionsAt(folder));
+    expect(store.marks?.saved).toEqual(saved);
+    if (saved === null) store.marks?.note(marks, true);
+    await expect.poll(() => readAcknowledged(folder)).toMatchObject({ marks });
+    await store.close();
+  }
+  const path = join(folder, 'acknowledged');
+  await writeFile(path, (await readFile(path, 'latin1')).replace('555', '955'), 'latin1');
+  expect((await readAcknowledged(folder)).marks).toBeUndefined();
+});
+
 it('a log without its last acknowledged record is refused (G2)', async () => {
   const folder = await written(newFolder(), history, { segmentBytes: 1 << 16 });
   const path = join(folder, 'log-0000000001');
