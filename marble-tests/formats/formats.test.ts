@@ -18,7 +18,6 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { gunzipSync, gzipSync } from 'node:zlib';
 import { afterAll, describe, expect, it } from 'vitest';
-import { emptyEntries } from '../../lib/entries.js';
 import { messageCodec } from '../../adapters/codec/messages.js';
 import { byteCodec } from '../../adapters/codec/values.js';
 import { nodeProtocol } from '../../adapters/replica/protocol.js';
@@ -166,7 +165,7 @@ describe.each(versions)('version %s', (of) => {
     const folder = join(scratch, `restored-${of}`);
     writeFileSync(file, fromBase64(recorded.backup));
     await withBackup(file, ({ head, pieces }) =>
-      writeNewCluster({ folder, cluster: 'new', id: 'a', pieces, entries: emptyEntries(head) }),
+      writeNewCluster({ folder, cluster: 'new', id: 'a', pieces, source: head }),
     );
     await checkState(folder, 'new');
   });

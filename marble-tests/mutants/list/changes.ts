@@ -110,7 +110,7 @@ export const changes: readonly Mutant[] = [
     name: 'a node that starts does not ask the addresses in its snapshot',
     failure: 'G11',
     file: 'adapters/server/host.ts',
-    before: ', await savedAddresses(store)',
+    before: ', (await savedHead(store)).addresses',
     after: '',
     scenario: ['a rolling move', 'an old disk'],
   },
@@ -165,7 +165,7 @@ export const changes: readonly Mutant[] = [
   {
     name: 'a non-voter does not announce its new address',
     failure: 'addresses',
-    file: 'adapters/server/start/disk-check.ts',
+    file: 'adapters/replica/start/disk-check.ts',
     before: ' || config().nonVoters.includes(id)',
     after: '',
     scenario: 'a move of a non-voter',
