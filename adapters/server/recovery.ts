@@ -7,12 +7,14 @@
 import { open, readFile, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
+import { asyncScheduler } from 'rxjs';
 import * as v from 'valibot';
 import { positionedEntries } from '../../lib/entries.js';
 import { ReducerVersionError } from '../errors.js';
 import type { Application } from '../replica/application.js';
 import { unpackBatch } from '../replica/command-log.js';
 import { ReplicatedState } from '../replica/state/replicated-state.js';
+import { readAcknowledged } from '../storage/disk/acknowledged.js';
 import { fileMode, storeErrorOf, syncFolder, writeWhole } from '../storage/disk/folder.js';
 import { rejectOtherOwner } from '../storage/records.js';
 import { StoreError } from '../storage/store.js';
@@ -93,6 +95,8 @@ export async function completeRecovery(
         term: node.term,
         time: node.writtenAt.toISOString(),
       };
+      const { marks: saved = null } = await readAcknowledged(folder);
+      application.replay?.open({ saved, note: () => undefined }, asyncScheduler);
       const pieces = (await replay(node, application)).snapshot();
       await writeNewCluster({ ...plan, folder, id, source, pieces });
     }
@@ -106,6 +110,7 @@ async function replay(node: StoppedNode, application: Application): Promise<Repl
   const { pieces, entries } = node.state;
   const state = new ReplicatedState(application);
   (await state.restore(pieces))();
+  application.replay?.onRestored(entries.prevPosition.index);
   let resumedAt = performance.now();
   for (const { position, entry } of positionedEntries(entries)) {
     const items = entry.type === 'command' ? unpackBatch(entry.command) : [];
@@ -117,6 +122,7 @@ async function replay(node: StoppedNode, application: Application): Promise<Repl
         if (error instanceof ReducerVersionError) throw error;
       }
     }
+    await application.replay?.verify(position.index);
     if (performance.now() - resumedAt < maxStepMs) continue;
     await setImmediate();
     resumedAt = performance.now();
