@@ -66,8 +66,9 @@ export function slices<S extends Slices>(
     reducer(state, { slice: name, command }, at) {
       if (!Object.hasOwn(parts, name)) throw new RangeError(`there is no slice ${name}`);
       const reducer = parts[name]?.reducer as unknown as Reducer<unknown, unknown, unknown>;
-      const outcome = reducer(stateOf(state, parts, name), command, at);
-      requireOutcome(outcome);
+      const before = stateOf(state, parts, name);
+      const outcome = reducer(before, command, at);
+      requireOutcome(outcome, before);
       return { state: { ...state, [name]: outcome.state }, result: outcome.result };
     },
   };
