@@ -4,6 +4,7 @@ import { ConnectionLost, errorMessage } from '../errors.js';
 import type { Answer, Request, StoreAnswer } from '../key-value/protocol.js';
 import { keyValueProtocol } from '../key-value/protocol.js';
 import { RequestIds } from '../replica/command-log.js';
+import { FollowedHistory } from '../rpc/followed-history.js';
 import type { Connection, ConnectOptions } from '../rpc/node-connection.js';
 import { connect } from '../rpc/node-connection.js';
 import { isCertain } from '../rpc/protocol.js';
@@ -140,10 +141,17 @@ async function askInOrder(request: Request, options: ClientOptions): Promise<Ans
   /** Set if an earlier node may have done it. */
   let unknown: Answer | null = null;
   const failures: string[] = [];
-  for (const address of options.nodes) {
+  const addresses = [...options.nodes];
+  let at = 0;
+  // The node of a later restore refuses the first request, so ask it again.
+  const history = new FollowedHistory(() => addresses.splice(at, 0, addresses[at] ?? ''));
+  for (; at < addresses.length; at += 1) {
+    const address = addresses[at] ?? '';
     const remainingMs = deadline - performance.now();
     if (remainingMs <= 0) break;
-    const answer = await askOne(address, request, remainingMs, options);
+    // A command that may be done must not be repeated in another history.
+    const check = history.check(address, (): boolean => unknown === null);
+    const answer = await askOne(address, request, remainingMs, { ...options, history: check });
     if (typeof answer === 'string') failures.push(answer);
     else if (answer.type === 'refused' && answer.reason === 'noLeader') refusal = answer;
     else if (answer.type === 'unknown' && request.type === 'command') unknown = answer;
@@ -160,13 +168,13 @@ async function askOne(
   address: string,
   request: Request,
   timeoutMs: number,
-  options: ClientOptions,
+  options: ClientOptions & Pick<ConnectOptions, 'history'>,
 ): Promise<Answer | string> {
   let connection: Connection<Request, StoreAnswer>;
   try {
     const connectTimeoutMs = Math.min(1500, timeoutMs);
     connection = await (options.connect ?? connectTo)(address, {
-      ...{ connectTimeoutMs, tls: options.tls },
+      ...{ connectTimeoutMs, tls: options.tls, history: options.history },
     });
   } catch (error) {
     return errorMessage(error);

@@ -83,7 +83,7 @@ async function watch(key: Uint8Array, isPrefix: boolean, flags: WatchFlags): Pro
     isPrefix,
     from,
     timeoutMs,
-    connect: (address) => connected(address, keyValueProtocol, { tls }),
+    connect: (address, history) => connected(address, keyValueProtocol, { tls, history }),
   });
   await lastValueFrom(
     followed$.pipe(

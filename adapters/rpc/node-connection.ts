@@ -6,6 +6,7 @@ import { WebSocket } from 'ws';
 import { errorMessage, ConnectionLost } from '../errors.js';
 import { openSocket, pulse } from '../network/websocket/connection.js';
 import type { DialTls } from '../network/websocket/options.js';
+import type { HistoryCheck } from './followed-history.js';
 import type { Identity } from './identity.js';
 import { encodeIdentity } from './identity.js';
 import { RequestManager } from './request-manager.js';
@@ -15,6 +16,8 @@ import { clientPath, clientQuery } from './protocol.js';
 export interface ConnectOptions {
   /** Name of the cluster. Nodes of another cluster refuse the connection. Default: any cluster. */
   readonly cluster?: string;
+  /** Default: any history. */
+  readonly history?: HistoryCheck | undefined;
   /** The requests come from clients of this node, which forwards them. Default false. */
   readonly forwarded?: boolean;
   /** Default: the connection is not encrypted. */
@@ -56,7 +59,7 @@ export function connect<Request, Answer extends Typed>(
   options: ConnectOptions = {},
 ): Promise<Connection<Request, Answer>> {
   const { cluster, connectTimeoutMs = 1500, tls } = options;
-  const query = clientQuery(cluster);
+  const query = clientQuery(cluster, '', options.history);
   return new Promise((resolve, reject) => {
     const socket = openSocket(`${address}${clientPath}?${query}`, [protocol.name], tls, {
       perMessageDeflate: false,
@@ -151,11 +154,11 @@ class OpenConnection<Request, Answer extends Typed> implements Connection<Reques
     private readonly tcpSocket: Socket | undefined,
     options: ConnectOptions,
   ) {
-    const { forwarded = false, maxBufferedBytes = 64 << 20, pingMs = 2000 } = options;
+    const { forwarded = false, maxBufferedBytes = 64 << 20, pingMs = 2000, history } = options;
     this.maxBufferedBytes = maxBufferedBytes;
     this.isSecure = options.tls !== undefined;
     const send = (frames: readonly Uint8Array[]): void => this.send(frames);
-    this.requests = new RequestManager(protocol, { address, forwarded, send });
+    this.requests = new RequestManager(protocol, { address, forwarded, send, history });
     const heartbeat = pulse(socket, tcpSocket, { pingMs, scheduler: asyncScheduler }).subscribe({
       error: () => this.end('the node does not respond'),
     });
