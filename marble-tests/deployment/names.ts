@@ -2,6 +2,7 @@
 import dns from 'node:dns';
 import { systemError } from './disk.js';
 import type { Process, System } from './system.js';
+import { realTurn } from './system.js';
 
 type Callback = (error: Error | null, ...found: unknown[]) => void;
 
@@ -20,8 +21,13 @@ export class Names {
   }
 
   /** All processes and runs share the variables of a module, so each lookup must end. */
-  finish(): void {
-    for (const answer of this.pending) answer();
+  async finish(): Promise<void> {
+    this.slowMs.clear();
+    // An answer can start the next lookup.
+    for (const answer of this.pending) {
+      answer();
+      await realTurn();
+    }
   }
 
   readonly lookup = (name: string, { all }: dns.LookupOptions, callback: Callback): void => {

@@ -11,7 +11,7 @@ import { VirtualTime } from '../../adapters/testing/simulation/node-time.js';
 import { Folder } from './disk.js';
 
 const epochMs = Date.UTC(2026);
-const realTurn = timers.setImmediate;
+export const realTurn = timers.setImmediate;
 
 export class Process {
   /** False: none of its code runs again. */

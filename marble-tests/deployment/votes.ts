@@ -11,8 +11,8 @@ function split(cluster: Cluster, member = cluster.any()) {
 }
 
 /**
- * A node is replaced on an empty disk while its process is frozen or cut off. The successor
- * acknowledges writes. Then the old process reaches the nodes that lack them.
+ * A node is replaced on an empty disk or a copy while its process is frozen or cut off. The
+ * successor acknowledges writes. Then the old process reaches the nodes that lack them.
  */
 async function wakeReplaced(cluster: Cluster): Promise<void> {
   const { random, system } = cluster;
@@ -20,6 +20,8 @@ async function wakeReplaced(cluster: Cluster): Promise<void> {
   if (random.chance(0.7)) cluster.freeze(old);
   else cluster.isolate(old);
   const successor = cluster.replace(old, random.oneOf('same address', 'new address'));
+  if (random.chance(0.25))
+    successor.folder = Object.assign(old.folder.copy(), { inode: old.folder.inode + 1 });
   // Of five nodes, one can miss the replacement.
   const absent = minority.slice(1, random.between(1, 2));
   await cluster.down(...absent);
@@ -35,6 +37,30 @@ async function wakeReplaced(cluster: Cluster): Promise<void> {
   for (const each of minority) cluster.start(each);
   await cluster.wait(6000);
   await cluster.recover();
+}
+
+/** The old process wakes up at any moment of its replacement, and links fail. One of them may end. */
+async function wakeEarly(cluster: Cluster): Promise<void> {
+  const { random, system } = cluster;
+  const old = cluster.any();
+  cluster.freeze(old);
+  const successor = cluster.replace(old, random.oneOf('same address', 'new address'));
+  cluster.start(successor);
+  successor.expectedError = old.expectedError;
+  if (random.chance(0.5)) await cluster.wait(random.next() * 3000);
+  else
+    await cluster.until(
+      'the node is a non-voter',
+      () => cluster.leader?.status?.config.nonVoters.includes(old.id) === true,
+    );
+  await cluster.wait(random.next() * random.oneOf(10, 200));
+  system.thaw(old.process);
+  for (let count = 0; count < 3; count += 1) {
+    const { majority, minority } = split(cluster, successor);
+    cluster.partition(majority, [old, ...minority]);
+    await cluster.wait(random.next() * 3000);
+  }
+  cluster.end(old, 'kill');
 }
 
 /** One bit of the last acknowledged write flips. The node then reaches only nodes without it. */
@@ -146,8 +172,8 @@ async function hangDisks(cluster: Cluster): Promise<void> {
 /** The names of dead nodes take seconds to fail. Another node restarts. */
 async function slowLookups(cluster: Cluster): Promise<void> {
   const { member, majority, minority } = split(cluster);
-  const [dead = member] = minority;
-  cluster.sockets.names.slowMs.set(dead.host, cluster.random.oneOf(5000, 10_000, 20_000));
+  for (const dead of minority)
+    cluster.sockets.names.slowMs.set(dead.host, cluster.random.oneOf(5000, 10_000, 20_000));
   await cluster.down(...minority);
   await cluster.pause();
   await cluster.wait(30_000);
@@ -203,6 +229,7 @@ async function storm(cluster: Cluster): Promise<void> {
 
 export const votes = {
   'a replaced node that wakes up': wakeReplaced,
+  'a node that wakes up during its replacement': wakeEarly,
   'a damaged last record': damageLastRecord,
   'a power loss of all nodes': blackOut,
   'a damaged snapshot of the leader': damageLeaderSnapshot,
