@@ -2,7 +2,6 @@
  * The subscriptions of one replica to one lock. Those that name the same owner share it, and the last
  * one releases it. Those without an owner take turns.
  */
-import type { ObservableInput } from 'rxjs';
 import { BehaviorSubject, filter, from, Observable, Subscription, take } from 'rxjs';
 import type { LockResult } from './locks.js';
 
@@ -15,7 +14,7 @@ class LockHolders {
   private readonly releasing$ = new BehaviorSubject(0);
   private unreleased: {
     readonly token: number;
-    readonly send: () => ObservableInput<LockResult>;
+    readonly send: () => Promise<LockResult>;
   } | null = null;
 
   /** Emits when no release is under way: it would release a lock that is acquired meanwhile. */
@@ -60,10 +59,7 @@ class LockHolders {
   }
 
   /** Counts a request as pending. Calls `onEnd` with its result, or with null when it fails. */
-  track(
-    request: ObservableInput<LockResult>,
-    onEnd: (granted: LockResult) => void,
-  ): ObservableInput<LockResult> {
+  track(request: Promise<LockResult>, onEnd: (granted: LockResult) => void): Promise<LockResult> {
     this.pending += 1;
     const end = (granted: LockResult): void => {
       this.pending -= 1;
@@ -75,7 +71,7 @@ class LockHolders {
   }
 
   /** Releases the lock with `send` as soon as no subscription is left. */
-  release(token: number, send: () => ObservableInput<LockResult>): void {
+  release(token: number, send: () => Promise<LockResult>): void {
     if (this.unreleased === null || this.unreleased.token < token)
       this.unreleased = { token, send };
     this.settle();

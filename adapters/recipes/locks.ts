@@ -17,7 +17,6 @@ import {
   EMPTY,
   catchError,
   concat,
-  defaultIfEmpty,
   defer,
   dematerialize,
   exhaustMap,
@@ -27,6 +26,7 @@ import {
   map,
   materialize,
   of,
+  repeat,
   retry,
   startWith,
   switchMap,
@@ -88,6 +88,9 @@ export const locks: Slice<Locks, LockCommand, LockResult> = {
 
 /** A longer timer would fire at once. */
 const isLease = (ms: number): boolean => Number.isFinite(ms) && ms > 0 && ms <= maxDelayMs;
+
+/** The highest token that a replica has emitted, by its `status$`. Each new grant is higher. */
+const highestTokens = new WeakMap<object, number>();
 
 /** The lock could not be renewed in time. Subscribe again to wait for it. */
 export class LockLost extends Error {
@@ -176,23 +179,16 @@ export function lock(
   const { scheduler } = r;
   const key = JSON.stringify([...pathOf(r), owner, name]);
   const isShared = options.owner !== undefined;
-  const sendRelease = (token: number): ObservableInput<LockResult> => {
-    const send = (): Promise<LockResult> => r.dispatch({ type: 'release', name, token });
-    if (isShared) return send();
-    // Without the release, the next subscription of this node would get the same token.
-    return defer(send).pipe(
-      retry({ delay: () => timer(Math.ceil(forMs / 3), scheduler).pipe(takeUntil(endOf(r))) }),
-      defaultIfEmpty(null),
-    );
-  };
   const held$ = defer(() => {
+    const used = highestTokens.get(r.status$) ?? 0;
     let token: number | null = null;
     /** The end of the lease, by the clock of this node. */
     let until = 0;
     let isOver = false;
     const holders = lockHolders(r.status$, key);
     holders.add();
-    const release = (granted: number): void => holders.release(granted, () => sendRelease(granted));
+    const release = (granted: number): void =>
+      holders.release(granted, () => r.dispatch({ type: 'release', name, token: granted }));
     /** The cluster can grant the lock after this subscription has ended. */
     const releaseLateGrant = (granted: LockResult): void => {
       if (isOver && granted !== null && granted !== token) release(granted);
@@ -254,6 +250,11 @@ export function lock(
         }),
       );
     return acquired$.pipe(
+      // After a failed release, this is the token of the caller before: release it, and ask again.
+      filter((granted) => isShared || granted > used),
+      tap((granted) =>
+        highestTokens.set(r.status$, Math.max(granted, highestTokens.get(r.status$) ?? 0)),
+      ),
       switchMap((granted) => concat(of(granted), lost$(granted))),
       finalize(() => {
         isOver = true;
@@ -261,7 +262,7 @@ export function lock(
         holders.remove();
       }),
     );
-  });
+  }).pipe(repeat({ delay: () => timer(Math.ceil(forMs / 3), scheduler) }));
   const own$ = isShared ? held$ : defer(() => lockHolders(r.status$, key).inTurn(held$));
   return own$.pipe(takeUntil(endOf(r)));
 }

@@ -14,6 +14,7 @@ import {
   mergeMap,
   NEVER,
   of,
+  Subject,
   takeUntil,
   throwError,
   timer,
@@ -59,7 +60,7 @@ function replicaThatAnswers(
     asyncScheduler.schedule(work, delay, state);
   const r = {
     id: 'a',
-    status$: NEVER,
+    status$: new Subject(),
     scheduler: { now, schedule },
     select: () => holder$,
     dispatch: (command: LockCommand) => {
