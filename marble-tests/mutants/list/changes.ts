@@ -38,7 +38,7 @@ export const changes: readonly Mutant[] = [
     name: 'a switch does not migrate the state',
     failure: 'versions',
     file: 'adapters/state-machine/versions.ts',
-    before: 'this.state = this.migrate(version);',
+    before: 'this.state = this.migrate(this.state, this.active, version);',
     after: '',
     scenario: 'a rolling upgrade',
   },

@@ -94,7 +94,7 @@ export const disks: readonly Mutant[] = [
     name: 'a non-voter never gets its vote back',
     failure: 'G11',
     file: 'adapters/replica/node.ts',
-    before: ', this.requests.promotions$',
+    before: 'this.requests.promotions$,',
     after: '',
     scenario: 'a volume that is mounted late',
   },
