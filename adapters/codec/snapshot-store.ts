@@ -142,3 +142,11 @@ function lengthPrefix(piece: Uint8Array): Uint8Array {
   new DataView(bytes.buffer).setUint32(0, piece.length);
   return bytes;
 }
+
+/**
+ * Whether an error of `read` must end the node. A store marks its StoreError with `isTransient` if
+ * no data is lost, for example because a newer snapshot has replaced this one.
+ */
+export function isSnapshotLost(error: unknown): boolean {
+  return error instanceof Error && error.name === 'StoreError' && !('isTransient' in error);
+}

@@ -27,8 +27,7 @@ import { DecodeError, pack, unpackList } from '../../codec/message-pack.js';
 import { valueCodec } from '../../codec/values.js';
 import { errorMessage } from '../../errors.js';
 import type { SnapshotStore, SnapshotWriter } from '../../codec/snapshot-store.js';
-import { SnapshotUnavailable } from '../../storage/snapshot-unavailable.js';
-import { StoreError } from '../../storage/store.js';
+import { isSnapshotLost } from '../../codec/snapshot-store.js';
 import type { InstallSnapshot } from '../network.js';
 import { backoffMs } from '../network.js';
 import { decodeControlFrame } from './handshake.js';
@@ -71,7 +70,7 @@ export function transferSnapshot<C, S>(
     timeout({ each, scheduler, with: onStalled }),
     takeWhile((isDone) => !isDone),
     catchError((error: unknown) => {
-      if (error instanceof StoreError && !(error instanceof SnapshotUnavailable)) throw error;
+      if (isSnapshotLost(error)) throw error;
       report({ type: 'transferFailed', to, cause: errorMessage(error) });
       return timer(backoffMs(Infinity, settings), scheduler);
     }),

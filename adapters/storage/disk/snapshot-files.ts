@@ -10,7 +10,6 @@ import { setTimeout } from 'node:timers/promises';
 import { crc32 } from '../../codec/checksum.js';
 import { damaged, replaceNode } from '../records.js';
 import type { SnapshotStore, SnapshotWriter } from '../../codec/snapshot-store.js';
-import { SnapshotUnavailable } from '../snapshot-unavailable.js';
 import { StoreError } from '../store.js';
 import { fileMode, removeInSteps, storeErrorOf, syncFolder, writeWhole } from './folder.js';
 import type { SnapshotFile } from './log-blocks.js';
@@ -123,7 +122,7 @@ export class SnapshotFiles implements SnapshotStore<SnapshotFile> {
       const isReplaced = error.reason === 'missing' && !this.has(snapshot);
       if (!isReplaced && code !== 'EMFILE' && code !== 'ENFILE') throw error;
       const text = isReplaced ? 'a newer snapshot has replaced it' : 'too many files are open';
-      throw new SnapshotUnavailable(error.reason, path, text, { cause });
+      throw Object.assign(new StoreError(error.reason, path, text), { cause, isTransient: true });
     } finally {
       this.readers.delete(reader);
       await file?.close();
