@@ -99,11 +99,12 @@ export class ReplayCheck implements ApplyCheck {
   }
 
   verify(index: LogIndex): Promise<void> | undefined {
-    const { outcomes, state } = this.expected;
+    const { outcomes } = this.expected;
     if (outcomes?.index === index) {
-      if (outcomes.fingerprint !== this.sum) return void this.onDifference(index, 'results');
+      if (outcomes.fingerprint !== this.sum) this.onDifference(index, 'results');
       this.expected.outcomes = undefined;
     }
+    const { state } = this.expected;
     if (state?.index !== index) return undefined;
     return inSlices(this.options.versions.state, ({ value }) => {
       if (value === state.fingerprint) this.stateMark = state;
@@ -199,13 +200,14 @@ function marksAfter(
 /** Calls `use` at once for a small state. For a large one, returns a promise of that call. */
 function inSlices(state: unknown, use: (done: Fingerprint) => void): Promise<void> | undefined {
   const fingerprint = new Fingerprint(state);
-  if (!fingerprint.advance()) return void use(fingerprint);
   const finish = async (): Promise<void> => {
     do await firstValueFrom(timer(0, turnScheduler));
     while (fingerprint.advance());
     use(fingerprint);
   };
-  return finish();
+  if (fingerprint.advance()) return finish();
+  use(fingerprint);
+  return undefined;
 }
 
 /** Holds back the answers to a client that follows the state until the replay has passed. */
