@@ -139,7 +139,7 @@ async function rollBackDisk(cluster: Cluster): Promise<void> {
   await cluster.wait(2000);
   cluster.start(member);
   await cluster.wait(4500);
-  const waits = member.events.some(({ type }) => type === 'waitingForNodes');
+  const waits = member.status?.term === 0;
   cluster.hold(waits, `(G11) ${member.id} takes part with a copy of its disk`);
   cluster.isolate(leader);
   cluster.start(behind);

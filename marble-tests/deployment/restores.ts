@@ -190,7 +190,9 @@ async function editReducer(cluster: Cluster): Promise<void> {
     (state) => ({ state, result: null }),
     (state, command, at) => reducer({ ...state, chain: state.chain + 1 }, command, at),
   );
-  await cluster.down(...edited);
+  // A power loss can erase what the node has noted about the commands of its last seconds.
+  for (const each of edited) cluster.end(each, random.oneOf('kill', 'stop'));
+  await cluster.ended(...edited);
   for (const each of edited) {
     cluster.start(each, { reducer: edit });
     each.expectedError = /version/;

@@ -87,26 +87,43 @@ async function damageLastRecord(cluster: Cluster): Promise<void> {
   if (!member.process.isAlive) await resync(cluster, member);
 }
 
-/** The power of all nodes fails during writes, and again while they start. */
-async function blackOut(cluster: Cluster): Promise<void> {
-  const { members, random, system } = cluster;
+/** Each machine lasts until its next write to the log, so that all of them can tear one. */
+function cutPower(cluster: Cluster, members: readonly Member[]): Promise<void> {
+  const { time, random } = cluster.system;
+  const end = time.now + random.oneOf(30, 300);
   const isWriting = ({ folder }: Member): boolean =>
     folder.names(/^log-/).some((name) => !folder.get(name).isSynced);
+  return cluster.until('the power fails', () => {
+    const running = members.filter(({ process }) => process.isAlive);
+    for (const each of running) {
+      if (isWriting(each) || time.now > end) cluster.end(each, 'power loss');
+    }
+    return running.length === 0;
+  });
+}
+
+/** The power of all nodes fails during writes, and again while they start. */
+async function blackOut(cluster: Cluster): Promise<void> {
+  const { random } = cluster;
   for (let count = random.between(1, 4); count > 0; count -= 1) {
-    // Each machine lasts a moment longer, so that all of them can tear a write.
-    const end = system.time.now + random.oneOf(30, 300);
-    await cluster.until('the power fails', () => {
-      const running = members.filter(({ process }) => process.isAlive);
-      for (const each of running)
-        if (isWriting(each) || system.time.now > end) cluster.end(each, 'power loss');
-      return running.length === 0;
-    });
+    await cutPower(cluster, cluster.members);
     for (const each of cluster.shuffled()) {
       cluster.start(each);
       await cluster.wait(random.next() * random.oneOf(0, 500));
     }
     if (random.chance(0.5)) await cluster.recover();
   }
+}
+
+/** The same while a node returns on an empty disk or with a torn write. */
+async function blackOutInReturn(cluster: Cluster): Promise<void> {
+  const { random } = cluster;
+  const member = cluster.any();
+  await cutPower(cluster, [member]);
+  if (random.chance(0.6)) member.folder = new Folder();
+  cluster.start(member);
+  await cluster.wait(random.next() * random.oneOf(200, 1000));
+  await blackOut(cluster);
 }
 
 /** A follower needs the snapshot of the leader, in which a bit has flipped. */
@@ -209,7 +226,8 @@ async function storm(cluster: Cluster): Promise<void> {
       cluster.end(member, 'kill');
       member.folder = new Folder();
     }
-    random.oneOf<() => unknown>(
+    await random.oneOf<() => unknown>(
+      () => cutPower(cluster, random.oneOf([member], majority)),
       () => cluster.end(member, 'kill'),
       () => cluster.freeze(member),
       () => files.hanging.set(member.folder, /write|sync/),
@@ -232,6 +250,7 @@ export const votes = {
   'a node that wakes up during its replacement': wakeEarly,
   'a damaged last record': damageLastRecord,
   'a power loss of all nodes': blackOut,
+  'a power loss while a node returns': blackOutInReturn,
   'a damaged snapshot of the leader': damageLeaderSnapshot,
   'a member that has missed a change': missChange,
   'hanging disks': hangDisks,
