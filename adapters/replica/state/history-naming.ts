@@ -9,7 +9,7 @@
  * leader waits until all members keep notes, and reuses the identity that any of them still has.
  */
 import type { Observable } from 'rxjs';
-import { exhaustMap, ignoreElements, interval, takeWhile } from 'rxjs';
+import { exhaustMap, ignoreElements, interval, map, takeWhile } from 'rxjs';
 import type { Action } from '../../../lib/action.js';
 import { uniqueNodes } from '../../../lib/cluster-config.js';
 import type { Recovered } from '../../../lib/config.js';
@@ -43,7 +43,10 @@ export class HistoryNaming {
 
   constructor(private readonly options: NamingOptions) {
     const { node, tracker, scheduler } = options;
-    const due$ = interval(retryMs, scheduler).pipe(takeWhile(() => !node.notes.has(historyNote)));
+    const due$ = interval(retryMs, scheduler).pipe(
+      map(() => node.notes.has(historyNote)),
+      takeWhile((isNamed) => !isNamed),
+    );
     this.run$ = tracker.whileLeader(due$).pipe(
       exhaustMap(() => this.nameOlderLog().catch(() => undefined)),
       ignoreElements(),
@@ -58,7 +61,7 @@ export class HistoryNaming {
     }
   }
 
-  onStored({ snapshot, entries }: Pick<Recovered<unknown, unknown>, 'snapshot' | 'entries'>): void {
+  onStored({ snapshot, entries }: Pick<Recovered, 'snapshot' | 'entries'>): void {
     if (snapshot !== null) this.firstBatch = 0;
     if (entries === null || entries.prevPosition.index >= this.firstBatch) return;
     this.firstBatch = Infinity;
