@@ -99,6 +99,8 @@ function firstConflict<C, S>(state: State<C, S>, entries: LogEntries<C>): LogInd
   const { log } = state;
   const { terms } = entries;
   const end = Math.min(lastIndex(entries), log.lastIndex);
+  // A compacted entry can't have a later term than the last compacted one.
+  if (end < log.base.index && lastTerm(entries) > log.base.term) return end;
   let index = Math.max(entries.prevPosition.index, log.base.index);
   let { term } = entries.prevPosition;
   let next = 0;

@@ -356,6 +356,13 @@ describe('a snapshot from the leader', () => {
     },
   );
 
+  it('contradicts a call that has a later term at a compacted index', () => {
+    const node = follower([1, 1], 1);
+    settle(node, snapshotReceived('b', 3, snapshotAt(at(1, 50))));
+    const input = received(call('c', 4, { prev: at(1, 8), terms: [4] }));
+    expect(handle(node, input)).toEqual([dropped('c', 'contradiction')]);
+  });
+
   it('is dropped if it is invalid, of an older term, or from a second leader', () => {
     const node = follower([1, 1], 1);
     const wrong: [TestInput, TestAction][] = [
