@@ -12,13 +12,19 @@ export const compile = (files: readonly string[]): ts.Program =>
 export const resolved = (checker: ts.TypeChecker, symbol: ts.Symbol): ts.Symbol =>
   symbol.flags & ts.SymbolFlags.Alias ? checker.getAliasedSymbol(symbol) : symbol;
 
+/** No program can call it, because none can get its arguments. Their types are not public. */
+const unusable = 'replicaOn';
+
 export function exportsOf(program: ts.Program, file: string): ReadonlyMap<string, ts.Symbol> {
   const checker = program.getTypeChecker();
   const source = program.getSourceFile(file);
   const module = source && checker.getSymbolAtLocation(source);
   if (module === undefined) throw new Error(`"${file}" is not a module`);
   return new Map(
-    checker.getExportsOfModule(module).map((each) => [each.name, resolved(checker, each)]),
+    checker
+      .getExportsOfModule(module)
+      .filter(({ name }) => name !== unusable)
+      .map((each) => [each.name, resolved(checker, each)]),
   );
 }
 

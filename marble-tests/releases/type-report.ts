@@ -2,7 +2,7 @@
 import ts from 'typescript';
 import { compile, exportsOf, isOwn, isPublic, resolved } from './compiler.js';
 
-/** The report has no paths, comments or private members, so a refactoring does not change it. */
+/** The report has no paths, comments or private members, so moving code does not change it. */
 export function typeReport(entryPoints: ReadonlyMap<string, string>): string {
   const declarationsOf = (file: string): string => file.replace(/js$/, 'd.ts');
   const program = compile([...entryPoints.values()].map(declarationsOf));
