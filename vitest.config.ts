@@ -83,7 +83,9 @@ const withoutEffect =
     ? []
     : ['marble-tests/*.test.ts', 'marble-tests/!(lib|determinism)/**'];
 
-/** `--mode runtime`: the unit tests of sockets, files and memory, which depend on Node's version. */
+/**
+ * `--mode runtime`: the unit tests of sockets, files and memory, which depend on Node's version.
+ */
 const ofRuntime = [
   ...['network/{websocket-*,upgrade,message-frames}', 'rpc/{client,node-connection,server}'],
   ...['server/{http*,replica,backup,heap}', 'server/security/*', 'server/dashboard/server'],

@@ -82,7 +82,9 @@ function conditionOf(flags: ChangeFlags): Condition {
   return flags.if === undefined ? null : Buffer.from(flags.if);
 }
 
-/** A key or a value can look like `-h`. Then the exit code must not say that the request was done. */
+/**
+ * A key or a value can look like `-h`. Then the exit code must not say that the request was done.
+ */
 function keyCommand(program: Command, name: string, description: string): Command {
   const hint = 'Write -- before a key or a value that begins with -.';
   const command = client(program, name, description);

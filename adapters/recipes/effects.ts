@@ -4,6 +4,7 @@
  */
 import type { CommandPosition } from '../state-machine/options.js';
 import { requireOutcome } from '../state-machine/options.js';
+import { noteInnerReducers } from '../state-machine/purity.js';
 import type { ReplicaPart, Slice } from './slices.js';
 import type { Leadership } from './while-leader.js';
 import { whileLeader } from './while-leader.js';
@@ -38,7 +39,7 @@ export function withEffects<State, Command, Result>(
   slice: Slice<State, Command, Result>,
   hasEffect: (command: Command, result: Result) => boolean,
 ): Slice<WithEffects<State, Command>, EffectCommand<Command>, Result | null> {
-  return {
+  const wrapped: ReturnType<typeof withEffects<State, Command, Result>> = {
     initialState: { state: slice.initialState, due: [] },
     reducer({ state, due }, command, at) {
       if (command.type === 'done') {
@@ -57,6 +58,8 @@ export function withEffects<State, Command, Result>(
       return { state: { state: outcome.state, due: more }, result: outcome.result };
     },
   };
+  noteInnerReducers(wrapped.reducer, [slice.reducer, hasEffect]);
+  return wrapped;
 }
 
 /**

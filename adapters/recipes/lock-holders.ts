@@ -1,6 +1,6 @@
 /**
- * The subscriptions of one replica to one lock. Those that name the same owner share it, and the last
- * one releases it. Those without an owner take turns.
+ * The subscriptions of one replica to one lock. Those that name the same owner share it, and the
+ * last one releases it. Those without an owner take turns.
  */
 import { BehaviorSubject, filter, from, Observable, Subscription, take } from 'rxjs';
 import type { LockResult } from './locks.js';

@@ -3,6 +3,7 @@ import type { Replica } from '../replica/options.js';
 import { selectFrom } from '../replica/select.js';
 import type { CommandPosition, Reducer } from '../state-machine/options.js';
 import { requireOutcome } from '../state-machine/options.js';
+import { noteInnerReducers } from '../state-machine/purity.js';
 
 /** A reducer with its initial state: options of `replica`. */
 export interface Slice<State, Command, Result> {
@@ -60,7 +61,7 @@ export function slices<S extends Slices>(
   const names = Object.keys(parts);
   const migrate = (state: Readonly<Record<string, unknown>>): SlicesState<S> =>
     Object.fromEntries(names.map((name) => [name, stateOf(state, parts, name)])) as SlicesState<S>;
-  return {
+  const combined: ReturnType<typeof slices<S>> = {
     initialState: migrate({}),
     migrate,
     reducer(state, { slice: name, command }, at) {
@@ -72,6 +73,11 @@ export function slices<S extends Slices>(
       return { state: { ...state, [name]: outcome.state }, result: outcome.result };
     },
   };
+  noteInnerReducers(
+    combined.reducer,
+    Object.values(parts).map(({ reducer }) => reducer),
+  );
+  return combined;
 }
 
 /** A slice that the state does not have yet has its initial state. */

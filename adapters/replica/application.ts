@@ -11,7 +11,7 @@ import { valueCodec } from '../codec/values.js';
 import { errorMessage } from '../errors.js';
 import type { CommandPosition } from '../state-machine/options.js';
 import { requireOutcome } from '../state-machine/options.js';
-import { PurityWarning } from '../state-machine/purity.js';
+import { PurityWarning, sourceOf } from '../state-machine/purity.js';
 import type { VersionedReducer } from '../state-machine/versions.js';
 import { VersionedState } from '../state-machine/versions.js';
 import { unpackBatch } from './command-log.js';
@@ -144,10 +144,12 @@ export class ReducerApplication<State, Command, Result> implements Application {
     const warn = (text: string): void => this.warn(text);
     this.versions = new VersionedState(reducer);
     this.immutable = findImmutable(this.versions.initialStates);
-    this.purity = new PurityWarning(warn, String(reducer.reducer));
+    const source = sourceOf(reducer.reducer);
+    this.purity = new PurityWarning(warn, source);
     this.replay = new ReplayCheck({
       versions: this.versions,
       allowsDifferences: reducer.allowReplayDifferences === true,
+      source,
       isImpure: () => this.purity.hasWarned,
       warn,
     });

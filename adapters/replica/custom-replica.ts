@@ -5,6 +5,7 @@
  */
 import type { Observable } from 'rxjs';
 import { BehaviorSubject, defer, distinctUntilChanged, map } from 'rxjs';
+import type { Action } from '../../lib/action.js';
 import { ConfigError } from '../../lib/config.js';
 import { converting, promiseOf } from '../clock/virtual-time.js';
 import { checksumOf } from '../codec/checksum.js';
@@ -52,12 +53,21 @@ export function customReplica<State, Command, Result>(
     if (options[name] === undefined) throw new ConfigError(name, 'it is missing');
   }
   const { application, codecs } = reducerApplication(options);
+  let hasWarned = false;
   const { store, startRules = false } = options;
   const withSnapshots = (opened: Store<Uint8Array, Uint8Array>) => ({
     ...{ ...opened, snapshots: inlineSnapshots },
   });
   const nodeOptions = {
     ...{ ...options, application },
+    onAction: (action: Action): void => {
+      if (action.type !== 'dropped' || action.reason !== 'contradiction' || hasWarned) return;
+      hasWarned = true;
+      application.warn(
+        `acknowledged commands may be lost: ${action.from} is a second leader, or lacks entries ` +
+          `that ${options.id} has committed. Never reuse an id with an empty or older store`,
+      );
+    },
     store: () => ('storage' in store ? withSnapshots(store) : store.then(withSnapshots)),
   };
   const guarded = startRules

@@ -195,7 +195,8 @@ export class ReplicaNode<S = Bytes> {
     const { application } = this.options;
     const backup = (): Iterable<Bytes> => this.replicated.snapshot();
     const answers = answersTo(request, { node: this, application, backup, acceptsBacklog }, signal);
-    return answers && application.replay
+    // A backup waits for a read, which has a time limit and comes after the replay.
+    return answers && application.replay && request.type !== 'backup'
       ? afterReplay(application.replay, answers, signal)
       : answers;
   }

@@ -257,9 +257,10 @@ export interface CustomReplicaOptions<State, Command, Result>
   readonly store: Store<Uint8Array, Uint8Array> | Promise<Store<Uint8Array, Uint8Array>>;
   /**
    * Set on all nodes, it lets a node whose store was lost return with its id: it votes only when it
-   * has the data of the others. A new cluster then begins when all its nodes run. It needs
-   * `connect` and a store with `lostMark`, and does not run in a marble diagram. `contacts`: members
-   * that are not among `initialVoters`. Default false: an empty store can lose acknowledged writes.
+   * has the data of the others. The old process must have ended. A new cluster then begins when all
+   * its nodes run. It needs `connect` and a store with `lostMark`, and does not run in a marble
+   * diagram. `contacts`: members that are not among `initialVoters`. Default false: an empty store
+   * can lose acknowledged writes.
    */
   readonly startRules?: boolean | { readonly contacts: readonly NodeId[] };
 }

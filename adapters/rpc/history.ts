@@ -2,17 +2,17 @@
  * A history is the log of one founding, restore or recovery. Indexes and request ids have a meaning
  * only within one history.
  *
- *     5c1e0f6a9b3d7e42                         the identity of a founding: random
- *     5c1e0f6a9b3d7e42-220575600000-9a41c07e   of a restore of it: the first index, and a random part
+ *     5c1e0f6a9b3d7e42                       the identity of a founding: random
+ *     5c1e0f6a9b3d7e42-2205756000-9a41c07e   of a restore of it: the first term, and a random part
  */
-import type { LogIndex } from '../../lib/position.js';
+import type { Term } from '../../lib/position.js';
 
 export function foundedHistory(): string {
   return randomHex(8);
 }
 
 /** `source`: the history of the data, if it has an identity. */
-export function restoredHistory(source: string | undefined, start: LogIndex): string {
+export function restoredHistory(source: string | undefined, start: Term): string {
   return `${partsOf(source ?? foundedHistory()).founding}-${start}-${randomHex(4)}`;
 }
 
@@ -22,7 +22,7 @@ export function isLaterRestore(history: string, than: string): boolean {
   return later.founding === earlier.founding && later.start > earlier.start;
 }
 
-function partsOf(history: string): { readonly founding: string; readonly start: LogIndex } {
+function partsOf(history: string): { readonly founding: string; readonly start: Term } {
   const [founding = '', start = 0] = history.split('-');
   return { founding, start: Number(start) };
 }

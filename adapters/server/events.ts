@@ -82,11 +82,11 @@ export function describeEvent(event: HostEvent, folder: string): string | null {
       return `can't read the last write in ${folder}, as after a power loss, and drops it`;
     case 'tailUnconfirmed':
       return (
-        `waits for ${event.missing.join(' and ')}: the last write in ${folder} is unreadable, and ` +
-        'may have been acknowledged. If they are lost, see rxraft recover'
+        `waits for ${event.missing.join(' and ')}: the last write in ${folder} is ` +
+        'unreadable, and may have been acknowledged. If they are lost, see rxraft recover'
       );
     case 'severalHistories':
-      return `waits, because ${event.nodes.join(' and ')} have different histories: stop the wrong nodes`;
+      return `waits: ${event.nodes.join(' and ')} have different histories. Stop the wrong nodes`;
     case 'diskReplaced':
       return (
         `gets its data from the other nodes up to entry ${event.index}, because ${folder} ` +

@@ -1,7 +1,7 @@
 /**
- * Where the log of a restored or recovered cluster begins. Terms and indexes are fencing numbers, so
- * they must exceed those of the lost cluster, and of earlier restores that the data knows nothing
- * of. Only the clock orders those.
+ * Where the log of a restored or recovered cluster begins. Terms and indexes are fencing numbers,
+ * so they must exceed those of the lost cluster, and of earlier restores that the data knows
+ * nothing of. Only the clock orders those.
  */
 import type { LogIndex, LogPosition } from '../../lib/position.js';
 
@@ -35,7 +35,9 @@ export function startPosition(
   const isClockBehind = nowMs - epochMs < then;
   const now = Math.max(then, nowMs - epochMs);
   // A busy log grows faster than the clock, so an index always keeps its distance from the data.
-  const index = now + leadOf(source.index + skipped.entries - then, skipped.entries);
+  // The term says when the cluster was made. Measured from then, its lead does not shrink with age.
+  const madeAt = Math.min(then, source.term * msPerTerm);
+  const index = now + leadOf(source.index + skipped.entries - madeAt, skipped.entries);
   const leastTerm = source.term + (isClockBehind ? skipped.terms : 0);
   const term = Math.ceil(now / msPerTerm) + leadOf(leastTerm - then / msPerTerm, skipped.terms);
   return { term, index: Math.max(index, afterIndex + 1) };

@@ -13,6 +13,23 @@ const functions = [
 /** Only the first commands are observed, because that takes some microseconds for each. */
 const observedCommands = 1000;
 
+const innerReducers = new WeakMap<object, readonly object[]>();
+
+/** Notes the reducers that a wrapping reducer calls, for `sourceOf`. */
+export function noteInnerReducers(reducer: object, inner: readonly object[]): void {
+  innerReducers.set(reducer, inner);
+}
+
+/** The source text of a reducer, or of those that it wraps. */
+export function sourceOf(reducer: unknown): string {
+  return (
+    innerReducers
+      .get(reducer as object)
+      ?.map(sourceOf)
+      .join('\n') ?? String(reducer)
+  );
+}
+
 /** Warns once when a reducer calls a clock or a random function. */
 export class PurityWarning {
   hasWarned = false;

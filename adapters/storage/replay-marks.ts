@@ -14,8 +14,8 @@ export interface ReplayMarks {
   /** That sum at the latest snapshots, because a replay starts at one of them. */
   readonly starts: readonly Mark[];
   readonly state: Mark | null;
-  /** The reducer has called a clock or a random function. */
-  readonly isImpure: boolean;
+  /** If the reducer has called a clock or a random function: the checksum of its source text. */
+  readonly impureSource: number | null;
 }
 
 export interface ReplayMarkStore {

@@ -6,8 +6,8 @@ import type { NetworkEvent } from '../../adapters/network/websocket/websocket-ne
 it.each<[NetworkEvent, string | null]>([
   [
     { type: 'refused', from: 'n6', reason: 'sender' },
-    'rejected the connection of the node "n6": it is not a known member. If the membership ' +
-      'changed while this node was down, restart this node with --join and the address of a member',
+    'rejected the connection of the node "n6": it is not a known member. This node looks for ' +
+      'changes of the members',
   ],
   [
     { type: 'refused', from: null, reason: 'malformed' },

@@ -1,4 +1,6 @@
-/** Replaces `dns.lookup`. As in Node, a process runs two lookups at a time, and can't cancel one. */
+/**
+ * Replaces `dns.lookup`. As in Node, a process runs two lookups at a time, and can't cancel one.
+ */
 import dns from 'node:dns';
 import { systemError } from './disk.js';
 import type { Process, System } from './system.js';

@@ -39,7 +39,9 @@ async function wakeReplaced(cluster: Cluster): Promise<void> {
   await cluster.recover();
 }
 
-/** The old process wakes up at any moment of its replacement, and links fail. One of them may end. */
+/**
+ * The old process wakes up at any moment of its replacement, and links fail. One of them may end.
+ */
 async function wakeEarly(cluster: Cluster): Promise<void> {
   const { random, system } = cluster;
   const old = cluster.any();

@@ -1,7 +1,7 @@
 /**
  * `npm run simulate -- --mutants`: plants each bug of the list, and expects the simulator or the
- * named test to find it. Prints which seed or test did. `RXRAFT_MUTANTS`: how many of them (default:
- * all). `RXRAFT_SEED` chooses which.
+ * named test to find it. Prints which seed or test did. `RXRAFT_MUTANTS`: how many of them
+ * (default: all). `RXRAFT_SEED` chooses which.
  */
 import { availableParallelism } from 'node:os';
 import fc from 'fast-check';

@@ -6,7 +6,8 @@ import { compile } from './compiler.js';
 import { TypeChanges } from './type-changes.js';
 
 const original = `
-  interface Options { id: string; limit?: number; nodes: Record<string, 1 | 2>; on(term: number): void }
+  interface Options { id: string; limit?: number; nodes: Record<string, 1 | 2>;
+    on(term: number): void }
   export type Action<C> = { type: 'send'; command: C } | { type: 'stop' };
   export declare class Node { private secret; leader: string; next: Node }
   export declare function start(options: Options): Promise<Node>;

@@ -10,7 +10,7 @@ import { HistoryNaming } from '../../adapters/replica/state/history-naming.js';
 import { historyNote } from '../../adapters/replica/state/notes.js';
 import { ReplicatedState } from '../../adapters/replica/state/replicated-state.js';
 
-const noBatch = emptyEntries({ term: 1, index: 2 });
+const noBatch = emptyEntries<string>({ term: 1, index: 2 });
 const batch = appendEntries(noBatch, { type: 'command', command: 'x' });
 const random: unknown = expect.stringMatching(/^[0-9a-f]{16}$/);
 

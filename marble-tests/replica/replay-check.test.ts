@@ -187,6 +187,12 @@ it('a reducer that has called a random function starts with a warning', async ()
   expect(warnings.at(-1)).toMatch(/does not repeat the state.*random/);
 });
 
+it('an edit of a reducer that has called a clock is refused', async () => {
+  await begin(selling((seat) => (performance.now(), seat)));
+  await restart({ reducer: (sold) => ({ state: sold, result: null }) });
+  expect(await ending()).toMatchObject({ name: 'ReplayDiffers' });
+});
+
 it('an edit that adds a random function is refused', async () => {
   await begin();
   await restart(selling(() => Math.random()));

@@ -36,6 +36,15 @@ it.each([
   }
 });
 
+it('grow when ever later backups of a restored cluster are restored', () => {
+  let reached = restored;
+  for (let day = 1; day < 60; day += 1) {
+    const start = startPosition(backup(used(restored), day * 1440), 0, minute(60 * 1440 + day));
+    expectAfter(start, reached);
+    reached = used(start);
+  }
+});
+
 it('grow although the clock is behind the backup', () => {
   const source = backup(used(restored), 0);
   expectAfter(startPosition(source, 0, 0), { term: source.term + 9e5, index: source.index + 9e8 });

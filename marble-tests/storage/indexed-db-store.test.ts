@@ -72,7 +72,7 @@ it('saves the marks of the replay check with the next write, or when it closes',
     outcomes: { index: 1, fingerprint: -5 },
     starts: [],
     state: null,
-    isImpure: false,
+    impureSource: null,
   };
   for (const writes of [[], history]) {
     const database = newDatabase();

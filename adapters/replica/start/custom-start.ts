@@ -47,7 +47,10 @@ export function guardedNode(
   };
   const node: ReplicaNode = new ReplicaNode({
     ...{ ...options, store: open },
-    onAction: (action) => guard.onAction(action),
+    onAction: (action) => {
+      guard.onAction(action);
+      options.onAction?.(action);
+    },
     onInput: (input) => guard.onInput(input),
   });
   const ask = askerOf(connect);

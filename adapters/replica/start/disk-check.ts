@@ -139,9 +139,16 @@ export class DiskCheck<S = unknown> {
         case 'askForBarrier': {
           const barrier = await unlessStopped(this.barrier(answers.peers));
           if (barrier === null) break;
-          // After a cut tail, the disk is still the only one of its incarnation.
-          const isNew = state.disk !== 'own' && barrier.logsIncarnations === true && store.voteMarks;
-          if (!isNew) return this.readmit(store, barrier, barrier.index);
+          // After a cut tail, the disk keeps its incarnation.
+          const isNew =
+            state.disk !== 'own' && barrier.logsIncarnations === true && store.voteMarks;
+          if (!isNew) {
+            return this.readmit(
+              store,
+              barrier,
+              state.disk === 'own' ? state.incarnation : barrier.index,
+            );
+          }
           // The leader may log the incarnation without an answer, which ends the present one.
           await store.setLostPosition(origin);
           state = { ...state, disk: 'outdated' };

@@ -89,8 +89,9 @@ export class Guard<S> implements LineageCheck {
   /** The log, or another node, has a newer incarnation of this id. */
   onReplaced(): void {
     const text =
-      `another process has replaced ${this.options.id}, so this one must not vote again. Leave it ` +
-      'stopped. If the other one is gone, start this one again: it then gets the data of the others';
+      `another process has replaced ${this.options.id}, so this one must not vote again. ` +
+      'Leave it stopped. If the other one is gone, start this one again: it then gets the data ' +
+      'of the others';
     this.replaced$.error(new ConfigError('id', text));
   }
 

@@ -7,10 +7,10 @@
  *
  * 1. **A new cluster.** The disk is empty, and each other initial voter has since reported the term
  *    0. So there was no candidate that this node could have voted for.
- * 2. **A barrier.** The leader has made the node a non-voter, and a majority of the other voters has
- *    committed a new entry (`rejoin.ts`). The node starts in the leader's term, and votes only for
- *    logs with that entry (`lostPosition`): they have all committed entries. A candidate with an old
- *    vote of this node lacks the entry, so that majority refuses it.
+ * 2. **A barrier.** The leader has made the node a non-voter, and a majority of the other voters
+ *    has committed a new entry (`rejoin.ts`). The node starts in the leader's term, and votes only
+ *    for logs with that entry (`lostPosition`): they have all committed entries. A candidate with
+ *    an old vote of this node lacks the entry, so that majority refuses it.
  *
  *    The process with the old disk may only be frozen. So the leader also logs the index of the
  *    barrier as the *incarnation* of the id, before the new disk takes part. A node refuses older
@@ -36,7 +36,9 @@
  *   system, or a write of the last 100 ms before a crash that reads as nothing but zeros.
  * - Two processes of one incarnation that never answer each other: a cloned volume, a copy that
  *   started without a leader, or two empty disks of one id before the first election.
- * - Nodes from before incarnations and histories: they neither log nor check them.
+ * - Nodes from before incarnations and histories: they neither log nor check them. Rule 4 knows
+ *   only the length of their logs, so it first waits for a leader among them.
+ * - In a `customReplica`, a replaced process that runs on, and other histories.
  */
 import type { ClusterConfig } from '../../../lib/cluster-config.js';
 import { sameIds, uniqueNodes } from '../../../lib/cluster-config.js';
@@ -104,7 +106,7 @@ export type Step =
 /** The longest wait for a node that still reads its disk, which may hang. */
 const loadingTimeoutMs = { withMajority: 1500, without: 10_000 };
 
-/** How long a copy waits for a leader while all voters answer: they may be copies, too. */
+/** How long a node waits for a leader while all voters answer: they may wait, too. */
 const leaderTimeoutMs = 10_000;
 
 /**
@@ -126,7 +128,7 @@ export function decide(
     checkDisk(state, answers.peers) ??
     checkLostDisk(state, answers) ??
     checkCopy(state, answers.peers, elapsedMs) ??
-    checkTail(state, answers.peers) ??
+    checkTail(state, answers.peers, elapsedMs) ??
     checkOwnDisk(state, answers, elapsedMs);
   return { state: step.type === 'mark' ? { ...state, disk: step.as } : state, step };
 }
@@ -180,10 +182,12 @@ function checkCopy(state: StartState, peers: readonly Peer[], elapsedMs: number)
 }
 
 /** Rule 4. */
-function checkTail(state: StartState, peers: readonly Peer[]): Step | null {
+function checkTail(state: StartState, peers: readonly Peer[], elapsedMs: number): Step | null {
   if (!state.isCut) return null;
   // A leader may still count an acknowledgement of the lost write.
-  if (peers.some(leads)) return askForBarrier('waitingForNodes', []);
+  const mayLead = (peer: Peer): boolean =>
+    leads(peer) || (!peer.standing && elapsedMs < leaderTimeoutMs);
+  if (peers.some(mayLead)) return askForBarrier('waitingForNodes', []);
   const own = { id: state.id, last: state.last, voters: votersOf(state.config), ledTerm: 0 };
   const logs = peers.flatMap(({ id, lastIndex: index, standing }) => {
     // An older node does not report the term of its last entry.

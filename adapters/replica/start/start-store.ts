@@ -11,7 +11,9 @@ import type { ReplicaStore } from '../options.js';
 
 type Disk = DiskStore<never>;
 
-/** A change of its marks takes effect when it is opened again. Only files have the optional parts. */
+/**
+ * A change of its marks takes effect when it is opened again. Only files have the optional parts.
+ */
 export type StartStore<S = unknown> = ReplicaStore<S> &
   Pick<Disk, 'isOutdated' | 'setLostPosition' | 'peerLogs' | 'savePeerLogs'> &
   Partial<Pick<Disk, 'isCopy' | 'markAsCopy' | 'saveIdentity' | 'voteMarks'>>;

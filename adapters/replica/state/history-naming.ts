@@ -2,8 +2,8 @@
  * Logs the identity of a history. Nodes refuse each other if their identities differ, so a log must
  * never get two.
  *
- * A leader whose log has no batch and no snapshot proposes the identity before any command. No other
- * one can be committed, because a leader has all committed entries (§5.4).
+ * A leader whose log has no batch and no snapshot proposes the identity before any command. No
+ * other one can be committed, because a leader has all committed entries (§5.4).
  *
  * Older versions log no identity, and remove it when they change the members. For such a log, the
  * leader waits until all members keep notes, and reuses the identity that any of them still has.

@@ -13,6 +13,7 @@ import type { Observable, SchedulerLike, Subscription } from 'rxjs';
 import { asyncScheduler, firstValueFrom, fromEvent, ReplaySubject, takeUntil, timer } from 'rxjs';
 import type { LogIndex } from '../../../lib/position.js';
 import { turnScheduler } from '../../clock/turn-scheduler.js';
+import { crc32 } from '../../codec/checksum.js';
 import { Fingerprint, fingerprintOf, mix } from '../../codec/fingerprint.js';
 import { ReplayDiffers } from '../../errors.js';
 import type { ApplyCheck, CommandPosition } from '../../state-machine/options.js';
@@ -22,7 +23,9 @@ import type { Mark, ReplayMarks, ReplayMarkStore } from '../../storage/replay-ma
 /** The pause after marking a state keeps that work near a hundredth of a core. */
 const pause = { minimumMs: 100, workPerMs: 50 };
 
-/** Pauses may be owed up to this time, so that the first commands after a lull are marked at once. */
+/**
+ * Pauses may be owed up to this time, so that the first commands after a lull are marked at once.
+ */
 const burstMs = 2000;
 
 const maxStarts = 8;
@@ -31,6 +34,8 @@ const origin: Mark = { index: 0, fingerprint: 0 };
 export interface ReplayCheckOptions {
   readonly versions: Pick<VersionedState<unknown, never, unknown>, 'state' | 'hold' | 'release'>;
   readonly allowsDifferences: boolean;
+  /** The source text of the reducer. */
+  readonly source: string;
   readonly isImpure: () => boolean;
   readonly warn: (text: string) => void;
 }
@@ -55,8 +60,11 @@ export class ReplayCheck implements ApplyCheck {
   private waiting: Subscription | undefined;
   private marking: Promise<void> | undefined;
   private isClosed = false;
+  private readonly source: number;
 
-  constructor(private readonly options: ReplayCheckOptions) {}
+  constructor(private readonly options: ReplayCheckOptions) {
+    this.source = crc32(new TextEncoder().encode(options.source));
+  }
 
   /** Call it before the first entry is applied. Without a store, nothing is compared. */
   open(store: ReplayMarkStore | undefined, scheduler: SchedulerLike): void {
@@ -136,9 +144,10 @@ export class ReplayCheck implements ApplyCheck {
     const { allowsDifferences, warn } = this.options;
     const reason = allowsDifferences
       ? 'allowReplayDifferences is set'
-      : 'the reducer has called a clock or a random function';
+      : 'the unchanged reducer has called a clock or a random function';
     // No program can repeat such a run, so a refusal would lock the data away.
-    if (!allowsDifferences && !this.store?.saved?.isImpure) throw new ReplayDiffers(index, part);
+    const isUnchanged = this.store?.saved?.impureSource === this.source;
+    if (!allowsDifferences && !isUnchanged) throw new ReplayDiffers(index, part);
     this.expected = {};
     warn(
       `the reducer does not repeat the ${part} that it had before the restart, up to log entry ` +
@@ -170,7 +179,8 @@ export class ReplayCheck implements ApplyCheck {
 
   private save(isUrgent: boolean): void {
     const { outcomes, starts, stateMark: state } = this;
-    this.store?.note({ outcomes, starts, state, isImpure: this.options.isImpure() }, isUrgent);
+    const impureSource = this.options.isImpure() ? this.source : null;
+    this.store?.note({ outcomes, starts, state, impureSource }, isUrgent);
   }
 }
 

@@ -1,4 +1,6 @@
-/** Saves the state of a node that finds damage on its disk while it sends old data to a follower. */
+/**
+ * Saves the state of a node that finds damage on its disk while it sends old data to a follower.
+ */
 import type { MonoTypeOperatorFunction, SchedulerLike } from 'rxjs';
 import { catchError, concatWith, defer, EMPTY, ignoreElements, throwError, timeout } from 'rxjs';
 import { StoreError } from '../../storage/store.js';

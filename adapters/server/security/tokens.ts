@@ -69,7 +69,9 @@ function parseLine(line: string): { readonly digest: string; readonly owner: Own
   const [token = '', name = '', ...words] = content.trim().split(/\s+/);
   const rights = parseRights(words.join(' '));
   if (!/^[\w.~+/=-]{16,}$/.test(token) || rights === null || rights.role === 'node') {
-    return 'Write: a token of 16 or more letters and digits, a name, read, write or admin, prefixes';
+    return (
+      'Write: a token of 16 or more letters and digits, a name, ' + 'read, write or admin, prefixes'
+    );
   }
   const hasAllKeys = rights.prefixes.length === 0 && rights.role !== 'admin';
   if (hasAllKeys && comment !== undefined && !/^#+\s+\S/.test(comment)) {

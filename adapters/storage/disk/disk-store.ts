@@ -66,7 +66,7 @@ export interface DiskStore<C> extends Store<C, SnapshotFile> {
   /** The last call was `setLostPosition(origin)`. */
   readonly isOutdated: boolean;
   /**
-   * VoteMarks a folder that lacks votes or entries of its node. Null removes the mark. The next opening
+   * Marks a folder that lacks votes or entries of its node. Null removes the mark. The next opening
    * recovers the position as `lostPosition`. The origin: the position is not known yet. Rejects
    * with a StoreError.
    */

@@ -6,8 +6,10 @@ import type { LogPosition } from '../../../lib/position.js';
 import { StoreError } from '../store.js';
 
 /** The files of a store. Names of segments sort by their numbers. */
-export const storeFile =
-  /^(log-\d{10}|snapshot-[0-9a-f]+(\.part)?|acknowledged|(lost|identity|cut|incarnation)-[\d-]+|lock-[0-9a-f]+)$/;
+export const storeFile = new RegExp(
+  '^(log-\\d{10}|snapshot-[0-9a-f]+(\\.part)?|acknowledged|lock-[0-9a-f]+|' +
+    '(lost|identity|cut|incarnation)-[\\d-]+)$',
+);
 
 /**
  * Rejects with a StoreError 'foreign' if the folder contains files, but no store. A `lost+found`

@@ -22,7 +22,7 @@ export interface VoteMarks {
 
 const unknownBound: TailBound = { term: 0, last: origin };
 
-/** VoteMarks a cut tail. Call it before the log goes on, which removes the evidence. */
+/** Marks a cut tail. Call it before the log goes on, which removes the evidence. */
 export function markAsCut(folder: string): Promise<void> {
   return writeBound(folder, unknownBound);
 }
