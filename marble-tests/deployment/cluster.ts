@@ -279,7 +279,8 @@ export class Cluster {
   async serves(what: string, members: readonly Member[], withinMs = 20_000): Promise<void> {
     let isDone = false;
     const write = async ({ running }: Member): Promise<void> => {
-      while (running !== null && !isDone) {
+      if (running === null) return;
+      while (!isDone) {
         if (await this.program.write(running)) isDone = true;
         else await this.system.delay(100);
       }

@@ -24,7 +24,7 @@ const filler = Array.from({ length: 20_000 }, (_, at) => at % 127);
 /** Each version gives other states and results. It has all versions before it. */
 export function codeOf(
   version: number,
-  wrap = (reducer: Code['reducer'], _version: number) => reducer,
+  wrap: (reducer: Code['reducer'], version: number) => Code['reducer'] = (reducer) => reducer,
 ): Code {
   const reducer: Code['reducer'] = (state, command, at) => {
     if (typeof command !== 'number') {

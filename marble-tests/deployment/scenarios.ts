@@ -73,7 +73,7 @@ export async function simulateDeployment(scenario: Scenario, seed: number): Prom
     ];
     throw new Error(lines.join('\n'), { cause });
   } finally {
-    await cluster.sockets.names.finish();
+    await cluster.sockets.finish();
     system.restore();
   }
 }

@@ -16,6 +16,8 @@ export class Sockets {
   /** Called before bytes arrive at a node. It may change them, or end the connection. */
   onBytes: (to: Socket, bytes: Buffer) => void = () => undefined;
   readonly open = new Set<Socket>();
+  /** Also those of ended processes. */
+  readonly unclosed = new Set<Socket>();
   readonly maxLatencyMs: number;
   /** By address, or by the file of a Unix socket. */
   private readonly servers = new Map<unknown, readonly [net.Server, Process]>();
@@ -44,6 +46,15 @@ export class Sockets {
         setImmediate(onClosed);
       },
     });
+  }
+
+  /** Without this, the HTTP parsers of ended processes would keep a whole run in memory. */
+  async finish(): Promise<void> {
+    await this.names.finish();
+    for (const { parser } of this.unclosed) {
+      parser?.remove();
+      parser?.close();
+    }
   }
 
   /** Ends all connections of a process. Bytes on their way are lost. */
@@ -84,6 +95,8 @@ export class Sockets {
 
 class Socket extends Duplex {
   peer: Socket | null = null;
+  /** Set by `node:http`. */
+  parser: { remove(): void; close(): void } | null = null;
   bytesRead = 0;
   private lost = 0;
   /** The packets on their way to the peer. */
@@ -95,6 +108,8 @@ class Socket extends Duplex {
   ) {
     super();
     network.open.add(this);
+    network.unclosed.add(this);
+    this.once('close', () => network.unclosed.delete(this));
     // A connection can fail before a server has accepted it.
     this.on('error', () => undefined);
   }
@@ -139,8 +154,8 @@ class Socket extends Duplex {
       if (!network.open.has(peer)) return;
       if (!network.isCut(process, peer.process)) return packets.shift()?.();
       // One timer for all lost packets.
-      if ((this.lost += 1) > 1) return;
-      system.after(peer.process, retransmitMs, retransmit);
+      this.lost += 1;
+      if (this.lost === 1) system.after(peer.process, retransmitMs, retransmit);
     };
     const retransmit = (): void => {
       if (!network.open.has(peer)) return;
