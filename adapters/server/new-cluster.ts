@@ -67,7 +67,7 @@ export async function writeNewCluster(options: NewCluster): Promise<void> {
     await removePart();
     const store = await diskStore({ folder: part, cluster, node: id, commands: byteCodec });
     try {
-      const data = await writeSnapshot(inNewHistory(pieces, position.index), store.snapshots);
+      const data = await writeSnapshot(inNewHistory(pieces, position.term), store.snapshots);
       const snapshot = { position, config: clusterOf([id]), data };
       const hardState = { currentTerm: position.term, votedFor: null };
       const write = { type: 'persist', sequence: 1, hardState, entries: null, snapshot } as const;
@@ -86,7 +86,7 @@ export async function writeNewCluster(options: NewCluster): Promise<void> {
 }
 
 /** Replaces the addresses and the notes of the old cluster with a new identity. */
-async function* inNewHistory(pieces: Pieces, start: LogIndex): AsyncGenerator<Bytes, void> {
+async function* inNewHistory(pieces: Pieces, start: Term): AsyncGenerator<Bytes, void> {
   let isFirst = true;
   for await (const piece of pieces) {
     if (isFirst) {
