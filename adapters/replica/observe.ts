@@ -28,7 +28,7 @@ import { socketConnection, clientUrl, socketClass } from '../rpc/connection.js';
 import { FollowedHistory } from '../rpc/followed-history.js';
 import { isFailure } from '../rpc/protocol.js';
 import { backoffMs } from '../network/network.js';
-import type { EntriesUpdate, ReplicaUpdate } from './watch.js';
+import type { EntriesUpdate, ReplicaUpdate } from './protocol.js';
 import { nodeProtocol } from './protocol.js';
 import type { Select } from './select.js';
 import { selectFrom } from './select.js';

@@ -13,7 +13,6 @@ import type { LoggedCommand } from './command-log.js';
 import { commandOf, isVersion } from './command-log.js';
 import { healthSchema } from './health.js';
 import type { CommandBatch } from './recent-commands.js';
-import type { ReplicaUpdate } from './watch.js';
 
 /** The longest command, in bytes: a log entry must fit into a message between nodes. */
 export const maxCommandBytes = (2 << 20) + (128 << 10);
@@ -108,6 +107,30 @@ export type NodeAnswer =
       readonly logsIncarnations?: boolean;
     } & LogPosition)
   | ReplicaUpdate;
+
+/** The next piece of the state at `index`. */
+export interface SnapshotUpdate {
+  readonly type: 'snapshot';
+  readonly index: LogIndex;
+  /** The version of the reducer that is active there, and applies the next commands. */
+  readonly version: number;
+  readonly piece: Uint8Array;
+  readonly isLast: boolean;
+}
+
+export type ReplicaUpdate =
+  | SnapshotUpdate
+  /**
+   * The next commands, after which the state is at `index`. If they arrive during a snapshot, the
+   * client applies them after its last piece.
+   */
+  | {
+      readonly type: 'entries';
+      readonly index: LogIndex;
+      readonly batches: readonly CommandBatch[];
+    };
+
+export type EntriesUpdate = Extract<ReplicaUpdate, { type: 'entries' }>;
 
 const count = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
 

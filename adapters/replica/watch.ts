@@ -9,33 +9,15 @@ import type { Receiver } from '../clock/virtual-time.js';
 import { promiseOf } from '../clock/virtual-time.js';
 import type { Application, NodeView } from './application.js';
 import type { LocalClient } from './local-client.js';
-import type { NodeAnswer, NodeRequest } from './protocol.js';
-import type { CommandBatch, RecentCommands } from './recent-commands.js';
+import type {
+  EntriesUpdate,
+  NodeAnswer,
+  NodeRequest,
+  ReplicaUpdate,
+  SnapshotUpdate,
+} from './protocol.js';
+import type { RecentCommands } from './recent-commands.js';
 import { memoryOf } from './recent-commands.js';
-
-/** The next piece of the state at `index`. */
-interface SnapshotUpdate {
-  readonly type: 'snapshot';
-  readonly index: LogIndex;
-  /** The version of the reducer that is active there, and applies the next commands. */
-  readonly version: number;
-  readonly piece: Uint8Array;
-  readonly isLast: boolean;
-}
-
-export type ReplicaUpdate =
-  | SnapshotUpdate
-  /**
-   * The next commands, after which the state is at `index`. If they arrive during a snapshot, the
-   * client applies them after its last piece.
-   */
-  | {
-      readonly type: 'entries';
-      readonly index: LogIndex;
-      readonly batches: readonly CommandBatch[];
-    };
-
-export type EntriesUpdate = Extract<ReplicaUpdate, { type: 'entries' }>;
 
 export interface WatchSource {
   readonly recent: RecentCommands;

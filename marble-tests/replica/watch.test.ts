@@ -2,7 +2,8 @@
 import { describe, expect, it } from 'vitest';
 import type { CommandBatch } from '../../adapters/replica/recent-commands.js';
 import { maxBatches, maxBytes, RecentCommands } from '../../adapters/replica/recent-commands.js';
-import type { ReplicaUpdate, WatchSource } from '../../adapters/replica/watch.js';
+import type { ReplicaUpdate } from '../../adapters/replica/protocol.js';
+import type { WatchSource } from '../../adapters/replica/watch.js';
 import { replicaUpdates } from '../../adapters/replica/watch.js';
 
 const state = new Uint8Array(Buffer.from('state'));
