@@ -3,7 +3,7 @@ import { fstatSync, writeFileSync } from 'node:fs';
 import { ConnectionLost, errorMessage } from '../errors.js';
 import type { Answer, Request, StoreAnswer } from '../key-value/protocol.js';
 import { keyValueProtocol } from '../key-value/protocol.js';
-import { RequestIds } from '../replica/command-log.js';
+import { RequestIds } from '../replica/requests/command-log.js';
 import { FollowedHistory } from '../rpc/followed-history.js';
 import type { Connection, ConnectOptions } from '../rpc/node-connection.js';
 import { connect } from '../rpc/node-connection.js';

@@ -4,7 +4,7 @@ import type { Codec } from '../codec/values.js';
 import { textCodec } from '../codec/values.js';
 import { NotApplied, OutcomeUnknown, errorMessage } from '../errors.js';
 import { backoffMs } from '../network/network.js';
-import { RequestIds } from '../replica/command-log.js';
+import { RequestIds } from '../replica/requests/command-log.js';
 import type { RpcClientOptions } from '../rpc/client.js';
 import { rpcClient } from '../rpc/client.js';
 import { socketConnection } from '../rpc/connection.js';

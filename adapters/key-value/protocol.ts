@@ -5,7 +5,7 @@
 import type { LogIndex } from '../../lib/position.js';
 import { DecodeError, pack, unpackList } from '../codec/message-pack.js';
 import type { ChangeRefusalReason } from '../errors.js';
-import type { RequestId } from '../replica/command-log.js';
+import type { RequestId } from '../replica/requests/command-log.js';
 import type { NodeAnswer, NodeRequest, NodeStatus } from '../replica/protocol.js';
 import { nodeProtocol } from '../replica/protocol.js';
 import type { Identity } from '../rpc/identity.js';

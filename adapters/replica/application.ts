@@ -14,7 +14,7 @@ import { requireOutcome } from '../state-machine/options.js';
 import { PurityWarning, sourceOf } from '../state-machine/purity.js';
 import type { VersionedReducer } from '../state-machine/versions.js';
 import { VersionedState } from '../state-machine/versions.js';
-import { unpackBatch } from './command-log.js';
+import { unpackBatch } from './requests/command-log.js';
 import type { RecentCommands } from './recent-commands.js';
 import type { StateMemory } from './state/heap-admission.js';
 import { HeapAdmission } from './state/heap-admission.js';

@@ -10,13 +10,13 @@ import type { Failure } from '../rpc/protocol.js';
 import type { SnapshotPolicy, StateMachineLimits } from '../state-machine/options.js';
 import type { VersionedReducer } from '../state-machine/versions.js';
 import type { CommandReader, Store } from '../storage/store.js';
-import type { AddressBookOptions } from './address-book.js';
+import type { AddressBookOptions } from './duties/address-book.js';
 import type { Application, ReplicaCodecs } from './application.js';
-import type { LogItem } from './command-log.js';
-import type { ReplicaStatus } from './node-status.js';
+import type { LogItem } from './requests/command-log.js';
+import type { ReplicaStatus } from './status.js';
 import type { NodeAnswer, NodeRequest, NodeStatus } from './protocol.js';
 import type { Select } from './select.js';
-import type { Batch } from './unloading.js';
+import type { Batch } from './operators/unloading.js';
 
 type Bytes = Uint8Array;
 

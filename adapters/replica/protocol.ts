@@ -9,8 +9,8 @@ import type { ChangeRefusalReason } from '../errors.js';
 import { changeRefusalReasons, changeRefusalCodes } from '../errors.js';
 import { partsOfAddress } from '../rpc/address.js';
 import type { Protocol } from '../rpc/protocol.js';
-import type { LoggedCommand } from './command-log.js';
-import { commandOf, isVersion } from './command-log.js';
+import type { LoggedCommand } from './requests/command-log.js';
+import { commandOf, isVersion } from './requests/command-log.js';
 import { healthSchema } from './health.js';
 import type { CommandBatch } from './recent-commands.js';
 

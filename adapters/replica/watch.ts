@@ -8,7 +8,7 @@ import { turnScheduler } from '../clock/turn-scheduler.js';
 import type { Receiver } from '../clock/virtual-time.js';
 import { promiseOf } from '../clock/virtual-time.js';
 import type { Application, NodeView } from './application.js';
-import type { LocalClient } from './local-client.js';
+import type { LocalClient } from './requests/local-client.js';
 import type {
   EntriesUpdate,
   NodeAnswer,

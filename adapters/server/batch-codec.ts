@@ -1,7 +1,7 @@
 /** Packs and unpacks batches. Has a pool for short batches, and a cache of decoded batches. */
 import type { Codec } from '../codec/values.js';
-import type { LogItem } from '../replica/command-log.js';
-import { packBatch, unpackBatch } from '../replica/command-log.js';
+import type { LogItem } from '../replica/requests/command-log.js';
+import { packBatch, unpackBatch } from '../replica/requests/command-log.js';
 
 const maxPooledBytes = 8 << 10;
 

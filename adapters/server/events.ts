@@ -3,7 +3,7 @@ import type { Role } from '../../lib/action.js';
 import type { LogIndex, NodeId, Term } from '../../lib/position.js';
 import type { NetworkEvent } from '../network/network.js';
 import { protocolVersion } from '../network/websocket/handshake.js';
-import type { UnreachablePeer } from '../replica/address-book.js';
+import type { UnreachablePeer } from '../replica/duties/address-book.js';
 import { conflictNotice } from './monitoring/verdict.js';
 import type { DiskEvent } from '../replica/start/disk-check.js';
 import type { SecurityEvent } from './security/security.js';

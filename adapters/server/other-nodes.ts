@@ -1,7 +1,7 @@
 /** How a node finds the other nodes, and asks them outside of the Raft protocol. */
 import { firstValueFrom, map, race, timer } from 'rxjs';
 import type { NodeId } from '../../lib/position.js';
-import type { ReplicaNode } from '../replica/node.js';
+import type { ReplicaNode } from '../replica/replica-node.js';
 import type { NodeAnswer, NodeRequest, NodeStatus } from '../replica/protocol.js';
 import { nodeProtocol } from '../replica/protocol.js';
 import { connect, isAccessFault } from '../rpc/node-connection.js';

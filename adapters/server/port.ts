@@ -2,7 +2,7 @@
 import type { Server } from 'node:http';
 import { merge } from 'rxjs';
 import { limitConnections } from '../network/websocket/fair-limit.js';
-import type { ReplicaNode } from '../replica/node.js';
+import type { ReplicaNode } from '../replica/replica-node.js';
 import type { NodeAnswer, NodeRequest } from '../replica/protocol.js';
 import { nodeProtocol } from '../replica/protocol.js';
 import type { RpcServerOptions } from '../rpc/server-options.js';

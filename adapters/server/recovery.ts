@@ -12,7 +12,7 @@ import * as v from 'valibot';
 import { positionedEntries } from '../../lib/entries.js';
 import { ReducerVersionError } from '../errors.js';
 import type { Application } from '../replica/application.js';
-import { unpackBatch } from '../replica/command-log.js';
+import { unpackBatch } from '../replica/requests/command-log.js';
 import { ReplicatedState } from '../replica/state/replicated-state.js';
 import { readAcknowledged } from '../storage/disk/acknowledged.js';
 import { fileMode, storeErrorOf, syncFolder, writeWhole } from '../storage/disk/folder.js';

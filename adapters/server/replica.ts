@@ -36,7 +36,7 @@ export {
   ReducerVersionError,
 } from '../errors.js';
 export type { ChangeRefusalReason, Outcome } from '../errors.js';
-export type { ReplicaStatus } from '../replica/node-status.js';
+export type { ReplicaStatus } from '../replica/status.js';
 export type { DispatchOptions, ReadOptions, Replica } from '../replica/options.js';
 export type { PreviousReducer, VersionedReducer } from '../state-machine/versions.js';
 export type { CommandPosition, Reducer } from '../state-machine/options.js';

@@ -4,7 +4,7 @@ import { expect, it, vi } from 'vitest';
 import { inlineSnapshots, writeSnapshot } from '../../adapters/codec/snapshot-store.js';
 import { KeyValueApplication } from '../../adapters/key-value/application.js';
 import { encodeValue } from '../../adapters/key-value/protocol.js';
-import { ReplicaNode } from '../../adapters/replica/node.js';
+import { ReplicaNode } from '../../adapters/replica/replica-node.js';
 import { ReplicatedState } from '../../adapters/replica/state/replicated-state.js';
 import { SavedState } from '../../adapters/replica/state/snapshots.js';
 import { clusterOf, emptyEntries } from '../../lib/index.js';

@@ -3,7 +3,7 @@ import { map, NEVER, of, startWith } from 'rxjs';
 import type { Observable } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import { whileLeader } from '../../adapters/recipes/while-leader.js';
-import type { ReplicaStatus } from '../../adapters/replica/node-status.js';
+import type { ReplicaStatus } from '../../adapters/replica/status.js';
 import { ReplicaCluster } from '../../adapters/testing/replica-cluster.js';
 import { marbles } from '../marbles.js';
 

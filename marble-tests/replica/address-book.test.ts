@@ -1,12 +1,12 @@
 /** The addresses of nodes: from the log, from the options, and from other nodes. */
 import { NEVER } from 'rxjs';
 import { describe, expect, it } from 'vitest';
-import type { AddressBookOptions } from '../../adapters/replica/address-book.js';
-import { AddressBook } from '../../adapters/replica/address-book.js';
+import type { AddressBookOptions } from '../../adapters/replica/duties/address-book.js';
+import { AddressBook } from '../../adapters/replica/duties/address-book.js';
 import { codecsOf, ReducerApplication } from '../../adapters/replica/application.js';
-import type { MemberAddress } from '../../adapters/replica/command-log.js';
-import { packBatch } from '../../adapters/replica/command-log.js';
-import { ReplicaNode } from '../../adapters/replica/node.js';
+import type { MemberAddress } from '../../adapters/replica/requests/command-log.js';
+import { packBatch } from '../../adapters/replica/requests/command-log.js';
+import { ReplicaNode } from '../../adapters/replica/replica-node.js';
 import type { NodeStatus } from '../../adapters/replica/protocol.js';
 import { entriesOf } from '../../lib/entries.js';
 import type { LogEntries } from '../../lib/index.js';

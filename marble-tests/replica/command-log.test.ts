@@ -3,13 +3,13 @@ import fc from 'fast-check';
 import { Packr } from 'msgpackr';
 import { describe, expect, it } from 'vitest';
 import { DecodeError } from '../../adapters/codec/values.js';
-import type { LogItem } from '../../adapters/replica/command-log.js';
+import type { LogItem } from '../../adapters/replica/requests/command-log.js';
 import {
   mayHaveAddresses,
   packBatch,
   sizeOfItem,
   unpackBatch,
-} from '../../adapters/replica/command-log.js';
+} from '../../adapters/replica/requests/command-log.js';
 
 const seeded = { seed: 20, numRuns: 200 };
 const packr = new Packr({ useRecords: false });

@@ -9,7 +9,7 @@
 import type { Observable } from 'rxjs';
 import { filter, ignoreElements, merge, NEVER, Subject, VirtualTimeScheduler } from 'rxjs';
 import { describe, expect, it } from 'vitest';
-import { batchCommitNotifications } from '../../adapters/replica/commit-batching.js';
+import { batchCommitNotifications } from '../../adapters/replica/operators/commit-batching.js';
 import { raft } from '../../lib/raft.js';
 import {
   at,

@@ -4,7 +4,7 @@ import { expect, it, onTestFinished, vi } from 'vitest';
 import { clusterOf } from '../../lib/cluster-config.js';
 import { appendEntries, emptyEntries } from '../../lib/entries.js';
 import { KeyValueApplication } from '../../adapters/key-value/application.js';
-import { StatusTracker } from '../../adapters/replica/node-status.js';
+import { StatusTracker } from '../../adapters/replica/status.js';
 import type { NodeStatus } from '../../adapters/replica/protocol.js';
 import { HistoryNaming } from '../../adapters/replica/state/history-naming.js';
 import { historyNote } from '../../adapters/replica/state/notes.js';

@@ -2,9 +2,9 @@
 import { BehaviorSubject, Subject } from 'rxjs';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { ChangeRefused, NotLeader, OutcomeUnknown, Refused } from '../../adapters/errors.js';
-import type { MemberAddress } from '../../adapters/replica/command-log.js';
-import { MembershipChanger } from '../../adapters/replica/membership.js';
-import type { CurrentConfig } from '../../adapters/replica/node-status.js';
+import type { MemberAddress } from '../../adapters/replica/requests/command-log.js';
+import { MembershipChanger } from '../../adapters/replica/duties/membership.js';
+import type { CurrentConfig } from '../../adapters/replica/status.js';
 import type { MembershipChange, NodeStatus } from '../../adapters/replica/protocol.js';
 import { clusterOf, isJointConsensus, toFinalConfig } from '../../lib/cluster-config.js';
 import type { ClusterConfig } from '../../lib/index.js';

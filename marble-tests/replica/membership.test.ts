@@ -6,14 +6,14 @@ import { BehaviorSubject } from 'rxjs';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { ChangeRefused } from '../../adapters/errors.js';
 import { clock } from '../../adapters/clock/clock.js';
-import type { CurrentConfig, ReplicaStatus } from '../../adapters/replica/node-status.js';
+import type { CurrentConfig, ReplicaStatus } from '../../adapters/replica/status.js';
 import {
   NotApplied,
   NotLeader,
   OutcomeUnknown,
 } from '../../adapters/state-machine/state-machine.js';
 import { maxVoters } from '../../adapters/replica/protocol.js';
-import { MembershipChanger } from '../../adapters/replica/membership.js';
+import { MembershipChanger } from '../../adapters/replica/duties/membership.js';
 import type { ClusterConfig } from '../../lib/cluster-config.js';
 import { clusterOf, isJointConsensus, toFinalConfig } from '../../lib/cluster-config.js';
 import { ReplicaCluster, settled } from './replica-cluster.js';

@@ -2,8 +2,8 @@
 import { NEVER } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import { codecsOf, ReducerApplication } from '../../adapters/replica/application.js';
-import { ReplicaNode } from '../../adapters/replica/node.js';
-import { StatusTracker } from '../../adapters/replica/node-status.js';
+import { ReplicaNode } from '../../adapters/replica/replica-node.js';
+import { StatusTracker } from '../../adapters/replica/status.js';
 import type { Message } from '../../lib/message.js';
 import { clusterOf, noCluster } from '../../lib/cluster-config.js';
 import type { ClusterConfig, NetworkInput } from '../../lib/index.js';

@@ -2,7 +2,7 @@
 import { lastValueFrom, Subject } from 'rxjs';
 import { assert, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { OutcomeUnknown } from '../../adapters/errors.js';
-import { parseRequestId, RequestIds } from '../../adapters/replica/command-log.js';
+import { parseRequestId, RequestIds } from '../../adapters/replica/requests/command-log.js';
 import {
   SessionTable,
   digestOf,
@@ -11,7 +11,7 @@ import {
   rememberedClients,
   maxErrorLength,
 } from '../../adapters/replica/state/sessions.js';
-import { ReplicaNode } from '../../adapters/replica/node.js';
+import { ReplicaNode } from '../../adapters/replica/replica-node.js';
 import { DecodeError } from '../../adapters/codec/values.js';
 import { memoryInUse } from '../memory.js';
 import { ReplicaCluster, settled } from './replica-cluster.js';

@@ -2,8 +2,8 @@
 import { EMPTY, map, range, Subject } from 'rxjs';
 import { describe, expect, it, vi } from 'vitest';
 import type { Application } from '../../adapters/replica/application.js';
-import { coreOf } from '../../adapters/replica/core.js';
-import type { Batch } from '../../adapters/replica/unloading.js';
+import { coreOf } from '../../adapters/replica/operators/core.js';
+import type { Batch } from '../../adapters/replica/operators/unloading.js';
 import {
   digestOf,
   loadOutgoingEntries,
@@ -11,7 +11,7 @@ import {
   placeholderOf,
   isPlaceholder,
   unloadWaitingEntries,
-} from '../../adapters/replica/unloading.js';
+} from '../../adapters/replica/operators/unloading.js';
 import { stateMachine } from '../../adapters/state-machine/state-machine.js';
 import type { CommandReader } from '../../adapters/storage/store.js';
 import type { NetworkAction } from '../../lib/action.js';

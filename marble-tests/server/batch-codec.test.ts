@@ -1,7 +1,7 @@
 /** A follower decodes a batch when it arrives, and uses the result when it applies the batch. */
 import { expect, it } from 'vitest';
 import { DecodeError } from '../../adapters/codec/values.js';
-import { packBatch, unpackBatch } from '../../adapters/replica/command-log.js';
+import { packBatch, unpackBatch } from '../../adapters/replica/requests/command-log.js';
 import { BatchCodec } from '../../adapters/server/batch-codec.js';
 
 const batchOf = (byte: number): Uint8Array =>

@@ -4,7 +4,7 @@ import { uniqueNodes } from '../../../lib/cluster-config.js';
 import { ConfigError } from '../../../lib/config.js';
 import type { NodeId } from '../../../lib/position.js';
 import { errorMessage } from '../../errors.js';
-import { ReplicaNode } from '../node.js';
+import { ReplicaNode } from '../replica-node.js';
 import type { CustomReplica, NodeOptions, ReplicaStore } from '../options.js';
 import { Guard } from './guard.js';
 import type { StartExchangeOptions } from './start-exchange.js';

@@ -5,11 +5,11 @@ import type { LogEntries } from '../../../lib/entries.js';
 import { lastPosition, positionedEntries } from '../../../lib/entries.js';
 import type { LogIndex, LogPosition } from '../../../lib/position.js';
 import { comparePositions, origin } from '../../../lib/position.js';
-import { mayHaveAddresses, unpackBatch } from '../command-log.js';
+import { mayHaveAddresses, unpackBatch } from '../requests/command-log.js';
 import type { Note } from '../state/notes.js';
 import { historyNote } from '../state/notes.js';
-import type { Batch } from '../unloading.js';
-import { isPlaceholder } from '../unloading.js';
+import type { Batch } from '../operators/unloading.js';
+import { isPlaceholder } from '../operators/unloading.js';
 import { isIncarnationNote } from './incarnations.js';
 import { endOf } from './start-store.js';
 

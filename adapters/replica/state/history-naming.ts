@@ -21,7 +21,7 @@ import type { NodeStatus } from '../protocol.js';
 import type { Note } from './notes.js';
 import { historyNote } from './notes.js';
 import type { StateChecksOptions } from './state-checks.js';
-import { statusOf } from './version-switch.js';
+import { statusOf } from '../duties/version-switch.js';
 
 interface NamingOptions extends Pick<StateChecksOptions, 'connect' | 'tracker' | 'scheduler'> {
   readonly node: {

@@ -6,8 +6,8 @@
 import { DecodeError, pack, unpackList } from '../../codec/message-pack.js';
 import { textCodec } from '../../codec/values.js';
 import { OutcomeUnknown } from '../../errors.js';
-import type { ParsedRequestId } from '../command-log.js';
-import { isCount } from '../command-log.js';
+import type { ParsedRequestId } from '../requests/command-log.js';
+import { isCount } from '../requests/command-log.js';
 import type { Answer, NumberedAnswer } from './answer-queue.js';
 import { AnswerQueue } from './answer-queue.js';
 

@@ -29,11 +29,11 @@ import type { LogIndex } from '../../../lib/position.js';
 import { hasQuorum } from '../../../lib/quorum.js';
 import { Fingerprint } from '../../codec/fingerprint.js';
 import { StateDiffers } from '../../errors.js';
-import type { VersionSwitchOptions } from './version-switch.js';
-import { statusOf } from './version-switch.js';
+import type { VersionSwitchOptions } from '../duties/version-switch.js';
+import { statusOf } from '../duties/version-switch.js';
 import type { Application } from '../application.js';
-import type { StateCheck } from '../command-log.js';
-import type { StatusTracker } from '../node-status.js';
+import type { StateCheck } from '../requests/command-log.js';
+import type { StatusTracker } from '../status.js';
 
 export interface StateChecksum {
   readonly index: LogIndex;

@@ -28,7 +28,7 @@ import type { Message } from '../../../lib/message.js';
 import type { LogIndex, NodeId } from '../../../lib/position.js';
 import { summaryOf } from '../../views/message-kinds.js';
 import type { NodeStatus } from '../../replica/protocol.js';
-import type { Batch } from '../../replica/unloading.js';
+import type { Batch } from '../../replica/operators/unloading.js';
 import { LoadMeter, noLoad, RecentLog, MessageGroups, Progress } from './summaries.js';
 import type { EventsFrame, DashboardEvent, Load, StatusFrame } from './protocol.js';
 

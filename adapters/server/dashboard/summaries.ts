@@ -9,7 +9,7 @@ import { entryAt, lastIndex, lastPosition, termAt } from '../../../lib/entries.j
 import type { AppendEntriesCall, AppendEntriesReply } from '../../../lib/message.js';
 import type { LogIndex, LogPosition, NodeGeneration, NodeId, Term } from '../../../lib/position.js';
 import { origin } from '../../../lib/position.js';
-import type { Batch } from '../../replica/unloading.js';
+import type { Batch } from '../../replica/operators/unloading.js';
 import type { MessageSummary } from '../../views/message-kinds.js';
 import type { Load, LogCell, LogTail, MessagesSeen, PeerProgress } from './protocol.js';
 

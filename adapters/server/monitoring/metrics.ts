@@ -10,7 +10,7 @@ import type { Action } from '../../../lib/action.js';
 import type { Input } from '../../../lib/input.js';
 import type { LogIndex, NodeId } from '../../../lib/position.js';
 import type { NodeAnswer, NodeRequest, NodeStatus } from '../../replica/protocol.js';
-import type { Batch } from '../../replica/unloading.js';
+import type { Batch } from '../../replica/operators/unloading.js';
 import type { Failure } from '../../rpc/protocol.js';
 import { isCertain, isFailure } from '../../rpc/protocol.js';
 import type { SnapshotFile } from '../../storage/disk/disk-store.js';

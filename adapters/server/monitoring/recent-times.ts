@@ -3,7 +3,7 @@ import type { ClusterConfig } from '../../../lib/cluster-config.js';
 import { isMember } from '../../../lib/cluster-config.js';
 import type { Message } from '../../../lib/message.js';
 import type { NodeId, Term } from '../../../lib/position.js';
-import type { Batch } from '../../replica/unloading.js';
+import type { Batch } from '../../replica/operators/unloading.js';
 
 const periodMs = 5000;
 

@@ -5,7 +5,7 @@ export const changes: readonly Mutant[] = [
   {
     name: 'a version is activated that only the leader has',
     failure: 'versions',
-    file: 'adapters/replica/state/version-switch.ts',
+    file: 'adapters/replica/duties/version-switch.ts',
     before: 'Math.min(versions.newest, ...newest)',
     after: 'versions.newest',
     scenario: 'a rolling upgrade',
@@ -13,7 +13,7 @@ export const changes: readonly Mutant[] = [
   {
     name: 'a version is activated while a member is down',
     failure: 'versions',
-    file: 'adapters/replica/state/version-switch.ts',
+    file: 'adapters/replica/duties/version-switch.ts',
     before: 'member === null ? 0',
     after: 'member === null ? Infinity',
     scenario: 'a rolling upgrade',
@@ -21,7 +21,7 @@ export const changes: readonly Mutant[] = [
   {
     name: 'a version is activated although its migrate throws',
     failure: 'versions',
-    file: 'adapters/replica/state/version-switch.ts',
+    file: 'adapters/replica/duties/version-switch.ts',
     before: 'versions.migrated();',
     after: '',
     scenario: 'an upgrade of all nodes',
@@ -69,7 +69,7 @@ export const changes: readonly Mutant[] = [
   {
     name: 'the leader does not log a new address',
     failure: 'addresses',
-    file: 'adapters/replica/address-book.ts',
+    file: 'adapters/replica/duties/address-book.ts',
     before: 'if (moved.length === 0) return;',
     after: 'return;',
     scenario: 'a rolling move',
@@ -77,7 +77,7 @@ export const changes: readonly Mutant[] = [
   {
     name: 'addresses in the log count only when they are applied',
     failure: 'addresses',
-    file: 'adapters/replica/address-book.ts',
+    file: 'adapters/replica/duties/address-book.ts',
     before: 'this.stored = addresses;',
     after: '',
     scenario: ['a rolling move', 'an old disk'],
@@ -85,7 +85,7 @@ export const changes: readonly Mutant[] = [
   {
     name: 'only the first address of a node is tried',
     failure: 'addresses',
-    file: 'adapters/replica/address-book.ts',
+    file: 'adapters/replica/duties/address-book.ts',
     before: 'all.indexOf(address) + 1',
     after: '0',
     scenario: 'a rolling move',
@@ -93,7 +93,7 @@ export const changes: readonly Mutant[] = [
   {
     name: 'an address in the log hides the one in the options',
     failure: 'addresses',
-    file: 'adapters/replica/address-book.ts',
+    file: 'adapters/replica/duties/address-book.ts',
     before: 'const all = [given,',
     after: 'const all = [logged ?? given,',
     scenario: ['a rolling move', 'a move of all nodes'],
@@ -141,7 +141,7 @@ export const changes: readonly Mutant[] = [
   {
     name: 'a leader keeps its priority while it stops',
     failure: 'F10',
-    file: 'adapters/replica/node.ts',
+    file: 'adapters/replica/replica-node.ts',
     before: "this.input$.next({ type: 'priorityChanged', priority: 0 });",
     after: '',
     scenario: 'a preferred leader',
@@ -149,7 +149,7 @@ export const changes: readonly Mutant[] = [
   {
     name: 'a leader stops without a transfer',
     failure: 'F10',
-    file: 'adapters/replica/node.ts',
+    file: 'adapters/replica/replica-node.ts',
     before: 'this.handOver().subscribe({ complete: end })',
     after: 'end()',
     scenario: 'a stop of the leader',

@@ -85,7 +85,7 @@ export const disks: readonly Mutant[] = [
   {
     name: 'a node on an empty disk stays a voter',
     failure: 'G11',
-    file: 'adapters/replica/rejoin.ts',
+    file: 'adapters/replica/duties/rejoin.ts',
     before: 'config.voters.includes(asking) ? toDemoted(config, asking) : null',
     after: 'config.voters.length < 0 ? toDemoted(config, asking) : null',
     scenario: 'a return as a non-voter',
@@ -93,7 +93,7 @@ export const disks: readonly Mutant[] = [
   {
     name: 'a non-voter never gets its vote back',
     failure: 'G11',
-    file: 'adapters/replica/node.ts',
+    file: 'adapters/replica/replica-node.ts',
     before: 'this.requests.promotions$,',
     after: '',
     scenario: 'a volume that is mounted late',
@@ -101,7 +101,7 @@ export const disks: readonly Mutant[] = [
   {
     name: 'a voter is demoted although the others are no majority',
     failure: 'G11',
-    file: 'adapters/replica/membership.ts',
+    file: 'adapters/replica/duties/membership.ts',
     before: 'await this.checkMajority(next.voters, config);',
     after: '',
     scenario: 'a late request for a barrier',

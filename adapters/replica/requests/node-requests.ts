@@ -1,27 +1,27 @@
 /** The answers of a node to clients and to other nodes: its own, or those of the leader. */
 import type { Observable } from 'rxjs';
-import type { NodeId } from '../../lib/position.js';
-import type { Receiver } from '../clock/virtual-time.js';
-import { converting } from '../clock/virtual-time.js';
-import { ChangeRefused, errorMessage, NotApplied, Refused } from '../errors.js';
-import type { Forwarding, ForwardingOptions, OnAnswer } from '../rpc/forwarding.js';
-import { forwarding } from '../rpc/forwarding.js';
-import type { Identity } from '../rpc/identity.js';
-import type { Failure } from '../rpc/protocol.js';
-import type { StateMachine } from '../state-machine/state-machine.js';
-import type { AddressBook } from './address-book.js';
-import type { Application } from './application.js';
+import type { NodeId } from '../../../lib/position.js';
+import type { Receiver } from '../../clock/virtual-time.js';
+import { converting } from '../../clock/virtual-time.js';
+import { ChangeRefused, errorMessage, NotApplied, Refused } from '../../errors.js';
+import type { Forwarding, ForwardingOptions, OnAnswer } from '../../rpc/forwarding.js';
+import { forwarding } from '../../rpc/forwarding.js';
+import type { Identity } from '../../rpc/identity.js';
+import type { Failure } from '../../rpc/protocol.js';
+import type { StateMachine } from '../../state-machine/state-machine.js';
+import type { AddressBook } from '../duties/address-book.js';
+import type { Application } from '../application.js';
 import type { LoggedCommand, LogItem } from './command-log.js';
 import { RequestIds } from './command-log.js';
-import type { MembershipOptions } from './membership.js';
-import { MembershipChanger } from './membership.js';
-import type { StatusTracker } from './node-status.js';
-import type { MembershipChange, NodeAnswer, NodeRequest, NodeStatus } from './protocol.js';
-import { nodeProtocol } from './protocol.js';
-import type { RejoinOptions } from './rejoin.js';
-import { Barriers, promoteNonVoters } from './rejoin.js';
-import type { ReplicatedState } from './state/replicated-state.js';
-import type { SavedState, Snapshots } from './state/snapshots.js';
+import type { MembershipOptions } from '../duties/membership.js';
+import { MembershipChanger } from '../duties/membership.js';
+import type { StatusTracker } from '../status.js';
+import type { MembershipChange, NodeAnswer, NodeRequest, NodeStatus } from '../protocol.js';
+import { nodeProtocol } from '../protocol.js';
+import type { RejoinOptions } from '../duties/rejoin.js';
+import { Barriers, promoteNonVoters } from '../duties/rejoin.js';
+import type { ReplicatedState } from '../state/replicated-state.js';
+import type { SavedState, Snapshots } from '../state/snapshots.js';
 
 interface NodeParts {
   readonly tracker: StatusTracker;

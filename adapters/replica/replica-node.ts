@@ -37,15 +37,15 @@ import type { Failure } from '../rpc/protocol.js';
 import type { StateMachine } from '../state-machine/state-machine.js';
 import { stateMachine } from '../state-machine/state-machine.js';
 import type { CommandReader, Store } from '../storage/store.js';
-import { AddressBook } from './address-book.js';
-import { switchVersions } from './state/version-switch.js';
-import type { LogItem } from './command-log.js';
-import { expiryVersion, packBatch, sizeOfItem, unpackBatch } from './command-log.js';
-import { coreOf } from './core.js';
-import { LoadingPriority } from './loading-priority.js';
-import { LocalClient } from './local-client.js';
-import { NodeRequests } from './node-requests.js';
-import { StatusTracker } from './node-status.js';
+import { AddressBook } from './duties/address-book.js';
+import { switchVersions } from './duties/version-switch.js';
+import type { LogItem } from './requests/command-log.js';
+import { expiryVersion, packBatch, sizeOfItem, unpackBatch } from './requests/command-log.js';
+import { coreOf } from './operators/core.js';
+import { LoadingPriority } from './duties/loading-priority.js';
+import { LocalClient } from './requests/local-client.js';
+import { NodeRequests } from './requests/node-requests.js';
+import { StatusTracker } from './status.js';
 import type { NodeIdentity, NodeOptions, ReplicaStore } from './options.js';
 import type { NodeAnswer, NodeRequest, NodeStatus } from './protocol.js';
 import { RecentCommands } from './recent-commands.js';
@@ -55,11 +55,15 @@ import { historyNote } from './state/notes.js';
 import { afterReplay } from './state/replay-check.js';
 import { ReplicatedState } from './state/replicated-state.js';
 import { rescueState } from './state/rescue.js';
-import { expireSessions } from './state/session-expiry.js';
+import { expireSessions } from './duties/session-expiry.js';
 import { SavedState, Snapshots } from './state/snapshots.js';
 import { StateChecks } from './state/state-checks.js';
-import type { Batch } from './unloading.js';
-import { loadOutgoingEntries, loadEntriesToApply, unloadWaitingEntries } from './unloading.js';
+import type { Batch } from './operators/unloading.js';
+import {
+  loadOutgoingEntries,
+  loadEntriesToApply,
+  unloadWaitingEntries,
+} from './operators/unloading.js';
 import { answersTo } from './watch.js';
 
 type Bytes = Uint8Array;

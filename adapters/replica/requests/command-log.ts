@@ -2,12 +2,12 @@
  * The log entries of a replica: the commands of one turn as one batch of bytes. A command is
  * encoded once, by its client, and decoded once on every node, when it is applied.
  */
-import { validateNodeId } from '../../lib/cluster-config.js';
-import type { NodeId } from '../../lib/position.js';
-import { DecodeError, packTemporary, unpackList } from '../codec/message-pack.js';
-import { partsOfAddress } from '../rpc/address.js';
-import type { Note } from './state/notes.js';
-import { fieldsOfNote, noteOf } from './state/notes.js';
+import { validateNodeId } from '../../../lib/cluster-config.js';
+import type { NodeId } from '../../../lib/position.js';
+import { DecodeError, packTemporary, unpackList } from '../../codec/message-pack.js';
+import { partsOfAddress } from '../../rpc/address.js';
+import type { Note } from '../state/notes.js';
+import { fieldsOfNote, noteOf } from '../state/notes.js';
 
 /** A text that the caller has chosen, or an id of `RequestIds`. */
 export type RequestId = string | Uint8Array;

@@ -10,18 +10,18 @@ import {
   toDemoted,
   toJointConsensus,
   uniqueNodes,
-} from '../../lib/cluster-config.js';
-import type { LogIndex, NodeId } from '../../lib/position.js';
-import { NotApplied } from '../errors.js';
-import type { StateMachine } from '../state-machine/state-machine.js';
-import type { MemberAddress } from './command-log.js';
+} from '../../../lib/cluster-config.js';
+import type { LogIndex, NodeId } from '../../../lib/position.js';
+import { NotApplied } from '../../errors.js';
+import type { StateMachine } from '../../state-machine/state-machine.js';
+import type { MemberAddress } from '../requests/command-log.js';
 import type { MembershipChanger } from './membership.js';
-import type { StatusTracker } from './node-status.js';
-import type { NodeAnswer, NodeRequest } from './protocol.js';
-import { incarnationIn, incarnationNote, surplusNotes } from './start/incarnations.js';
-import type { Note } from './state/notes.js';
-import type { VersionSwitchOptions } from './state/version-switch.js';
-import { statusOf } from './state/version-switch.js';
+import type { StatusTracker } from '../status.js';
+import type { NodeAnswer, NodeRequest } from '../protocol.js';
+import { incarnationIn, incarnationNote, surplusNotes } from '../start/incarnations.js';
+import type { Note } from '../state/notes.js';
+import type { VersionSwitchOptions } from './version-switch.js';
+import { statusOf } from './version-switch.js';
 
 export interface RejoinOptions extends Pick<VersionSwitchOptions, 'connect'> {
   readonly tracker: StatusTracker;

@@ -14,8 +14,8 @@ import type { NodeId } from '../../../lib/position.js';
 import { errorMessage } from '../../errors.js';
 import type { Connection } from '../../rpc/node-connection.js';
 import type { VersionedState } from '../../state-machine/versions.js';
-import type { VersionSwitch } from '../command-log.js';
-import type { ReplicaStatus } from '../node-status.js';
+import type { VersionSwitch } from '../requests/command-log.js';
+import type { ReplicaStatus } from '../status.js';
 import type { NodeAnswer, NodeRequest, NodeStatus } from '../protocol.js';
 
 export interface VersionSwitchOptions {

@@ -1,17 +1,17 @@
 /** The consensus core of a node, with the options for recording and tracing it. */
 import type { OperatorFunction } from 'rxjs';
 import { Observable, tap } from 'rxjs';
-import type { Action } from '../../lib/action.js';
-import type { Input } from '../../lib/input.js';
-import { Node } from '../../lib/node.js';
-import type { LogIndex } from '../../lib/position.js';
-import { raft } from '../../lib/raft.js';
-import { turnScheduler } from '../clock/turn-scheduler.js';
-import { Recorder } from '../trace/recorder.js';
-import { traced } from '../trace/trace.js';
-import { describeBatch } from './application.js';
+import type { Action } from '../../../lib/action.js';
+import type { Input } from '../../../lib/input.js';
+import { Node } from '../../../lib/node.js';
+import type { LogIndex } from '../../../lib/position.js';
+import { raft } from '../../../lib/raft.js';
+import { turnScheduler } from '../../clock/turn-scheduler.js';
+import { Recorder } from '../../trace/recorder.js';
+import { traced } from '../../trace/trace.js';
+import { describeBatch } from '../application.js';
 import { batchCommitNotifications } from './commit-batching.js';
-import type { NodeOptions, ReplicaStore } from './options.js';
+import type { NodeOptions, ReplicaStore } from '../options.js';
 import type { Batch } from './unloading.js';
 import { digestOf, placeholderOf } from './unloading.js';
 

@@ -4,17 +4,17 @@
  * unreachable, this node tries each of its known addresses, and asks the other nodes for a newer
  * one.
  */
-import { validateNodeId } from '../../lib/cluster-config.js';
-import { lastIndex, positionedEntries } from '../../lib/entries.js';
-import type { LogEntries } from '../../lib/index.js';
-import type { LogIndex, NodeId } from '../../lib/position.js';
-import type { NetworkEvent } from '../network/network.js';
-import { isLoopback, isUnspecified, partsOfAddress } from '../rpc/address.js';
-import type { MemberAddress } from './command-log.js';
-import { mayHaveAddresses, unpackBatch } from './command-log.js';
-import type { NodeStatus } from './protocol.js';
-import type { Batch } from './unloading.js';
-import { isPlaceholder } from './unloading.js';
+import { validateNodeId } from '../../../lib/cluster-config.js';
+import { lastIndex, positionedEntries } from '../../../lib/entries.js';
+import type { LogEntries } from '../../../lib/index.js';
+import type { LogIndex, NodeId } from '../../../lib/position.js';
+import type { NetworkEvent } from '../../network/network.js';
+import { isLoopback, isUnspecified, partsOfAddress } from '../../rpc/address.js';
+import type { MemberAddress } from '../requests/command-log.js';
+import { mayHaveAddresses, unpackBatch } from '../requests/command-log.js';
+import type { NodeStatus } from '../protocol.js';
+import type { Batch } from '../operators/unloading.js';
+import { isPlaceholder } from '../operators/unloading.js';
 
 /** The maximum number of addresses that are taken from other nodes. */
 const maxReported = 1000;

@@ -19,7 +19,7 @@ import {
   startWith,
   timer,
 } from 'rxjs';
-import type { ClusterConfig } from '../../lib/cluster-config.js';
+import type { ClusterConfig } from '../../../lib/cluster-config.js';
 import {
   isJointConsensus,
   isMember,
@@ -27,13 +27,13 @@ import {
   sameIds,
   toJointConsensus,
   uniqueNodes,
-} from '../../lib/cluster-config.js';
-import type { NodeId } from '../../lib/position.js';
-import { ChangeRefused, noMajority, NotLeader, OutcomeUnknown, Refused } from '../errors.js';
-import type { StateMachine } from '../state-machine/state-machine.js';
-import type { MemberAddress } from './command-log.js';
-import type { CurrentConfig } from './node-status.js';
-import type { MembershipChange, NodeStatus } from './protocol.js';
+} from '../../../lib/cluster-config.js';
+import type { NodeId } from '../../../lib/position.js';
+import { ChangeRefused, noMajority, NotLeader, OutcomeUnknown, Refused } from '../../errors.js';
+import type { StateMachine } from '../../state-machine/state-machine.js';
+import type { MemberAddress } from '../requests/command-log.js';
+import type { CurrentConfig } from '../status.js';
+import type { MembershipChange, NodeStatus } from '../protocol.js';
 
 export interface MembershipOptions {
   readonly id: NodeId;

@@ -1,20 +1,20 @@
 /** The requests of the program in which a node runs: with limits, and with errors for failures. */
 import type { SchedulerLike } from 'rxjs';
 import { endWith, filter, map, merge, take, timer } from 'rxjs';
-import type { LogIndex } from '../../lib/position.js';
-import type { Receiver } from '../clock/virtual-time.js';
-import { converting, promiseOf } from '../clock/virtual-time.js';
-import type { RequestError } from '../errors.js';
-import { ChangeRefused, errorMessage, NotApplied, OutcomeUnknown } from '../errors.js';
-import type { Failure } from '../rpc/protocol.js';
-import { failureError, isFailure } from '../rpc/protocol.js';
-import { defaultLimits } from '../state-machine/options.js';
-import { AdmissionLimit } from '../state-machine/pending.js';
+import type { LogIndex } from '../../../lib/position.js';
+import type { Receiver } from '../../clock/virtual-time.js';
+import { converting, promiseOf } from '../../clock/virtual-time.js';
+import type { RequestError } from '../../errors.js';
+import { ChangeRefused, errorMessage, NotApplied, OutcomeUnknown } from '../../errors.js';
+import type { Failure } from '../../rpc/protocol.js';
+import { failureError, isFailure } from '../../rpc/protocol.js';
+import { defaultLimits } from '../../state-machine/options.js';
+import { AdmissionLimit } from '../../state-machine/pending.js';
 import { sizeOfItem } from './command-log.js';
 import type { NodeRequests } from './node-requests.js';
-import type { StatusTracker } from './node-status.js';
-import type { NodeOptions } from './options.js';
-import type { MembershipChange, NodeAnswer, NodeRequest } from './protocol.js';
+import type { StatusTracker } from '../status.js';
+import type { NodeOptions } from '../options.js';
+import type { MembershipChange, NodeAnswer, NodeRequest } from '../protocol.js';
 
 type Bytes = Uint8Array;
 

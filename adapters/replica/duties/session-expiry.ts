@@ -2,10 +2,10 @@
 import type { Observable } from 'rxjs';
 import { exhaustMap, filter, ignoreElements, interval } from 'rxjs';
 import { uniqueNodes } from '../../../lib/cluster-config.js';
-import type { SessionExpiry } from '../command-log.js';
-import { expiryVersion } from '../command-log.js';
-import type { ReplicatedState } from './replicated-state.js';
-import type { StateChecksOptions } from './state-checks.js';
+import type { SessionExpiry } from '../requests/command-log.js';
+import { expiryVersion } from '../requests/command-log.js';
+import type { ReplicatedState } from '../state/replicated-state.js';
+import type { StateChecksOptions } from '../state/state-checks.js';
 import { statusOf } from './version-switch.js';
 
 interface ExpiryOptions extends Pick<StateChecksOptions, 'connect' | 'tracker' | 'scheduler'> {

@@ -5,9 +5,9 @@
  */
 import type { OperatorFunction, SchedulerLike } from 'rxjs';
 import { Observable, Subscription, tap } from 'rxjs';
-import type { Action, NetworkAction } from '../../lib/action.js';
-import type { Input } from '../../lib/input.js';
-import type { LogIndex, NodeId } from '../../lib/position.js';
+import type { Action, NetworkAction } from '../../../lib/action.js';
+import type { Input } from '../../../lib/input.js';
+import type { LogIndex, NodeId } from '../../../lib/position.js';
 
 type Call<C> = Extract<NetworkAction<C, never>, { readonly message: unknown }>;
 
