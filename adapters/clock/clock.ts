@@ -11,7 +11,8 @@ import { Observable } from 'rxjs';
 import type { ClockAction, Role } from '../../lib/action.js';
 import { ConfigError } from '../../lib/config.js';
 import type { ClockInput } from '../../lib/input.js';
-import { maxDelayMs, turnScheduler } from './turn-scheduler.js';
+import { inBackground } from './diagram-end.js';
+import { currentScheduler, maxDelayMs } from './turn-scheduler.js';
 
 export interface ClockOptions {
   /**
@@ -177,7 +178,7 @@ class ElectionTimer {
 
 function settingsOf(options: ClockOptions): Settings {
   const { minimum, jitter } = options.electionTimeoutMs ?? { minimum: 400, jitter: 400 };
-  const { heartbeatMs = 75, random = Math.random, scheduler = turnScheduler } = options;
+  const { heartbeatMs = 75, random = Math.random, scheduler = currentScheduler() } = options;
   const durations = {
     'electionTimeoutMs.minimum': minimum,
     'electionTimeoutMs.jitter': jitter,
@@ -196,5 +197,12 @@ function settingsOf(options: ClockOptions): Settings {
     );
   }
   const { onLateness = null } = options;
-  return { minimumMs: minimum, jitterMs: jitter, heartbeatMs, random, scheduler, onLateness };
+  return {
+    minimumMs: minimum,
+    jitterMs: jitter,
+    heartbeatMs,
+    random,
+    scheduler: inBackground(scheduler),
+    onLateness,
+  };
 }

@@ -12,12 +12,53 @@ import { Subscription } from 'rxjs';
  * A microtask would run too early to batch inputs: Node runs microtasks after each socket that it
  * reads. Scheduled work keeps a Node process alive until it has run or is unsubscribed.
  */
-export const turnScheduler: SchedulerLike = {
-  now: () => performance.now(),
-  schedule: <T>(work: Work<T>, delay?: number, state?: T): Subscription =>
-    new TurnAction(work).schedule(state, delay),
+export const turnScheduler: SchedulerLike = schedulerOn(globalThis);
+
+type Timers = Pick<
+  typeof globalThis,
+  'setTimeout' | 'clearTimeout' | 'setImmediate' | 'clearImmediate'
+> & { readonly performance: { now(): number } };
+
+const realTimers: Timers = {
+  setTimeout,
+  clearTimeout,
+  setImmediate: globalThis.setImmediate,
+  clearImmediate: globalThis.clearImmediate,
+  performance: { now: performance.now.bind(performance) },
 };
 
+const realScheduler = schedulerOn(realTimers);
+
+/**
+ * The `turnScheduler` for a node or client that starts now. If it starts on real timers, it keeps
+ * them: a test runner discards the work on its fake timers when it restores the real ones.
+ */
+export function currentScheduler(): SchedulerLike {
+  return setTimeout === realTimers.setTimeout ? realScheduler : turnScheduler;
+}
+
+/** Whether the scheduler runs on the event loop, and so never in a marble diagram. */
+export function isTurnScheduler(scheduler: SchedulerLike | null): boolean {
+  return scheduler === realScheduler || scheduler === turnScheduler;
+}
+
+function schedulerOn(timers: Timers): SchedulerLike {
+  return schedulerOf(
+    () => timers.performance.now(),
+    (task, delay) => later(timers, task, delay),
+  );
+}
+
+/** A scheduler whose actions wait by calling `wait`. */
+export function schedulerOf(now: () => number, wait: Wait): SchedulerLike {
+  return {
+    now,
+    schedule: <T>(work: Work<T>, delay?: number, state?: T): Subscription =>
+      new TurnAction(work, wait).schedule(state, delay),
+  };
+}
+
+type Wait = (task: () => void, delay: number) => Cancel;
 type Work<T> = (this: SchedulerAction<T>, state?: T) => void;
 type Cancel = () => void;
 
@@ -28,7 +69,10 @@ export const maxDelayMs = 2 ** 31 - 1;
 class TurnAction<T> extends Subscription implements SchedulerAction<T> {
   private cancel: Cancel | null = null;
 
-  constructor(private readonly work: Work<T>) {
+  constructor(
+    private readonly work: Work<T>,
+    private readonly wait: Wait,
+  ) {
     super();
   }
 
@@ -41,7 +85,7 @@ class TurnAction<T> extends Subscription implements SchedulerAction<T> {
   schedule(state?: T, delay = 0): Subscription {
     if (this.closed) return this;
     this.cancel?.();
-    this.cancel = later(() => this.run(state), delay);
+    this.cancel = this.wait(() => this.run(state), delay);
     return this;
   }
 
@@ -55,17 +99,19 @@ class TurnAction<T> extends Subscription implements SchedulerAction<T> {
   }
 }
 
-function later(task: () => void, delay: number): Cancel {
-  if (!(delay > 0)) return nextTurn(task);
+function later(timers: Timers, task: () => void, delay: number): Cancel {
+  if (!(delay > 0)) return nextTurn(task, timers);
   if (delay > maxDelayMs) throw new RangeError(`a delay of ${delay} ms is too long for a timer`);
+  // Browsers refuse to run them as methods of another object.
+  const { setTimeout, clearTimeout } = timers;
   const timer = setTimeout(task, delay);
   return () => clearTimeout(timer);
 }
 
-const nextTurn: (task: () => void) => Cancel =
+const nextTurn: (task: () => void, timers: Timers) => Cancel =
   typeof setImmediate === 'function' ? immediateTurn : messageTurns();
 
-function immediateTurn(task: () => void): Cancel {
+function immediateTurn(task: () => void, { setImmediate, clearImmediate }: Timers): Cancel {
   const immediate = setImmediate(task);
   return () => clearImmediate(immediate);
 }

@@ -6,7 +6,7 @@
  */
 import type { Observable, SchedulerLike } from 'rxjs';
 import { AsyncSubject, defer, observable, observeOn } from 'rxjs';
-import { turnScheduler } from './turn-scheduler.js';
+import { isTurnScheduler } from './turn-scheduler.js';
 
 /**
  * Gets the outcome of a request synchronously. Exactly one method is called, once. Call it on the
@@ -56,7 +56,7 @@ export function promiseOf<T>(
   scheduler: SchedulerLike | null = null,
 ): Promise<T> {
   // The time of the event loop is never virtual.
-  if (scheduler === turnScheduler) {
+  if (isTurnScheduler(scheduler)) {
     return new Promise((resolve, reject) => start({ resolve, reject }));
   }
   const settled$ = new AsyncSubject<T>();

@@ -1,0 +1,166 @@
+/**
+ * Ends the nodes of a marble diagram. A TestScheduler runs until no timer is pending, and a node
+ * always has one. So the nodes stop well after the last marble and the last timer of the test. If
+ * the test goes on without them, it fails. Outside of a diagram, nothing here has an effect.
+ */
+import type { MonoTypeOperatorFunction, SchedulerLike } from 'rxjs';
+import { asyncScheduler, identity, noop, Subscription, tap, VirtualTimeScheduler } from 'rxjs';
+import { isTurnScheduler, schedulerOf } from './turn-scheduler.js';
+
+/** Counted in timeouts of the nodes. With the default clock, 1,000 take 75 seconds. */
+const timeouts = { perCheck: 100, afterLastEvent: 1000, limit: 200_000 };
+
+/** Shorter timers may be messages or writes under way, which never end. */
+const shortTimerMs = 2000;
+
+const remedy =
+  "End each subscription, and say how long the test lasts: expectObservable(stream$, '^ 10m !').";
+
+/** An operator for the inputs from a node's clock. Calls `stop` when the diagram is over. */
+export function stopAfterDiagram<T>(
+  scheduler: SchedulerLike,
+  stop: () => void,
+): MonoTypeOperatorFunction<T> {
+  const diagram = diagramOf(scheduler);
+  if (diagram === null) return identity;
+  return tap({
+    subscribe: () => diagram.stops.add(stop),
+    next: () => diagram.onTimeout(),
+    finalize: () => diagram.stops.delete(stop),
+  });
+}
+
+/** For timers that repeat as long as a node runs: a diagram does not wait for them. */
+export function inBackground(scheduler: SchedulerLike): SchedulerLike {
+  const diagram = isTurnScheduler(scheduler) ? null : diagramOf(scheduler);
+  if (diagram === null) return scheduler;
+  return schedulerOf(
+    () => scheduler.now(),
+    (task, delay) => {
+      const action = scheduler.schedule(task, delay);
+      diagram.ignoreNewestTimer();
+      return () => action.unsubscribe();
+    },
+  );
+}
+
+type Marbles = readonly { readonly frame?: number }[];
+
+interface Timer {
+  readonly index: number;
+  readonly closed: boolean;
+  /** The frame in which it is due. */
+  readonly delay: number;
+}
+
+/** What this file uses of a TestScheduler of RxJS 7. A VirtualTimeScheduler has a part of it. */
+interface VirtualTime extends SchedulerLike {
+  readonly maxFrames: number;
+  readonly index: number;
+  readonly actions: readonly Timer[];
+  readonly flushTests?: { actual?: Marbles; expected?: Marbles }[];
+  readonly hotObservables?: { setup(): void }[];
+}
+
+class Diagram {
+  readonly stops = new Set<() => void>();
+  private readonly ignored = new WeakSet<Timer>();
+  private count = 0;
+  private checkedAt = 0;
+  /** The last frame that the test is known to need, and the count when it had passed. */
+  private last = { frame: 0, count: 0 };
+  /** The same for what the test had planned at the first check. */
+  private planned: { readonly frame: number; count: number } | null = null;
+
+  constructor(private readonly time: VirtualTime) {}
+
+  ignoreNewestTimer(): void {
+    const newest = this.time.actions.find(({ index }) => index === this.time.index);
+    if (newest !== undefined) this.ignored.add(newest);
+  }
+
+  onTimeout(): void {
+    this.count += 1;
+    if (this.count % timeouts.perCheck !== 0 || this.time.maxFrames < Infinity) return;
+    // An error in an action of the scheduler fails the test; here it would only end the node.
+    this.time.schedule(() => this.check());
+  }
+
+  private get timers(): readonly Timer[] {
+    return this.time.actions.filter((timer) => !timer.closed && !this.ignored.has(timer));
+  }
+
+  private check(): void {
+    const { time, last, count } = this;
+    const now = time.now();
+    const shortMs = Math.max(shortTimerMs, now - this.checkedAt);
+    this.checkedAt = now;
+    const due = this.timers.at(-1)?.delay ?? 0;
+    const marbles = (time.flushTests ?? []).map(({ expected }) => expected?.at(-1)?.frame ?? 0);
+    last.frame = Math.max(last.frame, due > now + shortMs ? due : 0, ...marbles);
+    const planned = (this.planned ??= { frame: last.frame, count });
+    if (now <= last.frame) last.count = count;
+    if (now <= planned.frame) planned.count = count;
+    if (count - planned.count > timeouts.limit) {
+      throw new RangeError(
+        `the diagram still sets timers after ${now} ms of virtual time, and has reached the limit ` +
+          `of ${timeouts.limit} heartbeats after its last marble. ${remedy}`,
+      );
+    }
+    const isQuiet = count - last.count >= timeouts.afterLastEvent && now > last.frame + 2 * shortMs;
+    if (isQuiet) this.end(shortMs);
+  }
+
+  private end(shortMs: number): void {
+    const { time } = this;
+    const now = time.now();
+    // What streams emit because the nodes stop is no part of the diagram.
+    for (const test of time.flushTests ?? []) {
+      test.actual &&= [...test.actual];
+      test.expected &&= [...test.expected];
+    }
+    for (const stop of [...this.stops]) stop();
+    diagrams.delete(time);
+    const assertOver = (): void => {
+      if (this.timers.length === 0 || diagrams.has(time)) return;
+      throw new RangeError(
+        `the diagram goes on, but its nodes stopped at ${now} ms of virtual time, at the limit of ` +
+          `${timeouts.afterLastEvent} heartbeats after its last marble or flush(). ${remedy}`,
+      );
+    };
+    time.schedule(assertOver, shortMs);
+    // The next `flush()` begins with this.
+    time.hotObservables?.push({ setup: assertOver });
+  }
+}
+
+const diagrams = new WeakMap<SchedulerLike, Diagram>();
+
+function diagramOf(scheduler: SchedulerLike): Diagram | null {
+  const time = scheduler instanceof VirtualTimeScheduler ? scheduler : runningTestScheduler();
+  if (time === null) return null;
+  const diagram = diagrams.get(time) ?? new Diagram(time as VirtualTime);
+  diagrams.set(time, diagram);
+  return diagram;
+}
+
+/**
+ * Within `TestScheduler.run`, `asyncScheduler` counts from 0 and passes its work to the
+ * TestScheduler. RxJS does not export which one that is, so this intercepts one call.
+ */
+function runningTestScheduler(): SchedulerLike | null {
+  if (Date.now() > 0 && asyncScheduler.now() > Date.now() / 2) return null;
+  const found: SchedulerLike[] = [];
+  const prototype: Partial<SchedulerLike> = VirtualTimeScheduler.prototype;
+  prototype.schedule = function (this: SchedulerLike): Subscription {
+    found.push(this);
+    return Subscription.EMPTY;
+  };
+  try {
+    asyncScheduler.schedule(noop).unsubscribe();
+  } finally {
+    // The method is inherited.
+    delete prototype.schedule;
+  }
+  return found[0] ?? null;
+}
