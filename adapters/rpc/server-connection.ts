@@ -1,8 +1,10 @@
 /** The node's side of one client connection: answers requests within limits. */
 import { errorMessage } from '../errors.js';
 import { closeCode, closeReason, pulse, clearFragments } from '../network/websocket/connection.js';
-import type { FairLimit } from '../network/websocket/fair-limit.js';
+import type { FairLimit } from '../network/fair-limit.js';
 import { clientOf, isAnonymous } from '../network/websocket/fair-limit.js';
+import type { Admission } from './admission.js';
+import { ownProgram } from './admission.js';
 import type { Backpressure } from './backpressure.js';
 import { minLargeWriteBytes } from './backpressure.js';
 import type { Identity } from './identity.js';
@@ -49,8 +51,7 @@ const readDelayMs = 100;
 
 /** What all clients of a node use together. */
 export interface Usage {
-  readonly requests: FairLimit;
-  readonly requestBytes: FairLimit;
+  readonly admission: Admission;
   readonly answerBytes: FairLimit;
   readonly watches: FairLimit;
   readonly backpressure: Backpressure;
@@ -142,26 +143,17 @@ export class ServerConnection<Request, Answer extends Typed> {
     const expected = this.query.history;
     if (expected && expected !== this.history) return this.send(id, otherHistory(this.history));
     const who = this.senderOf(asked);
-    const client = who === this.who ? this.client : clientOf(who, this.request.socket);
-    const { requests, requestBytes, backpressure } = this.usage;
-    if (!requests.allows(client) || !requestBytes.take(client, bytes)) return this.refuse(id, who);
-    requests.add(client, 1);
-    const usesBackpressure =
-      bytes >= minLargeWriteBytes && canPause(this.socket) && this.isDirectWrite(asked);
-    if (usesBackpressure) backpressure.add(client, bytes, this);
-    const onAnswer = (answer: Answer | Failure | null): void => {
-      requests.add(client, -1);
-      requestBytes.add(client, -bytes);
-      if (usesBackpressure)
-        backpressure.release(client, bytes, answer !== null && isCertain(answer));
+    const reply = (answer: Answer | Failure | null): void => {
       if (answer === null) return;
       const isRefused = this.options.protocol.isRead(request) && this.isOverAnswerLimit();
       this.send(id, isRefused ? this.overloaded('unread answers') : answer);
     };
     try {
-      this.answer(asked, who, onAnswer);
+      const stream = this.options.watch?.(request, this.disconnected.signal, who, this.query);
+      if (!stream) this.answer(asked, bytes, who, reply);
+      else this.sendAll(id, stream).then(reply, (error: unknown) => reply(failed(error)));
     } catch (error) {
-      onAnswer(failed(error));
+      reply(failed(error));
     }
   }
 
@@ -177,9 +169,9 @@ export class ServerConnection<Request, Answer extends Typed> {
     return decodeIdentity(client);
   }
 
-  private refuse(id: number, who: Identity): void {
+  private refuse(id: number, who: Identity, limit: string): void {
     const { socket } = this;
-    this.send(id, this.overloaded('requests'));
+    this.send(id, this.overloaded(limit));
     // The connection of a forwarding node also has the requests of other clients.
     if (!canPause(socket) || this.isPausedByRefusal || who !== this.who) return;
     this.isPausedByRefusal = true;
@@ -192,18 +184,37 @@ export class ServerConnection<Request, Answer extends Typed> {
       });
   }
 
-  /** `onAnswer` gets null when all answers of a stream were sent. */
   private answer(
-    { id, request, forwarded }: RpcRequest<Request>,
+    asked: RpcRequest<Request>,
+    bytes: number,
     who: Identity,
-    onAnswer: (answer: Answer | Failure | null) => void,
+    reply: (answer: Answer | Failure) => void,
   ): void {
-    const { answer, watch } = this.options;
-    const stream = watch?.(request, this.disconnected.signal, who, this.query) ?? null;
-    if (stream === null) answer(request, forwarded && this.who.role === 'node', onAnswer, who);
-    else this.sendAll(id, stream).then(onAnswer, (error: unknown) => onAnswer(failed(error)));
+    const { id, request } = asked;
+    const { answer, isImmediate } = this.options;
+    const { admission } = this.usage;
+    const isForwarded = asked.forwarded && this.who.role === 'node';
+    if (isImmediate?.(request) === true) return answer(request, isForwarded, reply, who);
+    const sender = who === this.who ? this.client : clientOf(who, this.request.socket);
+    const client = isForwarded && asked.client === undefined ? ownProgram : sender;
+    const limit = admission.take(client, bytes);
+    if (limit !== null) return this.refuse(id, who, limit);
+    const usesBackpressure =
+      bytes >= minLargeWriteBytes && canPause(this.socket) && this.isDirectWrite(asked);
+    if (usesBackpressure) this.usage.backpressure.add(client, bytes, this);
+    const onAnswer = (outcome: Answer | Failure): void => {
+      admission.release(client, bytes);
+      if (usesBackpressure) this.usage.backpressure.release(client, bytes, isCertain(outcome));
+      reply(outcome);
+    };
+    try {
+      answer(request, isForwarded, onAnswer, who);
+    } catch (error) {
+      onAnswer(failed(error));
+    }
   }
 
+  /** Resolves with null when all answers were sent. */
   private async sendAll(id: number, stream: AsyncIterable<Answer>): Promise<Failure | null> {
     const { socket, client, usage } = this;
     if (this.isOverAnswerLimit()) return this.overloaded('unread answers');

@@ -1,6 +1,7 @@
 /** The options and limits of `rpcServer`. */
 import type { IncomingHttpHeaders, IncomingMessage } from 'node:http';
 import type { Observable } from 'rxjs';
+import type { Admission } from './admission.js';
 import type { OnAnswer } from './forwarding.js';
 import type { Identity } from './identity.js';
 import type { ClientQuery, Protocol, Typed } from './protocol.js';
@@ -9,10 +10,6 @@ import type { ClientQuery, Protocol, Typed } from './protocol.js';
 export interface RpcServerLimits {
   /** Open connections. Beyond the limit, new ones are refused. Default 8,192. */
   readonly clients: number;
-  /** Pending requests of all clients. Beyond the limit, new ones are refused. Default 65,536. */
-  readonly requests: number;
-  /** Bytes of these requests. Default 64 MiB, as in the queue of the state machine. */
-  readonly requestBytes: number;
   /**
    * Bytes of buffered answers of all clients, with their overhead. Beyond the limit, reads are
    * refused, and a watch pauses until its client has read everything. Default 128 MiB.
@@ -60,6 +57,10 @@ export interface RpcServerOptions<Request, Answer extends Typed> {
   ) => AsyncIterable<Answer> | null;
   /** Who has opened a connection; null refuses it. Default: every client has all rights. */
   readonly identify?: (request: IncomingMessage) => Identity | null;
+  /** Counts pending requests, except for watches. Default: one with the default limits. */
+  readonly admission?: Admission;
+  /** Whether a request is answered synchronously, and so needs no admission. Default: none is. */
+  readonly isImmediate?: (request: Request) => boolean;
   readonly limits?: Partial<RpcServerLimits>;
   /** Called for each unknown client, and each request that is refused at a limit. */
   readonly onRefused?: (reason: 'unidentified' | 'overloaded') => void;
@@ -71,8 +72,6 @@ export interface RpcServerOptions<Request, Answer extends Typed> {
 
 export const defaultLimits: RpcServerLimits = Object.freeze({
   clients: 8192,
-  requests: 65_536,
-  requestBytes: 64 << 20,
   answerBytes: 128 << 20,
   unreadBytes: 64 << 20,
   watches: 2048,

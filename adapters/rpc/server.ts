@@ -1,8 +1,9 @@
 /** Accepts WebSockets of clients and forwarding nodes on the path `/client` of a node. */
 import type { IncomingMessage, Server } from 'node:http';
 import { finalize, ignoreElements, type Observable, tap } from 'rxjs';
-import { FairLimit } from '../network/websocket/fair-limit.js';
+import { FairLimit } from '../network/fair-limit.js';
 import { acceptSockets } from '../network/websocket/upgrade.js';
+import { Admission } from './admission.js';
 import { Backpressure } from './backpressure.js';
 import { anonymous, unidentified } from './identity.js';
 import type { Usage } from './server-connection.js';
@@ -23,8 +24,7 @@ export function rpcServer<Request, Answer extends Typed>(
   const limits = { ...defaultLimits, ...options.limits };
   const { identify = () => anonymous() } = options;
   const usage: Usage = {
-    requests: new FairLimit(limits.requests),
-    requestBytes: new FairLimit(limits.requestBytes),
+    admission: options.admission ?? new Admission(),
     answerBytes: new FairLimit(limits.answerBytes),
     watches: new FairLimit(limits.watches),
     backpressure: new Backpressure(),

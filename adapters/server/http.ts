@@ -6,8 +6,10 @@ import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import type { Duplex } from 'node:stream';
 import { firstValueFrom, fromEvent, Observable, race, timer } from 'rxjs';
 import { errorMessage } from '../errors.js';
-import { clientOf, FairLimit, isSpare, refusalDelayMs } from '../network/websocket/fair-limit.js';
+import { FairLimit } from '../network/fair-limit.js';
+import { clientOf, isSpare, refusalDelayMs } from '../network/websocket/fair-limit.js';
 import type { NodeStatus } from '../replica/protocol.js';
+import { Admission } from '../rpc/admission.js';
 import type { Identity } from '../rpc/identity.js';
 import { anonymous, unidentified } from '../rpc/identity.js';
 import type { AccessRules } from './access.js';
@@ -55,12 +57,7 @@ export type OnRequest = (request: IncomingMessage, response: ServerResponse, who
 
 /** Limits for all clients. One client can take half of each: see `FairLimit`. */
 export interface HttpLimits {
-  /**
-   * Requests that the application handles at the same time. A request counts when its body has
-   * arrived. Beyond the limit, new ones are refused. Default 2,048.
-   */
-  readonly requests: number;
-  /** The bytes of bodies and replies. Default 128 MiB. */
+  /** The buffers for bodies and replies. Default 128 MiB. */
   readonly bytes: number;
   /** A client is disconnected if it does not read its reply within this time. Default 30,000. */
   readonly unreadMs: number;
@@ -87,11 +84,12 @@ export interface HttpOptions extends AccessRules {
   readonly onRequest?: OnRequest | undefined;
   /** Called for each request that the server refuses: see `Reply`. */
   readonly onRefused?: (reason: string) => void;
+  /** Counts a request for `route` once its body has arrived. Default: the default limits. */
+  readonly admission?: Admission;
   readonly limits?: Partial<HttpLimits>;
 }
 
 const defaultLimits: HttpLimits = Object.freeze({
-  requests: 2048,
   bytes: 128 << 20,
   unreadMs: 30_000,
   refusalDelayMs,
@@ -102,6 +100,9 @@ const defaultLimits: HttpLimits = Object.freeze({
  * reads tens of thousands of pipelined requests in one turn.
  */
 const maxPipelined = 100;
+
+/** The memory of a request without its body: up to 16 KiB of headers, and its objects. */
+const requestOverheadBytes = 32 << 10;
 
 const reads = ['GET', 'HEAD'];
 
@@ -128,7 +129,7 @@ export function serveHttp(server: Server, options: HttpOptions): Observable<neve
 
 class HttpHandler {
   private readonly limits: HttpLimits;
-  private readonly requests: FairLimit;
+  private readonly admission: Admission;
   private readonly bytes: FairLimit;
   /** The current readiness check, which all requests share. */
   private unreadiness: Promise<string | null> | null = null;
@@ -137,7 +138,7 @@ class HttpHandler {
 
   constructor(private readonly options: HttpOptions) {
     this.limits = { ...defaultLimits, ...options.limits };
-    this.requests = new FairLimit(this.limits.requests);
+    this.admission = options.admission ?? new Admission();
     this.bytes = new FairLimit(this.limits.bytes);
   }
 
@@ -285,8 +286,9 @@ class HttpHandler {
     client: string,
     reserve: Reserve,
   ): Promise<Reply> {
-    if (!this.requests.take(client)) return overloaded('too many requests at once');
-    const reply = await route.handle(request).finally(() => this.requests.add(client, -1));
+    const bytes = requestOverheadBytes + request.body.length;
+    if (this.admission.take(client, bytes) !== null) return overloaded('too many requests at once');
+    const reply = await route.handle(request).finally(() => this.admission.release(client, bytes));
     const length = reply.body?.length ?? 0;
     // "Overloaded" means that nothing was done, so it must not replace "done" or "unknown".
     const isKept = reply.status === unknownStatus || length === 0 || reserve(length);

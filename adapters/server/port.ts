@@ -5,6 +5,7 @@ import { limitConnections } from '../network/websocket/fair-limit.js';
 import type { ReplicaNode } from '../replica/replica-node.js';
 import type { NodeAnswer, NodeRequest } from '../replica/protocol.js';
 import { nodeProtocol } from '../replica/protocol.js';
+import { Admission, highestMaxCommandBytes } from '../rpc/admission.js';
 import type { RpcServerOptions } from '../rpc/server-options.js';
 import { rpcServer } from '../rpc/server.js';
 import type { SnapshotFile } from '../storage/disk/disk-store.js';
@@ -41,9 +42,11 @@ export function servePort(server: Server, host: Host, options: HostOptions): () 
   const addresses = (): string[] => [listen, ...hosts, ...Object.values(node.status().members)];
   const access = { origins, addresses, isSecure: tls !== undefined };
   const { tracker } = node;
+  const admission = new Admission(options.limits);
+  const protocol = nodeProtocol((command) => admission.validate(command) ?? node.validate(command));
   const serving = merge(
     serveHttp(server, {
-      ...{ ...access, identify, login, onRequest, route: route?.(host) },
+      ...{ ...access, admission, identify, login, onRequest, route: route?.(host) },
       onRefused: metrics.onRefused,
       status: () => node.status(),
       isKnown: ({ socket }) => handshakes.isKnown(socket),
@@ -61,7 +64,11 @@ export function servePort(server: Server, host: Host, options: HostOptions): () 
     rpcServer<NodeRequest, NodeAnswer>(server, {
       cluster: () => others.cluster,
       history$: node.history$,
-      protocol: nodeProtocol((command) => node.validate(command)),
+      // Clients don't know `maxCommandBytes`. Read a longer command too, to refuse it with a reason.
+      protocol: { ...protocol, maxFrameBytes: highestMaxCommandBytes + (64 << 10) },
+      admission,
+      // A full node must answer these, or the requests that wait for a leader would prevent one.
+      isImmediate: ({ type }) => type === 'status' || type === 'start',
       refusePage: (headers) => refusePage(headers, access),
       identify,
       onRefused: metrics.onRefused,

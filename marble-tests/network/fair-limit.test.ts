@@ -4,9 +4,9 @@ import { createServer } from 'node:http';
 import type { AddressInfo, Socket } from 'node:net';
 import { connect } from 'node:net';
 import { afterEach, describe, expect, it } from 'vitest';
+import { FairLimit } from '../../adapters/network/fair-limit.js';
 import {
   addressOf,
-  FairLimit,
   isSpare,
   limitConnections,
 } from '../../adapters/network/websocket/fair-limit.js';

@@ -6,7 +6,9 @@ import type { AddressInfo } from 'node:net';
 import type { Subscription } from 'rxjs';
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { WebSocket, WebSocketServer } from 'ws';
-import type { RpcServerOptions } from '../../adapters/rpc/server-options.js';
+import { Admission } from '../../adapters/rpc/admission.js';
+import type { StateMachineLimits } from '../../adapters/state-machine/options.js';
+import type { RpcServerLimits, RpcServerOptions } from '../../adapters/rpc/server-options.js';
 import { rpcServer } from '../../adapters/rpc/server.js';
 import type { RpcRequest } from '../../adapters/rpc/protocol.js';
 import {
@@ -38,6 +40,7 @@ let connections: StoreConnection[] = [];
 const sockets: WebSocket[] = [];
 
 interface Options extends Partial<Omit<RpcServerOptions<Request, StoreAnswer>, 'answer'>> {
+  limits?: Partial<RpcServerLimits & StateMachineLimits>;
   /** A plain value is answered synchronously. */
   answer?: (request: Request, forwarded: boolean, who: Identity) => Answer | Promise<Answer>;
 }
@@ -47,6 +50,7 @@ async function open({ answer = () => done, ...options }: Options = {}): Promise<
   subscription = rpcServer(server, {
     ...{ cluster: () => 'x', refusePage: () => 'pages are not allowed' },
     protocol,
+    admission: new Admission(options.limits),
     answer: (request, forwarded, onAnswer, who) => {
       const result = answer(request, forwarded, who);
       if (result instanceof Promise) void result.then(onAnswer);
@@ -127,7 +131,7 @@ describe('a client', () => {
       if (asked === 1) throw new Error('a fault');
       return done;
     };
-    await open({ answer, limits: { requests: 1 } });
+    await open({ answer, limits: { maxPending: 1 } });
     const client = await connectClient();
     expect(await client.ask(get)).toEqual({ type: 'refused', reason: 'failed', text: 'a fault' });
     expect(await client.ask(get)).toEqual(done);
@@ -249,7 +253,7 @@ describe('a batch', () => {
   });
 
   it('counts each of its requests towards the limit, of which one address gets half', async () => {
-    const limits = { requests: 4 };
+    const limits = { maxPending: 4 };
     await open({ limits, answer: () => new Promise(() => undefined) });
     const client = await connectClient();
     const answers = [1, 2, 3, 4].map(() => client.ask(get));
@@ -338,8 +342,8 @@ describe('a limit', () => {
   });
 
   it.each([
-    ['requests', { requests: 1 }],
-    ['bytes', { requestBytes: encodeRequest({ id: 1, forwarded: false, request: get }).length }],
+    ['requests', { maxPending: 1 }],
+    ['bytes', { maxPendingBytes: encodeRequest({ id: 1, forwarded: false, request: get }).length }],
   ])('on %s refuses new requests until one is answered', async (_, limits) => {
     const waiting: ((answer: Answer) => void)[] = [];
     const onRefused = vi.fn();
@@ -362,7 +366,7 @@ describe('a limit', () => {
   });
 
   it('on requests pauses a client after a refusal, because it would ask again at once', async () => {
-    await open({ limits: { requests: 1 }, answer: () => new Promise(() => undefined) });
+    await open({ limits: { maxPending: 1 }, answer: () => new Promise(() => undefined) });
     const [client, other] = [await connectClient(), await connectClient()];
     const refused = { type: 'refused', reason: 'overloaded' };
     vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
@@ -493,7 +497,7 @@ describe('a limit with certificates', () => {
   const identity = (name: string): Identity => ({ name, role: 'node', prefixes: [], address: '' });
 
   /** Each connection seems to come from another address. Requests are never answered. */
-  async function openForNames(limits: { clients?: number; requests?: number }) {
+  async function openForNames(limits: { clients?: number; maxPending?: number }) {
     const admitted: string[] = [];
     await open({
       limits,
@@ -522,7 +526,7 @@ describe('a limit with certificates', () => {
   });
 
   it('on requests counts a name, from any address and through other nodes', async () => {
-    const admitted = await openForNames({ requests: 4 });
+    const admitted = await openForNames({ maxPending: 4 });
     const send = (socket: WebSocket, name?: string): void => {
       const sender = name === undefined ? {} : { client: encodeIdentity(identity(name)) };
       socket.send(encodeRequest({ id: 1, forwarded: false, request: get, ...sender }));
@@ -702,7 +706,7 @@ describe('backpressure', { timeout: 60_000 }, () => {
   ])('after a refusal, with %s writes, resumes at %i ms', async (writes, ms) => {
     const releases: ((answer: Answer) => void)[] = [];
     const answer = (): Promise<Answer> => new Promise((resolve) => releases.push(resolve));
-    await open({ answer, limits: { requests: 4 } });
+    await open({ answer, limits: { maxPending: 4 } });
     vi.useFakeTimers({
       toFake: ['setTimeout', 'clearTimeout', 'setInterval', 'clearInterval', 'performance'],
     });

@@ -8,6 +8,7 @@ import { afterEach, describe, expect, it } from 'vitest';
 import type { Answer, NodeStatus, Request } from '../../adapters/key-value/protocol.js';
 import { maxValueBytes } from '../../adapters/key-value/commands.js';
 import { etagOf, keyRoute } from '../../adapters/key-value/http.js';
+import { Admission } from '../../adapters/rpc/admission.js';
 import type { HttpOptions } from '../../adapters/server/http.js';
 import { serveHttp } from '../../adapters/server/http.js';
 
@@ -484,7 +485,10 @@ describe('a limit', () => {
     const waiting: ((answer: Answer) => void)[] = [];
     const answer = (): Promise<Answer> => new Promise((resolve) => waiting.push(resolve));
     const counted: string[] = [];
-    await open(answer, { limits: { requests: 1 }, onRefused: (reason) => counted.push(reason) });
+    await open(answer, {
+      admission: new Admission({ maxPending: 1 }),
+      onRefused: (reason) => counted.push(reason),
+    });
     const first = ask('GET', '/kv/k');
     await expect.poll(() => waiting.length).toBe(1);
     const refused = await ask('GET', '/kv/k');
@@ -498,7 +502,7 @@ describe('a limit', () => {
   });
 
   it('on requests does not count those whose bodies are still arriving', async () => {
-    await open(undefined, { limits: { requests: 1 } });
+    await open(undefined, { admission: new Admission({ maxPending: 1 }) });
     const head = 'PUT /kv/k HTTP/1.1\r\nHost: localhost\r\nContent-Length: 10\r\n\r\na';
     const sockets = Array.from({ length: 5 }, () => connect(port, '127.0.0.1'));
     const arrived = requestsArrived(5);
@@ -510,7 +514,10 @@ describe('a limit', () => {
 
   it('refuses a request after a delay, because its client would try again at once', async () => {
     const hang = (): Promise<Answer> => new Promise(() => undefined);
-    await open(hang, { limits: { requests: 1, refusalDelayMs: 1e6 } });
+    await open(hang, {
+      admission: new Admission({ maxPending: 1 }),
+      limits: { refusalDelayMs: 1e6 },
+    });
     const arrived = requestsArrived(2);
     const replies: string[] = [];
     const sockets = [1, 2].map(() => connect(port, '127.0.0.1'));
@@ -526,7 +533,7 @@ describe('a limit', () => {
 
   it('on requests and bytes never refuses health, readiness and status', async () => {
     const hang = (): Promise<Answer> => new Promise(() => undefined);
-    await open(hang, { limits: { requests: 1, bytes: 1 } });
+    await open(hang, { admission: new Admission({ maxPending: 1 }), limits: { bytes: 1 } });
     const socket = connect(port, '127.0.0.1');
     socket.write('GET /kv/k HTTP/1.1\r\nHost: localhost\r\n\r\n');
     await expect.poll(() => received.length).toBe(1);
@@ -642,7 +649,7 @@ describe('an invalid request', () => {
     let isSlow = true;
     const answer = async (): Promise<Answer> =>
       isSlow ? new Promise((resolve) => waiting.push(resolve)) : { type: 'done' };
-    await open(answer, { limits: { requests: 1 } });
+    await open(answer, { admission: new Admission({ maxPending: 1 }) });
     for (const text of [
       'PUT /kv/k HTTP/1.1\r\nHost: localhost\r\nContent-Length: 10\r\n\r\nabc',
       'GET /kv/k HTTP/1.1\r\nHost: localhost\r\n\r\n',
@@ -663,7 +670,7 @@ describe('an invalid request', () => {
 describe('clients with tokens behind one proxy', () => {
   it('each have their own share of the requests', async () => {
     await open(() => new Promise(() => undefined), {
-      limits: { requests: 2 },
+      admission: new Admission({ maxPending: 2 }),
       identify: ({ headers: { from: name = '' } }) => ({
         name,
         role: 'read',

@@ -23,7 +23,8 @@ import { DecodeError } from '../../codec/message-pack.js';
 import { errorMessage } from '../../errors.js';
 import type { DropCause, HandshakeFault } from '../network.js';
 import { pulse } from './connection.js';
-import { addressOf, FairLimit } from './fair-limit.js';
+import { FairLimit } from '../fair-limit.js';
+import { addressOf } from './fair-limit.js';
 import type { Hello } from './handshake.js';
 import {
   announcedAddress,

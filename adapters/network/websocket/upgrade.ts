@@ -7,14 +7,8 @@ import type { WebSocket } from 'ws';
 import { WebSocketServer } from 'ws';
 import { closeCode, peerPath } from './connection.js';
 import type { Named } from './fair-limit.js';
-import {
-  addressOf,
-  clientOf,
-  FairLimit,
-  isSpare,
-  markAsPeer,
-  refusalDelayMs,
-} from './fair-limit.js';
+import { FairLimit } from '../fair-limit.js';
+import { addressOf, clientOf, isSpare, markAsPeer, refusalDelayMs } from './fair-limit.js';
 
 export interface AcceptedSocket {
   readonly socket: WebSocket;
