@@ -7,7 +7,6 @@ import { recordPart, selectPart } from './cluster/switched-parts.js';
 import { corePart } from './core/part.js';
 import { floodPart } from './flood/part.js';
 import { growthPart } from './growth/part.js';
-import { labPart } from './lab/part.js';
 import { describeMachine, machineInfo, watchStealTime } from './machine.js';
 import { operatorPart } from './operator/part.js';
 import type { Part } from './part.js';
@@ -33,7 +32,7 @@ interface Options {
 export const parts: readonly Part[] = [
   ...[corePart, operatorPart, clusterPart, readsPart, valuesPart, nodesPart],
   ...[dispatchPart, selectPart, recordPart, growthPart, startPart],
-  ...[sizePart, snapshotsPart, floodPart, labPart],
+  ...[sizePart, snapshotsPart, floodPart],
 ];
 
 /** Throws an Error for an unknown name. */

@@ -36,7 +36,7 @@ function isHarmful(plan: Plan): boolean {
 }
 
 /** Writes, reads and faults at random moments. */
-export function randomPlan(seed: number, random = new Random(seed)): Plan {
+function randomPlan(seed: number, random: Random): Plan {
   const nodes = random.oneOf(3, 5, 5);
   const ids = Array.from({ length: nodes }, (_, at) => `n${at + 1}`);
   const steps: Step[] = [];

@@ -20,7 +20,7 @@ interface Area {
 }
 
 /** Above this span, the diagram hides routine messages and values: they would be too dense. */
-export const maxDetailedSpanMs = 15_000;
+const maxDetailedSpanMs = 15_000;
 
 /** In pixels. */
 const marbleWidth = 14;

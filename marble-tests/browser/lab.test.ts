@@ -87,7 +87,6 @@ it('describes the symbol of the diagram that is under the pointer', async () => 
   });
   const marks = page.locator('.diagram .mark.committed');
   const { width = 0 } = (await marks.boundingBox()) ?? {};
-  // Repeated by `poll`, because the page draws again while it warms up.
   const tooltipAt = async (x: number): Promise<string | null> => {
     await marks.hover({ position: { x, y: 7 } });
     return marks.locator('title').textContent();

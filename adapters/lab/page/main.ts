@@ -42,7 +42,6 @@ function update(): void {
 }
 
 function draw(): void {
-  model.ensureHeartbeats();
   const { run, at, before } = model;
   const diagram = diagramView(model, { before, above: (x) => pillsView(model, x) });
   const content = html`${headerView(model, share)}

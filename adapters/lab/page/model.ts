@@ -3,7 +3,7 @@ import { errorMessage } from '../../errors.js';
 import type { Place } from '../link.js';
 import { incidentAround, isBusy, isIncident } from '../incident.js';
 import { linkTo, placeOf } from '../link.js';
-import type { Period, Run, SentMessage } from '../run/history.js';
+import type { Run, SentMessage } from '../run/history.js';
 import type { Operation, Plan, Step } from '../run/plan.js';
 import { limits, withoutInvalidSteps, withSteps } from '../run/plan.js';
 import { run } from '../run/run.js';
@@ -11,18 +11,13 @@ import type { RecordedFiles } from '../../trace/excerpt.js';
 import { textOfMessage } from '../../trace/turn-text.js';
 import type { MessageChange } from '../../trace/replay.js';
 import { isRecording } from '../../trace/replay.js';
-import type { Transmission } from '../../views/history.js';
 import { timeText } from '../../views/history.js';
-import { maxDetailedSpanMs } from '../../views/marbles.js';
 import { Player } from '../../views/player.js';
 import { recordedRun } from '../recording.js';
 import { scenes } from '../scenes.js';
-import { Simulator } from './simulator.js';
 
 /** How long a run goes on after the last thing that a user does. */
 const consequencesMs = 700;
-/** The ring and the up and down keys use the messages within this time of `at`. */
-const nearMs = 100;
 
 export class Model extends Player {
   run: Run;
@@ -39,7 +34,6 @@ export class Model extends Player {
   /** The files that `recordings` are an excerpt of. */
   files: RecordedFiles | null = null;
   private incident = '#';
-  private readonly simulator = new Simulator();
   /** A sentence for the user, such as "Copied". */
   notice = '';
 
@@ -54,15 +48,6 @@ export class Model extends Player {
     this.at = place.at;
     this.scene = place.scene;
     this.isStoryShort = place.scene === 0;
-    this.warmUp();
-  }
-
-  private warmUp(): void {
-    this.simulator.warmUp(this.plan, this.detailedPeriod(), () => {
-      // Copy the run: the views redraw only when its identity changes.
-      this.run = { ...this.run };
-      this.onChange();
-    });
   }
 
   get end(): number {
@@ -80,12 +65,10 @@ export class Model extends Player {
 
   open({ plan, at, scene }: Place): void {
     this.show(run(plan), at, scene);
-    this.warmUp();
   }
 
   /** Scene 0: the run is not of the course. */
   show(run: Run, at = 0, scene = 0, recordings: readonly string[] = []): void {
-    this.simulator.stop();
     this.run = run;
     this.recordings = recordings;
     this.at = at;
@@ -165,34 +148,10 @@ export class Model extends Player {
     }
     if (!this.isDragging || this.before === null) this.before = this.run;
     this.at = Math.min(this.at, plan.until);
-    this.run = this.simulator.run(plan, this.detailedPeriod());
+    this.run = run(plan);
     this.isStoryShort = true;
     this.notice = '';
     this.onChange();
-  }
-
-  /** Replaces a preview if the views need heartbeats that it may lack. */
-  ensureHeartbeats(): void {
-    const { detailedPeriod } = this.run;
-    if (detailedPeriod === undefined) return;
-    const needed = this.detailedPeriod();
-    if (needed.from >= detailedPeriod.from && needed.to <= detailedPeriod.to) return;
-    this.run = this.simulator.run(this.plan, needed);
-  }
-
-  /** Adds heartbeats first: the time may have changed since the last frame. */
-  override get shownMessages(): readonly Transmission[] {
-    this.ensureHeartbeats();
-    return super.shownMessages;
-  }
-
-  /** The period in which the views show every message. */
-  private detailedPeriod(): Period {
-    const { from, spanMs } = this.viewport();
-    if (spanMs > maxDetailedSpanMs) return { from: this.at - nearMs, to: this.at + nearMs };
-    // The diagram shows a little more than its viewport.
-    const marginMs = nearMs + spanMs / 10;
-    return { from: from - marginMs, to: from + spanMs + marginMs };
   }
 
   /** Shows what a real cluster would have done if this message had arrived, or had been lost. */

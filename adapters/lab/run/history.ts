@@ -31,14 +31,14 @@ export interface ClientRequest {
   change?: Change;
 }
 
-export interface Period {
+interface Period {
   readonly from: number;
   readonly to: number;
 }
 
 export interface Run extends History {
   readonly plan: Plan;
-  /** Set in a preview. Outside this period, heartbeats and their answers may be missing. */
+  /** @deprecated Never set: a run has all its messages. */
   readonly detailedPeriod?: Period;
   /** The initial state of the user's reducer, as JSON. Null: the run has no reducer. */
   readonly initialState: string | null;

@@ -8,7 +8,6 @@ import type { LabInput, LabNode } from './node.js';
 import { linkOf, writeOf } from './plan.js';
 
 const latencyMs = { least: 9, jitter: 9 };
-export const longestRoundTripMs = 2 * (latencyMs.least + latencyMs.jitter);
 /** How much longer a snapshot takes. */
 const snapshotFactor = 4;
 

@@ -15,7 +15,7 @@ export type LabAction = Action<string, string>;
 
 /** "Election timeouts are chosen randomly from a fixed interval (e.g., 150–300 ms)" (§5.2). */
 const electionTimeoutMs = { minimum: 150, jitter: 150 };
-export const heartbeatMs = 60;
+const heartbeatMs = 60;
 /**
  * One entry travels at a time, so that each can be seen, and be lost, on its own. A node that is
  * behind a snapshot gets the snapshot.
@@ -32,8 +32,6 @@ export interface NodeOptions {
   readonly random: (purpose: 'timeout' | 'disk', number: number) => number;
   /** Called with each action that does not concern clock, disk or log. */
   readonly onAction: (node: LabNode, action: LabAction) => void;
-  /** Called when the timer of a leader is due. It may delay the timer. */
-  readonly beforeHeartbeat: (node: LabNode) => void;
   readonly onApply: (node: LabNode, index: LogIndex, cell: LogCell, change?: Change) => void;
   /** The log has another entry at the place of a command. */
   readonly onReplaced: (node: LabNode, command: LogCell, index: LogIndex) => void;
@@ -66,11 +64,6 @@ export class LabNode {
 
   get isUp(): boolean {
     return this.core !== null;
-  }
-
-  /** True until one heartbeat after the last write to the disk. */
-  get hasWrittenRecently(): boolean {
-    return this.diskFreeAt + heartbeatMs > this.options.time.now;
   }
 
   start(): void {
@@ -131,12 +124,6 @@ export class LabNode {
   timeOut(): void {
     this.handle({ type: 'minimumElapsed' });
     this.handle({ type: 'timedOut' });
-  }
-
-  delayTimer(ms: number): void {
-    const { timer } = this;
-    if (timer === null) return;
-    this.timer = { ...timer, at: timer.at + ms, timeoutAt: timer.timeoutAt + ms };
   }
 
   /** The state machine gives its state, and the core compacts its log (§7). */
@@ -241,7 +228,6 @@ export class LabNode {
   }
 
   private onAlarm(): void {
-    if (this.core?.role === 'leader') this.options.beforeHeartbeat(this);
     const { timer } = this;
     if (timer === null || this.isPaused) return;
     // Virtual time is rounded to microseconds.

@@ -59,11 +59,6 @@ export class RuleBreakingNode extends Node<string, string> {
     return actions;
   }
 
-  /** Advances the round for skipped heartbeats, so that it matches that of a whole run. */
-  skipRounds(count: number): void {
-    this.state.round += count;
-  }
-
   private changed(action: LabAction): LabAction {
     if (action.type !== 'sendMessage' || action.message.type !== 'requestVoteReply') return action;
     return { ...action, message: this.vote(action.to, action.message) };

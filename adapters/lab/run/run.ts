@@ -11,14 +11,13 @@ import { withCauses } from './causes.js';
 import { Checks } from './checks.js';
 import { Clients } from './clients.js';
 import type { RunEvent } from '../../views/history.js';
-import type { Period, Run } from './history.js';
+import type { Run } from './history.js';
 import { changeMembers, leaderOf } from './members.js';
 import { LabNetwork } from './network.js';
 import type { LabAction } from './node.js';
 import { LabNode } from './node.js';
 import type { Plan, Step, StepType } from './plan.js';
 import { commandOf, cutOrHeal, nodesOf } from './plan.js';
-import { HeartbeatSkipper } from './heartbeat-skipper.js';
 import type { Sentence } from './sentences.js';
 import { sentences } from './sentences.js';
 import type { KeyReducer } from './state-machine.js';
@@ -29,31 +28,14 @@ type RoleChange = Extract<LabAction, { type: 'roleChanged' }>;
 
 const streams = { message: 1, timeout: 2, disk: 3 } as const;
 
-/** One part takes about 2 ms. */
-const jobsPerPart = 2000;
-
 export function run(plan: Plan, reducer?: KeyReducer): Run {
   return withCauses(new Cluster(plan, reducer).run());
-}
-
-/** Returns a function that simulates the next part. It returns null until the run is complete. */
-export function runInParts(plan: Plan): () => Run | null {
-  const cluster = new Cluster(plan);
-  return () => (cluster.advance(jobsPerPart) ? withCauses(cluster.run()) : null);
-}
-
-/** Like `run`, but faster: outside the period, it leaves out heartbeats that change nothing. */
-export function preview(plan: Plan, detailedPeriod: Period): Run {
-  const cluster = new Cluster(plan, undefined, detailedPeriod);
-  const result = cluster.run();
-  return cluster.skipper?.isUnreliable ? run(plan) : withCauses({ ...result, detailedPeriod });
 }
 
 class Cluster implements World {
   readonly time = new VirtualTime();
   readonly nodes = new Map<NodeId, LabNode>();
   readonly checks: Checks;
-  readonly skipper: HeartbeatSkipper | undefined;
   private readonly events: RunEvent[] = [];
   private readonly violations: string[] = [];
   private readonly network: LabNetwork;
@@ -63,7 +45,6 @@ class Cluster implements World {
   constructor(
     private readonly plan: Plan,
     private readonly reducer?: KeyReducer,
-    detailedPeriod?: Period,
   ) {
     const { seed, broken } = plan;
     const ids = nodesOf(plan);
@@ -76,7 +57,6 @@ class Cluster implements World {
         initialVoters: initialVoters.includes(id) ? initialVoters : null,
         random: (purpose, count) => Random.of(seed, streams[purpose], number, count).next(),
         onAction: (from, action) => this.onAction(from, action),
-        beforeHeartbeat: (leader) => this.skipper?.beforeHeartbeat(leader),
         onApply: (from, index, cell, change) => {
           this.checks.onApply(from.id, index, cell);
           if (change !== undefined) this.clients.onApply(from, index, cell.term, change);
@@ -98,7 +78,6 @@ class Cluster implements World {
       const link = ids.indexOf(from) * 16 + ids.indexOf(to);
       return () => Random.of(seed, streams.message, link, Math.round(this.time.now)).next();
     });
-    this.skipper = detailedPeriod && new HeartbeatSkipper(this, this.network, plan, detailedPeriod);
     this.schedule();
   }
 
@@ -109,15 +88,9 @@ class Cluster implements World {
     time.after(plan.until, () => (this.isOver = true));
   }
 
-  /** Runs this many jobs at most. Returns true if the run is over. */
-  advance(jobs: number): boolean {
-    for (let done = 0; done < jobs && !this.isOver; done += 1) this.time.step();
-    return this.isOver;
-  }
-
   run(): Run {
     const { plan, nodes } = this;
-    this.advance(Infinity);
+    while (!this.isOver) this.time.step();
     const { requests } = this.clients;
     return {
       ...{ recordedAt: null, plan, requests, initialState: this.reducer?.initialState ?? null },
@@ -134,7 +107,6 @@ class Cluster implements World {
   private carryOut(step: Step): void {
     const node = this.nodes.get(step.on);
     this.tell(node ?? null, sentences.operation(step));
-    this.skipper?.onStep(step);
     if (node !== undefined) this.effects[step.type]?.(node, step);
     cutOrHeal(this.network.cut, step);
   }
@@ -180,7 +152,6 @@ class Cluster implements World {
 
   private onAction(node: LabNode, action: LabAction): void {
     const { clients, network } = this;
-    this.skipper?.onAction(action);
     switch (action.type) {
       case 'sendMessage':
         network.send(node.id, action.to, action.message);
