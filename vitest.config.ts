@@ -97,6 +97,20 @@ const ofRuntime = [
   'cli/{child-process,input,page-server}',
 ].map((name) => `marble-tests/${name}.test.ts`);
 
+/**
+ * Unit tests that take seconds: whole servers, large states, many random runs. `--mode slow` runs
+ * them, and `--mode quick` the others. Without a mode, any unit test can be run by its name.
+ */
+const slowFiles = [
+  'server/{backup,deploy,heap,histories,http,recovery,replica}',
+  ...['server/security/certificates', 'server/monitoring/faults', 'rpc/server'],
+  'storage/disk/{damage,folder,log-reader,power-loss,snapshot-files,writes}',
+  ...['replica/{custom-replica,disk-check,observe,sessions}', 'key-value/snapshot-map'],
+  ...['testing/{long-diagrams,simulate-command,simulation}', 'linearizability/checker'],
+  ...['trace/{recorder,simulated,tampered,trace,volume}', 'lab/{incident,recording,rules}'],
+  ...['recipes/lock-turns', 'cli/certs-command', 'bundles'],
+].map((name) => `marble-tests/${name}.test.ts`);
+
 function suiteOf(mode: string) {
   if (mode === 'browser') return { projects: browserProjects };
   const include = [`marble-tests/${mode}/**/*.test.ts`];
@@ -113,8 +127,12 @@ function suiteOf(mode: string) {
   }
   if (slowSuites.includes(mode)) return { include, ...slowOptions };
   return {
-    include: mode === 'runtime' ? ofRuntime : ['marble-tests/**/*.test.ts'],
-    exclude: [...slowSuites.map((suite) => `marble-tests/${suite}/**`), ...withoutEffect],
+    include: { runtime: ofRuntime, slow: slowFiles }[mode] ?? ['marble-tests/**/*.test.ts'],
+    exclude: [
+      ...slowSuites.map((suite) => `marble-tests/${suite}/**`),
+      ...withoutEffect,
+      ...(mode === 'quick' ? slowFiles : []),
+    ],
     testTimeout: 60_000,
     allowOnly: false,
     // Test files share loaded modules, because loading takes most of the time.
