@@ -1,13 +1,10 @@
 /** Options and requests that the client commands share. */
 import { fstatSync, writeFileSync } from 'node:fs';
-import { ConnectionLost, errorMessage } from '../errors.js';
-import type { Answer, Request, StoreAnswer } from '../key-value/protocol.js';
-import { keyValueProtocol } from '../key-value/protocol.js';
-import { RequestIds } from '../replica/requests/command-log.js';
-import { FollowedHistory } from '../rpc/followed-history.js';
-import type { Connection, ConnectOptions } from '../rpc/node-connection.js';
-import { connect } from '../rpc/node-connection.js';
-import { isCertain } from '../rpc/protocol.js';
+import type { Answer, Request } from '../key-value/protocol.js';
+import { askStore } from '../key-value/protocol.js';
+import { ClusterClient } from '../replica/cluster-client.js';
+import type { Dialer } from '../rpc/connection.js';
+import { nodeDialer, nodeTimeouts } from '../rpc/node-connection.js';
 import type { DialTls } from '../network/websocket/options.js';
 import { Certificates } from '../server/security/certificates.js';
 import { validateAddress } from '../server/listen.js';
@@ -111,84 +108,13 @@ export interface ClientOptions {
   readonly timeoutMs?: number;
   /** Default: the connection is not encrypted. */
   readonly tls?: DialTls | undefined;
-  /** Default: `connect`. */
-  readonly connect?: typeof connectTo;
+  /** Default: `nodeDialer`. */
+  readonly dialer?: Dialer;
 }
 
-function connectTo(
-  address: string,
-  options: ConnectOptions,
-): Promise<Connection<Request, StoreAnswer>> {
-  return connect(address, keyValueProtocol, options);
-}
-
-/**
- * Asks the nodes in order and resolves with the first answer. Asks the next node if one can't be
- * reached, knows no leader, or is lost. A command gets a request id, so that it is applied once. A
- * change of the members is not repeated: its answer is `unknown`. Never rejects.
- */
+/** Asks each node once at most, to report at once that a cluster is down. Never rejects. */
 export function request(request: Request, options: ClientOptions): Promise<Answer> {
-  if (request.type !== 'command') return askInOrder(request, options);
-  return new RequestIds().use((requestId) => askInOrder({ ...request, requestId }, options));
-}
-
-async function askInOrder(request: Request, options: ClientOptions): Promise<Answer> {
-  const text = keyValueProtocol.validate(request);
-  if (text !== null) return { type: 'refused', reason: 'tooLarge', text };
-  const { timeoutMs = 10_000 } = options;
-  const deadline = performance.now() + timeoutMs;
-  let refusal: Answer | null = null;
-  /** Set if an earlier node may have done it. */
-  let unknown: Answer | null = null;
-  const failures: string[] = [];
-  const addresses = [...options.nodes];
-  let at = 0;
-  // The node of a later restore refuses the first request, so ask it again.
-  const history = new FollowedHistory(() => addresses.splice(at, 0, addresses[at] ?? ''));
-  for (; at < addresses.length; at += 1) {
-    const address = addresses[at] ?? '';
-    const remainingMs = deadline - performance.now();
-    if (remainingMs <= 0) break;
-    // A command that may be done must not be repeated in another history.
-    const check = history.check(address, (): boolean => unknown === null);
-    const answer = await askOne(address, request, remainingMs, { ...options, history: check });
-    if (typeof answer === 'string') failures.push(answer);
-    else if (answer.type === 'refused' && answer.reason === 'noLeader') refusal = answer;
-    else if (answer.type === 'unknown' && request.type === 'command') unknown = answer;
-    else return isCertain(answer) ? answer : (unknown ?? answer);
-  }
-  const last = unknown ?? refusal;
-  if (last !== null) return last;
-  const causes = failures.length === 0 ? `no node within ${timeoutMs} ms` : failures.join('; ');
-  return { type: 'refused', reason: 'unreachable', text: causes };
-}
-
-/** Resolves with the answer, or with an error message if the request was certainly not done. */
-async function askOne(
-  address: string,
-  request: Request,
-  timeoutMs: number,
-  options: ClientOptions & Pick<ConnectOptions, 'history'>,
-): Promise<Answer | string> {
-  let connection: Connection<Request, StoreAnswer>;
-  try {
-    const connectTimeoutMs = Math.min(1500, timeoutMs);
-    connection = await (options.connect ?? connectTo)(address, {
-      ...{ connectTimeoutMs, tls: options.tls, history: options.history },
-    });
-  } catch (error) {
-    return errorMessage(error);
-  }
-  const timeout = setTimeout(() => connection.close('no answer in time'), timeoutMs);
-  try {
-    return await connection.ask(request);
-  } catch (error) {
-    const cause = errorMessage(error);
-    const wasSent = !(error instanceof ConnectionLost) || error.wasSent;
-    const mayBeDone = wasSent && !keyValueProtocol.isRead(request);
-    return mayBeDone ? { type: 'unknown', text: cause } : cause;
-  } finally {
-    clearTimeout(timeout);
-    connection.close();
-  }
+  const settings = { ...nodeTimeouts, dialer: nodeDialer(options), ...options, isOneRound: true };
+  const cluster = new ClusterClient(options.nodes, settings);
+  return askStore(cluster, request).finally(() => cluster.close());
 }

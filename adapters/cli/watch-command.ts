@@ -2,8 +2,7 @@
 import type { LogIndex } from '../../lib/position.js';
 import { textCodec } from '../codec/values.js';
 import type { KeyChange, WatchAnswer } from '../key-value/protocol.js';
-import { keyValueProtocol } from '../key-value/protocol.js';
-import { connected } from '../rpc/node-connection.js';
+import { nodeDialer, nodeTimeouts } from '../rpc/node-connection.js';
 import type { Lost } from '../key-value/watch-client.js';
 import { watchThroughReconnects } from '../key-value/watch-client.js';
 import type { ClientFlags } from './client-commands.js';
@@ -78,12 +77,14 @@ async function watch(key: Uint8Array, isPrefix: boolean, flags: WatchFlags): Pro
   const timeoutMs = timeout * 1000;
   const tls = tlsOf(flags);
   const followed$ = watchThroughReconnects({
-    nodes,
+    urls: nodes,
     key,
     isPrefix,
     from,
     timeoutMs,
-    connect: (address, history) => connected(address, keyValueProtocol, { tls, history }),
+    dialer: nodeDialer({ tls }),
+    connectTimeoutMs: nodeTimeouts.connectTimeoutMs,
+    retryDelayMs: () => 200,
   });
   await lastValueFrom(
     followed$.pipe(

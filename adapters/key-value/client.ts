@@ -2,17 +2,15 @@
 import type { LogIndex } from '../../lib/position.js';
 import type { Codec } from '../codec/values.js';
 import { textCodec } from '../codec/values.js';
-import { NotApplied, OutcomeUnknown, errorMessage } from '../errors.js';
+import { NotApplied, OutcomeUnknown } from '../errors.js';
 import { backoffMs } from '../network/network.js';
-import { RequestIds } from '../replica/requests/command-log.js';
-import type { RpcClientOptions } from '../rpc/client.js';
-import { rpcClient } from '../rpc/client.js';
-import { socketConnection } from '../rpc/connection.js';
-import type { LeaderQuery } from '../rpc/leader-search.js';
+import { ClusterClient, encoded } from '../replica/cluster-client.js';
+import type { ClientSettings, RpcClientOptions } from '../rpc/client.js';
+import { webDialer } from '../rpc/connection.js';
 import { failureError, isFailure } from '../rpc/protocol.js';
 import type { KeyChange, Request, StoreAnswer, WatchAnswer } from './protocol.js';
 import type { Condition } from './commands.js';
-import { keyValueProtocol } from './protocol.js';
+import { askStore, validateRequest } from './protocol.js';
 import type { Lost } from './watch-client.js';
 import { watchThroughReconnects } from './watch-client.js';
 import type { Observable } from 'rxjs';
@@ -52,27 +50,20 @@ export function keyValueClient(
   options: RpcClientOptions & Partial<KeyValueCodecs<string, string>> = {},
 ): KeyValueClient<string, string> {
   const { keys = textCodec, values = textCodec } = options;
-  return clientOf(urls, options, { keys, values });
+  return clientOf(urls, { ...options, dialer: webDialer(urls, options) }, { keys, values });
 }
-
-const leaderQuery: LeaderQuery<Request, StoreAnswer> = {
-  request: { type: 'status' },
-  leaderInfo: (answer) =>
-    answer.type === 'status' ? { id: answer.status.id, leaderId: answer.status.leader } : null,
-};
 
 function clientOf<Key, Value>(
   urls: readonly string[],
-  options: RpcClientOptions,
+  options: ClientSettings,
   codecs: KeyValueCodecs<Key, Value>,
 ): KeyValueClient<Key, Value> {
-  const calls = rpcClient(urls, keyValueProtocol, options, leaderQuery);
-  const requestIds = new RequestIds();
+  const calls = new ClusterClient(urls, options);
   const closed$ = new Subject<void>();
   const key = (of: Key): Uint8Array => encoded(codecs.keys, of, 'key');
   const value = (of: Value): Uint8Array => encoded(codecs.values, of, 'value');
   const ask = async (request: Request): Promise<StoreAnswer> => {
-    const answer = await calls.ask(request);
+    const answer = await askStore(calls, request);
     if (isFailure(answer)) throw failureError(answer, null);
     return answer;
   };
@@ -81,7 +72,7 @@ function clientOf<Key, Value>(
       next === undefined
         ? ({ type: 'delete', key: key(of), condition } as const)
         : ({ type: 'put', key: key(of), value: value(next), condition } as const);
-    return requestIds.use((requestId) => ask({ type: 'command', command, requestId }));
+    return ask({ type: 'command', command });
   };
   const put: KeyValueClient<Key, Value>['put'] = async (of, next) => {
     const { type } = await change(of, next, null);
@@ -123,20 +114,20 @@ function clientOf<Key, Value>(
 
 function watchOf<Key, Value>(
   urls: readonly string[],
-  options: RpcClientOptions,
+  options: ClientSettings,
   codecs: KeyValueCodecs<Key, Value>,
   watched: Watched<Key>,
   { from = null }: { readonly from?: WatchOptions['from'] | null },
 ): Observable<WatchEvent<Key, Value>> {
   const { reconnectDelayMs = { minimum: 50, maximum: 1000 }, random = Math.random } = options;
+  const { dialer, connectTimeoutMs } = options;
   return defer(() => {
     const isPrefix = 'prefix' in watched;
     const key = encoded(codecs.keys, isPrefix ? watched.prefix : watched.key, 'key');
-    const fault = keyValueProtocol.validate({ type: 'watch', key, isPrefix, from });
+    const fault = validateRequest({ type: 'watch', key, isPrefix, from });
     if (fault !== null) return throwError(() => new NotApplied(fault));
     return watchThroughReconnects({
-      ...{ nodes: urls, key, isPrefix, from, timeoutMs: Infinity },
-      connect: (url, history) => socketConnection(url, keyValueProtocol, { ...options, history }),
+      ...{ urls, dialer, connectTimeoutMs, key, isPrefix, from, timeoutMs: Infinity },
       retryDelayMs: (failures) => backoffMs(failures, { reconnectDelayMs, random }),
     });
   }).pipe(map((answer) => eventOf(answer, codecs)));
@@ -153,14 +144,6 @@ function eventOf<Key, Value>(
     }));
   if (answer.type === 'changes') return { ...answer, changes: pairs(answer.changes) };
   return answer.type === 'current' ? { ...answer, values: pairs(answer.values) } : answer;
-}
-
-function encoded<T>(codec: Codec<T>, value: T, name: string): Uint8Array {
-  try {
-    return codec.encode(value);
-  } catch (cause) {
-    throw new NotApplied(`the ${name} can't be encoded: ${errorMessage(cause)}`, { cause });
-  }
 }
 
 function unexpectedAnswer(): OutcomeUnknown {

@@ -5,6 +5,7 @@
 import type { LogIndex } from '../../lib/position.js';
 import { DecodeError, pack, unpackList } from '../codec/message-pack.js';
 import type { ChangeRefusalReason } from '../errors.js';
+import { errorMessage } from '../errors.js';
 import type { RequestId } from '../replica/requests/command-log.js';
 import type { NodeAnswer, NodeRequest, NodeStatus } from '../replica/protocol.js';
 import { nodeProtocol } from '../replica/protocol.js';
@@ -95,15 +96,33 @@ export const keyValueProtocol: Protocol<Request, StoreAnswer> = {
   ...node,
   isRead: ({ type }) => !['command', 'add', 'remove', 'transfer'].includes(type),
   isRepeatable: (request) => request.type !== 'command' || (request.requestId ?? null) !== null,
-  validate: (request) => {
-    if (request.type === 'command') return validateCommand(request.command);
-    return 'key' in request ? validateKey(request.key) : null;
-  },
+  probe: { type: 'status' },
+  validate: validateRequest,
   fieldsOfRequest: (request) => node.fieldsOfRequest(toNodeRequest(request)),
   requestOf: (fields) => toStoreRequest(node.requestOf(fields)),
   fieldsOfAnswer: (answer) => node.fieldsOfAnswer(toNodeAnswer(answer)),
   answerOf: (fields) => toStoreAnswer(node.answerOf(fields)),
 };
+
+/** Returns which limit a request exceeds, or null. */
+export function validateRequest(request: Request): string | null {
+  if (request.type === 'command') return validateCommand(request.command);
+  return 'key' in request ? validateKey(request.key) : null;
+}
+
+/** Sends a request of the store through a client of the node protocol. Never rejects. */
+export async function askStore(
+  client: { ask(request: NodeRequest): Promise<NodeAnswer | Failure> },
+  request: Request,
+): Promise<Answer> {
+  const text = validateRequest(request);
+  if (text !== null) return { type: 'refused', reason: 'tooLarge', text };
+  try {
+    return toStoreAnswer(await client.ask(toNodeRequest(request)));
+  } catch (error) {
+    return { type: 'unknown', text: `the node breaks the protocol: ${errorMessage(error)}` };
+  }
+}
 
 export function toNodeRequest(request: Request): NodeRequest {
   switch (request.type) {
@@ -246,7 +265,8 @@ export function encodeWatchAnswer(answer: WatchAnswer): Uint8Array {
   return new Uint8Array(pack(fields));
 }
 
-function decodeWatchAnswer(reply: Uint8Array): WatchAnswer {
+/** Throws a DecodeError. */
+export function decodeWatchAnswer(reply: Uint8Array): WatchAnswer {
   const [kind, index, ...fields] = unpackList(reply);
   if (isIndex(index)) {
     if (kind === kinds.watching) return { type: 'watching', index };

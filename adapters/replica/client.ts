@@ -1,13 +1,12 @@
 /** Sends commands to a replicated state from outside of its cluster, for pages and services. */
 import type { Observable } from 'rxjs';
 import { defer } from 'rxjs';
-import { errorMessage, NotApplied, OutcomeUnknown } from '../errors.js';
+import { NotApplied, OutcomeUnknown } from '../errors.js';
 import type { RpcClientOptions } from '../rpc/client.js';
-import { rpcClient } from '../rpc/client.js';
+import { webDialer } from '../rpc/connection.js';
 import { failureError, isFailure } from '../rpc/protocol.js';
-import type { RequestId } from './requests/command-log.js';
-import { RequestIds, validateRequestId } from './requests/command-log.js';
-import { nodeProtocol } from './protocol.js';
+import { ClusterClient, encoded } from './cluster-client.js';
+import { validateRequestId } from './requests/command-log.js';
 import type { ReplicaCodecs } from './application.js';
 import { codecsOf } from './application.js';
 import type { DispatchOptions } from './options.js';
@@ -56,25 +55,20 @@ export function client<Command, Result>(
   options: ClientOptions<Command, Result> = {},
 ): Client<Command, Result> {
   const { commands, results } = codecsOf(options.codecs);
-  const rpc = rpcClient(urls, nodeProtocol(), options);
-  const requestIds = new RequestIds();
+  const rpc = new ClusterClient(urls, { ...options, dialer: webDialer(urls, options) });
   const dispatch: Client<Command, Result>['dispatch'] = async (command, how = {}) => {
     const { requestId } = how;
     const fault = requestId === undefined ? null : validateRequestId(requestId);
     if (fault !== null) throw new NotApplied(fault);
-    const bytes = encoded(command);
-    const send = (id: RequestId) => rpc.ask({ type: 'dispatch', requestId: id, command: bytes });
-    const answer = await (requestId === undefined ? requestIds.use(send) : send(requestId));
+    const bytes = encoded(commands, command, 'command');
+    const answer = await rpc.ask({
+      type: 'dispatch',
+      requestId: requestId ?? null,
+      command: bytes,
+    });
     if (isFailure(answer)) throw failureError(answer, null);
     if (answer.type === 'result') return results.decode(answer.result);
     throw new OutcomeUnknown('the node sent an unexpected answer');
-  };
-  const encoded = (command: Command): Uint8Array => {
-    try {
-      return commands.encode(command);
-    } catch (cause) {
-      throw new NotApplied(`the command can't be encoded: ${errorMessage(cause)}`, { cause });
-    }
   };
   return {
     dispatch,

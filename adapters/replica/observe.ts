@@ -8,27 +8,24 @@ import {
   BehaviorSubject,
   defer,
   finalize,
-  map,
   mergeAll,
-  retry,
   share,
   ReplaySubject,
   startWith,
-  switchMap,
   tap,
-  timeout,
-  timer,
 } from 'rxjs';
 import type { LogIndex } from '../../lib/position.js';
 import { findImmutable } from '../codec/immutable.js';
 import { PiecesDecoder } from '../codec/pieces.js';
 import { errorMessage, ReducerVersionError } from '../errors.js';
 import type { WebSocketClass } from '../rpc/connection.js';
-import { socketConnection, clientUrl, socketClass } from '../rpc/connection.js';
+import { webDialer } from '../rpc/connection.js';
+import type { FollowOptions, Reader } from '../rpc/follow.js';
+import { follow } from '../rpc/follow.js';
+import type { HistoryCheck } from '../rpc/followed-history.js';
 import { FollowedHistory } from '../rpc/followed-history.js';
-import { isFailure } from '../rpc/protocol.js';
 import { backoffMs } from '../network/network.js';
-import type { EntriesUpdate, ReplicaUpdate } from './protocol.js';
+import type { EntriesUpdate, NodeAnswer, NodeRequest, ReplicaUpdate } from './protocol.js';
 import { nodeProtocol } from './protocol.js';
 import type { Select } from './select.js';
 import { selectFrom } from './select.js';
@@ -70,7 +67,7 @@ export interface ObserveOptions<State, Command, Result> extends Omit<
   readonly rollbackTimeoutMs?: number;
   /** Returns a number from 0 to below 1. Default `Math.random`. */
   readonly random?: () => number;
-  /** For all timers. Default `asyncScheduler`. */
+  /** For all timers. Default: real time. */
   readonly scheduler?: SchedulerLike;
 }
 
@@ -111,16 +108,18 @@ export function observe<State, Command, Result>(
   urls: readonly string[],
   options: ObserveOptions<State, Command, Result>,
 ): Observed<State> {
-  if (urls.length === 0) throw new TypeError('no urls: give at least one node');
-  for (const url of urls) clientUrl(url);
-  socketClass(options.webSocket);
+  const { reconnectDelayMs = { minimum: 100, maximum: 5000 }, random = Math.random } = options;
+  const following: FollowOptions = {
+    ...{ ...options, urls, dialer: webDialer(urls, options) },
+    retryDelayMs: (failures) => backoffMs(failures, { reconnectDelayMs, random }),
+  };
   const status$ = new BehaviorSubject<ObserverStatus>({
     ...{ phase: 'idle', url: null, index: null, error: null },
   });
   const versions = new VersionedState({ initialState: undefined as State, ...options });
   const { initialState } = options;
   let newest = initialState as State;
-  const followed$ = defer(() => new Follower(urls, options, versions, status$).state$).pipe(
+  const followed$ = defer(() => new Follower(following, options, versions, status$).state$).pipe(
     tap({ next: (state) => (newest = state), finalize: () => (newest = initialState as State) }),
     share({ connector: () => new ReplaySubject<State>(1), resetOnRefCountZero: true }),
   );
@@ -138,30 +137,24 @@ interface PartialSnapshot {
   readonly backlog: EntriesUpdate[];
 }
 
-class Follower<State, Command, Result> {
+class Follower<State, Command, Result> implements Reader<NodeRequest, NodeAnswer, State[]> {
   readonly state$: Observable<State>;
   private readonly codecs: ReplicaCodecs<Command, Result>;
   private readonly scheduler: SchedulerLike;
   private seen: LogIndex | null = null;
   private behindSince: number | null = null;
   private history = this.anyHistory();
-  private urlIndex = 0;
   private partial: PartialSnapshot | null = null;
 
   constructor(
-    private readonly urls: readonly string[],
+    following: FollowOptions,
     private readonly options: ObserveOptions<State, Command, Result>,
     private readonly versions: VersionedState<State, Command, Result>,
     private readonly status$: BehaviorSubject<ObserverStatus>,
   ) {
-    const { scheduler = asyncScheduler, idleTimeoutMs = 15_000 } = options;
     this.codecs = codecsOf(options.codecs);
-    this.scheduler = scheduler;
-    this.state$ = defer(() => this.updates()).pipe(
-      timeout({ each: idleTimeoutMs, scheduler }),
-      // An array of one state or none: a state can be any value, so no value can mean "none".
-      map((update) => (this.onUpdate(update) ? [this.versions.migrated()] : [])),
-      retry({ resetOnSuccess: true, delay: (error, tries) => this.onLost(error, tries) }),
+    this.scheduler = options.scheduler ?? asyncScheduler;
+    this.state$ = follow(nodeProtocol(), this, following).pipe(
       mergeAll(),
       finalize(() => this.updateStatus({ phase: 'idle', error: null })),
     );
@@ -175,9 +168,11 @@ class Follower<State, Command, Result> {
     return new PiecesDecoder({ immutable: findImmutable(this.versions.initialStates) });
   }
 
-  private updates(): Observable<ReplicaUpdate> {
-    const { cluster, webSocket, scheduler } = this.options;
-    const url = this.urls[this.urlIndex % this.urls.length] as string;
+  position(): LogIndex | null {
+    return this.seen;
+  }
+
+  resume(url: string): { readonly request: NodeRequest; readonly history: HistoryCheck } {
     this.partial = null;
     const isOutdated = this.status$.value.phase === 'outdated';
     this.updateStatus({ phase: isOutdated ? 'outdated' : 'connecting', url });
@@ -186,20 +181,15 @@ class Follower<State, Command, Result> {
       check.onReported(history);
       if (history !== this.history.current) this.startOverIfDue();
     };
-    const socketOptions = {
-      history: { ...check, onReported },
-      ...(cluster !== undefined && { cluster }),
-      ...(webSocket && { webSocket }),
-      ...(scheduler && { scheduler }),
-    };
-    return socketConnection(url, nodeProtocol(), socketOptions).pipe(
-      switchMap((connection) => connection.answers({ type: 'watch', after: this.seen })),
-      map((answer) => {
-        if (isFailure(answer)) throw new Error(answer.text);
-        if (answer.type === 'snapshot' || answer.type === 'entries') return answer;
-        throw new Error('the node sent an unexpected answer');
-      }),
-    );
+    return { request: { type: 'watch', after: this.seen }, history: { ...check, onReported } };
+  }
+
+  /** Returns one state or none: a state can be any value, so no value can mean "none". */
+  onAnswer(answer: NodeAnswer): State[] {
+    if (answer.type !== 'snapshot' && answer.type !== 'entries') {
+      throw new Error('the node sent an unexpected answer');
+    }
+    return this.onUpdate(answer) ? [this.versions.migrated()] : [];
   }
 
   /** Returns whether the state has changed. Throws if another node should be tried. */
@@ -265,13 +255,10 @@ class Follower<State, Command, Result> {
     this.history = this.anyHistory();
   }
 
-  private onLost(error: unknown, tries: number): Observable<unknown> {
-    const { reconnectDelayMs = { minimum: 100, maximum: 5000 }, random = Math.random } =
-      this.options;
-    this.urlIndex += 1;
+  onLost(error: unknown): State[] {
     const phase = error instanceof ReducerVersionError ? 'outdated' : 'waiting';
     this.updateStatus({ phase, error: errorMessage(error) });
-    return timer(backoffMs(tries, { reconnectDelayMs, random }), this.scheduler);
+    return [];
   }
 
   private updateStatus(change: Partial<ObserverStatus>): void {

@@ -8,14 +8,13 @@ import { DecodeError } from '../codec/values.js';
 import type { ChangeRefusalReason } from '../errors.js';
 import { changeRefusalReasons, changeRefusalCodes } from '../errors.js';
 import { partsOfAddress } from '../rpc/address.js';
+import { defaultMaxCommandBytes, highestMaxCommandBytes } from '../rpc/admission.js';
+import type { AccessRole } from '../rpc/identity.js';
 import type { Protocol } from '../rpc/protocol.js';
 import type { LoggedCommand } from './requests/command-log.js';
 import { commandOf, isVersion } from './requests/command-log.js';
 import { healthSchema } from './health.js';
 import type { CommandBatch } from './recent-commands.js';
-
-/** The longest command, in bytes: a log entry must fit into a message between nodes. */
-export const maxCommandBytes = (2 << 20) + (128 << 10);
 
 /** The longest query, in bytes. */
 export const maxQueryBytes = 128 << 10;
@@ -192,13 +191,104 @@ const nodeStatus = v.object({
  */
 export type NodeStatus = v.InferOutput<typeof nodeStatus>;
 
-const changes: readonly NodeRequest['type'][] = [
-  'dispatch',
-  'add',
-  'remove',
-  'changeVoters',
-  'transfer',
-];
+type RequestOf<Type> = Extract<NodeRequest, { readonly type: Type }>;
+
+interface RequestKind<Request> {
+  readonly code: number;
+  /** The role that a client needs. */
+  readonly role: AccessRole;
+  /** It changes what is replicated, so a lost answer leaves its outcome unknown. */
+  readonly isChange?: true;
+  /** The audit log has it even if it is allowed. */
+  readonly isAudited?: true;
+  /** Whether sending it twice has the same effect as once. Default true. */
+  isRepeatable?(request: Request): boolean;
+  fields(request: Request): readonly unknown[];
+  /** False, or a DecodeError: the fields are invalid. */
+  parse(fields: readonly unknown[]): Request | false;
+}
+
+const administration = { role: 'admin', isChange: true, isAudited: true } as const;
+
+function withoutFields<const Type>(
+  type: Type,
+): Pick<RequestKind<{ readonly type: Type }>, 'fields' | 'parse'> {
+  return { fields: () => [], parse: () => ({ type }) };
+}
+
+const requestKinds: { readonly [Type in NodeRequest['type']]: RequestKind<RequestOf<Type>> } = {
+  dispatch: {
+    ...{ code: 1, role: 'write', isChange: true, isAudited: true },
+    isRepeatable: ({ requestId }) => requestId !== null,
+    fields: ({ requestId, command }) => [requestId, command],
+    parse: (fields) => {
+      const { requestId, command } = commandOf(fields[0], fields[1]);
+      return { type: 'dispatch', requestId, command };
+    },
+  },
+  readIndex: { code: 2, role: 'read', ...withoutFields('readIndex') },
+  watch: {
+    ...{ code: 3, role: 'read' },
+    fields: ({ after }) => [after],
+    parse: ([after]) => (after === null || isIndex(after)) && { type: 'watch', after },
+  },
+  changeVoters: {
+    ...{ code: 4, ...administration },
+    fields: ({ voters }) => voters,
+    parse: (fields) => ({ type: 'changeVoters', voters: votersOf(fields) }),
+  },
+  query: {
+    ...{ code: 5, role: 'read' },
+    fields: ({ query, stale }) => [query, stale],
+    parse: ([query, stale]) =>
+      query instanceof Uint8Array && typeof stale === 'boolean' && { type: 'query', query, stale },
+  },
+  subscribe: {
+    ...{ code: 6, role: 'read' },
+    fields: ({ query }) => [query],
+    // A copy: a subscription outlives the frame, which may have other requests in it.
+    parse: ([query]) =>
+      query instanceof Uint8Array && { type: 'subscribe', query: new Uint8Array(query) },
+  },
+  status: { code: 7, role: 'read', ...withoutFields('status') },
+  snapshot: { code: 8, role: 'admin', isAudited: true, ...withoutFields('snapshot') },
+  add: {
+    ...{ code: 9, ...administration },
+    fields: ({ id, address }) => [id, address],
+    parse: ([id, address]) => isNodeId(id) && isAddress(address) && { type: 'add', id, address },
+  },
+  remove: {
+    ...{ code: 10, ...administration },
+    fields: ({ id }) => [id],
+    parse: ([id]) => isNodeId(id) && { type: 'remove', id },
+  },
+  transfer: {
+    ...{ code: 11, ...administration },
+    fields: ({ to }) => [to],
+    parse: ([to]) => (to === null || isNodeId(to)) && { type: 'transfer', to },
+  },
+  // It has the keys of all clients.
+  backup: { code: 12, role: 'admin', isAudited: true, ...withoutFields('backup') },
+  start: {
+    ...{ code: 20, role: 'node' },
+    fields: fieldsOfStart,
+    parse: (fields) => ({ type: 'start', ...startOf(fields) }),
+  },
+  barrier: {
+    ...{ code: 21, role: 'node' },
+    fields: ({ id, incarnation }) => (incarnation === undefined ? [id] : [id, incarnation]),
+    parse: ([id, incarnation]) =>
+      isNodeId(id) && { type: 'barrier', id, ...(isIndex(incarnation) && { incarnation }) },
+  },
+};
+
+const kindsByCode = new Map<unknown, RequestKind<NodeRequest>>(
+  Object.values(requestKinds).map((kind) => [kind.code, kind]),
+);
+
+export function kindOf({ type }: Pick<NodeRequest, 'type'>): RequestKind<NodeRequest> {
+  return requestKinds[type];
+}
 
 /** `validate`: says what is wrong with a command, or null. */
 export function nodeProtocol(
@@ -206,14 +296,18 @@ export function nodeProtocol(
 ): Protocol<NodeRequest, NodeAnswer> {
   return {
     name: 'rxraft.1',
-    maxFrameBytes: maxCommandBytes + (64 << 10),
+    // Batches must fit the nodes of every release. A longer request has its own frame.
+    maxFrameBytes: defaultMaxCommandBytes + (64 << 10),
     // A piece of the state may have one large value.
     maxAnswerBytes: 16 << 20,
-    isRead: ({ type }) => !changes.includes(type),
-    isRepeatable: (request) => request.type !== 'dispatch' || request.requestId !== null,
+    probe: { type: 'status' },
+    isRead: (request) => kindOf(request).isChange !== true,
+    isRepeatable: (request) => kindOf(request).isRepeatable?.(request) ?? true,
     validate: (request) => {
       if (request.type === 'dispatch') {
-        return validateCommand(request.command) ?? validate(request.command);
+        return (
+          validateCommand(request.command, highestMaxCommandBytes) ?? validate(request.command)
+        );
       }
       const length = 'query' in request ? request.query.length : 0;
       return length <= maxQueryBytes
@@ -228,36 +322,8 @@ export function nodeProtocol(
 }
 
 function fieldsOfRequest(request: NodeRequest): readonly unknown[] {
-  switch (request.type) {
-    case 'dispatch':
-      return [1, request.requestId, request.command];
-    case 'readIndex':
-      return [2];
-    case 'watch':
-      return [3, request.after];
-    case 'changeVoters':
-      return [4, ...request.voters];
-    case 'query':
-      return [5, request.query, request.stale];
-    case 'subscribe':
-      return [6, request.query];
-    case 'status':
-      return [7];
-    case 'snapshot':
-      return [8];
-    case 'add':
-      return [9, request.id, request.address];
-    case 'remove':
-      return [10, request.id];
-    case 'transfer':
-      return [11, request.to];
-    case 'backup':
-      return [12];
-    case 'start':
-      return [20, ...fieldsOfStart(request)];
-    case 'barrier':
-      return [21, request.id, ...(request.incarnation === undefined ? [] : [request.incarnation])];
-  }
+  const kind = kindOf(request);
+  return [kind.code, ...kind.fields(request)];
 }
 
 function fieldsOfStart(start: NodeStart): readonly unknown[] {
@@ -276,40 +342,12 @@ function startOf([id, ...fields]: readonly unknown[]): NodeStart {
 }
 
 /** Throws a DecodeError. */
-function requestOf([kind, ...fields]: readonly unknown[]): NodeRequest {
-  const [first, second] = fields;
-  const { length } = fields;
-  if (kind === 1 && length === 2) {
-    const { requestId, command } = commandOf(first, second);
-    return { type: 'dispatch', requestId, command };
-  }
-  if (kind === 2 && length === 0) return { type: 'readIndex' };
-  if (kind === 3 && length === 1 && (first === null || isIndex(first))) {
-    return { type: 'watch', after: first };
-  }
-  if (kind === 4) return { type: 'changeVoters', voters: votersOf(fields) };
-  if (kind === 5 && length === 2 && first instanceof Uint8Array && typeof second === 'boolean') {
-    return { type: 'query', query: first, stale: second };
-  }
-  if (kind === 6 && length === 1 && first instanceof Uint8Array) {
-    // A copy: a subscription outlives the frame, which may have other requests in it.
-    return { type: 'subscribe', query: new Uint8Array(first) };
-  }
-  if (kind === 7 && length === 0) return { type: 'status' };
-  if (kind === 8 && length === 0) return { type: 'snapshot' };
-  if (kind === 9 && length === 2 && isNodeId(first) && isAddress(second)) {
-    return { type: 'add', id: first, address: second };
-  }
-  if (kind === 10 && length === 1 && isNodeId(first)) return { type: 'remove', id: first };
-  if (kind === 11 && length === 1 && (first === null || isNodeId(first))) {
-    return { type: 'transfer', to: first };
-  }
-  if (kind === 12 && length === 0) return { type: 'backup' };
-  if (kind === 20) return { type: 'start', ...startOf(fields) };
-  if (kind === 21 && length === 1 && isNodeId(first)) return { type: 'barrier', id: first };
-  if (kind === 21 && length === 2 && isNodeId(first) && isIndex(second)) {
-    return { type: 'barrier', id: first, incarnation: second };
-  }
+function requestOf(list: readonly unknown[]): NodeRequest {
+  const kind = kindsByCode.get(list[0]);
+  const fields = list.slice(1);
+  const request = kind?.parse(fields);
+  // A field that the request does not use is invalid.
+  if (request && kind?.fields(request).length === fields.length) return request;
   throw new DecodeError('the request has an unknown kind or invalid fields');
 }
 
@@ -463,7 +501,10 @@ function parsed<T>(schema: v.GenericSchema<unknown, T>, text: string): T {
 }
 
 /** Says that a command is too long, or null. */
-export function validateCommand(command: Uint8Array): string | null {
-  if (command.length <= maxCommandBytes) return null;
-  return `the command has ${command.length} bytes, and the limit is ${maxCommandBytes}`;
+export function validateCommand(
+  command: Uint8Array,
+  limit = defaultMaxCommandBytes,
+): string | null {
+  if (command.length <= limit) return null;
+  return `the command has ${command.length} bytes, and the limit is ${limit}`;
 }

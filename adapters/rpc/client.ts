@@ -1,20 +1,28 @@
 /**
- * A client of a cluster, for web pages and Node. It sends all requests over one connection. Any
- * node works, because followers forward requests to the leader; with a `leaderQuery` the client
- * looks for the leader and switches to it, which saves the detour.
+ * The client of a cluster, for web pages, Node and the command line. It sends all requests over one
+ * connection. Any node works, because followers forward requests, but it prefers the leader.
  */
-import { ConnectionLost, errorMessage } from '../errors.js';
+import { Subscription } from 'rxjs';
+import { currentScheduler } from '../clock/turn-scheduler.js';
+import { ConnectionLost } from '../errors.js';
 import { backoffMs } from '../network/network.js';
-import type { ClientConnection, WebSocketClass } from './connection.js';
-import { socketConnection, clientUrl, socketClass } from './connection.js';
-import type { HistoryCheck } from './followed-history.js';
+import type { ConnectionOptions, Dialer, WebSocketClass } from './connection.js';
+import { SocketConnection } from './connection.js';
 import { FollowedHistory } from './followed-history.js';
-import type { LeaderQuery } from './leader-search.js';
-import { LeaderSearch } from './leader-search.js';
+import type { Found, LeaderQuery } from './leader-search.js';
+import { searchLeader } from './leader-search.js';
 import type { Failure, Protocol, Typed } from './protocol.js';
-import { isCertain, isFailure } from './protocol.js';
-import type { Observable, Subscription } from 'rxjs';
-import { Subject, firstValueFrom, ignoreElements, map, NEVER, race, take, tap, timer } from 'rxjs';
+import type { Retried } from './retry.js';
+import { finalAnswer, lostOutcome, unreachable } from './retry.js';
+
+export interface DialOptions {
+  /** Name of the cluster. Nodes of another cluster refuse the connection. Default: any cluster. */
+  readonly cluster?: string;
+  /** Default: the global `WebSocket`. On Node 20 pass the one of `ws`. */
+  readonly webSocket?: WebSocketClass;
+  /** Time limit for opening a connection. Default 3,000. */
+  readonly connectTimeoutMs?: number;
+}
 
 export interface RpcClientOptions extends DialOptions {
   /** Time limit of a request, including all retries, in milliseconds. Default 10,000. */
@@ -33,218 +41,245 @@ export interface RpcClientOptions extends DialOptions {
   readonly random?: () => number;
 }
 
-export interface RpcClient<Request, Answer extends Typed> {
-  /**
-   * Never rejects. If a request was certainly not done, retries it on the next node until the
-   * timeout. A request that may have been done is retried only if it is repeatable.
-   */
-  ask(request: Request): Promise<Answer | Failure>;
-  /** Ends all pending requests. An open client keeps a Node process alive. */
-  close(): void;
+export interface ClientSettings extends RpcClientOptions, Pick<ConnectionOptions, 'pingMs'> {
+  readonly dialer: Dialer;
+  /** Gives up when each node has failed once. Default false: tries until the timeout. */
+  readonly isOneRound?: boolean;
 }
 
-/**
- * `leaderQuery`: how to ask a node for the leader. Default: the client does not look for it. Throws
- * a TypeError if an address is invalid or there is no WebSocket.
- */
-export function rpcClient<Request, Answer extends Typed>(
-  urls: readonly string[],
-  protocol: Protocol<Request, Answer>,
-  options: RpcClientOptions = {},
-  leaderQuery: LeaderQuery<Request, Answer> | null = null,
-): RpcClient<Request, Answer> {
-  if (urls.length === 0) throw new TypeError('no urls: give at least one node');
-  for (const url of urls) clientUrl(url);
-  socketClass(options.webSocket);
-  return new RetryingClient(urls, protocol, options, leaderQuery);
+/** A pending request. */
+interface Call<Request, Answer extends Typed> extends Retried<Request> {
+  readonly resolve: (answer: Answer | Failure) => void;
+  readonly startedAt: number;
+  /** The connection of the running attempt, and the id there. Null between two attempts. */
+  connection: SocketConnection<Request, Answer> | null;
+  id: number;
+  /** The client's count at the last attempt. */
+  replacements: number;
+  /** Null until an attempt fails. */
+  retries: Retries | null;
 }
 
-class RetryingClient<Request, Answer extends Typed> implements RpcClient<Request, Answer> {
-  private current: ManagedConnection<Request, Answer> | null = null;
+interface Retries {
+  count: number;
+  /** The last failure of each node. */
+  readonly causes: Map<string, { readonly text: string; readonly isDenied: boolean }>;
+  /** It has left a silent node. The link may just be slow, so the next node gets all the time. */
+  isPatient: boolean;
+  timer?: Subscription;
+}
+
+/** One timer serves all requests. It fires at the next deadline, and at least this often. */
+const tickMs = 250;
+
+/** Delay between two searches. It doubles while the leader is not found, but answers arrive. */
+const searchDelayMs = { minimum: 1000, maximum: 30_000 };
+
+export class RpcClient<Request, Answer extends Typed> {
+  private readonly urls: readonly string[];
+  private readonly timeoutMs: number;
+  /** The oldest first. */
+  private readonly calls = new Set<Call<Request, Answer>>();
+  private current: SocketConnection<Request, Answer> | null = null;
   /** Former connections, which still wait for answers. They get no new requests. */
-  private readonly draining = new Set<ManagedConnection<Request, Answer>>();
-  private readonly search: LeaderSearch<Request, Answer> | null;
-  private readonly closed$ = new Subject<void>();
-  private isClosed = false;
+  private readonly draining = new Set<SocketConnection<Request, Answer>>();
+  private readonly scheduler = currentScheduler();
   private urlIndex = 0;
-  private underway = 0;
+  private timer: Subscription | undefined;
+  private search = Subscription.EMPTY;
+  private searchedAt = -Infinity;
+  private searchDelayMs = 0;
+  private isClosed = false;
   /** How often another history has replaced the one of this client. */
   private replacements = 0;
   private readonly history = new FollowedHistory(() => (this.replacements += 1));
 
   constructor(
-    private readonly urls: readonly string[],
+    urls: readonly string[],
     private readonly protocol: Protocol<Request, Answer>,
-    private readonly options: RpcClientOptions,
-    leaderQuery: LeaderQuery<Request, Answer> | null,
+    private readonly leaderQuery: LeaderQuery<Request, Answer>,
+    private readonly settings: ClientSettings,
   ) {
-    const open = (url: string): ManagedConnection<Request, Answer> => this.dial(url);
-    this.search = leaderQuery === null ? null : new LeaderSearch(urls, leaderQuery, open);
+    this.urls = [...new Set(urls)];
+    this.timeoutMs = settings.timeoutMs ?? 10_000;
   }
 
-  async ask(request: Request): Promise<Answer | Failure> {
-    const { maxPending = 1024 } = this.options;
-    const fault = this.protocol.validate(request);
-    if (fault !== null) return { type: 'refused', reason: 'tooLarge', text: fault };
-    if (this.underway >= maxPending) return overloaded(`${maxPending} requests of this client`);
-    this.underway += 1;
-    try {
-      return await this.askWithRetries(request);
-    } finally {
-      this.underway -= 1;
-    }
+  /** Never rejects. Tries one node after the other, as `finalAnswer` decides. */
+  ask(request: Request): Promise<Answer | Failure> {
+    return new Promise((resolve) => {
+      const refusal = this.refusalOf(request);
+      if (refusal !== null) return resolve(refusal);
+      const call: Call<Request, Answer> = {
+        request,
+        resolve,
+        startedAt: this.scheduler.now(),
+        unknownOutcome: null,
+        connection: null,
+        id: 0,
+        replacements: this.replacements,
+        retries: null,
+      };
+      this.calls.add(call);
+      this.timer ??= this.scheduler.schedule(() => this.onTick(), Math.min(tickMs, this.timeoutMs));
+      this.attempt(call);
+    });
   }
 
+  /** Ends all pending requests. An open client keeps a Node process alive. */
   close(): void {
     this.isClosed = true;
-    this.closed$.next();
-    this.search?.close();
-    this.current?.subscription.unsubscribe();
+    this.timer?.unsubscribe();
+    this.search.unsubscribe();
+    for (const call of this.calls) this.abort(call, 'the client was closed');
+    for (const connection of [this.current, ...this.draining]) connection?.close();
+  }
+
+  private refusalOf(request: Request): Failure | null {
+    const { maxPending = 1024 } = this.settings;
+    const fault = this.protocol.validate(request);
+    if (fault !== null) return { type: 'refused', reason: 'tooLarge', text: fault };
+    if (this.isClosed) return unreachable('the client is closed');
+    if (this.calls.size < maxPending) return null;
+    const text = `limit reached: ${maxPending} requests of this client`;
+    return { type: 'refused', reason: 'overloaded', text };
+  }
+
+  private attempt(call: Call<Request, Answer>): void {
+    if (call.replacements !== this.replacements) {
+      if (call.unknownOutcome !== null) return this.settle(call, replacedMeanwhile);
+      call.replacements = this.replacements;
+      call.retries?.causes.clear();
+    }
+    const connection = (this.current ??= this.dial(this.urls[this.urlIndex] ?? ''));
+    const { overload, requests } = connection;
+    if (overload !== null) return this.settle(call, call.unknownOutcome ?? overload);
+    call.connection = connection;
+    call.id = requests.enqueue(call.request, (received, id) => {
+      requests.cancel(id);
+      call.connection = null;
+      const outcome = received instanceof ConnectionLost ? lostOutcome(received) : received;
+      const answer = finalAnswer(this.protocol, call, outcome);
+      if (answer === null) this.retry(call, connection, outcome as Failure);
+      else this.settle(call, answer);
+    });
+  }
+
+  private retry(
+    call: Call<Request, Answer>,
+    failed: SocketConnection<Request, Answer>,
+    { text }: Failure,
+  ): void {
+    const { reconnectDelayMs = { minimum: 50, maximum: 1000 }, random = Math.random } =
+      this.settings;
+    const retries: Retries = (call.retries ??= { count: 0, causes: new Map(), isPatient: false });
+    retries.count += 1;
+    retries.isPatient ||= failed.ending === 'silent' && !failed.requests.isHeld;
+    retries.causes.set(failed.address, { text, isDenied: failed.ending === 'denied' });
+    this.leave(failed);
+    const causes = [...retries.causes.values()];
+    if (causes.length === this.urls.length && call.replacements === this.replacements) {
+      // One denial is not final: each node has its own tokens.
+      const isFinal = this.settings.isOneRound === true || causes.every((each) => each.isDenied);
+      if (isFinal) return this.giveUp(call);
+    }
+    // Try each node once before the first delay.
+    const failures = retries.count - this.urls.length + 1;
+    if (failures < 1) return this.attempt(call);
+    const delayMs = backoffMs(failures, { reconnectDelayMs, random });
+    retries.timer = this.scheduler.schedule(() => this.attempt(call), delayMs);
+  }
+
+  /** Ends a request during an attempt, or between two. */
+  private abort(call: Call<Request, Answer>, cause: string): void {
+    const { connection } = call;
+    if (connection === null) return this.giveUp(call);
+    const lost = new ConnectionLost(connection.address, cause, connection.requests.cancel(call.id));
+    const answer = finalAnswer(this.protocol, call, lostOutcome(lost));
+    this.leave(connection);
+    if (answer === null) this.giveUp(call, lost.message);
+    else this.settle(call, answer);
+  }
+
+  private giveUp(call: Call<Request, Answer>, ...last: readonly string[]): void {
+    const causes = Array.from(call.retries?.causes.values() ?? [], ({ text }) => text);
+    const text = [...new Set([...causes, ...last])].join('; ');
+    this.settle(call, call.unknownOutcome ?? unreachable(text));
+  }
+
+  private settle(call: Call<Request, Answer>, answer: Answer | Failure): void {
+    call.retries?.timer?.unsubscribe();
+    this.calls.delete(call);
+    call.resolve(answer);
+  }
+
+  private onTick(): void {
+    const now = this.scheduler.now();
+    for (const call of this.calls) {
+      if (now - call.startedAt < this.timeoutMs) break;
+      const isOpening = call.connection?.requests.isHeld === true;
+      this.abort(call, isOpening ? 'no connection in time' : 'no answer in time');
+    }
+    for (const connection of this.draining) if (connection.requests.isIdle) connection.close();
+    const [oldest] = this.calls;
+    const waitedMs = now - (oldest?.startedAt ?? now);
+    const delayMs = Math.min(tickMs, this.timeoutMs - waitedMs);
+    const isBusy = oldest !== undefined || this.draining.size > 0;
+    this.timer = isBusy ? this.scheduler.schedule(() => this.onTick(), delayMs) : undefined;
+    const isStalled = waitedMs >= searchDelayMs.minimum;
+    const dueAt = this.searchedAt + (isStalled ? searchDelayMs.minimum : this.searchDelayMs);
+    if (now >= dueAt) this.startSearch(now);
+  }
+
+  private startSearch(now: number): void {
+    const { current, urls } = this;
+    if (current === null || urls.length === 1 || !this.search.closed) return;
+    const { minimum, maximum } = searchDelayMs;
+    this.searchedAt = now;
+    this.searchDelayMs = Math.min(maximum, Math.max(minimum, 2 * this.searchDelayMs));
+    const found$ = searchLeader(current, urls, this.leaderQuery, (url) => this.dial(url));
+    this.search = found$.subscribe((found) => this.onFound(current, found));
+  }
+
+  private onFound(former: SocketConnection<Request, Answer>, { url, isCutOff }: Found): void {
+    if (url !== former.address) {
+      this.leave(former);
+      this.urlIndex = this.urls.indexOf(url);
+      this.current = this.dial(url);
+      if (isCutOff) former.close('the node knows no leader');
+      else if (former.requests.isIdle) former.close();
+    }
+    this.searchDelayMs = searchDelayMs.minimum;
+  }
+
+  /** Sends further requests to the next node. The connection closes after its last answer. */
+  private leave(connection: SocketConnection<Request, Answer>): void {
+    if (this.current !== connection) return;
     this.current = null;
-    for (const target of this.draining) target.subscription.unsubscribe();
-    this.draining.clear();
+    this.urlIndex = (this.urlIndex + 1) % this.urls.length;
+    this.search.unsubscribe();
+    this.searchDelayMs = 0;
+    this.draining.add(connection);
   }
 
-  private async askWithRetries(request: Request): Promise<Answer | Failure> {
-    const { timeoutMs = 10_000 } = this.options;
-    const deadline = performance.now() + timeoutMs;
-    const isRepeatable = this.protocol.isRepeatable(request);
-    /** The first try that may have been done. */
-    let unknownOutcome: Failure | null = null;
-    let { replacements } = this;
-    let lastFailure = 'the client is closed';
-    for (let tries = 0; !this.isClosed; tries += 1) {
-      if (unknownOutcome !== null && replacements !== this.replacements) return replacedMeanwhile;
-      replacements = this.replacements;
-      const asked = this.urlIndex;
-      const answer = await this.attempt(request, deadline);
-      if (typeof answer === 'string') {
-        lastFailure = answer;
-      } else if (answer.type === 'unknown' && isFailure(answer)) {
-        if (!isRepeatable) return answer;
-        if (!this.protocol.isRead(request)) unknownOutcome ??= answer;
-        lastFailure = answer.text;
-      } else {
-        return isCertain(answer) ? answer : (unknownOutcome ?? answer);
-      }
-      const remainingMs = deadline - performance.now();
-      // A timer can fire within the last millisecond: too late for another node.
-      if (remainingMs < 1 || this.isClosed) break;
-      // Try each node once before the first delay.
-      const others = this.urlIndex === asked ? 0 : this.urls.length - 1;
-      if (tries >= others) await this.delayRetry(tries - others, remainingMs, tries === 0);
-    }
-    return unknownOutcome ?? { type: 'refused', reason: 'unreachable', text: lastFailure };
-  }
-
-  /** Resolves with a text if the request was certainly not done: the reason. */
-  private async attempt(request: Request, deadline: number): Promise<Answer | Failure | string> {
-    const target = (this.current ??= this.open());
-    target.underway += 1;
-    try {
-      return await this.attemptOn(target, request, deadline);
-    } finally {
-      target.underway -= 1;
-      if (target.underway === 0 && this.draining.delete(target)) target.subscription.unsubscribe();
-    }
-  }
-
-  private async attemptOn(
-    target: ManagedConnection<Request, Answer>,
-    request: Request,
-    deadline: number,
-  ): Promise<Answer | Failure | string> {
-    const remaining$ = timer(Math.max(0, deadline - performance.now()));
-    const timeout$ = remaining$.pipe(map(() => `${target.url}: no connection in time`));
-    const connection = await firstValueFrom(race(target.opened, timeout$));
-    if (typeof connection === 'string') {
-      this.retire(target);
-      return connection;
-    }
-    if (!connection.isOpen) {
-      // The connection was lost while no request was pending.
-      this.retire(target);
-      return `${target.url}: the connection was lost`;
-    }
-    if (this.search?.isDue === true && target === this.current) void this.switchToLeader(target);
-    const { maxBufferedBytes = 16 << 20 } = this.options;
-    if (connection.bufferedAmount > maxBufferedBytes)
-      return overloaded(`${maxBufferedBytes} bytes that wait to be sent`);
-    const unknown = (text: string): Failure => ({ type: 'unknown', text });
-    const answer$ = race(
-      connection.answers(request),
-      timer(Math.max(0, deadline - performance.now())).pipe(
-        // The node may hang: send further requests to the next one.
-        tap(() => this.retire(target)),
-        map(() => unknown('no answer in time')),
-      ),
-      this.closed$.pipe(map(() => unknown('the client was closed'))),
-    );
-    try {
-      const answer = await firstValueFrom(answer$);
-      if (!isFailure(answer) || answer.type === 'unknown') return answer;
-      if (answer.reason !== 'noLeader' && answer.reason !== 'notLeader') return answer;
-      // Another node may know the leader.
-      this.retire(target);
-      return answer.text;
-    } catch (error) {
-      this.retire(target);
-      const wasSent = !(error instanceof ConnectionLost) || error.wasSent;
-      return wasSent ? unknown(errorMessage(error)) : errorMessage(error);
-    }
-  }
-
-  private open(): ManagedConnection<Request, Answer> {
-    this.search?.searchSoon();
-    return this.dial(this.urls[this.urlIndex % this.urls.length] ?? '');
-  }
-
-  private dial(url: string): ManagedConnection<Request, Answer> {
-    const { timeoutMs = 10_000, connectTimeoutMs = 3000 } = this.options;
-    const limitMs = Math.min(timeoutMs, connectTimeoutMs);
-    // A search for the leader must not change the history of the connection in use.
-    const history = this.history.check(url, (): boolean => this.current === target);
-    const target = dial(
+  private dial(url: string): SocketConnection<Request, Answer> {
+    const { dialer, connectTimeoutMs, pingMs, maxBufferedBytes = 16 << 20 } = this.settings;
+    const connection: SocketConnection<Request, Answer> = new SocketConnection(
       url,
       this.protocol,
-      { ...this.options, connectTimeoutMs: limitMs },
-      history,
+      dialer,
+      {
+        ...{ connectTimeoutMs, pingMs, maxBufferedBytes, scheduler: this.scheduler },
+        // A search for the leader must not change the history of the connection in use.
+        history: this.history.check(url, () => this.current === connection),
+        isPatient: () =>
+          [...this.calls].some((call) => call.connection === connection && call.retries?.isPatient),
+        onEnd: () => {
+          this.leave(connection);
+          this.draining.delete(connection);
+        },
+      },
     );
-    return target;
-  }
-
-  /** Sends further requests to the next node. Closes the connection after its last answer. */
-  private retire(target: ManagedConnection<Request, Answer>): void {
-    if (this.current !== target) return;
-    this.current = null;
-    this.urlIndex += 1;
-    this.draining.add(target);
-  }
-
-  /** Requests use the old connection until the new one is open. */
-  private async switchToLeader(target: ManagedConnection<Request, Answer>): Promise<void> {
-    const better = (await this.search?.find(target)) ?? null;
-    if (better === null) return;
-    if (this.isClosed || this.current !== target) return better.subscription.unsubscribe();
-    this.current = better;
-    this.urlIndex = this.urls.indexOf(better.url);
-    if (target.underway === 0) target.subscription.unsubscribe();
-    else this.draining.add(target);
-  }
-
-  private async delayRetry(
-    tries: number,
-    remainingMs: number,
-    retryOnClose: boolean,
-  ): Promise<void> {
-    const { reconnectDelayMs = { minimum: 50, maximum: 1000 }, random = Math.random } =
-      this.options;
-    const delayMs = backoffMs(tries + 1, { reconnectDelayMs, random });
-    // A node that stops answers `unknown`, and then closes the connection.
-    const lost$ = retryOnClose && this.current !== null ? this.current.closed$ : NEVER;
-    await firstValueFrom(race(timer(Math.min(remainingMs, delayMs)), lost$, this.closed$), {
-      defaultValue: null,
-    });
+    return connection;
   }
 }
 
@@ -253,52 +288,3 @@ const replacedMeanwhile: Failure = {
   type: 'unknown',
   text: 'the cluster has another history since the request was sent: read the state',
 };
-
-function overloaded(what: string): Failure {
-  return { type: 'refused', reason: 'overloaded', text: `limit reached: ${what}` };
-}
-
-export interface DialOptions {
-  /** Name of the cluster. Nodes of another cluster refuse the connection. Default: any cluster. */
-  readonly cluster?: string;
-  /** Default: the global `WebSocket`. On Node 20 pass the one of `ws`. */
-  readonly webSocket?: WebSocketClass;
-  /** Time limit for opening a connection. Default 3,000. */
-  readonly connectTimeoutMs?: number;
-}
-
-export interface ManagedConnection<Request, Answer extends Typed> {
-  readonly url: string;
-  /** Never rejects: resolves with a text if the connection failed. */
-  readonly opened: Promise<ClientConnection<Request, Answer> | string>;
-  /** Unsubscribing closes the connection. */
-  readonly subscription: Subscription;
-  /** Completes when the connection has ended. */
-  readonly closed$: Observable<never>;
-  /** The number of pending requests. */
-  underway: number;
-}
-
-export function dial<Request, Answer extends Typed>(
-  url: string,
-  protocol: Protocol<Request, Answer>,
-  { cluster, webSocket, connectTimeoutMs = 3000 }: DialOptions,
-  history?: HistoryCheck,
-): ManagedConnection<Request, Answer> {
-  const socketOptions = {
-    ...(cluster !== undefined && { cluster }),
-    ...(webSocket && { webSocket }),
-    history,
-  };
-  const open$ = new Subject<ClientConnection<Request, Answer> | string>();
-  const timeout$ = timer(connectTimeoutMs).pipe(map(() => `${url}: no connection in time`));
-  const opened = firstValueFrom(race(open$, timeout$).pipe(take(1)), {
-    defaultValue: `${url}: closed`,
-  });
-  const subscription = socketConnection(url, protocol, socketOptions).subscribe({
-    next: (connection) => open$.next(connection),
-    error: (error: unknown) => open$.next(errorMessage(error)),
-  });
-  subscription.add(() => open$.complete());
-  return { url, opened, subscription, closed$: open$.pipe(ignoreElements()), underway: 0 };
-}

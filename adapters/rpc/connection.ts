@@ -1,12 +1,15 @@
 /**
- * A connection to a node over the WebSocket API of browsers and Node 22. Node 20 needs the class of
- * `ws`.
+ * A connection to a node, on the WebSocket of a browser, of Node 22, or of `ws`. It ends when the
+ * node does not accept it in time, or stops responding.
  */
-import type { SchedulerLike } from 'rxjs';
-import { Observable } from 'rxjs';
-import { errorMessage, ConnectionLost } from '../errors.js';
+import type { Observable, SchedulerLike } from 'rxjs';
+import { interval, Subscription, timer } from 'rxjs';
+import { currentScheduler } from '../clock/turn-scheduler.js';
 import { DecodeError } from '../codec/values.js';
+import { errorMessage, ConnectionLost } from '../errors.js';
 import type { HistoryCheck } from './followed-history.js';
+import type { Identity } from './identity.js';
+import { encodeIdentity } from './identity.js';
 import { RequestManager } from './request-manager.js';
 import type { Failure, Protocol, Typed } from './protocol.js';
 import { clientPath, clientQuery } from './protocol.js';
@@ -27,18 +30,31 @@ export interface WebSocketLike {
 /** `WebSocket`, or the class of `ws`. */
 export type WebSocketClass = new (url: string, protocol: string) => WebSocketLike;
 
-export interface ClientConnection<Request, Answer extends Typed> {
-  readonly address: string;
-  readonly isOpen: boolean;
-  /** Bytes of requests that wait to be sent. */
-  readonly bufferedAmount: number;
-  /** All answers to a request. Errors with ConnectionLost; never completes. */
-  answers(request: Request): Observable<Answer | Failure>;
-  close(): void;
+/** What a socket of `ws` offers beyond the standard. */
+interface NodeSocket extends WebSocketLike {
+  on(event: 'pong', listener: () => void): void;
+  on(event: 'upgrade', listener: (response: { readonly socket?: TcpSocket }) => void): void;
+  on(event: 'unexpected-response', listener: (_: unknown, response: HttpResponse) => void): void;
+  ping(): void;
+  terminate(): void;
+}
+
+interface TcpSocket {
+  readonly bytesRead: number;
+}
+
+interface HttpResponse {
+  readonly statusCode: number;
+  setEncoding(encoding: 'utf8'): void;
+  on(event: 'data' | 'error' | 'close', listener: (text: string) => void): void;
+}
+
+function isNodeSocket(socket: WebSocketLike | null): socket is NodeSocket {
+  return socket !== null && 'on' in socket && 'ping' in socket && 'terminate' in socket;
 }
 
 /** Throws a TypeError if there is neither a given nor a global WebSocket. */
-export function socketClass(given?: WebSocketClass): WebSocketClass {
+function socketClass(given?: WebSocketClass): WebSocketClass {
   const found = given ?? (globalThis as { readonly WebSocket?: WebSocketClass }).WebSocket;
   if (found !== undefined) return found;
   throw new TypeError(
@@ -68,88 +84,201 @@ function urlOf(address: string): URL | null {
   }
 }
 
-export interface SocketOptions {
-  readonly cluster?: string;
+/** Opens the socket to a node. */
+export interface Dialer {
+  open(address: string, protocol: SocketProtocol, history?: HistoryCheck): WebSocketLike;
+  /** Adds a remedy to the error of a socket. */
+  explain?(cause: string): string;
+}
+
+type SocketProtocol = Pick<Protocol<unknown, Typed>, 'name' | 'maxFrameBytes' | 'maxAnswerBytes'>;
+
+/** Throws a TypeError if an address is invalid or there is no WebSocket. */
+export function webDialer(
+  urls: readonly string[],
+  { cluster, webSocket }: { readonly cluster?: string; readonly webSocket?: WebSocketClass },
+): Dialer {
+  if (urls.length === 0) throw new TypeError('no urls: give at least one node');
+  for (const url of urls) clientUrl(url);
+  const Socket = socketClass(webSocket);
+  return { open: (url, { name }, history) => new Socket(clientUrl(url, cluster, history), name) };
+}
+
+export interface ConnectionOptions {
+  /** Default: any history. */
   readonly history?: HistoryCheck | undefined;
-  readonly webSocket?: WebSocketClass;
-  /** Requests of one turn of this scheduler share a frame. Default `turnScheduler`. */
-  readonly scheduler?: SchedulerLike;
+  /** The requests come from clients of this node, which forwards them. Default false. */
+  readonly forwarded?: boolean;
+  /** Time limit for opening the connection. Default 3,000. */
+  readonly connectTimeoutMs?: number | undefined;
+  /** A node that sends nothing is pinged, and must react within this time. Default 1,500. */
+  readonly pingMs?: number | undefined;
+  /** While true, `pingMs` does not apply: on a slow link, a ping waits behind long frames. */
+  readonly isPatient?: () => boolean;
+  /** Maximum bytes of unsent requests; more are refused as overloaded. Default 64 MiB. */
+  readonly maxBufferedBytes?: number;
+  /** For timers. Requests of one of its turns share a frame. */
+  readonly scheduler?: SchedulerLike | undefined;
+  readonly onOpen?: () => void;
+  readonly onEnd?: (error: ConnectionLost) => void;
 }
 
-/** Emits the connection when it is open. Errors with ConnectionLost. Unsubscribing closes it. */
-export function socketConnection<Request, Answer extends Typed>(
-  address: string,
-  protocol: Protocol<Request, Answer>,
-  options: SocketOptions,
-): Observable<ClientConnection<Request, Answer>> {
-  return new Observable((subscriber) => {
-    const Socket = socketClass(options.webSocket);
-    const url = clientUrl(address, options.cluster, options.history);
-    const socket = new Socket(url, protocol.name);
-    const connection = new SocketConnection<Request, Answer>(address, protocol, socket, options);
-    socket.binaryType = 'arraybuffer';
-    socket.onopen = () => subscriber.next(connection);
-    socket.onerror = () => undefined;
-    socket.onmessage = ({ data }: { readonly data: unknown }) => connection.onFrame(data);
-    socket.onclose = ({ code, reason }: { readonly code: number; readonly reason: string }) => {
-      const cause = reason || `no connection (${code})`;
-      connection.end(cause);
-      subscriber.error(new ConnectionLost(address, cause));
-    };
-    return () => {
-      connection.end('closed');
-      socket.close();
-    };
-  });
-}
+/** `denied`: the node does not admit this client. `silent`: it did not react in time. */
+type Ending = 'denied' | 'silent' | 'closed';
 
-class SocketConnection<Request, Answer extends Typed> implements ClientConnection<Request, Answer> {
-  private readonly requests: RequestManager<Request, Answer>;
+/** Maximum length of the reason in the error when a node refuses the connection. */
+const maxReasonLength = 500;
+
+/** Silence is counted in ticks, so a pause of this process counts only once. */
+const ticksPerPing = 3;
+
+/** The standard WebSocket hides the response to a handshake. */
+const noConnection =
+  'no connection: the node is unreachable, or denies access (token, certificate, origin, cluster)';
+
+/** Takes requests at once, and sends them when the socket is open. */
+export class SocketConnection<Request, Answer extends Typed> {
+  readonly requests: RequestManager<Request, Answer>;
+  ending: Ending | null = null;
+  private socket: WebSocketLike | null = null;
+  private tcpSocket: TcpSocket | undefined;
+  private readonly scheduler: SchedulerLike;
+  private frames = 0;
+  private timer = Subscription.EMPTY;
 
   constructor(
     readonly address: string,
-    protocol: Protocol<Request, Answer>,
-    private readonly socket: WebSocketLike,
-    { scheduler, history }: SocketOptions,
+    private readonly protocol: Protocol<Request, Answer>,
+    dialer: Dialer,
+    private readonly options: ConnectionOptions = {},
   ) {
-    const send = (frames: readonly Uint8Array[]): void =>
-      frames.forEach((each) => socket.send(each));
-    this.requests = new RequestManager(protocol, {
-      address,
-      send,
-      history,
-      ...(scheduler && { scheduler }),
-    });
+    const { connectTimeoutMs = 3000, scheduler = currentScheduler() } = options;
+    this.scheduler = scheduler;
+    const send = (frames: readonly Uint8Array[]): void => {
+      for (const frame of frames) this.socket?.send(frame);
+    };
+    this.requests = new RequestManager(protocol, { ...options, address, send, scheduler });
+    this.requests.isHeld = true;
+    try {
+      this.listen(dialer.open(address, protocol, options.history), dialer);
+      this.timer = timer(connectTimeoutMs, scheduler).subscribe(() =>
+        this.close('no connection in time', 'silent'),
+      );
+    } catch (error) {
+      this.timer = scheduler.schedule(() => this.close(errorMessage(error)));
+    }
   }
 
   get isOpen(): boolean {
-    return this.requests.isOpen;
+    return this.ending === null;
   }
 
-  get bufferedAmount(): number {
-    return this.socket.bufferedAmount + this.requests.pendingBytes;
+  /** The refusal of a further request, if too many bytes wait to be sent. */
+  get overload(): Failure | null {
+    const { maxBufferedBytes = 64 << 20 } = this.options;
+    const bytes = (this.socket?.bufferedAmount ?? 0) + this.requests.pendingBytes;
+    if (bytes <= maxBufferedBytes) return null;
+    const text = `limit reached: ${maxBufferedBytes} bytes that wait to be sent to ${this.address}`;
+    return { type: 'refused', reason: 'overloaded', text };
+  }
+
+  ask(request: Request, who?: Identity): Promise<Answer | Failure> {
+    const { overload } = this;
+    if (overload !== null) return Promise.resolve(overload);
+    return this.requests.ask(request, who && encodeIdentity(who));
   }
 
   answers(request: Request): Observable<Answer | Failure> {
     return this.requests.answers(request);
   }
 
-  close(): void {
-    this.socket.close();
-  }
-
-  onFrame(data: unknown): void {
-    try {
-      // new Uint8Array('1000000') would allocate that many bytes.
-      if (!(data instanceof ArrayBuffer)) throw new DecodeError('text instead of bytes');
-      this.requests.onFrame(new Uint8Array(data));
-    } catch (error) {
-      this.end(`the node breaks the protocol: ${errorMessage(error)}`);
-      this.socket.close();
-    }
-  }
-
-  end(cause: string): void {
+  /** Pending requests fail with a ConnectionLost of this cause. */
+  close(cause = 'closed', ending: Ending = 'closed'): void {
+    if (!this.isOpen) return;
+    const { socket } = this;
+    this.ending = ending;
+    this.timer.unsubscribe();
+    socket?.close();
+    // `ws` would wait 30 seconds for a frozen node to answer the close frame.
+    if (isNodeSocket(socket)) socket.terminate();
+    this.options.onEnd?.(new ConnectionLost(this.address, cause));
     this.requests.end(cause);
+  }
+
+  private listen(socket: WebSocketLike, dialer: Dialer): void {
+    this.socket = socket;
+    socket.onopen = () => this.onOpen();
+    socket.onmessage = ({ data }: { readonly data: unknown }) => this.onFrame(data);
+    // Some versions of Node send no `close` after an error.
+    socket.onerror = ({ message = '' }: { readonly message?: string }) => {
+      if (isNodeSocket(socket) && message !== '') this.close(dialer.explain?.(message) ?? message);
+      else this.close(this.requests.isHeld ? noConnection : 'the connection failed');
+    };
+    socket.onclose = ({ code, reason }: { readonly code: number; readonly reason: string }) =>
+      this.close(reason || `the connection was closed (${code})`);
+    if (isNodeSocket(socket)) {
+      socket.on('pong', () => (this.frames += 1));
+      socket.on('upgrade', (response) => (this.tcpSocket = response.socket));
+      socket.on('unexpected-response', (_, response) => this.onRefused(response));
+    } else socket.binaryType = 'arraybuffer';
+  }
+
+  private onRefused(response: HttpResponse): void {
+    const { statusCode } = response;
+    let body = '';
+    const end = (): void =>
+      this.close(
+        body.trim().slice(0, maxReasonLength) || `the node answered with status ${statusCode}`,
+        statusCode === 401 || statusCode === 403 ? 'denied' : 'closed',
+      );
+    response.setEncoding('utf8');
+    response.on('data', (text) => {
+      body += text;
+      if (body.length >= maxReasonLength) end();
+    });
+    response.on('error', end);
+    response.on('close', end);
+  }
+
+  private onOpen(): void {
+    if (!this.isOpen) return;
+    this.timer.unsubscribe();
+    this.timer = this.watchSilence();
+    this.requests.isHeld = false;
+    this.requests.flush();
+    this.options.onOpen?.();
+  }
+
+  private watchSilence(): Subscription {
+    const { pingMs = 1500, isPatient } = this.options;
+    let before = 0;
+    let silentTicks = 0;
+    return interval(pingMs / ticksPerPing, this.scheduler).subscribe(() => {
+      const received = this.frames + (this.tcpSocket?.bytesRead ?? 0);
+      silentTicks = received === before && !this.requests.isIdle ? silentTicks + 1 : 0;
+      before = received;
+      if (silentTicks === 1) this.ping();
+      if (silentTicks > ticksPerPing && isPatient?.() !== true)
+        this.close('the node does not respond', 'silent');
+    });
+  }
+
+  /** The standard WebSocket can't ping, so it sends a request. */
+  private ping(): void {
+    const { probe } = this.protocol;
+    if (isNodeSocket(this.socket)) this.socket.ping();
+    else if (probe !== undefined) this.requests.ask(probe).catch(() => undefined);
+  }
+
+  private onFrame(data: unknown): void {
+    if (!this.isOpen) return;
+    this.frames += 1;
+    try {
+      const frame = data instanceof ArrayBuffer ? new Uint8Array(data) : data;
+      if (!(frame instanceof Uint8Array)) throw new DecodeError('text instead of bytes');
+      this.requests.onFrame(frame);
+    } catch (error) {
+      this.close(`the node breaks the protocol: ${errorMessage(error)}`);
+    }
   }
 }

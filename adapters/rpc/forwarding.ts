@@ -9,21 +9,18 @@ import type { Observable, SchedulerLike } from 'rxjs';
 import {
   AsyncSubject,
   BehaviorSubject,
-  catchError,
   defaultIfEmpty,
-  defer,
   delayWhen,
   filter,
   from,
   map,
   of,
   race,
-  switchMap,
   take,
   timer,
 } from 'rxjs';
 import type { NodeId } from '../../lib/position.js';
-import { turnScheduler } from '../clock/turn-scheduler.js';
+import { currentScheduler } from '../clock/turn-scheduler.js';
 import type { Receiver } from '../clock/virtual-time.js';
 import {
   CommandFailed,
@@ -32,11 +29,11 @@ import {
   OutcomeUnknown,
   Overloaded,
 } from '../state-machine/state-machine.js';
-import { errorMessage, ConnectionLost, StateFull } from '../errors.js';
+import { errorMessage, StateFull } from '../errors.js';
 import type { Identity } from './identity.js';
 import type { Connection } from './node-connection.js';
 import type { Failure, Protocol, Typed } from './protocol.js';
-import { isCertain, isFailure } from './protocol.js';
+import { finalAnswer, lostOutcome } from './retry.js';
 
 export interface ForwardingOptions<Request, Answer extends Typed> {
   readonly id: NodeId;
@@ -128,7 +125,7 @@ class Forwarder<Request, Answer extends Typed> implements Forwarding<Request, An
   constructor(private readonly options: ForwardingOptions<Request, Answer>) {
     this.timeoutMs = options.timeoutMs ?? 3000;
     this.retryDelayMs = options.retryDelayMs ?? 20;
-    this.scheduler = options.scheduler ?? turnScheduler;
+    this.scheduler = options.scheduler ?? currentScheduler();
     this.leaderSubscription = options.leader$.subscribe((leader) => {
       this.leader = leader;
       if (leader !== null && this.current !== null && leader !== this.current.leaderId)
@@ -152,14 +149,10 @@ class Forwarder<Request, Answer extends Typed> implements Forwarding<Request, An
 
   /** Answers the request, or repeats it. */
   onAttemptEnded(waiting: WaitingRequest<Request, Answer>, attempt: Attempt<Answer>): void {
-    const { protocol } = this.options;
-    const { request, onAnswer } = waiting;
-    if (attempt !== 'retry') {
-      if (attempt.type !== 'unknown')
-        return onAnswer(isCertain(attempt) ? attempt : (waiting.unknownOutcome ?? attempt));
-      if (!protocol.isRepeatable(request)) return onAnswer(attempt);
-      if (!protocol.isRead(request)) waiting.unknownOutcome = attempt as Failure;
-    }
+    const { onAnswer } = waiting;
+    const answer =
+      attempt === 'retry' ? null : finalAnswer(this.options.protocol, waiting, attempt);
+    if (answer !== null) return onAnswer(answer);
     this.nextAttempt$(waiting.deadline).subscribe((isDue) => {
       if (isDue) this.attempt(waiting);
       else onAnswer(waiting.unknownOutcome ?? noLeader(this.options.id));
@@ -182,30 +175,32 @@ class Forwarder<Request, Answer extends Typed> implements Forwarding<Request, An
         waiting.reject(error);
       }
     } else if (waiting.forwarded) {
-      waiting.resolve({ type: 'refused', reason: 'notLeader', text: `${id} is not the leader` });
+      const text = `${id} is not the leader`;
+      waiting.onAnswer(waiting.unknownOutcome ?? { type: 'refused', reason: 'notLeader', text });
     } else if (this.leader === null) {
       waiting.resolve('retry');
     } else {
-      this.forward(this.leader, waiting.request, waiting.who).subscribe((attempt) =>
-        waiting.resolve(attempt),
-      );
+      this.forward(this.leader, waiting);
     }
   }
 
-  private forward(leader: NodeId, request: Request, who?: Identity): Observable<Attempt<Answer>> {
-    const ask = (connection: Connection<Request, Answer>): Observable<Attempt<Answer>> =>
-      defer(() => connection.ask(request, who)).pipe(
-        map((answer) => (isNotLeader(answer) ? 'retry' : answer)),
-        catchError((error: unknown) => {
-          if (error instanceof ConnectionLost && !error.wasSent) return of('retry' as const);
-          const text = `lost the connection to the leader ${leader}: ${errorMessage(error)}`;
-          return of({ type: 'unknown', text } as const);
-        }),
-      );
-    return this.connectionTo(leader).pipe(
-      switchMap(ask),
-      catchError(() => of('retry' as const)),
-    );
+  private forward(leader: NodeId, waiting: WaitingRequest<Request, Answer>): void {
+    const onLost = (error: unknown): void => {
+      const text = `lost the connection to the leader ${leader}: ${errorMessage(error)}`;
+      waiting.resolve(lostOutcome(error, text));
+    };
+    const ask = (connection: Connection<Request, Answer>): void => {
+      try {
+        connection
+          .ask(waiting.request, waiting.who)
+          .then((answer) => waiting.resolve(answer), onLost);
+      } catch (error) {
+        onLost(error);
+      }
+    };
+    const open = this.current?.leaderId === leader ? this.current.open : null;
+    if (open?.isOpen === true) ask(open);
+    else this.connectionTo(leader).subscribe({ next: ask, error: () => waiting.resolve('retry') });
   }
 
   private connectionTo(leader: NodeId): Observable<Connection<Request, Answer>> {
@@ -261,10 +256,6 @@ class Forwarder<Request, Answer extends Typed> implements Forwarding<Request, An
       defaultIfEmpty(false),
     );
   }
-}
-
-function isNotLeader(answer: Typed): boolean {
-  return isFailure(answer) && answer.type === 'refused' && answer.reason === 'notLeader';
 }
 
 function attemptFailure(error: unknown): Failure | 'retry' {

@@ -1,21 +1,32 @@
 /**
- * Finds a connection to the leader. Asking the leader directly saves the hop through a follower: on
- * one machine with two cores that gave 1.2 to 1.6 times the throughput (puts and reads, 64
- * pending), and a single read took 0.14 ms instead of 0.18; on a network it saves a round trip.
+ * Finds a better node for a client: the leader, which saves the hop through a follower, or any node
+ * with a leader if the present one is cut off or removed.
  *
  * The search asks only the urls that the client was given. The addresses that nodes use among
  * themselves can lead to other machines behind a tunnel or a proxy.
  */
+import type { Observable } from 'rxjs';
+import {
+  catchError,
+  defer,
+  EMPTY,
+  filter,
+  finalize,
+  from,
+  map,
+  mergeMap,
+  of,
+  take,
+  timeout,
+} from 'rxjs';
 import type { NodeId } from '../../lib/position.js';
-import type { Subscription } from 'rxjs';
-import { firstValueFrom, map, of, race, catchError, timer } from 'rxjs';
-import type { ManagedConnection } from './client.js';
+import type { SocketConnection } from './connection.js';
 import type { Failure, Typed } from './protocol.js';
 
 /** The id of a node, and the leader that it knows. */
-export interface LeaderInfo {
+interface LeaderInfo {
   readonly id: NodeId;
-  readonly leaderId: NodeId | null;
+  readonly leader: NodeId | null;
 }
 
 /** How to ask a node for the leader. */
@@ -25,94 +36,42 @@ export interface LeaderQuery<Request, Answer extends Typed> {
   readonly leaderInfo: (answer: Answer | Failure) => LeaderInfo | null;
 }
 
-/** Delay between two searches. It doubles while the leader is not found. */
-const minimumDelayMs = 1000;
-const maximumDelayMs = 30_000;
+export interface Found {
+  readonly url: string;
+  /** The present node knows no leader, so requests that wait there should move, too. */
+  readonly isCutOff: boolean;
+}
 
-export class LeaderSearch<Request, Answer extends Typed> {
-  private readonly urlByNode = new Map<NodeId, string>();
-  private readonly probes = new Set<Subscription>();
-  private isSearching = false;
-  private delayMs = minimumDelayMs;
-  private nextAt = 0;
-  private isClosed = false;
-
-  constructor(
-    private readonly urls: readonly string[],
-    private readonly query: LeaderQuery<Request, Answer>,
-    private readonly dial: (url: string) => ManagedConnection<Request, Answer>,
-  ) {}
-
-  get isDue(): boolean {
-    return !this.isSearching && !this.isClosed && performance.now() >= this.nextAt;
-  }
-
-  /** Resolves with an open connection to the leader. Null: `current` is one, or none was found. */
-  async find(
-    current: ManagedConnection<Request, Answer>,
-  ): Promise<ManagedConnection<Request, Answer> | null> {
-    this.isSearching = true;
-    const found = await this.search(current);
-    this.isSearching = false;
-    const isFound = found !== 'unknown';
-    this.delayMs = isFound ? minimumDelayMs : Math.min(maximumDelayMs, 2 * this.delayMs);
-    this.nextAt = performance.now() + this.delayMs;
-    return isFound ? found : null;
-  }
-
-  /** Allows a search at once: the connection was lost. */
-  searchSoon(): void {
-    this.nextAt = 0;
-    this.delayMs = minimumDelayMs;
-  }
-
-  close(): void {
-    this.isClosed = true;
-    for (const probe of this.probes) probe.unsubscribe();
-  }
-
-  private async search(
-    current: ManagedConnection<Request, Answer>,
-  ): Promise<ManagedConnection<Request, Answer> | null | 'unknown'> {
-    const here = await this.ask(current);
-    const leaderId = here?.leaderId ?? null;
-    if (here === null || leaderId === null) return 'unknown';
-    if (here.id === leaderId) return null;
-    for (const url of this.candidates(leaderId)) {
-      const probe = this.dial(url);
-      this.probes.add(probe.subscription);
-      const there = await this.ask(probe);
-      this.probes.delete(probe.subscription);
-      if (there?.id === leaderId && !this.isClosed) return probe;
-      probe.subscription.unsubscribe();
-      if (this.isClosed) break;
-    }
-    return 'unknown';
-  }
-
-  /** The url of the leader if it is known, else all urls of unknown nodes. */
-  private candidates(leaderId: NodeId): readonly string[] {
-    const url = this.urlByNode.get(leaderId);
-    if (url !== undefined) return [url];
-    const known = new Set(this.urlByNode.values());
-    return this.urls.filter((each) => !known.has(each));
-  }
-
-  private async ask({
-    url: asked,
-    opened,
-  }: ManagedConnection<Request, Answer>): Promise<LeaderInfo | null> {
-    const connection = await opened;
-    // Another node may have this url by now.
-    for (const [id, url] of this.urlByNode) if (url === asked) this.urlByNode.delete(id);
-    if (typeof connection === 'string') return null;
-    const answer$ = connection.answers(this.query.request).pipe(
-      map((answer) => this.query.leaderInfo(answer)),
-      catchError(() => of(null)),
+/** Emits the node to use, which may be the present one. Only completes if it finds none. */
+export function searchLeader<Request, Answer extends Typed>(
+  present: SocketConnection<Request, Answer>,
+  urls: readonly string[],
+  query: LeaderQuery<Request, Answer>,
+  dial: (url: string) => SocketConnection<Request, Answer>,
+): Observable<Found> {
+  const ask = (connection: SocketConnection<Request, Answer>): Observable<LeaderInfo> =>
+    connection.answers(query.request).pipe(
+      take(1),
+      timeout(3000),
+      map(query.leaderInfo),
+      filter((info) => info !== null),
+      catchError(() => EMPTY),
     );
-    const timeout$ = timer(3000).pipe(map(() => null));
-    const found = await firstValueFrom(race(answer$, timeout$), { defaultValue: null });
-    if (found !== null) this.urlByNode.set(found.id, asked);
-    return found;
-  }
+  const probe = (url: string, { leader }: LeaderInfo): Observable<Found> =>
+    defer(() => {
+      const connection = dial(url);
+      return ask(connection).pipe(finalize(() => connection.close()));
+    }).pipe(
+      filter((there) => (leader === null ? there.leader !== null : there.id === leader)),
+      map(() => ({ url, isCutOff: leader === null })),
+    );
+  const other$ = from(urls.filter((url) => url !== present.address));
+  return ask(present).pipe(
+    mergeMap((here) =>
+      here.id === here.leader
+        ? of({ url: present.address, isCutOff: false })
+        : other$.pipe(mergeMap((url) => probe(url, here))),
+    ),
+    take(1),
+  );
 }

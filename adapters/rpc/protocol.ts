@@ -79,6 +79,8 @@ export interface Protocol<Request, Answer extends Typed> {
   readonly maxFrameBytes: number;
   /** The same for frames from a node. Default `maxFrameBytes`. */
   readonly maxAnswerBytes?: number;
+  /** A request that each node answers by itself, for each client. It shows that the node runs. */
+  readonly probe?: Request;
   /** Returns which limit a request exceeds, or null. */
   validate(request: Request): string | null;
   /** True if the request changes nothing. */
@@ -105,7 +107,7 @@ export interface RpcRequest<Request> {
   /** The request comes from a node that does not lead. Do not forward it again. */
   readonly forwarded: boolean;
   /** The encoded identity of the client for which a node forwards the request. */
-  readonly client?: string;
+  readonly client?: string | undefined;
   readonly request: Request;
 }
 

@@ -3,7 +3,6 @@ import type { SchedulerLike } from 'rxjs';
 import { Observable } from 'rxjs';
 import { turnScheduler } from '../clock/turn-scheduler.js';
 import { ConnectionLost } from '../errors.js';
-import { TransientMap } from '../state-machine/transient-map.js';
 import type { HistoryCheck } from './followed-history.js';
 import type { Failure, Protocol, Typed } from './protocol.js';
 import {
@@ -22,10 +21,10 @@ export interface RequestManagerOptions {
   readonly history?: HistoryCheck | undefined;
   readonly send: (frames: readonly Uint8Array[]) => void;
   /** Requests of one turn of this scheduler share a frame. Default `turnScheduler`. */
-  readonly scheduler?: SchedulerLike;
+  readonly scheduler?: SchedulerLike | undefined;
 }
 
-type Listener<Answer> = (answer: Answer | Failure | ConnectionLost, id: number) => void;
+export type Listener<Answer> = (answer: Answer | Failure | ConnectionLost, id: number) => void;
 
 /**
  * Sends the requests of one turn as a batch in one frame: the commands that a node reads in one
@@ -33,9 +32,11 @@ type Listener<Answer> = (answer: Answer | Failure | ConnectionLost, id: number) 
  */
 export class RequestManager<Request, Answer extends Typed> {
   isOpen = true;
+  /** While the socket opens, requests stay unsent. */
+  isHeld = false;
   /** Bytes of the requests that wait for the end of the turn. */
   pendingBytes = 0;
-  private readonly listeners = new TransientMap<number, Listener<Answer>>();
+  private readonly listeners = new Map<number, Listener<Answer>>();
   private unsent = new Map<number, Uint8Array>();
   private lastId = 0;
 
@@ -43,6 +44,10 @@ export class RequestManager<Request, Answer extends Typed> {
     private readonly protocol: Protocol<Request, Answer>,
     private readonly options: RequestManagerOptions,
   ) {}
+
+  get isIdle(): boolean {
+    return this.listeners.size === 0;
+  }
 
   /**
    * For requests with one answer. Rejects with ConnectionLost. `client`: the encoded identity of
@@ -95,15 +100,15 @@ export class RequestManager<Request, Answer extends Typed> {
     }
   }
 
-  private enqueue(request: Request, listener: Listener<Answer>, client?: string): number {
+  /** Returns the id. `listener` gets all answers until `cancel`, and the loss of the connection. */
+  enqueue(request: Request, listener: Listener<Answer>, client?: string): number {
     const id = (this.lastId += 1);
     if (!this.isOpen) {
       listener(new ConnectionLost(this.options.address, 'closed', false), id);
       return id;
     }
     const { forwarded = false, scheduler = turnScheduler } = this.options;
-    const sender = client === undefined ? {} : { client };
-    const bytes = encodeRequest(this.protocol, { id, forwarded, request, ...sender });
+    const bytes = encodeRequest(this.protocol, { id, forwarded, request, client });
     if (this.unsent.size === 0) scheduler.schedule(() => this.flush());
     this.unsent.set(id, bytes);
     this.pendingBytes += bytes.length;
@@ -111,13 +116,15 @@ export class RequestManager<Request, Answer extends Typed> {
     return id;
   }
 
-  private cancel(id: number): void {
+  /** Returns whether the request was sent. */
+  cancel(id: number): boolean {
     this.listeners.delete(id);
     this.pendingBytes -= this.unsent.get(id)?.length ?? 0;
-    this.unsent.delete(id);
+    return !this.unsent.delete(id);
   }
 
-  private flush(): void {
+  flush(): void {
+    if (this.isHeld) return;
     const batches = batchesOf([...this.unsent.values()], this.protocol.maxFrameBytes);
     this.clear();
     if (batches.length > 0) this.options.send(batches.map(encodeBatch));

@@ -18,7 +18,7 @@ import { stripControlChars } from './text.js';
 import { heapMonitor } from './monitoring/heap.js';
 import type { Meter } from './monitoring/open-telemetry.js';
 import type { Authorize } from './security/rights.js';
-import { neededRole } from './security/rights.js';
+import { kindOf } from '../replica/protocol.js';
 import type { SecurityOptions } from './security/security.js';
 
 export { ConfigError } from '../../lib/config.js';
@@ -202,7 +202,7 @@ function authorizer<Command>(
   if (authorize === undefined) return (who) => (who.prefixes.length === 0 ? null : refusal(who));
   const simplified = (request: NodeRequest): ClientRequest<Command> => {
     if (request.type === 'dispatch') return { type: 'dispatch', command: decode(request.command) };
-    return { type: neededRole[request.type] === 'admin' ? 'administer' : 'read' };
+    return { type: kindOf(request).role === 'admin' ? 'administer' : 'read' };
   };
   return (who, request) => {
     const isAllowed: unknown = authorize(who, simplified(request));

@@ -1,10 +1,10 @@
 /** Which answers and failures make the client ask the next node. */
-import { NEVER } from 'rxjs';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { request } from '../../adapters/cli/client-commands.js';
 import type { Answer, Request } from '../../adapters/key-value/protocol.js';
 import { maxValueBytes } from '../../adapters/key-value/commands.js';
-import { ConnectionLost } from '../../adapters/errors.js';
+import { keyValueProtocol } from '../../adapters/key-value/protocol.js';
+import { scriptedSocket } from '../rpc/scripted-socket.js';
 
 const key = new Uint8Array([1]);
 const get: Request = { type: 'get', key, stale: false };
@@ -13,8 +13,8 @@ const done: Answer = { type: 'done' };
 const noLeader: Answer = { type: 'refused', reason: 'noLeader', text: 'no leader' };
 const overloaded: Answer = { type: 'refused', reason: 'overloaded', text: 'full' };
 
-/** The node is down, answers, loses the connection before or after sending, or hangs. */
-type Behaviour = 'down' | Answer | 'lost' | 'unsent' | 'hangs';
+/** The node is down, answers, loses the connection, or hangs. */
+type Behaviour = 'down' | Answer | 'lost' | 'hangs';
 
 let contacted: string[];
 let open: number;
@@ -32,27 +32,15 @@ afterEach(() => {
 async function ask(asked: Request, nodes: Record<string, Behaviour>): Promise<Answer> {
   const answer = request(asked, {
     nodes: Object.keys(nodes),
-    connect: async (address) => {
-      contacted.push(address);
-      const behaviour = nodes[address];
-      if (behaviour === 'down') throw new ConnectionLost(address, 'down');
-      open += 1;
-      let rejectPending: (error: Error) => void = () => undefined;
-      return {
-        address,
-        isOpen: true,
-        answers: () => NEVER,
-        ask: async () => {
-          if (typeof behaviour === 'object') return behaviour;
-          if (behaviour === 'unsent') throw new ConnectionLost(address, 'lost', false);
-          if (behaviour === 'lost') throw new ConnectionLost(address, 'lost');
-          return new Promise((_, reject) => (rejectPending = reject));
-        },
-        close: (cause = 'closed') => {
-          open = 0;
-          rejectPending(new ConnectionLost(address, cause));
-        },
-      };
+    dialer: {
+      open: (address) => {
+        contacted.push(address);
+        open += 1;
+        const behaviour = nodes[address] ?? 'down';
+        const script =
+          behaviour === 'down' ? behaviour : () => (behaviour === 'hangs' ? [] : [behaviour]);
+        return scriptedSocket(keyValueProtocol, script, () => (open -= 1));
+      },
     },
   });
   await vi.advanceTimersByTimeAsync(30_000);
@@ -67,11 +55,14 @@ describe('a client', () => {
 
   it('asks the next node if one knows no leader, but not after another refusal', async () => {
     expect(await ask(put, { a: noLeader, b: done })).toEqual(done);
-    expect(await ask(put, { a: noLeader, b: 'down' })).toEqual(noLeader);
+    expect(await ask(put, { a: noLeader, b: 'down' })).toHaveProperty(
+      'text',
+      expect.stringMatching(/^no leader; b: /),
+    );
     expect(await ask(put, { a: overloaded, b: done })).toEqual(overloaded);
   });
 
-  it('repeats a read or a command whose connection was lost, but no change of members', async () => {
+  it('repeats a request whose connection was lost', async () => {
     expect(await ask(get, { a: 'lost', b: { type: 'missing' } })).toEqual({ type: 'missing' });
     contacted = [];
     expect(await ask(put, { a: 'lost', b: done })).toEqual(done);
@@ -79,23 +70,30 @@ describe('a client', () => {
     expect(await ask(put, { a: 'lost', b: overloaded })).toMatchObject({ type: 'unknown' });
     expect(contacted).toEqual(['a', 'b', 'a', 'b', 'a', 'b']);
     const remove: Request = { type: 'remove', id: 'n1' };
-    expect(await ask(remove, { a: 'lost', b: done })).toMatchObject({ type: 'unknown' });
-    expect(await ask(put, { a: 'unsent', b: done })).toEqual(done);
+    expect(await ask(remove, { a: 'lost', b: done })).toEqual(done);
   });
 
   it('reports for each node why it did not answer', async () => {
     expect(await ask(put, { a: 'down', b: 'down' })).toEqual({
-      ...{ type: 'refused', reason: 'unreachable', text: 'a: down; b: down' },
+      ...{
+        type: 'refused',
+        reason: 'unreachable',
+        text: expect.stringMatching(/^a: no connection.*; b: no connection/) as string,
+      },
     });
   });
 
+  it('repeats a request elsewhere if its node is frozen', async () => {
+    expect(await ask(put, { a: 'hangs', b: done })).toEqual(done);
+  });
+
   it('ends at the timeout: the outcome of a write is unknown', async () => {
-    const late = 'no answer in time';
-    expect(await ask(put, { a: 'hangs', b: done })).toEqual({
+    const late = 'the node does not respond';
+    expect(await ask(put, { a: 'hangs', b: 'hangs' })).toEqual({
       ...{ type: 'unknown', text: `a: ${late}` },
     });
-    expect(await ask(get, { a: 'hangs', b: done })).toMatchObject({
-      ...{ type: 'refused', reason: 'unreachable', text: `a: ${late}` },
+    expect(await ask(get, { a: 'hangs', b: 'hangs' })).toMatchObject({
+      ...{ type: 'refused', reason: 'unreachable', text: `a: ${late}; b: no answer in time` },
     });
   });
 

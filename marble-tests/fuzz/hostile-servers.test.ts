@@ -21,8 +21,7 @@ import { DecodeError } from '../../adapters/codec/values.js';
 import type { WebSocketClass } from '../../adapters/rpc/connection.js';
 import { request } from '../../adapters/cli/client-commands.js';
 import type { Request } from '../../adapters/key-value/protocol.js';
-import { keyValueProtocol } from '../../adapters/key-value/protocol.js';
-import { connected } from '../../adapters/rpc/node-connection.js';
+import { nodeDialer } from '../../adapters/rpc/node-connection.js';
 import { watchThroughReconnects } from '../../adapters/key-value/watch-client.js';
 import { outcomeOf } from '../../adapters/cli/output.js';
 import { clusterReport, formatReport } from '../../adapters/cli/status.js';
@@ -134,12 +133,12 @@ async function round(hostile: HostileServer, lasting: Clients): Promise<void> {
     timeoutMs,
     retryDelayMs: () => 5,
     idleTimeoutMs: timeoutMs,
-    connect: (address: string) => connected(address, keyValueProtocol),
+    dialer: nodeDialer({}),
   };
   const watching = new Subscription();
   watching.add(ignoreErrors(fresh.observed.state$));
   watching.add(ignoreErrors(fresh.store.watch$({ prefix: '' })));
-  watching.add(ignoreErrors(watchThroughReconnects({ nodes, ...watch, ...options })));
+  watching.add(ignoreErrors(watchThroughReconnects({ urls: nodes, ...watch, ...options })));
   for (let number = 0; number < requestsEach; number += 1) {
     const each = [fresh, lasting].flatMap((clients) => sendRequests(clients, number));
     await Promise.all([...each, command(hostile.address, number)]);

@@ -11,7 +11,7 @@ import {
   validateCommand,
   validateEncoded,
 } from '../../adapters/key-value/commands.js';
-import { maxCommandBytes } from '../../adapters/replica/protocol.js';
+import { defaultMaxCommandBytes as maxCommandBytes } from '../../adapters/rpc/admission.js';
 import { commands } from './arbitraries.js';
 
 const seeded = { seed: 20, numRuns: 300 };

@@ -1,19 +1,11 @@
 /** A watch that reconnects, and the lines that `rxraft watch` prints. */
-import {
-  concat,
-  finalize,
-  firstValueFrom,
-  NEVER,
-  Observable,
-  of,
-  take,
-  throwError,
-  toArray,
-} from 'rxjs';
+import type { Observable } from 'rxjs';
+import { firstValueFrom, take, toArray } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import type { Answer, Request, WatchAnswer } from '../../adapters/key-value/protocol.js';
-import { ConnectionLost } from '../../adapters/errors.js';
-import type { FollowOptions, Lost, Watchable } from '../../adapters/key-value/watch-client.js';
+import { keyValueProtocol } from '../../adapters/key-value/protocol.js';
+import { scriptedSocket } from '../rpc/scripted-socket.js';
+import type { WatchSettings, Lost } from '../../adapters/key-value/watch-client.js';
 import { watchThroughReconnects } from '../../adapters/key-value/watch-client.js';
 import { linesOf } from '../../adapters/cli/watch-command.js';
 
@@ -22,31 +14,31 @@ const value = new Uint8Array(Buffer.from('blue'));
 const changes = (index: number): WatchAnswer => ({
   ...{ type: 'changes', index, changes: [{ key, value }] },
 });
-const lost = new ConnectionLost('b', 'gone');
 
 /** Connections that send these answers and are then lost, except for the last one. */
 function following(
   connections: (Answer | 'down')[][],
-  options: Partial<FollowOptions> = {},
+  options: Partial<WatchSettings> = {},
 ): { answers$: Observable<WatchAnswer | Lost>; asked: Request[]; closed: string[] } {
   const asked: Request[] = [];
   const closed: string[] = [];
-  const connect = (address: string): Observable<Watchable> => {
+  const open = (address: string) => {
     const answers = connections.shift() ?? [];
-    if (answers[0] === 'down') return throwError(() => lost);
-    const node: Watchable = {
-      answers: (request) => {
-        asked.push(request);
-        return new Observable((subscriber) => {
-          for (const each of answers) if (each !== 'down') subscriber.next(each);
-          if (connections.length > 0) subscriber.error(lost);
-        });
-      },
+    const script = (request: Request): (Answer | 'lost')[] => {
+      asked.push(request);
+      const sent = answers.filter((each) => each !== 'down');
+      return connections.length > 0 ? [...sent, 'lost'] : sent;
     };
-    return concat(of(node), NEVER).pipe(finalize(() => closed.push(address)));
+    return scriptedSocket(keyValueProtocol, answers[0] === 'down' ? 'down' : script, () =>
+      closed.push(address),
+    );
   };
-  const given = { nodes: ['a', 'b'], key, isPrefix: false, from: null, retryDelayMs: () => 1 };
-  return { answers$: watchThroughReconnects({ ...given, connect, ...options }), asked, closed };
+  const given = { urls: ['a', 'b'], key, isPrefix: false, from: null, retryDelayMs: () => 1 };
+  return {
+    answers$: watchThroughReconnects({ ...given, dialer: { open }, ...options }),
+    asked,
+    closed,
+  };
 }
 
 const froms = (asked: Request[]): unknown[] =>
@@ -94,7 +86,7 @@ describe('a watch through reconnects', () => {
   it('fails if no node answers within the timeout', async () => {
     const connections = Array.from({ length: 1000 }, () => ['down' as const]);
     const { answers$ } = following(connections, { timeoutMs: 30 });
-    await expect(firstValueFrom(answers$.pipe(toArray()))).rejects.toThrow('gone');
+    await expect(firstValueFrom(answers$.pipe(toArray()))).rejects.toThrow('no connection');
   });
 
   it('uses the next node after a refusal', async () => {

@@ -58,6 +58,7 @@ class FakeNode {
   }
 
   private answer(request: NodeRequest): Promise<Answer> {
+    if (request.type === 'status') return Promise.resolve({ type: 'unknown', text: 'no status' });
     this.requests.push(request);
     const answer = this.answers.shift() ?? result(this.requests.length);
     if (answer === 'cut') {
@@ -254,7 +255,7 @@ describe('a client', () => {
     const first = dispatch('x').catch((error: unknown) => error);
     await expect(dispatch('y')).rejects.toThrow(Overloaded);
     expect(await first).toBeInstanceOf(OutcomeUnknown);
-    await expect(dispatch('x'.repeat(3 << 20))).rejects.toThrow('the limit is');
+    await expect(dispatch('x'.repeat(16 << 20))).rejects.toThrow('the limit is');
     await expect(dispatch('x', { requestId: '' })).rejects.toThrow('a request id is');
     await expect(dispatch((() => 1) as never)).rejects.toThrow("can't be encoded");
     expect(() => startNode({}, [])).toThrow('no urls');

@@ -15,7 +15,7 @@ import {
 import { memoryNetwork } from '../../adapters/network/memory-network.js';
 import { MemoryDisk, memoryStore } from '../../adapters/storage/memory-store.js';
 import { rememberedClients } from '../../adapters/replica/state/sessions.js';
-import { maxCommandBytes } from '../../adapters/replica/protocol.js';
+import { defaultMaxCommandBytes as maxCommandBytes } from '../../adapters/rpc/admission.js';
 import { replayNodes } from '../trace/replay.js';
 import { ReplicaCluster, settled } from './replica-cluster.js';
 import { ConfigError } from '../../lib/config.js';

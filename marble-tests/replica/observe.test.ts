@@ -2,11 +2,11 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { filter, firstValueFrom, switchMap } from 'rxjs';
+import { filter, finalize, firstValueFrom } from 'rxjs';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { WebSocket } from 'ws';
 import type { WebSocketClass } from '../../adapters/rpc/connection.js';
-import { socketConnection } from '../../adapters/rpc/connection.js';
+import { SocketConnection, webDialer } from '../../adapters/rpc/connection.js';
 import { nodeProtocol } from '../../adapters/replica/protocol.js';
 import type { CommandPosition } from '../../adapters/state-machine/state-machine.js';
 import type { ObserveOptions, ObserverStatus } from '../../adapters/replica/observe.js';
@@ -203,8 +203,14 @@ it.each([
       }
     }
     const options = { webSocket: PausingSocket as unknown as WebSocketClass };
-    const lastPieceOrEntries$ = socketConnection(address, nodeProtocol(), options).pipe(
-      switchMap((connection) => connection.answers({ type: 'watch', after: null })),
+    const connection = new SocketConnection(
+      address,
+      nodeProtocol(),
+      webDialer([address], options),
+      { isPatient: () => true },
+    );
+    const lastPieceOrEntries$ = connection.answers({ type: 'watch', after: null }).pipe(
+      finalize(() => connection.close()),
       filter((answer) => answer.type !== 'snapshot' || answer.isLast),
     );
     expect((await firstValueFrom(lastPieceOrEntries$)).type).toBe(expected);

@@ -9,15 +9,17 @@ import { request } from '../../adapters/cli/client-commands.js';
 import type { KeyValueClient, WatchEvent } from '../../adapters/key-value/client.js';
 import { keyValueClient } from '../../adapters/key-value/client.js';
 import { runNode } from '../../adapters/key-value/node.js';
-import { keyValueProtocol } from '../../adapters/key-value/protocol.js';
+import type { NodeStatus } from '../../adapters/replica/protocol.js';
+import { nodeProtocol } from '../../adapters/replica/protocol.js';
 import { client, observe } from '../../adapters/replica/client.js';
-import { connect } from '../../adapters/rpc/node-connection.js';
+import { nodeDialer } from '../../adapters/rpc/node-connection.js';
 import { askStatus } from '../../adapters/server/ask-node.js';
 import { receiveBackup, withBackup } from '../../adapters/server/backup.js';
 import { writeNewCluster } from '../../adapters/server/new-cluster.js';
 import { planRecovery } from '../../adapters/server/recovery.js';
 import type { Replica } from '../../adapters/server/replica.js';
 import { replica } from '../../adapters/server/replica.js';
+import { scriptedSocket } from '../rpc/scripted-socket.js';
 import { freeAddresses } from '../free-addresses.js';
 
 const base = mkdtempSync(join(tmpdir(), 'histories-'));
@@ -198,16 +200,20 @@ it.each([
     await storeAt(first).get('k');
     startStore(second, await restoredFrom(first), 'new');
     await storeAt(second).get('k');
+    const { history: original = '' } = (await askStatus(first, 10_000)) as NodeStatus;
     const key = Buffer.from('k');
     const answer = await request(
       { type: 'command', command: { type: 'put', key, value: key, condition: null } },
       {
         nodes: [first, second],
-        connect: async (address, how) => {
-          const connection = await connect(address, keyValueProtocol, how);
-          await connection.ask({ type: 'status' });
-          if (address === first) vi.spyOn(connection, 'ask').mockResolvedValue(failure);
-          return connection;
+        dialer: {
+          open: (address, protocol, history) => {
+            if (address !== first) return nodeDialer({}).open(address, protocol, history);
+            return scriptedSocket(nodeProtocol(), () => {
+              history?.onReported(original);
+              return [failure];
+            });
+          },
         },
       },
     );

@@ -5,6 +5,7 @@
 import { ConfigError } from '../../../lib/config.js';
 import { errorMessage } from '../../errors.js';
 import type { NodeAnswer, NodeRequest } from '../../replica/protocol.js';
+import { kindOf } from '../../replica/protocol.js';
 import type { Identity } from '../../rpc/identity.js';
 import type { Failure } from '../../rpc/protocol.js';
 import { isFailure } from '../../rpc/protocol.js';
@@ -25,11 +26,6 @@ export interface AuditOptions {
   readonly describe: AuditLabels | undefined;
   readonly onEnded: (cause: Error) => void;
 }
-
-/** The requests that change something, or copy all data. */
-const audited: readonly NodeRequest['type'][] = [
-  ...(['dispatch', 'add', 'remove', 'changeVoters', 'transfer', 'snapshot', 'backup'] as const),
-];
 
 /** The longest description. Clients choose the names of nodes and keys. */
 const maxLength = 200;
@@ -54,7 +50,7 @@ export class AuditLog {
 
   record(who: Identity, request: NodeRequest, answer: NodeAnswer | Failure | null): void {
     const outcome = answer === null ? 'begun' : outcomeOf(answer, this.options.describe);
-    if (!audited.includes(request.type) && outcome !== 'forbidden') return;
+    if (kindOf(request).isAudited !== true && outcome !== 'forbidden') return;
     const { name, role, address: from } = who;
     if (outcome === 'forbidden' && !this.mayLogRefusal(name)) return;
     const what = this.describe(request).slice(0, maxLength);

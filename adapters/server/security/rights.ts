@@ -1,6 +1,7 @@
 /** What clients may do. */
 import { errorMessage } from '../../errors.js';
 import type { NodeRequest } from '../../replica/protocol.js';
+import { kindOf } from '../../replica/protocol.js';
 import type { AccessRole, Identity } from '../../rpc/identity.js';
 import { accessRoles } from '../../rpc/identity.js';
 
@@ -24,23 +25,13 @@ export function parseRights(text: string): Pick<Identity, 'role' | 'prefixes'> |
   }
 }
 
-/** The role that each request needs. */
-export const neededRole: Readonly<Record<NodeRequest['type'], AccessRole>> = {
-  ...{ status: 'read', readIndex: 'read', query: 'read', subscribe: 'read', watch: 'read' },
-  dispatch: 'write',
-  ...{ add: 'admin', remove: 'admin', changeVoters: 'admin', transfer: 'admin', snapshot: 'admin' },
-  // It has the keys of all clients.
-  backup: 'admin',
-  ...{ start: 'node', barrier: 'node' },
-};
-
 /** Returns why the client may not make this request, or null. Never throws. */
 export function refuseRequest(
   who: Identity,
   request: NodeRequest,
   authorize: Authorize | undefined,
 ): string | null {
-  const needed = neededRole[request.type];
+  const needed = kindOf(request).role;
   if (!includes(who.role, needed)) {
     return `${who.name} has the role ${who.role}, and ${request.type} needs ${needed}`;
   }

@@ -133,7 +133,7 @@ export const changes: readonly Mutant[] = [
   {
     name: 'a request is not repeated at the next leader',
     failure: 'E12',
-    file: 'adapters/rpc/forwarding.ts',
+    file: 'adapters/rpc/retry.ts',
     before: '!protocol.isRepeatable(request)',
     after: 'true',
     scenario: 'a kill of the leader',

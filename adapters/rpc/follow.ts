@@ -1,0 +1,114 @@
+/** Follows a stream of changes from node to node: connects, times out, backs off and resumes. */
+import type { Observable, SchedulerLike } from 'rxjs';
+import {
+  catchError,
+  defer,
+  finalize,
+  ignoreElements,
+  map,
+  repeat,
+  startWith,
+  throwError,
+  timeout,
+  timer,
+} from 'rxjs';
+import type { LogIndex } from '../../lib/position.js';
+import { currentScheduler } from '../clock/turn-scheduler.js';
+import { errorMessage, NotApplied } from '../errors.js';
+import type { Dialer } from './connection.js';
+import { SocketConnection } from './connection.js';
+import type { HistoryCheck } from './followed-history.js';
+import type { Protocol, Typed } from './protocol.js';
+import { isFailure } from './protocol.js';
+
+export interface FollowOptions {
+  readonly urls: readonly string[];
+  readonly dialer: Dialer;
+  /** The delay before the next node is tried, by the number of failures in a row. */
+  readonly retryDelayMs: (failures: number) => number;
+  readonly connectTimeoutMs?: number | undefined;
+  /** A node that sends no update for this time is lost, even if it runs. Default 15,000. */
+  readonly idleTimeoutMs?: number | undefined;
+  /** For all timers. */
+  readonly scheduler?: SchedulerLike | undefined;
+}
+
+/** Keeps the position in a stream, and makes events of its answers. */
+export interface Reader<Request, Answer, Event> {
+  /** Changes when a new connection would start at another point. */
+  position(): LogIndex | null;
+  /** Called for each new connection. */
+  resume(url: string): { readonly request: Request; readonly history: HistoryCheck };
+  /** Throws to try the next node. */
+  onAnswer(answer: Answer): Event;
+  /** Throws to end the stream. */
+  onLost(error: unknown): Event;
+}
+
+/** The client lacks the right. Another node would refuse it, too. */
+export class Forbidden extends NotApplied {}
+
+/**
+ * Never completes. Unsubscribing closes the connection.
+ *
+ *     a node           --a-b---c-#
+ *     the next one                 --d--e-
+ *     follow           --a-b---c-l---d--e-    l: the event of `onLost`
+ */
+export function follow<Request, Answer extends Typed, Event>(
+  protocol: Protocol<Request, Answer>,
+  reader: Reader<Request, Answer, Event>,
+  options: FollowOptions,
+): Observable<Event> {
+  const {
+    urls,
+    dialer,
+    retryDelayMs,
+    idleTimeoutMs = 15_000,
+    scheduler = currentScheduler(),
+  } = options;
+  const idle$ = throwError(() => new Error(`the node sent nothing for ${idleTimeoutMs} ms`));
+  return defer(() => {
+    let attempts = 0;
+    let failures = 0;
+    let denials = 0;
+    /** Connections that fell silent since the position last changed. */
+    let silences = 0;
+    // If all nodes seem silent, the link is slow.
+    const isPatient = (): boolean => silences >= urls.length;
+    const attempt$ = defer(() => {
+      const url = urls[attempts % urls.length] ?? '';
+      attempts += 1;
+      const { request, history } = reader.resume(url);
+      const connection = new SocketConnection(url, protocol, dialer, {
+        ...{ history, isPatient, scheduler },
+        connectTimeoutMs: isPatient() ? idleTimeoutMs : options.connectTimeoutMs,
+      });
+      return connection.answers(request).pipe(
+        timeout({ each: idleTimeoutMs, with: () => idle$, scheduler }),
+        map((answer) => {
+          if (isFailure(answer)) {
+            const isForbidden = answer.type === 'refused' && answer.reason === 'forbidden';
+            throw isForbidden ? new Forbidden(answer.text) : new Error(answer.text);
+          }
+          const before = reader.position();
+          const event = reader.onAnswer(answer);
+          if (reader.position() !== before) silences = 0;
+          failures = 0;
+          return event;
+        }),
+        finalize(() => connection.close()),
+        catchError((error: unknown) => {
+          failures += 1;
+          if (connection.ending === 'silent') silences += 1;
+          denials = connection.ending === 'denied' ? denials + 1 : 0;
+          // A stream that has worked goes on trying: its certificate or token may be renewed.
+          const isDenied = denials >= urls.length && failures === attempts;
+          const event = reader.onLost(isDenied ? new Forbidden(errorMessage(error)) : error);
+          return timer(retryDelayMs(failures), scheduler).pipe(ignoreElements(), startWith(event));
+        }),
+      );
+    });
+    return attempt$.pipe(repeat());
+  });
+}
