@@ -6,23 +6,18 @@
 import { statSync } from 'node:fs';
 import { join } from 'node:path';
 import { setImmediate as turn, setTimeout as sleep } from 'node:timers/promises';
-import { until } from '../cluster/cluster.js';
 import { checkHistory, describeFailure } from '../../adapters/testing/linearizability/checker.js';
 import { replaySteps } from '../trace/replay.js';
 import { Violation } from '../trace/rules.js';
 import { linesOfFile } from '../trace/trace-lines.js';
-import { Workload } from './workload.js';
+import type { Workload } from './workload.js';
 import { ChaosCluster } from './chaos-cluster.js';
-import { HeavyWriter } from './heavy-writer.js';
 import { toCheckable, HistoryFile } from './history-file.js';
-import { memberFaults } from './member-faults.js';
 import { Nemesis } from './nemesis.js';
-import { recover } from './recovery.js';
-import { checkStaleReads } from './stale-reads.js';
-import { DashboardUsers } from './dashboard-users.js';
-import { Watchers } from './watchers.js';
+import { waitForLeader } from './wait-for-leader.js';
 
 export interface CampaignOptions {
+  readonly workload: Workload;
   readonly nodes: number;
   readonly seconds: number;
   readonly seed: number;
@@ -36,24 +31,14 @@ const progressMs = 10_000;
 /** All nodes start their processes first, on a busy machine. */
 const firstLeaderMs = 180_000;
 
-/** Returns the violations. `report` receives the progress and a summary. */
-export function campaign(options: CampaignOptions): Promise<readonly string[]> {
-  return onCluster(options, (cluster) => campaignOn(cluster, options));
-}
-
-/**
- * Runs a campaign on a new cluster, and returns its violations. They are followed by the last lines
- * of its logs.
- */
-export async function onCluster(
-  { nodes, seed, report }: CampaignOptions,
-  run: (cluster: ChaosCluster) => Promise<void>,
-  program?: string,
-): Promise<readonly string[]> {
-  const cluster = await ChaosCluster.open(nodes, seed, program);
+/** Returns the violations, and then the last lines of the logs. `report` receives the progress. */
+export async function campaign(options: CampaignOptions): Promise<readonly string[]> {
+  const { workload, nodes, seed, report } = options;
+  const cluster = await ChaosCluster.open(nodes, seed, workload.program);
   let keepsFolder = true;
   try {
-    await run(cluster);
+    await cluster.expect('a leader', async () => cluster.leader !== null, firstLeaderMs);
+    if (!cluster.isBroken) await campaignOn(cluster, options);
     keepsFolder = cluster.violations.length > 0;
     return keepsFolder ? [...cluster.violations, ...cluster.lastLines] : cluster.violations;
   } finally {
@@ -63,77 +48,45 @@ export async function onCluster(
 }
 
 async function campaignOn(cluster: ChaosCluster, options: CampaignOptions): Promise<void> {
-  const { seconds, seed, report } = options;
-  const hasLeader = async (): Promise<boolean> =>
-    cluster.violations.length > 0 || cluster.leader !== null;
-  await until('a leader', hasLeader, firstLeaderMs);
-  if (cluster.violations.length > 0) return;
+  const { workload, nodes, changes, seconds, seed, report } = options;
   const history = new HistoryFile(join(cluster.folder, 'history.jsonl'));
-  const dashboards = new DashboardUsers(cluster, seed, await cluster.addLinksFrom('page'));
-  const workload = new Workload(cluster, seed, history, (node) => dashboards.load('client', node));
-  const heavy = new HeavyWriter(cluster, seed, history);
-  const watchers = new Watchers(cluster, seed);
-  const nemesis = new Nemesis(cluster, seed, options.changes ? memberFaults : []);
+  const running = await workload.start(cluster, seed, history);
+  const nemesis = new Nemesis(cluster, seed, workload.faults(changes));
   const progress = new Progress(options, cluster, history, nemesis);
   const ticks = setInterval(() => report(progress.line), progressMs);
   const end = performance.now() + seconds * 1000;
   while (performance.now() < end && cluster.violations.length === 0) await sleep(200);
   clearInterval(ticks);
-  await Promise.all([nemesis.stop(), heavy.stop()]);
+  await Promise.all([nemesis.stop(), running.ease?.()]);
   report(progress.line);
   const { longestWithoutWriteMs } = history;
-  const watchersCurrent = async (): Promise<void> => {
-    await dashboards.waitUntilCurrent();
-    await watchers.waitUntilCurrent(history.operations);
-  };
-  if (cluster.violations.length === 0) await recover(cluster, history, workload, watchersCurrent);
-  // Do not wait for the recovery of a broken cluster.
-  else
-    await Promise.all([
-      workload.stop(),
-      watchers.stop(),
-      dashboards.stop(),
-      ...cluster.members.map((member) => member.crash()),
-    ]);
+  if (cluster.isBroken) {
+    await Promise.all([running.abort(), ...cluster.members.map((member) => member.crash())]);
+  } else {
+    cluster.log('all faults are undone');
+    await cluster.undoFaults();
+    await waitForLeader(cluster, () => workload.statuses(cluster));
+    await running.finish();
+    for (const member of cluster.members) await member.stop();
+  }
   history.flush();
-  const begin = performance.now();
-  const verdict = checkHistory(history.operations.map(toCheckable));
-  const checkedMs = Math.round(performance.now() - begin);
-  for (const failure of verdict.failures) cluster.reportViolation(describeFailure(failure));
-  for (const violation of checkStaleReads(history.stale, history.operations))
-    cluster.reportViolation(violation);
-  const watchSummary = watchers.check(history.operations);
-  const dashboardSummary = dashboards.check();
-  const trace = await replayTraces(cluster);
-  report(
-    [
-      `${options.nodes} nodes${options.changes ? ', changing members' : ''}, ${seconds} s, seed ${seed}: ${cluster.violations.length} violations`,
-      `  operations: ${formatCounts(Object.entries(history.outcomes))}; checked in ${checkedMs} ms`,
-      ...workload.summary.map((line) => `    ${line}`),
-      `  watches: ${watchSummary}`,
-      `  live page: ${dashboardSummary}`,
-      `  longest time without a successful write: ${Math.round(longestWithoutWriteMs)} ms`,
-      ...clusterLines(cluster, nemesis, trace),
-    ].join('\n'),
-  );
-}
-
-/** The part of the summary that is about the cluster. */
-export function clusterLines(
-  cluster: ChaosCluster,
-  nemesis: Nemesis,
-  trace: string,
-): readonly string[] {
-  return [
-    `  traces: ${trace}`,
-    `  elections won: ${cluster.leaders.size}, up to term ${cluster.term}`,
-    `  snapshots sent: ${cluster.snapshotsSent}, with one every ${cluster.snapshotEvery} entries`,
-    `  faults: ${formatCounts(nemesis.counts)}`,
+  const { failures } = checkHistory(history.operations.map(toCheckable));
+  for (const failure of failures) cluster.reportViolation(describeFailure(failure));
+  const lines = [
+    `operations: ${formatCounts(Object.entries(history.outcomes))}`,
+    ...running.check(),
+    `longest time without a successful write: ${Math.round(longestWithoutWriteMs)} ms`,
+    `traces: ${await replayTraces(cluster)}`,
+    `elections won: ${cluster.leaders.size}, up to term ${cluster.term}`,
+    `snapshots sent: ${cluster.snapshotsSent}, with one every ${cluster.snapshotEvery} entries`,
+    `faults: ${formatCounts(nemesis.counts)}`,
   ];
+  const title = `${workload.name}, ${nodes} nodes, ${seconds} s, seed ${seed}`;
+  report([`${title}: ${cluster.violations.length} violations`, ...lines].join('\n  '));
 }
 
 /** Checks the traces of all nodes, and returns their size as text. */
-export async function replayTraces(cluster: ChaosCluster): Promise<string> {
+async function replayTraces(cluster: ChaosCluster): Promise<string> {
   const begin = performance.now();
   const { traces } = cluster;
   const bytes = traces.reduce((sum, path) => sum + statSync(path).size, 0);
@@ -153,7 +106,7 @@ export async function replayTraces(cluster: ChaosCluster): Promise<string> {
   return `${lines} lines, ${Math.round(bytes / 1e6)} MB, replayed in ${ms} ms`;
 }
 
-export class Progress {
+class Progress {
   private readonly begin = performance.now();
 
   constructor(

@@ -4,9 +4,9 @@ import { appendFileSync, existsSync, mkdtempSync, readFileSync, rmSync } from 'n
 import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { NodeStatus } from '../../adapters/key-value/protocol.js';
-import { connect } from '../store-connection.js';
-import { program as built } from '../cluster/cluster.js';
+import type { NodeStatus } from '../../adapters/replica/protocol.js';
+import { askStatus } from '../../adapters/server/ask-node.js';
+import { program as built, until } from '../cluster/cluster.js';
 import { Random } from '../../adapters/testing/simulation/faults.js';
 import { stamp } from './clock.js';
 import type { MemberOptions } from './member.js';
@@ -46,9 +46,7 @@ export class ChaosCluster {
     readonly program: string,
     /** The number of initial nodes. */
     readonly size: number,
-  ) {
-    process.on('exit', this.kill);
-  }
+  ) {}
 
   static async open(count: number, seed: number, program = built): Promise<ChaosCluster> {
     const cluster = new ChaosCluster(program, count);
@@ -111,6 +109,17 @@ export class ChaosCluster {
     this.violations.push(text);
   }
 
+  get isBroken(): boolean {
+    return this.violations.length > 0;
+  }
+
+  /** Waits until the condition holds, or there is a violation. A timeout is one. */
+  async expect(what: string, holds: () => Promise<boolean>, timeoutMs: number): Promise<void> {
+    await until(what, async () => this.isBroken || holds(), timeoutMs).catch((error: unknown) =>
+      this.reportViolation(String(error)),
+    );
+  }
+
   /** Undoes all faults, and starts all nodes. */
   async undoFaults(): Promise<void> {
     for (const { proxy } of this.links) {
@@ -131,15 +140,9 @@ export class ChaosCluster {
 
   async close(keepsFolder: boolean): Promise<void> {
     await Promise.all([...this.removedMembers, ...this.members].map((member) => member.crash()));
-    process.off('exit', this.kill);
     await Promise.all(this.links.map(({ proxy }) => proxy.close()));
     if (!keepsFolder) rmSync(this.folder, { recursive: true, force: true, maxRetries: 20 });
   }
-
-  /** No node outlives this process. */
-  private readonly kill = (): void => {
-    for (const member of [...this.removedMembers, ...this.members]) member.kill();
-  };
 
   /** Creates a node that can be added. */
   async createMember(): Promise<Member> {
@@ -250,17 +253,6 @@ function isFree(port: number): Promise<boolean> {
 }
 
 async function statusOf(address: string): Promise<NodeStatus | null> {
-  try {
-    const connection = await connect(address, { connectTimeoutMs: statusMs });
-    const late = setTimeout(() => connection.close(), statusMs);
-    try {
-      const answer = await connection.ask({ type: 'status' });
-      return answer.type === 'status' ? answer.status : null;
-    } finally {
-      clearTimeout(late);
-      connection.close();
-    }
-  } catch {
-    return null;
-  }
+  const status = await askStatus(address, statusMs);
+  return status instanceof Error ? null : status;
 }

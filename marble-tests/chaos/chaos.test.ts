@@ -1,13 +1,15 @@
 /**
- * Injects faults into key-value clusters of real processes, and checks that the history of the
+ * Injects faults into clusters of real processes, and checks that the history of the
  * clients is linearizable, that the traces of the nodes follow Raft, and that the cluster recovers.
  *
- * `RXRAFT_CHAOS_SECONDS`: the time of all rounds, also those of `replicas.test.ts`. Default 600.
+ * `RXRAFT_CHAOS_SECONDS`: the time of all rounds. Default 600.
  * `RXRAFT_SEED`: the order of the faults, but not their exact times.
  */
 import { expect, it } from 'vitest';
 import { campaign } from './campaign.js';
-import { keyValueShare, timeoutMs, roundsOf } from './rounds.js';
+import { keyValueWorkload } from './key-value-workload.js';
+import { replicaWorkload } from './replicas/workload.js';
+import { timeoutMs, roundsOf } from './rounds.js';
 
 const kinds = [
   { nodes: 3, changes: false },
@@ -16,8 +18,13 @@ const kinds = [
   { nodes: 3, changes: true },
 ];
 
-it.each(roundsOf(kinds, keyValueShare))(
-  '$nodes nodes, membership changes: $changes, seed $seed: linearizable, and recovers',
+const rounds = [
+  ...roundsOf(kinds, 3 / 4).map((round) => ({ ...round, workload: keyValueWorkload })),
+  ...roundsOf(kinds.slice(0, 2), 1 / 4).map((round) => ({ ...round, workload: replicaWorkload })),
+];
+
+it.each(rounds)(
+  '$workload.name, $nodes nodes, changes: $changes, seed $seed: linearizable, and recovers',
   { timeout: timeoutMs },
   async ({ repeated, ...round }) => {
     console.log(`to repeat: ${repeated}`);

@@ -1,10 +1,9 @@
 /** A node of the cluster, as a process that faults are injected into. */
 import type { ChildProcess } from 'node:child_process';
-import { spawn } from 'node:child_process';
 import { appendFileSync, rmSync } from 'node:fs';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { until } from '../cluster/cluster.js';
+import { startProcess, until } from '../cluster/cluster.js';
 import { stamp } from './clock.js';
 
 const imports = ['disk-faults.mjs', 'links.mjs'].flatMap((name) => [
@@ -103,25 +102,19 @@ export class Member {
     const reducer = String(reducerVersion());
     const isSmall = fileBlocks !== undefined;
     const pipe = `${trace}.pipe`;
-    const node = [...imports, program, ...this.nodeArgs(isSmall ? pipe : trace)];
+    const node = this.nodeArgs(isSmall ? pipe : trace);
     // For the lab. The limit would end the recording, and must not affect the trace.
     if (!isSmall) node.push('--record', `${this.folder}.recording`);
-    const prefix = isSmall ? `${traceByPipe} && ulimit -f ${fileBlocks} && ` : '';
-    const running = spawn('sh', ['-c', `${prefix}exec "$0" "$@"`, process.execPath, ...node], {
-      env: {
-        ...process.env,
-        NO_COLOR: '1',
-        LINKS: links,
-        TRACE: trace,
-        PIPE: pipe,
-        REDUCER: reducer,
-      },
+    const running = startProcess(node, {
+      program,
+      nodeFlags: imports,
+      env: { LINKS: links, TRACE: trace, PIPE: pipe, REDUCER: reducer },
+      ...(isSmall && { fileBlocks, before: traceByPipe }),
     });
     this.running = running;
     this.isEndExpected = fileBlocks !== undefined;
     this.hasDiskFailed = false;
     this.isKilled = false;
-    running.stdin.on('error', () => undefined);
     for (const input of [running.stdout, running.stderr]) {
       createInterface({ input }).on('line', (line) => this.onLine(line));
     }

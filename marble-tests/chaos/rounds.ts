@@ -8,9 +8,6 @@ const firstSeed = numberOf('RXRAFT_SEED', randomInt(2 ** 31));
 /** The longest round. Every fault occurs in this time. */
 const mostSeconds = 300;
 
-/** The part of the time for the key-value server. Replicas have the rest. */
-export const keyValueShare = 3 / 4;
-
 /** For a round with its recovery and checks, on a busy machine. */
 export const timeoutMs = (mostSeconds + 3000) * 1000;
 

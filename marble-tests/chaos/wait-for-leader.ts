@@ -1,7 +1,6 @@
 /** Waits for a stable leader after the faults. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { NodeStatus } from '../../adapters/key-value/protocol.js';
-import { until } from '../cluster/cluster.js';
 import type { ChaosCluster } from './chaos-cluster.js';
 
 /** An idle machine needs about two seconds once all nodes listen, a busy one far more. */
@@ -21,14 +20,14 @@ type Statuses = () => Promise<readonly MemberStatus[]>;
 /** Waits until all members follow one leader, then stops the nodes that are not members. */
 export async function waitForLeader(cluster: ChaosCluster, statuses: Statuses): Promise<void> {
   const untilLed = (holds: (ids: readonly string[]) => Promise<boolean>): Promise<void> =>
-    until(
+    cluster.expect(
       'one leader, and all members follow it',
       async () => {
         const ids = await members(statuses);
         return ids !== null && (await holds(ids));
       },
       leaderMs,
-    ).catch((error: unknown) => cluster.reportViolation(String(error)));
+    );
   await untilLed(async () => true);
   await untilLed((ids) => stopNonMembers(cluster, statuses, ids));
 }

@@ -3,7 +3,6 @@
  * command line.
  */
 import type { ChildProcess } from 'node:child_process';
-import { spawn } from 'node:child_process';
 import { WebSocket } from 'ws';
 import { RequestManager } from '../../adapters/rpc/request-manager.js';
 import { clientPath } from '../../adapters/rpc/protocol.js';
@@ -11,6 +10,7 @@ import type { KeyChange, Answer, Request, StoreAnswer } from '../../adapters/key
 import { keyValueProtocol } from '../../adapters/key-value/protocol.js';
 import type { WatchEvent as ClientEvent } from '../../adapters/key-value/client.js';
 import { keyValueClient } from '../../adapters/key-value/client.js';
+import { startProcess } from '../cluster/cluster.js';
 import type { Pair, Scope, WatchEvent } from '../watches/recording.js';
 import type { PausableConnection } from './keep-open.js';
 import { WatchOutputParser } from './watch-output.js';
@@ -88,13 +88,12 @@ const quietMs = 5000;
 /** Runs the command `watch` of a program. `isKilled`: whether to end it with SIGKILL. */
 export function watchByCommand(program: string, isKilled: () => boolean): OpenWatch {
   return ({ nodes, key, isPrefix, from, onEvent, onViolation }) => {
-    const child = spawn(process.execPath, [
-      ...[program, 'watch', '--nodes', nodes.join(), '--json', '--timeout', '20'],
+    const args = [
+      ...['watch', '--nodes', nodes.join(), '--json', '--timeout', '20'],
       ...(from === null ? [] : ['--from', String(from)]),
       ...(isPrefix ? ['--prefix', key] : [key]),
-    ]);
-    const killed = (): boolean => child.kill('SIGKILL');
-    process.once('exit', killed);
+    ];
+    const child = startProcess(args, { program });
     const parser = new WatchOutputParser(onEvent, onViolation);
     const startTimer = (): NodeJS.Timeout => setTimeout(() => parser.flush(), quietMs);
     let quietTimer = startTimer();
@@ -108,7 +107,6 @@ export function watchByCommand(program: string, isKilled: () => boolean): OpenWa
     let isEnding = false;
     const closed = new Promise<void>((resolve) =>
       child.on('close', (code, signal) => {
-        process.off('exit', killed);
         clearTimeout(quietTimer);
         // SIGKILL may have cut the last line.
         parser.end(signal !== 'SIGKILL');

@@ -1,71 +1,61 @@
-/** All clients of a campaign. They use every interface of the server. */
-import { Random } from '../../adapters/testing/simulation/faults.js';
-import { ChaosClient } from './client.js';
+/** What a campaign runs on its nodes: a program, its clients, and the checks of their results. */
 import type { ChaosCluster } from './chaos-cluster.js';
+import { keys } from './client.js';
+import type { Fault } from './fault.js';
 import type { HistoryFile } from './history-file.js';
-import { batches, frames } from './clients/frames.js';
-import { commandLine } from './clients/command-line.js';
-import { http } from './clients/http.js';
-import type { OpenPage } from './clients/dashboard.js';
-import { dashboardForm } from './clients/dashboard.js';
-import { typedClient } from './clients/key-value-client.js';
-import type { ClientInterface } from './clients/client-interface.js';
+import type { MemberStatus } from './wait-for-leader.js';
+import { leaderMs } from './wait-for-leader.js';
 
-/** The number of clients for each interface. */
-const clientCounts = (openPage: OpenPage): readonly (readonly [ClientInterface, number])[] => [
-  [frames, 3],
-  [http, 3],
-  [typedClient, 3],
-  [batches, 2],
-  [commandLine, 1],
-  [dashboardForm(openPage), 2],
-];
-
-export class Workload {
-  private readonly clients: readonly ChaosClient[];
-  private readonly running: Promise<unknown>;
-  private readonly counts: readonly (readonly [ClientInterface, number])[];
-
-  /** Starts the clients. `openPage` opens a dashboard for those that use one. */
-  constructor(cluster: ChaosCluster, seed: number, history: HistoryFile, openPage: OpenPage) {
-    this.counts = clientCounts(openPage);
-    const kinds = this.counts.flatMap(([kind, count]) => Array.from({ length: count }, () => kind));
-    this.clients = kinds.map((kind, id) => {
-      const nodes = (): readonly string[] => cluster.addresses;
-      const connection = kind.open({ nodes, first: id, program: cluster.program });
-      const random = new Random(seed + 1000 + id);
-      return new ChaosClient({ id, kind, connection, random, history });
-    });
-    const failed = (error: unknown): void => cluster.reportViolation(String(error));
-    this.running = Promise.all(this.clients.map((client) => client.run(failed)));
-  }
-
-  /** Stops the clients. Resolves when their last requests have ended. */
-  async stop(): Promise<void> {
-    for (const client of this.clients) client.stop();
-    await this.running;
-  }
-
-  /** The clients without a successful read or write since that time, as text. */
-  withoutSuccess(since: number): string[] {
-    const failing = this.clients.filter((client) => !client.hasSucceededSince(since));
-    return failing.map(({ kind, outcomes }) => `${kind} (${counted(outcomes)})`);
-  }
-
-  /** The outcomes of the requests over each interface. */
-  get summary(): string[] {
-    return this.counts.map(([{ name }]) => {
-      const sum: Record<string, number> = {};
-      for (const { outcomes } of this.clients.filter(({ kind }) => kind === name)) {
-        for (const [kind, count] of Object.entries(outcomes)) sum[kind] = (sum[kind] ?? 0) + count;
-      }
-      return `${name}: ${counted(sum)}`;
-    });
-  }
+export interface Workload {
+  readonly name: string;
+  readonly program: string;
+  /** Besides those of nodes and links. `changes`: whether nodes are added and removed. */
+  faults(changes: boolean): readonly Fault[];
+  /** Of all nodes that answer. */
+  statuses(cluster: ChaosCluster): Promise<readonly MemberStatus[]>;
+  start(cluster: ChaosCluster, seed: number, history: HistoryFile): Promise<RunningWorkload>;
 }
 
-function counted(outcomes: Readonly<Record<string, number>>): string {
-  return Object.entries(outcomes)
-    .map(([kind, count]) => `${kind} ${count}`)
-    .join(', ');
+export interface RunningWorkload {
+  /** Ends the load that would slow down the recovery. */
+  ease?(): Promise<void>;
+  /**
+   * After the faults, with a leader: waits until clients and nodes agree, and stops the clients.
+   */
+  finish(): Promise<void>;
+  /** Stops the clients of a broken cluster. */
+  abort(): Promise<unknown>;
+  /** Reports violations to the cluster. Returns lines for the summary. */
+  check(): readonly string[];
+}
+
+interface LastCall {
+  readonly op: 'get' | 'put';
+  readonly key: string;
+  readonly value?: string;
+}
+
+interface LastClient {
+  call(request: LastCall): Promise<{ readonly outcome: string } | null>;
+  close(): void;
+}
+
+/**
+ * Writes on every node, and reads every key. These calls belong to the history, so they must show
+ * all acknowledged writes. A failed one is repeated: the leader may change on a busy machine.
+ */
+export async function lastCalls(
+  cluster: ChaosCluster,
+  open: (address: string, at: number) => LastClient,
+): Promise<void> {
+  const last = 'the last';
+  const reads = [...keys, last].map((key): LastCall => ({ op: 'get', key }));
+  for (const [at, address] of cluster.addresses.entries()) {
+    const client = open(address, at);
+    for (const call of [{ op: 'put', key: last, value: `of ${at}` } as const, ...reads]) {
+      const isDone = async (): Promise<boolean> => (await client.call(call))?.outcome === 'ok';
+      await cluster.expect(`${call.op} ${call.key} on ${address}`, isDone, leaderMs);
+    }
+    client.close();
+  }
 }

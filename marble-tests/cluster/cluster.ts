@@ -1,5 +1,5 @@
 /** Runs the built program `rxraft` in a temporary folder, on free ports. */
-import type { ChildProcess } from 'node:child_process';
+import type { ChildProcess, ChildProcessWithoutNullStreams } from 'node:child_process';
 import { spawn } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -15,8 +15,14 @@ export const program = fileURLToPath(new URL('../../dist/adapters/cli/main.js', 
 const running = new Set<ChildProcess>();
 const folders: string[] = [];
 
-export async function cleanUp(): Promise<void> {
+function killAll(): void {
   for (const each of running) each.kill('SIGKILL');
+}
+
+process.on('exit', killAll);
+
+export async function cleanUp(): Promise<void> {
+  killAll();
   await until('everything has ended', async () => running.size === 0);
   for (const folder of folders.splice(0)) {
     rmSync(folder, { recursive: true, force: true, maxRetries: 20, retryDelay: 100 });
@@ -64,6 +70,40 @@ export interface RunOptions {
   readonly env?: Readonly<Record<string, string>>;
   /** The number of files and connections that the program may have open. */
   readonly openFiles?: number;
+  readonly nodeFlags?: readonly string[];
+  /** A shell command that runs before the limits apply. */
+  readonly before?: string;
+}
+
+/** Starts a program that ends with `cleanUp`, or with this process. The caller reads its output. */
+export function startProcess(
+  args: readonly string[],
+  options: RunOptions = {},
+): ChildProcessWithoutNullStreams {
+  const command = [
+    process.execPath,
+    ...(options.nodeFlags ?? []),
+    options.program ?? program,
+    ...args,
+  ];
+  const { fileBlocks = 'unlimited', openFiles, before = 'true' } = options;
+  const files = openFiles === undefined ? '' : `ulimit -n ${openFiles} && `;
+  const limits = `${before} && ${files}ulimit -f ${fileBlocks} && exec "$0" "$@"`;
+  const child = spawn('sh', ['-c', limits, ...command], {
+    cwd: options.folder ?? tmpdir(),
+    env: {
+      ...process.env,
+      // Node would parse these certificates at each start, and no test needs them.
+      NODE_EXTRA_CA_CERTS: '',
+      RXRAFT_NODES: '',
+      NO_COLOR: '1',
+      ...options.env,
+    },
+  });
+  running.add(child);
+  child.on('close', () => running.delete(child));
+  child.stdin.on('error', () => undefined);
+  return child;
 }
 
 /** A started program and its output so far. */
@@ -74,22 +114,7 @@ export class Run {
   output = '';
 
   constructor(args: readonly string[], options: RunOptions = {}) {
-    const command = [process.execPath, options.program ?? program, ...args];
-    const { fileBlocks = 'unlimited', openFiles } = options;
-    const files = openFiles === undefined ? '' : `ulimit -n ${openFiles} && `;
-    const limits = `${files}ulimit -f ${fileBlocks} && exec "$0" "$@"`;
-    this.process = spawn('sh', ['-c', limits, ...command], {
-      cwd: options.folder ?? tmpdir(),
-      env: {
-        ...process.env,
-        // Node would parse these certificates at each start, and no test needs them.
-        NODE_EXTRA_CA_CERTS: '',
-        RXRAFT_NODES: '',
-        NO_COLOR: '1',
-        ...options.env,
-      },
-    });
-    running.add(this.process);
+    this.process = startProcess(args, options);
     const stdout: Buffer[] = [];
     const stderr: Buffer[] = [];
     const collect = (list: Buffer[]) => (chunk: Buffer) => {
@@ -98,11 +123,9 @@ export class Run {
     };
     this.process.stdout?.on('data', collect(stdout));
     this.process.stderr?.on('data', collect(stderr));
-    this.process.stdin?.on('error', () => undefined);
     this.process.stdin?.end(options.input);
     this.ended = new Promise((resolve) =>
       this.process.on('close', (code, signal) => {
-        running.delete(this.process);
         const texts = { stdout: Buffer.concat(stdout), stderr: Buffer.concat(stderr).toString() };
         resolve({ code, signal, ...texts });
       }),

@@ -1,30 +1,25 @@
 /** Runs each example in three processes. */
 import type { ChildProcess } from 'node:child_process';
-import { execFile, spawn } from 'node:child_process';
+import { execFile } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { freeAddresses } from '../free-addresses.js';
-import { program } from './cluster.js';
+import { cleanUp, program, startProcess, temporaryFolder } from './cluster.js';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
 
 let data: string;
 let ports: string;
-let running: ChildProcess[];
 
 /** Starts a process and collects the lines of its output. */
 function run(
   example: string,
   id: string,
 ): { readonly lines: string[]; readonly child: ChildProcess } {
-  const env = { ...process.env, DATA: data, PORTS: ports };
-  const child = spawn(process.execPath, [`examples/${example}.mjs`, id], { cwd: root, env });
-  running.push(child);
+  const env = { DATA: data, PORTS: ports };
+  const child = startProcess([id], { program: `examples/${example}.mjs`, folder: root, env });
   const lines: string[] = [];
   let rest = '';
   for (const stream of [child.stdout, child.stderr]) {
@@ -40,19 +35,10 @@ function run(
 const pollOptions = { timeout: 60_000, interval: 50 };
 
 beforeEach(async () => {
-  data = await mkdtemp(join(tmpdir(), 'examples-'));
+  data = temporaryFolder();
   ports = (await freeAddresses(3)).map((address) => address.split(':')[1]).join();
-  running = [];
 });
-afterEach(async () => {
-  for (const child of running) {
-    if (child.exitCode !== null || child.signalCode !== null) continue;
-    const ended = once(child, 'exit');
-    child.kill('SIGKILL');
-    await ended;
-  }
-  await rm(data, { recursive: true, force: true });
-});
+afterEach(cleanUp);
 
 it('counter: all processes have the same sum, also after one was killed', async () => {
   const all = ['a', 'b', 'c'].map((id) => run('counter', id));

@@ -2,8 +2,8 @@
  * The command line, with a process for each call. The exit code is 0 for done, 1 for refused or not
  * found, and 3 for unknown. The text tells a missing key from a refusal.
  */
-import type { ChildProcess } from 'node:child_process';
-import { spawn } from 'node:child_process';
+import type { ProcessResult } from '../../cluster/cluster.js';
+import { Run } from '../../cluster/cluster.js';
 import type {
   ClientRequest,
   ClientConnection,
@@ -22,16 +22,9 @@ export const commandLine: ClientInterface = {
 /** For the whole process. Its own timeout only begins with the first request. */
 const processTimeoutMs = 60_000;
 
-interface ProcessResult {
-  /** Null: it was killed. */
-  readonly code: number | null;
-  readonly stdout: Buffer;
-  readonly stderr: string;
-}
-
 class CommandLineConnection implements ClientConnection {
   private nodeIndex: number;
-  private readonly running = new Set<ChildProcess>();
+  private readonly running = new Set<Run>();
 
   constructor(private readonly options: ClientOptions) {
     this.nodeIndex = options.first;
@@ -51,23 +44,12 @@ class CommandLineConnection implements ClientConnection {
   }
 
   private run(args: readonly string[]): Promise<ProcessResult> {
-    const child = spawn(process.execPath, [this.options.program, ...args], {
-      stdio: ['ignore', 'pipe', 'pipe'],
-      env: { ...process.env, NO_COLOR: '1' },
-    });
-    this.running.add(child);
-    const late = setTimeout(() => child.kill('SIGKILL'), processTimeoutMs);
-    const [stdout, stderr]: Buffer[][] = [[], []];
-    child.stdout.on('data', (chunk: Buffer) => stdout?.push(chunk));
-    child.stderr.on('data', (chunk: Buffer) => stderr?.push(chunk));
-    return new Promise((resolve, reject) => {
-      child.on('error', reject);
-      child.on('close', (code) => {
-        clearTimeout(late);
-        this.running.delete(child);
-        const text = Buffer.concat(stderr ?? []).toString();
-        resolve({ code, stdout: Buffer.concat(stdout ?? []), stderr: text });
-      });
+    const run = new Run(args, { program: this.options.program });
+    this.running.add(run);
+    const late = setTimeout(() => run.kill('SIGKILL'), processTimeoutMs);
+    return run.ended.finally(() => {
+      clearTimeout(late);
+      this.running.delete(run);
     });
   }
 }
@@ -81,7 +63,7 @@ export function argumentsOf({ op, key, value, expected, isStale }: ClientRequest
 
 export function outcomeOf(
   { op, key, expected }: ClientRequest,
-  { code, stdout, stderr }: ProcessResult,
+  { code, stdout, stderr }: Omit<ProcessResult, 'signal'>,
 ): Outcome {
   if (code === null || code === 3) return { outcome: 'unknown' };
   if (code === 0) {

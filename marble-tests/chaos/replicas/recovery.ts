@@ -1,10 +1,9 @@
 /** After the faults: all replicas have the same state, and all effects are done. */
-import { until } from '../../cluster/cluster.js';
 import { Random } from '../../../adapters/testing/simulation/faults.js';
-import { keys } from '../client.js';
+import { lastCalls } from '../workload.js';
 import type { ChaosCluster } from '../chaos-cluster.js';
 import type { MemberStatus } from '../wait-for-leader.js';
-import { leaderMs, waitForLeader } from '../wait-for-leader.js';
+import { leaderMs } from '../wait-for-leader.js';
 import type { StatusAnswer } from './requests.js';
 import { request, statusOf } from './requests.js';
 import type { SharedContext } from './client.js';
@@ -13,7 +12,7 @@ import { ReplicaClient } from './client.js';
 const convergenceMs = 300_000;
 
 /**
- * Undoes all faults. Reports as violations what the cluster does not achieve in time. `stopClients`
+ * Reports as violations what the cluster does not achieve in time. `stopClients`
  * resolves when all clients have stopped. `haveObserversReached` tells whether all observers have
  * this version.
  */
@@ -23,19 +22,14 @@ export async function recoverReplicas(
   stopClients: () => Promise<void>,
   haveObserversReached: (version: number) => boolean,
 ): Promise<void> {
-  cluster.log('all faults are undone');
-  await cluster.undoFaults();
-  const expected = async (what: string, holds: () => Promise<boolean>, ms: number) =>
-    until(what, holds, ms).catch((error: unknown) => cluster.reportViolation(String(error)));
-  await waitForLeader(cluster, async () => (await statuses(cluster)).map(asMember));
-  await expected('all nodes get permits of the rate limit', areAllGranted(cluster), leaderMs);
+  await cluster.expect('all nodes get permits of the rate limit', areAllGranted(cluster), leaderMs);
   await stopClients();
-  await expected(
-    'a write, and every key read from every node',
-    lastCalls(cluster, shared),
-    leaderMs,
+  await lastCalls(
+    cluster,
+    (address, at) =>
+      new ReplicaClient(1000 + at, new Random(at), { ...shared, nodes: () => [address] }),
   );
-  await expected('all recipes stop sending commands', () => stopRecipes(cluster), leaderMs);
+  await cluster.expect('all recipes stop sending commands', () => stopRecipes(cluster), leaderMs);
   let last = 0;
   const isSame = async (): Promise<boolean> => {
     const all = await statuses(cluster);
@@ -45,17 +39,16 @@ export async function recoverReplicas(
     const isDone = all.every(({ due }) => due === 0);
     return isDone && all.length === cluster.members.length && states.size === 1;
   };
-  await expected(
+  await cluster.expect(
     'all effects are done, and all replicas have the same state',
     isSame,
     convergenceMs,
   );
-  await expected(
+  await cluster.expect(
     'all observers have the last state',
     async () => haveObserversReached(last),
     convergenceMs,
   );
-  for (const member of cluster.members) await member.stop();
 }
 
 /** Whether all nodes got permits of the rate limit since the first call. */
@@ -82,6 +75,10 @@ async function statuses(cluster: ChaosCluster): Promise<readonly StatusAnswer[]>
   return all.filter((status) => status !== null);
 }
 
+export async function memberStatuses(cluster: ChaosCluster): Promise<readonly MemberStatus[]> {
+  return (await statuses(cluster)).map(asMember);
+}
+
 function asMember({ config, leaderId, ...rest }: StatusAnswer): MemberStatus {
   const { voters, newVoters, nonVoters } = config;
   return {
@@ -94,31 +91,4 @@ function asMember({ config, leaderId, ...rest }: StatusAnswer): MemberStatus {
 
 function stateOf({ appliedIndex, commitIndex, version, digest, whole }: StatusAnswer): unknown {
   return { appliedIndex, commitIndex, version, digest, whole };
-}
-
-/** Reads every key from every node. These reads belong to the history. Repeats a failed call. */
-function lastCalls(cluster: ChaosCluster, shared: SharedContext): () => Promise<boolean> {
-  const last = { op: 'put', key: 'the last' } as const;
-  const reads = [...keys, last.key].map((key) => ({ op: 'get', key }) as const);
-  const rest = cluster.addresses.flatMap((address, at) => {
-    const here = { ...shared, nodes: () => [address] };
-    const client = new ReplicaClient(1000 + at, new Random(at), here);
-    const write = { ...last, value: `of ${at}` };
-    const calls = [write, ...reads].map((request) => async () => {
-      const operation = await client.call(request);
-      return operation?.outcome === 'ok';
-    });
-    const close = async (): Promise<boolean> => {
-      client.close();
-      return true;
-    };
-    return [...calls, close];
-  });
-  return async () => {
-    for (let call = rest[0]; call !== undefined; call = rest[0]) {
-      if (!(await call())) return false;
-      rest.shift();
-    }
-    return true;
-  };
 }
