@@ -1,5 +1,6 @@
 /** A strict schema for the frames that a dashboard receives. */
 import * as v from 'valibot';
+import { healthSchema } from '../../adapters/replica/health.js';
 import type { DashboardFrame } from '../../adapters/server/dashboard/protocol.js';
 
 const count = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
@@ -24,6 +25,7 @@ const status = v.strictObject({
   members: v.record(id, v.pipe(v.string(), v.minLength(1))),
   config: v.strictObject({ voters: ids, newVoters: ids, nonVoters: ids }),
   ...{ paused: ms, writeMs: ms, notice: v.optional(v.string()) },
+  ...{ health: v.optional(healthSchema), history: v.optional(v.string()) },
   log: v.strictObject({
     last: v.strictObject({ term: count, index: count }),
     snapshot: count,
