@@ -63,7 +63,8 @@ export const adapterOf = {
  *
  *     loop(pipe(takeUntil(stop$), raft(config)), { clock, storage, network, stateMachine })
  *
- * If a subscriber's own `next` throws, RxJS reports an unhandled error, and the loop goes on.
+ * If a subscriber's own `next` throws, the loop goes on, but RxJS throws the error in a timer. That
+ * ends a Node process unless `config.onUnhandledError` of RxJS is set.
  */
 export function loop<C, S>(
   core: OperatorFunction<Input<C, S>, Action<C, S>>,

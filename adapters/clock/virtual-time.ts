@@ -92,18 +92,3 @@ export function observablePromise<T>(
     scheduler,
   );
 }
-
-/** With the default clock, the heartbeats of 75 seconds. */
-const maxTimeoutsPerTurn = 1000;
-
-let timeouts = 0;
-
-/**
- * Counts a timeout of a node. Returns false after too many within one turn of the event loop: the
- * node must stop, or a diagram with it would never end.
- */
-export function countTimeout(): boolean {
-  if (timeouts === 0) void Promise.resolve().then(() => (timeouts = 0));
-  timeouts += 1;
-  return timeouts <= maxTimeoutsPerTurn;
-}

@@ -4,8 +4,17 @@
  * `replica` brings a disk and a port, for Node.
  */
 import type { Observable } from 'rxjs';
-import { BehaviorSubject, defer, distinctUntilChanged, map } from 'rxjs';
-import type { Action } from '../../lib/action.js';
+import {
+  asyncScheduler,
+  BehaviorSubject,
+  defer,
+  distinctUntilChanged,
+  filter,
+  map,
+  merge,
+  pipe,
+  take,
+} from 'rxjs';
 import { ConfigError } from '../../lib/config.js';
 import { converting, promiseOf } from '../clock/virtual-time.js';
 import { checksumOf } from '../codec/checksum.js';
@@ -19,10 +28,23 @@ import type { StateMemory } from './state/heap-admission.js';
 import { codecsOf, ReducerApplication } from './application.js';
 import { validateRequestId } from './requests/command-log.js';
 import { ReplicaNode } from './replica-node.js';
-import type { CustomReplica, CustomReplicaOptions, ReducerOptions, Replica } from './options.js';
-import { validateCommand, validateVoters } from './protocol.js';
+import type {
+  CustomReplica,
+  CustomReplicaOptions,
+  NodeOptions,
+  ReducerOptions,
+  Replica,
+} from './options.js';
+import { validateVoters } from './protocol.js';
 import { selectFrom } from './select.js';
 import { guardedNode } from './start/custom-start.js';
+import { ofType } from '../../lib/selectors.js';
+import { clock } from '../clock/clock.js';
+import { stopAfterDiagram } from '../clock/diagram-end.js';
+import { currentScheduler } from '../clock/turn-scheduler.js';
+import type { Duty } from './duties/duty.js';
+import { onEach } from './duties/duty.js';
+import { notMemberNotice } from './duties/membership-check.js';
 
 export { ConfigError } from '../../lib/config.js';
 export {
@@ -53,32 +75,46 @@ export function customReplica<State, Command, Result>(
     if (options[name] === undefined) throw new ConfigError(name, 'it is missing');
   }
   const { application, codecs } = reducerApplication(options);
-  let hasWarned = false;
-  const { store, startRules = false } = options;
+  const { store, startRules = false, scheduler = currentScheduler() } = options;
   const withSnapshots = (opened: Store<Uint8Array, Uint8Array>) => ({
     ...{ ...opened, snapshots: inlineSnapshots },
   });
-  const nodeOptions = {
+  const time = scheduler ?? asyncScheduler;
+  const nodeOptions: NodeOptions = {
     ...{ ...options, application },
-    onAction: (action: Action): void => {
-      if (action.type !== 'dropped' || action.reason !== 'contradiction' || hasWarned) return;
-      hasWarned = true;
-      application.warn(
-        `acknowledged commands may be lost: ${action.from} is a second leader, or lacks entries ` +
-          `that ${options.id} has committed. Never reuse an id with an empty or older store`,
-      );
-    },
+    clock: pipe(
+      options.clock ?? clock({ scheduler: time }),
+      stopAfterDiagram(time, () => node.stop$.next('halt')),
+    ),
     store: () => ('storage' in store ? withSnapshots(store) : store.then(withSnapshots)),
   };
   const guarded = startRules
-    ? guardedNode(nodeOptions, startRules === true ? [] : startRules.contacts)
+    ? guardedNode(nodeOptions, [warnOfFaults], startRules === true ? [] : startRules.contacts)
     : null;
-  const node = guarded?.node ?? new ReplicaNode(nodeOptions);
+  const node = guarded?.node ?? new ReplicaNode(nodeOptions, [warnOfFaults]);
   // A spread would read `state` once, instead of copying its getter.
   return Object.assign(replicaOn(node, application, codecs), {
     requests: guarded?.requests ?? node,
   });
 }
+
+const warnOfFaults: Duty<Uint8Array> = ({ action$, tracker, options: { id, application } }) => {
+  const contradiction$ = action$.pipe(
+    ofType('dropped'),
+    filter(({ reason }) => reason === 'contradiction'),
+    take(1),
+    map(
+      ({ from }) =>
+        `acknowledged commands may be lost: ${from} is a second leader, or lacks entries ` +
+        `that ${id} has committed. Never reuse an id with an empty or older store`,
+    ),
+  );
+  const outside$ = tracker.isOutside$.pipe(
+    filter(Boolean),
+    map(() => `${id} ${notMemberNotice}`),
+  );
+  return onEach(merge(contradiction$, outside$), (text) => application.warn?.(text));
+};
 
 /** Throws a ConfigError. */
 export function reducerApplication<State, Command, Result>(
@@ -108,6 +144,8 @@ export function reducerApplication<State, Command, Result>(
   }
 }
 
+const notLoaded = Symbol('not loaded');
+
 /**
  * The interface of a node with a reducer: commands and results are values here, and bytes there.
  */
@@ -115,19 +153,39 @@ export function replicaOn<State, Command, Result, S>(
   node: ReplicaNode<S>,
   application: ReducerApplication<State, Command, Result>,
   codecs: ReplicaCodecs<Command, Result>,
+  ended: Promise<void> = node.ended,
 ): Replica<State, Command, Result> {
-  const { status$, applied$ } = node.tracker;
+  const { status$, applied$, loaded$ } = node.tracker;
+  const { id } = node.options;
   const { versions } = application;
-  const current$ = new BehaviorSubject(versions.visible);
-  applied$.subscribe(() => {
-    if (versions.visible !== current$.value) current$.next(versions.visible);
+  // The program may neither await `started` nor subscribe to a stream.
+  ended.catch((error: unknown) => application.warn(`${id} has ended: ${errorMessage(error)}`));
+  const started = promiseOf<undefined>(
+    (receiver) =>
+      loaded$.subscribe((isLoaded) => {
+        if (isLoaded) return receiver.resolve(undefined);
+        ended.then(
+          () => receiver.reject(new NotApplied('the node was stopped during its start')),
+          (error: unknown) => receiver.reject(error),
+        );
+      }),
+    node.scheduler,
+  );
+  started.catch(() => undefined);
+  const current$ = new BehaviorSubject<unknown>(notLoaded);
+  merge(loaded$, applied$).subscribe(() => {
+    if (node.tracker.isLoaded && versions.visible !== current$.value)
+      current$.next(versions.visible);
   });
   status$.subscribe({
     error: (error: unknown) => current$.error(error),
     complete: () => current$.complete(),
   });
   // Until the newest version is active, each state is migrated only when it is read.
-  const state$ = current$.pipe(map(() => application.state));
+  const state$ = current$.pipe(
+    filter((state) => state !== notLoaded),
+    map(() => application.state),
+  );
   const encoded = (command: Command): Uint8Array => {
     let bytes: Uint8Array;
     try {
@@ -135,7 +193,7 @@ export function replicaOn<State, Command, Result, S>(
     } catch (cause) {
       throw new NotApplied(`the command can't be encoded: ${errorMessage(cause)}`, { cause });
     }
-    refuse(validateCommand(bytes));
+    refuse(node.admission.validate(bytes));
     return bytes;
   };
   const { scheduler, client } = node;
@@ -153,8 +211,7 @@ export function replicaOn<State, Command, Result, S>(
       client.dispatch(bytes, requestId, decoding);
     }, scheduler);
   return {
-    id: status$.value.id,
-    ...{ scheduler, state$ },
+    ...{ id, started, scheduler, state$ },
     // Also after `state$` has ended.
     get state() {
       return application.state;
@@ -169,7 +226,7 @@ export function replicaOn<State, Command, Result, S>(
     read: (selector, how = {}) =>
       promiseOf((receiver) => {
         const selecting = converting(receiver, () => selector(application.state));
-        if (how.consistency === 'stale') selecting.resolve(null);
+        if (how.consistency === 'stale') client.readStale(selecting);
         else client.read(selecting);
       }, scheduler),
     changeVoters: async (voters) => {

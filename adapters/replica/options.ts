@@ -1,8 +1,8 @@
 /** The interface of a replica, its options, and those of its node. */
 import type { Observable, OperatorFunction, SchedulerLike } from 'rxjs';
 import type { Priority, Recovered } from '../../lib/config.js';
-import type { Action, ClockAction, NetworkAction, Role } from '../../lib/action.js';
-import type { ClockInput, Input, NetworkInput } from '../../lib/input.js';
+import type { ClockAction, NetworkAction, Role } from '../../lib/action.js';
+import type { ClockInput, NetworkInput } from '../../lib/input.js';
 import type { NodeId } from '../../lib/position.js';
 import type { SnapshotStore } from '../codec/snapshot-store.js';
 import type { Connection } from '../rpc/node-connection.js';
@@ -35,8 +35,8 @@ export interface DispatchOptions {
 export interface ReadOptions {
   /**
    * `linearizable`: the state has everything that was acknowledged to any client before the call;
-   * the leader confirms it by a round of heartbeats. `stale`: the state of this node, at once.
-   * Default `linearizable`.
+   * the leader confirms it by a round of heartbeats. `stale`: the state of this node, as soon as
+   * it has `started`. Default `linearizable`.
    */
   readonly consistency?: 'linearizable' | 'stale';
 }
@@ -50,14 +50,20 @@ export interface Replica<State, Command, Result> {
    */
   readonly scheduler: SchedulerLike;
   /**
+   * Resolves when the node has its port and its store, and `state` has the stored data. With an
+   * empty store it does not wait for other nodes. Rejects with the error that prevented the start.
+   */
+  readonly started: Promise<void>;
+  /**
    * The state now, and after each batch of commands, on every node; a follower is a little behind
-   * the leader. Completes when the node has stopped, errors when something has ended it.
+   * the leader. It begins when the node has `started`. Completes when the node has stopped, errors
+   * when something has ended it.
    *
    *     applied          -a--------bc----|
    *     state$           sa--------c-----|
    */
   readonly state$: Observable<State>;
-  /** The newest value of `state$`. */
+  /** The newest value of `state$`. Await `started` first: until then it lacks the stored data. */
   readonly state: State;
   readonly role$: Observable<Role>;
   /** The leader, as this node knows it. */
@@ -80,7 +86,7 @@ export interface Replica<State, Command, Result> {
   readonly select: Select<State>;
   /**
    * Proposes a command from any node, and resolves with the reducer's result when it is committed,
-   * durable and applied. Without a leader it waits for one, up to `timeoutMs`. Rejects with a
+   * durable and in the `state` of this node. It waits for a leader up to `timeoutMs`. Rejects with a
    * RequestError, whose `outcome` is `notApplied` (NotLeader, Overloaded, NotApplied), `failed`
    * (CommandFailed: the reducer threw, on all nodes alike), or `unknown` (OutcomeUnknown: no answer
    * came in time, so read the state). The promise also works in virtual time if an operator such as
@@ -134,7 +140,7 @@ export interface ReducerOptions<State, Command, Result> extends VersionedReducer
   readonly snapshotEvery?: SnapshotPolicy;
   /**
    * Receives advice about a reducer that is slow, and about one that calls a clock or a random
-   * function, once each. Default `console.warn`.
+   * function, once each, and the error that ends the node. Default `console.warn`.
    */
   readonly onWarning?: (text: string) => void;
   /** See `StateMachineLimits`. */
@@ -242,9 +248,6 @@ export interface NodeOptions<S = Bytes> {
   readonly record?: ((line: string) => void) | undefined;
   readonly recordValues?: boolean | undefined;
   readonly priority?: Priority | undefined;
-  /** Observes all actions, and the inputs of network and disk, in their order. */
-  readonly onAction?: (action: Action<Batch, S>) => void;
-  readonly onInput?: (input: Input<Bytes, S>) => void;
   /** Observes local requests. The returned function gets the answer. */
   readonly onRequest?: (request: NodeRequest) => (answer: NodeAnswer | Failure) => void;
 }

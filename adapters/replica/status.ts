@@ -1,11 +1,19 @@
 /** Derives the status of a node from its actions and from the messages that it receives. */
 import type { Observable } from 'rxjs';
-import { BehaviorSubject, distinctUntilChanged, EMPTY, map, Subject, switchMap } from 'rxjs';
+import {
+  AsyncSubject,
+  BehaviorSubject,
+  distinctUntilChanged,
+  EMPTY,
+  map,
+  Subject,
+  switchMap,
+} from 'rxjs';
 import type { Action, Role } from '../../lib/action.js';
 import type { ClusterConfig } from '../../lib/cluster-config.js';
 import { isMember, noCluster } from '../../lib/cluster-config.js';
 import type { Priority } from '../../lib/config.js';
-import type { NetworkInput } from '../../lib/input.js';
+import type { Input } from '../../lib/input.js';
 import type { LogIndex, NodeId, Term } from '../../lib/position.js';
 import { HealthTracker } from './health.js';
 
@@ -40,6 +48,16 @@ export interface CurrentConfig {
   readonly isCommitted: boolean;
 }
 
+export interface StateChecksum {
+  readonly index: LogIndex;
+  readonly checksum: number;
+  /** Unlike the checksum, it ignores the order of keys. Nodes of earlier releases have none. */
+  readonly fingerprint?: number | undefined;
+}
+
+/** Only an `open` node accepts requests of its program. */
+type Phase = 'open' | 'handedOver' | 'ended';
+
 export class StatusTracker {
   /** Shows a stopped node as a follower without a leader, and ends with the error of the node. */
   readonly status$: BehaviorSubject<ReplicaStatus>;
@@ -58,6 +76,17 @@ export class StatusTracker {
   /** The index of the newest committed configuration that is known to lack this node. */
   private removalIndex: LogIndex = 0;
   readonly health: HealthTracker;
+  readonly phase$ = new BehaviorSubject<Phase>('open');
+  /** The error that ended the node, if one did. */
+  fault: Error | null = null;
+  /** Whether the state has the data of the store. */
+  isLoaded = false;
+  /** Emits once: true when the state is loaded, or false if the node ends before. */
+  readonly loaded$ = new AsyncSubject<boolean>();
+  /** True while this node has no leader because it is not a member. */
+  readonly isOutside$ = new BehaviorSubject(false);
+  /** Of the last state check. Null: it is not known yet, or there was none. */
+  checksum: StateChecksum | null = null;
 
   constructor(
     private readonly id: NodeId,
@@ -70,6 +99,10 @@ export class StatusTracker {
     };
     this.health = new HealthTracker(id, priority);
     this.status$ = new BehaviorSubject(this.current);
+  }
+
+  get phase(): Phase {
+    return this.phase$.value;
   }
 
   /** The highest commit index that this node knows. It can be beyond the end of its log. */
@@ -113,7 +146,13 @@ export class StatusTracker {
     this.applied$.next(appliedIndex);
   }
 
-  onInput(input: NetworkInput): void {
+  onLoaded(): void {
+    this.isLoaded = true;
+    this.loaded$.next(true);
+    this.loaded$.complete();
+  }
+
+  onInput(input: Input): void {
     if (input.type !== 'received') return;
     const { message } = input;
     this.sender$.next(message.from);
@@ -145,6 +184,8 @@ export class StatusTracker {
     this.retire();
     this.leader$.complete();
     this.applied$.complete();
+    this.loaded$.next(this.isLoaded);
+    this.loaded$.complete();
     if (error === null) this.status$.complete();
     else this.status$.error(error);
   }

@@ -7,6 +7,7 @@ import type { UnreachablePeer } from '../replica/duties/address-book.js';
 import { conflictNotice } from './monitoring/verdict.js';
 import type { DiskEvent } from '../replica/start/disk-check.js';
 import type { SecurityEvent } from './security/security.js';
+import { notMemberNotice } from '../replica/duties/membership-check.js';
 
 /** Events that an operator should see. */
 export type HostEvent =
@@ -25,6 +26,8 @@ export type HostEvent =
   | { readonly type: 'snapshotInstalled'; readonly index: LogIndex }
   /** The log of the leader conflicts with entries that this node knows to be committed. */
   | { readonly type: 'logConflict' }
+  /** The cluster has a leader, but has not added this node, or has removed it. */
+  | { readonly type: 'notMember' }
   | DiskEvent
   | SecurityEvent
   | { readonly type: 'network'; readonly event: NetworkEvent };
@@ -40,6 +43,7 @@ export const warningEvents: readonly HostEvent['type'][] = [
   'severalHistories',
   'diskReplaced',
   'logConflict',
+  'notMember',
   'certificateExpires',
   'certsRefused',
   'auditEnded',
@@ -64,6 +68,8 @@ export function describeEvent(event: HostEvent, folder: string): string | null {
       return `was far behind and installed the leader's snapshot up to entry ${event.index}`;
     case 'logConflict':
       return conflictNotice;
+    case 'notMember':
+      return notMemberNotice;
     case 'auditEnded':
       return `stopped the audit log: can't write ${event.path} (${event.cause})`;
     case 'certificateExpires': {

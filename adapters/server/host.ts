@@ -3,11 +3,10 @@
  * health checks.
  */
 import type { IncomingMessage, Server } from 'node:http';
-import { interval, merge, mergeMap, pipe, Subject, take, takeUntil } from 'rxjs';
-import type { Action } from '../../lib/action.js';
+import type { Observable } from 'rxjs';
+import { first, interval, merge, mergeMap, Subject, switchMap, take } from 'rxjs';
 import { ConfigError } from '../../lib/config.js';
-import type { Input } from '../../lib/input.js';
-import type { LogIndex, NodeId } from '../../lib/position.js';
+import type { NodeId } from '../../lib/position.js';
 import type { Codec } from '../codec/values.js';
 import { initialVotersOf, maxNameLength } from '../network/network.js';
 import { acceptPeers, websocketNetwork } from '../network/websocket/websocket-network.js';
@@ -28,16 +27,18 @@ import { diskStore, StoreError } from '../storage/disk/disk-store.js';
 import type { SnapshotStore } from '../codec/snapshot-store.js';
 import { BatchCodec } from './batch-codec.js';
 import { DashboardFeed } from './dashboard/feed.js';
-import { describeEvent } from './events.js';
 import { findCluster } from './join.js';
 import { listen, parseAddress } from './listen.js';
 import { NodeMetrics } from './monitoring/metrics.js';
-import { conflictNotice } from './monitoring/verdict.js';
 import { Security } from './security/security.js';
 import type { HostOptions } from './options.js';
 import { OtherNodes } from './other-nodes.js';
 import { servePort } from './port.js';
 import { completeRecovery } from './recovery.js';
+import type { Duty } from '../replica/duties/duty.js';
+import { observedBy } from '../replica/duties/duty.js';
+import type { StatusReport } from '../replica/status-report.js';
+import { Notices, withCause } from './notices.js';
 
 type Bytes = Uint8Array;
 
@@ -49,26 +50,19 @@ const followAfterHandOverMs = 150;
 
 const redialMs = 2000;
 
-const priorityNotice = 'leads with priority 0, so no jobs run: if this lasts, use rxraft transfer';
-const neverNotice = 'has priority never: if this lasts, restart all such nodes with priority 0';
-
 export class HostedNode {
   readonly node: ReplicaNode<SnapshotFile>;
   readonly security: Security;
   readonly metrics: NodeMetrics;
   readonly others: OtherNodes;
-  /** Null until the node takes part. */
-  feed: DashboardFeed | null = null;
+  /** The frames for the dashboard. They begin when the node takes part. */
+  readonly frame$: Observable<string>;
+  private readonly notices: Notices;
   private readonly guard: Guard<SnapshotFile>;
   private readonly batches = new BatchCodec();
   private initialVoters: readonly NodeId[] | undefined;
   private server: Server | null = null;
   private closePort: (() => Promise<void>) | null = null;
-  /** The notice in the status while the node starts or catches up; otherwise null. */
-  private startupNotice: string | null = 'is starting';
-  private isCatchingUp = false;
-  private hasLogConflict = false;
-  private startIndex: LogIndex = 0;
   private snapshots: SnapshotStore<SnapshotFile> | null = null;
 
   /** Starts the node. Throws a ConfigError. */
@@ -87,31 +81,43 @@ export class HostedNode {
       onEvent: (event) => onEvent?.(event),
     });
     const others = (this.others = new OtherNodes(options, this.security.tls, this));
+    const notices = (this.notices = new Notices((event) => onEvent?.(event)));
+    const report = (): StatusReport => this.node.report();
+    const feed = new DashboardFeed({ report });
     const metrics = (this.metrics = new NodeMetrics({
-      known: () => ({
-        ...{ status: this.node.status(), log: this.feed?.log.tail ?? null },
-        snapshotFault: this.node.tracker.current.snapshotFault,
-      }),
-      onAnswered: (elapsedMs, isFailed) => this.feed?.onAnswered(elapsedMs, isFailed),
+      known: report,
+      onAnswered: (elapsedMs, isFailed) => feed.onAnswered(elapsedMs, isFailed),
       meter: options.meter,
     }));
-    this.node = new ReplicaNode({
-      ...options,
-      application,
-      batches: this.batches,
-      followAfterHandOverMs,
-      store: () => this.open(),
-      network: (action$) => this.network()(action$),
-      connect: (each) => others.connect(each),
-      identity: () => this.identity(address, application),
-      addresses: {
-        ...{ nodes, contacts: others.contacts, askStatus: (each) => this.find(each) },
-        onUnreachable: (peer) => onEvent?.({ type: 'peerUnreachable', ...peer }),
+    const duties: Duty<SnapshotFile>[] = [
+      observedBy(metrics),
+      observedBy<SnapshotFile>(feed),
+      (node) => observedBy<SnapshotFile>(this.guard)(node),
+      (node) => this.guard.endIfSuperseded(node),
+      (node) => notices.reportEvents(node),
+    ];
+    this.node = new ReplicaNode(
+      {
+        ...options,
+        application,
+        batches: this.batches,
+        followAfterHandOverMs,
+        store: () => this.open(),
+        network: (action$) => this.network()(action$),
+        connect: (each) => others.connect(each),
+        identity: () => this.identity(address, application),
+        addresses: {
+          ...{ nodes, contacts: others.contacts, askStatus: (each) => this.find(each) },
+          onUnreachable: (peer) => onEvent?.({ type: 'peerUnreachable', ...peer }),
+        },
+        onRequest: (request) => metrics.measure(request),
       },
-      onAction: (action) => this.onAction(action),
-      onInput: (input) => this.onInput(input),
-      onRequest: (request) => metrics.measure(request),
-    });
+      duties,
+    );
+    this.frame$ = this.node.tracker.config$.pipe(
+      first(() => report().log !== null),
+      switchMap(() => feed.frame$),
+    );
     this.guard = new Guard(this.node, {
       ...{ id, address },
       initialVoters: () => this.initialVoters ?? [],
@@ -121,12 +127,7 @@ export class HostedNode {
       findNodes: () => this.node.addresses.refresh(true),
       onFound: (found) => others.onFound(found.id, found.address),
       ask: (each, request, timeoutMs) => others.ask(each, request, timeoutMs),
-      onEvent: (event) => {
-        this.isCatchingUp = event.type === 'diskReplaced';
-        this.startupNotice =
-          event.type === 'diskCaughtUp' ? null : describeEvent(event, 'its folder');
-        onEvent?.(event);
-      },
+      onEvent: (event) => notices.onDiskEvent(event),
     });
   }
 
@@ -150,7 +151,7 @@ export class HostedNode {
       if (begin !== null) metrics.onAnswer(type, begin, answer);
       if (!isForwarded) security.record(who, request, answer);
       if (request.type === 'barrier') guard.start.onBarrierAnswer(request.id, answer);
-      onAnswer(answer);
+      onAnswer(withCause(answer, this.node.tracker));
     };
     if (refusal !== null) {
       metrics.onRefused('forbidden');
@@ -188,12 +189,9 @@ export class HostedNode {
     const store = await this.guard.start.open();
     if (store === null) return null;
     const { recovered } = store;
-    if (!this.isCatchingUp) this.startupNotice = null;
     // Release the recovered entries after the first apply: the core has them by then.
     const applied$ = this.node.tracker.applied$.pipe(take(1));
     applied$.subscribe(() => Object.assign(recovered, { entries: null }));
-    this.startIndex = recovered.snapshot?.position.index ?? 0;
-    this.feed = new DashboardFeed({ recovered, status: () => this.node.status() });
     return store;
   }
 
@@ -226,12 +224,7 @@ export class HostedNode {
   }
 
   private identity(address: string, application: Application): NodeIdentity {
-    const { snapshotFault: fault, role, priority, leaderId } = this.node.tracker.current;
-    const notice =
-      (this.hasLogConflict ? conflictNotice : this.startupNotice) ??
-      (role === 'leader' && priority === 0 ? priorityNotice : null) ??
-      (leaderId === null && priority === 'never' ? neverNotice : null) ??
-      (fault === null ? application.notice : `can't take snapshots: ${fault}`);
+    const notice = this.notices.current(this.node.tracker) ?? application.notice;
     const { pausedPart: paused, writeMs } = this.metrics;
     const { history } = this.guard;
     const { cluster } = this.others;
@@ -256,9 +249,11 @@ export class HostedNode {
     const voter$ = this.node.tracker.config$.pipe(mergeMap(({ config }) => config.voters));
     // An idle link is not dialled again, so the status would not show that a partition has ended.
     const { health } = this.node.tracker;
-    const unreachable$ = interval(redialMs).pipe(mergeMap(() => health.unreachable));
+    const unreachable$ = interval(redialMs, this.node.scheduler).pipe(
+      mergeMap(() => health.unreachable),
+    );
     const accepted$ = new Subject<NodeId>();
-    const network = websocketNetwork<Bytes, SnapshotFile>({
+    return websocketNetwork<Bytes, SnapshotFile>({
       ...{ cluster: others.cluster, id, initialVoters, tls: this.security.tls },
       ...(maxSnapshotBytesPerSecond !== undefined && { maxSnapshotBytesPerSecond }),
       sockets: acceptPeers(server, { isPeer }),
@@ -278,7 +273,6 @@ export class HostedNode {
           guard.onReplaced();
       },
     });
-    return pipe(network, takeUntil(guard.fault$));
   }
 
   /** Asks for the status. A node that has not joined yet also gets the address of this one. */
@@ -288,29 +282,6 @@ export class HostedNode {
     if (history !== null && history !== (status?.history ?? history)) return null;
     if (status?.term === 0) await this.guard.start.exchange.announce(address);
     return status;
-  }
-
-  private onInput(input: Input<Bytes, SnapshotFile>): void {
-    this.metrics.onInput(input);
-    this.feed?.onInput(input);
-    this.guard.onInput(input);
-  }
-
-  private onAction(action: Action<Batch, SnapshotFile>): void {
-    const { onEvent } = this.options;
-    this.metrics.onAction(action);
-    this.feed?.onAction(action);
-    this.guard.onAction(action);
-    if (action.type === 'roleChanged') {
-      const { role, currentTerm, leaderId } = action;
-      onEvent?.({ type: 'roleChanged', role, currentTerm, leaderId });
-    } else if (action.type === 'dropped' && action.reason === 'contradiction') {
-      if (!this.hasLogConflict) onEvent?.({ type: 'logConflict' });
-      this.hasLogConflict = true;
-    } else if (action.type === 'restore') {
-      const { index } = action.snapshot.position;
-      if (index > this.startIndex) onEvent?.({ type: 'snapshotInstalled', index });
-    }
   }
 }
 

@@ -1,16 +1,16 @@
 /** What a node offers to clients on its port: HTTP, requests over WebSockets, and the dashboard. */
 import type { Server } from 'node:http';
+import type { Observable } from 'rxjs';
 import { merge } from 'rxjs';
 import { limitConnections } from '../network/websocket/fair-limit.js';
 import type { ReplicaNode } from '../replica/replica-node.js';
 import type { NodeAnswer, NodeRequest } from '../replica/protocol.js';
 import { nodeProtocol } from '../replica/protocol.js';
-import { Admission, highestMaxCommandBytes } from '../rpc/admission.js';
+import { highestMaxCommandBytes } from '../rpc/admission.js';
 import type { RpcServerOptions } from '../rpc/server-options.js';
 import { rpcServer } from '../rpc/server.js';
 import type { SnapshotFile } from '../storage/disk/disk-store.js';
 import { refusePage } from './access.js';
-import { DashboardFeed } from './dashboard/feed.js';
 import { dashboardServer, framesOf } from './dashboard/server.js';
 import { serveHttp } from './http.js';
 import type { NodeMetrics } from './monitoring/metrics.js';
@@ -28,7 +28,7 @@ interface Host extends RequestHandler {
   readonly security: Security;
   readonly metrics: NodeMetrics;
   readonly others: OtherNodes;
-  readonly feed: DashboardFeed | null;
+  readonly frame$: Observable<string>;
 }
 
 /** Returns a function that closes the server and its connections. */
@@ -42,7 +42,7 @@ export function servePort(server: Server, host: Host, options: HostOptions): () 
   const addresses = (): string[] => [listen, ...hosts, ...Object.values(node.status().members)];
   const access = { origins, addresses, isSecure: tls !== undefined };
   const { tracker } = node;
-  const admission = new Admission(options.limits);
+  const { admission } = node;
   const protocol = nodeProtocol((command) => admission.validate(command) ?? node.validate(command));
   const serving = merge(
     serveHttp(server, {
@@ -84,7 +84,7 @@ export function servePort(server: Server, host: Host, options: HostOptions): () 
     }),
     dashboardServer(server, {
       frame$: (to) => {
-        if (to === null || to === id) return DashboardFeed.whenReady(() => host.feed);
+        if (to === null || to === id) return host.frame$;
         return framesOf(others.addressOf(to), tls?.dial(to));
       },
       refusePage: (headers) => refusePage(headers, access),

@@ -149,7 +149,7 @@ export interface ReplicaOptions<State, Command, Result>
  *
  * Throws a ConfigError for invalid options. `stop()` rejects and the streams end with a ListenError
  * if the address is in use, and with a StoreError if the folder is damaged or belongs to another
- * node. `dispatch` and `read` reject with the same reason.
+ * node. `started`, `dispatch` and `read` reject with the same reason, and `onWarning` gets it.
  */
 export function replica<State, Command, Result>(
   options: ReplicaOptions<State, Command, Result>,
@@ -178,20 +178,13 @@ export function replica<State, Command, Result>(
   };
   const host = new HostedNode(hostOptions, application);
   const { node } = host;
-  const started = replicaOn(node, application, codecs);
   const ended = host.end();
-  // The streams report the error, too.
-  ended.catch(() => undefined);
-  return {
-    ...started,
-    get state() {
-      return started.state;
-    },
+  return Object.assign(replicaOn(node, application, codecs, ended), {
     stop: () => {
       node.stop().catch(() => undefined);
       return ended;
     },
-  };
+  });
 }
 
 function authorizer<Command>(

@@ -54,10 +54,13 @@ it('sends stale reads to another node, instead of reporting that the key is miss
 it('takes no snapshot, and reports no failure', async () => {
   const { data, snapshots } = await slowSnapshot();
   const onSaved = vi.fn();
-  const saved = new SavedState<Uint8Array>(new ReplicatedState(new KeyValueApplication()), onSaved);
-  saved.open(snapshots, true);
-  expect(saved.isLoading).toBe(true);
+  const saved = new SavedState<Uint8Array>(
+    new ReplicatedState(new KeyValueApplication()),
+    snapshots,
+    onSaved,
+  );
   void saved.load(data);
+  expect(saved.isLoading).toBe(true);
   await vi.waitUntil(() => saved.loaded);
   expect(await saved.save()).toBeUndefined();
   expect(onSaved).not.toHaveBeenCalled();

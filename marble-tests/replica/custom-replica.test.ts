@@ -575,9 +575,11 @@ describe('commands that arrive while the leader writes', () => {
     disk?.hold();
     const first = leader.dispatch({ add: 'x' });
     await vi.advanceTimersByTimeAsync(10);
-    const outcomes = await settled(Promise.all([first, leader.dispatch({ add: 'y' })]));
+    const both = [first, leader.dispatch({ add: 'y' })];
+    const outcomes = await settled(Promise.all(both.map((each) => each.catch(String))));
     disk?.release();
-    expect(outcomes).toEqual([{ place: 1 }, { place: 2 }]);
+    expect(outcomes).toEqual(Array(2).fill(expect.stringContaining('is committed, but')));
+    expect((await cluster.leader()).state).toHaveLength(2);
   });
 });
 

@@ -1,10 +1,7 @@
 /** The leader refuses commands that would not fit into the heap. */
 import { expect, it, vi } from 'vitest';
-import { inlineSnapshots } from '../../adapters/codec/snapshot-store.js';
 import { textCodec, valueCodec } from '../../adapters/codec/values.js';
 import { codecsOf, ReducerApplication } from '../../adapters/replica/application.js';
-import { ReplicatedState } from '../../adapters/replica/state/replicated-state.js';
-import { SavedState } from '../../adapters/replica/state/snapshots.js';
 import { admissionError } from './admission-error.js';
 
 /** `textCodec` has no estimate, so its commands count by their length. */
@@ -61,19 +58,6 @@ it('counts only admitted commands towards the size of the state', () => {
     application.admit(new Uint8Array(bytes), { resolve: vi.fn(), reject: vi.fn() })?.resolve(null);
   }
   expect(heap.onSettled.mock.calls).toEqual([[100]]);
-});
-
-it.each([
-  ['is saved', inlineSnapshots],
-  ['fails', null],
-])('reports the end of a snapshot that %s', async (_, store) => {
-  const { application, heap } = start();
-  const onEnd = vi.fn();
-  heap.onSnapshotStarted.mockReturnValue(onEnd);
-  const saved = new SavedState<Uint8Array>(new ReplicatedState(application), vi.fn());
-  if (store !== null) saved.open(store, false);
-  await saved.save();
-  expect(onEnd).toHaveBeenCalledOnce();
 });
 
 it('a command that fits only into an emptier heap is valid, and can be tried again', () => {

@@ -6,11 +6,11 @@ import { appendEntries, emptyEntries } from '../../lib/entries.js';
 import { KeyValueApplication } from '../../adapters/key-value/application.js';
 import { StatusTracker } from '../../adapters/replica/status.js';
 import type { NodeStatus } from '../../adapters/replica/protocol.js';
-import { HistoryNaming } from '../../adapters/replica/state/history-naming.js';
+import { HistoryNaming } from '../../adapters/replica/duties/history-naming.js';
 import { historyNote } from '../../adapters/replica/state/notes.js';
 import { ReplicatedState } from '../../adapters/replica/state/replicated-state.js';
 
-const noBatch = emptyEntries<string>({ term: 1, index: 2 });
+const noBatch = emptyEntries({ term: 1, index: 2 });
 const batch = appendEntries(noBatch, { type: 'command', command: 'x' });
 const random: unknown = expect.stringMatching(/^[0-9a-f]{16}$/);
 
@@ -25,7 +25,7 @@ function lead(writes: readonly (typeof batch)[], member: Partial<NodeStatus> = {
   const naming = new HistoryNaming({
     ...{ tracker, scheduler: asyncScheduler, connect: async () => connection as never },
     node: {
-      notes,
+      notes: () => notes,
       confirm: async () => tracker.onApplied(4),
       logNote: async ({ note, value }) => [logged.push(value), notes.set(note, value ?? '')],
     },

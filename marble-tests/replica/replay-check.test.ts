@@ -158,7 +158,7 @@ describe('the replay of a state of many slices', () => {
   it('shows and saves nothing if it differs', async () => {
     expect(await replay(dearer.reducer)).toMatchObject({ done: true });
     expect(await ending()).toMatchObject({ part: 'state' });
-    expect([...lengths]).toEqual([1]);
+    expect([...lengths]).toEqual([]);
     expect(cluster.node('a').state).toHaveLength(1);
     expect(cluster.disks.get('a')?.recovered.snapshot).toBeNull();
   });
@@ -166,7 +166,7 @@ describe('the replay of a state of many slices', () => {
   it('shows the state and takes the postponed snapshot once it has passed', async () => {
     expect(await replay(original.reducer)).toMatchObject({ done: false });
     await vi.advanceTimersByTimeAsync(100);
-    expect([...lengths]).toEqual([1, 21]);
+    expect([...lengths]).toEqual([21]);
     expect(cluster.disks.get('a')?.recovered.snapshot?.position.index).toBeGreaterThan(20);
   });
 });

@@ -504,3 +504,39 @@ it('the verdict names a leader of priority 0', async () => {
   const response = await fetch(`http://${nodes['a'] ?? ''}/status`);
   expect(await response.text()).toContain('a leads with priority 0, so no jobs run');
 });
+
+describe('the start', () => {
+  it('does not wait for the other nodes of a new cluster', async () => {
+    const a = start('a');
+    await a.started;
+    expect(await firstValueFrom(a.state$)).toBe(0);
+  });
+
+  it('rejects and warns if the port is taken', async () => {
+    await start('a').started;
+    const warnings: string[] = [];
+    const second = start('a', { onWarning: (text) => warnings.push(text) });
+    await expect(second.started).rejects.toMatchObject({ name: 'ListenError' });
+    expect(warnings).toEqual([expect.stringContaining('a has ended')]);
+  });
+
+  it('shows the stored state first, also without a majority', async () => {
+    await [start('a'), start('b'), start('c')][2]?.dispatch(42);
+    await Promise.all(running.map((node) => node.stop()));
+    const { state$, read } = start('c');
+    const stale = read((sum) => sum, { consistency: 'stale' });
+    expect(await Promise.all([firstValueFrom(state$), stale])).toEqual([42, 42]);
+  });
+
+  it('of a node that was only added to `nodes` names a remedy that works', async () => {
+    const alone = start('a', { nodes: { a: nodes['a'] ?? '' } });
+    await alone.dispatch(1);
+    await alone.stop();
+    const a = start('a');
+    const warnings: string[] = [];
+    const b = start('b', { onWarning: (text) => warnings.push(text) });
+    await expect.poll(() => warnings.join(), { timeout: 30_000 }).toContain('b is not a member');
+    await dispatchUntilDone(() => a.changeVoters(['a', 'b']));
+    expect([await b.dispatch(1), b.state]).toEqual([2, 2]);
+  });
+});

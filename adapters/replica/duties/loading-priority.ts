@@ -7,6 +7,16 @@ import type { Priority, Recovered } from '../../../lib/config.js';
 import { lastIndex } from '../../../lib/entries.js';
 import type { LogIndex } from '../../../lib/position.js';
 
+/** The last index that a node can apply without a leader. */
+export function storedCommitIndex({ commitIndex = 0, entries, snapshot }: Recovered): LogIndex {
+  const inLog = Math.min(commitIndex, entries === null ? 0 : lastIndex(entries));
+  return Math.max(inLog, snapshot?.position.index ?? 0);
+}
+
+export function startPriority(priority: Priority, recovered: Recovered): Priority {
+  return new LoadingPriority(priority, recovered, () => undefined).current;
+}
+
 export class LoadingPriority {
   /** The index to apply before the priority is restored. No index (0) if nothing is loading. */
   private awaitedIndex: LogIndex;
@@ -14,11 +24,10 @@ export class LoadingPriority {
 
   constructor(
     private readonly priority: Priority,
-    { commitIndex = 0, entries, snapshot }: Recovered,
+    recovered: Recovered,
     private readonly onChange: (priority: Priority) => void,
   ) {
-    const storedCommitIndex = Math.min(commitIndex, entries === null ? 0 : lastIndex(entries));
-    this.awaitedIndex = Math.max(storedCommitIndex, snapshot?.position.index ?? 0);
+    this.awaitedIndex = storedCommitIndex(recovered);
   }
 
   get current(): Priority {

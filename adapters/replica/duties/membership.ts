@@ -5,7 +5,7 @@
  * joint consensus adds and removes all voters of a change. The addresses of the members are logged
  * before the configuration that needs them.
  */
-import type { Observable } from 'rxjs';
+import type { Observable, SchedulerLike } from 'rxjs';
 import {
   catchError,
   endWith,
@@ -52,6 +52,7 @@ export interface MembershipOptions {
   readonly leader$: Observable<NodeId | null>;
   /** Emits the sender of each message. */
   readonly sender$: Observable<NodeId>;
+  readonly scheduler?: SchedulerLike;
   /** For one change, in milliseconds. Default 8,000. */
   readonly timeoutMs?: number | undefined;
   /** Between two tries. Default 50. */
@@ -240,7 +241,9 @@ export class MembershipChanger {
     );
     // If the leader is the only voter, a read sends no heartbeat: wait for the next regular one.
     const isAlone = config.voters.length === 1;
-    const late$ = timer(isAlone ? 4 * idleTimeoutMs : idleTimeoutMs).pipe(map(() => null));
+    const late$ = timer(isAlone ? 4 * idleTimeoutMs : idleTimeoutMs, this.options.scheduler).pipe(
+      map(() => null),
+    );
     const enough = this.whileLeading(merge(enough$, late$));
     // A read sends a heartbeat now instead of at the next interval.
     stateMachine.read().catch(() => undefined);
@@ -280,7 +283,7 @@ export class MembershipChanger {
         if (error.reason === 'noTarget') throw new ChangeRefused('lastVoter', noEligibleLeaderText);
         const refusal = error.reason === 'notCaughtUp' ? notCaughtUp(who) : notTaken(error.reason);
         if (performance.now() >= this.deadline) throw refusal;
-        await this.whileLeading(timer(this.options.retryDelayMs ?? 50));
+        await this.whileLeading(timer(this.options.retryDelayMs ?? 50, this.options.scheduler));
       }
     }
   }
@@ -294,7 +297,7 @@ export class MembershipChanger {
   private settled(
     late: Error = new OutcomeUnknown('the change was not decided in time'),
   ): Promise<CurrentConfig> {
-    const late$ = timer(Math.max(0, this.deadline - performance.now()));
+    const late$ = timer(Math.max(0, this.deadline - performance.now()), this.options.scheduler);
     return this.whileLeading(
       merge(
         this.options.config$.pipe(

@@ -20,10 +20,11 @@ import type { StatusTracker } from '../status.js';
 import type { NodeAnswer, NodeRequest } from '../protocol.js';
 import { incarnationIn, incarnationNote, surplusNotes } from '../start/incarnations.js';
 import type { Note } from '../state/notes.js';
-import type { VersionSwitchOptions } from './version-switch.js';
-import { statusOf } from './version-switch.js';
+import type { Connect } from '../peers.js';
+import { statusOf } from '../peers.js';
 
-export interface RejoinOptions extends Pick<VersionSwitchOptions, 'connect'> {
+export interface RejoinOptions {
+  readonly connect: Connect;
   readonly tracker: StatusTracker;
   readonly membership: Pick<MembershipChanger, 'changeAutomatically'>;
   readonly stateMachine: Pick<
@@ -105,8 +106,10 @@ export class Barriers {
  * While this node leads, makes each non-voter a voter once it has applied the newest configuration.
  * Only a message from the non-voter starts a check. Emits nothing.
  */
-export function promoteNonVoters(options: RejoinOptions): Observable<never> {
-  const { tracker, membership, connect, scheduler } = options;
+export function promoteNonVoters(
+  node: Pick<RejoinOptions, 'tracker' | 'membership' | 'connect' | 'scheduler'>,
+): Observable<never> {
+  const { tracker, membership, connect, scheduler } = node;
   const promote = async (id: NodeId, index: LogIndex): Promise<void> => {
     const status = await statusOf(id, connect);
     if (status === null || status.applied < index) return;

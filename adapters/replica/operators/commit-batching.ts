@@ -4,7 +4,7 @@
  * message and answer per follower and command.
  */
 import type { OperatorFunction, SchedulerLike } from 'rxjs';
-import { Observable, Subscription, tap } from 'rxjs';
+import { NEVER, Observable, Subscription, tap } from 'rxjs';
 import type { Action, NetworkAction } from '../../../lib/action.js';
 import type { Input } from '../../../lib/input.js';
 import type { LogIndex, NodeId } from '../../../lib/position.js';
@@ -29,12 +29,13 @@ function isToAllOf(first: Call<unknown> | null, second: Call<unknown>): boolean 
  *     core                -u-e-u-----(ur)-     u: a call with only a commit update,
  *     batched             ---e----u--(ur)-     e: a call with entries, r: a change of the role
  *
- * `scheduler` must have timers.
+ * `scheduler` must have timers. When `awaited$` emits, the newest update is not delayed.
  */
 export function batchCommitNotifications<C, S>(
   core: OperatorFunction<Input<C, S>, Action<C, S>>,
   scheduler: SchedulerLike,
   waitMs = 5,
+  awaited$: Observable<void> = NEVER,
 ): OperatorFunction<Input<C, S>, Action<C, S>> {
   return (input$) =>
     new Observable((subscriber) => {
@@ -88,6 +89,12 @@ export function batchCommitNotifications<C, S>(
         else subscriber.next(action);
       };
 
+      subscriber.add(
+        awaited$.subscribe(() => {
+          if (pending === null) mustSend = true;
+          flush();
+        }),
+      );
       subscriber.add(() => timer.unsubscribe());
       subscriber.add(
         core(input$.pipe(tap(onInput))).subscribe({

@@ -23,12 +23,19 @@ const recordingDelayMs = 200;
 /** The applied batches that stay in memory, for followers that are a little behind. */
 const keepBytes = 256 << 10;
 
+export type Consensus<S> = OperatorFunction<Input<Batch, S>, Action<Batch, S>>;
+
+export interface Core<S> extends Consensus<S> {
+  readonly node: Pick<Node<Batch, S>, 'role' | 'log' | 'compactedIndex' | 'peers'>;
+}
+
 /** For one subscription. Throws a ConfigError. */
 export function coreOf<S>(
   options: Omit<NodeOptions<S>, 'store' | 'network'>,
   { recovered, reader }: Pick<ReplicaStore<S>, 'recovered' | 'reader'>,
   appliedIndex: () => LogIndex,
-): OperatorFunction<Input<Batch, S>, Action<Batch, S>> {
+  commitAwaited$?: Observable<void>,
+): Core<S> {
   const { id, initialVoters, priority = 1, scheduler = turnScheduler } = options;
   const { trace, record: write, recordValues, application } = options;
   const sizeOf = (batch: Batch): number => batch.length;
@@ -38,21 +45,25 @@ export function coreOf<S>(
   const valuesOf = (batch: Bytes): string[] => describeBatch(application, batch);
   const recorder =
     write && new Recorder({ write, delayMs: recordingDelayMs, ...(recordValues && { valuesOf }) });
-  let node: Node<Batch, S>;
+  // `raft` creates it at once.
+  let node!: Node<Batch, S>;
   const core = raft<Batch, S>(config, scheduler ?? undefined, (valid) => {
     return (node = recorder?.create(valid) ?? new Node(valid));
   });
   const updateRetention = (): void =>
     reader?.retainAfter(Math.min(node.compactedIndex, appliedIndex()));
   const observed = traced(
-    scheduler === null ? core : batchCommitNotifications(core, scheduler),
+    scheduler === null
+      ? core
+      : batchCommitNotifications(core, scheduler, undefined, commitAwaited$),
     trace ? Object.assign(config, { write: trace, now: Date.now, digest: digestOf }) : null,
   );
-  return (input$) =>
+  const operator: typeof core = (input$) =>
     new Observable((subscriber) => {
       observed(input$).pipe(tap(updateRetention)).subscribe(subscriber);
       // The operators keep their configuration, which would keep these entries after a snapshot.
       config.entries = null;
       return recorder?.flush;
     });
+  return Object.assign(operator, { node });
 }

@@ -11,6 +11,8 @@ import type { StartExchangeOptions } from './start-exchange.js';
 import { answerTimeoutMs } from './start-exchange.js';
 import type { StartStore } from './start-store.js';
 import { viewsOf } from './start-store.js';
+import type { Duty } from '../duties/duty.js';
+import { observedBy } from '../duties/duty.js';
 
 type Bytes = Uint8Array;
 type Requests = CustomReplica<unknown, never, unknown>['requests'];
@@ -21,6 +23,7 @@ const address = 'custom:1';
 /** `contacts`: further nodes to ask. Throws a ConfigError. */
 export function guardedNode(
   options: NodeOptions,
+  duties: readonly Duty<Bytes>[],
   contacts: readonly NodeId[],
 ): { readonly node: ReplicaNode; readonly requests: Requests } {
   const { id, initialVoters, connect } = options;
@@ -45,14 +48,10 @@ export function guardedNode(
       if (admitted === null) await store.close();
     }
   };
-  const node: ReplicaNode = new ReplicaNode({
-    ...{ ...options, store: open },
-    onAction: (action) => {
-      guard.onAction(action);
-      options.onAction?.(action);
-    },
-    onInput: (input) => guard.onInput(input),
-  });
+  const node: ReplicaNode = new ReplicaNode({ ...options, store: open }, [
+    (running) => observedBy<Bytes>(guard)(running),
+    ...duties,
+  ]);
   const ask = askerOf(connect);
   const others = (): NodeId[] => [...known].filter((each) => each !== id);
   // Requests of nodes are not forwarded, so this one must find the leader.

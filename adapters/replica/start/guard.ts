@@ -16,6 +16,8 @@ import { DiskCheck, otherHistory } from './disk-check.js';
 import { incarnationNote } from './incarnations.js';
 import { OwnLog } from './own-log.js';
 import type { StartStore } from './start-store.js';
+import type { Duty } from '../duties/duty.js';
+import { lastDataIndex } from '../duties/loading.js';
 
 interface GuardedNode {
   readonly tracker: StatusTracker;
@@ -34,8 +36,6 @@ const historyCheckMs = 2000;
 export class Guard<S> implements LineageCheck {
   readonly start: DiskCheck<S>;
   readonly log = new OwnLog();
-  /** Emits nothing. Errors when this node must end. */
-  readonly fault$: Observable<never>;
   private readonly replaced$ = new ReplaySubject<never>();
   private readonly ownNote: string;
   private incarnation: LogIndex = 0;
@@ -62,12 +62,16 @@ export class Guard<S> implements LineageCheck {
         return { last: log.last, isDurable: log.isDurable, ledTerm: this.ledTerm, leads };
       },
     });
-    const rivals$ = interval(historyCheckMs).pipe(
+  }
+
+  /** Errors when another process has replaced this node, or the others have another history. */
+  readonly endIfSuperseded: Duty<S> = ({ tracker, scheduler }) => {
+    const rivals$ = interval(historyCheckMs, scheduler).pipe(
       filter(() => tracker.current.config.voters.length === 1),
       exhaustMap(() => this.rejectRivals()),
     );
-    this.fault$ = merge(this.replaced$, rivals$).pipe(ignoreElements());
-  }
+    return merge(this.replaced$, rivals$).pipe(ignoreElements());
+  };
 
   /** The identity of the history of this node, if it knows a committed one. */
   get history(): string | null {
@@ -125,6 +129,8 @@ export class Guard<S> implements LineageCheck {
     const store = await this.options.openStore();
     this.incarnation = store.voteMarks?.incarnation ?? 0;
     this.log.onOpened(store.recovered, (await savedHead(store)).notes);
+    // There is nothing to load, and the start rules may wait long for other nodes.
+    if (lastDataIndex(store.recovered) === 0) this.node.tracker.onLoaded();
     return store;
   }
 

@@ -10,9 +10,9 @@
  * everything. After a crash, the entries behind the last saved marks are not compared.
  */
 import type { Observable, SchedulerLike, Subscription } from 'rxjs';
-import { asyncScheduler, firstValueFrom, fromEvent, ReplaySubject, takeUntil, timer } from 'rxjs';
+import { asyncScheduler, firstValueFrom, ReplaySubject, timer } from 'rxjs';
 import type { LogIndex } from '../../../lib/position.js';
-import { turnScheduler } from '../../clock/turn-scheduler.js';
+import { currentScheduler } from '../../clock/turn-scheduler.js';
 import { crc32 } from '../../codec/checksum.js';
 import { Fingerprint, fingerprintOf, mix } from '../../codec/fingerprint.js';
 import { ReplayDiffers } from '../../errors.js';
@@ -211,21 +211,12 @@ function marksAfter(
 function inSlices(state: unknown, use: (done: Fingerprint) => void): Promise<void> | undefined {
   const fingerprint = new Fingerprint(state);
   const finish = async (): Promise<void> => {
-    do await firstValueFrom(timer(0, turnScheduler));
+    const scheduler = currentScheduler();
+    do await firstValueFrom(timer(0, scheduler));
     while (fingerprint.advance());
     use(fingerprint);
   };
   if (fingerprint.advance()) return finish();
   use(fingerprint);
   return undefined;
-}
-
-/** Holds back the answers to a client that follows the state until the replay has passed. */
-export async function* afterReplay<T>(
-  { passed$ }: ReplayCheck,
-  answers: AsyncIterable<T>,
-  signal: AbortSignal,
-): AsyncGenerator<T> {
-  const wanted$ = passed$.pipe(takeUntil(fromEvent(signal, 'abort')));
-  if ((await firstValueFrom(wanted$, { defaultValue: 'ended' })) !== 'ended') yield* answers;
 }

@@ -8,7 +8,7 @@ import { DecodeError, pack, unpackList } from '../../codec/message-pack.js';
 import { errorMessage } from '../../errors.js';
 import type { CommandPosition } from '../../state-machine/options.js';
 import type { Application, Pieces } from '../application.js';
-import type { LoggedCommand, LogItem } from '../requests/command-log.js';
+import type { LoggedCommand, LogItem, RequestId } from '../requests/command-log.js';
 import { formatOf, parseRequestId } from '../requests/command-log.js';
 import { RecentCommands } from '../recent-commands.js';
 import type { Note } from './notes.js';
@@ -29,6 +29,8 @@ export class ReplicatedState {
   addresses = new Map<NodeId, string>();
   notes = new Map<string, string>();
   sessions = new SessionTable();
+  /** Whether a command or a snapshot has replaced the initial state. */
+  hasData = false;
 
   constructor(
     readonly application: Application,
@@ -47,9 +49,21 @@ export class ReplicatedState {
     try {
       const { result, isChanged } = this.applyOnce(item, at);
       if (isChanged) effective = item.command;
+      this.hasData ||= isChanged;
       return result;
     } finally {
       this.recent.add(at, effective);
+    }
+  }
+
+  /** Whether the visible state is known to have this command, which the leader has applied. */
+  hasApplied(requestId: RequestId): boolean {
+    if (this.application.replay?.isPending === true) return false;
+    try {
+      return this.sessions.find(parseRequestId(requestId)) !== undefined;
+    } catch {
+      // A later command of the same client has removed the answer.
+      return true;
     }
   }
 
@@ -85,6 +99,7 @@ export class ReplicatedState {
       const replace = await this.application.restore(rest, version);
       return () => {
         replace();
+        this.hasData = true;
         this.addresses = addresses;
         // The snapshot of an older node may lack the identity.
         applyNote(notes, { note: historyNote, value: this.notes.get(historyNote) ?? null });

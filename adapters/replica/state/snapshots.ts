@@ -14,9 +14,6 @@ type Head = Pick<ReturnType<typeof headOf>, 'addresses' | 'notes'>;
 
 /** Saves the replicated state, and loads it. */
 export class SavedState<S> {
-  /** Null until the node has opened its store. */
-  private store: SnapshotStore<S> | null = null;
-  private isStarting = true;
   private readonly loaded$ = new BehaviorSubject<number | null>(null);
   /** Emits once, when no snapshot is being loaded. */
   readonly ready$ = this.loaded$.pipe(first((loaded) => loaded === null));
@@ -24,23 +21,18 @@ export class SavedState<S> {
 
   constructor(
     private readonly state: ReplicatedState,
+    private readonly store: SnapshotStore<S>,
     /** Called after each attempt to save, with the reason if it failed, or else null. */
     private readonly onSaved: (fault: string | null) => void,
   ) {}
 
-  /** Also true from the start of the node until it has loaded its own snapshot. */
   get isLoading(): boolean {
-    return this.isStarting || this.loaded !== null;
+    return this.loaded !== null;
   }
 
   /** The loaded part of a snapshot, from 0 to 1. Null if none is being loaded. */
   get loaded(): number | null {
     return this.loaded$.value;
-  }
-
-  open(store: SnapshotStore<S>, hasSnapshot: boolean): void {
-    this.store = store;
-    this.isStarting = hasSnapshot;
   }
 
   /** Resolves with undefined if the snapshot failed or was skipped. Then the node keeps its log. */
@@ -49,23 +41,19 @@ export class SavedState<S> {
     if (this.loaded !== null) return undefined;
     // Captures the current state: commands are applied while the pieces are written.
     const pieces = this.state.snapshot(true);
-    const onEnd = this.state.application.onSaveStarted?.();
     try {
-      const snapshot = await writeSnapshot(pieces, this.opened);
+      const snapshot = await writeSnapshot(pieces, this.store);
       this.onSaved(null);
       return snapshot;
     } catch (error) {
       this.onSaved(errorMessage(error));
       return undefined;
-    } finally {
-      onEnd?.();
     }
   }
 
   /** Reads a snapshot. Call `replace` next. */
   async load(snapshot: S): Promise<void> {
     this.loaded$.next(0);
-    this.isStarting = false;
     this.replaceState = await this.state.restore(this.read(snapshot));
   }
 
@@ -79,18 +67,13 @@ export class SavedState<S> {
   }
 
   sizeOf(snapshot: S): number {
-    return this.opened.describe(snapshot).bytes;
-  }
-
-  private get opened(): SnapshotStore<S> {
-    if (this.store === null) throw new Error('the node has no store yet');
-    return this.store;
+    return this.store.describe(snapshot).bytes;
   }
 
   private async *read(snapshot: S): AsyncGenerator<Uint8Array, void> {
     const bytes = this.sizeOf(snapshot);
     let read = 0;
-    for await (const piece of this.opened.read(snapshot)) {
+    for await (const piece of this.store.read(snapshot)) {
       yield piece;
       read += piece.length;
       this.loaded$.next(read / bytes);

@@ -4,37 +4,23 @@
  *     actions, inputs     -m-m--mm--r-------m-
  *     frames              s----e----(se)-s----      s: status, e: events
  *
- * Without a subscriber it only tracks the end of the log and the configuration.
+ * Without a subscriber it does nothing.
  */
-import {
-  defer,
-  filter,
-  finalize,
-  interval,
-  map,
-  mergeMap,
-  share,
-  startWith,
-  switchMap,
-  take,
-  timer,
-} from 'rxjs';
+import { defer, finalize, interval, map, mergeMap, share, startWith } from 'rxjs';
 import type { Observable } from 'rxjs';
 import type { Action } from '../../../lib/action.js';
-import { clusterOf, type ClusterConfig } from '../../../lib/cluster-config.js';
-import type { Recovered } from '../../../lib/config.js';
 import type { Input } from '../../../lib/input.js';
 import type { Message } from '../../../lib/message.js';
 import type { LogIndex, NodeId } from '../../../lib/position.js';
 import { summaryOf } from '../../views/message-kinds.js';
-import type { NodeStatus } from '../../replica/protocol.js';
 import type { Batch } from '../../replica/operators/unloading.js';
-import { LoadMeter, noLoad, RecentLog, MessageGroups, Progress } from './summaries.js';
+import { LoadMeter, noLoad, MessageGroups } from './summaries.js';
 import type { EventsFrame, DashboardEvent, Load, StatusFrame } from './protocol.js';
+import { origin } from '../../../lib/position.js';
+import type { StatusReport } from '../../replica/status-report.js';
 
 export interface DashboardFeedOptions {
-  readonly recovered: Pick<Recovered<Batch>, 'snapshot' | 'entries'>;
-  readonly status: () => NodeStatus;
+  readonly report: () => StatusReport;
   /** Interval of the event frames. Every second one is followed by a status. Default 150. */
   readonly periodMs?: number;
   /** A monotonic clock in milliseconds. Default: `performance`, since 1970. */
@@ -44,36 +30,19 @@ export interface DashboardFeedOptions {
 /** Maximum number of role changes per frame; more are only counted. */
 const maxRoles = 32;
 
+const emptyLog = { last: origin, snapshot: 0, entries: [] };
+
 export class DashboardFeed {
   private subscribers = 0;
-  readonly log: RecentLog;
-  private config: ClusterConfig;
   private readonly load = new LoadMeter();
   private readonly messages = new MessageGroups();
   private roles: DashboardEvent[] = [];
   private omittedRoles = 0;
   private commit: { readonly at: number; readonly index: LogIndex } | null = null;
-  private readonly progress = new Progress();
   private readonly shared$: Observable<string>;
   private readonly now: () => number;
 
-  /** The frames of a feed that exists only after the node has opened its store. */
-  static whenReady(feed: () => DashboardFeed | null): Observable<string> {
-    return timer(0, 100).pipe(
-      map(feed),
-      filter((each) => each !== null),
-      take(1),
-      switchMap((each) => each.frame$),
-    );
-  }
-
   constructor(private readonly options: DashboardFeedOptions) {
-    const { snapshot, entries } = options.recovered;
-    this.log = new RecentLog(options.recovered);
-    this.config =
-      entries?.configs.at(-1)?.config ??
-      snapshot?.config ??
-      clusterOf(Object.keys(options.status().members));
     const { periodMs = 150, now = clockMs } = options;
     this.now = now;
     this.shared$ = interval(periodMs).pipe(
@@ -99,14 +68,7 @@ export class DashboardFeed {
     );
   });
 
-  /** Of the last log entry. */
-  get lastIndex(): LogIndex {
-    return this.log.tail.last.index;
-  }
-
   onAction(action: Action<Batch>): void {
-    if (action.type === 'persist') this.log.onPersist(action);
-    else if (action.type === 'configChanged') this.config = action.config;
     if (this.subscribers === 0) return;
     switch (action.type) {
       case 'sendMessage':
@@ -121,7 +83,6 @@ export class DashboardFeed {
       }
       case 'roleChanged': {
         const { role, currentTerm: term, leaderId: leader } = action;
-        if (role !== 'leader') this.progress.clear();
         if (this.roles.length === maxRoles) this.omittedRoles += 1;
         else this.roles.push({ type: 'role', at: this.now(), role, term, leader });
         return;
@@ -134,12 +95,11 @@ export class DashboardFeed {
     }
   }
 
-  onInput(input: Input<Uint8Array>): void {
+  onInput(input: Input<Batch>): void {
     if (this.subscribers === 0) return;
     if (input.type === 'received') {
       const { message } = input;
       this.messages.add('received', this.now(), [message.from], summaryOf(message));
-      if (message.type === 'appendEntriesReply') this.progress.onReply(message);
     } else if (input.type === 'snapshotReceived') {
       const { from, term, snapshot } = input;
       const { index } = snapshot.position;
@@ -155,17 +115,17 @@ export class DashboardFeed {
 
   private onSend(to: readonly NodeId[], message: Message<Batch>): void {
     this.messages.add('sent', this.now(), to, summaryOf(message));
-    if (message.type === 'appendEntriesCall') this.progress.onCall(to, message);
   }
 
   private statusFrame(load: Load): StatusFrame {
-    const { id: node, cluster, pid, role, term, leader, ...rest } = this.options.status();
+    const { status, config, log, peers } = this.options.report();
+    const { id: node, cluster, pid, role, term, leader, ...rest } = status;
     const { commit, applied, keys, members, paused, writeMs, notice, health, history } = rest;
     return {
       ...{ type: 'status', at: this.now(), node, cluster, pid, role, term, leader },
       ...(keys !== undefined && { keys }),
-      ...{ commit, applied, members, config: this.config, log: this.log.tail, paused, writeMs },
-      ...{ peers: role === 'leader' ? this.progress.peers : [], load, notice, health, history },
+      ...{ commit, applied, members, config, log: log ?? emptyLog, paused, writeMs },
+      ...{ peers, load, notice, health, history },
     };
   }
 
@@ -186,7 +146,6 @@ export class DashboardFeed {
     this.commit = null;
     this.roles = [];
     this.omittedRoles = 0;
-    this.progress.clear();
   }
 }
 

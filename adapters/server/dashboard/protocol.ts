@@ -9,9 +9,11 @@
  */
 import type { Role } from '../../../lib/action.js';
 import type { ClusterConfig } from '../../../lib/cluster-config.js';
-import type { LogIndex, LogPosition, NodeId, Term } from '../../../lib/position.js';
+import type { LogIndex, NodeId, Term } from '../../../lib/position.js';
 import type { Health } from '../../replica/health.js';
 import type { MessageKind } from '../../views/message-kinds.js';
+import type { Progress } from '../../../lib/node.js';
+import type { LogTail } from '../../replica/log-tail.js';
 
 export const dashboardPath = '/live';
 
@@ -45,32 +47,8 @@ export interface StatusFrame {
   readonly health?: Health | undefined;
   readonly log: LogTail;
   /** The progress of the followers. Empty unless this node leads. */
-  readonly peers: readonly PeerProgress[];
+  readonly peers: readonly Progress[];
   readonly load: Load;
-}
-
-/** The latest persisted entries. */
-export interface LogTail {
-  /** The last entry, even when it is not among `entries`. */
-  readonly last: LogPosition;
-  /** The last index that the snapshot covers. */
-  readonly snapshot: LogIndex;
-  /** In the order of the log, without gaps, up to the last. */
-  readonly entries: readonly LogCell[];
-}
-
-export interface LogCell {
-  readonly index: LogIndex;
-  readonly term: Term;
-  readonly type: 'term' | 'config' | 'command';
-  /** The length of a batch of commands, else 0. */
-  readonly bytes: number;
-}
-
-export interface PeerProgress {
-  readonly id: NodeId;
-  readonly matchIndex: LogIndex;
-  readonly nextIndex: LogIndex;
 }
 
 /** Client requests that this node has answered since the previous status. */

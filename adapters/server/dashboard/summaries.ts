@@ -1,17 +1,7 @@
-/**
- * Summaries of bounded size for the dashboard: messages, load, the end of the log, and the progress
- * of the followers.
- */
-import type { StorageAction } from '../../../lib/action.js';
-import type { Recovered } from '../../../lib/config.js';
-import type { LogEntries } from '../../../lib/entries.js';
-import { entryAt, lastIndex, lastPosition, termAt } from '../../../lib/entries.js';
-import type { AppendEntriesCall, AppendEntriesReply } from '../../../lib/message.js';
-import type { LogIndex, LogPosition, NodeGeneration, NodeId, Term } from '../../../lib/position.js';
-import { origin } from '../../../lib/position.js';
-import type { Batch } from '../../replica/operators/unloading.js';
+/** Summaries of bounded size for the dashboard: messages and load. */
+import type { NodeId } from '../../../lib/position.js';
 import type { MessageSummary } from '../../views/message-kinds.js';
-import type { Load, LogCell, LogTail, MessagesSeen, PeerProgress } from './protocol.js';
+import type { Load, MessagesSeen } from './protocol.js';
 
 /** Maximum number of groups per frame; more are only counted. */
 const maxGroups = 128;
@@ -99,102 +89,4 @@ export class LoadMeter {
 
 function rounded(ms: number): number {
   return Math.round(ms * 100) / 100;
-}
-
-const maxCells = 24;
-
-/** The latest entries of the log. Cheap enough to maintain without a subscriber. */
-export class RecentLog {
-  private last: LogPosition = origin;
-  private snapshot: LogIndex = 0;
-  private cells: LogCell[] = [];
-
-  constructor({ snapshot, entries }: Pick<Recovered<Batch>, 'snapshot' | 'entries'>) {
-    if (snapshot !== null) this.startAt(snapshot.position);
-    if (entries !== null) this.replaceAfter(entries);
-  }
-
-  get tail(): LogTail {
-    return { last: this.last, snapshot: this.snapshot, entries: this.cells };
-  }
-
-  /** Applies the snapshot first, in the same order as the storage. */
-  onPersist({ snapshot, entries }: StorageAction<Batch>): void {
-    if (snapshot !== null) {
-      const { position } = snapshot;
-      if (position.index > this.last.index || this.contradicts(position)) this.startAt(position);
-      this.snapshot = position.index;
-    }
-    if (entries !== null) this.replaceAfter(entries);
-  }
-
-  private contradicts({ index, term }: LogPosition): boolean {
-    return this.cells.some((cell) => cell.index === index && cell.term !== term);
-  }
-
-  private startAt(position: LogPosition): void {
-    this.cells = [];
-    this.last = position;
-    this.snapshot = position.index;
-  }
-
-  private replaceAfter(entries: LogEntries<Batch>): void {
-    const { index } = entries.prevPosition;
-    while ((this.cells.at(-1)?.index ?? 0) > index) this.cells.pop();
-    this.last = lastPosition(entries);
-    const end = lastIndex(entries);
-    const start = Math.max(index, end - maxCells);
-    // Drop cells that are not adjacent to the new entries.
-    if (this.cells.at(-1)?.index !== start) this.cells = [];
-    for (let at = start + 1; at <= end; at += 1) this.cells.push(cellOf(entries, at));
-    while (this.cells.length > maxCells) this.cells.shift();
-  }
-}
-
-function cellOf(entries: LogEntries<Batch>, index: LogIndex): LogCell {
-  const entry = entryAt(entries, index);
-  const bytes = entry?.type === 'command' ? (entry.command?.length ?? 0) : 0;
-  return { index, term: termAt(entries, index) ?? 0, type: entry?.type ?? 'command', bytes };
-}
-
-interface Peer {
-  term: Term;
-  matchIndex: LogIndex;
-  nextIndex: LogIndex;
-  generation: NodeGeneration | null;
-}
-
-/** Derives `matchIndex` and `nextIndex` of the followers (Figure 2) from the leader's messages. */
-export class Progress {
-  private readonly byId = new Map<NodeId, Peer>();
-
-  get peers(): readonly PeerProgress[] {
-    return [...this.byId]
-      .map(([id, { matchIndex, nextIndex }]) => ({ id, matchIndex, nextIndex }))
-      .sort((a, b) => (a.id < b.id ? -1 : 1));
-  }
-
-  onCall(to: readonly NodeId[], { term, entries }: AppendEntriesCall): void {
-    const nextIndex = lastIndex(entries) + 1;
-    for (const id of to) {
-      const peer = this.byId.get(id);
-      if (peer?.term === term) peer.nextIndex = nextIndex;
-      else this.byId.set(id, { term, matchIndex: 0, nextIndex, generation: null });
-    }
-  }
-
-  onReply({ from, term, refused, generation, lastPosition }: AppendEntriesReply): void {
-    const peer = this.byId.get(from);
-    if (peer?.term !== term) return;
-    // The follower has restarted and must acknowledge its log again.
-    if (peer.generation !== generation) peer.matchIndex = 0;
-    peer.generation = generation;
-    if (refused) return;
-    peer.matchIndex = Math.max(peer.matchIndex, lastPosition.index);
-    peer.nextIndex = Math.max(peer.nextIndex, peer.matchIndex + 1);
-  }
-
-  clear(): void {
-    this.byId.clear();
-  }
 }

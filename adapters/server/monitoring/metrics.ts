@@ -14,20 +14,14 @@ import type { Batch } from '../../replica/operators/unloading.js';
 import type { Failure } from '../../rpc/protocol.js';
 import { isCertain, isFailure } from '../../rpc/protocol.js';
 import type { SnapshotFile } from '../../storage/disk/disk-store.js';
-import type { LogTail } from '../dashboard/protocol.js';
 import { DurationHistogram } from './duration-histogram.js';
 import type { Meter } from './open-telemetry.js';
 import { reportTo } from './open-telemetry.js';
 import { RecentTimes, RoundTrips } from './recent-times.js';
+import type { StatusReport } from '../../replica/status-report.js';
 
 /** What the node knows without measuring. */
-export interface Known {
-  readonly status: NodeStatus;
-  /** Null until the node has opened its store. */
-  readonly log: LogTail | null;
-  /** Why the last snapshot failed, or null. */
-  readonly snapshotFault: string | null;
-}
+type Known = Pick<StatusReport, 'status' | 'log' | 'snapshotFault'>;
 
 export interface MetricsOptions {
   readonly known: () => Known;
@@ -211,7 +205,7 @@ export class NodeMetrics {
     }
   }
 
-  onInput(input: Input<Uint8Array, SnapshotFile>): void {
+  onInput(input: Input<Batch, SnapshotFile>): void {
     if (input.type === 'received') this.roundTrips.onReceived(input.message);
     else if (input.type === 'persisted') this.onPersisted(input.sequence);
   }

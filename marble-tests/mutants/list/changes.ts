@@ -141,17 +141,17 @@ export const changes: readonly Mutant[] = [
   {
     name: 'a leader keeps its priority while it stops',
     failure: 'F10',
-    file: 'adapters/replica/replica-node.ts',
-    before: "this.input$.next({ type: 'priorityChanged', priority: 0 });",
+    file: 'adapters/replica/operators/hand-over.ts',
+    before: "node.priority$.next({ type: 'priorityChanged', priority: 0 });",
     after: '',
     scenario: 'a preferred leader',
   },
   {
     name: 'a leader stops without a transfer',
     failure: 'F10',
-    file: 'adapters/replica/replica-node.ts',
-    before: 'this.handOver().subscribe({ complete: end })',
-    after: 'end()',
+    file: 'adapters/replica/operators/hand-over.ts',
+    before: 'canHandOver ?',
+    after: 'false ?',
     scenario: 'a stop of the leader',
   },
   {

@@ -93,8 +93,8 @@ export const disks: readonly Mutant[] = [
   {
     name: 'a non-voter never gets its vote back',
     failure: 'G11',
-    file: 'adapters/replica/replica-node.ts',
-    before: 'this.requests.promotions$,',
+    file: 'adapters/replica/node.ts',
+    before: 'promoteNonVoters,',
     after: '',
     scenario: 'a volume that is mounted late',
   },

@@ -12,7 +12,6 @@ import type { LogEntry } from '../../../lib/entries.js';
 import { entriesOf } from '../../../lib/entries.js';
 import type { Message } from '../../../lib/message.js';
 import type { LogPosition } from '../../../lib/position.js';
-import { origin } from '../../../lib/position.js';
 import { ofType } from '../../../lib/selectors.js';
 import { marbles } from '../../marbles.js';
 
@@ -31,8 +30,12 @@ const status = (): NodeStatus => ({
 });
 
 function feedOf(periodMs = 3): DashboardFeed {
-  const recovered = { snapshot: null, entries: null };
-  return new DashboardFeed({ recovered, status, periodMs, now: () => 0 });
+  const known = { config: clusterOf(['a']), snapshotFault: null, log: null, peers: [] };
+  return new DashboardFeed({
+    report: () => ({ ...known, status: status() }),
+    periodMs,
+    now: () => 0,
+  });
 }
 
 const command = (size: number): LogEntry<Bytes> => ({
@@ -49,37 +52,14 @@ const call = (round: number, count = 0): Message<Bytes> => ({
   entries: entries({ term: 2, index: 1 }, ...Array.from({ length: count }, () => command(3))),
 });
 
-const reply = (round: number, index: number, generation = 1): Message<Bytes> => ({
-  ...{
-    type: 'appendEntriesReply',
-    from: 'b',
-    term: 2,
-    round,
-    generation,
-    priority: 1,
-    refused: false,
-  },
-  lastPosition: { term: 2, index },
-});
-
 const send = (message: Message<Bytes>): Action<Bytes, Bytes> => ({
   ...{ type: 'sendMessage', to: 'b', message },
-});
-
-const persist = (sequence: number, list: ReturnType<typeof entries>): Action<Bytes, Bytes> => ({
-  ...{ type: 'persist', sequence, hardState: null, entries: list, snapshot: null },
 });
 
 function framesOf(feed: DashboardFeed): { frames: DashboardFrame[]; stop: () => void } {
   const frames: DashboardFrame[] = [];
   const watch = feed.frame$.subscribe((text) => frames.push(JSON.parse(text) as DashboardFrame));
   return { frames, stop: () => watch.unsubscribe() };
-}
-
-function statusOf(feed: DashboardFeed): StatusFrame {
-  const { frames, stop } = framesOf(feed);
-  stop();
-  return frames[0] as StatusFrame;
 }
 
 const typeOf = (text: string): string => (JSON.parse(text) as DashboardFrame).type;
@@ -167,36 +147,6 @@ describe('the feed of a node', () => {
     }),
   );
 
-  it('keeps only the end of the log without a subscriber', () => {
-    const feed = feedOf();
-    feed.onAction(persist(1, entries(origin, { type: 'term', term: 2 }, command(5))));
-    feed.onAction(send(call(1, 1)));
-    feed.onInput({ type: 'received', message: reply(1, 2) });
-    expect(statusOf(feed).peers).toEqual([]);
-    expect(statusOf(feed).log).toEqual({
-      last: { term: 2, index: 2 },
-      snapshot: 0,
-      entries: [
-        { index: 1, term: 2, type: 'term', bytes: 0 },
-        { index: 2, term: 2, type: 'command', bytes: 5 },
-      ],
-    });
-  });
-
-  it('has the progress of the followers', () => {
-    const feed = feedOf();
-    const { stop } = framesOf(feed);
-    feed.onAction(send(call(1, 4)));
-    expect(statusOf(feed).peers).toEqual([{ id: 'b', matchIndex: 0, nextIndex: 6 }]);
-    feed.onInput({ type: 'received', message: reply(1, 5) });
-    feed.onInput({ type: 'received', message: reply(1, 3) });
-    expect(statusOf(feed).peers).toEqual([{ id: 'b', matchIndex: 5, nextIndex: 6 }]);
-    // After a restart, the follower must acknowledge its log again.
-    feed.onInput({ type: 'received', message: reply(2, 1, 2) });
-    expect(statusOf(feed).peers).toEqual([{ id: 'b', matchIndex: 1, nextIndex: 6 }]);
-    stop();
-  });
-
   it('counts requests only while there is a subscriber', async () => {
     const feed = feedOf(1);
     feed.onAnswered(1, false);
@@ -209,55 +159,5 @@ describe('the feed of a node', () => {
     await expect.poll(answered).toBe(2);
     expect(loads().reduce((sum, each) => sum + each.failed, 0)).toBe(1);
     stop();
-  });
-});
-
-describe('the recent entries of the log', () => {
-  it('follow a truncation', () => {
-    const feed = feedOf();
-    feed.onAction(persist(1, entries(origin, { type: 'term', term: 1 }, command(1), command(2))));
-    feed.onAction(persist(2, entries({ term: 1, index: 1 }, { type: 'term', term: 3 })));
-    const { log } = statusOf(feed);
-    expect(log.entries.map(({ index, term }) => [index, term])).toEqual([
-      [1, 1],
-      [2, 3],
-    ]);
-    expect(log.last).toEqual({ term: 3, index: 2 });
-  });
-
-  it('are limited', () => {
-    const feed = feedOf();
-    const many = Array.from({ length: 1000 }, () => command(1));
-    feed.onAction(persist(1, entries(origin, { type: 'term', term: 1 }, ...many)));
-    feed.onAction(persist(2, entries({ term: 1, index: 1001 }, command(1))));
-    const { log } = statusOf(feed);
-    expect(log.entries).toHaveLength(24);
-    expect(log.entries.at(-1)?.index).toBe(1002);
-    expect(log.entries[0]?.index).toBe(979);
-  });
-
-  it('begin after a snapshot that does not match', () => {
-    const feed = feedOf();
-    feed.onAction(persist(1, entries(origin, { type: 'term', term: 1 }, command(1))));
-    const position = { term: 4, index: 90 };
-    const snapshot = { position, config: clusterOf(['a']), data: new Uint8Array() };
-    feed.onAction({
-      ...{ type: 'persist', sequence: 2, hardState: null, snapshot },
-      entries: entries(position, command(2)),
-    });
-    const { log } = statusOf(feed);
-    expect(log).toMatchObject({ snapshot: 90, last: { term: 4, index: 91 } });
-    expect(log.entries.map(({ index }) => index)).toEqual([91]);
-  });
-
-  it('stay after a snapshot that matches', () => {
-    const feed = feedOf();
-    feed.onAction(persist(1, entries(origin, { type: 'term', term: 1 }, command(1), command(2))));
-    const position = { term: 1, index: 2 };
-    const snapshot = { position, config: clusterOf(['a']), data: new Uint8Array() };
-    feed.onAction({
-      ...{ type: 'persist', sequence: 2, hardState: null, snapshot, entries: null },
-    });
-    expect(statusOf(feed).log).toMatchObject({ snapshot: 2, last: { term: 1, index: 3 } });
   });
 });

@@ -9,29 +9,43 @@
  * leader waits until all members keep notes, and reuses the identity that any of them still has.
  */
 import type { Observable } from 'rxjs';
-import { exhaustMap, ignoreElements, interval, map, takeWhile } from 'rxjs';
+import { EMPTY, exhaustMap, ignoreElements, interval, map, merge, takeWhile } from 'rxjs';
 import type { Action } from '../../../lib/action.js';
-import { uniqueNodes } from '../../../lib/cluster-config.js';
 import type { Recovered } from '../../../lib/config.js';
 import { positionedEntries } from '../../../lib/entries.js';
 import type { LogIndex, LogPosition } from '../../../lib/position.js';
 import { origin } from '../../../lib/position.js';
 import { foundedHistory } from '../../rpc/history.js';
 import type { NodeStatus } from '../protocol.js';
-import type { Note } from './notes.js';
-import { historyNote } from './notes.js';
-import type { StateChecksOptions } from './state-checks.js';
-import { statusOf } from '../duties/version-switch.js';
+import type { Note } from '../state/notes.js';
+import { historyNote } from '../state/notes.js';
+import type { NodeView } from '../node-view.js';
+import { askMembers } from '../peers.js';
+import { onEach } from './duty.js';
 
-interface NamingOptions extends Pick<StateChecksOptions, 'connect' | 'tracker' | 'scheduler'> {
+interface NamingOptions extends Pick<NodeView<unknown>, 'connect' | 'tracker' | 'scheduler'> {
   readonly node: {
-    readonly notes: ReadonlyMap<string, string>;
+    notes(): ReadonlyMap<string, string>;
     logNote(note: Note): Promise<unknown>;
     confirm(): Promise<unknown>;
   };
 }
 
 const retryMs = 1000;
+
+/** It must see each action before the status does, which releases the waiting commands. */
+export function nameHistory<S>(view: NodeView<S>): Observable<never> {
+  // The log of a node without a port has only what its program proposes.
+  if (view.options.identity === undefined) return EMPTY;
+  const { dispatch: logNote, read: confirm } = view.state.machine;
+  const node = { notes: () => view.replicated.notes, logNote, confirm };
+  const naming = new HistoryNaming({ ...view, node });
+  naming.onStored(view.store.recovered);
+  return merge(
+    onEach(view.action$, (action) => naming.onAction(action)),
+    naming.run$,
+  );
+}
 
 export class HistoryNaming {
   /** Names a log that an older version began. Emits nothing. */
@@ -44,7 +58,7 @@ export class HistoryNaming {
   constructor(private readonly options: NamingOptions) {
     const { node, tracker, scheduler } = options;
     const due$ = interval(retryMs, scheduler).pipe(
-      map(() => node.notes.has(historyNote)),
+      map(() => node.notes().has(historyNote)),
       takeWhile((isNamed) => !isNamed),
     );
     this.run$ = tracker.whileLeader(due$).pipe(
@@ -73,15 +87,14 @@ export class HistoryNaming {
   }
 
   private async nameOlderLog(): Promise<void> {
-    const { node, tracker, connect } = this.options;
+    const { node, tracker } = this.options;
     const { id, term } = tracker.current;
     // Applies the entries of earlier terms, which may have an identity.
     await node.confirm();
-    const { config, appliedIndex } = tracker.current;
+    const { appliedIndex } = tracker.current;
     // The first batch may be this leader's own proposal of an identity.
     if (appliedIndex < this.firstBatch && this.firstBatch < Infinity) return;
-    const others = uniqueNodes(config).filter((each) => each !== id);
-    const members = await Promise.all(others.map((each) => statusOf(each, connect)));
+    const members = await askMembers(this.options);
     if (this.awaited.term !== term) this.awaited = { term, index: appliedIndex };
     const isReady = (member: NodeStatus | null): boolean =>
       member?.keepsNotes === true &&
@@ -89,7 +102,7 @@ export class HistoryNaming {
       member.term === term &&
       member.applied >= this.awaited.index;
     if (!members.every(isReady)) return;
-    if (tracker.current.term !== term || node.notes.has(historyNote)) return;
+    if (tracker.current.term !== term || node.notes().has(historyNote)) return;
     await this.log(members.find((member) => member?.history)?.history ?? foundedHistory());
   }
 

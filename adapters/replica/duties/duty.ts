@@ -1,0 +1,40 @@
+import type { MonoTypeOperatorFunction, Observable } from 'rxjs';
+import { ignoreElements, merge, pipe, takeUntil, tap } from 'rxjs';
+import type { Action } from '../../../lib/action.js';
+import type { Input } from '../../../lib/input.js';
+import type { NodeView } from '../node-view.js';
+import type { Batch } from '../operators/unloading.js';
+
+/**
+ * Background work of a node. It is subscribed before the first action, and unsubscribed when the
+ * loop ends. Its error ends the node; its completion does not. Its timers use `node.scheduler`.
+ */
+export type Duty<S> = (node: NodeView<S>) => Observable<never>;
+
+/** Runs the duties as long as the loop, and shows them its actions. */
+export function alongside<S>(
+  node: NodeView<S>,
+  duties: readonly Duty<S>[],
+): MonoTypeOperatorFunction<Action<Batch, S>> {
+  return pipe(
+    tap((action) => node.action$.next(action)),
+    takeUntil(merge(...duties.map((duty) => duty(node)))),
+  );
+}
+
+/** Calls `handle` for each value, and emits nothing. */
+export function onEach<T>(source$: Observable<T>, handle: (value: T) => void): Observable<never> {
+  return source$.pipe(tap(handle), ignoreElements());
+}
+
+/** The duty of showing all actions and inputs to an observer. */
+export function observedBy<S>(observer: {
+  onAction(action: Action<Batch, S>): void;
+  onInput(input: Input<Batch, S>): void;
+}): Duty<S> {
+  return ({ action$, input$ }) =>
+    merge(
+      onEach(action$, (action) => observer.onAction(action)),
+      onEach(input$, (input) => observer.onInput(input)),
+    );
+}

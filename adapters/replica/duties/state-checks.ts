@@ -1,0 +1,129 @@
+/**
+ * Finds nodes whose state differs from that of the others, although all have applied the same log:
+ * the reducer is not deterministic, or a node ran another program.
+ *
+ * The leader logs a check from time to time. Each node computes the checksum of its state at that
+ * index, and compares it with those of the others.
+ */
+import type { Observable } from 'rxjs';
+import {
+  delayWhen,
+  EMPTY,
+  exhaustMap,
+  filter,
+  ignoreElements,
+  last,
+  map,
+  merge,
+  of,
+  scheduled,
+  switchMap,
+  take,
+  takeWhile,
+  tap,
+  timer,
+} from 'rxjs';
+import { uniqueNodes } from '../../../lib/cluster-config.js';
+import type { LogIndex } from '../../../lib/position.js';
+import { hasQuorum } from '../../../lib/quorum.js';
+import { Fingerprint } from '../../codec/fingerprint.js';
+import { StateDiffers } from '../../errors.js';
+import { statusOf } from '../peers.js';
+import type { StateChecksum } from '../status.js';
+import type { NodeView } from '../node-view.js';
+
+/** `first`: the delay after an election. `next`: the interval after that. */
+const checkMs = { first: 10_000, next: 3_600_000 };
+
+/** The others may need more time for their checksums. */
+const compareMs = 5000;
+const maxComparisons = 60;
+
+/** Errors with a StateDiffers if this node must end. */
+export function compareStates<S>(node: NodeView<S>): Observable<never> {
+  const { tracker, state, scheduler } = node;
+  if (node.options.application.checksums === undefined) return EMPTY;
+  let begunIndex: LogIndex = 0;
+  const compared$ = node.check$.pipe(
+    // A newer check replaces an older one.
+    switchMap((index) => {
+      begunIndex = index;
+      tracker.checksum = null;
+      return checksumAt(index, node);
+    }),
+    tap((own) => (tracker.checksum = own)),
+    switchMap((own) => (own === null ? EMPTY : compareOften(own, node))),
+  );
+  const proposed$ = tracker.whileLeader(timer(checkMs.first, checkMs.next, scheduler)).pipe(
+    filter(() => tracker.current.appliedIndex > begunIndex),
+    exhaustMap(() => state.machine.dispatch({ check: true }).catch(() => undefined)),
+  );
+  return merge(compared$, proposed$).pipe(ignoreElements());
+}
+
+/** Begins with the state as it is now. */
+function checksumAt<S>(
+  index: LogIndex,
+  { options: { application }, scheduler }: NodeView<S>,
+): Observable<StateChecksum | null> {
+  const checksums = application.checksums?.() ?? [];
+  const fingerprint = application.versions && new Fingerprint(application.versions.state);
+  return scheduled(after(fingerprint, checksums), scheduler).pipe(
+    last(null, null),
+    map((checksum) =>
+      checksum === null
+        ? null
+        : { index, checksum, ...(fingerprint && { fingerprint: fingerprint.value >>> 0 }) },
+    ),
+    // The state of a wrong replay must not outvote a right one.
+    delayWhen(() => application.replay?.passed$ ?? of(null)),
+  );
+}
+
+function compareOften<S>(own: StateChecksum, node: NodeView<S>): Observable<unknown> {
+  return timer(0, compareMs, node.scheduler).pipe(
+    take(maxComparisons),
+    exhaustMap(() => compare(own, node)),
+    takeWhile((isDone) => !isDone),
+  );
+}
+
+/** Resolves with false if too few nodes know their checksum. Rejects with a StateDiffers. */
+async function compare<S>(own: StateChecksum, node: NodeView<S>): Promise<boolean> {
+  const { index } = own;
+  const { options, connect, tracker } = node;
+  const { id: self, config } = tracker.current;
+  const checksums = new Map([[self, own]]);
+  const ids = uniqueNodes(config);
+  const ask = async (id: string): Promise<void> => {
+    const state = (await statusOf(id, connect))?.state;
+    if (state?.index === index) checksums.set(id, state);
+  };
+  await Promise.all(ids.filter((id) => id !== self).map(ask));
+  const isCommon = (each: StateChecksum): boolean =>
+    hasQuorum(config, (id) => isSameState(each, checksums.get(id)));
+  if (isCommon(own)) return true;
+  if ([...checksums.values()].some(isCommon)) throw new StateDiffers(index);
+  if (!ids.every((id) => checksums.has(id))) return false;
+  options.application.warn?.(
+    `the nodes have different states at log entry ${index}, and no majority has the same: the ` +
+      'reducer must give the same result on each node',
+  );
+  return true;
+}
+
+/** Yields null for each slice of the fingerprint, and then the checksums. */
+function* after(
+  fingerprint: Fingerprint | undefined,
+  checksums: Iterable<number | null>,
+): Generator<number | null> {
+  while (fingerprint?.advance() === true) yield null;
+  yield* checksums;
+}
+
+function isSameState({ checksum, fingerprint }: StateChecksum, other?: StateChecksum): boolean {
+  return (
+    checksum === other?.checksum ||
+    (fingerprint !== undefined && fingerprint === other?.fingerprint)
+  );
+}

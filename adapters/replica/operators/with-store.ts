@@ -1,0 +1,39 @@
+import type { Observable } from 'rxjs';
+import { defer, ignoreElements, lastValueFrom } from 'rxjs';
+import type { NodeParts } from '../node-view.js';
+import type { ReplicaStore } from '../options.js';
+
+/**
+ * Opens the store, subscribes to the result of `run`, and closes the store when that has ended. With
+ * a synchronous store it subscribes synchronously.
+ */
+export async function withStore<S>(
+  { options, scheduler, tracker, recent }: NodeParts<S>,
+  run: (store: ReplicaStore<S>) => Observable<unknown>,
+): Promise<void> {
+  const { replay } = options.application;
+  const fail = (error: unknown): never => {
+    tracker.fault ??= error instanceof Error ? error : new Error(String(error));
+    throw error;
+  };
+  try {
+    const opening = options.store();
+    const store = opening instanceof Promise ? await opening : opening;
+    if (store === null) return;
+    try {
+      replay?.open(store.marks, scheduler);
+      const end$ = defer(() => run(store)).pipe(ignoreElements());
+      await lastValueFrom(end$, { defaultValue: null }).catch(fail);
+    } finally {
+      tracker.phase$.next('ended');
+      await replay?.close();
+      await store.close();
+    }
+  } catch (error) {
+    fail(error);
+  } finally {
+    tracker.phase$.next('ended');
+    recent.end();
+    tracker.end(tracker.fault);
+  }
+}

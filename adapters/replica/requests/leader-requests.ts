@@ -1,0 +1,134 @@
+/** The requests that only the leader answers. */
+import type { NodeId } from '../../../lib/position.js';
+import type { Receiver } from '../../clock/virtual-time.js';
+import { converting } from '../../clock/virtual-time.js';
+import { ChangeRefused, NotApplied, Refused } from '../../errors.js';
+import type { Application } from '../application.js';
+import type { LoggedCommand } from './command-log.js';
+import type { MembershipChange, NodeAnswer, NodeRequest } from '../protocol.js';
+import { Barriers } from '../duties/rejoin.js';
+import type { NodeView } from '../node-view.js';
+
+export class LeaderRequests<S> {
+  private readonly barriers: Barriers;
+
+  constructor(private readonly node: NodeView<S>) {
+    this.barriers = new Barriers({
+      ...{ ...node, stateMachine: node.state.machine },
+      memberAddresses: () => node.replicated.addresses,
+      notes: () => node.replicated.notes,
+    });
+  }
+
+  /** Rejects as the state machine does. */
+  answer(request: NodeRequest, receiver: Receiver<NodeAnswer>): void {
+    const { machine } = this.node.state;
+    const { requests } = machine;
+    switch (request.type) {
+      case 'dispatch':
+        return this.dispatch(request, receiver);
+      case 'add':
+      case 'remove':
+      case 'changeVoters':
+        return settle(this.changeAsLeader(request), receiver);
+      case 'transfer':
+        return settle(this.transfer(request.to), receiver);
+      case 'barrier':
+        return settle(this.barriers.commit(request), receiver);
+      case 'query':
+        return requests.read(
+          converting(receiver, () => replyTo(request.query, this.node.options.application)),
+        );
+      default:
+        return requests.read(
+          converting<unknown, NodeAnswer>(receiver, () => {
+            return { type: 'readIndex', index: machine.appliedIndex };
+          }),
+        );
+    }
+  }
+
+  private dispatch(command: LoggedCommand, receiver: Receiver<NodeAnswer>): void {
+    const { application } = this.node.options;
+    const { machine } = this.node.state;
+    const admitted = this.admit(command, receiver);
+    if (admitted === null) return;
+    const answer = converting(admitted, resultAnswer);
+    if (application.versions?.logged === 0) this.logVersionThenDispatch(command, answer);
+    else machine.requests.dispatch(command, answer);
+  }
+
+  private admit<T>(
+    { requestId, command }: LoggedCommand,
+    receiver: Receiver<T>,
+  ): Receiver<T> | null {
+    const { application, sessions } = this.node.replicated;
+    // A repetition needs no room: it only gets the first result again.
+    const isRepeated = typeof requestId === 'string' && sessions.hasCustomId(requestId);
+    return isRepeated || !application.admit ? receiver : application.admit(command, receiver);
+  }
+
+  private logVersionThenDispatch(command: LoggedCommand, receiver: Receiver<Uint8Array>): void {
+    this.logVersion().then(
+      () => this.node.state.machine.requests.dispatch(command, receiver),
+      (error: unknown) => receiver.reject(error),
+    );
+  }
+
+  /**
+   * Logs the oldest version of the reducer that this program has, before the first command. A new
+   * log begins with version 1, which this program lacks.
+   */
+  private async logVersion(): Promise<void> {
+    const { application } = this.node.options;
+    const { machine } = this.node.state;
+    // The log may have commands that are not applied yet.
+    await machine.read();
+    const { versions } = application;
+    if (versions?.logged === 0) await machine.dispatch({ version: versions.oldest });
+  }
+
+  private async transfer(to: NodeId | null): Promise<NodeAnswer> {
+    if (to === this.node.options.id) return { type: 'membersChanged' };
+    try {
+      await this.node.state.machine.transferLeadership(to);
+      return { type: 'membersChanged' };
+    } catch (error) {
+      if (!(error instanceof Refused) || error.reason === 'transferring') throw error;
+      const noVoter =
+        to === null
+          ? 'the cluster has no other voter that may lead'
+          : `${to} is not a voter, or has priority never`;
+      const late = to === null ? 'no other node took over: one' : `${to} did not take over: it`;
+      const text =
+        error.reason === 'noTarget' ? noVoter : `${late} must run, and have the newest entries`;
+      return { type: 'changeRefused', reason: 'notTransferred', text };
+    }
+  }
+
+  private async changeAsLeader(change: MembershipChange): Promise<NodeAnswer> {
+    try {
+      await this.node.membership.change(change);
+      return { type: 'membersChanged' };
+    } catch (error) {
+      if (!(error instanceof ChangeRefused)) throw error;
+      return { type: 'changeRefused', reason: error.reason, text: error.message };
+    }
+  }
+}
+
+export function replyTo(query: Uint8Array, application: Application): NodeAnswer {
+  if (application.query === undefined) throw new NotApplied('this program answers no queries');
+  return { type: 'reply', reply: application.query(query) };
+}
+
+function resultAnswer(result: Uint8Array): NodeAnswer {
+  return { type: 'result', result };
+}
+
+function settle<T>(promise: Promise<T>, receiver: Receiver<T>): void {
+  promise.then(
+    (value) => receiver.resolve(value),
+    (error: unknown) => receiver.reject(error),
+  );
+}

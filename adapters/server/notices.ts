@@ -1,0 +1,73 @@
+/** Tells the operator what needs attention: as events, and as the notice in the status. */
+import type { Observable } from 'rxjs';
+import { filter, merge } from 'rxjs';
+import { onEach } from '../replica/duties/duty.js';
+import { notMemberNotice } from '../replica/duties/membership-check.js';
+import type { NodeView } from '../replica/node-view.js';
+import type { NodeAnswer } from '../replica/protocol.js';
+import type { DiskEvent } from '../replica/start/disk-check.js';
+import type { StatusTracker } from '../replica/status.js';
+import type { Failure } from '../rpc/protocol.js';
+import type { HostEvent } from './events.js';
+import { describeEvent } from './events.js';
+import { conflictNotice } from './monitoring/verdict.js';
+
+const priorityNotice = 'leads with priority 0, so no jobs run: if this lasts, use rxraft transfer';
+const neverNotice = 'has priority never: if this lasts, restart all such nodes with priority 0';
+
+export class Notices {
+  /** The notice while the node starts or catches up; otherwise null. */
+  private startup: string | null = 'is starting';
+  private isCatchingUp = false;
+  private hasLogConflict = false;
+
+  constructor(private readonly onEvent: (event: HostEvent) => void) {}
+
+  /** The most urgent notice. */
+  current({ current, isOutside$ }: StatusTracker): string | null {
+    const { snapshotFault, role, priority, leaderId } = current;
+    if (this.hasLogConflict) return conflictNotice;
+    if (isOutside$.value) return notMemberNotice;
+    if (this.startup !== null) return this.startup;
+    if (role === 'leader' && priority === 0) return priorityNotice;
+    if (leaderId === null && priority === 'never') return neverNotice;
+    return snapshotFault === null ? null : `can't take snapshots: ${snapshotFault}`;
+  }
+
+  onDiskEvent(event: DiskEvent): void {
+    this.isCatchingUp = event.type === 'diskReplaced';
+    this.startup = event.type === 'diskCaughtUp' ? null : describeEvent(event, 'its folder');
+    this.onEvent(event);
+  }
+
+  reportEvents<S>({ action$, store, tracker }: NodeView<S>): Observable<never> {
+    const { onEvent } = this;
+    const startIndex = store.recovered.snapshot?.position.index ?? 0;
+    if (!this.isCatchingUp) this.startup = null;
+    return merge(
+      onEach(tracker.isOutside$.pipe(filter(Boolean)), () => onEvent({ type: 'notMember' })),
+      onEach(action$, (action) => {
+        if (action.type === 'roleChanged') {
+          const { role, currentTerm, leaderId } = action;
+          onEvent({ type: 'roleChanged', role, currentTerm, leaderId });
+        } else if (action.type === 'dropped' && action.reason === 'contradiction') {
+          if (!this.hasLogConflict) onEvent({ type: 'logConflict' });
+          this.hasLogConflict = true;
+        } else if (action.type === 'restore') {
+          const { index } = action.snapshot.position;
+          if (index > startIndex) onEvent({ type: 'snapshotInstalled', index });
+        }
+      }),
+    );
+  }
+}
+
+/** Tells a client if this node has no leader because it is not a member. */
+export function withCause(
+  answer: NodeAnswer | Failure,
+  tracker: StatusTracker,
+): NodeAnswer | Failure {
+  return answer.type === 'refused' && answer.reason === 'noLeader' && tracker.isOutside$.value
+    ? { ...answer, text: `${tracker.current.id} ${notMemberNotice}` }
+    : answer;
+}

@@ -1,0 +1,110 @@
+/** The start of a node, its duties, and its own writes. */
+import { EMPTY, filter, finalize, NEVER, throwError } from 'rxjs';
+import { afterEach, assert, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { inlineSnapshots } from '../../adapters/codec/snapshot-store.js';
+import { customReplica, reducerApplication } from '../../adapters/replica/custom-replica.js';
+import { ReplicaNode } from '../../adapters/replica/replica-node.js';
+import { ReplicatedState } from '../../adapters/replica/state/replicated-state.js';
+import { memoryStore } from '../../adapters/storage/memory-store.js';
+import type { ReplicaClusterOptions } from '../../adapters/testing/replica-cluster.js';
+import { ReplicaCluster, settled } from './replica-cluster.js';
+
+const counter = {
+  initialState: 0,
+  reducer: (sum: number, by: number) => ({ state: sum + by, result: sum + by }),
+};
+const single = { ...counter, id: 'a', initialVoters: ['a'], network: () => EMPTY };
+const stale = { consistency: 'stale' } as const;
+
+async function three(options: Partial<ReplicaClusterOptions<number, number, number>> = {}) {
+  const cluster = new ReplicaCluster({ ...counter, ...options });
+  await cluster.leader();
+  return cluster;
+}
+
+beforeEach(() => void vi.useFakeTimers());
+afterEach(() => void vi.useRealTimers());
+
+it('the error of a duty ends the node and the other duties', async () => {
+  const [onEnd, fault] = [vi.fn(), new Error('a fault')];
+  const store = () => ({ ...memoryStore<Uint8Array, Uint8Array>(), snapshots: inlineSnapshots });
+  const node = new ReplicaNode({ ...single, ...reducerApplication(single), store }, [
+    () => NEVER.pipe(finalize(onEnd)),
+    () => throwError(() => fault),
+  ]);
+  expect(await settled(node.ended)).toBe(fault);
+  expect(onEnd).toHaveBeenCalledOnce();
+});
+
+describe('the start', () => {
+  it('reports its failure, and shows no state', async () => {
+    const [onWarning, next, fault] = [vi.fn(), vi.fn(), new Error('no disk')];
+    const node = customReplica({ ...single, onWarning, store: Promise.reject(fault) });
+    node.state$.subscribe({ next, error: () => undefined });
+    expect(await settled(node.read(Number, stale))).toMatchObject({ cause: fault });
+    expect(await settled(node.started)).toBe(fault);
+    expect(onWarning).toHaveBeenCalledExactlyOnceWith('a has ended: no disk');
+    expect(next).not.toHaveBeenCalled();
+  });
+
+  it('waits for a leader if the store does not know what is committed', async () => {
+    const cluster = await three();
+    await settled(cluster.node('c').dispatch(42));
+    await settled(cluster.node('c').stop());
+    Object.assign(cluster.disks.get('c') ?? {}, { commitIndex: 0 });
+    cluster.cut$.next(['c']);
+    const c = cluster.start('c');
+    const states: number[] = [];
+    c.state$.subscribe((sum) => states.push(sum));
+    expect(String(await settled(c.read(Number, stale)))).toContain('has not loaded its state');
+    cluster.cut$.next([]);
+    await settled(c.started);
+    expect(states).toEqual([42]);
+  });
+
+  it.each([[[]], [['a', 'd']]])('of a non-member with voters %j says so', async (initialVoters) => {
+    const onWarning = vi.fn();
+    const d = (await three()).start('d', { onWarning, initialVoters, network: () => EMPTY });
+    expect(String(await settled(d.dispatch(1)))).toContain('NotLeader: d is not a member');
+    expect(onWarning).toHaveBeenCalledExactlyOnceWith(expect.stringContaining('changeVoters'));
+  });
+});
+
+describe('dispatch on a follower', () => {
+  it.each([{}, { requestId: 'own' }])(
+    'resolves when its state has the command: %j',
+    async (how) => {
+      const c = (await three({ writeMs: { c: 40 } })).node('c');
+      expect(await settled(c.dispatch(7, how).then(() => c.state))).toBe(7);
+    },
+  );
+
+  it('asks the leader for an index if the session table has dropped the id', async () => {
+    const spy = vi.spyOn(ReplicatedState.prototype, 'hasApplied').mockReturnValue(false);
+    onTestFinished(() => spy.mockRestore());
+    const c = (await three({ writeMs: { c: 600 } })).node('c');
+    expect(await settled(c.dispatch(7).then(() => c.state))).toBe(7);
+  });
+
+  it('says that the command is committed if the node stays behind', async () => {
+    let isCut = false;
+    const cluster = await three({ link: (_, to) => filter(() => !isCut || to !== 'c') });
+    isCut = true;
+    expect(String(await settled(cluster.node('c').dispatch(7)))).toContain(
+      'committed, but c is behind',
+    );
+  });
+});
+
+it('reports the end of the log and the progress of the followers', async () => {
+  const cluster = await three();
+  for (let left = 30; left > 0; left -= 1) await settled(cluster.node('a').dispatch(1));
+  const [a, b] = cluster.all.map(({ requests }) => requests);
+  assert(a instanceof ReplicaNode && b instanceof ReplicaNode);
+  const index = await settled(a.answer({ type: 'snapshot' }, false).then(() => a.appliedIndex));
+  const { log, peers } = a.report();
+  expect(log).toMatchObject({ last: { index }, snapshot: index, entries: { length: 24 } });
+  expect(log?.entries.at(-1)).toMatchObject({ index, type: 'command' });
+  expect(peers).toMatchObject(['b', 'c'].map((id) => ({ id, matchIndex: index })));
+  expect(b.report().peers).toEqual([]);
+});
