@@ -3,13 +3,10 @@
  * as the requests of an application server do.
  */
 import { setTimeout } from 'node:timers/promises';
-import { valueCodec } from '../../adapters/codec/values.js';
-import { encodeCommand } from '../../adapters/key-value/commands.js';
-import type { DialTls } from '../../adapters/network/websocket/options.js';
-import type { NodeRequest } from '../../adapters/replica/protocol.js';
-import { nodeProtocol } from '../../adapters/replica/protocol.js';
-import { connect } from '../../adapters/rpc/node-connection.js';
-import { isFailure } from '../../adapters/rpc/protocol.js';
+import { WebSocket } from 'ws';
+import { keyValueClient } from '../../adapters/key-value/client.js';
+import { client } from '../../adapters/replica/client.js';
+import type { WebSocketClass } from '../../adapters/rpc/connection.js';
 import { quantile } from '../statistics.js';
 
 /**
@@ -26,6 +23,8 @@ export interface Load {
   /** The number of different keys, as with `--key-space-size` of etcd's benchmark. */
   readonly keys: number;
   readonly valueBytes: number;
+  /** The only node that the clients are given. Default: the leader. */
+  readonly via?: 'follower';
   readonly onAnswer?: () => void;
 }
 
@@ -50,18 +49,16 @@ const warmUpShare = 0.2;
 /** Sends one request of a client. */
 type Ask = (client: number, key: number) => Promise<void>;
 
-/** Rejects if a request fails. */
-export async function runLoad(address: string, load: Load, tls?: DialTls): Promise<Measured> {
-  const connections = await Promise.all(
-    Array.from({ length: Math.min(load.clients, maxConnections) }, () =>
-      connect(address, nodeProtocol(), { tls }),
-    ),
-  );
-  const value = new Uint8Array(load.valueBytes).fill(1);
-  const ask: Ask = async (client, key) => {
-    const connection = connections[client % connections.length];
-    const answer = await connection?.ask(requestOf(load.work, key, value));
-    if (answer && isFailure(answer)) throw new Error(`a request failed: ${answer.text}`);
+/** Uses only the public clients. Rejects if a request fails. */
+export async function runLoad(
+  address: string,
+  load: Load,
+  webSocket: WebSocketClass = WebSocket,
+): Promise<Measured> {
+  const length = Math.min(load.clients, maxConnections);
+  const connections = Array.from({ length }, () => connect(address, load, webSocket));
+  const ask: Ask = async (at, key) => {
+    await connections[at % length]?.send(`${key}`.padStart(keyBytes, '0'));
     load.onAnswer?.();
   };
   try {
@@ -76,12 +73,12 @@ async function runClients(ask: Ask, { work, clients, seconds, keys }: Load): Pro
   const from = begin + seconds * 1000 * warmUpShare;
   const latencies: number[] = [];
   let sent = 0;
-  const runClient = async (_: unknown, client: number): Promise<void> => {
+  const runClient = async (_: unknown, at: number): Promise<void> => {
     for (;;) {
       const sentAt = performance.now();
       if (work === 'fill' ? sent >= keys : sentAt >= begin + seconds * 1000) return;
       sent += 1;
-      await ask(client, work === 'fill' ? sent - 1 : randomKey(keys));
+      await ask(at, work === 'fill' ? sent - 1 : randomKey(keys));
       if (sentAt >= from) latencies.push(performance.now() - sentAt);
     }
   };
@@ -108,21 +105,29 @@ function randomKey(keys: number): number {
   return Math.floor(Math.random() * keys);
 }
 
-const commands = valueCodec();
+interface Connection {
+  readonly send: (key: string) => Promise<unknown>;
+  readonly close: () => void;
+}
+
 let dispatchCount = 0;
 
-function requestOf(work: Work, number: number, value: Uint8Array): NodeRequest {
+function connect(
+  address: string,
+  { work, valueBytes }: Load,
+  webSocket: WebSocketClass,
+): Connection {
+  // A long pause of the cluster is a result, not a failure.
+  const options = { webSocket, timeoutMs: 120_000, maxPending: 65_536, maxBufferedBytes: 64 << 20 };
   if (work === 'dispatch') {
+    const { dispatch, close } = client([address], options);
     // Each value is new: an immutable map does no work for a value that it already has.
-    const text = `${(dispatchCount += 1)}`.padEnd(value.length, 'x');
-    const command = commands.encode({ key: `${number}`, value: text });
-    return { type: 'dispatch', requestId: null, command };
+    const next = (): string => `${(dispatchCount += 1)}`.padEnd(valueBytes, 'x');
+    return { send: (key) => dispatch({ key, value: next() }), close };
   }
-  const key = Buffer.alloc(keyBytes);
-  key.writeUInt32BE(number, keyBytes - 4);
-  if (work === 'get') return { type: 'query', query: key, stale: false };
-  const command = encodeCommand({ type: 'put', key, value, condition: null });
-  return { type: 'dispatch', requestId: null, command };
+  const { get, put, close } = keyValueClient([address], options);
+  const value = 'x'.repeat(valueBytes);
+  return { send: work === 'get' ? get : (key) => put(key, value), close };
 }
 
 export function summarize(latencies: readonly number[], ms: number): Measured {

@@ -1,5 +1,5 @@
 /**
- * Measures durable clusters of processes on one machine, compared with the floor, and with etcd if
+ * Measures durable clusters of processes on one machine, compared with etcd if
  * `--peers` is given.
  */
 import { mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
@@ -11,13 +11,9 @@ import type { Row } from '../row.js';
 import { rowOf } from '../row.js';
 import { median } from '../statistics.js';
 import type { ClusterContender } from './contender.js';
-import { floorCluster } from './floor-cluster.js';
 import type { Load, Measured } from './load.js';
 import { smallValues } from './load.js';
 import { programs, rxraftCluster } from './rxraft.js';
-import { countedRun } from './traced-run.js';
-
-const levels = [1, 16, 64, 256];
 
 /** A load, and the lowest ratios that rxraft aims at, by the name of the other contender. */
 interface Case {
@@ -48,34 +44,25 @@ const withClients = (clients: number, aims: Case['aims'], load: Partial<Load> = 
 export const clusterPart: Part = {
   name: 'cluster',
   about: 'three durable processes, puts of 128 bytes, one request in flight per client',
-  run: async (context) => {
-    const floor = { perSecond: 0.75 };
-    const rows = await compare(
+  run: (context) =>
+    compare(
       context,
       'cluster',
-      [rxraft, floorCluster, etcdCluster],
+      [rxraft, etcdCluster],
       [
-        withClients(1, { floor, etcd: { perSecond: 1.1 } }),
-        withClients(16, { floor, etcd: { perSecond: 2 } }),
-        withClients(64, { floor, etcd: { perSecond: 3 } }),
-        withClients(256, {
-          floor: { ...floor, cpuUs: 1 / 1.3 },
-          etcd: { perSecond: 3.5, p99Ms: 1 / 0.4 },
-        }),
+        withClients(1, { etcd: { perSecond: 1.2 } }),
+        withClients(16, {}),
+        withClients(256, { etcd: { perSecond: 4 } }),
+        { ...withClients(256, {}, { via: 'follower' }), name: '256 clients of a follower' },
       ],
-    );
-    return inFolder((folder) => withCounts(context, folder, rows));
-  },
+    ),
 };
 
 export const readsPart: Part = {
   name: 'reads',
   about: 'linearizable reads of the same cluster',
   run: (context) => {
-    const cases = levels.map((clients) =>
-      withClients(clients, clients === 256 ? { etcd: { perSecond: 5 } } : {}, { work: 'get' }),
-    );
-    // The floor reads without a quorum, so its reads are not comparable.
+    const cases = [1, 256].map((clients) => withClients(clients, {}, { work: 'get' }));
     return compare(context, 'reads', [rxraft, etcdCluster], cases);
   },
 };
@@ -249,28 +236,4 @@ function rowsOf(part: string, { name, aims }: Case, [own, ...others]: readonly R
     }),
   );
   return rows.map((row, at) => (at === 0 ? { ...row, more } : row));
-}
-
-/** Adds counts of syncs and entries from a separate run with a trace. */
-async function withCounts(
-  { effort, progress }: Context,
-  folder: string,
-  rows: readonly Row[],
-): Promise<Row[]> {
-  const counted = [...rows];
-  for (const clients of levels) {
-    progress(`${clients} clients: counting in a trace`);
-    const counts = await countedRun(folder, clients, Math.max(0.5, 3 * effort.share));
-    const at = counted.findIndex((row) => row.case.startsWith(`${clients} client`));
-    const row = counted[at];
-    if (row === undefined) continue;
-    const more = {
-      ...row.more,
-      'operations per sync': counts.operationsPerSync,
-      'entries per sync': counts.entriesPerSync,
-      'sends per entry': counts.sendsPerEntry,
-    };
-    counted[at] = { ...row, more };
-  }
-  return counted;
 }

@@ -2,7 +2,7 @@
 import { mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { keyValueProtocol } from '../../adapters/key-value/protocol.js';
+import { nodeProtocol } from '../../adapters/replica/protocol.js';
 import { connect } from '../../adapters/rpc/node-connection.js';
 import type { RaftContender } from './contender.js';
 import { runLoad } from './load.js';
@@ -79,7 +79,7 @@ export async function statusOf(address: string) {
 }
 
 async function askOnce(address: string, type: 'status' | 'snapshot') {
-  const connection = await connect(address, keyValueProtocol);
+  const connection = await connect(address, nodeProtocol());
   return connection.ask({ type }).finally(() => connection.close());
 }
 
@@ -99,11 +99,15 @@ export async function rxraftCluster(
         return nodes.map((node) => node.process);
       },
       folders: nodes.map(({ id }) => join(folder, id)),
-      load: async (load) => runLoad((await leaderOf(nodes)).address, load),
+      load: async (load) => {
+        const leader = await leaderOf(nodes);
+        const follower = nodes.find((node) => node !== leader) ?? leader;
+        return runLoad((load.via === 'follower' ? follower : leader).address, load);
+      },
       term: async () => (await statusOf((await leaderOf(nodes)).address))?.term ?? NaN,
       snapshot: async () => {
         const answers = await Promise.all(nodes.map(({ address }) => askOnce(address, 'snapshot')));
-        const failure = answers.find(({ type }) => type !== 'snapshot');
+        const failure = answers.find(({ type }) => type !== 'snapshotTaken');
         if (failure) throw new Error(`no snapshot: ${JSON.stringify(failure)}`);
       },
       restart: (disk) => restartFollower(nodes, folder, disk, options),

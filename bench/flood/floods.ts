@@ -6,7 +6,7 @@ import { connect as connectTls, createSecureContext } from 'node:tls';
 import { mergeMap, Observable, range, repeat } from 'rxjs';
 import { messageCodec } from '../../adapters/codec/messages.js';
 import { byteCodec } from '../../adapters/codec/values.js';
-import { keyValueProtocol } from '../../adapters/key-value/protocol.js';
+import { nodeProtocol } from '../../adapters/replica/protocol.js';
 import { protocolVersion } from '../../adapters/network/websocket/handshake.js';
 import { Certificates } from '../../adapters/server/security/certificates.js';
 
@@ -39,11 +39,7 @@ function frame(payload: string | Uint8Array): Request {
   return [header, payload];
 }
 
-const asClient = head(
-  'GET /client',
-  ...upgrade,
-  `Sec-WebSocket-Protocol: ${keyValueProtocol.name}`,
-);
+const asClient = head('GET /client', ...upgrade, `Sec-WebSocket-Protocol: ${nodeProtocol().name}`);
 
 /** A MessagePack list of two million empty maps, and one byte too many. */
 const emptyMaps = Buffer.alloc(2_000_006, 0x80);

@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { askStatus } from '../../adapters/server/ask-node.js';
-import { Certificates } from '../../adapters/server/security/certificates.js';
+import { Certificates, certifiedWebSocket } from '../../adapters/server/security/certificates.js';
 import { runLoad, smallValues } from '../cluster/load.js';
 import { eventually, nodeProcess } from '../cluster/node-process.js';
 import { inFolder } from '../cluster/part.js';
@@ -34,6 +34,7 @@ async function measure(folder: string, { effort, progress }: Context): Promise<R
   for (const each of [certs, wrongCerts]) {
     execFileSync(process.execPath, [rxraft, 'certs', each, '--peers', peers]);
   }
+  const webSocket = certifiedWebSocket(join(certs, 'operator'));
   const tls = new Certificates(join(certs, 'operator')).dial();
   const start = (name: string): Promise<RxraftNode[]> =>
     startNodes(join(folder, name), { flagsOf: (id) => ['--certs', join(certs, id)] });
@@ -52,7 +53,8 @@ async function measure(folder: string, { effort, progress }: Context): Promise<R
     const [attacked, bystander] = [await findLeader(nodes), await findLeader(bystanders)];
     const seconds = 20 * effort.share;
     const p99Of = async ({ address }: { readonly address: string }): Promise<number> =>
-      (await runLoad(address, { ...smallValues, work: 'put', clients: 4, seconds }, tls)).p99Ms;
+      (await runLoad(address, { ...smallValues, work: 'put', clients: 4, seconds }, webSocket))
+        .p99Ms;
     progress('without a flood');
     for (const each of [attacked, bystander]) await p99Of(each);
     const idleMachine = await p99Of(attacked);

@@ -1,7 +1,4 @@
-/**
- * Starts a cluster of etcd servers, and measures it with etcd's own client. Needs etcd and
- * Go.
- */
+/** Builds the etcd of `etcd/go.mod`, and measures a cluster with its own client. Needs Go. */
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
@@ -14,32 +11,28 @@ import type { Context } from '../part.js';
 /** The sources, relative to `dist/bench/peers`. */
 const sources = fileURLToPath(new URL('../../../bench/peers/etcd/', import.meta.url));
 
-/** Null without `--peers`, or if etcd or Go is missing. A note then says what to install. */
+/** Null without `--peers`, or if Go is missing. A note then says what to install. */
 export async function etcdCluster(
   folder: string,
   { peers, progress, note }: Context,
   count = 3,
 ): Promise<RaftContender | null> {
   if (!peers) return null;
-  if (spawnSync('etcd', ['--version']).status !== 0) {
-    note('etcd is left out: install it (on Debian: apt-get install etcd-server).');
-    return null;
-  }
   if (spawnSync('go', ['version']).status !== 0) {
-    note('etcd is left out: install Go (https://go.dev/dl) to build its client.');
+    note('etcd is left out: install Go (https://go.dev/dl) to build it.');
     return null;
   }
-  progress("building etcd's client");
-  const program = join(folder, 'etcd-load');
-  const built = spawnSync('go', ['build', '-o', program, '.'], {
-    cwd: sources,
-    stdio: ['ignore', 'inherit', 'inherit'],
-  });
-  if (built.status !== 0) {
-    note('etcd is left out: Go could not build its client. See the error above.');
+  progress('building etcd and its client: the first time takes minutes');
+  const [server, load] = [join(folder, 'etcd-server'), join(folder, 'etcd-load')];
+  const build = (program: string, from: string): boolean =>
+    spawnSync('go', ['build', '-o', program, from], { cwd: sources, stdio: 'inherit' }).status ===
+    0;
+  if (!build(server, 'go.etcd.io/etcd/server/v3') || !build(load, '.')) {
+    note('etcd is left out: Go could not build it. See the error above.');
     return null;
   }
-  return startEtcd(join(folder, 'etcd'), program, count);
+  note(spawnSync(server, ['--version'], { encoding: 'utf8' }).stdout.split('\n')[0] ?? '');
+  return startEtcd(join(folder, 'etcd'), server, load, count);
 }
 
 interface Member {
@@ -50,7 +43,12 @@ interface Member {
   readonly peer: string;
 }
 
-async function startEtcd(folder: string, program: string, count: number): Promise<RaftContender> {
+async function startEtcd(
+  folder: string,
+  server: string,
+  program: string,
+  count: number,
+): Promise<RaftContender> {
   mkdirSync(folder, { recursive: true });
   const addresses = await freeAddresses(2 * count);
   const members = Array.from({ length: count }, (_, at): Member => ({
@@ -59,19 +57,25 @@ async function startEtcd(folder: string, program: string, count: number): Promis
     client: `http://${addresses[at]}`,
     peer: `http://${addresses[at + count]}`,
   }));
-  const processes = members.map((member) => startMember(member, members, 'new'));
+  const processes = members.map((member) => startMember(server, member, members, 'new'));
   const stop = (): void => processes.forEach((each) => each.kill());
   const leader = await leaderOf(members).catch((error: unknown) => {
     stop();
     throw error;
   });
-  const client = lineProcess(program, [leader.client.replace('http://', '')]);
+  const clientOf = ({ client }: Member) => lineProcess(program, [client.replace('http://', '')]);
+  const loads = {
+    leader: clientOf(leader),
+    follower: clientOf(members.find((member) => member !== leader) ?? leader),
+  };
   return {
     name: 'etcd',
     processes,
     folders: members.map((member) => member.folder),
-    load: async ({ work, clients, seconds, keys, valueBytes }) => {
-      const answer = await client.ask([work, clients, seconds, keys, valueBytes].join(' '));
+    load: async ({ work, clients, seconds, keys, valueBytes, via }) => {
+      const answer = await loads[via ?? 'leader'].ask(
+        [work, clients, seconds, keys, valueBytes].join(' '),
+      );
       const [perSecond = NaN, p50Ms = NaN, p99Ms = NaN, longestMs = NaN] = answer;
       return { perSecond, p50Ms, p99Ms, longestMs };
     },
@@ -90,7 +94,7 @@ async function startEtcd(folder: string, program: string, count: number): Promis
         await eventually(() => post(leader, 'cluster/member/add', { peerURLs: [member.peer] }));
       }
       const begin = performance.now();
-      processes[at] = startMember(member, members, 'existing');
+      processes[at] = startMember(server, member, members, 'existing');
       await catchUp(
         async () => Number((await statusOf(leader)).raftIndex),
         async () => Number((await statusOf(member)).raftAppliedIndex),
@@ -98,19 +102,20 @@ async function startEtcd(folder: string, program: string, count: number): Promis
       return performance.now() - begin;
     },
     stop: () => {
-      client.stop();
+      for (const each of Object.values(loads)) each.stop();
       stop();
     },
   };
 }
 
 function startMember(
+  server: string,
   { name, folder, client, peer }: Member,
   all: readonly Member[],
   state: string,
 ) {
   const cluster = all.map((each) => `${each.name}=${each.peer}`).join(',');
-  return nodeProcess('etcd', [
+  return nodeProcess(server, [
     ...['--name', name, '--data-dir', folder, '--log-level', 'error'],
     ...['--listen-client-urls', client, '--advertise-client-urls', client],
     ...['--listen-peer-urls', peer, '--initial-advertise-peer-urls', peer],

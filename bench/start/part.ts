@@ -4,9 +4,6 @@ import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { WebSocket } from 'ws';
 import { keyValueClient } from '../../adapters/key-value/client.js';
-import { keyValueProtocol } from '../../adapters/key-value/protocol.js';
-import { connect } from '../../adapters/rpc/node-connection.js';
-import type { Request } from '../../adapters/key-value/protocol.js';
 import { catchUp, freeAddresses, eventually } from '../cluster/node-process.js';
 import { inFolder } from '../cluster/part.js';
 import type { RxraftNode } from '../cluster/rxraft.js';
@@ -126,19 +123,9 @@ export async function rollingRestart(parent: string, { effort, progress }: Conte
   }
 }
 
-const request: Request = {
-  type: 'command',
-  command: { type: 'put', key: Buffer.from('k'), value: Buffer.from('v'), condition: null },
-};
-
 /** Rejects if the write fails. */
 async function writeTo({ address }: RxraftNode): Promise<true> {
-  const connection = await connect(address, keyValueProtocol, { connectTimeoutMs: 500 });
-  try {
-    const answer = await connection.ask(request);
-    if (answer.type !== 'done') throw new Error(answer.type);
-    return true;
-  } finally {
-    connection.close();
-  }
+  const { put, close } = keyValueClient([address], { webSocket: WebSocket });
+  await put('k', 'v').finally(close);
+  return true;
 }

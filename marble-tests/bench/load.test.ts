@@ -1,8 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { summarize } from '../../bench/cluster/load.js';
 import { eventually, freeAddresses } from '../../bench/cluster/node-process.js';
-import type { TraceLine } from '../../bench/cluster/traced-run.js';
-import { countsOf } from '../../bench/cluster/traced-run.js';
 
 describe('a load', () => {
   it('is summarized by throughput, median and 99th percentile', () => {
@@ -17,30 +15,6 @@ describe('a load', () => {
 
   it('without answers is an error', () => {
     expect(() => summarize([], 2000)).toThrow(RangeError);
-  });
-});
-
-describe('counts in a trace', () => {
-  const entries = (...list: readonly unknown[]) => ({ list });
-  const lines: readonly TraceLine[] = [
-    { event: 'start', entries: entries() },
-    { event: 'persist', entries: entries(1, 2) },
-    { event: 'send', to: ['b', 'c'], message: { entries: entries(1, 2) } },
-    { event: 'send', to: ['b'], message: {} },
-    { event: 'persisted' },
-    { event: 'persist', entries: null },
-    { event: 'persist', entries: entries(3, 4) },
-    { event: 'send', to: ['b'], message: { entries: entries(3, 4) } },
-    { event: 'persisted' },
-    { event: 'apply', entries: entries(1, 2, 3, 4) },
-  ];
-
-  it('include syncs, written entries and sent entries', () => {
-    expect(countsOf(lines, 20)).toEqual({
-      operationsPerSync: 10,
-      entriesPerSync: 2,
-      sendsPerEntry: 1.5,
-    });
   });
 });
 

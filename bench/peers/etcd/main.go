@@ -1,6 +1,6 @@
 // Runs the load of bench/cluster/load.ts on an etcd cluster, with etcd's own client. For each line
 // `<work> <clients> <seconds> <keys> <bytes of a value>` of the standard input, it prints one line
-// `<operations per second> <p50> <p99> <longest>`, in ms. The first argument is the leader's address.
+// `<operations per second> <p50> <p99> <longest>`, in ms. The first argument is the address of a node.
 package main
 
 import (
