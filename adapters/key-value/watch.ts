@@ -1,6 +1,7 @@
 /** Reports the changes of keys to a client, starting at an index of the log. */
 import type { LogIndex } from '../../lib/position.js';
-import type { NodeView } from '../replica/application.js';
+import type { ChangeEncoding, ChangeSource } from '../replica/requests/changes.js';
+import { streamChanges } from '../replica/requests/changes.js';
 import type { CommandBatch, RecentCommands } from '../replica/recent-commands.js';
 import { decodeCommand } from './commands.js';
 import type { FrozenMap } from './frozen-map.js';
@@ -23,7 +24,7 @@ const keysPerTurn = 8192;
 /** Sends the current index after this many entries without a change of a watched key. */
 const maxUnreportedEntries = 1000;
 
-/** A node that can't report changes ends the watch after this many answers without a change. */
+/** A node that has not reached the requested index ends the watch after this many answers. */
 const maxIdleAnswers = 2;
 
 /** Each view keeps old values and slows down writes, so it ends after changes of this size. */
@@ -45,60 +46,48 @@ const views = new WeakMap<SnapshotMap, WeakRef<View>>();
  * this node has applied. If the changes are no longer kept, because `from` is too old or the client
  * too slow, yields the current values instead. After `idleMs` without an answer, yields one without
  * changes. `store` returns null while a snapshot is being loaded.
- *
- * Throws if this node can't report changes, because it knows no leader or has not reached the
- * index: the client should ask another node. Ends when the signal aborts or the node stops.
  */
-export async function* watchKeys(
+export function watchKeys(
   request: WatchRequest,
   store: () => SnapshotMap | null,
-  node: NodeView,
+  node: ChangeSource,
   signal: AbortSignal,
-  idleMs = 5000,
+  idleMs?: number,
 ): AsyncGenerator<WatchAnswer> {
-  const { recent } = node;
-  let after = request.from === null ? node.appliedIndex : request.from - 1;
-  let sentIndex = after;
-  let sentAt = performance.now();
+  const start = request.from === null ? node.appliedIndex : request.from - 1;
+  let sentIndex = start;
   let idleAnswers = 0;
-  if (after >= 0) yield { type: 'watching', index: after };
-  while (!signal.aborted) {
-    const isBehind = after < recent.startIndex;
-    const values = isBehind ? store() : null;
-    if (values !== null) {
-      after = sentIndex = yield* currentValues(values, node, request);
-      sentAt = performance.now();
-      continue;
-    }
-    const [batch] = isBehind ? [] : recent.after(after, 1);
-    const remainingMs = sentAt + idleMs - performance.now();
-    if (batch === undefined && remainingMs > 0) {
-      if ((await recent.next(signal, remainingMs)) === 'ended') return;
-      continue;
-    }
-    after = batch?.index ?? after;
-    const changes = batch === undefined ? [] : changesIn(batch, request);
-    if (changes.length > 0) {
-      idleAnswers = 0;
-      yield { type: 'changes', index: after, changes };
-    } else if (remainingMs <= 0 || after - sentIndex >= maxUnreportedEntries) {
-      const fault = whyUnavailable(node, after);
-      idleAnswers = fault === null ? 0 : idleAnswers + 1;
-      if (fault !== null && idleAnswers > maxIdleAnswers) throw new Error(fault);
-      if (after >= 0) yield { type: 'watching', index: after };
-    } else {
-      continue;
-    }
-    sentIndex = after;
-    sentAt = performance.now();
-  }
-}
-
-/** Why this node can't report changes after an index, or null. */
-function whyUnavailable({ hasLeader, appliedIndex }: NodeView, after: LogIndex): string | null {
-  if (!hasLeader) return 'this node knows no leader';
-  if (after <= appliedIndex) return null;
-  return `this node has applied entry ${appliedIndex}, but not yet entry ${after}`;
+  const watching = (index: LogIndex): WatchAnswer | null => {
+    sentIndex = index;
+    return index < 0 ? null : { type: 'watching', index };
+  };
+  const encoding: ChangeEncoding<WatchAnswer> = {
+    first: watching,
+    current: () => {
+      const values = store();
+      sentIndex = node.appliedIndex;
+      return values && currentValues(values, node, request);
+    },
+    changes: (after) => {
+      const [batch] = node.recent.after(after, 1);
+      if (batch === undefined) return null;
+      const { index } = batch;
+      const changes = changesIn(batch, request);
+      if (changes.length === 0) {
+        return { index, update: index - sentIndex < maxUnreportedEntries ? null : watching(index) };
+      }
+      sentIndex = index;
+      return { index, update: { type: 'changes', index, changes } };
+    },
+    idle: (after) => {
+      idleAnswers = after > node.appliedIndex ? idleAnswers + 1 : 0;
+      if (idleAnswers <= maxIdleAnswers) return watching(after);
+      throw new Error(
+        `this node has applied entry ${node.appliedIndex}, but not yet entry ${after}`,
+      );
+    },
+  };
+  return streamChanges(node, encoding, start, signal, idleMs);
 }
 
 function changesIn({ commands }: CommandBatch, request: WatchRequest): KeyChange[] {
@@ -160,7 +149,7 @@ class Backlog {
  */
 async function* currentValues(
   store: SnapshotMap,
-  { recent, appliedIndex: index }: NodeView,
+  { recent, appliedIndex: index }: ChangeSource,
   request: WatchRequest,
 ): AsyncGenerator<WatchAnswer, LogIndex> {
   if (!request.isPrefix) {

@@ -7,6 +7,7 @@ import type { LogIndex } from '../../lib/position.js';
 import { turnScheduler } from '../clock/turn-scheduler.js';
 import type { Receiver } from '../clock/virtual-time.js';
 import { promiseOf } from '../clock/virtual-time.js';
+import { Overloaded } from '../errors.js';
 import type { Application, NodeView } from './application.js';
 import type { LocalClient } from './requests/local-client.js';
 import type {
@@ -16,12 +17,11 @@ import type {
   ReplicaUpdate,
   SnapshotUpdate,
 } from './protocol.js';
-import type { RecentCommands } from './recent-commands.js';
+import type { ChangeEncoding, ChangeSource } from './requests/changes.js';
+import { streamChanges } from './requests/changes.js';
 import { memoryOf } from './recent-commands.js';
 
-export interface WatchSource {
-  readonly recent: RecentCommands;
-  appliedIndex(): LogIndex;
+export interface WatchSource extends ChangeSource {
   /** The state at `appliedIndex`, in pieces. */
   snapshot(): Iterable<Uint8Array>;
   /** The version of the reducer that is active there. A switch resets `recent`. */
@@ -48,20 +48,32 @@ export function answersTo(
   { node, application, backup, acceptsBacklog }: Answering,
   signal: AbortSignal,
 ): AsyncIterable<NodeAnswer> | null {
-  if (request.type === 'subscribe') {
-    const replies = application.subscribe?.(request.query, node, signal);
-    return replies === undefined ? null : asAnswers(replies);
-  }
   if (request.type === 'backup') return backupOf(node, backup);
-  if (request.type !== 'watch') return null;
-  const source = {
+  if (request.type !== 'watch' && request.type !== 'subscribe') return null;
+  const source: WatchSource = {
     recent: node.recent,
-    appliedIndex: () => node.appliedIndex,
+    get appliedIndex() {
+      return node.appliedIndex;
+    },
+    get hasLeader() {
+      return node.hasLeader;
+    },
+    confirm: () =>
+      readOn(node).catch((error: unknown) => {
+        // Clients that reconnect would add to the load.
+        if (!(error instanceof Overloaded)) throw error;
+      }),
     snapshot: () => application.snapshot(),
     version: () => application.versions?.active ?? 1,
     maxBacklogBytes: acceptsBacklog ? 128 << 20 : 0,
   };
-  return replicaUpdates(source, request.after, signal);
+  if (request.type === 'watch') return replicaUpdates(source, request.after, signal);
+  const replies = application.subscribe?.(request.query, source, signal);
+  return replies === undefined ? null : asAnswers(replies);
+}
+
+function readOn({ client }: Answering['node']): Promise<null> {
+  return promiseOf((receiver: Receiver<null>) => client.read(receiver));
 }
 
 async function* asAnswers(replies: AsyncIterable<Uint8Array>): AsyncGenerator<NodeAnswer> {
@@ -73,7 +85,7 @@ async function* backupOf(
   node: Answering['node'],
   backup: Answering['backup'],
 ): AsyncGenerator<NodeAnswer> {
-  await promiseOf((receiver: Receiver<null>) => node.client.read(receiver));
+  await readOn(node);
   const head = { type: 'snapshot', index: node.appliedIndex, version: 1 } as const;
   yield* snapshotUpdates(head, backup());
 }
@@ -81,43 +93,27 @@ async function* backupOf(
 /** The approximate size of an update. */
 const updateBytes = 256 << 10;
 
-/**
- * The updates after the index `after`. Null: a snapshot first. Each is made when it is taken, so a
- * slow client gets fewer and larger ones. An empty update follows after `idleMs` without another:
- * it shows that the node is alive. Ends when the node stops, or with the signal.
- */
-export async function* replicaUpdates(
+/** The updates after the index `after`. Null: a snapshot first. */
+export function replicaUpdates(
   source: WatchSource,
   after: LogIndex | null,
   signal: AbortSignal,
-  idleMs = 5000,
+  idleMs?: number,
 ): AsyncGenerator<ReplicaUpdate> {
-  const { recent } = source;
-  const idle = (): ReplicaUpdate => ({
-    type: 'entries',
-    index: source.appliedIndex(),
-    batches: [],
-  });
-  let seen = after;
-  let isFirst = true;
-  while (!signal.aborted) {
-    const index = source.appliedIndex();
-    if (seen === null || seen < recent.startIndex) {
-      seen = yield* snapshotWithBacklog(source);
-    } else if (seen < index) {
-      const update = entriesAfter(source, seen);
-      seen = update.index;
-      yield update;
-    } else if (isFirst) {
-      // The index tells a client that is ahead of this node to try another one.
-      yield idle();
-    } else {
-      const next = await recent.next(signal, idleMs);
-      if (next === 'ended') return;
-      if (next === 'idle') yield idle();
-    }
-    isFirst = false;
-  }
+  // The index tells a client that is ahead of this node to try another one.
+  const idle = (seen: LogIndex): ReplicaUpdate => {
+    return { type: 'entries', index: Math.min(seen, source.appliedIndex), batches: [] };
+  };
+  const encoding: ChangeEncoding<ReplicaUpdate> = {
+    first: (seen) => (seen >= source.appliedIndex ? idle(seen) : null),
+    current: () => snapshotWithBacklog(source),
+    changes: (seen) => {
+      const update = seen < source.appliedIndex ? entriesAfter(source, seen) : null;
+      return update && { index: update.index, update };
+    },
+    idle,
+  };
+  return streamChanges(source, encoding, after ?? -1, signal, idleMs);
 }
 
 /**
@@ -125,14 +121,14 @@ export async function* replicaUpdates(
  * snapshot ends. Returns the last index that it has sent.
  */
 async function* snapshotWithBacklog(source: WatchSource): AsyncGenerator<ReplicaUpdate, LogIndex> {
-  let index = source.appliedIndex();
+  let index = source.appliedIndex;
   let backlogBytes = 0;
   const canSend = (): boolean =>
     index >= source.recent.startIndex && backlogBytes < source.maxBacklogBytes;
   const head = { type: 'snapshot', index, version: source.version() } as const;
   for await (const piece of snapshotUpdates(head, source.snapshot())) {
     yield piece;
-    const target = source.appliedIndex();
+    const target = source.appliedIndex;
     while (index < target && canSend()) {
       const update = entriesAfter(source, index);
       for (const { commands } of update.batches) {
@@ -149,7 +145,7 @@ function entriesAfter(source: WatchSource, after: LogIndex): EntriesUpdate {
   const batches = source.recent.after(after, updateBytes);
   const last = batches.at(-1);
   const isAll = last === undefined || source.recent.after(last.index, 1).length === 0;
-  return { type: 'entries', index: isAll ? source.appliedIndex() : last.index, batches };
+  return { type: 'entries', index: isAll ? source.appliedIndex : last.index, batches };
 }
 
 /** Lets the event loop run between two pieces. */

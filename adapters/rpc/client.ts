@@ -227,27 +227,28 @@ export class RpcClient<Request, Answer extends Typed> {
     this.timer = isBusy ? this.scheduler.schedule(() => this.onTick(), delayMs) : undefined;
     const isStalled = waitedMs >= searchDelayMs.minimum;
     const dueAt = this.searchedAt + (isStalled ? searchDelayMs.minimum : this.searchDelayMs);
-    if (now >= dueAt) this.startSearch(now);
+    const present = isStalled ? oldest?.connection : this.current;
+    if (now >= dueAt && present) this.startSearch(present, now);
   }
 
-  private startSearch(now: number): void {
-    const { current, urls } = this;
-    if (current === null || urls.length === 1 || !this.search.closed) return;
+  private startSearch(present: SocketConnection<Request, Answer>, now: number): void {
+    const { urls } = this;
+    if (urls.length === 1 || !this.search.closed) return;
     const { minimum, maximum } = searchDelayMs;
     this.searchedAt = now;
     this.searchDelayMs = Math.min(maximum, Math.max(minimum, 2 * this.searchDelayMs));
-    const found$ = searchLeader(current, urls, this.leaderQuery, (url) => this.dial(url));
-    this.search = found$.subscribe((found) => this.onFound(current, found));
+    const found$ = searchLeader(present, urls, this.leaderQuery, (url) => this.dial(url));
+    this.search = found$.subscribe((found) => this.onFound(present, found));
   }
 
   private onFound(former: SocketConnection<Request, Answer>, { url, isCutOff }: Found): void {
-    if (url !== former.address) {
+    if (former === this.current && url !== former.address) {
       this.leave(former);
       this.urlIndex = this.urls.indexOf(url);
       this.current = this.dial(url);
-      if (isCutOff) former.close('the node knows no leader');
-      else if (former.requests.isIdle) former.close();
+      if (former.requests.isIdle) former.close();
     }
+    if (isCutOff) former.close('the node knows no leader');
     this.searchDelayMs = searchDelayMs.minimum;
   }
 

@@ -19,13 +19,14 @@ import {
   take,
   timeout,
 } from 'rxjs';
-import type { NodeId } from '../../lib/position.js';
+import type { NodeId, Term } from '../../lib/position.js';
 import type { SocketConnection } from './connection.js';
 import type { Failure, Typed } from './protocol.js';
 
 /** The id of a node, and the leader that it knows. */
 interface LeaderInfo {
   readonly id: NodeId;
+  readonly term: Term;
   readonly leader: NodeId | null;
 }
 
@@ -38,7 +39,7 @@ export interface LeaderQuery<Request, Answer extends Typed> {
 
 export interface Found {
   readonly url: string;
-  /** The present node knows no leader, so requests that wait there should move, too. */
+  /** The present node lacks the current leader, so requests that wait there should move, too. */
   readonly isCutOff: boolean;
 }
 
@@ -57,13 +58,16 @@ export function searchLeader<Request, Answer extends Typed>(
       filter((info) => info !== null),
       catchError(() => EMPTY),
     );
-  const probe = (url: string, { leader }: LeaderInfo): Observable<Found> =>
+  const probe = (url: string, { leader, term }: LeaderInfo): Observable<Found> =>
     defer(() => {
       const connection = dial(url);
       return ask(connection).pipe(finalize(() => connection.close()));
     }).pipe(
-      filter((there) => (leader === null ? there.leader !== null : there.id === leader)),
-      map(() => ({ url, isCutOff: leader === null })),
+      mergeMap((there) => {
+        // A removed node can keep the leader of an old term.
+        const isCutOff = there.leader !== null && (leader === null || there.term > term);
+        return isCutOff || there.id === leader ? of({ url, isCutOff }) : EMPTY;
+      }),
     );
   const other$ = from(urls.filter((url) => url !== present.address));
   return ask(present).pipe(

@@ -13,8 +13,8 @@ const done: Answer = { type: 'done' };
 const noLeader: Answer = { type: 'refused', reason: 'noLeader', text: 'no leader' };
 const overloaded: Answer = { type: 'refused', reason: 'overloaded', text: 'full' };
 
-/** The node is down, answers, loses the connection, or hangs. */
-type Behaviour = 'down' | Answer | 'lost' | 'hangs';
+/** The node is down, answers, loses the connection, hangs, or answers only probes. */
+type Behaviour = 'down' | Answer | 'lost' | 'hangs' | 'busy';
 
 let contacted: string[];
 let open: number;
@@ -38,7 +38,12 @@ async function ask(asked: Request, nodes: Record<string, Behaviour>): Promise<An
         open += 1;
         const behaviour = nodes[address] ?? 'down';
         const script =
-          behaviour === 'down' ? behaviour : () => (behaviour === 'hangs' ? [] : [behaviour]);
+          behaviour === 'down'
+            ? behaviour
+            : ({ type }: Request) => {
+                if (behaviour === 'busy') return type === 'status' ? [overloaded] : [];
+                return behaviour === 'hangs' ? [] : [behaviour];
+              };
         return scriptedSocket(keyValueProtocol, script, () => (open -= 1));
       },
     },
@@ -85,6 +90,10 @@ describe('a client', () => {
 
   it('repeats a request elsewhere if its node is frozen', async () => {
     expect(await ask(put, { a: 'hangs', b: done })).toEqual(done);
+  });
+
+  it('stays with a node that answers its probes', async () => {
+    expect(await ask(put, { a: 'busy', b: done })).toHaveProperty('text', 'a: no answer in time');
   });
 
   it('ends at the timeout: the outcome of a write is unknown', async () => {

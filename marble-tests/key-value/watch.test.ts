@@ -250,19 +250,6 @@ describe('a watch', () => {
     expect(Number(index)).toBeLessThan(1000);
   });
 
-  it('ends on a node without a leader', async () => {
-    const store = new Store();
-    const watch = store.watch('', true, null, 10);
-    await next(watch);
-    store.hasLeader = false;
-    for (let i = 0; i < 2; i += 1) expect(await next(watch)).toBe('watching 0');
-    store.hasLeader = true;
-    expect(await next(watch)).toBe('watching 0');
-    store.hasLeader = false;
-    for (let i = 0; i < 2; i += 1) expect(await next(watch)).toBe('watching 0');
-    await expect(next(watch)).rejects.toThrow('this node knows no leader');
-  });
-
   it('ends on a node that does not reach the requested index', async () => {
     const store = new Store();
     store.put('a');

@@ -7,6 +7,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { WebSocket } from 'ws';
 import type { WebSocketClass } from '../../adapters/rpc/connection.js';
 import { SocketConnection, webDialer } from '../../adapters/rpc/connection.js';
+import { keyValueClient } from '../../adapters/key-value/client.js';
 import { nodeProtocol } from '../../adapters/replica/protocol.js';
 import type { CommandPosition } from '../../adapters/state-machine/state-machine.js';
 import type { ObserveOptions, ObserverStatus } from '../../adapters/replica/observe.js';
@@ -217,3 +218,10 @@ it.each([
   },
   60_000,
 );
+
+it('a replica tells a client of the store that it has no keys', async () => {
+  const { get, watch$, close } = keyValueClient([address], { webSocket, timeoutMs: 600_000 });
+  await expect(get('k')).rejects.toThrow('has no keys');
+  await expect(firstValueFrom(watch$({ key: 'k' }))).rejects.toThrow('has no keys');
+  close();
+});

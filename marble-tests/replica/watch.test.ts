@@ -12,13 +12,14 @@ const state = new Uint8Array(Buffer.from('state'));
 class Source implements WatchSource {
   readonly recent = new RecentCommands();
   maxBacklogBytes = Infinity;
+  readonly hasLeader = true;
   private index = 0;
 
   constructor(applied: number) {
     this.apply(applied);
   }
 
-  appliedIndex(): number {
+  get appliedIndex(): number {
     return this.index;
   }
 
@@ -194,7 +195,7 @@ it.each([
   for await (const update of replicaUpdates(source, null, new AbortController().signal)) {
     if (update.type === 'snapshot') {
       sent.push(`${update.isLast ? 'last' : 'piece'} ${update.index}`);
-      source.apply(source.appliedIndex() + entriesPerPiece);
+      source.apply(source.appliedIndex + entriesPerPiece);
     } else {
       expect(update.batches[0]?.index).toBe(next);
       next = update.index + 1;

@@ -1,7 +1,9 @@
 /** How a client handles nodes that are slow, silent or hostile. */
 import type { AddressInfo } from 'node:net';
+import { lastValueFrom } from 'rxjs';
 import { afterEach, expect, it } from 'vitest';
 import { WebSocket, WebSocketServer } from 'ws';
+import { keyValueClient } from '../../adapters/key-value/client.js';
 import { client } from '../../adapters/replica/client.js';
 import { valueCodec } from '../../adapters/codec/values.js';
 import type { WebSocketClass } from '../../adapters/rpc/connection.js';
@@ -27,8 +29,12 @@ afterEach(async () => {
 });
 
 /** Resolves with the address. If `answers` returns null, the node does not answer. */
-async function serve(answers: Answers): Promise<string> {
-  const server = new WebSocketServer({ port: 0, host: '127.0.0.1' });
+async function serve(answers: Answers, isAdmitted = true): Promise<string> {
+  const server = new WebSocketServer({
+    port: 0,
+    host: '127.0.0.1',
+    verifyClient: () => isAdmitted,
+  });
   servers.push(server);
   server.on('connection', (socket) =>
     socket.on('message', (data) => {
@@ -123,5 +129,20 @@ it('rejects a text frame (H10)', async () => {
   });
   const { dispatch, close } = connect([address], 1000);
   await expect(dispatch('x')).rejects.toThrow('the node breaks the protocol: text');
+  close();
+});
+
+it('reports that all nodes deny access, and does not try again', async () => {
+  const urls = [await serve(() => done, false), await serve(() => done, false)];
+  const { put, watch$, close } = keyValueClient(urls, { webSocket, timeoutMs: 600_000 });
+  const denial = { name: 'NotApplied', message: expect.stringContaining('Unauthorized') as string };
+  await expect(put('k', 'v')).rejects.toMatchObject(denial);
+  await expect(lastValueFrom(watch$({ key: 'k' }))).rejects.toMatchObject(denial);
+  close();
+});
+
+it('asks the next node if only one denies access', async () => {
+  const { dispatch, close } = connect([await serve(() => done, false), await serve(() => done)]);
+  expect(await dispatch('x')).toBe(1);
   close();
 });
