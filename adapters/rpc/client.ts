@@ -79,7 +79,7 @@ export class RpcClient<Request, Answer extends Typed> {
   private readonly urls: readonly string[];
   private readonly timeoutMs: number;
   /** The oldest first. */
-  private readonly calls = new Set<Call<Request, Answer>>();
+  private calls = new Set<Call<Request, Answer>>();
   private current: SocketConnection<Request, Answer> | null = null;
   /** Former connections, which still wait for answers. They get no new requests. */
   private readonly draining = new Set<SocketConnection<Request, Answer>>();
@@ -209,6 +209,8 @@ export class RpcClient<Request, Answer extends Typed> {
   private settle(call: Call<Request, Answer>, answer: Answer | Failure): void {
     call.retries?.timer?.unsubscribe();
     this.calls.delete(call);
+    // See `RequestManager.cancel`.
+    if (this.calls.size === 0) this.calls = new Set();
     call.resolve(answer);
   }
 
