@@ -183,10 +183,16 @@ async function rejoin(cluster: Cluster, then: 'catch up' | 'new leader' | 'own d
     member.folder = folder;
   }
   for (const each of cluster.members) cluster.start(each);
+  // Its own disk can return just before the leader admits the empty one. A supervisor restarts it.
+  const supervisor = setInterval(() => {
+    cluster.start(member);
+    if (then === 'own disk') member.expectedError = /another process has replaced/;
+  }, 5);
   await cluster.until('the others have the change', () => others.every(isNonVoter));
   await cluster.until('the node becomes a voter', () =>
     others.some((each) => each.status?.role === 'leader' && !isNonVoter(each)),
   );
+  clearInterval(supervisor);
   const hasData = (member.status?.appliedIndex ?? 0) >= demotedAt;
   cluster.hold(hasData, `${member.id} becomes a voter before it has caught up`);
 }

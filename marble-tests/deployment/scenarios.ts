@@ -70,6 +70,7 @@ export async function simulateDeployment(scenario: Scenario, seed: number): Prom
       errorMessage(cause),
       `RXRAFT_SEED=${seed}`,
       ...cluster.lines.filter((line, at, all) => at >= all.length - 80 || line.includes('==')),
+      ...cluster.members.map(({ status, events }) => JSON.stringify([status, ...events.slice(-4)])),
     ];
     throw new Error(lines.join('\n'), { cause });
   } finally {

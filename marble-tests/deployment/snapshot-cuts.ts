@@ -135,7 +135,8 @@ function loaded(how: End): Cut {
 /** A step is a place in the file, at least one in each piece of the state. The node must end. */
 const damaged: Cut = async (cluster, step) => {
   const member = cluster.any(cluster.leader);
-  await cluster.down(member);
+  // After a torn write, the node would wait for the others before it loads the snapshot.
+  cluster.end(member, 'kill');
   const intact = member.folder.copy();
   const names = snapshotsOf(member).filter((name) => !isPartial(name));
   const files = names.map((name) => member.folder.get(name));

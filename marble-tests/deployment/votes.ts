@@ -225,11 +225,13 @@ async function storm(cluster: Cluster): Promise<void> {
   for (let count = 0; count < 40; count += 1) {
     const { member, majority, minority } = split(cluster);
     if (count === lossAt) {
+      cluster.note(`${member.id} loses its disk`);
       cluster.end(member, 'kill');
       member.folder = new Folder();
     }
     await random.oneOf<() => unknown>(
-      () => cutPower(cluster, random.oneOf([member], majority)),
+      // A torn write makes a node a non-voter for a while, and two voters can't replace a disk.
+      () => count >= lossAt && cutPower(cluster, random.oneOf([member], majority)),
       () => cluster.end(member, 'kill'),
       () => cluster.freeze(member),
       () => files.hanging.set(member.folder, /write|sync/),
