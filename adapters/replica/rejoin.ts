@@ -18,7 +18,12 @@ import type { MemberAddress } from './command-log.js';
 import type { MembershipChanger } from './membership.js';
 import type { StatusTracker } from './node-status.js';
 import type { NodeAnswer, NodeRequest } from './protocol.js';
-import { incarnationIn, incarnationNote, surplusNotes } from './start/incarnations.js';
+import {
+  incarnationIn,
+  incarnationNote,
+  sameIncarnation,
+  surplusNotes,
+} from './start/incarnations.js';
 import type { Note } from './state/notes.js';
 import type { VersionSwitchOptions } from './state/version-switch.js';
 import { statusOf } from './state/version-switch.js';
@@ -58,12 +63,12 @@ export class Barriers {
     await this.commitEntry();
     // The request can arrive twice. If an earlier copy began the demotion, wait for its commit.
     const { config: newest, isCommitted } = tracker.config$.value;
-    if (isVoter(newest, asking) || !isCommitted) {
+    if (incarnation !== sameIncarnation && (isVoter(newest, asking) || !isCommitted)) {
       await membership.changeAutomatically((config) =>
         config.voters.includes(asking) ? toDemoted(config, asking) : null,
       );
     }
-    if (incarnation !== undefined) await this.logIncarnation(asking, incarnation);
+    if (incarnation) await this.logIncarnation(asking, incarnation);
     // The index can become an incarnation, so two disks must not get the same one.
     while (stateMachine.appliedIndex === this.lastIndex) await this.commitEntry();
     // Otherwise the term of the last entry is not known.

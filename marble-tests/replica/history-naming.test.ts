@@ -2,6 +2,7 @@
 import { asyncScheduler } from 'rxjs';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { clusterOf } from '../../lib/cluster-config.js';
+import type { LogEntries } from '../../lib/entries.js';
 import { appendEntries, emptyEntries } from '../../lib/entries.js';
 import { KeyValueApplication } from '../../adapters/key-value/application.js';
 import { StatusTracker } from '../../adapters/replica/node-status.js';
@@ -10,7 +11,7 @@ import { HistoryNaming } from '../../adapters/replica/state/history-naming.js';
 import { historyNote } from '../../adapters/replica/state/notes.js';
 import { ReplicatedState } from '../../adapters/replica/state/replicated-state.js';
 
-const noBatch = emptyEntries<string>({ term: 1, index: 2 });
+const noBatch: LogEntries<string> = emptyEntries({ term: 1, index: 2 });
 const batch = appendEntries(noBatch, { type: 'command', command: 'x' });
 const random: unknown = expect.stringMatching(/^[0-9a-f]{16}$/);
 

@@ -71,7 +71,7 @@ class Leader {
 
   async barrier(id: string, incarnation?: number): Promise<unknown> {
     const answer = this.barriers
-      .commit({ type: 'barrier', id, ...(incarnation && { incarnation }) })
+      .commit({ type: 'barrier', id, ...(incarnation !== undefined && { incarnation }) })
       .catch(String);
     await vi.advanceTimersByTimeAsync(50);
     return answer;
@@ -123,6 +123,12 @@ it('a barrier for a new node changes no member', async () => {
   const leader = new Leader();
   expect(await leader.barrier('d')).toMatchObject({ index: 11, isMember: false });
   expect(leader.configs).toEqual([]);
+});
+
+it('a node with its own disk stays a voter, so that it can still be part of a majority', async () => {
+  const leader = new Leader();
+  expect(await leader.barrier('c', 0)).toMatchObject({ index: 11, isMember: true });
+  expect([leader.configs, leader.notes.size]).toEqual([[], 0]);
 });
 
 it('a second node with the id of the leader gets no barrier', async () => {

@@ -18,6 +18,7 @@ import type { LogIndex, NodeId } from '../../../lib/position.js';
 import { comparePositions, origin } from '../../../lib/position.js';
 import type { Failure } from '../../rpc/protocol.js';
 import type { NodeAnswer } from '../protocol.js';
+import { sameIncarnation } from './incarnations.js';
 import type { Answers, Peer, StartState, Waiting } from './rules.js';
 import { decide, leads, votersOf } from './rules.js';
 import type { StartExchangeOptions } from './start-exchange.js';
@@ -137,7 +138,11 @@ export class DiskCheck<S = unknown> {
           await store.voteMarks?.setTailBound(step);
           return 'reopen';
         case 'askForBarrier': {
-          const barrier = await unlessStopped(this.barrier(answers.peers));
+          // An older leader is not known as one, and refuses a request with an incarnation.
+          const keepsVote = state.disk === 'own' && answers.peers.some(leads);
+          const barrier = await unlessStopped(
+            this.barrier(answers.peers, keepsVote ? sameIncarnation : undefined),
+          );
           if (barrier === null) break;
           // After a cut tail, the disk keeps its incarnation.
           const isNew =
@@ -202,7 +207,11 @@ export class DiskCheck<S = unknown> {
   /** Asks the leader, or else each node, which forwards the request. The first answer counts. */
   private barrier(peers: readonly Peer[], incarnation?: LogIndex): Promise<Barrier | null> {
     const { id, ask } = this.options;
-    const request = { type: 'barrier', id, ...(incarnation && { incarnation }) } as const;
+    const request = {
+      type: 'barrier',
+      id,
+      ...(incarnation !== undefined && { incarnation }),
+    } as const;
     const mayForward = ({ term, standing }: Peer): boolean =>
       term > 0 && standing?.phase !== 'starting';
     const answers = peers.filter(peers.some(leads) ? leads : mayForward).map(async (peer) => {

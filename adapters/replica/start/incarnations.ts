@@ -2,6 +2,9 @@
 import type { LogIndex, NodeId } from '../../../lib/position.js';
 import { crc32 } from '../../codec/checksum.js';
 
+/** In a request for a barrier: the node has its own disk, and stays a voter. */
+export const sameIncarnation = 0;
+
 const prefix = 'disk ';
 
 /** The ids that are no members, and whose incarnations are kept: they may be added again. */

@@ -22,10 +22,10 @@
  * 4. **A cut tail.** The last write is unreadable. It may be unfinished, or acknowledged and then
  *    damaged: only a second sync for each write could tell these apart (Alagappan et al.,
  *    "Protocol-Aware Recovery for Consensus-Based Storage", FAST 2018). If a leader works, rule 2
- *    applies. Otherwise the node finds a log with all committed entries, and votes only for logs
- *    that are as up-to-date. That is the best log of all voters, so a cluster starts again after a
- *    power loss of all nodes. It is also the log of the process that led the newest term of a
- *    majority. The node skips the terms in which it may have voted.
+ *    applies, but the node stays a voter. Otherwise it finds a log with all committed entries, and
+ *    votes only for logs that are as up-to-date. That is the best log of all voters, so a cluster
+ *    starts again after a power loss of all nodes. It is also the log of the process that led the
+ *    newest term of a majority. The node skips the terms in which it may have voted.
  * 5. **One history.** A node ignores the nodes of another founding, restore or recovery. It ends if
  *    they leave it no majority, or if it would serve alone beside them.
  *
