@@ -132,7 +132,8 @@ async function blackOutInReturn(cluster: Cluster): Promise<void> {
 async function damageLeaderSnapshot(cluster: Cluster): Promise<void> {
   const { random } = cluster;
   const behind = cluster.any(await cluster.elected());
-  await cluster.down(behind);
+  // A torn write would make it a non-voter, and one of two voters can't go on alone.
+  cluster.end(behind, 'kill');
   await cluster.applied(20, cluster.others(behind));
   await cluster.pause();
   await cluster.ask({ type: 'snapshot' }, ...cluster.others(behind));
