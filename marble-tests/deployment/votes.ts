@@ -132,7 +132,8 @@ async function blackOutInReturn(cluster: Cluster): Promise<void> {
 async function damageLeaderSnapshot(cluster: Cluster): Promise<void> {
   const { random } = cluster;
   const behind = cluster.any(await cluster.elected());
-  await cluster.down(behind);
+  // A torn write would make it a non-voter, and one of two voters can't go on alone.
+  cluster.end(behind, 'kill');
   await cluster.applied(20, cluster.others(behind));
   await cluster.pause();
   await cluster.ask({ type: 'snapshot' }, ...cluster.others(behind));
@@ -225,11 +226,13 @@ async function storm(cluster: Cluster): Promise<void> {
   for (let count = 0; count < 40; count += 1) {
     const { member, majority, minority } = split(cluster);
     if (count === lossAt) {
+      cluster.note(`${member.id} loses its disk`);
       cluster.end(member, 'kill');
       member.folder = new Folder();
     }
     await random.oneOf<() => unknown>(
-      () => cutPower(cluster, random.oneOf([member], majority)),
+      // A torn write makes a node a non-voter for a while, and two voters can't replace a disk.
+      () => count >= lossAt && cutPower(cluster, random.oneOf([member], majority)),
       () => cluster.end(member, 'kill'),
       () => cluster.freeze(member),
       () => files.hanging.set(member.folder, /write|sync/),
