@@ -86,8 +86,8 @@ export interface Replica<State, Command, Result> {
   readonly select: Select<State>;
   /**
    * Proposes a command from any node, and resolves with the reducer's result when it is committed,
-   * durable and in the `state` of this node. It waits for a leader up to `timeoutMs`. Rejects with a
-   * RequestError, whose `outcome` is `notApplied` (NotLeader, Overloaded, NotApplied), `failed`
+   * durable and in the `state` of this node. It waits for a leader up to `timeoutMs`. Rejects with
+   * a RequestError, whose `outcome` is `notApplied` (NotLeader, Overloaded, NotApplied), `failed`
    * (CommandFailed: the reducer threw, on all nodes alike), or `unknown` (OutcomeUnknown: no answer
    * came in time, so read the state). The promise also works in virtual time if an operator such as
    * `switchMap` subscribes to it.

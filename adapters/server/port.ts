@@ -64,7 +64,8 @@ export function servePort(server: Server, host: Host, options: HostOptions): () 
     rpcServer<NodeRequest, NodeAnswer>(server, {
       cluster: () => others.cluster,
       history$: node.history$,
-      // Clients don't know `maxCommandBytes`. Read a longer command too, to refuse it with a reason.
+      // Clients don't know `maxCommandBytes`. Read a longer command too, to refuse it with a
+      // reason.
       protocol: { ...protocol, maxFrameBytes: highestMaxCommandBytes + (64 << 10) },
       admission,
       // A full node must answer these, or the requests that wait for a leader would prevent one.

@@ -132,8 +132,7 @@ async function blackOutInReturn(cluster: Cluster): Promise<void> {
 async function damageLeaderSnapshot(cluster: Cluster): Promise<void> {
   const { random } = cluster;
   const behind = cluster.any(await cluster.elected());
-  // A torn write would make it a non-voter, and one of two voters can't go on alone.
-  cluster.end(behind, 'kill');
+  await cutPower(cluster, [behind]);
   await cluster.applied(20, cluster.others(behind));
   await cluster.pause();
   await cluster.ask({ type: 'snapshot' }, ...cluster.others(behind));
@@ -231,7 +230,7 @@ async function storm(cluster: Cluster): Promise<void> {
       member.folder = new Folder();
     }
     await random.oneOf<() => unknown>(
-      // A torn write makes a node a non-voter for a while, and two voters can't replace a disk.
+      // After a torn write, a node may need entries that only the lost disk had.
       () => count >= lossAt && cutPower(cluster, random.oneOf([member], majority)),
       () => cluster.end(member, 'kill'),
       () => cluster.freeze(member),

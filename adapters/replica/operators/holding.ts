@@ -2,7 +2,9 @@ import { pipe, tap } from 'rxjs';
 import type { Adapters } from '../../../lib/loop.js';
 import type { NodeView } from '../node-view.js';
 
-/** A leader holds new commands until its write is durable: as one entry, they need fewer messages. */
+/**
+ * A leader holds new commands until its write is durable: as one entry, they need fewer messages.
+ */
 export function holdCommandsDuring<C, S>(
   storage: Adapters<C, S>['storage'],
   { options, tracker, state }: NodeView<S>,

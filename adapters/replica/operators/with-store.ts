@@ -4,8 +4,8 @@ import type { NodeParts } from '../node-view.js';
 import type { ReplicaStore } from '../options.js';
 
 /**
- * Opens the store, subscribes to the result of `run`, and closes the store when that has ended. With
- * a synchronous store it subscribes synchronously.
+ * Opens the store, subscribes to the result of `run`, and closes the store when that has ended.
+ * With a synchronous store it subscribes synchronously.
  */
 export async function withStore<S>(
   { options, scheduler, tracker, recent }: NodeParts<S>,

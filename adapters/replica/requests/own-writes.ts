@@ -1,6 +1,7 @@
 /**
  * Holds back the result of a forwarded command until this node has applied it, too. The session
- * table shows when that is so. This needs no further message, and works with leaders of any version.
+ * table shows when that is so. This needs no further message, and works with leaders of any
+ * version.
  */
 import type { SchedulerLike } from 'rxjs';
 import { interval, Subscription } from 'rxjs';

@@ -31,7 +31,8 @@
  *
  * The rules can't cover:
  *
- * - An entry that is lost on all disks that had it.
+ * - An entry that is lost on all disks that had it. If rule 4 waits for such an entry, the node
+ *   does not vote until the others have a leader.
  * - A disk that goes back without a trace while no answering node knows better: a rolled back file
  *   system, or a write of the last 100 ms before a crash that reads as nothing but zeros.
  * - Two processes of one incarnation that never answer each other: a cloned volume, a copy that
