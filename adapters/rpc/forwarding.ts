@@ -191,9 +191,11 @@ class Forwarder<Request, Answer extends Typed> implements Forwarding<Request, An
     };
     const ask = (connection: Connection<Request, Answer>): void => {
       try {
-        connection
-          .ask(waiting.request, waiting.who)
-          .then((answer) => waiting.resolve(answer), onLost);
+        // `then` would not run in a marble diagram: see `promiseOf`.
+        from(connection.ask(waiting.request, waiting.who)).subscribe({
+          next: (answer) => waiting.resolve(answer),
+          error: onLost,
+        });
       } catch (error) {
         onLost(error);
       }
