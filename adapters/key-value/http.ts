@@ -10,7 +10,7 @@ import { decodePercent } from '../server/request.js';
 import type { Condition } from './commands.js';
 import { maxValueBytes } from './commands.js';
 import type { Answer, Request } from './protocol.js';
-import { keyValueProtocol } from './protocol.js';
+import { validateRequest } from './protocol.js';
 
 /** Never rejects. */
 type Ask = (request: Request) => Promise<Answer>;
@@ -87,7 +87,7 @@ async function change(
 }
 
 async function checkedAsk(ask: Ask, request: Request): Promise<Reply> {
-  const text = keyValueProtocol.validate(request);
+  const text = validateRequest(request);
   if (text !== null) return replyOf({ type: 'refused', reason: 'tooLarge', text });
   return replyOf(await ask(request));
 }

@@ -8,9 +8,8 @@ import type { ChangeRefusalReason } from '../errors.js';
 import { errorMessage } from '../errors.js';
 import type { RequestId } from '../replica/requests/command-log.js';
 import type { NodeAnswer, NodeRequest, NodeStatus } from '../replica/protocol.js';
-import { nodeProtocol } from '../replica/protocol.js';
 import type { Identity } from '../rpc/identity.js';
-import type { Failure, Protocol } from '../rpc/protocol.js';
+import type { Failure } from '../rpc/protocol.js';
 import { isFailure } from '../rpc/protocol.js';
 import type { Command } from './commands.js';
 import { decodeCommand, encodeCommand, validateCommand, validateKey } from './commands.js';
@@ -88,21 +87,6 @@ export const results = ['done', 'missing', 'conflict'] as const satisfies readon
 /** The first byte of a reply about one key. The other replies are MessagePack lists, from 0x90. */
 const missingKey = 0;
 const presentKey = 1;
-
-const node = nodeProtocol();
-
-/** The node protocol, for clients of the store. */
-export const keyValueProtocol: Protocol<Request, StoreAnswer> = {
-  ...node,
-  isRead: ({ type }) => !['command', 'add', 'remove', 'transfer'].includes(type),
-  isRepeatable: (request) => request.type !== 'command' || (request.requestId ?? null) !== null,
-  probe: { type: 'status' },
-  validate: validateRequest,
-  fieldsOfRequest: (request) => node.fieldsOfRequest(toNodeRequest(request)),
-  requestOf: (fields) => toStoreRequest(node.requestOf(fields)),
-  fieldsOfAnswer: (answer) => node.fieldsOfAnswer(toNodeAnswer(answer)),
-  answerOf: (fields) => toStoreAnswer(node.answerOf(fields)),
-};
 
 /** Returns which limit a request exceeds, or null. */
 export function validateRequest(request: Request): string | null {
@@ -202,24 +186,6 @@ export function toStoreAnswer(answer: NodeAnswer | Failure): Answer {
       return answer;
     default:
       throw new DecodeError(`the key-value store has no answer ${answer.type}`);
-  }
-}
-
-function toNodeAnswer(answer: StoreAnswer): NodeAnswer {
-  switch (answer.type) {
-    case 'done':
-    case 'missing':
-    case 'conflict':
-      return { type: 'result', result: Uint8Array.of(results.indexOf(answer.type)) };
-    case 'value':
-      return { type: 'reply', reply: encodeValue(answer.value) };
-    case 'snapshot':
-      return { type: 'snapshotTaken', index: answer.index };
-    case 'status':
-    case 'changeRefused':
-      return answer;
-    default:
-      return { type: 'reply', reply: encodeWatchAnswer(answer) };
   }
 }
 

@@ -7,7 +7,7 @@ import { WebSocket } from 'ws';
 import { RequestManager } from '../../adapters/rpc/request-manager.js';
 import { clientPath } from '../../adapters/rpc/protocol.js';
 import type { KeyChange, Answer, Request, StoreAnswer } from '../../adapters/key-value/protocol.js';
-import { keyValueProtocol } from '../../adapters/key-value/protocol.js';
+import { keyValueProtocol } from '../store-protocol.js';
 import type { WatchEvent as ClientEvent } from '../../adapters/key-value/client.js';
 import { keyValueClient } from '../../adapters/key-value/client.js';
 import { startProcess } from '../cluster/cluster.js';

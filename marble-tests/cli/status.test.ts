@@ -6,7 +6,7 @@ import type { Subscription } from 'rxjs';
 import { afterEach, expect, it, onTestFinished, vi } from 'vitest';
 import { rpcServer } from '../../adapters/rpc/server.js';
 import type { NodeStatus } from '../../adapters/key-value/protocol.js';
-import { keyValueProtocol } from '../../adapters/key-value/protocol.js';
+import { keyValueProtocol } from '../store-protocol.js';
 import { clusterReport, status } from '../../adapters/cli/status.js';
 
 const open: (readonly [Server, Subscription])[] = [];

@@ -4,7 +4,7 @@
 import { Packr, Unpackr } from 'msgpackr';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { decodeRequests, encodeBatch } from '../../adapters/rpc/protocol.js';
-import { keyValueProtocol } from '../../adapters/key-value/protocol.js';
+import { keyValueProtocol } from '../store-protocol.js';
 import { DecodeError, unpack } from '../../adapters/codec/message-pack.js';
 
 const million = 1_000_000;

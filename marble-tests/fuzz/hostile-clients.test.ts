@@ -8,7 +8,7 @@ import { afterEach, expect, it } from 'vitest';
 import { WebSocket } from 'ws';
 import { byteCodec } from '../../adapters/codec/values.js';
 import type { Answer } from '../../adapters/key-value/protocol.js';
-import { keyValueProtocol } from '../../adapters/key-value/protocol.js';
+import { keyValueProtocol } from '../store-protocol.js';
 import { messageCodec } from '../../adapters/codec/messages.js';
 import { askStatus } from '../../adapters/server/ask-node.js';
 import { Random } from '../../adapters/testing/simulation/faults.js';

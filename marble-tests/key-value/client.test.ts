@@ -12,7 +12,7 @@ import type { Failure } from '../../adapters/rpc/protocol.js';
 import type { RpcClientOptions } from '../../adapters/rpc/client.js';
 import { keyValueClient } from '../../adapters/key-value/client.js';
 import type { Answer, Request, StoreAnswer } from '../../adapters/key-value/protocol.js';
-import { keyValueProtocol as protocol } from '../../adapters/key-value/protocol.js';
+import { keyValueProtocol as protocol } from '../store-protocol.js';
 import { maxKeyBytes } from '../../adapters/key-value/commands.js';
 import { KeyValueApplication } from '../../adapters/key-value/application.js';
 import {

@@ -16,7 +16,7 @@ import {
   Refused,
 } from '../../adapters/errors.js';
 import type { Answer, Request, StoreAnswer } from '../../adapters/key-value/protocol.js';
-import { keyValueProtocol } from '../../adapters/key-value/protocol.js';
+import { keyValueProtocol } from '../store-protocol.js';
 import type { Forwarding } from '../../adapters/rpc/forwarding.js';
 import { forwarding } from '../../adapters/rpc/forwarding.js';
 import type { Connection } from '../../adapters/rpc/node-connection.js';

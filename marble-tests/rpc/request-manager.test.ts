@@ -6,7 +6,7 @@ import { ConnectionLost } from '../../adapters/errors.js';
 import { RequestManager } from '../../adapters/rpc/request-manager.js';
 import { decodeRequests, encodeAnswer, maxBatch } from '../../adapters/rpc/protocol.js';
 import type { Request, StoreAnswer } from '../../adapters/key-value/protocol.js';
-import { keyValueProtocol as protocol } from '../../adapters/key-value/protocol.js';
+import { keyValueProtocol as protocol } from '../store-protocol.js';
 import { maxValueBytes } from '../../adapters/key-value/commands.js';
 
 const status: Request = { type: 'status' };

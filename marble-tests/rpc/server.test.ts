@@ -19,7 +19,7 @@ import {
   maxBatch,
 } from '../../adapters/rpc/protocol.js';
 import type { Answer, Request, StoreAnswer } from '../../adapters/key-value/protocol.js';
-import { keyValueProtocol as protocol } from '../../adapters/key-value/protocol.js';
+import { keyValueProtocol as protocol } from '../store-protocol.js';
 import { maxKeyBytes } from '../../adapters/key-value/commands.js';
 import type { StoreConnection } from '../store-connection.js';
 import type { ConnectOptions } from '../../adapters/rpc/node-connection.js';

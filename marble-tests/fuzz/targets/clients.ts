@@ -2,7 +2,7 @@
 import { DecodeError } from '../../../adapters/codec/values.js';
 import { KeyValueApplication } from '../../../adapters/key-value/application.js';
 import { encodeCommand } from '../../../adapters/key-value/commands.js';
-import { keyValueProtocol } from '../../../adapters/key-value/protocol.js';
+import { keyValueProtocol } from '../../store-protocol.js';
 import { packBatch, unpackBatch } from '../../../adapters/replica/requests/command-log.js';
 import { nodeProtocol } from '../../../adapters/replica/protocol.js';
 import { ReplicatedState } from '../../../adapters/replica/state/replicated-state.js';
