@@ -14,9 +14,8 @@ import type { Batch } from '../../replica/operators/unloading.js';
 import type { Failure } from '../../rpc/protocol.js';
 import { isCertain, isFailure } from '../../rpc/protocol.js';
 import type { SnapshotFile } from '../../storage/disk/disk-store.js';
-import { DurationHistogram } from './duration-histogram.js';
 import type { Meter } from './open-telemetry.js';
-import { reportTo } from './open-telemetry.js';
+import { ReportedHistogram, reportTo } from './open-telemetry.js';
 import { RecentTimes, RoundTrips } from './recent-times.js';
 import type { StatusReport } from '../../replica/status-report.js';
 
@@ -106,7 +105,7 @@ export class NodeMetrics {
     this.now = options.now ?? (() => performance.now());
     this.recent = new RecentTimes(this.now);
     this.roundTrips = new RoundTrips(this.now, {
-      onRoundTrip: (id, seconds) => this.peers.record(seconds, id),
+      onRoundTrip: (id, seconds) => this.peers.record(seconds, { To: id }),
       onRemoved: (id) => this.peers.remove(id),
     });
     this.addGauges();
@@ -155,7 +154,7 @@ export class NodeMetrics {
     const isWrite = type === 'dispatch';
     if (!isWrite && type !== 'query' && type !== 'readIndex') return;
     const elapsedMs = this.now() - begin;
-    this.requests.record(elapsedMs / 1000, isWrite ? 'write' : 'read');
+    this.requests.record(elapsedMs / 1000, { type: isWrite ? 'write' : 'read' });
     const isFailed = isFailure(answer);
     if (isWrite) this.pendingWrites -= 1;
     if (isWrite && !isCertain(answer)) this.failedWrites.inc();
@@ -290,11 +289,10 @@ export class NodeMetrics {
     name: string,
     help: string,
     buckets: number[],
-    labelName?: string,
-  ): DurationHistogram {
-    return new DurationHistogram(`rxraft_${name}`, help, buckets, labelName).registerIn(
-      this.registry,
-    );
+    ...labelNames: string[]
+  ): ReportedHistogram {
+    const registers = [this.registry];
+    return new ReportedHistogram({ name: `rxraft_${name}`, help, buckets, labelNames, registers });
   }
 }
 

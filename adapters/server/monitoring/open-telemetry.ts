@@ -1,7 +1,6 @@
 /** Reports the metrics of a node to OpenTelemetry. */
 import type { Registry } from 'prom-client';
-import { Counter } from 'prom-client';
-import { DurationHistogram } from './duration-histogram.js';
+import { Counter, Histogram } from 'prom-client';
 
 type Labels = Readonly<Record<string, string | number>>;
 
@@ -28,18 +27,30 @@ type ObserveAll = (results: {
   observe(instrument: unknown, value: number, labels?: Labels): void;
 }) => Promise<void>;
 
+/** OpenTelemetry can't read the buckets of a histogram, so this one passes on each value. */
+export class ReportedHistogram extends Histogram {
+  /** prom-client sets it from the configuration. */
+  declare readonly buckets: readonly number[];
+  onRecord: ((seconds: number, labels: Labels) => void) | null = null;
+
+  record(seconds: number, labels: Labels = {}): void {
+    this.observe(labels, seconds);
+    this.onRecord?.(seconds, labels);
+  }
+}
+
 /**
  * Reports all metrics to the meter, with the id of the node, until the returned function is called.
  */
 export function reportTo(meter: Meter, registry: Registry, id: string): () => void {
   const node = { node: id };
   const instruments = new Map<string, unknown>();
-  const histograms: DurationHistogram[] = [];
+  const histograms: ReportedHistogram[] = [];
   const metrics: readonly { readonly name: string; readonly help: string }[] =
     registry.getMetricsAsArray();
   for (const metric of metrics) {
     const { name, help: description } = metric;
-    if (metric instanceof DurationHistogram) {
+    if (metric instanceof ReportedHistogram) {
       histograms.push(metric);
       const advice = { explicitBucketBoundaries: [...metric.buckets] };
       const reported = meter.createHistogram(name, { description, unit: 's', advice });
