@@ -1,5 +1,5 @@
 /** The start of a node, its duties, and its own writes. */
-import { EMPTY, filter, finalize, NEVER, throwError } from 'rxjs';
+import { asyncScheduler, EMPTY, filter, finalize, NEVER, throwError } from 'rxjs';
 import { afterEach, assert, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { inlineSnapshots } from '../../adapters/codec/snapshot-store.js';
 import { customReplica, reducerApplication } from '../../adapters/replica/custom-replica.js';
@@ -8,6 +8,7 @@ import { ReplicatedState } from '../../adapters/replica/state/replicated-state.j
 import { memoryStore } from '../../adapters/storage/memory-store.js';
 import type { ReplicaClusterOptions } from '../../adapters/testing/replica-cluster.js';
 import { ReplicaCluster, settled } from './replica-cluster.js';
+import { diagram } from '../../adapters/testing/diagrams.js';
 
 const counter = {
   initialState: 0,
@@ -78,6 +79,16 @@ describe('dispatch on a follower', () => {
       expect(await settled(c.dispatch(7, how).then(() => c.state))).toBe(7);
     },
   );
+
+  it('does not wait for the next heartbeat', () => {
+    vi.useRealTimers();
+    expect(
+      diagram(({ expectObservable }) => {
+        const { node } = new ReplicaCluster({ ...counter, scheduler: asyncScheduler });
+        expectObservable(node('b').dispatch$(7)).toBe('400ms (r|)', { r: 7 });
+      }),
+    ).not.toThrow();
+  });
 
   it('asks the leader for an index if the session table has dropped the id', async () => {
     const spy = vi.spyOn(ReplicatedState.prototype, 'hasApplied').mockReturnValue(false);

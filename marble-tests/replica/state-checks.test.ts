@@ -42,7 +42,7 @@ it('a node with another state than the majority ends, and says where', async () 
   const text = expect.stringMatching(/another state at log entry \d+: .*rxraft resync/) as string;
   expect(await ended).toMatchObject({ name: 'StateDiffers', message: text });
   expect(await settled(cluster.node('a').dispatch(5))).toBe(10);
-  expect(warnings).toEqual([]);
+  expect(warnings).toEqual([expect.stringContaining('b has ended')]);
 });
 
 it('a node that applies an old log with another reducer ends soon after its start', async () => {

@@ -24,7 +24,7 @@ export interface NodeRequestsOptions extends Pick<
 }
 
 export class NodeRequests<S> {
-  /** Emits when this node has answered a command that a follower forwarded. */
+  /** Emits when a command that a follower forwarded has changed the state. */
   readonly commitAwaited$ = new Subject<void>();
   /** Null until the store is open. Until then there is no leader, so requests wait. */
   served: { readonly node: NodeView<S>; readonly leader: LeaderRequests<S> } | null = null;
@@ -59,7 +59,8 @@ export class NodeRequests<S> {
     if (isForwarded && request.type === 'dispatch') {
       const onResult: OnAnswer<NodeAnswer> = (answer) => {
         onAnswer(answer);
-        this.commitAwaited$.next();
+        // Commands without an effect, such as tries for a lock, cause no further messages.
+        if (this.served?.node.replicated.isChanged) this.commitAwaited$.next();
       };
       return this.forwarding.answer(request, true, onResult, who);
     }

@@ -31,6 +31,8 @@ export class ReplicatedState {
   sessions = new SessionTable();
   /** Whether a command or a snapshot has replaced the initial state. */
   hasData = false;
+  /** Whether the last command has changed the state. */
+  isChanged = false;
 
   constructor(
     readonly application: Application,
@@ -52,6 +54,7 @@ export class ReplicatedState {
       this.hasData ||= isChanged;
       return result;
     } finally {
+      this.isChanged = effective !== null;
       this.recent.add(at, effective);
     }
   }
