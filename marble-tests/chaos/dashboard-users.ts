@@ -91,10 +91,14 @@ export class DashboardUsers {
     return members && this.createPage(name, members, true);
   }
 
+  /** Ends floods and pauses. They can starve this process, which relays the links of the nodes. */
+  stayConnected(): void {
+    for (const user of this.users) user.stayConnected();
+  }
+
   /** Waits until all pages show the current statuses of the nodes. */
   async waitUntilCurrent(): Promise<void> {
     const { cluster, users } = this;
-    for (const user of users) user.stayConnected();
     let wrong: string[] = [];
     const areRight = async (): Promise<boolean> => {
       const statuses = (await cluster.statuses()).filter((status) => status !== null);

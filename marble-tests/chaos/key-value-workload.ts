@@ -39,7 +39,10 @@ async function start(
   const heavy = new HeavyWriter(cluster, seed, history);
   const watchers = new Watchers(cluster, seed);
   return {
-    ease: () => heavy.stop(),
+    ease: () => {
+      dashboards.stayConnected();
+      return heavy.stop();
+    },
     finish: async () => {
       await recover(cluster, history, clients);
       await dashboards.waitUntilCurrent();
