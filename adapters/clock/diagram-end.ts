@@ -103,7 +103,7 @@ class Diagram {
     if (now <= planned.frame) planned.count = count;
     if (count - planned.count > timeouts.limit) {
       throw new RangeError(
-        `the diagram still sets timers after ${now} ms of virtual time, and has reached the limit ` +
+        `the diagram still sets timers after ${now} ms of virtual time, beyond the limit ` +
           `of ${timeouts.limit} heartbeats after its last marble. ${remedy}`,
       );
     }
@@ -124,7 +124,7 @@ class Diagram {
     const assertOver = (): void => {
       if (this.timers.length === 0 || diagrams.has(time)) return;
       throw new RangeError(
-        `the diagram goes on, but its nodes stopped at ${now} ms of virtual time, at the limit of ` +
+        `the diagram goes on, but its nodes stopped at ${now} ms of virtual time: the limit is ` +
           `${timeouts.afterLastEvent} heartbeats after its last marble or flush(). ${remedy}`,
       );
     };

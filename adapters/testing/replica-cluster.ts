@@ -60,8 +60,8 @@ export interface ReplicaClusterOptions<State, Command, Result>
  *     }));
  *
  * In a diagram no promise settles, so an async function has no result; with fake timers it has one:
- * see `record`. The nodes stop after 1,000 timeouts without a turn of the event loop, because a
- * diagram ends only then. With the default clock that is 75 seconds.
+ * see `record`. The nodes run until 1,000 heartbeats after the last marble or long timer of the
+ * test. A diagram that goes on after that fails.
  */
 export class ReplicaCluster<State, Command, Result> {
   readonly ids: readonly NodeId[];

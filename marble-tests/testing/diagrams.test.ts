@@ -95,3 +95,17 @@ describe('a replica', () => {
     expect(vi.getTimerCount()).toBe(0);
   });
 });
+
+it('a replica that has started on real timers keeps them while timers are faked', async () => {
+  const node = customReplica({
+    ...{ id: 'a', initialVoters: ['a'], reducer: add, initialState: 0, timeoutMs: 50_000 },
+    ...{ store: memoryStore(), network: memoryNetwork<Uint8Array, Uint8Array>().node('a') },
+  });
+  await node.dispatch(1);
+  vi.useFakeTimers();
+  const during = node.dispatch(1);
+  expect(vi.getTimerCount()).toBe(0);
+  vi.useRealTimers();
+  expect([await during, await node.dispatch(1)]).toEqual([2, 3]);
+  await node.stop();
+});
