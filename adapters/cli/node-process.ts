@@ -1,6 +1,5 @@
 /** Runs a node as a process: signals stop it, and it reports events as lines or IPC messages. */
 import { fromEvent, merge, ReplaySubject, take } from 'rxjs';
-import { tuneHeap } from '../key-value/garbage.js';
 import type { KeyValueEvent, KeyValueNodeOptions } from '../key-value/node.js';
 import { runNode } from '../key-value/node.js';
 import { describeEvent } from '../server/events.js';
@@ -24,13 +23,11 @@ export async function nodeProcess(options: KeyValueNodeOptions): Promise<void> {
   const forceExit = signal$.subscribe(() => {
     setTimeout(() => process.exit(process.exitCode ?? 0), stopMs).unref();
   });
-  const tuning = tuneHeap();
   try {
     await runNode(options, stop$, reporter(options));
   } finally {
     watch.unsubscribe();
     forceExit.unsubscribe();
-    tuning.unsubscribe();
     if (process.connected) process.disconnect();
   }
 }

@@ -35,7 +35,6 @@ export class KeyValueApplication implements Application {
   constructor(
     private readonly maxBytes = Infinity,
     readonly warn: (text: string) => void = () => undefined,
-    private readonly onApplied: (command: Uint8Array) => void = () => undefined,
   ) {}
 
   /** Throws a NotApplied while a snapshot is being loaded. */
@@ -71,7 +70,6 @@ export class KeyValueApplication implements Application {
   }
 
   apply(bytes: Uint8Array): Applied {
-    this.onApplied(bytes);
     return applied[this.change(decodeCommand(bytes))];
   }
 

@@ -14,7 +14,6 @@ import type { TraceFile, TraceFileOptions } from '../trace/file.js';
 import { traceFile } from '../trace/file.js';
 import { getHeapStatistics } from 'node:v8';
 import { KeyValueApplication } from './application.js';
-import { youngCollectionTrigger } from './garbage.js';
 import { keyRoute } from './http.js';
 import type { Answer, Request } from './protocol.js';
 import { refuseKeys, results, toNodeRequest, toStoreAnswer, toStoreRequest } from './protocol.js';
@@ -100,7 +99,6 @@ export async function runNode(
     new KeyValueApplication(
       options.maxStateBytes ?? getHeapStatistics().heap_size_limit / 2,
       (text) => onEvent({ type: 'warning', text }),
-      youngCollectionTrigger(),
     ),
   );
   const { node } = host;
