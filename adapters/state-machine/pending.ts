@@ -11,7 +11,6 @@ import type { LogIndex, LogPosition, NodeId, Term } from '../../lib/position.js'
 import type { Receiver } from '../clock/virtual-time.js';
 import type { RequestError } from '../errors.js';
 import { NotApplied, OutcomeUnknown, Overloaded, refusalError } from '../errors.js';
-import { TransientMap } from './transient-map.js';
 
 /** A request that counts towards the limits until its outcome is known. */
 export class PendingRequest<Result> {
@@ -77,8 +76,8 @@ interface Accepted<Result> {
 
 export class Proposals<Result> {
   /** Proposals without an answer of the core, by number. */
-  private readonly proposed = new TransientMap<number, Proposal<Result>>();
-  private readonly accepted = new TransientMap<LogIndex, Accepted<Result>>();
+  private readonly proposed = new Map<number, Proposal<Result>>();
+  private readonly accepted = new Map<LogIndex, Accepted<Result>>();
   private role: Role = 'follower';
   private currentTerm: Term = 0;
 
