@@ -1,6 +1,6 @@
 /** The node's side of one client connection: answers requests within limits. */
 import { errorMessage } from '../errors.js';
-import { closeCode, closeReason, pulse, clearFragments } from '../network/websocket/connection.js';
+import { closeCode, closeReason, pulse } from '../network/websocket/connection.js';
 import type { FairLimit } from '../network/fair-limit.js';
 import { clientOf, isAnonymous } from '../network/websocket/fair-limit.js';
 import type { Admission } from './admission.js';
@@ -100,7 +100,6 @@ export class ServerConnection<Request, Answer extends Typed> {
       reports?.unsubscribe();
       this.disconnected.abort();
     });
-    clearFragments(socket);
     socket.on('message', (data, isBinary) => this.onFrame(data as Buffer, isBinary));
   }
 

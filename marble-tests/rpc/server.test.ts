@@ -100,22 +100,6 @@ describe('a client', () => {
     expect(await Promise.all(answers)).toEqual([{ type: 'conflict' }, done, { type: 'missing' }]);
   });
 
-  it('clears the fragments of ws after each message', async () => {
-    await open();
-    const setSocket = vi.spyOn(WebSocket.prototype, 'setSocket' as 'emit');
-    onTestFinished(() => setSocket.mockRestore());
-    const client = await connectClient();
-    const [{ _receiver: receiver }] = setSocket.mock.contexts as [
-      { _receiver: { _fragments: [] } },
-    ];
-    for (let count = 1; count <= 2; count += 1) {
-      const fragments = receiver._fragments;
-      await client.ask(get);
-      expect(receiver._fragments).not.toBe(fragments);
-      expect(fragments).toEqual([]);
-    }
-  });
-
   it('can not use compression, so a few bytes can not expand to many (H10)', async () => {
     await open();
     const socket = new WebSocket(`ws://${address}/client`, protocol.name);

@@ -56,19 +56,6 @@ export function pulse(
   });
 }
 
-/**
- * Empties the fragment array of `ws` after each message. Otherwise an array in the old generation
- * keeps the frame until a full garbage collection. Does nothing if `ws` lacks the private fields.
- */
-export function clearFragments(socket: WebSocket): void {
-  const { _receiver: receiver } = socket as { readonly _receiver?: { _fragments?: unknown[] } };
-  let fragments = receiver?._fragments;
-  socket.on('message', () => {
-    if (fragments !== receiver?._fragments) fragments?.splice(0);
-    fragments = receiver?._fragments;
-  });
-}
-
 /** Close codes of RFC 6455 §7.4.1. */
 export const closeCode = {
   goingAway: 1001,
