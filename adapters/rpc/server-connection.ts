@@ -5,8 +5,6 @@ import type { FairLimit } from '../network/fair-limit.js';
 import { clientOf, isAnonymous } from '../network/websocket/fair-limit.js';
 import type { Admission } from './admission.js';
 import { ownProgram } from './admission.js';
-import type { Backpressure } from './backpressure.js';
-import { minLargeWriteBytes } from './backpressure.js';
 import type { Identity } from './identity.js';
 import { decodeIdentity } from './identity.js';
 import type { ClientQuery, RpcRequest, Failure, Received, Typed } from './protocol.js';
@@ -16,7 +14,6 @@ import {
   encodeAnswer,
   encodeBatch,
   historyReportId,
-  isCertain,
   parseClientQuery,
 } from './protocol.js';
 import type { RpcServerLimits, RpcServerOptions } from './server-options.js';
@@ -54,7 +51,6 @@ export interface Usage {
   readonly admission: Admission;
   readonly answerBytes: FairLimit;
   readonly watches: FairLimit;
-  readonly backpressure: Backpressure;
 }
 
 export class ServerConnection<Request, Answer extends Typed> {
@@ -70,9 +66,6 @@ export class ServerConnection<Request, Answer extends Typed> {
   private readonly client: string;
   private readonly query: ClientQuery;
   private history: string | null = null;
-  /** A refusal and backpressure can pause the socket at the same time. */
-  private pauses = 0;
-  private isPausedByRefusal = false;
 
   constructor(
     private readonly socket: WebSocket,
@@ -101,17 +94,6 @@ export class ServerConnection<Request, Answer extends Typed> {
       this.disconnected.abort();
     });
     socket.on('message', (data, isBinary) => this.onFrame(data as Buffer, isBinary));
-  }
-
-  /** Stops reading requests. Pauses nest: reading continues after the last `resume`. */
-  pause(): void {
-    this.pauses += 1;
-    if (this.pauses === 1) this.socket.pause();
-  }
-
-  resume(): void {
-    this.pauses -= 1;
-    if (this.pauses === 0) this.socket.resume();
   }
 
   private onHistory(history: string | null): void {
@@ -156,12 +138,6 @@ export class ServerConnection<Request, Answer extends Typed> {
     }
   }
 
-  /** Whether a client sent this write directly. A forwarding node pauses its own clients. */
-  private isDirectWrite({ request, forwarded }: RpcRequest<Request>): boolean {
-    const isForwarded = forwarded && this.who.role === 'node';
-    return !isForwarded && !this.options.protocol.isRead(request);
-  }
-
   /** Only a node with a certificate may name another sender. Throws a DecodeError. */
   private senderOf({ client }: RpcRequest<Request>): Identity {
     if (client === undefined || this.who.role !== 'node' || isAnonymous(this.who)) return this.who;
@@ -172,15 +148,11 @@ export class ServerConnection<Request, Answer extends Typed> {
     const { socket } = this;
     this.send(id, this.overloaded(limit));
     // The connection of a forwarding node also has the requests of other clients.
-    if (!canPause(socket) || this.isPausedByRefusal || who !== this.who) return;
-    this.isPausedByRefusal = true;
-    this.pause();
+    if (!canPause(socket) || socket.isPaused || who !== this.who) return;
+    socket.pause();
     timer(readDelayMs)
       .pipe(takeUntil(fromEvent(socket, 'close')))
-      .subscribe(() => {
-        this.isPausedByRefusal = false;
-        this.resume();
-      });
+      .subscribe(() => socket.resume());
   }
 
   private answer(
@@ -198,12 +170,8 @@ export class ServerConnection<Request, Answer extends Typed> {
     const client = isForwarded && asked.client === undefined ? ownProgram : sender;
     const limit = admission.take(client, bytes);
     if (limit !== null) return this.refuse(id, who, limit);
-    const usesBackpressure =
-      bytes >= minLargeWriteBytes && canPause(this.socket) && this.isDirectWrite(asked);
-    if (usesBackpressure) this.usage.backpressure.add(client, bytes, this);
     const onAnswer = (outcome: Answer | Failure): void => {
       admission.release(client, bytes);
-      if (usesBackpressure) this.usage.backpressure.release(client, bytes, isCertain(outcome));
       reply(outcome);
     };
     try {

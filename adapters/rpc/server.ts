@@ -1,10 +1,9 @@
 /** Accepts WebSockets of clients and forwarding nodes on the path `/client` of a node. */
 import type { IncomingMessage, Server } from 'node:http';
-import { finalize, ignoreElements, type Observable, tap } from 'rxjs';
+import { ignoreElements, type Observable, tap } from 'rxjs';
 import { FairLimit } from '../network/fair-limit.js';
 import { acceptSockets } from '../network/websocket/upgrade.js';
 import { Admission } from './admission.js';
-import { Backpressure } from './backpressure.js';
 import { anonymous, unidentified } from './identity.js';
 import type { Usage } from './server-connection.js';
 import { ServerConnection } from './server-connection.js';
@@ -27,7 +26,6 @@ export function rpcServer<Request, Answer extends Typed>(
     admission: options.admission ?? new Admission(),
     answerBytes: new FairLimit(limits.answerBytes),
     watches: new FairLimit(limits.watches),
-    backpressure: new Backpressure(),
   };
   const refuse = (request: IncomingMessage): string | null => {
     if (identify(request) !== null) return refusalOf(request, options);
@@ -44,7 +42,6 @@ export function rpcServer<Request, Answer extends Typed>(
       else new ServerConnection(socket, request, options, limits, usage, who);
     }),
     ignoreElements(),
-    finalize(() => usage.backpressure.end()),
   );
 }
 

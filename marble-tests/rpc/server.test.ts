@@ -25,7 +25,7 @@ import type { StoreConnection } from '../store-connection.js';
 import type { ConnectOptions } from '../../adapters/rpc/node-connection.js';
 import { connect } from '../store-connection.js';
 import type { Identity } from '../../adapters/rpc/identity.js';
-import { anonymous, encodeIdentity } from '../../adapters/rpc/identity.js';
+import { encodeIdentity } from '../../adapters/rpc/identity.js';
 import { ConnectionLost } from '../../adapters/errors.js';
 
 const key = new Uint8Array(Buffer.from('color'));
@@ -658,80 +658,12 @@ describe('a watch', () => {
   });
 });
 
-describe('backpressure', { timeout: 60_000 }, () => {
-  const frameOf = (bytes: number, forwarded = false): Uint8Array => {
-    const command = { type: 'put', key, value: new Uint8Array(bytes), condition: null } as const;
-    return encodeRequest({ id: 1, forwarded, request: { type: 'command', command } });
-  };
-  const large = [frameOf(700_000), frameOf(700_000)];
-  const forwarded = [frameOf(700_000, true), frameOf(700_000, true)];
-  const small = new Array<Uint8Array>(500).fill(frameOf(3000));
-  const pending = (): Promise<Answer> => new Promise(() => undefined);
-
-  /** Resolves with the number of pauses, when the server has read all frames. */
-  async function pausesFor(frames: Uint8Array[], options: Options = {}): Promise<number> {
-    const answer = vi.fn(options.answer ?? pending);
-    await open({ ...options, answer });
-    const pause = vi.spyOn(WebSocket.prototype, 'pause');
-    vi.spyOn(performance, 'now').mockReturnValue(0);
-    onTestFinished(() => void vi.restoreAllMocks());
-    void closeOf('/client', frames);
-    await expect.poll(() => answer, { timeout: 30_000 }).toHaveBeenCalledTimes(frames.length);
-    return pause.mock.calls.length;
-  }
-
-  it('pauses a client whose large writes are pending', async () => {
-    expect(await pausesFor(large)).toBe(1);
-  });
-
-  it.each([
-    ['answered', 100],
-    ['pending', 500],
-  ])('after a refusal, with %s writes, resumes at %i ms', async (writes, ms) => {
-    const releases: ((answer: Answer) => void)[] = [];
-    const answer = (): Promise<Answer> => new Promise((resolve) => releases.push(resolve));
-    await open({ answer, limits: { maxPending: 4 } });
-    vi.useFakeTimers({
-      toFake: ['setTimeout', 'clearTimeout', 'setInterval', 'clearInterval', 'performance'],
-    });
-    onTestFinished(() => void vi.useRealTimers().restoreAllMocks());
-    const resume = vi.spyOn(WebSocket.prototype, 'resume');
-    const paused = new Promise<void>((resolve) => {
-      vi.spyOn(WebSocket.prototype, 'pause').mockImplementation(resolve);
-    });
-    void closeOf('/client', [frameOf(300_000), encodeBatch([frameOf(1 << 20), frameOf(1)])]);
-    await paused;
-    if (writes === 'answered') for (const release of releases) release(done);
-    await vi.advanceTimersByTimeAsync(ms - 1);
-    expect(resume).not.toHaveBeenCalled();
-    await vi.advanceTimersByTimeAsync(1);
-    expect(resume).toHaveBeenCalledOnce();
-  });
-
-  it('does not pause if the writes are answered at once', async () => {
-    expect(await pausesFor(large, { answer: () => done })).toBe(0);
-  });
-
-  it('does not pause for small writes', async () => {
-    expect(await pausesFor(small)).toBe(0);
-  });
-
-  it('does not pause a forwarding node', async () => {
-    expect(await pausesFor(forwarded)).toBe(0);
-  });
-
-  it('pauses a client that claims to forward', async () => {
-    const identify = (): Identity => ({ ...anonymous(), role: 'admin' });
-    expect(await pausesFor(forwarded, { identify })).toBe(1);
-  });
-
-  it('lets a client write if sockets can not be paused, as on Bun', async () => {
-    const methods = Object.getOwnPropertyDescriptors(WebSocket.prototype);
-    Reflect.deleteProperty(WebSocket.prototype, 'pause');
-    onTestFinished(() => void Object.defineProperty(WebSocket.prototype, 'pause', methods.pause));
-    const answer = vi.fn(pending);
-    await open({ answer });
-    void closeOf('/client', large);
-    await expect.poll(() => answer, { timeout: 30_000 }).toHaveBeenCalledTimes(2);
-  });
+it('goes on refusing requests if sockets can not be paused, as on Bun', async () => {
+  const methods = Object.getOwnPropertyDescriptors(WebSocket.prototype);
+  Reflect.deleteProperty(WebSocket.prototype, 'pause');
+  onTestFinished(() => void Object.defineProperty(WebSocket.prototype, 'pause', methods.pause));
+  await open({ limits: { maxPendingBytes: 1 } });
+  const client = await connectClient();
+  expect(await client.ask(get)).toMatchObject({ reason: 'overloaded' });
+  expect(await client.ask(get)).toMatchObject({ reason: 'overloaded' });
 });
