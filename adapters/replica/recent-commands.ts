@@ -3,7 +3,6 @@
  * nothing is null in its batch.
  */
 import type { LogIndex, LogPosition, Term } from '../../lib/position.js';
-import { ByteRing } from './byte-ring.js';
 
 export interface CommandBatch {
   readonly term: Term;
@@ -23,55 +22,38 @@ export function memoryOf(command: Uint8Array | null): number {
   return bytesPerCommand + (command?.length ?? 0);
 }
 
-type Commands = readonly (Uint8Array | null)[];
-
-interface Kept extends Omit<CommandBatch, 'commands'> {
-  /** Its range in the ring. Each command is preceded by its length. */
-  readonly start: number;
-  end: number;
+interface Kept extends CommandBatch {
+  readonly commands: (Uint8Array | null)[];
   /** What it counts towards `maxBytes`. */
   bytes: number;
-  /** Its commands, cached for all clients until they are garbage collected. */
-  cached: WeakRef<Commands> | null;
 }
-
-/** A scratch buffer for the length of a command, which is -1 for null. */
-const length = new Int32Array(1);
-const lengthBytes = new Uint8Array(length.buffer);
 
 export class RecentCommands {
   /** All commands after this index are kept. */
   startIndex: LogIndex = 0;
   private batches: Kept[] = [];
-  private readonly ring = new ByteRing();
   private first = 0;
   private bytes = 0;
   private isEnded = false;
   private readonly waiting = new Set<() => void>();
 
-  /** Copies the command. */
+  /** Copies the command: a view would keep its whole log entry in memory. */
   add({ term, index }: LogPosition, command: Uint8Array | null): void {
-    const { ring } = this;
     let batch = this.batches.at(-1);
     if (batch?.index !== index) {
-      batch = { term, index, start: ring.end, end: ring.end, bytes: 0, cached: null };
+      batch = { term, index, commands: [], bytes: 0 };
       this.batches.push(batch);
     }
     const bytes = memoryOf(command);
     batch.bytes += bytes;
     this.bytes += bytes;
+    batch.commands.push(command && new Uint8Array(command));
     this.shorten();
-    length[0] = command?.length ?? -1;
-    ring.write(lengthBytes);
-    if (command !== null) ring.write(command);
-    batch.end = ring.end;
-    batch.cached = null;
   }
 
   /** A snapshot has replaced the log up to `index`. */
   reset(index: LogIndex): void {
     this.batches = [];
-    this.ring.dropBefore(this.ring.end);
     this.first = this.bytes = 0;
     this.startIndex = index;
   }
@@ -91,15 +73,7 @@ export class RecentCommands {
     }
     return this.batches
       .slice(low, end)
-      .map((each) => ({ term: each.term, index: each.index, commands: this.commandsOf(each) }));
-  }
-
-  private commandsOf(batch: Kept): Commands {
-    const shared = batch.cached?.deref();
-    if (shared !== undefined) return shared;
-    const commands = commandsIn(this.ring.read(batch.start, batch.end));
-    batch.cached = new WeakRef(commands);
-    return commands;
+      .map(({ term, index, commands }) => ({ term, index, commands }));
   }
 
   /** More commands are applied. */
@@ -142,7 +116,7 @@ export class RecentCommands {
       const oldest = this.batches[this.first];
       // Commands may still be added to the newest batch.
       if (oldest === undefined || oldest === this.batches.at(-1)) break;
-      this.ring.dropBefore(oldest.end);
+      this.batches[this.first] = { ...oldest, commands: [] };
       this.first += 1;
       this.bytes -= oldest.bytes;
       this.startIndex = oldest.index;
@@ -152,14 +126,4 @@ export class RecentCommands {
     this.batches = this.batches.slice(this.first);
     this.first = 0;
   }
-}
-
-function commandsIn(bytes: Uint8Array): Commands {
-  const commands: (Uint8Array | null)[] = [];
-  for (let at = 0; at < bytes.length;) {
-    lengthBytes.set(bytes.subarray(at, (at += lengthBytes.length)));
-    const [size = -1] = length;
-    commands.push(size === -1 ? null : bytes.subarray(at, (at += size)));
-  }
-  return commands;
 }
