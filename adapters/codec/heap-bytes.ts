@@ -20,19 +20,23 @@ const weights = {
 const maxSparseIndex = 5000;
 
 /** Throws a DecodeError. The contents of long byte strings are off the heap and not counted. */
-export function heapBytesOf(bytes: Uint8Array, limits: Limits, extraBytesPerValue = 0): number {
+export function heapBytesOf(bytes: Uint8Array, limits: Limits): number {
   const estimate = new Estimate(bytes, limits);
   estimate.scan();
-  return estimate.heapBytes + extraBytesPerValue * estimate.valueCount;
+  return estimate.heapBytes;
 }
 
-class Estimate extends Structure {
+export class Estimate extends Structure {
   heapBytes = 0;
+  /** The contents of byte strings. */
+  bufferBytes = 0;
 
   protected override value(depth: number): void {
     const start = this.at;
     super.value(depth);
-    this.heapBytes += weights.value + ownBytes(this.bytes[start] as number, this.at - start);
+    const type = this.bytes[start] as number;
+    this.heapBytes += weights.value + ownBytes(type, this.at - start);
+    if (isBytes(type)) this.bufferBytes += this.at - start;
   }
 
   protected override map(entries: number, depth: number): void {
@@ -63,6 +67,10 @@ class Estimate extends Structure {
   }
 }
 
+function isBytes(type: number): boolean {
+  return type >= 0xc4 && type < 0xc7;
+}
+
 function isText(type: number): boolean {
   return (type >= 0xa0 && type < 0xc0) || (type >= 0xd9 && type < 0xdc);
 }
@@ -72,7 +80,7 @@ function ownBytes(type: number, length: number): number {
   // One character beyond Latin-1 makes all characters take two bytes.
   if (isText(type)) return 2 * length;
   if ((type >= 0x80 && type < 0xa0) || (type >= 0xdc && type < 0xe0)) return weights.container;
-  if (type >= 0xc4 && type < 0xc7) return weights.bytesOrDate;
+  if (isBytes(type)) return weights.bytesOrDate;
   // 0xd4 encodes `undefined`, which needs no heap.
   const isExtension = (type >= 0xc7 && type < 0xca) || (type >= 0xd5 && type < 0xd9);
   return isExtension ? weights.bytesOrDate + length : 0;

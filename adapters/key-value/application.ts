@@ -5,8 +5,9 @@
  * store. So all bytes that enter or leave it are copied.
  */
 import type { Receiver } from '../clock/virtual-time.js';
-import { NotApplied, StateFull } from '../errors.js';
+import { NotApplied } from '../errors.js';
 import type { Application, Applied, NodeView, Pieces } from '../replica/application.js';
+import { budgetNotice, fits, fullError } from '../replica/state/budget.js';
 import type { Command } from './commands.js';
 import { decodeCommand, validateEncoded } from './commands.js';
 import type { Result } from './protocol.js';
@@ -33,7 +34,7 @@ export class KeyValueApplication implements Application {
 
   /** `maxBytes`: the limit of the state. */
   constructor(
-    private readonly maxBytes = Infinity,
+    readonly maxBytes = Infinity,
     readonly warn: (text: string) => void = () => undefined,
   ) {}
 
@@ -53,19 +54,15 @@ export class KeyValueApplication implements Application {
   }
 
   get notice(): string | undefined {
-    const percent = Math.floor((100 * this.bytes) / this.maxBytes);
-    if (percent < 80) return undefined;
-    const limit = Math.round(this.maxBytes / 1e6);
-    return `uses ${percent} % of its ${limit} MB: delete keys, or raise --max-state`;
+    return budgetNotice(this, 'delete keys, or raise --max-state');
   }
 
   admit<T>(bytes: Uint8Array, receiver: Receiver<T>): Receiver<T> | null {
     // The length of the command is an upper bound for that of its key and value.
-    if (this.bytes + bytes.length + bytesPerKey <= this.maxBytes) return receiver;
+    if (fits(this, bytes.length + bytesPerKey)) return receiver;
     if (decodeCommand(bytes).type === 'delete') return receiver;
-    const limit = `the store is full: its limit is ${Math.round(this.maxBytes / 1e6)} MB`;
     const advice = 'Delete keys, or start the nodes with a higher --max-state';
-    receiver.reject(new StateFull(`${limit}. ${advice}`));
+    receiver.reject(fullError(this, 'the store', advice));
     return null;
   }
 

@@ -16,6 +16,7 @@ import type { VersionedReducer } from '../state-machine/versions.js';
 import { VersionedState } from '../state-machine/versions.js';
 import { unpackBatch } from './requests/command-log.js';
 import type { RecentCommands } from './recent-commands.js';
+import { budgetNotice } from './state/budget.js';
 import type { StateMemory } from './state/heap-admission.js';
 import { HeapAdmission } from './state/heap-admission.js';
 import { ReplayCheck } from './state/replay-check.js';
@@ -163,8 +164,8 @@ export class ReducerApplication<State, Command, Result> implements Application {
   }
 
   get notice(): string | undefined {
-    if (this.memory?.heap.isNearlyFull() !== true) return undefined;
-    return 'is near its limit of heap or buffers: free some, or raise --max-old-space-size';
+    const remedy = 'shrink the state, or raise --max-old-space-size';
+    return this.memory ? budgetNotice(this.memory.heap.budget(), remedy) : undefined;
   }
 
   apply(bytes: Uint8Array, at: CommandPosition): Applied {
@@ -197,10 +198,6 @@ export class ReducerApplication<State, Command, Result> implements Application {
 
   snapshot(): Iterable<Uint8Array> {
     return encodePieces(this.versions.state, { immutable: this.immutable });
-  }
-
-  onSaveStarted(): (() => void) | undefined {
-    return this.memory?.heap.onSnapshotStarted();
   }
 
   async restore(pieces: Pieces, version: number): Promise<() => void> {

@@ -15,7 +15,7 @@ import { HostedNode } from './host.js';
 import type { OnRequest } from './http.js';
 import { parseAddress, validateAddress, validateNodeAddress } from './listen.js';
 import { stripControlChars } from './text.js';
-import { heapMonitor } from './monitoring/heap.js';
+import { sharedStateSize } from './monitoring/heap.js';
 import type { Meter } from './monitoring/open-telemetry.js';
 import type { Authorize } from './security/rights.js';
 import { kindOf } from '../replica/protocol.js';
@@ -156,9 +156,9 @@ export function replica<State, Command, Result>(
 ): Replica<State, Command, Result> {
   const { nodes, cluster = 'replica' } = options;
   const listen = validate(options);
-  const memory = { heap: heapMonitor(), shrinksState: options.shrinksState };
+  const memory = { heap: sharedStateSize(), shrinksState: options.shrinksState };
   const { application, codecs } = reducerApplication(options, memory);
-  memory.heap.stateSize.track(application);
+  memory.heap.track(application);
   const warn = (event: HostEvent): void => {
     if (!warningEvents.includes(event.type)) return;
     application.warn(

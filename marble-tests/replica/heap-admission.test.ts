@@ -5,7 +5,7 @@ import { codecsOf, ReducerApplication } from '../../adapters/replica/application
 import { admissionError } from './admission-error.js';
 
 /** `textCodec` has no estimate, so its commands count by their length. */
-function start({ isFull = false, commands = textCodec } = {}) {
+function start({ isFull = false, mayBeFull = false, commands = textCodec } = {}) {
   const reducer = (state: string) => ({ state, result: null });
   const warn = vi.fn();
   const shrinksState = (command: string): boolean => {
@@ -13,10 +13,9 @@ function start({ isFull = false, commands = textCodec } = {}) {
     return command === 'delete';
   };
   const heap = {
-    onCommand: vi.fn(),
-    onSnapshotStarted: vi.fn(),
     onSettled: vi.fn(),
-    isNearlyFull: () => isFull,
+    budget: () => ({ bytes: isFull ? 11e6 : 0, maxBytes: 10e6 }),
+    mayBeFull,
     pendingLimitBytes: 8e6,
     maxCommandBytes: 5e6,
   };
@@ -35,7 +34,9 @@ it('a full heap refuses a command unless shrinksState returns true', () => {
   const commands = valueCodec<string>();
   const { errorOf, warn } = start({ isFull: true, commands });
   expect(errorOf(commands.encode('delete'))).toBeNull();
-  expect(errorOf(commands.encode('add'))).toContain('StateFull: the heap or the buffers');
+  expect(errorOf(commands.encode('add'))).toContain(
+    'StateFull: the state is full: its limit is 10 MB',
+  );
   expect(errorOf(commands.encode('bad'))).toContain('StateFull');
   expect(warn.mock.calls).toEqual([['shrinksState threw: no such command']]);
   // `apply` refuses what can't be decoded, on every node alike.
@@ -58,6 +59,12 @@ it('counts only admitted commands towards the size of the state', () => {
     application.admit(new Uint8Array(bytes), { resolve: vi.fn(), reject: vi.fn() })?.resolve(null);
   }
   expect(heap.onSettled.mock.calls).toEqual([[100]]);
+});
+
+it('a state that may be full accepts only commands that shrink it, until it is measured', () => {
+  const { errorOf } = start({ mayBeFull: true });
+  expect(errorOf(textCodec.encode('add'))).toContain('Overloaded');
+  expect(errorOf(textCodec.encode('delete'))).toBeNull();
 });
 
 it('a command that fits only into an emptier heap is valid, and can be tried again', () => {

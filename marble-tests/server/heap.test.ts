@@ -108,3 +108,19 @@ it.for([
     expect(await run('--max-old-space-size=100', program)).toBe('full\nworks\n');
   },
 );
+
+it('a counter works beside more buffers than a state may have', async () => {
+  const [address] = await freeAddresses(1);
+  const program = `
+    import { setTimeout } from 'node:timers/promises';
+    import { replica } from './adapters/server/replica.js';
+    const node = replica({
+      ...{ id: 'a', nodes: { a: '${address}' }, folder: process.env.FOLDER, timeoutMs: 60_000 },
+      ...{ reducer: (sum) => ({ state: sum + 1, result: null }), initialState: 0 },
+    });
+    globalThis.cache = [];
+    while (cache.push(Buffer.alloc(20e6)) <= 40) await node.dispatch(1).then(() => setTimeout(10));
+    console.log(node.state);
+    await node.stop();`;
+  expect(await run('--max-old-space-size=100', program)).toBe('40\n');
+}, 120_000);

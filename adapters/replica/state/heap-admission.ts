@@ -4,17 +4,18 @@
  */
 import type { Receiver } from '../../clock/virtual-time.js';
 import type { Codec } from '../../codec/values.js';
-import { CommandTooLarge, errorMessage, Overloaded, StateFull } from '../../errors.js';
+import { CommandTooLarge, errorMessage, Overloaded } from '../../errors.js';
 import { PendingRequest } from '../../state-machine/pending.js';
+import type { Budget } from './budget.js';
+import { fits, fullError } from './budget.js';
 
 export interface Heap {
-  /** Reports the estimated size of a new command. May collect garbage. */
-  onCommand(heapBytes: number): void;
+  /** The size of the state when it was last measured. May start another measurement. */
+  budget(): Budget;
+  /** Whether the state may have outgrown its budget since then. */
+  readonly mayBeFull: boolean;
   /** Reports that an admitted command was applied, or has failed. */
   onSettled(heapBytes: number): void;
-  /** A snapshot keeps overwritten values alive. Call the returned function when it ends. */
-  onSnapshotStarted(): () => void;
-  isNearlyFull(): boolean;
   /** The bytes that all pending commands may need when they are decoded. It varies. */
   readonly pendingLimitBytes: number;
   /** The bytes that one command may need in an empty heap. */
@@ -46,9 +47,9 @@ export class HeapAdmission<Command> {
   /** See `Application.admit`. */
   admit<T>(command: Uint8Array, receiver: Receiver<T>): Receiver<T> | null {
     const bytes = this.heapBytesOf(command);
-    this.memory.heap.onCommand(bytes);
+    const budget = this.memory.heap.budget();
     const error =
-      this.tooLargeError(bytes) ?? this.overloadedError(bytes) ?? this.fullError(command);
+      this.tooLargeError(bytes) ?? this.overloadedError(bytes) ?? this.budgetError(budget, command);
     if (error !== null) {
       receiver.reject(error);
       return null;
@@ -82,19 +83,19 @@ export class HeapAdmission<Command> {
 
   /** A command may take half of the free room, so that large ones leave room for small ones. */
   private overloadedError(bytes: number): Error | null {
-    const fits = bytes <= (this.memory.heap.pendingLimitBytes - this.pendingBytes) / 2;
-    return fits
+    const hasRoom = bytes <= (this.memory.heap.pendingLimitBytes - this.pendingBytes) / 2;
+    return hasRoom
       ? null
       : new Overloaded('the free heap of the leader; try later, or send a smaller command');
   }
 
-  private fullError(command: Uint8Array): Error | null {
-    if (!this.memory.heap.isNearlyFull() || this.isAllowedWhenFull(command)) return null;
-    return new StateFull(
-      "the heap or the buffers of the leader's process are near their limit, counting a second " +
-        'copy of the state: only commands for which shrinksState returns true are accepted. ' +
-        `To accept others, ${moreMemory}`,
-    );
+  private budgetError(budget: Budget, command: Uint8Array): Error | null {
+    const hasRoom = fits(budget) && !this.memory.heap.mayBeFull;
+    if (hasRoom || this.isAllowedWhenFull(command)) return null;
+    if (fits(budget))
+      return new Overloaded('the growth of the state until it is measured; try later');
+    const remedy = `Send commands for which shrinksState returns true, or ${moreMemory}`;
+    return fullError(budget, 'the state', remedy);
   }
 
   private isAllowedWhenFull(encoded: Uint8Array): boolean {

@@ -1,86 +1,217 @@
-/** Estimates how much of the heap belongs to replicated states. V8 reports only the total. */
-import { heapBytesOf } from '../../codec/heap-bytes.js';
+/**
+ * Measures the states of the reducers in a process. An estimate from their encoding is usually
+ * several times too high, so it is scaled down to the heap that V8's last collection has left. The
+ * memory of the process thus caps the size of the states, but never adds to it.
+ */
+import { Estimate } from '../../codec/heap-bytes.js';
 import type { Application } from '../../replica/application.js';
+import type { Budget } from '../../replica/state/budget.js';
+import type { Heap } from '../../replica/state/heap-admission.js';
 
-type State = Pick<Application, 'snapshot'>;
+type State = Pick<Application, 'snapshot' | 'warn'>;
+
+interface Size {
+  readonly heap: number;
+  readonly buffers: number;
+}
+
+/** The bytes that the process uses, with garbage. `heap` includes `young`. */
+export interface Usage extends Size {
+  readonly young: number;
+}
+
+/** Fractions of the heap limit. Above `usable`, V8 may end the process. */
+const ofHeap = { usable: 0.8, buffers: 0.66, minPending: 1 / 32, maxPending: 1 / 4 };
+
+/** Fractions of the budget. */
+const ofBudget = {
+  /** The states of a smaller process are not measured. */
+  smallProcess: 0.25,
+  /** One sample counts at most this growth, so that a new cache does not hold up commands. */
+  maxJump: 0.3,
+  /** Unmeasured growth may exceed the budget by this much. */
+  tolerance: 0.03,
+};
 
 /** The trees of an OrderedMap take about 200 bytes for each pair of a key and a value. */
 const mapOverheadBytesPerValue = 100;
 
 /** The delay after a measurement, as a multiple of the time that its steps took. */
-const delayFactor = { normal: 20, urgent: 2 };
-const minDelayMs = 20;
+const delayFactor = { normal: 50, urgent: 2 };
+const minNormalDelayMs = 1000;
 
-export class StateSize {
-  /** The bytes of the commands since the start of the last finished measurement. */
-  unmeasuredBytes = 0;
-  private measuredBytes = 0;
+export class StateSize implements Heap {
+  readonly maxCommandBytes: number;
+  private readonly max: Size;
   /** Weak, so that the state of a stopped node is freed. */
   private states: WeakRef<State>[] = [];
-  /** Infinity during a measurement. */
-  private finishedAt = -Infinity;
-  private workMs = 0;
-
-  /** A measurement stops at `maxBytes`. */
-  constructor(private readonly maxBytes: number) {}
-
+  private estimate: Size = { heap: 0, buffers: 0 };
+  /** The real heap for each estimated byte, at most 1. */
+  private scale = 1;
+  private usage: Usage;
+  private heapAfterCollection = 0;
+  /** The part of it that the states don't explain. */
+  private otherBytes = 0;
   /**
-   * The estimated heap of all states, usually several times the real size. Infinity if it is
-   * unknown or above `maxBytes`.
+   * Two signs of growth since the last measurement, as fractions of the budget. Commands alone are
+   * not enough: a reducer can create much more data than its command has.
    */
-  get bytes(): number {
-    return this.measuredBytes + this.unmeasuredBytes;
+  private readonly growth = { commands: 0, process: 0 };
+  private sampledAt = -Infinity;
+  /** Infinity during a measurement. */
+  private measuredAt = -Infinity;
+  private workMs = 0;
+  private hasWarned = false;
+  /** A measurement must end even if a test runner fakes the timers for a moment. */
+  private readonly setTimeout = setTimeout.bind(globalThis);
+
+  constructor(
+    private readonly heapLimit: number,
+    private readonly readUsage: () => Usage,
+  ) {
+    this.usage = readUsage();
+    // Decoding blocks the event loop, so a large heap does not allow larger commands.
+    this.maxCommandBytes = Math.min(ofHeap.maxPending * heapLimit, 256 << 20) / 2;
+    this.max = {
+      // A follower holds two states while it loads a snapshot.
+      heap: (ofHeap.usable * heapLimit) / 2,
+      buffers: Math.max(ofHeap.buffers * heapLimit, 256 << 20),
+    };
   }
 
   track(state: State): void {
     this.states = [...this.states.filter((each) => each.deref()), new WeakRef(state)];
   }
 
-  /** Counts a command as growth of the state, until the next measurement. */
-  addCommandBytes(heapBytes: number): void {
-    this.unmeasuredBytes += Math.ceil(heapBytes);
+  /** That of the heap or of the buffers, whichever is fuller. */
+  budget(): Budget {
+    if (performance.now() >= this.sampledAt + 1 || this.mayBeFull) this.sample();
+    const { size, max } = this;
+    const kind = size.heap / max.heap < size.buffers / max.buffers ? 'buffers' : 'heap';
+    return { bytes: size[kind], maxBytes: max[kind] };
   }
 
-  /** Measures the states in the background, unless the last measurement is recent. */
-  refresh(isUrgent = false): void {
-    const { unmeasuredBytes } = this;
-    const factor = isUrgent && unmeasuredBytes > 0 ? delayFactor.urgent : delayFactor.normal;
-    if (performance.now() < this.finishedAt + Math.max(minDelayMs, factor * this.workMs)) return;
-    this.finishedAt = Infinity;
+  get mayBeFull(): boolean {
+    return this.highestFill > 1 + ofBudget.tolerance;
+  }
+
+  /** Decoded commands need free heap, whatever fills the rest of it. */
+  get pendingLimitBytes(): number {
+    const freeBytes = Math.min(
+      (1 - this.highestFill) * this.max.heap,
+      ofHeap.usable * this.heapLimit - this.heapAfterCollection,
+    );
+    const bytes = Math.max(freeBytes, ofHeap.minPending * this.heapLimit);
+    return Math.min(bytes, 2 * this.maxCommandBytes);
+  }
+
+  onSettled(heapBytes: number): void {
+    this.growth.commands += (this.scale * heapBytes) / this.max.heap;
+  }
+
+  /** V8 has finished a major collection. */
+  onCollected(): void {
+    const { heap, young } = this.readUsage();
+    this.heapAfterCollection = heap - young;
+    this.scale = scaleOf(this.heapAfterCollection, this.estimate);
+    this.otherBytes = this.heapAfterCollection - this.size.heap;
+    this.sample();
+  }
+
+  private get size(): Size {
+    return {
+      heap: this.scale * this.estimate.heap,
+      buffers: Math.min(this.estimate.buffers, this.usage.buffers),
+    };
+  }
+
+  /** The used fraction of the budget if all unmeasured growth belongs to the states. */
+  private get highestFill(): number {
+    const growth = Math.max(this.growth.commands, this.growth.process);
+    return Math.min(this.fillOf(this.size) + growth, this.fillOf(this.usage));
+  }
+
+  private fillOf({ heap, buffers }: Size): number {
+    return Math.max(heap / this.max.heap, buffers / this.max.buffers);
+  }
+
+  private sample(): void {
+    const { growth, max, usage: before } = this;
+    const levelOf = ({ heap, young, buffers }: Usage): number =>
+      (heap - young) / max.heap + buffers / max.buffers;
+    this.usage = this.readUsage();
+    this.sampledAt = performance.now();
+    const change = Math.min(levelOf(this.usage) - levelOf(before), ofBudget.maxJump);
+    growth.process = Math.max(0, growth.process + change);
+    const isDue = this.sampledAt >= this.measuredAt + this.delayMs;
+    if (isDue && this.fillOf(this.usage) > ofBudget.smallProcess) this.measure();
+  }
+
+  /** A measurement is urgent if a quarter of the room may be gone, or a full state has changed. */
+  private get delayMs(): number {
+    const fill = this.fillOf(this.size);
+    const isUrgent = fill > 1 ? this.growth.commands > 0 : this.highestFill > fill + (1 - fill) / 4;
+    if (isUrgent) return delayFactor.urgent * this.workMs;
+    return Math.max(delayFactor.normal * this.workMs, minNormalDelayMs);
+  }
+
+  private measure(): void {
+    const { growth, usage } = this;
+    const { commands, process } = growth;
+    const states = this.states.flatMap((each) => each.deref() ?? []);
+    const steps = estimateOf(states, usage);
+    this.measuredAt = Infinity;
     this.workMs = 0;
-    const steps = this.measure();
     const step = (): void => {
       const startedAt = performance.now();
       const { done, value } = steps.next();
       this.workMs += performance.now() - startedAt;
-      if (done !== true) return void setTimeout(step).unref();
-      this.measuredBytes = value;
-      this.unmeasuredBytes -= unmeasuredBytes;
-      this.finishedAt = performance.now();
+      if (done !== true) return void this.setTimeout(step).unref();
+      this.estimate = value;
+      this.scale = Math.min(this.scale, scaleOf(usage.heap, value));
+      growth.commands -= commands;
+      growth.process = Math.max(0, growth.process - process);
+      this.measuredAt = performance.now();
+      this.otherBytes = Math.min(this.otherBytes, this.heapAfterCollection - this.size.heap);
+      this.warnOfOtherData(states.at(-1));
     };
     step();
   }
 
-  /** Yields after each piece except the first, so a small state is measured synchronously. */
-  private *measure(): Generator<void, number> {
-    let bytes = 0;
-    try {
-      for (const state of this.states) {
-        let isFirst = true;
-        for (const piece of state.deref()?.snapshot() ?? []) {
-          bytes += heapBytesOf(piece, { depth: Infinity }, mapOverheadBytesPerValue);
-          if (bytes > this.maxBytes) return Infinity;
-          // Loaded snapshots and a follower's commands are not counted. If they have made the state
-          // much larger, its size is unknown until this measurement ends.
-          if (bytes > 2 * this.bytes) this.measuredBytes = Infinity;
-          if (!isFirst) yield;
-          isFirst = false;
-        }
+  /** Warns once if other data takes the room for the second copy of a full state. */
+  private warnOfOtherData(state: State | undefined): void {
+    const { otherBytes } = this;
+    if (this.hasWarned || otherBytes <= this.max.heap) return;
+    this.hasWarned = true;
+    state?.warn?.(
+      `other data than the state took ${Math.round((100 * otherBytes) / this.heapLimit)} % of ` +
+        'the heap, so a growing state can exhaust it. Free some, or raise --max-old-space-size',
+    );
+  }
+}
+
+function scaleOf(heapBytes: number, estimate: Size): number {
+  return heapBytes < estimate.heap ? heapBytes / estimate.heap : 1;
+}
+
+/** Yields after each piece except the first, so a small state is measured synchronously. */
+function* estimateOf(states: readonly State[], usage: Size): Generator<void, Size> {
+  const size = { heap: 0, buffers: 0 };
+  try {
+    for (const pieces of states.map((state) => state.snapshot())) {
+      let isFirst = true;
+      for (const piece of pieces) {
+        const estimate = new Estimate(piece, { depth: Infinity });
+        estimate.scan();
+        size.heap += estimate.heapBytes + mapOverheadBytesPerValue * estimate.valueCount;
+        size.buffers += estimate.bufferBytes;
+        if (!isFirst) yield;
+        isFirst = false;
       }
-      return bytes;
-    } catch {
-      // The state can't be encoded. The node reports that when it takes a snapshot.
-      return Infinity;
     }
+    return size;
+  } catch {
+    // The state can't be encoded. The node reports that when it takes a snapshot.
+    return usage;
   }
 }

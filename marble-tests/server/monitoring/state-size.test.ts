@@ -1,78 +1,96 @@
-/** The estimate of the heap that the states of a process take. */
+/** The budget of a reducer counts its own state, not the other memory of the program. */
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { pack } from '../../../adapters/codec/message-pack.js';
 import { StateSize } from '../../../adapters/server/monitoring/state-size.js';
 
-/** Estimated at 1 MB. */
-const piece = pack(Array<number>(7575).fill(0));
+/** Each is estimated at 1 MB. */
+const text = new Uint8Array(pack('x'.repeat(500_000)));
+const bytes = new Uint8Array(pack(new Uint8Array(1e6)));
 
-function start(...pieceCounts: number[]) {
-  const size = new StateSize(10e6);
-  const states = pieceCounts.map((count) => ({
-    snapshot: vi.fn(() => Array<Uint8Array>(count).fill(piece)),
-  }));
-  for (const state of states) size.track(state);
-  return { size, states, megabytes: () => Math.round(size.bytes / 1e6) };
+/** The heap has 100 MB, so the budget is 40 MB. */
+function start(estimateMB: number, heapMB: number, buffersMB = 0, piece = text) {
+  const usage = { heap: heapMB * 1e6, young: 0, buffers: buffersMB * 1e6 };
+  const size = new StateSize(100e6, () => ({ ...usage }));
+  const state = {
+    estimateMB,
+    snapshot: vi.fn((): Uint8Array[] => Array<Uint8Array>(state.estimateMB).fill(piece)),
+    warn: vi.fn(),
+  };
+  size.track(state);
+  const measuredMB = (afterMs = 1): number => {
+    vi.advanceTimersByTime(afterMs);
+    size.budget();
+    vi.runAllTimers();
+    return Math.round(size.budget().bytes / 1e6);
+  };
+  size.onCollected();
+  measuredMB();
+  return { size, state, usage, measuredMB };
 }
 
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());
 
 it.each([
-  [[1], 1, 1],
-  [[5], Infinity, 5],
-  [[5, 3], Infinity, 8],
-  [[11], Infinity, Infinity],
-])('states of %j MB count as %d at once, and as %d when measured', (counts, atOnce, later) => {
-  const { size, megabytes } = start(...counts);
-  size.refresh();
-  expect(megabytes()).toBe(atOnce);
-  vi.runAllTimers();
-  expect(megabytes()).toBe(later);
+  ['a small state beside buffers', 1, 5, 900, text, 1, 0],
+  ['a small state beside objects', 1, 75, 0, text, 1, 1],
+  ['an estimate above the heap', 100, 20, 0, text, 20, 0],
+  ['a state of bytes', 200, 5, 900, bytes, 200, 0],
+])('measures %s', (_, estimate, heap, buffers, piece, expected, warnings) => {
+  const { size, state, measuredMB } = start(estimate, heap, buffers, piece);
+  expect(measuredMB(1000)).toBe(expected);
+  expect(size.mayBeFull).toBe(false);
+  expect(state.warn).toHaveBeenCalledTimes(warnings);
 });
 
-it('counts a command until a measurement that began after it has ended', () => {
-  const { size, megabytes } = start(5);
-  size.addCommandBytes(4e6);
-  size.refresh();
-  size.addCommandBytes(2e6);
-  expect(megabytes()).toBe(6);
-  vi.runAllTimers();
-  expect(megabytes()).toBe(7);
+it('does not measure in a small process', () => {
+  expect(start(5, 9).state.snapshot).not.toHaveBeenCalled();
 });
 
-it.each([
-  [false, 1, 1000],
-  [true, 0, 1000],
-  [true, 1, 100],
-])(
-  'after 50 ms of work, with urgent: %s and %i new bytes, waits %i ms',
-  (isUrgent, bytes, delayMs) => {
-    const size = new StateSize(10e6);
-    const snapshot = vi.fn(() => {
-      vi.advanceTimersByTime(50);
-      return [piece, piece, piece];
-    });
-    size.track({ snapshot });
-    size.refresh();
-    vi.runAllTimers();
-    size.addCommandBytes(bytes);
-    for (const [ms, calls] of [
-      [delayMs - 1, 1],
-      [1, 2],
-    ] as const) {
-      vi.advanceTimersByTime(ms);
-      size.refresh(isUrgent);
-      expect(snapshot).toHaveBeenCalledTimes(calls);
-    }
-  },
-);
+it('adds the states of a process', () => {
+  const { size, state, measuredMB } = start(5, 30);
+  size.track(state);
+  expect(measuredMB(1000)).toBe(10);
+});
 
-it('counts a state that can not be encoded as unknown', () => {
-  const { size, states } = start(1);
-  states[0]?.snapshot.mockImplementation(() => {
+it('does not count garbage or a new cache', () => {
+  const { size, usage, measuredMB } = start(100, 20);
+  Object.assign(usage, { heap: 70e6, buffers: 900e6 });
+  vi.advanceTimersByTime(1);
+  size.budget();
+  expect(size.mayBeFull).toBe(false);
+  expect(measuredMB()).toBe(20);
+});
+
+it('notices growth without large commands, and shrinking, both without a collection', () => {
+  const { size, state, usage, measuredMB } = start(100, 20);
+  [state.estimateMB, usage.heap] = [225, 50e6];
+  expect(measuredMB()).toBe(45);
+  state.estimateMB = 50;
+  size.onSettled(32);
+  expect(measuredMB()).toBe(10);
+});
+
+it('counts commands as growth until a measurement that began after them has ended', () => {
+  const { size, measuredMB } = start(30, 60);
+  size.onSettled(20e6);
+  size.budget();
+  size.onSettled(20e6);
+  vi.runAllTimers();
+  expect(size.mayBeFull).toBe(true);
+  expect(measuredMB()).toBe(30);
+  expect(size.mayBeFull).toBe(false);
+});
+
+it('limits pending commands to the free heap', () => {
+  const limits = [5, 70, 90].map((heap) => start(1, heap).size.pendingLimitBytes);
+  expect(limits).toEqual([25e6, 10e6, 100e6 / 32]);
+});
+
+it('takes the heap for the size of a state that can not be encoded', () => {
+  const { state, measuredMB } = start(1, 30);
+  state.snapshot.mockImplementation(() => {
     throw new TypeError('a function');
   });
-  size.refresh();
-  expect(size.bytes).toBe(Infinity);
+  expect(measuredMB(1000)).toBe(30);
 });

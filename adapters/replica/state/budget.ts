@@ -1,0 +1,22 @@
+/** The memory that a replicated state may take. Other memory of the program does not count. */
+import { StateFull } from '../../errors.js';
+
+export interface Budget {
+  readonly bytes: number;
+  readonly maxBytes: number;
+}
+
+/** Warns in the status of a node from 80 % on. */
+export function budgetNotice({ bytes, maxBytes }: Budget, remedy: string): string | undefined {
+  const percent = Math.floor((100 * bytes) / maxBytes);
+  if (percent < 80) return undefined;
+  return `uses ${percent} % of its ${Math.round(maxBytes / 1e6)} MB: ${remedy}`;
+}
+
+export function fits({ bytes, maxBytes }: Budget, addedBytes = 0): boolean {
+  return bytes + addedBytes <= maxBytes;
+}
+
+export function fullError({ maxBytes }: Budget, name: string, remedy: string): StateFull {
+  return new StateFull(`${name} is full: its limit is ${Math.round(maxBytes / 1e6)} MB. ${remedy}`);
+}

@@ -1,0 +1,25 @@
+/** The library runs in another program's process: it sets no V8 flag and forces no collection. */
+import { readdirSync, readFileSync } from 'node:fs';
+import { expect, it } from 'vitest';
+
+const sources = ['lib', 'adapters']
+  .flatMap((root) =>
+    readdirSync(root, { recursive: true, encoding: 'utf8' }).map((path) => `${root}/${path}`),
+  )
+  .filter((path) => path.endsWith('.ts'))
+  .map((path) => ({ path, text: readFileSync(path, 'utf8') }));
+
+it('imports only statistics from node:v8', () => {
+  const lines = sources.flatMap(({ text }) => text.match(/^.*'(node:)?v8'.*$/gm) ?? []);
+  expect(lines).not.toEqual([]);
+  for (const line of lines) expect(line).toMatch(/^import \{( getHeap\w*Statistics,?)+ \}/);
+});
+
+it.each([
+  ['sets a flag', /setFlagsFromString|expose[-_]gc/],
+  ['calls the collector', /\bgc(\?\.)?\(|\.gc\b|\{ gc \}/],
+  ['imports a module that can reach the collector', /'node:(vm|inspector)/],
+  ['provokes a collection with an unused buffer', /^\s*Buffer\.alloc\w*\([^()]*\);/m],
+])('no file %s', (_, pattern) => {
+  expect(sources.filter(({ text }) => pattern.test(text)).map(({ path }) => path)).toEqual([]);
+});
