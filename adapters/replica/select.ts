@@ -18,7 +18,7 @@ import {
   Subject,
   switchMap,
 } from 'rxjs';
-import { KeyTracker } from '../codec/changed-keys.js';
+import { diffKeys } from '../codec/changed-keys.js';
 
 /** A key of a map, an index of a list, or the name of a property. */
 export type KeyOf<T> = T extends { get(key: infer Key): unknown }
@@ -96,7 +96,6 @@ class Branch {
   readonly changed$ = new Subject<void>();
   private subscribers = 0;
   private readonly children = new Map<unknown, Branch>();
-  private readonly tracker = new KeyTracker(this.children);
 
   constructor(private value: unknown) {}
 
@@ -105,7 +104,6 @@ class Branch {
     if (path.length === 0) return merge(this.changed$, of(null)).pipe(map(() => this.value));
     const [key, ...rest] = path;
     const child = this.children.get(key) ?? new Branch(valueAt(this.value, key));
-    if (child.subscribers === 0) this.tracker.onKeyAdded();
     this.children.set(key, child);
     child.subscribers += 1;
     const release = (): void => {
@@ -131,7 +129,7 @@ class Branch {
     this.value = value;
     changed.push(this);
     if (children.size === 0) return;
-    for (const key of this.tracker.changedKeys(before, value)) {
+    for (const key of diffKeys(before, value, children.size) ?? children.keys()) {
       children.get(key)?.update(valueAt(value, key), changed);
     }
   }

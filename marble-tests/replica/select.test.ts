@@ -4,7 +4,7 @@ import { List, OrderedMap, Range } from 'immutable';
 import type { Observable } from 'rxjs';
 import { BehaviorSubject, concat, NEVER, take } from 'rxjs';
 import { afterEach, describe, expect, expectTypeOf, it, vi } from 'vitest';
-import { diffKeys, KeyTracker } from '../../adapters/codec/changed-keys.js';
+import { diffKeys } from '../../adapters/codec/changed-keys.js';
 import { selectFrom } from '../../adapters/replica/select.js';
 import { marbles } from '../marbles.js';
 
@@ -175,67 +175,6 @@ describe('the changed keys of an OrderedMap', () => {
         }
       }),
     );
-  });
-
-  /** Returns a tracker of the keys that has built the paths to them. */
-  function trackerOf(keys: readonly unknown[], map: OrderedMap<unknown, number>): KeyTracker {
-    const tracker = new KeyTracker(new Map(keys.map((each) => [each, null])));
-    // Comparing with null counts all keys as changed.
-    for (let round = 0; round < 16; round += 1) tracker.changedKeys(null, map);
-    return tracker;
-  }
-
-  it('include each tracked key whose value differs, also after a return to an older map', () => {
-    const edgeKey = fc.constantFrom(0, 30, 31, 32, 40, 64, 1023, 1024, 1054, 1055, 1056);
-    const edgeChange = fc.oneof(
-      fc.tuple(edgeKey, fc.nat(2)).map((entry) => (map: Numbers) => map.set(...entry)),
-      edgeKey.map((each) => (map: Numbers) => map.delete(each)),
-    );
-    const steps = fc.array(fc.tuple(fc.option(fc.oneof(change, edgeChange)), fc.boolean()), {
-      maxLength: 12,
-    });
-    const sizes = fc.constantFrom(0, 31, 33, 65, 1055, 1057);
-    const tracked = fc.uniqueArray(fc.oneof(key, edgeKey), { minLength: 1, maxLength: 4 });
-    fc.assert(
-      fc.property(sizes, tracked, steps, (size, keys, changes) => {
-        const first = numbers(size);
-        let tracker = trackerOf(keys, first);
-        let before = first;
-        for (const [each, buildsAgain] of changes) {
-          if (buildsAgain) tracker = trackerOf(keys, before);
-          const after = each?.(before) ?? first;
-          const reported = new Set(tracker.changedKeys(before, after));
-          const isMissed = (n: number) => before.get(n) !== after.get(n) && !reported.has(n);
-          expect(keys.filter(isMissed)).toEqual([]);
-          before = after;
-        }
-      }),
-      { numRuns: 300 },
-    );
-  });
-
-  it.each([
-    ['values change', [1, 4000, 4999, -1], (map: Numbers) => map.set(2, -1).set(4000, -1)],
-    ['all tracked keys are missing', [-1], (map: Numbers) => map.set(2, -1)],
-    ['keys come and go', [1, 4000], (map: Numbers) => map.set(-2, 0).delete(2).set(4000, -1)],
-  ])('are only tracked keys after many changes, when %s', (_, keys, each) => {
-    const before = numbers(5000);
-    const reported = trackerOf(keys, before).changedKeys(before, each(before));
-    expect([...reported]).toEqual(keys.filter((tracked) => tracked === 4000));
-  });
-
-  it('include a tracked key whose old entry stays in the root, as in immutable 4', () => {
-    const before = numbers(65);
-    const after = before.delete(64).set(40, -1);
-    const listOf = (map: Numbers) => Reflect.get(map, '_list') as { _root: unknown };
-    listOf(after)._root = listOf(before)._root;
-    expect([...trackerOf([40], before).changedKeys(before, after)]).toEqual([40]);
-  });
-
-  it('include a tracked key that is an object', () => {
-    const before = OrderedMap<unknown, number>([[new Date(0), 1]]);
-    const tracker = trackerOf([new Date(0)], before);
-    expect([...tracker.changedKeys(before, before.set(new Date(0), 2))]).toEqual([new Date(0)]);
   });
 
   const map = numbers(3);
