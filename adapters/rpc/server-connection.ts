@@ -1,4 +1,5 @@
 /** The node's side of one client connection: answers requests within limits. */
+import { currentScheduler } from '../clock/turn-scheduler.js';
 import { errorMessage } from '../errors.js';
 import { closeCode, closeReason, pulse } from '../network/websocket/connection.js';
 import type { FairLimit } from '../network/fair-limit.js';
@@ -18,17 +19,7 @@ import {
 } from './protocol.js';
 import type { RpcServerLimits, RpcServerOptions } from './server-options.js';
 import type { IncomingMessage } from 'node:http';
-import {
-  asyncScheduler,
-  filter,
-  firstValueFrom,
-  fromEvent,
-  interval,
-  map,
-  race,
-  takeUntil,
-  timer,
-} from 'rxjs';
+import { filter, firstValueFrom, fromEvent, interval, map, race, takeUntil, timer } from 'rxjs';
 import type { WebSocket } from 'ws';
 
 /** Memory that each buffered answer needs in addition to its bytes: a bit more than measured. */
@@ -63,6 +54,7 @@ export class ServerConnection<Request, Answer extends Typed> {
   /** Bytes of answers that were dropped since the buffer was last empty. */
   private droppedBytes = 0;
   private readonly disconnected = new AbortController();
+  private readonly scheduler = currentScheduler();
   private readonly client: string;
   private readonly query: ClientQuery;
   private history: string | null = null;
@@ -82,7 +74,7 @@ export class ServerConnection<Request, Answer extends Typed> {
     const { pingMs = 10_000 } = options;
     const heartbeat = pulse(socket, request.socket, {
       pingMs,
-      scheduler: asyncScheduler,
+      scheduler: this.scheduler,
     }).subscribe({
       error: () => socket.terminate(),
     });
@@ -150,7 +142,7 @@ export class ServerConnection<Request, Answer extends Typed> {
     // The connection of a forwarding node also has the requests of other clients.
     if (!canPause(socket) || socket.isPaused || who !== this.who) return;
     socket.pause();
-    timer(readDelayMs)
+    timer(readDelayMs, this.scheduler)
       .pipe(takeUntil(fromEvent(socket, 'close')))
       .subscribe(() => socket.resume());
   }
@@ -220,11 +212,11 @@ export class ServerConnection<Request, Answer extends Typed> {
   private waitUntilRead(): Promise<boolean> {
     const { socket, limits } = this;
     const isOver = (): boolean => !this.isBehind() || socket.readyState !== socket.OPEN;
-    const read$ = interval(20).pipe(
+    const read$ = interval(20, this.scheduler).pipe(
       filter(isOver),
       map(() => true),
     );
-    const timeout$ = timer(limits.watchMs).pipe(map(() => false));
+    const timeout$ = timer(limits.watchMs, this.scheduler).pipe(map(() => false));
     return firstValueFrom(race(read$, timeout$));
   }
 

@@ -12,6 +12,7 @@ import { ensure } from '../../lib/invariant.js';
 import type { LogIndex, LogPosition } from '../../lib/position.js';
 import { origin, samePosition } from '../../lib/position.js';
 import type { Snapshot } from '../../lib/snapshot.js';
+import { currentScheduler } from '../clock/turn-scheduler.js';
 import { CommandFailed, OutcomeUnknown, ReducerVersionError } from '../errors.js';
 import type { StateMachineSettings } from './options.js';
 import { byteLength, requireOutcome } from './options.js';
@@ -38,6 +39,7 @@ export class AppliedLog<State, Command, Result, Batch, Data> {
   private isSnapshotPostponed = false;
   private isLoading = false;
   private lastSnapshotBytes = 0;
+  private readonly eventLoop = currentScheduler();
   /** Actions that wait for a load of entries or of a snapshot. Null if no action has to wait. */
   private postponed: Action<Batch, Data>[] | null = null;
   private nextPostponed = 0;
@@ -262,7 +264,7 @@ export class AppliedLog<State, Command, Result, Batch, Data> {
         this.postponed = null;
         this.nextPostponed = 0;
       } else if (performance.now() - begin > maxStepMs) {
-        setTimeout(() => this.attempt(() => this.resume()));
+        this.eventLoop.schedule(() => this.attempt(() => this.resume()), 1);
         return;
       } else {
         // Frees the entries now: the list may not become empty for a long time.

@@ -350,10 +350,10 @@ describe('a limit', () => {
   });
 
   it('on requests pauses a client after a refusal, because it would ask again at once', async () => {
+    vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
     await open({ limits: { maxPending: 1 }, answer: () => new Promise(() => undefined) });
     const [client, other] = [await connectClient(), await connectClient()];
     const refused = { type: 'refused', reason: 'overloaded' };
-    vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
     try {
       client.ask(get).catch(() => undefined);
       expect(await client.ask(get)).toMatchObject(refused);

@@ -4,7 +4,7 @@ import type { Observable, SchedulerLike } from 'rxjs';
 import { defer, ignoreElements, interval, observeOn, tap } from 'rxjs';
 import type { ClientOptions } from 'ws';
 import { WebSocket } from 'ws';
-import { turnScheduler } from '../../clock/turn-scheduler.js';
+import { currentScheduler } from '../../clock/turn-scheduler.js';
 import { lookup } from './lookup.js';
 import type { DialTls } from './options.js';
 
@@ -44,7 +44,7 @@ export function pulse(
     let before = -1;
     return interval(pingMs, scheduler).pipe(
       // After a blocked event loop, read the answers that wait in the socket first.
-      observeOn(turnScheduler),
+      observeOn(currentScheduler()),
       tap(() => {
         const now = (wire?.bytesRead ?? 0) + frames;
         if (now === before) throw new Error('silent');

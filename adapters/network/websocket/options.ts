@@ -4,7 +4,8 @@ import type { EventEmitter } from 'node:events';
 import type { IncomingMessage } from 'node:http';
 import type { PeerCertificate, SecureVersion } from 'node:tls';
 import type { Observable, SchedulerLike } from 'rxjs';
-import { asyncScheduler, EMPTY } from 'rxjs';
+import { EMPTY } from 'rxjs';
+import { currentScheduler } from '../../clock/turn-scheduler.js';
 import type { NodeId } from '../../../lib/position.js';
 import type { Codec } from '../../codec/values.js';
 import type { SnapshotStore } from '../../codec/snapshot-store.js';
@@ -115,7 +116,7 @@ export interface WebsocketNetworkOptions<C, S> {
   readonly reconnectDelayMs?: { readonly minimum: number; readonly maximum: number };
   /** Returns a number from 0 to below 1. Default `Math.random`. */
   readonly random?: () => number;
-  /** For all timers. Default `asyncScheduler`. */
+  /** For all timers. Default: the event loop. */
   readonly scheduler?: SchedulerLike;
 }
 
@@ -160,7 +161,7 @@ export function settingsOf<C, S>(options: WebsocketNetworkOptions<C, S>): Defaul
     stallTimeoutMs: options.stallTimeoutMs ?? 30_000,
     reconnectDelayMs: options.reconnectDelayMs ?? { minimum: 50, maximum: 2000 },
     random: options.random ?? Math.random,
-    scheduler: options.scheduler ?? asyncScheduler,
+    scheduler: options.scheduler ?? currentScheduler(),
   };
   checkNetworkSettings(settings, { reconnectDelayMs: settings.reconnectDelayMs });
   return settings;
