@@ -12,7 +12,6 @@ import type { VersionedReducer } from '../state-machine/versions.js';
 import type { CommandReader, Store } from '../storage/store.js';
 import type { AddressBookOptions } from './duties/address-book.js';
 import type { Application, ReplicaCodecs } from './application.js';
-import type { LogItem } from './requests/command-log.js';
 import type { ReplicaStatus } from './status.js';
 import type { NodeAnswer, NodeRequest, NodeStatus } from './protocol.js';
 import type { Select } from './select.js';
@@ -196,11 +195,6 @@ export interface ReplicaStore<S> extends Omit<Store<Bytes, S>, 'recovered'> {
 export interface NodeOptions<S = Bytes> {
   readonly id: NodeId;
   readonly application: Application;
-  /** Default: `packBatch` and `unpackBatch`. */
-  readonly batches?: {
-    pack(items: readonly LogItem[]): Bytes;
-    unpack(batch: Bytes): readonly LogItem[];
-  };
   /**
    * After its handover, a stopping leader stays a follower this long, and forwards requests. Both
    * together take at most a second. Default 0.

@@ -25,7 +25,7 @@ import type { Failure } from '../rpc/protocol.js';
 import type { DiskStore, SnapshotFile } from '../storage/disk/disk-store.js';
 import { diskStore, StoreError } from '../storage/disk/disk-store.js';
 import type { SnapshotStore } from '../codec/snapshot-store.js';
-import { BatchCodec } from './batch-codec.js';
+import { batchCodec } from './batch-codec.js';
 import { DashboardFeed } from './dashboard/feed.js';
 import { findCluster } from './join.js';
 import { listen, parseAddress } from './listen.js';
@@ -59,7 +59,6 @@ export class HostedNode {
   readonly frame$: Observable<string>;
   private readonly notices: Notices;
   private readonly guard: Guard<SnapshotFile>;
-  private readonly batches = new BatchCodec();
   private initialVoters: readonly NodeId[] | undefined;
   private server: Server | null = null;
   private closePort: (() => Promise<void>) | null = null;
@@ -100,7 +99,6 @@ export class HostedNode {
       {
         ...options,
         application,
-        batches: this.batches,
         followAfterHandOverMs,
         store: () => this.open(),
         network: (action$) => this.network()(action$),
@@ -202,7 +200,7 @@ export class HostedNode {
       encode: (batch) => batch as Bytes,
       // Keep the batches that may contain addresses: the node reads them at its start.
       decode: (batch) =>
-        mayHaveAddresses(batch) ? this.batches.copy(batch) : placeholderOf(batch, !!trace),
+        mayHaveAddresses(batch) ? new Uint8Array(batch) : placeholderOf(batch, !!trace),
     };
     await completeRecovery({ folder, cluster, id }, this.application);
     const store = await diskStore({ folder, cluster, node: id, commands });
@@ -260,7 +258,7 @@ export class HostedNode {
       connect$: merge(voter$, accepted$, unreachable$),
       address: this.node.addresses.own,
       peers: (peer) => others.addressOf(peer),
-      commands: this.batches,
+      commands: batchCodec,
       snapshots: checkedSnapshots(snapshots, ({ notes }) => guard.log.onSnapshot(notes)),
       lineage: guard,
       onEvent: (event) => {

@@ -64,10 +64,7 @@ export function sizeOfItem(item: LogItem): number {
  * Packs the format version, then two fields per item: `requestId, command`; `id, address`; `null,
  * version` for a switch; `null, null` for a check; `null, true` for an expiry.
  */
-export function packBatch(
-  items: readonly LogItem[],
-  copy = (bytes: Uint8Array): Uint8Array => new Uint8Array(bytes),
-): Uint8Array {
+export function packBatch(items: readonly LogItem[]): Uint8Array {
   const fields: [number, ...unknown[]] = [commandsVersion];
   const add = (version: number, first: unknown, second: unknown): void => {
     fields[0] = Math.max(fields[0], version);
@@ -81,7 +78,7 @@ export function packBatch(
     else if ('check' in item) add(switchesVersion, null, null);
     else add(expiryVersion, null, true);
   }
-  return copy(packTemporary(fields));
+  return new Uint8Array(packTemporary(fields));
 }
 
 /**

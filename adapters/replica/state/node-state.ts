@@ -45,7 +45,6 @@ export function validateStateOptions<S>({ limits, snapshotEvery }: NodeOptions<S
 export function nodeState<S>(parts: StateParts<S>, store: ReplicaStore<S>): NodeState<S> {
   const { options, scheduler, tracker, replicated, recent } = parts;
   const { application, limits, snapshotEvery } = options;
-  const { batches = { pack: packBatch, unpack: unpackBatch } } = options;
   const saved = new SavedState(replicated, store.snapshots, (fault) => {
     if (tracker.phase === 'ended') return;
     tracker.onSnapshot(fault);
@@ -54,8 +53,8 @@ export function nodeState<S>(parts: StateParts<S>, store: ReplicaStore<S>): Node
   const machine = stateMachine<ReplicatedState, LogItem, Bytes, Batch, S>({
     reducer: (state, item, at) => ({ state, result: state.apply(item, at) }),
     initialState: replicated,
-    pack: (items) => batches.pack(items),
-    unpack: (batch) => batches.unpack(batch as Bytes),
+    pack: packBatch,
+    unpack: (batch) => unpackBatch(batch as Bytes),
     loadEntries: (entries) => loadEntriesToApply(entries, store.reader),
     save: () => saved.save(),
     load: (snapshot) => saved.load(snapshot).then(() => replicated),
