@@ -73,13 +73,20 @@ export function child<Message>(options: ChildOptions): Observable<ChildEvent<Mes
   );
 }
 
+/**
+ * The data of a key-value node is outside of the heap, so the heap is small. By default, V8 would
+ * collect all garbage after each few megabytes of new buffers.
+ */
+const v8Flags =
+  'bun' in process.versions || 'deno' in process.versions ? [] : ['--heap-growing-percent=400'];
+
 function oneRun<Message>(
   { program, args, stop$, wanted$ = of(true), graceMs = 1700 }: ChildOptions,
   onEnd: () => number,
 ): Observable<ChildEvent<Message>> {
   return new Observable((subscriber) => {
     // In a process group of its own, so that Ctrl-C reaches only the parent, which stops the child.
-    const running = spawn(process.execPath, [program, ...args], {
+    const running = spawn(process.execPath, [...v8Flags, program, ...args], {
       stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
       detached: process.platform !== 'win32',
     });
