@@ -90,10 +90,7 @@ const ofRuntime = [
   ...['network/{websocket-*,upgrade,message-frames}', 'rpc/{client,node-connection,server}'],
   ...['server/{http*,replica,backup,heap}', 'server/security/*', 'server/dashboard/server'],
   ...['storage/disk/!(damage|power-loss)', 'formats/*', 'trace/trace-file', 'clock/runtime'],
-  ...[
-    'key-value/{client,garbage,http*,snapshot-map}',
-    'replica/{client,observe,sessions,unloading}',
-  ],
+  ...['key-value/{client,http*,snapshot-map}', 'replica/{client,observe,sessions,unloading}'],
   'cli/{child-process,input,page-server}',
 ].map((name) => `marble-tests/${name}.test.ts`);
 

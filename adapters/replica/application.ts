@@ -51,8 +51,6 @@ export interface Application {
    * only until the next one is taken. Default false.
    */
   snapshot(reuseBuffer?: boolean): Iterable<Uint8Array>;
-  /** Called when the node starts to save a snapshot. Returns a callback for the end. */
-  onSaveStarted?(): (() => void) | undefined;
   /**
    * Reads the pieces of a snapshot, and resolves with a function that replaces the state. Version 0
    * is the initial state, maybe without any pieces. Rejects with a DecodeError, or with a
