@@ -218,7 +218,7 @@ class Follower<State, Command, Result> implements Reader<NodeRequest, NodeAnswer
       this.apply(update, before);
     }
     this.onSeen(update.index);
-    return update.batches.length > 0;
+    return update.batches.some(({ commands }) => commands.some((command) => command !== null));
   }
 
   private onSeen(index: LogIndex): void {

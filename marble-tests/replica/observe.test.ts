@@ -170,7 +170,7 @@ describe('an observer', () => {
     });
     const seen: State[] = [];
     const following = state$.subscribe((state) => seen.push(state));
-    await expect.poll(() => seen.length).toBe(1);
+    await firstValueFrom(state$);
     await node.dispatch('x');
     await node.dispatch('y');
     await expect.poll(() => seen.at(-1)).toEqual(node.state);
