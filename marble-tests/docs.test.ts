@@ -48,14 +48,41 @@ it('README.md fits on one page', () => {
   expect(read('README.md').split('\n').length).toBeLessThan(200);
 });
 
+it('README.md links to each page of the manual', () => {
+  const readme = read('README.md');
+  const manual = pages.filter((page) => /^docs\/.*\.md$/.test(page));
+  expect(manual.filter((page) => !readme.includes(`(${page})`))).toEqual([]);
+});
+
+it('docs/ARCHITECTURE.md quotes the node and its duties as they are', () => {
+  const [node, duty] = read('docs/ARCHITECTURE.md').match(/(?<=```ts\n)[^]*?(?=```)/g) ?? [];
+  expect(node).toMatch(/^export function runNode[^]*\n}\n$/);
+  expect(read('adapters/replica/node.ts')).toContain(node);
+  expect(read('adapters/replica/duties/duty.ts')).toContain(duty);
+});
+
+it.each(['README.md', 'docs/OPERATING.md', 'docs/CONTAINERS.md'])(
+  '%s installs the file that npm pack makes',
+  (page) => {
+    const { version } = JSON.parse(read('package.json')) as { version: string };
+    expect(new Set(read(page).match(/rxraft-\S+\.tgz/g))).toEqual(
+      new Set([`rxraft-${version}.tgz`]),
+    );
+  },
+);
+
 it('docs/KNOWN-FAILURES.md names existing tests for each failure', () => {
   const rows = rowsOf(read('docs/KNOWN-FAILURES.md'));
   const missing = rows.flatMap(([number, , tests = '']) => {
     if (tests.startsWith('does not apply: ')) return [];
-    const references = [...tests.matchAll(/\]\(\.\.\/([^)]+)\) `([^`]+)`/g)];
+    const references = [...tests.matchAll(/\]\(\.\.\/([^)]+)\)(?: `([^`]+)`)?/g)];
     if (references.length === 0) return [`${number}: none`];
     return references
-      .filter(([, file = '', title = '']) => !read(file).replaceAll('\\', '').includes(title))
+      .filter(([, file = '', title]) =>
+        title === undefined
+          ? !new RegExp(`\\b${number}\\b`).test(read(file))
+          : !read(file).replaceAll('\\', '').includes(title),
+      )
       .map(([, file, title]) => `${number}: ${file}: ${title}`);
   });
   expect(rows.length).toBeGreaterThan(100);

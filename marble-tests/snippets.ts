@@ -15,9 +15,12 @@ export class Snippets {
   readonly text: string;
   private readonly folder: string;
 
-  constructor(document: string, name: string) {
+  constructor(documents: string | readonly string[], name: string) {
     this.folder = join(root, 'dist', name);
-    this.text = readFileSync(join(root, document), 'utf8');
+    this.text = [documents]
+      .flat()
+      .map((page) => readFileSync(join(root, page), 'utf8'))
+      .join('\n');
     this.programs = [...this.text.matchAll(/```ts\n([\s\S]*?)```/g)].reduce<string[]>(
       (list, [, block = '']) => {
         if (/^import /m.test(block)) list.push(block);

@@ -1,4 +1,4 @@
-/** Runs the commands of the chapter "Certificates" in docs/OPERATING.md. */
+/** Runs the commands of the chapter "Certificates" in docs/SECURITY.md. */
 import { execFileSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -8,10 +8,10 @@ import { freeAddresses } from '../free-addresses.js';
 import type { ProcessResult } from './cluster.js';
 import { cleanUp, Run, temporaryFolder } from './cluster.js';
 
-const manual = readFileSync(
-  fileURLToPath(new URL('../../docs/OPERATING.md', import.meta.url)),
-  'utf8',
-);
+const docs = fileURLToPath(new URL('../../docs/', import.meta.url));
+const manual = ['OPERATING', 'SECURITY']
+  .map((page) => readFileSync(`${docs}${page}.md`, 'utf8'))
+  .join('\n');
 const folder = temporaryFolder();
 const token = 'a-token-of-the-backup';
 const env: Record<string, string> = { RXRAFT_CERTS: join(folder, 'certs/operator') };

@@ -1,4 +1,4 @@
-/** Compiles the programs of docs/GUIDE.md, and runs them. */
+/** Compiles the programs of docs/GUIDE.md and the pages that follow it, and runs them. */
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { filter, firstValueFrom, type Observable } from 'rxjs';
@@ -11,7 +11,20 @@ import { freeAddresses } from '../free-addresses.js';
 import { Snippets } from '../snippets.js';
 import { cleanUp, Cluster, Run, temporaryFolder } from './cluster.js';
 
-const guide = new Snippets('docs/GUIDE.md', 'guide');
+const pages = [
+  'GUIDE',
+  'REDUCERS',
+  'VERSIONS',
+  'RECIPES',
+  'CLIENTS',
+  'KEY-VALUE',
+  'BROWSERS',
+  'ADAPTERS',
+];
+const guide = new Snippets(
+  pages.map((page) => `docs/${page}.md`),
+  'guide',
+);
 const [shopText = '', usersText = '', deployText = '', ...later] = guide.programs;
 const [officeText = '', clientText = '', secureText = '', keyValueText = ''] = later;
 const nodeText = guide.programs.at(-1) ?? '';

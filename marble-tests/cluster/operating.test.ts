@@ -1,4 +1,4 @@
-/** Runs the commands and the program of docs/OPERATING.md. */
+/** Runs the commands of docs/OPERATING.md and the other pages for operators. */
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -10,7 +10,19 @@ import { freeAddresses } from '../free-addresses.js';
 import { cleanUp, Cluster, program, Run, temporaryFolder, until } from './cluster.js';
 
 const root = fileURLToPath(new URL('../../', import.meta.url));
-const manual = readFileSync(`${root}docs/OPERATING.md`, 'utf8');
+const pages = [
+  'OPERATING',
+  'SECURITY',
+  'CONTAINERS',
+  'MONITORING',
+  'MEMBERS',
+  'BACKUP',
+  'TROUBLE',
+  'RECORDINGS',
+  'KEY-VALUE',
+  'LIMITS',
+];
+const manual = pages.map((page) => readFileSync(`${root}docs/${page}.md`, 'utf8')).join('\n');
 
 afterAll(cleanUp);
 

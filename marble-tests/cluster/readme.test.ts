@@ -77,11 +77,9 @@ describe('the README', { timeout: 400_000 }, () => {
   });
 
   it('has a program that prints what its comments say', async () => {
-    const packed = shell('npm pack --silent --ignore-scripts', folder).trim();
     const home = temporaryFolder();
     writeFileSync(join(home, 'package.json'), '{ "private": true }');
-    expect(install).toBe('npm install rxraft rxjs');
-    shell(install.replace('rxraft', join(folder, packed)), home);
+    shell(`export npm_config_loglevel=error\n${install.replaceAll('../my-app', home)}`, folder);
     expect(shell('npx rxraft --version', home).trim()).toBe('0.1.0');
 
     const [program = ''] = blocks('js');
@@ -99,14 +97,15 @@ describe('the README', { timeout: 400_000 }, () => {
     expect(shell('node counter.mjs', home)).toContain('the sum is 82');
   });
 
-  it('lists all imports of the package', () => {
+  it('lists all imports of the package in docs/IMPORTS.md', () => {
     const { exports } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as {
       exports: Record<string, unknown>;
     };
     const names = Object.keys(exports)
       .filter((path) => path !== './package.json')
       .map((path) => `rxraft${path.slice(1)}`);
-    const named = [...readme.matchAll(/`(rxraft(?:\/[\w-]+)*)`(?=.*\|)/g)].map(([, name]) => name);
+    const page = readFileSync(join(root, 'docs/IMPORTS.md'), 'utf8');
+    const named = [...page.matchAll(/`(rxraft(?:\/[\w-]+)*)`(?=.*\|)/g)].map(([, name]) => name);
     expect(new Set(named)).toEqual(new Set(names));
     const imports = names.map((name) => `import('${name}')`).join(', ');
     const load = `console.log((await Promise.all([${imports}])).length)`;
