@@ -63,8 +63,8 @@ export const pieces: readonly Mutant[] = [
     name: 'a snapshot that can not be written ends the node',
     failure: 'C10',
     file: 'adapters/replica/state/snapshots.ts',
-    before: 'return undefined;\n    } finally',
-    after: 'throw error;\n    } finally',
+    before: 'return undefined;\n    }',
+    after: 'throw error;\n    }',
     scenario: 'written: full disk',
   },
   {
