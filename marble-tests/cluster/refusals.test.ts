@@ -204,7 +204,7 @@ describe('hostile frames of clients and peers', () => {
     expect(await hostile(`${url}/elsewhere`, [])).toContain('404');
     expect(await hostile(`${url}/client`, ['text'], client)).toMatch(/^1007 /);
     expect(await hostile(`${url}/client`, [Buffer.alloc(0)], client)).toMatch(/^1007 /);
-    expect(await hostile(`${url}/client`, [Buffer.alloc(4 << 20)], client)).toMatch(/^1009|reset/);
+    expect(await hostile(`${url}/client`, [Buffer.alloc(17 << 20)], client)).toMatch(/^1009|reset/);
     const deep = Buffer.alloc(1 << 20, 0x91);
     expect(await hostile(`${url}/client`, [deep], client)).toMatch(/^1007 /);
     const ids = { from: 'constructor', to: 'n1' };

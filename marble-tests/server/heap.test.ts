@@ -89,7 +89,7 @@ it.for([
     const burst = () => Promise.all(Array.from({ length: ${atOnce} }, add));
     const addOnce = () => node.dispatch('first', { requestId: 'once' });
     await addOnce();
-    while (node.state.length < 3000 && !(await burst()).includes('StateFull')) await setTimeout(1);
+    while (node.state.length < 3000 && !(await burst()).includes('StateFull')) await setTimeout(20);
     console.log(node.state.length < 3000 ? 'full' : 'unlimited');
     // A follower that loads the leader's snapshot needs room for a second state.
     await decodePieces(encodePieces(node.state, { pieceBytes: 20_000 }));

@@ -36,9 +36,13 @@ const ofBudget = {
 /** The trees of an OrderedMap take about 200 bytes for each pair of a key and a value. */
 const mapOverheadBytesPerValue = 100;
 
+/** The heap of a node without a state. In a small heap, two copies would leave no room for it. */
+const nodeBytes = 16e6;
+
 /** The delay after a measurement, as a multiple of the time that its steps took. */
 const delayFactor = { normal: 50, urgent: 2 };
 const minNormalDelayMs = 1000;
+const stepMs = 5;
 
 export class StateSize implements Heap {
   readonly maxCommandBytes: number;
@@ -111,8 +115,7 @@ export class StateSize implements Heap {
 
   /** V8 has finished a major collection. */
   onCollected(): void {
-    const { heap, young } = this.readUsage();
-    this.heapAfterCollection = heap - young;
+    this.heapAfterCollection = this.readUsage().heap;
     this.scale = scaleOf(this.heapAfterCollection, this.estimate);
     this.otherBytes = this.heapAfterCollection - this.size.heap;
     this.sample();
@@ -137,8 +140,9 @@ export class StateSize implements Heap {
 
   private sample(): void {
     const { growth, max, usage: before } = this;
+    // New buffers count half: sockets and the log leave at least as many as garbage.
     const levelOf = ({ heap, young, buffers }: Usage): number =>
-      (heap - young) / max.heap + buffers / max.buffers;
+      (heap - young) / max.heap + buffers / max.buffers / 2;
     this.usage = this.readUsage();
     this.sampledAt = performance.now();
     const change = Math.min(levelOf(this.usage) - levelOf(before), ofBudget.maxJump);
@@ -164,11 +168,13 @@ export class StateSize implements Heap {
     this.workMs = 0;
     const step = (): void => {
       const startedAt = performance.now();
-      const { done, value } = steps.next();
+      let next = steps.next();
+      while (next.done !== true && performance.now() < startedAt + stepMs) next = steps.next();
+      const { done, value } = next;
       this.workMs += performance.now() - startedAt;
       if (done !== true) return void this.setTimeout(step).unref();
-      this.estimate = value;
-      this.scale = Math.min(this.scale, scaleOf(usage.heap, value));
+      this.estimate = { ...value, heap: value.heap + Math.min(nodeBytes, this.max.heap / 4) };
+      this.scale = Math.min(this.scale, scaleOf(usage.heap, this.estimate));
       growth.commands -= commands;
       growth.process = Math.max(0, growth.process - process);
       this.measuredAt = performance.now();

@@ -7,7 +7,7 @@ import { StateSize } from '../../../adapters/server/monitoring/state-size.js';
 const text = new Uint8Array(pack('x'.repeat(500_000)));
 const bytes = new Uint8Array(pack(new Uint8Array(1e6)));
 
-/** The heap has 100 MB, so the budget is 40 MB. */
+/** The heap has 100 MB, so the budget is 40 MB. The node adds 10 MB to the estimate. */
 function start(estimateMB: number, heapMB: number, buffersMB = 0, piece = text) {
   const usage = { heap: heapMB * 1e6, young: 0, buffers: buffersMB * 1e6 };
   const size = new StateSize(100e6, () => ({ ...usage }));
@@ -32,8 +32,8 @@ beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());
 
 it.each([
-  ['a small state beside buffers', 1, 5, 900, text, 1, 0],
-  ['a small state beside objects', 1, 75, 0, text, 1, 1],
+  ['a small state beside buffers', 1, 15, 900, text, 11, 0],
+  ['a small state beside objects', 1, 75, 0, text, 11, 1],
   ['an estimate above the heap', 100, 20, 0, text, 20, 0],
   ['a state of bytes', 200, 5, 900, bytes, 200, 0],
 ])('measures %s', (_, estimate, heap, buffers, piece, expected, warnings) => {
@@ -50,11 +50,11 @@ it('does not measure in a small process', () => {
 it('adds the states of a process', () => {
   const { size, state, measuredMB } = start(5, 30);
   size.track(state);
-  expect(measuredMB(1000)).toBe(10);
+  expect(measuredMB(1000)).toBe(20);
 });
 
 it('does not count garbage or a new cache', () => {
-  const { size, usage, measuredMB } = start(100, 20);
+  const { size, usage, measuredMB } = start(90, 20);
   Object.assign(usage, { heap: 70e6, buffers: 900e6 });
   vi.advanceTimersByTime(1);
   size.budget();
@@ -63,22 +63,26 @@ it('does not count garbage or a new cache', () => {
 });
 
 it('notices growth without large commands, and shrinking, both without a collection', () => {
-  const { size, state, usage, measuredMB } = start(100, 20);
-  [state.estimateMB, usage.heap] = [225, 50e6];
+  const { size, state, usage, measuredMB } = start(90, 20);
+  [state.estimateMB, usage.heap] = [215, 50e6];
   expect(measuredMB()).toBe(45);
-  state.estimateMB = 50;
+  state.estimateMB = 40;
   size.onSettled(32);
   expect(measuredMB()).toBe(10);
 });
 
 it('counts commands as growth until a measurement that began after them has ended', () => {
-  const { size, measuredMB } = start(30, 60);
+  const { size, state, measuredMB } = start(20, 60);
+  state.snapshot.mockImplementationOnce(() => {
+    vi.advanceTimersByTime(10);
+    return Array<Uint8Array>(20).fill(text);
+  });
   size.onSettled(20e6);
   size.budget();
   size.onSettled(20e6);
   vi.runAllTimers();
   expect(size.mayBeFull).toBe(true);
-  expect(measuredMB()).toBe(30);
+  expect(measuredMB(20)).toBe(30);
   expect(size.mayBeFull).toBe(false);
 });
 
