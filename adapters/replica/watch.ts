@@ -4,7 +4,7 @@
  */
 import { firstValueFrom, timer } from 'rxjs';
 import type { LogIndex } from '../../lib/position.js';
-import { turnScheduler } from '../clock/turn-scheduler.js';
+import { currentScheduler } from '../clock/turn-scheduler.js';
 import type { Receiver } from '../clock/virtual-time.js';
 import { promiseOf } from '../clock/virtual-time.js';
 import { Overloaded } from '../errors.js';
@@ -153,11 +153,12 @@ async function* snapshotUpdates(
   { type, index, version }: Omit<SnapshotUpdate, 'piece' | 'isLast'>,
   pieces: Iterable<Uint8Array>,
 ): AsyncGenerator<SnapshotUpdate> {
+  const scheduler = currentScheduler();
   let last: Uint8Array | null = null;
   for (const piece of pieces) {
     if (last !== null) {
       yield { type, index, version, piece: last, isLast: false };
-      await firstValueFrom(timer(0, turnScheduler));
+      await firstValueFrom(timer(0, scheduler));
     }
     last = piece;
   }
