@@ -91,7 +91,7 @@ export class HostedNode {
     const duties: Duty<SnapshotFile>[] = [
       observedBy(metrics),
       observedBy<SnapshotFile>(feed),
-      (node) => observedBy<SnapshotFile>(this.guard)(node),
+      (node) => this.guard.watch(node),
       (node) => this.guard.endIfSuperseded(node),
       (node) => notices.reportEvents(node),
     ];

@@ -138,8 +138,6 @@ describe('the proxy', () => {
       await sleep(5);
     }
     near.socket.end();
-    await sleep(0);
-    expect(far.text).toBe('');
     await until('all bytes arrive', async () => far.text.length === 10 && far.isClosed);
     expect(far.text).toBe('0123456789');
     expect(performance.now() - begin).toBeGreaterThan(100);

@@ -119,7 +119,7 @@ describe('a cluster that has grown from one', () => {
 });
 
 describe('a node that was stopped while all others were replaced', () => {
-  it('asks for a new --join address, and follows with it', async () => {
+  it('learns of the new members that call it, and follows', async () => {
     const folder = temporaryFolder();
     const nodes = (await freePorts(5)).map(at);
     const start = (n: number, ...how: string[]): Run => {
@@ -153,16 +153,11 @@ describe('a node that was stopped while all others were replaced', () => {
       return reported.some((node) => node.reachable && node.term > 0);
     });
     for (const run of [fourth, fifth]) run.kill('SIGCONT');
-    await lost.waitForOutput(
-      /rejected the connection of the node "n.": .* restart this node with --join/,
-    );
+    await lost.waitForOutput(/follows/);
     await untilReady([n4, n5]);
     const { leader, nodes: reported } = await reportOf([n3, n4, n5]);
     expect(['n4', 'n5']).toContain(leader);
     expect(reported.find(({ id }) => id === leader)).toMatchObject({ membership: 'voter' });
-    lost.kill('SIGTERM');
-    await lost.ended;
-    await start(3, '--join', n4).waitForOutput(/follows|leads/);
     await untilVoters([n4], 'n3', 'n4', 'n5');
 
     // Every node tells dashboards the current members.

@@ -1,5 +1,5 @@
 /** When a node takes part: a new cluster, a lost disk, an older copy, two nodes with one id. */
-import { Subject } from 'rxjs';
+import { Subject, takeUntil } from 'rxjs';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { Random } from '../../adapters/testing/simulation/faults.js';
 import type { DiskCheckOptions, DiskEvent } from '../../adapters/replica/start/disk-check.js';
@@ -166,6 +166,7 @@ class TestNode {
       (store) => {
         if (store === null) this.state = 'stopped';
         else this.state = store.recovered.lostPosition ? 'recovers' : 'complete';
+        if (store !== null) this.check.watchProgress(store).pipe(takeUntil(this.stop$)).subscribe();
       },
       (error: unknown) => (this.state = error as Error),
     );
@@ -247,7 +248,7 @@ describe('a node with an empty disk', () => {
 
   it.each<[string, (node: TestNode) => void]>([
     ['has its log', (node) => node.catchUp()],
-    ['fails', (node) => node.applied$.complete()],
+    ['ends', (node) => node.stop$.next()],
   ])('tells the others where it is until it %s, also if they missed its start', async (_, end) => {
     await cluster.begin();
     cluster.disks.set('c', new Disk());

@@ -12,7 +12,6 @@ import { answerTimeoutMs } from './start-exchange.js';
 import type { StartStore } from './start-store.js';
 import { viewsOf } from './start-store.js';
 import type { Duty } from '../duties/duty.js';
-import { observedBy } from '../duties/duty.js';
 
 type Bytes = Uint8Array;
 type Requests = CustomReplica<unknown, never, unknown>['requests'];
@@ -49,7 +48,7 @@ export function guardedNode(
     }
   };
   const node: ReplicaNode = new ReplicaNode({ ...options, store: open }, [
-    (running) => observedBy<Bytes>(guard)(running),
+    (running) => guard.watch(running),
     ...duties,
   ]);
   const ask = askerOf(connect);

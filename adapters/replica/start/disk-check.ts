@@ -1,7 +1,6 @@
 /** Drives the start rules of `rules.ts`: asks the other nodes, and marks the disk. */
-import type { Observable, ObservableInput } from 'rxjs';
+import type { Observable, ObservableInput, SchedulerLike } from 'rxjs';
 import {
-  endWith,
   filter,
   firstValueFrom,
   ignoreElements,
@@ -9,7 +8,7 @@ import {
   map,
   merge,
   take,
-  takeUntil,
+  tap,
   timer,
 } from 'rxjs';
 import { clusterOf, uniqueNodes } from '../../../lib/cluster-config.js';
@@ -89,9 +88,7 @@ export class DiskCheck<S = unknown> {
       } finally {
         if (!takesPart) await store.close();
       }
-      if (!takesPart) continue;
-      this.watchProgress(store);
-      return store;
+      if (takesPart) return store;
     }
   }
 
@@ -237,19 +234,28 @@ export class DiskCheck<S = unknown> {
     return 'reopen';
   }
 
-  private watchProgress({ recovered: { lostPosition }, setLostPosition }: StartStore<S>): void {
-    const { id, applied$, config, onEvent, others, running, stop$ } = this.options;
+  /** While the node runs on this store: removes its mark when it has caught up. */
+  watchProgress(
+    { recovered: { lostPosition }, setLostPosition }: StartStore<S>,
+    scheduler?: SchedulerLike,
+  ): Observable<never> {
+    const { id, applied$, config, onEvent, others, running } = this.options;
     let isBehind = lostPosition !== undefined;
     // A node that can't be a candidate opens no connections, so it announces its address.
     const mustAnnounce = (): boolean => isBehind || config().nonVoters.includes(id);
-    const end$ = merge(applied$.pipe(ignoreElements(), endWith(null)), stop$);
-    const announcing$ = interval(announceMs).pipe(filter(mustAnnounce), takeUntil(end$));
-    announcing$.subscribe(() => {
-      for (const address of others().keys()) void this.exchange.announce(address);
-    });
+    const announcing$ = interval(announceMs, scheduler).pipe(
+      filter(mustAnnounce),
+      tap(() => {
+        for (const address of others().keys()) void this.exchange.announce(address);
+      }),
+      ignoreElements(),
+    );
     // If that fails, the next start tries it again.
     const removeMark = (): void => void setLostPosition(null).catch(() => undefined);
-    if (lostPosition === undefined) return removeMark();
+    if (lostPosition === undefined) {
+      removeMark();
+      return announcing$;
+    }
     const { term, index } = lostPosition;
     // After a cut tail, a later leader may have a shorter log.
     const hasEntries = (applied: LogIndex): boolean => {
@@ -259,11 +265,17 @@ export class DiskCheck<S = unknown> {
     // `newVoters` is not enough: a joint consensus still needs a majority without this node.
     const isDone = (applied: LogIndex): boolean =>
       hasEntries(applied) && config().voters.includes(id);
-    applied$.pipe(filter(isDone), take(1)).subscribe(() => {
-      isBehind = false;
-      onEvent?.({ type: 'diskCaughtUp', index });
-      removeMark();
-    });
+    const caughtUp$ = applied$.pipe(
+      filter(isDone),
+      take(1),
+      tap(() => {
+        isBehind = false;
+        onEvent?.({ type: 'diskCaughtUp', index });
+        removeMark();
+      }),
+      ignoreElements(),
+    );
+    return merge(announcing$, caughtUp$);
   }
 
   private report(reason: Waiting): void {

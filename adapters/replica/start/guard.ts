@@ -17,6 +17,7 @@ import { incarnationNote } from './incarnations.js';
 import { OwnLog } from './own-log.js';
 import type { StartStore } from './start-store.js';
 import type { Duty } from '../duties/duty.js';
+import { observedBy } from '../duties/duty.js';
 import { lastDataIndex } from '../duties/loading.js';
 
 interface GuardedNode {
@@ -40,6 +41,7 @@ export class Guard<S> implements LineageCheck {
   private readonly ownNote: string;
   private incarnation: LogIndex = 0;
   private ledTerm: Term = 0;
+  private store: StartStore<S> | null = null;
   private isRunning = false;
 
   constructor(
@@ -77,6 +79,13 @@ export class Guard<S> implements LineageCheck {
   get history(): string | null {
     return this.node.notes.get(historyNote) ?? this.log.storedHistory;
   }
+
+  /** Follows the log of the running node. */
+  readonly watch: Duty<S> = (node) =>
+    merge(
+      observedBy<S>(this)(node),
+      this.store ? this.start.watchProgress(this.store, node.scheduler) : [],
+    );
 
   own(): Lineage {
     return { incarnation: this.incarnation, history: this.history };
@@ -126,7 +135,7 @@ export class Guard<S> implements LineageCheck {
   }
 
   private async openStore(): Promise<StartStore<S>> {
-    const store = await this.options.openStore();
+    const store = (this.store = await this.options.openStore());
     this.incarnation = store.voteMarks?.incarnation ?? 0;
     this.log.onOpened(store.recovered, (await savedHead(store)).notes);
     // There is nothing to load, and the start rules may wait long for other nodes.
