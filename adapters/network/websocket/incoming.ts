@@ -6,6 +6,7 @@ import {
   defer,
   EMPTY,
   finalize,
+  map,
   Observable,
   Subscription,
   switchMap,
@@ -103,7 +104,8 @@ export function acceptor<C, S>(
           handshake.unsubscribe();
           return inputsOf(connection, hello, { newest, receiver }, settings).pipe(
             // The peer learns the reason when it dials again.
-            takeWhile(() => check() === null),
+            map((input) => (check() === null ? input : null)),
+            takeWhile((input) => input !== null),
           );
         }),
         finalize(() => handshake.unsubscribe()),

@@ -60,7 +60,7 @@ export function guardedNode(
   };
   const guard = new Guard<Bytes>(node, {
     ...{ id, address, initialVoters: () => initialVoters, ask },
-    findNodes: async () => void (await Promise.all(others().map(findVoters))),
+    findNodes: () => Promise.all(others().map(findVoters)),
     openStore: async () => view(),
     others: () => new Map(others().map((each) => [each, each])),
     addressOf: (each) => (known.has(each) ? address : undefined),

@@ -32,7 +32,7 @@ export interface DiskCheckOptions<S = unknown> extends StartExchangeOptions {
   readonly initialVoters: () => readonly NodeId[];
   readonly openStore: () => Promise<StartStore<S>>;
   /** Asks the known nodes for the addresses of others. */
-  readonly findNodes?: () => Promise<void>;
+  readonly findNodes?: () => Promise<unknown>;
   /** The index of each entry that is applied. */
   readonly applied$: Observable<LogIndex>;
   readonly stop$: Observable<unknown>;

@@ -37,7 +37,7 @@ const historyCheckMs = 2000;
 export class Guard<S> implements LineageCheck {
   readonly start: DiskCheck<S>;
   readonly log = new OwnLog();
-  private readonly replaced$ = new ReplaySubject<never>();
+  private readonly replaced$ = new ReplaySubject<never>(1);
   private readonly ownNote: string;
   private incarnation: LogIndex = 0;
   private ledTerm: Term = 0;

@@ -30,7 +30,7 @@ export class OwnLog {
   }
 
   /** `notes`: of its snapshot. */
-  onOpened(recovered: Recovered<Batch, unknown>, notes: ReadonlyMap<string, string>): void {
+  onOpened(recovered: Recovered<Batch>, notes: ReadonlyMap<string, string>): void {
     this.last = endOf(recovered);
     this.storedHistory = notes.get(historyNote) ?? null;
     this.onSnapshot(notes);

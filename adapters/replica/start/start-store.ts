@@ -18,7 +18,7 @@ export type StartStore<S = unknown> = ReplicaStore<S> &
   Pick<Disk, 'isOutdated' | 'setLostPosition' | 'peerLogs' | 'savePeerLogs'> &
   Partial<Pick<Disk, 'isCopy' | 'markAsCopy' | 'saveIdentity' | 'voteMarks'>>;
 
-export function endOf({ entries, snapshot }: Recovered<unknown, unknown>): LogPosition {
+export function endOf({ entries, snapshot }: Recovered): LogPosition {
   return entries === null ? (snapshot?.position ?? origin) : lastPosition(entries);
 }
 
