@@ -265,7 +265,8 @@ it('the folder from before a move does not vote against later writes (G11)', asy
 it('a node reports that the others have lost committed entries', async () => {
   const three = await Three.start();
   await undoMove(three);
-  // Now n3 knows nothing about the disk of n2.
+  // Now the disk of n2 has the newest incarnation, and n3 knows nothing else about it.
+  writeFileSync(join(three.disk(1), 'incarnation-1000000'), '');
   for (const name of readdirSync(three.disk(2))) {
     if (/^(acknowledged|identity)/.test(name)) rmSync(join(three.disk(2), name));
   }
