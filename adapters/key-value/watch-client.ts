@@ -6,7 +6,7 @@ import { errorMessage } from '../errors.js';
 import type { NodeAnswer, NodeRequest } from '../replica/protocol.js';
 import { nodeProtocol } from '../replica/protocol.js';
 import type { FollowOptions, Reader } from '../rpc/follow.js';
-import { follow, Forbidden } from '../rpc/follow.js';
+import { follow, Forbidden, Unavailable } from '../rpc/follow.js';
 import { FollowedHistory } from '../rpc/followed-history.js';
 import type { WatchAnswer, WatchRequest } from './protocol.js';
 import { decodeWatchAnswer, toNodeRequest } from './protocol.js';
@@ -28,10 +28,13 @@ export function watchThroughReconnects(settings: WatchSettings): Observable<Watc
   return defer(() => {
     let { from } = settings;
     let answeredAt = scheduler.now();
+    /** `watching` answers of this connection. The first can precede a long transfer. */
+    let idleAnswers = 0;
     // The indexes of another history mean nothing there, so get its current values.
     const history = new FollowedHistory(() => (from = 0));
     const reader: Reader<NodeRequest, NodeAnswer, WatchAnswer | Lost> = {
       position: () => from,
+      isCaughtUp: () => idleAnswers > 1,
       resume: (url) => ({
         request: toNodeRequest({ type: 'watch', key, isPrefix, from }),
         history: history.check(url),
@@ -40,11 +43,14 @@ export function watchThroughReconnects(settings: WatchSettings): Observable<Watc
         if (answer.type !== 'reply') throw new Error('the node sent an unexpected answer');
         const update = decodeWatchAnswer(answer.reply);
         answeredAt = scheduler.now();
+        if (update.type === 'watching') idleAnswers += 1;
         // Current values come in several answers: continue after the last one.
         if (update.type !== 'current' || update.isLast) from = nextIndex(update.index);
         return update;
       },
       onLost: (error) => {
+        idleAnswers = 0;
+        if (error instanceof Unavailable) answeredAt = scheduler.now();
         if (error instanceof Forbidden || scheduler.now() - answeredAt > timeoutMs) throw error;
         return { type: 'lost', cause: errorMessage(error) };
       },

@@ -9,6 +9,10 @@ export class FairLimit {
 
   constructor(readonly max: number) {}
 
+  get used(): number {
+    return this.total;
+  }
+
   /** What all clients together have left. */
   get free(): number {
     return this.max - this.total;

@@ -172,6 +172,10 @@ class Follower<State, Command, Result> implements Reader<NodeRequest, NodeAnswer
     return this.seen;
   }
 
+  isCaughtUp(): boolean {
+    return this.partial === null;
+  }
+
   resume(url: string): { readonly request: NodeRequest; readonly history: HistoryCheck } {
     this.partial = null;
     const isOutdated = this.status$.value.phase === 'outdated';

@@ -7,7 +7,6 @@ import type { LogIndex } from '../../lib/position.js';
 import { currentScheduler } from '../clock/turn-scheduler.js';
 import type { Receiver } from '../clock/virtual-time.js';
 import { promiseOf } from '../clock/virtual-time.js';
-import { Overloaded } from '../errors.js';
 import type { Application, NodeView } from './application.js';
 import type { LocalClient } from './requests/local-client.js';
 import type {
@@ -58,11 +57,7 @@ export function answersTo(
     get hasLeader() {
       return node.hasLeader;
     },
-    confirm: () =>
-      readOn(node).catch((error: unknown) => {
-        // Clients that reconnect would add to the load.
-        if (!(error instanceof Overloaded)) throw error;
-      }),
+    confirm: () => readOn(node),
     snapshot: () => application.snapshot(),
     version: () => application.versions?.active ?? 1,
     maxBacklogBytes: acceptsBacklog ? 128 << 20 : 0,

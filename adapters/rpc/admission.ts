@@ -17,31 +17,47 @@ export class Admission {
   private readonly requests: FairLimit;
   private readonly bytes: FairLimit;
 
-  constructor(limits: Partial<StateMachineLimits> = {}) {
+  /** Limits below `floor` lower only the total, not the share of a client. */
+  constructor(limits: Partial<StateMachineLimits> = {}, floor: StateMachineLimits = defaultLimits) {
     this.limits = { ...defaultLimits, maxCommandBytes: defaultMaxCommandBytes, ...limits };
-    this.requests = new FairLimit(this.limits.maxPending);
-    this.bytes = new FairLimit(this.limits.maxPendingBytes);
+    this.requests = new FairLimit(Math.max(this.limits.maxPending, floor.maxPending));
+    this.bytes = new FairLimit(Math.max(this.limits.maxPendingBytes, floor.maxPendingBytes));
   }
 
   /** Says that a command is too long, or null. */
   validate({ length }: Uint8Array): string | null {
     const limit = this.limits.maxCommandBytes;
     if (length <= limit) return null;
+    const raise =
+      limit < highestMaxCommandBytes ? ', or raise limits.maxCommandBytes on all nodes' : '';
     return (
       `the command has ${length} bytes, and the limit is ${limit}. To send more than ${limit} ` +
-      'bytes, split it, or raise limits.maxCommandBytes on all nodes'
+      `bytes, split it${raise}`
     );
   }
 
   /** Counts a request until `release`, and returns null. At a limit, returns its description. */
   take(client: string, bytes: number): string | null {
     const refusal =
-      refusalOf(this.requests, client, 1, 'pending requests') ??
-      refusalOf(this.bytes, client, bytes, 'bytes of pending requests');
+      refusalOf(this.requests, this.limits.maxPending, client, 1, 'pending requests') ??
+      refusalOf(
+        this.bytes,
+        this.limits.maxPendingBytes,
+        client,
+        bytes,
+        'bytes of pending requests',
+      );
     if (refusal !== null) return refusal;
     this.requests.add(client, 1);
     this.bytes.add(client, bytes);
     return null;
+  }
+
+  /** Whether the node has room for these bytes, but the share of the client has not. */
+  exceedsByteShare(client: string, bytes: number): boolean {
+    return (
+      !this.bytes.allows(client, bytes) && fits(this.bytes, this.limits.maxPendingBytes, bytes)
+    );
   }
 
   release(client: string, bytes: number): void {
@@ -50,8 +66,18 @@ export class Admission {
   }
 }
 
-function refusalOf(limit: FairLimit, client: string, amount: number, unit: string): string | null {
-  if (amount > limit.free) return `${limit.max} ${unit}`;
+function fits(limit: FairLimit, total: number, amount: number): boolean {
+  return limit.used + amount <= total;
+}
+
+function refusalOf(
+  limit: FairLimit,
+  total: number,
+  client: string,
+  amount: number,
+  unit: string,
+): string | null {
+  if (!fits(limit, total, amount)) return `${total} ${unit}`;
   if (client === ownProgram || limit.allows(client, amount)) return null;
-  return `this client's share of ${limit.max} ${unit}`;
+  return `this client's share of ${total} ${unit}`;
 }

@@ -152,12 +152,19 @@ export class RpcClient<Request, Answer extends Typed> {
     }
     const connection = (this.current ??= this.dial(this.urls[this.urlIndex] ?? ''));
     const { overload, requests } = connection;
-    if (overload !== null) return this.settle(call, call.unknownOutcome ?? overload);
+    if (overload !== null) {
+      if (call.unknownOutcome === null || call.retries === null) return this.settle(call, overload);
+      call.retries.timer = this.scheduler.schedule(() => this.attempt(call), tickMs);
+      return;
+    }
     call.connection = connection;
     call.id = requests.enqueue(call.request, (received, id) => {
       requests.cancel(id);
       call.connection = null;
-      const outcome = received instanceof ConnectionLost ? lostOutcome(received) : received;
+      const outcome =
+        received instanceof ConnectionLost
+          ? connection.outcomeOf(call.request, received)
+          : received;
       const answer = finalAnswer(this.protocol, call, outcome);
       if (answer === null) this.retry(call, connection, outcome as Failure);
       else this.settle(call, answer);
@@ -275,6 +282,8 @@ export class RpcClient<Request, Answer extends Typed> {
         // A search for the leader must not change the history of the connection in use.
         history: this.history.check(url, () => this.current === connection),
         isPatient: () =>
+          // There is no other node to try.
+          (this.urls.length === 1 && pingMs === undefined) ||
           [...this.calls].some((call) => call.connection === connection && call.retries?.isPatient),
         onEnd: () => {
           this.leave(connection);

@@ -18,7 +18,7 @@ import { errorMessage, NotApplied } from '../errors.js';
 import type { Dialer } from './connection.js';
 import { SocketConnection } from './connection.js';
 import type { HistoryCheck } from './followed-history.js';
-import type { Protocol, Typed } from './protocol.js';
+import type { Failure, Protocol, Typed } from './protocol.js';
 import { isFailure } from './protocol.js';
 
 export interface FollowOptions {
@@ -41,12 +41,17 @@ export interface Reader<Request, Answer, Event> {
   resume(url: string): { readonly request: Request; readonly history: HistoryCheck };
   /** Throws to try the next node. */
   onAnswer(answer: Answer): Event;
+  /** Whether the last answer shows that no long transfer is under way. */
+  isCaughtUp(): boolean;
   /** Throws to end the stream. */
   onLost(error: unknown): Event;
 }
 
 /** The client lacks the right. Another node would refuse it, too. */
 export class Forbidden extends NotApplied {}
+
+/** The node responds, but can't send changes now, for example without a majority. */
+export class Unavailable extends Error {}
 
 /**
  * Never completes. Unsubscribing closes the connection.
@@ -72,7 +77,7 @@ export function follow<Request, Answer extends Typed, Event>(
     let attempts = 0;
     let failures = 0;
     let denials = 0;
-    /** Connections that fell silent since the position last changed. */
+    /** Connections that fell silent since the reader last advanced or was caught up. */
     let silences = 0;
     // If all nodes seem silent, the link is slow.
     const isPatient = (): boolean => silences >= urls.length;
@@ -87,13 +92,10 @@ export function follow<Request, Answer extends Typed, Event>(
       return connection.answers(request).pipe(
         timeout({ each: idleTimeoutMs, with: () => idle$, scheduler }),
         map((answer) => {
-          if (isFailure(answer)) {
-            const isForbidden = answer.type === 'refused' && answer.reason === 'forbidden';
-            throw isForbidden ? new Forbidden(answer.text) : new Error(answer.text);
-          }
+          if (isFailure(answer)) throw errorOf(answer);
           const before = reader.position();
           const event = reader.onAnswer(answer);
-          if (reader.position() !== before) silences = 0;
+          if (reader.position() !== before || reader.isCaughtUp()) silences = 0;
           failures = 0;
           return event;
         }),
@@ -111,4 +113,11 @@ export function follow<Request, Answer extends Typed, Event>(
     });
     return attempt$.pipe(repeat());
   });
+}
+
+function errorOf(failure: Failure): Error {
+  const reason = failure.type === 'refused' ? failure.reason : null;
+  if (reason === 'forbidden') return new Forbidden(failure.text);
+  if (reason === 'failed' || reason === 'noLeader') return new Unavailable(failure.text);
+  return new Error(failure.text);
 }

@@ -34,6 +34,8 @@ export class RequestManager<Request, Answer extends Typed> {
   isOpen = true;
   /** While the socket opens, requests stay unsent. */
   isHeld = false;
+  /** Nodes of release 0.1.0 never report their history. */
+  hasHistoryReport = false;
   /** Bytes of the requests that wait for the end of the turn. */
   pendingBytes = 0;
   private listeners = new Map<number, Listener<Answer>>();
@@ -80,9 +82,10 @@ export class RequestManager<Request, Answer extends Typed> {
 
   onFrame(frame: Uint8Array): void {
     for (const { id, answer } of decodeAnswers(this.protocol, frame)) {
-      if (id === historyReportId && isFailure(answer))
+      if (id === historyReportId && isFailure(answer)) {
+        this.hasHistoryReport = true;
         this.options.history?.onReported(answer.text);
-      else this.listeners.get(id)?.(answer, id);
+      } else this.listeners.get(id)?.(answer, id);
     }
   }
 

@@ -20,6 +20,8 @@ export function finalAnswer<Request, Answer extends Typed>(
 ): Answer | Failure | null {
   if (!isFailure(outcome) || isCertain(outcome)) return outcome;
   if (outcome.type === 'refused') {
+    // The earlier attempt may be the load itself, and only a repetition tells its outcome.
+    if (outcome.reason === 'overloaded' && retried.unknownOutcome !== null) return null;
     return temporary.includes(outcome.reason) ? null : (retried.unknownOutcome ?? outcome);
   }
   const { request } = retried;

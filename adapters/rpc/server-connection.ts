@@ -37,6 +37,10 @@ const noticeBytes = 1024;
  */
 const readDelayMs = 100;
 
+/** A request waits this long for room in its client's share. Less than the ping interval. */
+const maxHoldMs = 5000;
+const holdCheckMs = 50;
+
 /** What all clients of a node use together. */
 export interface Usage {
   readonly admission: Admission;
@@ -47,6 +51,8 @@ export interface Usage {
 export class ServerConnection<Request, Answer extends Typed> {
   /** The encoded answers of this turn. */
   private unsent: Uint8Array[] = [];
+  /** Requests that wait for room, in order. The socket is paused meanwhile, which limits them. */
+  private held: Received<Request>[] = [];
   /** The maximum bytes of a batch. 0 if the client can't read batches. */
   private readonly batchBytes: number;
   /** Bytes of buffered answers, with their overhead. */
@@ -95,11 +101,21 @@ export class ServerConnection<Request, Answer extends Typed> {
   }
 
   private onFrame(frame: Uint8Array, isBinary: boolean): void {
+    this.receive(maxHoldMs, () => {
+      if (!isBinary) throw new Error('text instead of bytes');
+      return decodeRequests(this.options.protocol, frame);
+    });
+  }
+
+  private receive(holdMs: number, read: () => readonly Received<Request>[]): void {
     if (this.socket.readyState !== this.socket.OPEN) return;
     const { protocol } = this.options;
     try {
-      if (!isBinary) throw new Error('text instead of bytes');
-      for (const received of decodeRequests(protocol, frame)) this.onRequest(received);
+      for (const received of read()) {
+        if (this.held.length > 0) this.held.push(received);
+        else if (holdMs > 0 && this.shouldHold(received)) this.hold(received, holdMs);
+        else this.onRequest(received);
+      }
     } catch (error) {
       // The client uses another protocol: further frames would fail as well.
       this.socket.close(
@@ -107,6 +123,28 @@ export class ServerConnection<Request, Answer extends Typed> {
         closeReason(`not ${protocol.name}: ${errorMessage(error)}`),
       );
     }
+  }
+
+  private shouldHold({ asked, bytes }: Received<Request>): boolean {
+    if (asked.forwarded || !this.usage.admission.exceedsByteShare(this.client, bytes)) return false;
+    return canPause(this.socket) && this.options.isImmediate?.(asked.request) !== true;
+  }
+
+  private hold(first: Received<Request>, holdMs: number): void {
+    const { socket } = this;
+    this.held = [first];
+    socket.pause();
+    // The pings of the client are not read now.
+    socket.pong();
+    this.scheduler.schedule(() => {
+      const requests = this.held.splice(0);
+      this.receive(holdMs - holdCheckMs, () => requests);
+      this.resume();
+    }, holdCheckMs);
+  }
+
+  private resume(): void {
+    if (this.held.length === 0) this.socket.resume();
   }
 
   private onRequest({ asked, bytes }: Received<Request>): void {
@@ -144,7 +182,7 @@ export class ServerConnection<Request, Answer extends Typed> {
     socket.pause();
     timer(readDelayMs, this.scheduler)
       .pipe(takeUntil(fromEvent(socket, 'close')))
-      .subscribe(() => socket.resume());
+      .subscribe(() => this.resume());
   }
 
   private answer(

@@ -1,5 +1,6 @@
 /** A node sends changes only while it is up to date. */
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
+import { Overloaded } from '../../adapters/errors.js';
 import { RecentCommands } from '../../adapters/replica/recent-commands.js';
 import type { ChangeSource } from '../../adapters/replica/requests/changes.js';
 import { streamChanges } from '../../adapters/replica/requests/changes.js';
@@ -13,6 +14,8 @@ const led = { hasLeader: true };
 const cutOff = { hasLeader: false };
 const stuck = { confirm: () => Promise.reject(new Error('behind')) };
 const unanswered = { confirm: () => new Promise(() => undefined) };
+const full = { confirm: () => Promise.reject(new Overloaded('1 request')) };
+const free = { confirm: () => Promise.resolve() };
 const noLeader = 'this node knows no leader';
 
 // prettier-ignore
@@ -22,6 +25,9 @@ it.each<[string, Step[], string[]]>([
   ['does not start without a leader', [[cutOff, 2500]], [noLeader]],
   ['ends on a node that is stuck', [[{}, 1], [stuck, 6000]], ['first', 'behind']],
   ['does not start on such a node', [[stuck, 1]], ['behind']],
+  ['does not start on an overloaded node', [[full, 6000]], []],
+  ['starts after the overload', [[full, 1000], [free, 1000]], ['first']],
+  ['confirms nothing during an overload', [[{}, 1], [full, 6000]], ['first']],
   ['does not wait for a lost leader', [[unanswered, 1], [cutOff, 2500]], [noLeader]],
 ])('a stream %s', async (_, steps, expected) => {
   const node = { recent: new RecentCommands(), appliedIndex: 0, hasLeader: true, ...steps[0]?.[0] };

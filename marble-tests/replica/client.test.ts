@@ -192,7 +192,7 @@ describe('a client', () => {
   });
 
   it('rejects with OutcomeUnknown if a retry is refused', async () => {
-    node.answers = ['cut', { type: 'refused', reason: 'overloaded', text: 'full' }];
+    node.answers = ['cut', { type: 'refused', reason: 'forbidden', text: 'no right' }];
     await expect(startNode().dispatch('x', { requestId: '1' })).rejects.toThrow(OutcomeUnknown);
   });
 

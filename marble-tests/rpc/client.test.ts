@@ -32,17 +32,20 @@ afterEach(async () => {
 async function serve(answers: Answers, isAdmitted = true): Promise<string> {
   const server = new WebSocketServer({
     port: 0,
+    maxPayload: protocol.maxFrameBytes,
     host: '127.0.0.1',
     verifyClient: () => isAdmitted,
   });
   servers.push(server);
   server.on('connection', (socket) =>
-    socket.on('message', (data) => {
-      for (const { asked } of decodeRequests(protocol, data as Buffer)) {
-        const answer = answers(asked.request, socket);
-        if (answer !== null) socket.send(encodeAnswer(protocol, asked.id, answer));
-      }
-    }),
+    socket
+      .on('error', () => undefined)
+      .on('message', (data) => {
+        for (const { asked } of decodeRequests(protocol, data as Buffer)) {
+          const answer = answers(asked.request, socket);
+          if (answer !== null) socket.send(encodeAnswer(protocol, asked.id, answer));
+        }
+      }),
   );
   await new Promise((resolve) => server.on('listening', resolve));
   return `127.0.0.1:${(server.address() as AddressInfo).port}`;
@@ -144,5 +147,22 @@ it('reports that all nodes deny access, and does not try again', async () => {
 it('asks the next node if only one denies access', async () => {
   const { dispatch, close } = connect([await serve(() => done, false), await serve(() => done)]);
   expect(await dispatch('x')).toBe(1);
+  close();
+});
+
+it('repeats a command of unknown outcome while the node is overloaded', async () => {
+  const answers: Answer[] = [
+    { type: 'unknown', text: 'lost' },
+    { type: 'refused', reason: 'overloaded', text: 'full' },
+  ];
+  const { dispatch, close } = connect([await serve(() => answers.shift() ?? done)]);
+  expect(await dispatch('x')).toBe(1);
+  close();
+});
+
+it('refuses only the command that is too long for an older node', async () => {
+  const { dispatch, close } = connect([await serve(() => done)]);
+  const outcomes = await Promise.allSettled([dispatch('x'.repeat(3e6)), dispatch('y')]);
+  expect(outcomes).toMatchObject([{ reason: { outcome: 'notApplied' } }, { value: 1 }]);
   close();
 });

@@ -8,6 +8,7 @@ import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { WebSocket, WebSocketServer } from 'ws';
 import { Admission } from '../../adapters/rpc/admission.js';
 import type { StateMachineLimits } from '../../adapters/state-machine/options.js';
+import { defaultLimits } from '../../adapters/state-machine/options.js';
 import type { RpcServerLimits, RpcServerOptions } from '../../adapters/rpc/server-options.js';
 import { rpcServer } from '../../adapters/rpc/server.js';
 import type { RpcRequest } from '../../adapters/rpc/protocol.js';
@@ -50,7 +51,7 @@ async function open({ answer = () => done, ...options }: Options = {}): Promise<
   subscription = rpcServer(server, {
     ...{ cluster: () => 'x', refusePage: () => 'pages are not allowed' },
     protocol,
-    admission: new Admission(options.limits),
+    admission: new Admission(options.limits, { ...defaultLimits, ...options.limits }),
     answer: (request, forwarded, onAnswer, who) => {
       const result = answer(request, forwarded, who);
       if (result instanceof Promise) void result.then(onAnswer);
@@ -348,6 +349,21 @@ describe('a limit', () => {
     waiting[1]?.(done);
     expect(await next).toEqual(done);
   });
+
+  it('on the share of bytes delays requests in order, and refuses them if that lasts', async () => {
+    const waiting: ((answer: Answer) => void)[] = [];
+    const answer = () => new Promise<Answer>((resolve) => waiting.push(resolve));
+    await open({ limits: { maxPendingBytes: 600 }, answer });
+    const client = await connectClient();
+    const answers = [200, 200, 1, 200].map((size) =>
+      client.ask({ ...get, key: new Uint8Array(size) }),
+    );
+    await expect.poll(() => waiting.length).toBe(1);
+    waiting[0]?.(done);
+    expect(await answers.pop()).toMatchObject({ reason: 'overloaded' });
+    for (const resolve of waiting) resolve(done);
+    expect(await Promise.all(answers)).toEqual([done, done, done]);
+  }, 60_000);
 
   it('on requests pauses a client after a refusal, because it would ask again at once', async () => {
     vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });

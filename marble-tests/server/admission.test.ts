@@ -6,7 +6,7 @@ import { expect, it, onTestFinished } from 'vitest';
 import { WebSocket } from 'ws';
 import { client } from '../../adapters/replica/client.js';
 import { nodeProtocol } from '../../adapters/replica/protocol.js';
-import { Admission, ownProgram } from '../../adapters/rpc/admission.js';
+import { Admission, highestMaxCommandBytes, ownProgram } from '../../adapters/rpc/admission.js';
 import { connect } from '../../adapters/rpc/node-connection.js';
 import { replica } from '../../adapters/server/replica.js';
 import type { StateMachineLimits } from '../../adapters/state-machine/options.js';
@@ -28,17 +28,22 @@ async function twoNodes(limits: Partial<StateMachineLimits>) {
   return { address: a, start };
 }
 
-it.each([{ maxPending: 8 }, { maxPendingBytes: 80 }])(
-  'with %j, a client gets half of what is left, and the program the rest',
-  (limits) => {
+it.each([
+  [{}, 0, [32_768, 16_384, 16_384, 0]],
+  [{}, 8 << 20, [4, 2, 2, 0]],
+  [{ maxPending: 8 }, 10, [8, 0, 0, 0]],
+  [{ maxPendingBytes: 80 }, 10, [8, 0, 0, 0]],
+])(
+  'with %j and requests of %i bytes, two clients, the program and a third get %j',
+  (limits, bytes, expected) => {
     const admission = new Admission(limits);
     const takeAll = (name: string): number => {
       let count = 0;
-      while (admission.take(name, 10) === null) count += 1;
+      while (admission.take(name, bytes) === null) count += 1;
       return count;
     };
-    expect(['a', 'b', ownProgram, 'c'].map(takeAll)).toEqual([4, 2, 2, 0]);
-    admission.release('a', 10);
+    expect(['a', 'b', ownProgram, 'c'].map(takeAll)).toEqual(expected);
+    admission.release('a', bytes);
     expect(takeAll('c')).toBe(1);
   },
 );
@@ -78,3 +83,8 @@ it.for([
     }
   },
 );
+
+it('does not advise raising the highest limit', () => {
+  const admission = new Admission({ maxCommandBytes: highestMaxCommandBytes });
+  expect(admission.validate(new Uint8Array(16 << 20))).toMatch(/split it$/);
+});

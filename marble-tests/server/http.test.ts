@@ -9,6 +9,7 @@ import type { Answer, NodeStatus, Request } from '../../adapters/key-value/proto
 import { maxValueBytes } from '../../adapters/key-value/commands.js';
 import { etagOf, keyRoute } from '../../adapters/key-value/http.js';
 import { Admission } from '../../adapters/rpc/admission.js';
+import { defaultLimits } from '../../adapters/state-machine/options.js';
 import type { HttpOptions } from '../../adapters/server/http.js';
 import { serveHttp } from '../../adapters/server/http.js';
 
@@ -670,7 +671,7 @@ describe('an invalid request', () => {
 describe('clients with tokens behind one proxy', () => {
   it('each have their own share of the requests', async () => {
     await open(() => new Promise(() => undefined), {
-      admission: new Admission({ maxPending: 2 }),
+      admission: new Admission({ maxPending: 2 }, { ...defaultLimits, maxPending: 2 }),
       identify: ({ headers: { from: name = '' } }) => ({
         name,
         role: 'read',

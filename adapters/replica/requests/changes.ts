@@ -1,5 +1,6 @@
 /** The stream of changes that a node sends to one client: an observer, or a watch of keys. */
 import type { LogIndex } from '../../../lib/position.js';
+import { Overloaded } from '../../errors.js';
 import type { RecentCommands } from '../recent-commands.js';
 
 export interface ChangeSource {
@@ -41,7 +42,7 @@ export async function* streamChanges<Update>(
   idleMs = 5000,
 ): AsyncGenerator<Update> {
   const wait = waiting(node, signal);
-  if (!(await confirm(node, wait))) return;
+  if (!(await confirmStart(node, wait))) return;
   let after = start;
   const first = encoding.first(after);
   if (first !== null) yield first;
@@ -57,8 +58,9 @@ export async function* streamChanges<Update>(
     } else if (next !== null && next.update !== null) {
       yield next.update;
     } else if (remainingMs <= 0) {
-      if (!(await confirm(node, wait))) return;
-      const idle = encoding.idle(after);
+      const outcome = await confirm(node, wait);
+      if (outcome === 'ended') return;
+      const idle = outcome === 'confirmed' ? encoding.idle(after) : null;
       if (idle !== null) yield idle;
     } else {
       if (next === null && !(await wait(remainingMs))) return;
@@ -84,12 +86,29 @@ function waiting(node: ChangeSource, signal: AbortSignal): Wait {
 }
 
 /** False: the stream has ended. */
-async function confirm(node: ChangeSource, wait: Wait): Promise<boolean> {
-  while (!node.hasLeader) if (!(await wait(Infinity))) return false;
-  const confirmed = node.confirm?.().then(() => 'confirmed' as const);
-  if (confirmed === undefined) return true;
+async function confirmStart(node: ChangeSource, wait: Wait): Promise<boolean> {
+  for (;;) {
+    const outcome = await confirm(node, wait);
+    if (outcome !== 'overloaded') return outcome === 'confirmed';
+    if (!(await wait(Infinity))) return false;
+  }
+}
+
+/** `overloaded` does not end a stream: clients that reconnect would add to the load. */
+type Confirmation = 'confirmed' | 'overloaded' | 'ended';
+
+async function confirm(node: ChangeSource, wait: Wait): Promise<Confirmation> {
+  while (!node.hasLeader) if (!(await wait(Infinity))) return 'ended';
+  const confirmed = node.confirm?.().then(
+    () => 'confirmed' as const,
+    (error: unknown) => {
+      if (error instanceof Overloaded) return 'overloaded' as const;
+      throw error;
+    },
+  );
+  if (confirmed === undefined) return 'confirmed';
   for (;;) {
     const outcome = await Promise.race([confirmed, wait(Infinity)]);
-    if (outcome !== true) return outcome === 'confirmed';
+    if (outcome !== true) return outcome === false ? 'ended' : outcome;
   }
 }
