@@ -26,8 +26,24 @@ export function stopAfterDiagram<T>(
   return tap({
     subscribe: () => diagram.stops.add(stop),
     next: () => diagram.onTimeout(),
-    finalize: () => diagram.stops.delete(stop),
+    finalize: () => {
+      diagram.stops.delete(stop);
+      diagram.postponeEnd();
+    },
   });
+}
+
+/** An operator for what a test does to its nodes. A value postpones the end, or fails after it. */
+export function extendDiagram<T>(scheduler: SchedulerLike): MonoTypeOperatorFunction<T> {
+  const diagram = diagramOf(scheduler);
+  return tap(() => diagram?.onTestEvent());
+}
+
+/** Drops a node's messages in transit at the end, so that the remaining timers are the test's. */
+export function dropAfterDiagram(messages: Subscription): void {
+  const diagram = diagramOf(asyncScheduler);
+  diagram?.messages.add(messages);
+  messages.add(() => diagram?.messages.delete(messages));
 }
 
 /** For timers that repeat as long as a node runs: a diagram does not wait for them. */
@@ -64,6 +80,10 @@ interface VirtualTime extends SchedulerLike {
 
 class Diagram {
   readonly stops = new Set<() => void>();
+  readonly messages = new Set<Subscription>();
+  /** The fewest pending timers between two checks. It falls when a series of short timers ends. */
+  private fewestTimers = { current: Infinity, previous: 0 };
+  private endedAt = Infinity;
   private readonly ignored = new WeakSet<Timer>();
   private count = 0;
   private checkedAt = 0;
@@ -79,7 +99,18 @@ class Diagram {
     if (newest !== undefined) this.ignored.add(newest);
   }
 
+  postponeEnd(): void {
+    this.last.frame = Math.max(this.last.frame, this.time.now());
+    this.last.count = this.count;
+  }
+
+  onTestEvent(): void {
+    if (this.time.now() > this.endedAt) this.time.schedule(() => this.fail());
+    else this.postponeEnd();
+  }
+
   onTimeout(): void {
+    this.fewestTimers.current = Math.min(this.fewestTimers.current, this.timers.length);
     this.count += 1;
     if (this.count % timeouts.perCheck !== 0 || this.time.maxFrames < Infinity) return;
     // An error in an action of the scheduler fails the test; here it would only end the node.
@@ -108,7 +139,9 @@ class Diagram {
       );
     }
     const isQuiet = count - last.count >= timeouts.afterLastEvent && now > last.frame + 2 * shortMs;
-    if (isQuiet) this.end(shortMs);
+    const { current, previous } = this.fewestTimers;
+    this.fewestTimers = { current: Infinity, previous: current };
+    if (isQuiet && current >= previous) this.end(shortMs);
   }
 
   private end(shortMs: number): void {
@@ -119,18 +152,32 @@ class Diagram {
       test.actual &&= [...test.actual];
       test.expected &&= [...test.expected];
     }
+    this.endedAt = now;
+    // The timers of another kind of network can't be told from those of the test.
+    const pending = this.messages.size >= this.stops.size ? this.timers : [];
     for (const stop of [...this.stops]) stop();
+    for (const messages of [...this.messages]) messages.unsubscribe();
+    for (const timer of pending.filter(({ closed, delay }) => !closed && delay > now)) {
+      const assertCancelled = (): void => {
+        if (!timer.closed) this.fail();
+      };
+      time.schedule(assertCancelled, Math.max(0, timer.delay - now - 1));
+    }
     diagrams.delete(time);
     const assertOver = (): void => {
-      if (this.timers.length === 0 || diagrams.has(time)) return;
-      throw new RangeError(
-        `the diagram goes on, but its nodes stopped at ${now} ms of virtual time: the limit is ` +
-          `${timeouts.afterLastEvent} heartbeats after its last marble or flush(). ${remedy}`,
-      );
+      if (this.timers.length > 0 && !diagrams.has(time)) this.fail();
     };
     time.schedule(assertOver, shortMs);
     // The next `flush()` begins with this.
     time.hotObservables?.push({ setup: assertOver });
+  }
+
+  private fail(): never {
+    throw new RangeError(
+      `the diagram goes on, but its nodes stopped at ${this.endedAt} ms of virtual time: the ` +
+        `limit is ${timeouts.afterLastEvent} heartbeats after its last marble or flush(). ` +
+        remedy,
+    );
   }
 }
 

@@ -24,6 +24,7 @@ import {
 import type { NetworkAction } from '../../lib/action.js';
 import type { NetworkInput } from '../../lib/input.js';
 import type { NodeId } from '../../lib/position.js';
+import { dropAfterDiagram } from '../clock/diagram-end.js';
 import { type InstallSnapshot, transfers } from './network.js';
 
 /** What one node sends to another, as the input that the receiver will get. */
@@ -83,12 +84,13 @@ export function memoryNetwork<C = unknown, S = unknown>(
         inboxes.delete(id);
         packet$.complete();
       });
-      packet$
+      const messages = packet$
         .pipe(
           groupBy((packet) => packet.to),
           mergeMap((group$) => carry(group$, id, group$.key)),
         )
         .subscribe({ error: fail });
+      dropAfterDiagram(messages);
       const sent$ = transfers(install$, ({ to, term, snapshot }) => {
         const input = { type: 'snapshotReceived', from: id, term, snapshot } as const;
         return carry(of(packetOf<C, S>(id, to, input)), id, to);

@@ -18,6 +18,7 @@ import {
 import type { NodeId } from '../../lib/position.js';
 import type { ClockOptions } from '../clock/clock.js';
 import { clock } from '../clock/clock.js';
+import { extendDiagram } from '../clock/diagram-end.js';
 import { observablePromise } from '../clock/virtual-time.js';
 import { ConnectionLost } from '../errors.js';
 import type { MemoryNetworkOptions } from '../network/memory-network.js';
@@ -80,6 +81,7 @@ export class ReplicaCluster<State, Command, Result> {
   constructor(private readonly options: ReplicaClusterOptions<State, Command, Result>) {
     const { ids = ['a', 'b', 'c'], link = () => identity } = options;
     this.ids = ids;
+    this.cut$.pipe(extendDiagram(options.scheduler ?? asyncScheduler)).subscribe();
     this.network = memoryNetwork<Bytes, Bytes>({
       link: (from, to) => pipe(partition(this.isCut$(from, to)), link(from, to)),
     });

@@ -4,9 +4,11 @@ import {
   delay,
   ignoreElements,
   interval,
+  last,
   mergeMap,
   NEVER,
   noop,
+  of,
   startWith,
   take,
   timer,
@@ -16,6 +18,7 @@ import type { RunHelpers } from 'rxjs/testing';
 import { TestScheduler } from 'rxjs/testing';
 import { describe, expect, it } from 'vitest';
 import { stopAfterDiagram } from '../../adapters/clock/diagram-end.js';
+import type { Packet } from '../../adapters/network/memory-network.js';
 import { locks, whileLocked } from '../../adapters/recipes/index.js';
 import { compareDiagrams, diagram } from '../../adapters/testing/diagrams.js';
 import { ReplicaCluster } from '../../adapters/testing/replica-cluster.js';
@@ -71,9 +74,28 @@ it.each<[string, Test]>([
   expect(diagram(test)).toThrow('the stream differs');
 });
 
+describe.each([0, 30])('with links of %i ms, short timers near the end', (linkMs) => {
+  it.each([75, 76, 80])('fail a false diagram after %i s', (seconds) => {
+    const test = diagram(({ expectObservable }) => {
+      let isCut = false;
+      const link = (from: string) =>
+        mergeMap((packet: Packet<Uint8Array, Uint8Array>) =>
+          isCut && from === 'a' ? [] : linkMs ? of(packet).pipe(delay(linkMs)) : [packet],
+        );
+      const { node } = new ReplicaCluster({ ...echo, link });
+      interval(1000)
+        .pipe(take(seconds), last())
+        .subscribe(() => (isCut = true));
+      expectObservable(node('b').isLeader$).toBe('f', truth);
+    });
+    expect(test).toThrow(/the stream differs|limit is 1000 heartbeats/);
+  });
+});
+
 describe('a true diagram without an end passes', () => {
   it.each([
     ['slow links', { link: () => delay<never>(100) }],
+    ['slow links and disks', { link: () => delay<never>(30), writeMs: { a: 20, b: 20 } }],
     ['a fast clock', { heartbeatMs: 2 }],
     ['long election timeouts', { electionTimeoutMs: { minimum: 20_000, jitter: 20_000 } }],
   ])('with %s', (_, options: object) => {
