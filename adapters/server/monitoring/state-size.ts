@@ -1,7 +1,7 @@
 /**
  * Measures the states of the reducers in a process. An estimate from their encoding is usually
- * several times too high, so it is scaled down to the heap that V8's last collection has left. The
- * memory of the process thus caps the size of the states, but never adds to it.
+ * several times too high, so it is scaled down to the heap that V8's last collection has left,
+ * without the growth that neither commands nor a changed estimate explain.
  */
 import { Estimate } from '../../codec/heap-bytes.js';
 import type { Application } from '../../replica/application.js';
@@ -13,6 +13,10 @@ type State = Pick<Application, 'snapshot' | 'warn'>;
 interface Size {
   readonly heap: number;
   readonly buffers: number;
+}
+
+interface Measurement extends Size {
+  readonly encoded: number;
 }
 
 /** The bytes that the process uses, with garbage. `heap` includes `young`. */
@@ -31,6 +35,8 @@ const ofBudget = {
   maxJump: 0.3,
   /** Unmeasured growth may exceed the budget by this much. */
   tolerance: 0.03,
+  /** At most this much is deducted as a cache, so that a wrong guess can't exhaust the heap. */
+  maxCache: 0.8,
 };
 
 /** The trees of an OrderedMap take about 200 bytes for each pair of a key and a value. */
@@ -49,13 +55,17 @@ export class StateSize implements Heap {
   private readonly max: Size;
   /** Weak, so that the state of a stopped node is freed. */
   private states: WeakRef<State>[] = [];
-  private estimate: Size = { heap: 0, buffers: 0 };
+  private estimate: Measurement = { heap: 0, buffers: 0, encoded: 0 };
   /** The real heap for each estimated byte, at most 1. */
   private scale = 1;
   private usage: Usage;
   private heapAfterCollection = 0;
   /** The part of it that the states don't explain. */
   private otherBytes = 0;
+  /** Growth of the heap that is not the states'. A measurement may still claim `unconfirmed`. */
+  private readonly cache = { bytes: 0, unconfirmed: 0 };
+  /** The most that the states are known to have grown since the last collection. */
+  private explainedBytes = 0;
   /**
    * Two signs of growth since the last measurement, as fractions of the budget. Commands alone are
    * not enough: a reducer can create much more data than its command has.
@@ -110,20 +120,32 @@ export class StateSize implements Heap {
   }
 
   onSettled(heapBytes: number): void {
+    this.explainedBytes += heapBytes;
     this.growth.commands += (this.scale * heapBytes) / this.max.heap;
   }
 
   /** V8 has finished a major collection. */
   onCollected(): void {
-    this.heapAfterCollection = this.readUsage().heap;
-    this.scale = scaleOf(this.heapAfterCollection, this.estimate);
+    const { heap } = this.readUsage();
+    const change = heap - this.heapAfterCollection;
+    // In doubt, the states have grown and the cache has shrunk.
+    this.resizeCache(change < 0 ? change : Math.max(0, change - this.explainedBytes));
+    this.explainedBytes = 0;
+    this.heapAfterCollection = heap;
+    this.scale = scaleOf(heap - this.cache.bytes, this.estimate);
     this.otherBytes = this.heapAfterCollection - this.size.heap;
     this.sample();
   }
 
+  private resizeCache(change: number): void {
+    this.cache.bytes = Math.max(0, this.cache.bytes + change);
+    this.cache.unconfirmed = Math.max(0, this.cache.unconfirmed + change);
+  }
+
   private get size(): Size {
+    const atLeast = this.heapAfterCollection - ofBudget.maxCache * this.max.heap;
     return {
-      heap: this.scale * this.estimate.heap,
+      heap: Math.max(this.scale * this.estimate.heap, Math.min(atLeast, this.estimate.heap)),
       buffers: Math.min(this.estimate.buffers, this.usage.buffers),
     };
   }
@@ -160,7 +182,7 @@ export class StateSize implements Heap {
   }
 
   private measure(): void {
-    const { growth, usage } = this;
+    const { growth, usage, cache, estimate: before, heapAfterCollection } = this;
     const { commands, process } = growth;
     const states = this.states.flatMap((each) => each.deref() ?? []);
     const steps = estimateOf(states, usage);
@@ -173,8 +195,9 @@ export class StateSize implements Heap {
       const { done, value } = next;
       this.workMs += performance.now() - startedAt;
       if (done !== true) return void this.setTimeout(step).unref();
-      this.estimate = { ...value, heap: value.heap + Math.min(nodeBytes, this.max.heap / 4) };
-      this.scale = Math.min(this.scale, scaleOf(usage.heap, this.estimate));
+      this.estimate = { ...value, heap: value.heap + this.nodeBytes };
+      this.rescale(before, usage.heap);
+      if (heapAfterCollection === this.heapAfterCollection) cache.unconfirmed = 0;
       growth.commands -= commands;
       growth.process = Math.max(0, growth.process - process);
       this.measuredAt = performance.now();
@@ -182,6 +205,33 @@ export class StateSize implements Heap {
       this.warnOfOtherData(states.at(-1));
     };
     step();
+  }
+
+  /** Divides the heap between the cache and the states, which were measured within `heap`. */
+  private rescale(before: Measurement, heap: number): void {
+    const { cache, estimate, heapAfterCollection } = this;
+    const textBytes = 2 * (estimate.encoded - estimate.buffers - before.encoded + before.buffers);
+    const dataBytes = this.densityOf(before) * (estimate.heap - before.heap);
+    const growth = Math.max(Math.abs(dataBytes), textBytes);
+    const newBytes = Math.max(0, heap - heapAfterCollection);
+    // States that grow more than the heap have taken the place of the cache.
+    const replaced = Math.max(textBytes, this.scale < 1 ? dataBytes : 0) - newBytes;
+    this.explainedBytes += Math.min(growth, newBytes);
+    const claimed = Math.max(replaced, Math.min(growth, cache.unconfirmed));
+    this.resizeCache(-Math.min(claimed, Math.max(0, heap - heapAfterCollection + cache.bytes)));
+    const atMost = Math.min(heap, heapAfterCollection + newBytes - cache.bytes);
+    this.scale = Math.min(this.scale, scaleOf(atMost, estimate));
+  }
+
+  private get nodeBytes(): number {
+    return Math.min(nodeBytes, this.max.heap / 4);
+  }
+
+  /** The scale of the data alone, without the node. */
+  private densityOf({ heap }: Size): number {
+    const { scale, nodeBytes } = this;
+    const dataBytes = scale * heap - nodeBytes;
+    return dataBytes > 0 ? Math.max(dataBytes / (heap - nodeBytes), scale / 2) : scale;
   }
 
   /** Warns once if other data takes the room for the second copy of a full state. */
@@ -201,8 +251,8 @@ function scaleOf(heapBytes: number, estimate: Size): number {
 }
 
 /** Yields after each piece except the first, so a small state is measured synchronously. */
-function* estimateOf(states: readonly State[], usage: Size): Generator<void, Size> {
-  const size = { heap: 0, buffers: 0 };
+function* estimateOf(states: readonly State[], usage: Size): Generator<void, Measurement> {
+  const size = { heap: 0, buffers: 0, encoded: 0 };
   try {
     for (const pieces of states.map((state) => state.snapshot())) {
       let isFirst = true;
@@ -211,6 +261,7 @@ function* estimateOf(states: readonly State[], usage: Size): Generator<void, Siz
         estimate.scan();
         size.heap += estimate.heapBytes + mapOverheadBytesPerValue * estimate.valueCount;
         size.buffers += estimate.bufferBytes;
+        size.encoded += piece.length;
         if (!isFirst) yield;
         isFirst = false;
       }
@@ -218,6 +269,6 @@ function* estimateOf(states: readonly State[], usage: Size): Generator<void, Siz
     return size;
   } catch {
     // The state can't be encoded. The node reports that when it takes a snapshot.
-    return usage;
+    return { ...usage, encoded: usage.heap + usage.buffers };
   }
 }

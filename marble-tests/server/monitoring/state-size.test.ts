@@ -5,6 +5,7 @@ import { StateSize } from '../../../adapters/server/monitoring/state-size.js';
 
 /** Each is estimated at 1 MB. */
 const text = new Uint8Array(pack('x'.repeat(500_000)));
+const records = new Uint8Array(pack(Array(1450).fill({ a: 1 })));
 const bytes = new Uint8Array(pack(new Uint8Array(1e6)));
 
 /** The heap has 100 MB, so the budget is 40 MB. The node adds 10 MB to the estimate. */
@@ -60,6 +61,28 @@ it('does not count garbage or a new cache', () => {
   size.budget();
   expect(size.mayBeFull).toBe(false);
   expect(measuredMB()).toBe(20);
+});
+
+it('does not count a cache that survives collections', () => {
+  const { size, usage, measuredMB } = start(90, 20);
+  for (const heap of [50e6, 50e6, 20e6]) {
+    usage.heap = heap;
+    size.onCollected();
+    expect(measuredMB(1000)).toBe(20);
+  }
+});
+
+it.each([
+  ['beside an older cache', 0, 40, 55, 25],
+  ['up to a full state beside a cache', 0, 40, 75, 45],
+  ['that a collection sees before a measurement', 90, 20, 45, 45],
+])('counts growth %s', (_, estimate, heap, grownHeap, expected) => {
+  const { size, state, usage, measuredMB } = start(estimate, heap, 0, records);
+  [state.estimateMB, usage.heap] = [315, grownHeap * 1e6];
+  size.onCollected();
+  measuredMB(1000);
+  size.onCollected();
+  expect(measuredMB()).toBe(expected);
 });
 
 it('notices growth without large commands, and shrinking, both without a collection', () => {
