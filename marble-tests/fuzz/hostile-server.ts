@@ -33,7 +33,7 @@ export const correctState = 'correct';
 export const correctResult = 0;
 
 /** What a correct node answers. */
-function correctAnswer(request: NodeRequest): NodeAnswer {
+function correctAnswer(request: NodeRequest, repairs: boolean): NodeAnswer {
   switch (request.type) {
     case 'dispatch':
       return { type: 'result', result: pack(correctResult) };
@@ -42,7 +42,8 @@ function correctAnswer(request: NodeRequest): NodeAnswer {
     case 'subscribe':
       return { type: 'reply', reply: encodeWatchAnswer({ type: 'watching', index }) };
     case 'watch':
-      return request.after === null
+      // A changed snapshot can be valid, with another state. Only a new one corrects that.
+      return request.after === null || (repairs && request.after <= index)
         ? { type: 'snapshot', index, version: 1, piece: pack([[correctState]]), isLast: true }
         : { type: 'entries', index, batches: [] };
     case 'readIndex':
@@ -57,10 +58,10 @@ function correctAnswer(request: NodeRequest): NodeAnswer {
 }
 
 /** The answers to the requests in a frame, as the values that they are packed from. */
-function answersTo(frame: Uint8Array): readonly (readonly unknown[])[] {
+function answersTo(frame: Uint8Array, repairs: boolean): readonly (readonly unknown[])[] {
   return decodeRequests(protocol, frame).map(({ asked: { id, request } }) => [
     ...[id, 0],
-    ...protocol.fieldsOfAnswer(correctAnswer(request)),
+    ...protocol.fieldsOfAnswer(correctAnswer(request, repairs)),
   ]);
 }
 
@@ -136,7 +137,7 @@ export class HostileServer {
     socket.on('error', () => undefined);
     if (!isCorrect && this.random.chance(0.1)) this.misbehave(socket, tcpSocket);
     socket.on('message', (data) => {
-      for (const answer of answersTo(data as Buffer)) {
+      for (const answer of answersTo(data as Buffer, isCorrect)) {
         if (isCorrect) socket.send(pack(answer));
         else this.sendInvalid(socket, tcpSocket, answer);
       }
