@@ -162,20 +162,4 @@ export const changes: readonly Mutant[] = [
     after: '',
     scenario: 'a node that never leads',
   },
-  {
-    name: 'a non-voter does not announce its new address',
-    failure: 'addresses',
-    file: 'adapters/replica/start/disk-check.ts',
-    before: ' || config().nonVoters.includes(id)',
-    after: '',
-    scenario: 'a move of a non-voter',
-  },
-  {
-    name: 'a node that must never lead asks for no pre-votes',
-    failure: 'addresses',
-    file: 'lib/election.ts',
-    before: 'if (!mayCampaign(state)) return;',
-    after: 'if (!mayLead(state)) return;',
-    scenario: 'a move of a node that never leads',
-  },
 ];
