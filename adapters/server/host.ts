@@ -35,6 +35,7 @@ import type { HostOptions } from './options.js';
 import { OtherNodes } from './other-nodes.js';
 import { servePort } from './port.js';
 import { completeRecovery } from './recovery.js';
+import { SlowReads } from './slow-reads.js';
 import type { Duty } from '../replica/duties/duty.js';
 import { observedBy } from '../replica/duties/duty.js';
 import type { StatusReport } from '../replica/status-report.js';
@@ -217,8 +218,14 @@ export class HostedNode {
     }
     this.node.addresses.readLog(recovered.entries, (await savedHead(store)).addresses);
     if (this.snapshots === null) onEvent?.({ type: 'listening', address });
-    this.snapshots = snapshots;
-    return store;
+    const slowReads = new SlowReads(() => this.stopLeading(), this.node.scheduler);
+    this.snapshots = slowReads.ofSnapshots(snapshots);
+    return { ...store, reader: slowReads.ofLog(store.reader) };
+  }
+
+  private stopLeading(): void {
+    if (this.node.tracker.current.role !== 'leader') return;
+    void this.node.answer({ type: 'transfer', to: null }, true);
   }
 
   private identity(address: string, application: Application): NodeIdentity {
