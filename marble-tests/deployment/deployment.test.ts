@@ -23,7 +23,3 @@ describe.each(seeds)('a deployment with seed %i', (seed) => {
     expect(await run()).toBe(await run());
   });
 });
-
-it('a leader whose reads hang hands over, so that a follower catches up', async () => {
-  await simulateDeployment('hanging disks', 1008);
-});

@@ -10,6 +10,10 @@ function split(cluster: Cluster, member = cluster.any()) {
   return { member, partners, majority: [member, ...partners], minority: rest };
 }
 
+function copyOf({ folder }: Member): Folder {
+  return Object.assign(folder.copy(), { inode: folder.inode + 1 });
+}
+
 /**
  * A node is replaced on an empty disk or a copy while its process is frozen or cut off. The
  * successor acknowledges writes. Then the old process reaches the nodes that lack them.
@@ -20,8 +24,7 @@ async function wakeReplaced(cluster: Cluster): Promise<void> {
   if (random.chance(0.7)) cluster.freeze(old);
   else cluster.isolate(old);
   const successor = cluster.replace(old, random.oneOf('same address', 'new address'));
-  if (random.chance(0.25))
-    successor.folder = Object.assign(old.folder.copy(), { inode: old.folder.inode + 1 });
+  if (random.chance(0.25)) successor.folder = copyOf(old);
   // Of five nodes, one can miss the replacement.
   const absent = minority.slice(1, random.between(1, 2));
   await cluster.down(...absent);
@@ -37,6 +40,23 @@ async function wakeReplaced(cluster: Cluster): Promise<void> {
   for (const each of minority) cluster.start(each);
   await cluster.wait(6000);
   await cluster.recover();
+}
+
+/** The same with a copy that lacks nothing, and that starts before the others have a leader. */
+async function wakeOriginal(cluster: Cluster): Promise<void> {
+  await cluster.pause();
+  const { member: old, partners, minority } = split(cluster, await cluster.elected());
+  cluster.freeze(old);
+  const successor = cluster.replace(old, 'same address');
+  successor.folder = copyOf(old);
+  if (cluster.random.chance(0.5)) await cluster.down(...partners, ...minority);
+  for (const each of cluster.members) cluster.start(each);
+  await cluster.wait(500);
+  cluster.hasClients = true;
+  await cluster.voting(cluster.members);
+  cluster.partition([successor, ...partners], [old, ...minority]);
+  cluster.system.thaw(old.process);
+  await cluster.until('the original is refused, and ends', () => !old.process.isAlive, 20_000);
 }
 
 /**
@@ -188,6 +208,19 @@ async function hangDisks(cluster: Cluster): Promise<void> {
   await testVerdict(cluster);
 }
 
+/** A follower needs the snapshot of a leader whose reads hang. */
+async function hangReads(cluster: Cluster): Promise<void> {
+  const behind = cluster.any(await cluster.elected());
+  cluster.end(behind, 'kill');
+  await cluster.applied(20, cluster.others(behind));
+  await cluster.pause();
+  await cluster.ask({ type: 'snapshot' }, ...cluster.others(behind));
+  cluster.files.hanging.set((await cluster.elected()).folder, /read/);
+  cluster.start(behind);
+  const { applied } = cluster.program.operations;
+  await cluster.until('the follower catches up', () => behind.count >= applied, 20_000);
+}
+
 /** The names of dead nodes take seconds to fail. Another node restarts. */
 async function slowLookups(cluster: Cluster): Promise<void> {
   const { member, majority, minority } = split(cluster);
@@ -251,6 +284,7 @@ async function storm(cluster: Cluster): Promise<void> {
 
 export const votes = {
   'a replaced node that wakes up': wakeReplaced,
+  'an original that wakes up beside its copy': wakeOriginal,
   'a node that wakes up during its replacement': wakeEarly,
   'a damaged last record': damageLastRecord,
   'a power loss of all nodes': blackOut,
@@ -258,6 +292,7 @@ export const votes = {
   'a damaged snapshot of the leader': damageLeaderSnapshot,
   'a member that has missed a change': missChange,
   'hanging disks': hangDisks,
+  'a leader whose reads hang': hangReads,
   'slow lookups': slowLookups,
   'a lost disk during a change of members': loseDiskInChange,
   'freezes, partitions and a lost disk': storm,

@@ -401,8 +401,8 @@ describe('after a restart of the node that has seen a later start', () => {
       for (const id of ids) check.exchange.answer({ ...forged, id, address: addressOf(id) });
     }
     const nodes = ids.map((id) => cluster.start(id));
-    await pass(1000);
-    expect(nodes.map(({ state }) => state)).toEqual(['complete', 'complete', 'complete']);
+    await pass(3000);
+    expect(nodes.map(({ state }) => state)).toEqual(['complete', 'complete', 'recovers']);
   });
 });
 
@@ -419,7 +419,7 @@ describe('a node whose files were copied', () => {
     expect([c.state, c.events]).toEqual(['waits', [{ type: 'copyUnconfirmed', missing: ['b'] }]]);
     cluster.start('b');
     await pass(1000);
-    expect([c.state, c.disk.isCopy]).toEqual(['complete', false]);
+    expect([c.state, c.disk.isCopy]).toEqual(['recovers', false]);
   });
 
   it('asks the leader if another node has more entries', async () => {

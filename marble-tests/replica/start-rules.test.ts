@@ -27,13 +27,18 @@ function peer(id: string, standing: Partial<Standing> = {}, more: Partial<Peer> 
   };
 }
 
-function stepOf(changed: Partial<StartState>, peers: Peer[], more: Partial<Answers> = {}) {
+function stepOf(
+  changed: Partial<StartState>,
+  peers: Peer[],
+  more: Partial<Answers> = {},
+  elapsedMs = 0,
+) {
   const state: StartState = {
     ...{ id: 'a', config: clusterOf(voters), term: 2, last, incarnation: 0, disk: 'own' },
     ...{ isCut: false, lastSilenceMs: 0, ...changed },
   };
   const answers = { peers, foreign: [], atTermZero: new Set<string>(), isPeerLoading: false };
-  return decide(state, { ...answers, ...more }, 0).step;
+  return decide(state, { ...answers, ...more }, elapsedMs).step;
 }
 
 const barrier = { type: 'askForBarrier' };
@@ -61,14 +66,18 @@ it.each(['own', 'copy', 'readmitted'] as const)(
   (disk) => {
     const peers = [peer('b', { knownIncarnation: 4 }), peer('c')];
     expect(stepOf({ disk, incarnation: 3 }, peers)).toEqual({ type: 'mark', as: 'outdated' });
-    expect(stepOf({ disk, incarnation: 4 }, peers)).toEqual({ type: 'takePart' });
+    expect(stepOf({ disk, incarnation: 4 }, peers, {}, 10_000)).toEqual({ type: 'takePart' });
   },
 );
 
-it('a complete copy asks a leader for a barrier, because its original may wake up', () => {
-  expect(stepOf({ disk: 'copy' }, [peer('b', { phase: 'leading' }), peer('c')])).toMatchObject(
-    barrier,
-  );
+it.each([
+  ['leading', 9000, 'askForBarrier'],
+  ['running', 9000, 'askForBarrier'],
+  ['starting', 1000, 'askForBarrier'],
+  ['starting', 3000, 'takePart'],
+] as const)('a complete copy beside a %s node, after %i ms: %s', (phase, elapsedMs, type) => {
+  const peers = [peer('b', { phase }), peer('c')];
+  expect(stepOf({ disk: 'copy' }, peers, {}, elapsedMs)).toMatchObject({ type });
 });
 
 describe('beside nodes of another history', () => {

@@ -18,7 +18,8 @@
  *    count quorums, and each one that can still succeed has the entry (§5.4).
  * 3. **Its own disk.** No node that answers knows a newer state of the disk (`known-disks.ts`). The
  *    node does not wait for others, because any majority must be able to start. But a folder whose
- *    files were copied needs rule 2, or the answers of all voters.
+ *    files were copied needs rule 2. Only if the others elect no leader, as after a move of all
+ *    nodes, the answers of all voters are enough.
  * 4. **A cut tail.** The last write is unreadable. It may be unfinished, or acknowledged and then
  *    damaged: only a second sync for each write could tell these apart (Alagappan et al.,
  *    "Protocol-Aware Recovery for Consensus-Based Storage", FAST 2018). If a leader works, rule 2
@@ -35,8 +36,8 @@
  *   does not vote until the others have a leader.
  * - A disk that goes back without a trace while no answering node knows better: a rolled back file
  *   system, or a write of the last 100 ms before a crash that reads as nothing but zeros.
- * - Two processes of one incarnation that never answer each other: a cloned volume, a copy that
- *   started without a leader, or two empty disks of one id before the first election.
+ * - Two processes of one incarnation that never answer each other: a cloned volume, a copy without
+ *   which no leader was elected, or two empty disks of one id before the first election.
  * - Nodes from before incarnations and histories: they neither log nor check them. Rule 4 knows
  *   only the length of their logs, so it first waits for a leader among them.
  * - In a `customReplica`, a replaced process that runs on, and other histories.
@@ -110,6 +111,9 @@ const loadingTimeoutMs = { withMajority: 1500, without: 10_000 };
 /** How long a node waits for a leader while all voters answer: they may wait, too. */
 const leaderTimeoutMs = 10_000;
 
+/** A node with its own disk takes part within this time, once all voters answer. */
+const peerStartTimeoutMs = 2000;
+
 /**
  * A silent candidate can be ahead of a majority by one term for each pre-vote that it has won
  * without any of its vote requests arriving.
@@ -178,8 +182,11 @@ function checkCopy(state: StartState, peers: readonly Peer[], elapsedMs: number)
   // After a crash, a node that is ahead may not remember what this one has acknowledged last.
   const isAhead = (peer: Peer): boolean =>
     peer.term > state.term || peer.lastIndex > state.last.index || leads(peer);
-  const mustWait = peers.some(isAhead) && elapsedMs - state.lastSilenceMs < leaderTimeoutMs;
-  return mustWait ? askForBarrier('waitingForNodes', []) : null;
+  const runs = (id: NodeId): boolean =>
+    peers.some((peer) => peer.id === id && peer.standing?.phase !== 'starting');
+  const expectsLeader = peers.some(isAhead) || hasQuorum(state.config, runs);
+  const timeoutMs = expectsLeader ? leaderTimeoutMs : peerStartTimeoutMs;
+  return elapsedMs - state.lastSilenceMs < timeoutMs ? askForBarrier('waitingForNodes', []) : null;
 }
 
 /** Rule 4. */
