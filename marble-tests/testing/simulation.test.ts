@@ -342,3 +342,7 @@ describe('a reducer of the user', { timeout: 60_000 }, () => {
     expect(rule).toMatch(/^\(I\) the state of n\d breaks its invariant: Error: 3 is too much/);
   });
 });
+
+it('a candidate that lost its disk returns, although no other node has its term', async () => {
+  await expect(simulate({ seed: 119_701_518, nodes: 3 })).resolves.toBeDefined();
+});

@@ -74,7 +74,7 @@ export class RareFaults<State, Command> {
   private loseDisk(member: SimulatedMember<State, Command>): void {
     const { time, profile, checker, history } = this.world;
     member.loseDisk();
-    const newest = checker.newestPosition;
+    const newest = checker.newestPosition(member.id);
     history.add(member.id, 'X', () => 'loses its disk');
     const retry = (): void => {
       const { last } = checker.commits;

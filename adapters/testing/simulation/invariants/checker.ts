@@ -70,9 +70,13 @@ export class InvariantChecker {
     return leaders.length < 2 ? leaders : leaders.sort((a, b) => a.term - b.term);
   }
 
-  /** Entries that are appended from now on are newer, whatever node appends them. */
-  get newestPosition(): LogPosition {
-    const term = Math.max(...[...this.views.values()].map((view) => view.term));
+  /**
+   * Entries that are appended from now on are newer, whatever node appends them. The term of the
+   * `lost` node does not count: if no other node has it, no leader may ever reach it.
+   */
+  newestPosition(lost: string): LogPosition {
+    const others = [...this.views.values()].filter(({ id }) => id !== lost);
+    const term = Math.max(...others.map((view) => view.term));
     const leader = this.leaders.at(-1);
     if (leader?.term === term) return leader.log.lastPosition;
     // A leader that has crashed will not append any. One of this term may still be elected.
