@@ -172,6 +172,11 @@ export function replicaOn<State, Command, Result, S>(
     node.scheduler,
   );
   started.catch(() => undefined);
+  let readEarly: { readonly state: unknown } | null = null;
+  loaded$.subscribe((isLoaded) => {
+    if (!isLoaded || readEarly === null || readEarly.state === versions.visible) return;
+    application.warn(`the state of ${id} was read before its data was loaded: await started first`);
+  });
   const current$ = new BehaviorSubject<unknown>(notLoaded);
   merge(loaded$, applied$).subscribe(() => {
     if (node.tracker.isLoaded && versions.visible !== current$.value)
@@ -214,6 +219,7 @@ export function replicaOn<State, Command, Result, S>(
     ...{ id, started, scheduler, state$ },
     // Also after `state$` has ended.
     get state() {
+      if (!node.tracker.isLoaded) readEarly ??= { state: versions.visible };
       return application.state;
     },
     role$: part(status$, ({ role }) => role),
