@@ -1,6 +1,7 @@
 /** A watch that reconnects: it reports each change exactly once, also when nodes are lost. */
 import type { Observable } from 'rxjs';
-import { asyncScheduler, defer } from 'rxjs';
+import { defer } from 'rxjs';
+import { currentScheduler } from '../clock/turn-scheduler.js';
 import type { LogIndex } from '../../lib/position.js';
 import { errorMessage } from '../errors.js';
 import type { NodeAnswer, NodeRequest } from '../replica/protocol.js';
@@ -24,7 +25,7 @@ export interface Lost {
 
 /** Errors after `timeoutMs` without an answer, or if the client lacks the right. */
 export function watchThroughReconnects(settings: WatchSettings): Observable<WatchAnswer | Lost> {
-  const { key, isPrefix, timeoutMs = 10_000, scheduler = asyncScheduler } = settings;
+  const { key, isPrefix, timeoutMs = 10_000, scheduler = currentScheduler() } = settings;
   return defer(() => {
     let { from } = settings;
     let answeredAt = scheduler.now();

@@ -4,7 +4,6 @@
  */
 import type { Observable, SchedulerLike } from 'rxjs';
 import {
-  asyncScheduler,
   BehaviorSubject,
   defer,
   finalize,
@@ -14,6 +13,7 @@ import {
   startWith,
   tap,
 } from 'rxjs';
+import { currentScheduler } from '../clock/turn-scheduler.js';
 import type { LogIndex } from '../../lib/position.js';
 import { findImmutable } from '../codec/immutable.js';
 import { PiecesDecoder } from '../codec/pieces.js';
@@ -153,7 +153,7 @@ class Follower<State, Command, Result> implements Reader<NodeRequest, NodeAnswer
     private readonly status$: BehaviorSubject<ObserverStatus>,
   ) {
     this.codecs = codecsOf(options.codecs);
-    this.scheduler = options.scheduler ?? asyncScheduler;
+    this.scheduler = options.scheduler ?? currentScheduler();
     this.state$ = follow(nodeProtocol(), this, following).pipe(
       mergeAll(),
       finalize(() => this.updateStatus({ phase: 'idle', error: null })),
