@@ -66,7 +66,9 @@ export function memoryNetwork<C = unknown, S = unknown>(
   const carry = (packet$: Observable<Packet<C, S>>, from: NodeId, to: NodeId) =>
     packet$.pipe(
       link(from, to),
-      map((packet) => structuredClone(packet)),
+      map((packet) =>
+        packet.input.type === 'received' ? cloneMessage(packet) : structuredClone(packet),
+      ),
       tap((packet) => inboxes.get(packet.to)?.next(packet.input)),
       ignoreElements(),
     );
@@ -108,6 +110,16 @@ export function memoryNetwork<C = unknown, S = unknown>(
       );
     });
   return { node };
+}
+
+/** Leaves only the entries to `structuredClone`, which is slow for the many heartbeats. */
+function cloneMessage<T>(value: T): T {
+  if (value === null || ['number', 'string', 'boolean'].includes(typeof value)) return value;
+  if (Array.isArray(value) && value.length === 0) return [] as T;
+  if (value?.constructor !== Object) return structuredClone(value);
+  const copy: T = { ...value };
+  for (const key in copy) copy[key] = cloneMessage(copy[key]);
+  return copy;
 }
 
 function packetOf<C, S>(from: NodeId, to: NodeId, input: Packet<C, S>['input']): Packet<C, S> {
