@@ -46,14 +46,20 @@ export function dropAfterDiagram(messages: Subscription): void {
   messages.add(() => diagram?.messages.delete(messages));
 }
 
-/** For timers that repeat as long as a node runs: a diagram does not wait for them. */
-export function inBackground(scheduler: SchedulerLike): SchedulerLike {
+/**
+ * For timers that repeat as long as a node runs: a diagram does not wait for them. They may need
+ * `reactionMs` to respond to the test's last event, so the nodes run at least that long after it.
+ */
+export function inBackground(scheduler: SchedulerLike, reactionMs = 0): SchedulerLike {
   const diagram = isTurnScheduler(scheduler) ? null : diagramOf(scheduler);
   if (diagram === null) return scheduler;
+  diagram.reactionMs = Math.max(diagram.reactionMs, reactionMs);
   return schedulerOf(
     () => scheduler.now(),
     (task, delay) => {
-      const action = scheduler.schedule(task, delay);
+      const action = scheduler.schedule(() => {
+        if (diagram.endedAt === Infinity) task();
+      }, delay);
       diagram.ignoreNewestTimer();
       return () => action.unsubscribe();
     },
@@ -83,7 +89,8 @@ class Diagram {
   readonly messages = new Set<Subscription>();
   /** The fewest pending timers between two checks. It falls when a series of short timers ends. */
   private fewestTimers = { current: Infinity, previous: 0 };
-  private endedAt = Infinity;
+  reactionMs = 0;
+  endedAt = Infinity;
   private readonly ignored = new WeakSet<Timer>();
   private count = 0;
   private checkedAt = 0;
@@ -138,7 +145,8 @@ class Diagram {
           `of ${timeouts.limit} heartbeats after its last marble. ${remedy}`,
       );
     }
-    const isQuiet = count - last.count >= timeouts.afterLastEvent && now > last.frame + 2 * shortMs;
+    const quietMs = 2 * shortMs + this.reactionMs;
+    const isQuiet = count - last.count >= timeouts.afterLastEvent && now > last.frame + quietMs;
     const { current, previous } = this.fewestTimers;
     this.fewestTimers = { current: Infinity, previous: current };
     if (isQuiet && current >= previous) this.end(shortMs);
@@ -165,7 +173,7 @@ class Diagram {
     }
     diagrams.delete(time);
     const assertOver = (): void => {
-      if (this.timers.length > 0 && !diagrams.has(time)) this.fail();
+      if (this.timers.length > 0 && !diagrams.get(time)?.stops.size) this.fail();
     };
     time.schedule(assertOver, shortMs);
     // The next `flush()` begins with this.

@@ -6,6 +6,7 @@
  * expired lock names the last renewal, and is refused if the holder has renewed the lock since.
  */
 import { ConfigError } from '../../lib/config.js';
+import { inBackground } from '../clock/diagram-end.js';
 import { maxDelayMs } from '../clock/turn-scheduler.js';
 import { commandsPerEntry } from '../state-machine/options.js';
 import { lockHolders } from './lock-holders.js';
@@ -176,7 +177,7 @@ export function lock(
   if (!isLease(forMs)) {
     throw new ConfigError('leaseMs', `must be above 0 and at most ${maxDelayMs}, not ${forMs}`);
   }
-  const { scheduler } = r;
+  const scheduler = inBackground(r.scheduler, 2 * forMs);
   const key = JSON.stringify([...pathOf(r), owner, name]);
   const isShared = options.owner !== undefined;
   const held$ = defer(() => {
@@ -218,7 +219,8 @@ export function lock(
     const free$ = holder$.pipe(
       switchMap((held) => {
         if (held === undefined || held.owner === owner) return of(0);
-        return timer(held.forMs, scheduler).pipe(map(() => held.renewed));
+        const expiry$ = timer(held.forMs, inBackground(r.scheduler, 2 * held.forMs));
+        return expiry$.pipe(map(() => held.renewed));
       }),
     );
     const acquired$ = free$.pipe(

@@ -1,5 +1,6 @@
 /** Work on the leader only, and the operators that other recipes need, too. */
 import type { Term } from '../../lib/position.js';
+import { inBackground } from '../clock/diagram-end.js';
 import type { ReplicaPart } from './slices.js';
 import type { Observable, ObservableInput } from 'rxjs';
 import {
@@ -61,7 +62,8 @@ export function whileLeader<T>(
  * leader it waits.
  */
 export function caughtUp({ read, scheduler }: Pick<AnyReplica, 'read' | 'scheduler'>) {
-  return defer(() => read(() => true)).pipe(retry({ delay: () => timer(retryDelayMs, scheduler) }));
+  const delay$ = timer(retryDelayMs, inBackground(scheduler));
+  return defer(() => read(() => true)).pipe(retry({ delay: () => delay$ }));
 }
 
 /** Subscribes to the work. Aborts the signal when it is unsubscribed before the work has ended. */

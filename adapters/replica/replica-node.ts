@@ -15,6 +15,7 @@ import {
 import { uniqueNodes, validateNodeId } from '../../lib/cluster-config.js';
 import { ConfigError, priorityOf } from '../../lib/config.js';
 import type { LogIndex } from '../../lib/position.js';
+import { inBackground } from '../clock/diagram-end.js';
 import { currentScheduler } from '../clock/turn-scheduler.js';
 import { promiseOf } from '../clock/virtual-time.js';
 import { maxDelayMs } from '../network/network.js';
@@ -86,7 +87,8 @@ export class ReplicaNode<S = Bytes> {
       logAddress: async (item) => this.view?.state.machine.dispatch(item),
     }));
     const requests = (this.requests = new NodeRequests<S>({
-      ...{ id, connect, timeoutMs, scheduler, tracker, application, status: () => this.status() },
+      ...{ id, connect, timeoutMs, tracker, application, status: () => this.status() },
+      scheduler: inBackground(scheduler, timeoutMs),
     }));
     this.parts = {
       ...{ scheduler, tracker, recent, replicated, addresses, connect, history$, check$, stop$ },

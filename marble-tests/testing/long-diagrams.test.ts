@@ -6,6 +6,7 @@ import {
   interval,
   last,
   mergeMap,
+  mergeWith,
   NEVER,
   noop,
   of,
@@ -19,7 +20,7 @@ import { TestScheduler } from 'rxjs/testing';
 import { describe, expect, it } from 'vitest';
 import { stopAfterDiagram } from '../../adapters/clock/diagram-end.js';
 import type { Packet } from '../../adapters/network/memory-network.js';
-import { locks, whileLocked } from '../../adapters/recipes/index.js';
+import { locks, whileLeader, whileLocked } from '../../adapters/recipes/index.js';
 import { compareDiagrams, diagram } from '../../adapters/testing/diagrams.js';
 import { ReplicaCluster } from '../../adapters/testing/replica-cluster.js';
 
@@ -121,6 +122,43 @@ describe('a true diagram without an end passes', () => {
         cut$.next(['c']);
         m.expect(node('a').isLeader$).toBeObservable('f 399ms t', truth);
       }
+    });
+    expect(test).not.toThrow();
+  });
+});
+
+describe('the work of a recipe', () => {
+  const silent = () => interval(1000).pipe(ignoreElements());
+
+  it.each([[[]], [NEVER]])('fails an open expectation if its timers go on (%#)', (other$) => {
+    const test = diagram(({ expectObservable }) => {
+      const { node } = new ReplicaCluster(locks);
+      expectObservable(whileLeader(node('a'), silent).pipe(mergeWith(other$))).toBe('-');
+    });
+    expect(test).toThrow('limit is 1000 heartbeats');
+  });
+
+  it('fails an open expectation if its timers go on under a lock', () => {
+    const test = diagram(({ expectObservable }) => {
+      const { node } = new ReplicaCluster(locks);
+      expectObservable(whileLocked(node('a'), 'x', silent)).toBe('-');
+    });
+    expect(test).toThrow('limit is 1000 heartbeats');
+  });
+
+  it('passes a bounded expectation', () => {
+    const test = diagram(({ expectObservable }) => {
+      const { node } = new ReplicaCluster(locks);
+      expectObservable(whileLocked(node('a'), 'x', silent), '^ 5s !').toBe('-');
+    });
+    expect(test).not.toThrow();
+  });
+
+  it.each([[[]], [['c']]])('needs no end without timers, with %j cut off', (cut) => {
+    const test = diagram(({ expectObservable }) => {
+      const { node, ids, cut$ } = new ReplicaCluster(locks);
+      cut$.next(cut);
+      for (const id of ids) expectObservable(whileLocked(node(id), 'x', () => NEVER)).toBe('-');
     });
     expect(test).not.toThrow();
   });
