@@ -1,0 +1,82 @@
+/** What a node reports about itself to clients and other nodes. It is sent as JSON. */
+import * as v from 'valibot';
+import { DecodeError } from '../codec/values.js';
+import { healthSchema } from './health.js';
+
+const count = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
+
+const standing = v.object({
+  /** The newest known incarnation of the node that starts. */
+  knownIncarnation: count,
+  /** The identity of the history of the asked node. Null: it knows none. */
+  history: v.nullable(v.string()),
+  /** Its last durable entry. Null while it writes, or if its disk may lack more than one write. */
+  last: v.nullable(v.object({ term: count, index: count })),
+  /** Of its newest configuration. */
+  voters: v.array(v.string()),
+  /** The last term in which this run of it led, or 0. */
+  ledTerm: count,
+  phase: v.picklist(['starting', 'running', 'leading']),
+});
+
+/** What the start rules need to know of another node. */
+export type Standing = v.InferOutput<typeof standing>;
+
+// Not strict: later versions of this program add fields.
+const nodeStatus = v.object({
+  id: v.string(),
+  cluster: v.string(),
+  address: v.string(),
+  pid: count,
+  role: v.picklist(['follower', 'candidate', 'leader']),
+  term: count,
+  leader: v.nullable(v.string()),
+  commit: count,
+  applied: count,
+  keys: v.optional(count),
+  bytes: v.optional(count),
+  notice: v.optional(v.string()),
+  reducer: v.optional(v.object({ version: count, newest: count, fault: v.optional(v.string()) })),
+  state: v.optional(v.object({ index: count, checksum: count, fingerprint: v.optional(count) })),
+  members: v.record(v.string(), v.string()),
+  health: v.optional(healthSchema),
+  voters: v.array(v.string()),
+  nonVoters: v.array(v.string()),
+  paused: v.optional(v.pipe(v.number(), v.minValue(0))),
+  writeMs: v.optional(count),
+  logFormat: v.optional(count),
+  history: v.optional(v.string()),
+  keepsNotes: v.optional(v.boolean()),
+});
+
+/**
+ * The state of a node. `members`: the addresses that it knows, by id. `voters`, `nonVoters`: the
+ * newest configuration in its log; both are empty where there is none. `keys`, `bytes`: what a
+ * key-value store has. `reducer`: the active version, the newest one that the node can run,
+ * and why the leader can't activate that; undefined where there is only version 1. `state`: the
+ * checksum of its state at the last check. `paused`: the part of the last 5 to 10 seconds in which
+ * the process stood still, from 0 to 1. `writeMs`: the mean time of a write to the disk in these
+ * seconds. `notice`: what needs attention, as a sentence that follows the id of the node.
+ * `logFormat`: the newest format of log entries that it can read. `history`: the identity of the
+ * founding, restore or recovery that its data is from, once it is applied. `keepsNotes`: it keeps
+ * that identity when it changes the members.
+ */
+export type NodeStatus = v.InferOutput<typeof nodeStatus>;
+
+/** Throws a DecodeError. */
+export function parseStatus(text: string): NodeStatus {
+  return parsed(nodeStatus, text);
+}
+
+/** Throws a DecodeError. */
+export function parseStanding(text: string): Standing {
+  return parsed(standing, text);
+}
+
+function parsed<T>(schema: v.GenericSchema<unknown, T>, text: string): T {
+  try {
+    return v.parse(schema, JSON.parse(text));
+  } catch (error) {
+    throw new DecodeError('the status is invalid', { cause: error });
+  }
+}
