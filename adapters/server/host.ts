@@ -4,7 +4,7 @@
  */
 import type { IncomingMessage, Server } from 'node:http';
 import type { Observable } from 'rxjs';
-import { first, interval, merge, mergeMap, Subject, switchMap, take } from 'rxjs';
+import { AsyncSubject, first, interval, merge, mergeMap, Subject, switchMap, take } from 'rxjs';
 import { ConfigError } from '../../lib/config.js';
 import type { NodeId } from '../../lib/position.js';
 import type { Codec } from '../codec/values.js';
@@ -51,6 +51,13 @@ const followAfterHandOverMs = 150;
 
 const redialMs = 2000;
 
+/** What the network needs of the open port and store. */
+interface Opened {
+  readonly server: Server;
+  readonly snapshots: SnapshotStore<SnapshotFile>;
+  readonly initialVoters: readonly NodeId[] | undefined;
+}
+
 export class HostedNode {
   readonly node: ReplicaNode<SnapshotFile>;
   readonly security: Security;
@@ -59,18 +66,19 @@ export class HostedNode {
   /** The frames for the dashboard. They begin when the node takes part. */
   readonly frame$: Observable<string>;
   private readonly notices: Notices;
+  private readonly slowReads: SlowReads;
   private readonly guard: Guard<SnapshotFile>;
-  private initialVoters: readonly NodeId[] | undefined;
-  private server: Server | null = null;
-  private closePort: (() => Promise<void>) | null = null;
-  private snapshots: SnapshotStore<SnapshotFile> | null = null;
+  private readonly opened$ = new AsyncSubject<Opened>();
+  /** Run in this order when the node has ended. */
+  private readonly cleanups: (() => Promise<void> | void)[] = [() => this.security.close()];
+  private hasReportedListening = false;
 
   /** Starts the node. Throws a ConfigError. */
   constructor(
     private readonly options: HostOptions,
     private readonly application: Application,
   ) {
-    const { id, nodes, onEvent } = options;
+    const { id, nodes, initialVoters, onEvent } = options;
     const address = nodes[id] ?? options.listen;
     if ((options.cluster?.length ?? 0) > maxNameLength) {
       throw new ConfigError('cluster', `give a name of at most ${maxNameLength} characters`);
@@ -102,7 +110,8 @@ export class HostedNode {
         application,
         followAfterHandOverMs,
         store: () => this.open(),
-        network: (action$) => this.network()(action$),
+        network: (action$) =>
+          this.opened$.pipe(switchMap((opened) => this.network(opened)(action$))),
         connect: (each) => others.connect(each),
         identity: () => this.identity(address, application),
         addresses: {
@@ -117,9 +126,10 @@ export class HostedNode {
       first(() => report().log !== null),
       switchMap(() => feed.frame$),
     );
+    this.slowReads = new SlowReads(() => this.stopLeading(), this.node.scheduler);
     this.guard = new Guard(this.node, {
       ...{ id, address },
-      initialVoters: () => this.initialVoters ?? [],
+      initialVoters: (recovered) => initialVotersOf({ ...recovered, initialVoters }) ?? [],
       openStore: () => this.openStore(),
       others: () => others.all(),
       addressOf: (each) => others.addressOf(each),
@@ -166,17 +176,16 @@ export class HostedNode {
     } catch (error) {
       throw withHint(error, this.options.folder);
     } finally {
-      this.security.close();
-      await this.closePort?.();
+      for (const cleanup of this.cleanups) await cleanup();
     }
   }
 
   /** Opens the port first: a node whose port is taken must not touch the folder. */
   private async open(): Promise<ReplicaStore<SnapshotFile> | null> {
-    const { folder, listen: address, contacts = [], onEvent } = this.options;
+    const { folder, listen: address, contacts = [], initialVoters, onEvent } = this.options;
     const { tls } = this.security;
-    this.server = await listen(address, tls?.serverOptions());
-    this.closePort = servePort(this.server, this, this.options);
+    const server = await listen(address, tls?.serverOptions());
+    this.cleanups.push(servePort(server, this, this.options));
     const cluster =
       this.options.cluster ??
       (await findCluster({
@@ -185,9 +194,16 @@ export class HostedNode {
       }));
     if (cluster === null) return null;
     this.others.cluster = cluster;
-    const store = await this.guard.start.open();
+    // The start rules return the last store of `openStore`.
+    const store = (await this.guard.start.open()) as DiskStore<Batch> | null;
     if (store === null) return null;
     const { recovered } = store;
+    this.opened$.next({
+      server,
+      snapshots: this.slowReads.ofSnapshots(store.snapshots),
+      initialVoters: initialVotersOf({ ...recovered, initialVoters }),
+    });
+    this.opened$.complete();
     // Release the recovered entries after the first apply: the core has them by then.
     const applied$ = this.node.tracker.applied$.pipe(take(1));
     applied$.subscribe(() => Object.assign(recovered, { entries: null }));
@@ -205,10 +221,9 @@ export class HostedNode {
     };
     await completeRecovery({ folder, cluster, id }, this.application);
     const store = await diskStore({ folder, cluster, node: id, commands });
-    const { recovered, snapshots } = store;
-    this.initialVoters = initialVotersOf({ ...recovered, initialVoters });
+    const { recovered } = store;
     const missing =
-      this.initialVoters === initialVoters && addressOf === undefined
+      initialVotersOf({ ...recovered, initialVoters }) === initialVoters && addressOf === undefined
         ? initialVoters.find((voter) => this.others.addressOf(voter) === undefined)
         : undefined;
     if (missing !== undefined) {
@@ -217,10 +232,9 @@ export class HostedNode {
       throw new ConfigError('initialVoters', text);
     }
     this.node.addresses.readLog(recovered.entries, (await savedHead(store)).addresses);
-    if (this.snapshots === null) onEvent?.({ type: 'listening', address });
-    const slowReads = new SlowReads(() => this.stopLeading(), this.node.scheduler);
-    this.snapshots = slowReads.ofSnapshots(snapshots);
-    return { ...store, reader: slowReads.ofLog(store.reader) };
+    if (!this.hasReportedListening) onEvent?.({ type: 'listening', address });
+    this.hasReportedListening = true;
+    return { ...store, reader: this.slowReads.ofLog(store.reader) };
   }
 
   private stopLeading(): void {
@@ -244,10 +258,10 @@ export class HostedNode {
     };
   }
 
-  private network(): ReturnType<typeof websocketNetwork<Bytes, SnapshotFile>> {
+  private network(opened: Opened): ReturnType<typeof websocketNetwork<Bytes, SnapshotFile>> {
     const { id, maxSnapshotBytesPerSecond, onEvent } = this.options;
-    const { others, initialVoters, server, snapshots, guard } = this;
-    if (server === null || snapshots === null) throw new Error('the node has no store');
+    const { others, guard } = this;
+    const { server, snapshots, initialVoters } = opened;
     const isPeer = (request: IncomingMessage): boolean =>
       this.security.identify(request)?.role === 'node';
     // Followers connect to each other too, so that a transfer of the leadership is fast.

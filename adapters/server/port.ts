@@ -94,7 +94,7 @@ export function servePort(server: Server, host: Host, options: HostOptions): () 
         onPageRequest?.(request, host, who) ??
         Promise.resolve({ outcome: 'refused', text: 'this program is not a key-value store' }),
     }),
-    metrics.watching$,
+    metrics.watch(node.scheduler),
     security.renewal$(server),
   ).subscribe();
   return async () => {

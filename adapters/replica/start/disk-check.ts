@@ -12,6 +12,7 @@ import {
   timer,
 } from 'rxjs';
 import { clusterOf, uniqueNodes } from '../../../lib/cluster-config.js';
+import type { Recovered } from '../../../lib/config.js';
 import { ConfigError } from '../../../lib/config.js';
 import type { LogIndex, NodeId } from '../../../lib/position.js';
 import { comparePositions, origin } from '../../../lib/position.js';
@@ -29,7 +30,7 @@ type Barrier = Extract<NodeAnswer, { type: 'barrier' }>;
 
 export interface DiskCheckOptions<S = unknown> extends StartExchangeOptions {
   /** Of the store, or those of a new cluster if it is empty. */
-  readonly initialVoters: () => readonly NodeId[];
+  readonly initialVoters: (recovered: Recovered) => readonly NodeId[];
   readonly openStore: () => Promise<StartStore<S>>;
   /** Asks the known nodes for the addresses of others. */
   readonly findNodes?: () => Promise<unknown>;
@@ -175,7 +176,7 @@ export class DiskCheck<S = unknown> {
     if (stored) this.exchange.disks.dropNonMembers(uniqueNodes(stored));
     const end = endOf(store.recovered);
     const last = comparePositions(lostPosition, end) > 0 ? lostPosition : end;
-    const config = stored ?? clusterOf(initialVoters());
+    const config = stored ?? clusterOf(initialVoters(store.recovered));
     const known = { id, config, term, last, incarnation, isCut, lastSilenceMs: 0 };
     if (store.isOutdated || incarnationOf(id) > incarnation) return { ...known, disk: 'outdated' };
     if (term === 0) return { ...known, disk: 'empty' };

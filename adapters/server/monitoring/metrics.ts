@@ -4,7 +4,7 @@
  */
 import { getHeapStatistics } from 'node:v8';
 import { collectDefaultMetrics, Counter, exponentialBuckets, Gauge, Registry } from 'prom-client';
-import type { Observable } from 'rxjs';
+import type { Observable, SchedulerLike } from 'rxjs';
 import { defer, finalize, ignoreElements, interval, tap } from 'rxjs';
 import type { Action } from '../../../lib/action.js';
 import type { Input } from '../../../lib/input.js';
@@ -112,20 +112,22 @@ export class NodeMetrics {
   }
 
   /** Measures pauses of the event loop, and reports to the meter, while subscribed. Never emits. */
-  readonly watching$: Observable<never> = defer(() => {
-    const { meter } = this.options;
-    const stop = meter && reportTo(meter, this.registry, this.options.known().status.id);
-    let last = this.now();
-    return interval(tickMs).pipe(
-      tap(() => {
-        const now = this.now();
-        this.onTick(now - last);
-        last = now;
-      }),
-      ignoreElements(),
-      finalize(() => stop?.()),
-    );
-  });
+  watch(scheduler?: SchedulerLike): Observable<never> {
+    return defer(() => {
+      const { meter } = this.options;
+      const stop = meter && reportTo(meter, this.registry, this.options.known().status.id);
+      let last = this.now();
+      return interval(tickMs, scheduler).pipe(
+        tap(() => {
+          const now = this.now();
+          this.onTick(now - last);
+          last = now;
+        }),
+        ignoreElements(),
+        finalize(() => stop?.()),
+      );
+    });
+  }
 
   /** See `NodeStatus`. */
   get pausedPart(): number {

@@ -176,7 +176,7 @@ describe('/metrics', () => {
       // It looks every 50 ms. Before the second time, the process stood still for 900 ms.
       const times = { a: 50, b: 1000, c: 1050 };
       m.hot('49ms a 49ms b 49ms c', times).subscribe((ms) => (clock.ms = ms));
-      m.expect(metrics.watching$, '^ 160ms !').toBeObservable('-');
+      m.expect(metrics.watch(), '^ 160ms !').toBeObservable('-');
     })();
     expect(await text()).toContain('rxraft_event_loop_paused_seconds_total 0.9\n');
     expect(metrics.pausedPart).toBe(0.18);
@@ -210,7 +210,7 @@ describe('a meter of OpenTelemetry', () => {
     const reader = new PeriodicExportingMetricReader({ exporter });
     const provider = new MeterProvider({ readers: [reader] });
     const { clock, metrics } = node(provider.getMeter('rxraft'));
-    const watching = metrics.watching$.subscribe();
+    const watching = metrics.watch().subscribe();
     const onAnswer = metrics.measure(dispatch);
     clock.ms += 30;
     onAnswer(refused);
