@@ -59,7 +59,16 @@ const browserProjects = [
   {
     resolve,
     optimizeDeps: {
-      include: ['fast-check', 'idb', 'immutable', 'msgpackr', 'rxjs', 'rxjs-marbles', 'valibot'],
+      include: [
+        'fast-check',
+        'idb',
+        'immutable',
+        'msgpackr',
+        'rxjs',
+        'rxjs-marbles',
+        'sorted-btree',
+        'valibot',
+      ],
     },
     test: {
       name: 'within a page',

@@ -73,6 +73,12 @@ export class NotApplied extends RequestError {
   readonly outcome = 'notApplied';
 }
 
+/** The lease has expired or was ended, and its keys are deleted. Take a new one. */
+export class LeaseEnded extends RequestError {
+  override readonly name = 'LeaseEnded';
+  readonly outcome = 'notApplied';
+}
+
 /** The leadership or the node ended before the command was committed. It may still be applied. */
 export class OutcomeUnknown extends RequestError {
   override readonly name = 'OutcomeUnknown';

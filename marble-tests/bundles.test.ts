@@ -28,6 +28,7 @@ const entryPoints = new Map(
 const nodeOnly = [
   './storage/disk',
   './replica',
+  './key-value/node',
   './certificates',
   './trace/file',
   './network/websocket',

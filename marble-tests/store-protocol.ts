@@ -9,6 +9,7 @@ import {
   toStoreRequest,
   validateRequest,
 } from '../adapters/key-value/protocol.js';
+import { encodeAnswer } from '../adapters/key-value/transactions/encoding.js';
 import type { NodeAnswer } from '../adapters/replica/protocol.js';
 import { nodeProtocol } from '../adapters/replica/protocol.js';
 import type { Protocol } from '../adapters/rpc/protocol.js';
@@ -34,6 +35,11 @@ function toNodeAnswer(answer: StoreAnswer): NodeAnswer {
     case 'missing':
     case 'conflict':
       return { type: 'result', result: Uint8Array.of(results.indexOf(answer.type)) };
+    case 'committed':
+    case 'checkFailed':
+    case 'leaseEnded':
+    case 'overLimit':
+      return { type: 'reply', reply: encodeAnswer(answer) };
     case 'value':
       return { type: 'reply', reply: encodeValue(answer.value) };
     case 'snapshot':

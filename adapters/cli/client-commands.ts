@@ -1,7 +1,7 @@
 /** Options and requests that the client commands share. */
 import { fstatSync, writeFileSync } from 'node:fs';
 import type { Answer, Request } from '../key-value/protocol.js';
-import { askStore } from '../key-value/protocol.js';
+import { askStore } from '../key-value/ask.js';
 import { ClusterClient } from '../replica/cluster-client.js';
 import type { Dialer } from '../rpc/connection.js';
 import { nodeDialer, nodeTimeouts } from '../rpc/node-connection.js';

@@ -39,10 +39,7 @@ export function outcomeOf(request: Request, answer: Answer): Outcome {
         value: null,
         text: `snapshot up to entry ${answer.index}`,
       };
-    case 'status':
-    case 'watching':
-    case 'changes':
-    case 'current':
+    default:
       return refused(`${key}: the node sent an unexpected answer (${answer.type})`);
   }
 }
@@ -62,6 +59,7 @@ function keyOf(request: Request): string {
     case 'status':
     case 'snapshot':
     case 'transfer':
+    case 'transaction':
       return request.type;
     case 'get':
     case 'watch':

@@ -39,6 +39,20 @@ export function extendDiagram<T>(scheduler: SchedulerLike): MonoTypeOperatorFunc
   return tap(() => diagram?.onTestEvent());
 }
 
+/** For a stream that may emit at a deadline of the state. Infinity: there is none. */
+export function extendDiagramTo<T>(
+  deadline: () => number,
+  scheduler: SchedulerLike,
+): MonoTypeOperatorFunction<T> {
+  const diagram = isTurnScheduler(scheduler) ? null : diagramOf(scheduler);
+  if (diagram === null) return identity;
+  const { deadlines } = diagram;
+  return tap({
+    subscribe: () => deadlines.push(deadline),
+    finalize: () => deadlines.splice(deadlines.indexOf(deadline), 1),
+  });
+}
+
 /** Drops a node's messages in transit at the end, so that the remaining timers are the test's. */
 export function dropAfterDiagram(messages: Subscription): void {
   const diagram = diagramOf(asyncScheduler);
@@ -86,6 +100,7 @@ interface VirtualTime extends SchedulerLike {
 
 class Diagram {
   readonly stops = new Set<() => void>();
+  readonly deadlines: (() => number)[] = [];
   readonly messages = new Set<Subscription>();
   /** The fewest pending timers between two checks. It falls when a series of short timers ends. */
   private fewestTimers = { current: Infinity, previous: 0 };
@@ -137,6 +152,9 @@ class Diagram {
     const marbles = (time.flushTests ?? []).map(({ expected }) => expected?.at(-1)?.frame ?? 0);
     last.frame = Math.max(last.frame, due > now + shortMs ? due : 0, ...marbles);
     const planned = (this.planned ??= { frame: last.frame, count });
+    const deadlines = this.deadlines.map((each) => each()).filter(Number.isFinite);
+    if (deadlines.some((deadline) => deadline > now))
+      last.frame = Math.max(last.frame, now + shortMs);
     if (now <= last.frame) last.count = count;
     if (now <= planned.frame) planned.count = count;
     if (count - planned.count > timeouts.limit) {

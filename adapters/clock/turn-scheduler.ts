@@ -42,6 +42,11 @@ export function isTurnScheduler(scheduler: SchedulerLike | null): boolean {
   return scheduler === realScheduler || scheduler === turnScheduler;
 }
 
+/** The time of day, for deadlines that outlive a process. In virtual time, that time. */
+export function wallClockOf(scheduler: SchedulerLike): () => number {
+  return isTurnScheduler(scheduler) ? () => Date.now() : () => Math.floor(scheduler.now());
+}
+
 function schedulerOn(timers: Timers): SchedulerLike {
   return schedulerOf(
     () => timers.performance.now(),

@@ -1,23 +1,42 @@
 /**
  * The key-value store as a replicated application (§2): keys and values are bytes.
  *
- * The map is changed in place, because a copy for each command would cost in proportion to the
- * store. So all bytes that enter or leave it are copied.
+ * The store is changed in place, because a copy for each command would cost in proportion to its
+ * size. So all bytes that enter or leave it are copied.
  */
+import type { LogIndex } from '../../lib/position.js';
 import type { Receiver } from '../clock/virtual-time.js';
+import { DecodeError } from '../codec/values.js';
 import { NotApplied } from '../errors.js';
-import type { Application, Applied, NodeView, Pieces } from '../replica/application.js';
+import type {
+  Application,
+  ApplicationUpgrade,
+  Applied,
+  NodeView,
+  Pieces,
+} from '../replica/application.js';
 import { budgetNotice, fits, fullError } from '../replica/state/budget.js';
+import type { CommandPosition } from '../state-machine/options.js';
+import { PendingRequest } from '../state-machine/pending.js';
 import type { Command } from './commands.js';
 import { decodeCommand, validateEncoded } from './commands.js';
+import { toBytes, toKey } from './engine/keys.js';
+import { bytesPerKey } from './engine/ordered-map.js';
+import { valueOf } from './engine/records.js';
+import { readPiece, snapshotPieces, sumOfChecksums } from './engine/snapshot-pieces.js';
+import { firstRevision, Store } from './engine/store.js';
 import type { Result } from './protocol.js';
-import { SnapshotMap } from './snapshot-map.js';
-import { sumOfChecksums, readSnapshot, snapshotPieces } from './snapshot-pieces.js';
 import { decodeWatch, encodeValue, encodeWatchAnswer, results } from './protocol.js';
-import { watchKeys } from './watch.js';
-
-/** The memory that a key takes in addition to its bytes and those of its value. */
-const bytesPerKey = 32;
+import {
+  decodeTransaction,
+  encodeAnswer,
+  isTransaction,
+  setTime,
+  timeOf,
+} from './transactions/encoding.js';
+import { Execution, growthOf, holds } from './transactions/execution.js';
+import { isReadOnly, revisionAt, validateTransaction } from './transactions/transaction.js';
+import { encodeEffect, watchKeys } from './watch.js';
 
 const applied = Object.fromEntries(
   results.map((result, code) => [
@@ -27,65 +46,100 @@ const applied = Object.fromEntries(
 ) as Record<Result, Applied>;
 
 export class KeyValueApplication implements Application {
+  /** Until it is done, no key has a revision of its own, or an expiry. */
+  readonly upgrade: ApplicationUpgrade = { isDone: false, awaited: [] };
   /** Null while a snapshot is being loaded. */
-  private map: SnapshotMap | null = new SnapshotMap();
-  /** The quota and the status use these numbers while a snapshot is being loaded. */
-  private dropped = { size: 0, bytes: 0 };
+  loaded: Store | null = new Store();
+  /** The budget and the status use these numbers while a snapshot is being loaded. */
+  private dropped = { keys: 0, bytes: 0 };
+  /** What the writes may add that this node has logged, and not yet applied. */
+  private pendingBytes = 0;
+  private readonly reserved = { release: (bytes: number) => void (this.pendingBytes -= bytes) };
 
-  /** `maxBytes`: the limit of the state. */
+  /** `maxBytes`: the limit of the state. `now`: the time of day, which only a leader reads. */
   constructor(
     readonly maxBytes = Infinity,
     readonly warn: (text: string) => void = () => undefined,
+    readonly now: () => number = () => Date.now(),
   ) {}
 
   /** Throws a NotApplied while a snapshot is being loaded. */
-  get values(): SnapshotMap {
-    if (this.map === null) throw new NotApplied('this node is loading a snapshot');
-    return this.map;
+  get store(): Store {
+    if (this.loaded === null) throw new NotApplied('this node is loading a snapshot');
+    return this.loaded;
   }
 
   get keys(): number {
-    return (this.map ?? this.dropped).size;
+    return this.loaded?.keys.size ?? this.dropped.keys;
   }
 
-  /** An estimate of the memory that the keys and values take. */
   get bytes(): number {
-    return (this.map ?? this.dropped).bytes + this.keys * bytesPerKey;
+    return (this.loaded ?? this.dropped).bytes;
   }
 
   get notice(): string | undefined {
     return budgetNotice(this, 'delete keys, or raise --max-state');
   }
 
+  /** Also writes the time into a transaction. */
   admit<T>(bytes: Uint8Array, receiver: Receiver<T>): Receiver<T> | null {
-    // The length of the command is an upper bound for that of its key and value.
-    if (fits(this, bytes.length + bytesPerKey)) return receiver;
-    if (decodeCommand(bytes).type === 'delete') return receiver;
-    const advice = 'Delete keys, or start the nodes with a higher --max-state';
+    if (!isTransaction(bytes)) return this.reserve(growthOfOne(decodeCommand(bytes)), receiver);
+    setTime(bytes, this.now());
+    return this.reserve(growthOf(decodeTransaction(bytes)), receiver);
+  }
+
+  /** Counts these bytes until the returned receiver settles. Without room, rejects instead. */
+  reserve<T>(bytes: number, receiver: Receiver<T>): Receiver<T> | null {
+    if (bytes <= 0) return receiver;
+    if (fits(this, this.pendingBytes + bytes)) {
+      this.pendingBytes += bytes;
+      return new PendingRequest(this.reserved, bytes, receiver);
+    }
+    const advice = 'Delete keys, or start the nodes with a higher --max-state (maxStateBytes)';
     receiver.reject(fullError(this, 'the store', advice));
     return null;
   }
 
-  apply(bytes: Uint8Array): Applied {
-    return applied[this.change(decodeCommand(bytes))];
+  apply(bytes: Uint8Array, { index, offset }: CommandPosition): Applied {
+    // Older nodes refuse a transaction in the same way, and their snapshots have no revisions.
+    if (!this.upgrade.isDone) return applied[this.change(decodeCommand(bytes))];
+    const revision = revisionAt(index, offset);
+    if (!isTransaction(bytes)) return applied[this.change(decodeCommand(bytes), revision)];
+    const execution = new Execution(this.store, decodeTransaction(bytes), revision, timeOf(bytes));
+    const result = encodeAnswer(execution.run());
+    const { changes } = execution;
+    return { result, isChanged: changes.length > 0, effect: encodeEffect(changes) };
   }
 
-  change(command: Command): Result {
-    const { key, condition } = command;
-    if (condition !== null && !holds(condition, this.get(key))) return 'conflict';
-    if (command.type === 'delete') return this.values.delete(key) ? 'done' : 'missing';
-    this.values.set(key, command.value);
+  change(command: Command, revision = firstRevision): Result {
+    const { store } = this;
+    const { condition } = command;
+    const key = toKey(command.key);
+    const expected = condition === 'absent' ? null : condition;
+    if (condition !== null && !holds({ key, expected }, store)) return 'conflict';
+    if (command.type === 'delete') return store.delete(key) ? 'done' : 'missing';
+    store.put({ key, value: command.value, revision, expiry: 0 });
     return 'done';
   }
 
   /** The value is valid until the next change. */
   get(key: Uint8Array): Uint8Array | undefined {
-    return this.values.get(key);
+    const record = this.store.keys.get(toKey(key));
+    return record === null ? undefined : valueOf(record);
   }
 
   /** The value of a key. */
   query(key: Uint8Array): Uint8Array {
     return encodeValue(this.get(key));
+  }
+
+  /** Runs a transaction that only reads. */
+  read(query: Uint8Array, index: LogIndex): Uint8Array {
+    const transaction = decodeTransaction(query);
+    if (!isReadOnly(transaction)) throw new DecodeError('a query must not write');
+    const text = validateTransaction(transaction);
+    if (text !== null) return encodeAnswer({ type: 'overLimit', text });
+    return encodeAnswer(new Execution(this.store, transaction, revisionAt(index), 0).run());
   }
 
   /** The changes of keys, as `watchKeys` answers. */
@@ -94,41 +148,53 @@ export class KeyValueApplication implements Application {
     node: NodeView,
     signal: AbortSignal,
   ): AsyncGenerator<Uint8Array> {
-    const answers = watchKeys(decodeWatch(query), () => this.map, node, signal);
+    const answers = watchKeys(decodeWatch(query), () => this.loaded?.keys ?? null, node, signal);
     for await (const answer of answers) yield encodeWatchAnswer(answer);
   }
 
   describe(bytes: Uint8Array): string {
-    const command = decodeCommand(bytes);
-    const parts = command.type === 'put' ? [command.key, command.value] : [command.key];
-    const texts = parts.map((part) => JSON.stringify(Buffer.from(part).toString()));
-    return [command.type, ...texts].join(' ');
+    const steps = isTransaction(bytes)
+      ? decodeTransaction(bytes).operations
+      : [decodeCommand(bytes)];
+    const lines = steps.map((step) => {
+      const parts = 'key' in step ? [step.key, ...('value' in step ? [step.value] : [])] : [];
+      return [step.type, ...parts.map(quoted)].join(' ');
+    });
+    return lines.join(', ');
   }
 
   validate(bytes: Uint8Array): string | null {
-    return validateEncoded(bytes);
+    return isTransaction(bytes)
+      ? validateTransaction(decodeTransaction(bytes))
+      : validateEncoded(bytes);
   }
 
   snapshot(reuseBuffer = false): Iterable<Uint8Array> {
-    return snapshotPieces(this.values, reuseBuffer);
+    return snapshotPieces(this.store, this.upgrade.isDone, reuseBuffer);
   }
 
   checksums(): Iterable<number> {
-    return sumOfChecksums(this.values);
+    return sumOfChecksums(this.store, this.upgrade.isDone);
   }
 
   /** Drops the old keys first, to save memory. A running watch or backup may still hold them. */
   async restore(pieces: Pieces): Promise<() => void> {
-    const { size, bytes } = this.map ?? this.dropped;
-    this.dropped = { size, bytes };
-    this.map = null;
-    const values = await readSnapshot(pieces);
-    return () => (this.map = values);
+    this.dropped = { keys: this.keys, bytes: this.bytes };
+    this.loaded = null;
+    const store = new Store();
+    let isUpgraded = this.upgrade.isDone;
+    for await (const piece of pieces) isUpgraded = readPiece(store, piece);
+    return () => {
+      this.loaded = store;
+      this.upgrade.isDone = isUpgraded;
+    };
   }
 }
 
-/** Without a condition, deleting an absent key is `missing`; with one it is a conflict. */
-function holds(condition: 'absent' | Uint8Array, current: Uint8Array | undefined): boolean {
-  if (condition === 'absent') return current === undefined;
-  return current !== undefined && Buffer.compare(current, condition) === 0;
+function growthOfOne(command: Command): number {
+  return command.type === 'put' ? bytesPerKey + command.key.length + command.value.length : 0;
+}
+
+function quoted(part: Uint8Array | string): string {
+  return JSON.stringify(new TextDecoder().decode(typeof part === 'string' ? toBytes(part) : part));
 }

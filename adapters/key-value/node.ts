@@ -2,21 +2,13 @@
 import type { Observable } from 'rxjs';
 import { debounceTime, distinctUntilChanged, filter, map, take, tap } from 'rxjs';
 import type { NodeId } from '../../lib/position.js';
-import type { PageAnswer, PageRequest } from '../server/dashboard/requests.js';
-import type { Identity } from '../rpc/identity.js';
-import type { NodeRequest } from '../replica/protocol.js';
 import type { HostEvent } from '../server/events.js';
-import { HostedNode } from '../server/host.js';
-import type { HostOptions, RequestHandler } from '../server/options.js';
+import type { HostOptions } from '../server/options.js';
 import type { SecurityOptions } from '../server/security/security.js';
-import { printable } from '../server/text.js';
 import type { TraceFile, TraceFileOptions } from '../trace/file.js';
 import { traceFile } from '../trace/file.js';
-import { getHeapStatistics } from 'node:v8';
 import { KeyValueApplication } from './application.js';
-import { keyRoute } from './http.js';
-import type { Answer, Request } from './protocol.js';
-import { refuseKeys, results, toNodeRequest, toStoreAnswer, toStoreRequest } from './protocol.js';
+import { hostStore, storeSettingsOf } from './host.js';
 
 export interface KeyValueNodeOptions
   extends
@@ -60,9 +52,6 @@ export type KeyValueEvent =
   /** The trace can't be written any more. The node goes on. */
   | { readonly type: 'traceEnded'; readonly path: string; readonly cause: string };
 
-/** Lower values save disk space and shorten a restart, but reduce the throughput. */
-const snapshotAfter = { bytes: 128 << 20, commands: 500_000 };
-
 /** A removed node still answers the client that removed it, and stays if it is added again. */
 const removalDelayMs = 1000;
 
@@ -80,25 +69,20 @@ export async function runNode(
   const [trace, record] = [options.trace, options.record].map(
     (file) => file && new LazyTraceFile(file, onEvent),
   );
-  const host = new HostedNode(
+  const host = hostStore(
     {
       ...options,
       initialVoters: contacts.length > 0 ? [] : Object.keys(nodes),
-      snapshotEvery: { ...snapshotAfter, entries, ms: options.snapshotIntervalMs ?? Infinity },
+      snapshotEvery: { entries, ms: options.snapshotIntervalMs ?? Infinity },
       ...{ trace: trace?.write, record: record?.write },
-      authorize: refuseKeys,
-      describe: { request: describe, result: ([code = 0]) => results[code] ?? 'unknown' },
-      route: (hosted) => keyRoute((request, who) => ask(hosted, request, who)),
-      onPageRequest: answerPage,
       onEvent: (event) => {
         // A file that can't be written must be noticed before the node says that it listens.
         if (event.type === 'listening') for (const file of [trace, record]) file?.open();
         onEvent(event);
       },
     },
-    new KeyValueApplication(
-      options.maxStateBytes ?? getHeapStatistics().heap_size_limit / 2,
-      (text) => onEvent({ type: 'warning', text }),
+    new KeyValueApplication(storeSettingsOf(options).maxStateBytes, (text) =>
+      onEvent({ type: 'warning', text }),
     ),
   );
   const { node } = host;
@@ -148,54 +132,5 @@ class LazyTraceFile {
 
   close(): void {
     this.file?.close();
-  }
-}
-
-/** Names a request in the audit log, without values. Throws a DecodeError. */
-function describe(request: NodeRequest): string {
-  const asked = toStoreRequest(request);
-  const named = asked.type === 'command' ? asked.command : asked;
-  return 'key' in named ? `${named.type} ${printable(named.key)}` : named.type;
-}
-
-async function ask(host: RequestHandler, request: Request, who: Identity): Promise<Answer> {
-  return toStoreAnswer(await host.answer(toNodeRequest(request), who));
-}
-
-/** The dashboard shows the beginning of a longer value. */
-const maxShownBytes = 4096;
-
-async function answerPage(
-  request: PageRequest,
-  host: RequestHandler,
-  who: Identity,
-): Promise<PageAnswer> {
-  const bytesOf = (text: string): Uint8Array => new TextEncoder().encode(text);
-  const key = bytesOf(request.key);
-  const answer = await ask(
-    host,
-    request.type === 'get'
-      ? { type: 'get', key, stale: false }
-      : {
-          type: 'command',
-          command: { type: 'put', key, value: bytesOf(request.value), condition: null },
-        },
-    who,
-  );
-  switch (answer.type) {
-    case 'done':
-    case 'missing':
-      return { outcome: answer.type, text: '' };
-    case 'value': {
-      const { length } = answer.value;
-      const text = new TextDecoder().decode(answer.value.subarray(0, maxShownBytes));
-      const isWhole = length <= maxShownBytes;
-      return { outcome: 'value', text: isWhole ? text : `${text}… (${length} bytes)` };
-    }
-    case 'refused':
-    case 'unknown':
-      return { outcome: answer.type, text: answer.text };
-    default:
-      return { outcome: 'refused', text: 'the node sent an unexpected answer' };
   }
 }

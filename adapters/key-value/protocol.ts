@@ -5,14 +5,20 @@
 import type { LogIndex } from '../../lib/position.js';
 import { DecodeError, pack, unpackList } from '../codec/message-pack.js';
 import type { ChangeRefusalReason } from '../errors.js';
-import { errorMessage } from '../errors.js';
 import type { RequestId } from '../replica/requests/command-log.js';
 import type { NodeAnswer, NodeRequest, NodeStatus } from '../replica/protocol.js';
-import type { Identity } from '../rpc/identity.js';
 import type { Failure } from '../rpc/protocol.js';
 import { isFailure } from '../rpc/protocol.js';
 import type { Command } from './commands.js';
 import { decodeCommand, encodeCommand, validateCommand, validateKey } from './commands.js';
+import {
+  answerOf,
+  decodeTransaction,
+  encodeTransaction,
+  isTransaction,
+} from './transactions/encoding.js';
+import type { Transaction, TransactionAnswer } from './transactions/transaction.js';
+import { isReadOnly, validateTransaction } from './transactions/transaction.js';
 
 export type { NodeStatus } from '../replica/protocol.js';
 
@@ -23,6 +29,8 @@ export interface WatchRequest {
   readonly isPrefix: boolean;
   /** The log index to begin with; null: from now on; 0: with the current values. */
   readonly from: LogIndex | null;
+  /** Skips this many commands of the entry `from`. Default 0. */
+  readonly offset?: number | undefined;
 }
 
 export type Request =
@@ -30,6 +38,8 @@ export type Request =
   | { readonly type: 'command'; readonly command: Command; readonly requestId?: RequestId | null }
   /** `stale`: the asked node answers from its own state, without the leader. */
   | { readonly type: 'get'; readonly key: Uint8Array; readonly stale: boolean }
+  /** `stale` applies only if it writes nothing. */
+  | { readonly type: 'transaction'; readonly transaction: Transaction; readonly stale?: boolean }
   | WatchRequest
   | Extract<NodeRequest, { readonly type: 'status' | 'add' | 'remove' | 'snapshot' | 'transfer' }>;
 
@@ -72,6 +82,7 @@ export type StoreAnswer =
   | { readonly type: 'changeRefused'; readonly reason: ChangeRefusalReason; readonly text: string }
   /** The disk has a snapshot up to this index. */
   | { readonly type: 'snapshot'; readonly index: LogIndex }
+  | TransactionAnswer
   | WatchAnswer;
 
 export type Answer = StoreAnswer | Failure;
@@ -91,21 +102,8 @@ const presentKey = 1;
 /** Returns which limit a request exceeds, or null. */
 export function validateRequest(request: Request): string | null {
   if (request.type === 'command') return validateCommand(request.command);
+  if (request.type === 'transaction') return validateTransaction(request.transaction);
   return 'key' in request ? validateKey(request.key) : null;
-}
-
-/** Sends a request of the store through a client of the node protocol. Never rejects. */
-export async function askStore(
-  client: { ask(request: NodeRequest): Promise<NodeAnswer | Failure> },
-  request: Request,
-): Promise<Answer> {
-  const text = validateRequest(request);
-  if (text !== null) return { type: 'refused', reason: 'tooLarge', text };
-  try {
-    return toStoreAnswer(await client.ask(toNodeRequest(request)));
-  } catch (error) {
-    return { type: 'unknown', text: `the node breaks the protocol: ${errorMessage(error)}` };
-  }
 }
 
 export function toNodeRequest(request: Request): NodeRequest {
@@ -118,6 +116,12 @@ export function toNodeRequest(request: Request): NodeRequest {
       };
     case 'get':
       return { type: 'query', query: request.key, stale: request.stale };
+    case 'transaction': {
+      const bytes = encodeTransaction(request.transaction);
+      return isReadOnly(request.transaction)
+        ? { type: 'query', query: bytes, stale: request.stale === true, isStructured: true }
+        : { type: 'dispatch', requestId: null, command: bytes };
+    }
     case 'watch':
       return { type: 'subscribe', query: encodeWatch(request) };
     default:
@@ -129,11 +133,13 @@ export function toNodeRequest(request: Request): NodeRequest {
 export function toStoreRequest(request: NodeRequest): Request {
   switch (request.type) {
     case 'dispatch': {
+      if (isTransaction(request.command)) return transactionRequest(request.command);
       const { requestId } = request;
       const command = decodeCommand(request.command);
       return { type: 'command', command, ...(requestId !== null && { requestId }) };
     }
     case 'query':
+      if (request.isStructured) return transactionRequest(request.query, request.stale);
       return { type: 'get', key: request.query, stale: request.stale };
     case 'subscribe':
       return decodeWatch(request.query);
@@ -148,20 +154,8 @@ export function toStoreRequest(request: NodeRequest): Request {
   }
 }
 
-/**
- * Returns why this client may not use the keys of a request, or null. Throws a DecodeError for a
- * request that has no key.
- */
-export function refuseKeys({ name, prefixes }: Identity, request: NodeRequest): string | null {
-  if (prefixes.length === 0) return null;
-  const asked = toStoreRequest(request);
-  const { key } = asked.type === 'command' ? asked.command : { key: new Uint8Array(), ...asked };
-  // A watch of a prefix is allowed if that begins with an allowed one.
-  const isAllowed = prefixes.some((prefix) => {
-    const bytes = new TextEncoder().encode(prefix);
-    return bytes.every((byte, at) => key[at] === byte);
-  });
-  return isAllowed ? null : `${name} may use only keys that begin with ${prefixes.join(' or ')}`;
+function transactionRequest(bytes: Uint8Array, stale = false): Request {
+  return { type: 'transaction', transaction: decodeTransaction(bytes), stale };
 }
 
 /** Throws a DecodeError. */
@@ -172,8 +166,9 @@ export function toStoreAnswer(answer: NodeAnswer | Failure): Answer {
   switch (answer.type) {
     case 'result': {
       const type = results[answer.result[0] ?? results.length];
-      if (type === undefined) throw new DecodeError('the result of a command is unknown');
-      return { type };
+      const known = type === undefined ? answerOf(unpackList(answer.result)) : { type };
+      if (known === null) throw new DecodeError('the result of a command is unknown');
+      return known;
     }
     case 'reply':
       return decodeReply(answer.reply);
@@ -203,21 +198,21 @@ function decodeReply(reply: Uint8Array): StoreAnswer {
   if (kind === missingKey) return { type: 'missing' };
   // The reply is a copy already, so the value may alias it.
   if (kind === presentKey) return { type: 'value', value: reply.subarray(1) };
-  return decodeWatchAnswer(reply);
+  return answerOf(unpackList(reply)) ?? decodeWatchAnswer(reply);
 }
 
-function encodeWatch({ key, isPrefix, from }: WatchRequest): Uint8Array {
-  return new Uint8Array(pack([key, isPrefix, from]));
+function encodeWatch({ key, isPrefix, from, offset }: WatchRequest): Uint8Array {
+  return new Uint8Array(pack([key, isPrefix, from, ...(offset ? [offset] : [])]));
 }
 
 /** Throws a DecodeError. */
 export function decodeWatch(query: Uint8Array): WatchRequest {
-  const [key, isPrefix, from = null] = unpackList(query);
+  const [key, isPrefix, from = null, offset] = unpackList(query);
   const isValid = key instanceof Uint8Array && typeof isPrefix === 'boolean';
   if (!isValid || (from !== null && !isIndex(from)) || validateKey(key) !== null) {
     throw new DecodeError('the request to watch keys is invalid');
   }
-  return { type: 'watch', key, isPrefix, from };
+  return { type: 'watch', key, isPrefix, from, ...(isIndex(offset) && { offset }) };
 }
 
 const kinds = { watching: 1, changes: 2, current: 3 } as const;
@@ -245,7 +240,7 @@ export function decodeWatchAnswer(reply: Uint8Array): WatchAnswer {
   throw new DecodeError('the reply has an unknown kind or invalid fields');
 }
 
-function changesOf(fields: readonly unknown[]): KeyChange[] {
+export function changesOf(fields: readonly unknown[]): KeyChange[] {
   const changes: KeyChange[] = [];
   for (let at = 0; at < fields.length; at += 2) {
     const [key, value] = [fields[at], fields[at + 1]];

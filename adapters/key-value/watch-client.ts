@@ -37,7 +37,13 @@ export function watchThroughReconnects(settings: WatchSettings): Observable<Watc
       position: () => from,
       isCaughtUp: () => idleAnswers > 1,
       resume: (url) => ({
-        request: toNodeRequest({ type: 'watch', key, isPrefix, from }),
+        request: toNodeRequest({
+          type: 'watch',
+          key,
+          isPrefix,
+          from,
+          offset: from === settings.from ? settings.offset : 0,
+        }),
         history: history.check(url),
       }),
       onAnswer: (answer) => {

@@ -1,16 +1,19 @@
 /** Reports the changes of keys to a client, starting at an index of the log. */
+import { firstValueFrom, timer } from 'rxjs';
 import type { LogIndex } from '../../lib/position.js';
+import { currentScheduler } from '../clock/turn-scheduler.js';
+import { packTemporary, unpackList } from '../codec/message-pack.js';
 import type { ChangeEncoding, ChangeSource } from '../replica/requests/changes.js';
 import { streamChanges } from '../replica/requests/changes.js';
 import type { CommandBatch, RecentCommands } from '../replica/recent-commands.js';
 import { decodeCommand } from './commands.js';
-import type { FrozenMap } from './frozen-map.js';
-import { keyOf, valueOf } from './slabs.js';
-import type { SnapshotMap } from './snapshot-map.js';
+import { FrozenRange } from './engine/frozen-range.js';
+import type { Key, Range } from './engine/keys.js';
+import { onlyKey, toBytes, toKey, withPrefix } from './engine/keys.js';
+import type { OrderedMap } from './engine/ordered-map.js';
+import { keyBytesOf, valueOf } from './engine/records.js';
 import type { KeyChange, WatchAnswer, WatchRequest } from './protocol.js';
-
-/** The approximate size of an answer, in bytes of keys and values. */
-const answerBytes = 256 << 10;
+import { changesOf } from './protocol.js';
 
 /** The limit of a `Backlog`. It is low, because each client has its own. */
 const maxBacklogBytes = 256 << 10;
@@ -18,8 +21,7 @@ const maxBacklogBytes = 256 << 10;
 /** The overhead of each pair, counted as bytes. */
 const pairBytes = 256;
 
-/** The number of keys that are compared in one turn of the event loop. */
-const keysPerTurn = 8192;
+const valuesPerAnswer = 1024;
 
 /** Sends the current index after this many entries without a change of a watched key. */
 const maxUnreportedEntries = 1000;
@@ -27,19 +29,8 @@ const maxUnreportedEntries = 1000;
 /** A node that has not reached the requested index ends the watch after this many answers. */
 const maxIdleAnswers = 2;
 
-/** Each view keeps old values and slows down writes, so it ends after changes of this size. */
-const maxChangedBytes = 64 << 20;
-
-/** All keys and values at an index. */
-interface View {
-  readonly index: LogIndex;
-  readonly frozen: FrozenMap;
-  readonly keyCount: number;
-  readers: number;
-}
-
-/** The newest view of each store, while it is in use: clients that begin together share it. */
-const views = new WeakMap<SnapshotMap, WeakRef<View>>();
+/** The old values that are kept for all clients that still read the current ones. */
+const maxKeptBytes = 128 << 20;
 
 /**
  * Yields the changes from the index `from` on. Without `from`, starts after the last entry that
@@ -49,7 +40,7 @@ const views = new WeakMap<SnapshotMap, WeakRef<View>>();
  */
 export function watchKeys(
   request: WatchRequest,
-  store: () => SnapshotMap | null,
+  store: () => OrderedMap | null,
   node: ChangeSource,
   signal: AbortSignal,
   idleMs?: number,
@@ -66,7 +57,7 @@ export function watchKeys(
     current: () => {
       const values = store();
       sentIndex = node.appliedIndex;
-      return values && currentValues(values, node, request);
+      return values && inTurns(currentValues(values, node, request));
     },
     changes: (after) => {
       const [batch] = node.recent.after(after, 1);
@@ -90,20 +81,37 @@ export function watchKeys(
   return streamChanges(node, encoding, start, signal, idleMs);
 }
 
-function changesIn({ commands }: CommandBatch, request: WatchRequest): KeyChange[] {
+/** What `recent` keeps of a transaction. Valid until the next `pack`. */
+export function encodeEffect(changes: readonly (readonly [Key, Uint8Array | null])[]): Uint8Array {
+  const fields: unknown[] = [];
+  for (const [key, value] of changes) fields.push(toBytes(key), value);
+  return packTemporary(fields);
+}
+
+/** An effect is a MessagePack list, and a single command begins with a low byte. */
+function decodeEffect(bytes: Uint8Array): KeyChange[] {
+  if ((bytes[0] ?? 0) >= 0x90) return changesOf(unpackList(bytes));
+  const command = decodeCommand(bytes);
+  return [{ key: command.key, value: command.type === 'put' ? command.value : null }];
+}
+
+export function changesIn({ index, commands }: CommandBatch, request: WatchRequest): KeyChange[] {
   const changes: KeyChange[] = [];
-  for (const bytes of commands) {
-    if (bytes === null) continue;
-    const command = decodeCommand(bytes);
-    if (!isWatched(command.key, request)) continue;
-    changes.push({ key: command.key, value: command.type === 'put' ? command.value : null });
+  for (const bytes of index === request.from ? commands.slice(request.offset) : commands) {
+    for (const change of bytes === null ? [] : decodeEffect(bytes)) {
+      if (isWatched(change.key, request)) changes.push(change);
+    }
   }
   return changes;
 }
 
 function isWatched(key: Uint8Array, { key: watched, isPrefix }: WatchRequest): boolean {
   if (isPrefix ? key.length < watched.length : key.length !== watched.length) return false;
-  return Buffer.compare(key.subarray(0, watched.length), watched) === 0;
+  return watched.every((byte, at) => key[at] === byte);
+}
+
+export function watchedRange({ key, isPrefix }: WatchRequest): Range {
+  return (isPrefix ? withPrefix : onlyKey)(toKey(key));
 }
 
 /**
@@ -143,66 +151,40 @@ class Backlog {
   }
 }
 
-/**
- * Yields the current values, then the changes made meanwhile. Returns the index to continue after.
- * A prefix may reuse an older view.
- */
-async function* currentValues(
-  store: SnapshotMap,
+/** Yields the current values, then the changes meanwhile. Returns the index to continue after. */
+export function* currentValues(
+  map: OrderedMap,
   { recent, appliedIndex: index }: ChangeSource,
   request: WatchRequest,
-): AsyncGenerator<WatchAnswer, LogIndex> {
-  if (!request.isPrefix) {
-    const { key } = request;
-    const value = store.get(key)?.slice();
-    yield { type: 'current', index, isLast: true, values: value ? [{ key, value }] : [] };
-    return index;
-  }
-  let view = views.get(store)?.deref();
-  if (view === undefined || view.frozen.isReleased || view.index < recent.startIndex) {
-    view = { index, frozen: store.freeze(maxChangedBytes), keyCount: store.size, readers: 0 };
-    views.set(store, new WeakRef(view));
-  }
-  const backlog = new Backlog(view.index, recent, request);
-  view.readers += 1;
+): Generator<WatchAnswer, LogIndex> {
+  const frozen = new FrozenRange(map, watchedRange(request), maxKeptBytes);
+  const backlog = new Backlog(index, recent, request);
   try {
-    yield* piecesOf(view, request, backlog);
+    while (!frozen.isRead) {
+      backlog.collect();
+      const copies = frozen.next(valuesPerAnswer).map((record) => record.slice());
+      const values = copies.map((copy) => ({ key: keyBytesOf(copy), value: valueOf(copy) }));
+      yield { type: 'current', index, isLast: frozen.isRead, values };
+    }
   } finally {
-    view.readers -= 1;
-    if (view.readers === 0) view.frozen.release();
+    frozen.release();
   }
   yield* backlog.answers;
   return backlog.index;
 }
 
-/** The values of a view in pieces, with a turn of the event loop after each. */
-async function* piecesOf(
-  { index, frozen, keyCount }: View,
-  request: WatchRequest,
-  backlog: Backlog,
-): AsyncGenerator<WatchAnswer> {
-  let piece: KeyChange[] = [];
-  let bytes = 0;
-  let compared = 0;
-  let unread = keyCount;
-  for (const records of frozen.read()) {
-    backlog.collect();
-    unread -= records.length;
-    const watched = records.filter((record) => isWatched(keyOf(record), request));
-    for (const copy of watched.map((record) => record.slice())) {
-      piece.push({ key: keyOf(copy), value: valueOf(copy) });
-      bytes += pairBytes + copy.length;
-      if (bytes < answerBytes) continue;
-      yield { type: 'current', index, isLast: false, values: piece };
-      piece = [];
-      bytes = 0;
-      await new Promise(setImmediate);
+/** Lets the event loop run after each piece of the values. */
+async function* inTurns(
+  answers: Generator<WatchAnswer, LogIndex>,
+): AsyncGenerator<WatchAnswer, LogIndex> {
+  const scheduler = currentScheduler();
+  try {
+    for (let next = answers.next(); ; next = answers.next()) {
+      if (next.done === true) return next.value;
+      yield next.value;
+      if (next.value.type === 'current') await firstValueFrom(timer(0, scheduler));
     }
-    compared += records.length;
-    if (compared < keysPerTurn) continue;
-    compared = 0;
-    await new Promise(setImmediate);
+  } finally {
+    answers.return(0);
   }
-  if (unread > 0) throw new Error('the client reads the current values too slowly');
-  yield { type: 'current', index, isLast: true, values: piece };
 }

@@ -1,5 +1,5 @@
 /** What a node replicates: a deterministic state machine, whose commands and results are bytes. */
-import type { LogIndex } from '../../lib/position.js';
+import type { LogIndex, NodeId } from '../../lib/position.js';
 import type { Receiver } from '../clock/virtual-time.js';
 import type { Codec } from '../codec/values.js';
 import { crc32 } from '../codec/checksum.js';
@@ -28,6 +28,16 @@ export interface Applied {
   readonly result: Uint8Array;
   /** False: the state is as before, and followers need not apply the command. */
   readonly isChanged: boolean;
+  /** What `recent` keeps of the change. Default: the command. */
+  readonly effect?: Uint8Array;
+}
+
+/** Lets an application wait until all members can apply its newer commands. */
+export interface ApplicationUpgrade {
+  /** Part of the replicated state. */
+  isDone: boolean;
+  /** The members that were older or silent when this node asked last. */
+  awaited: readonly NodeId[];
 }
 
 /** What an application sees of its node. */
@@ -60,6 +70,8 @@ export interface Application {
   restore(pieces: Pieces, version: number): Promise<() => void>;
   /** Answers a client from the state. Throws a DecodeError for a query that it does not know. */
   query?(query: Uint8Array): Uint8Array;
+  /** The same for a structured query. `index`: the last applied entry. */
+  read?(query: Uint8Array, index: LogIndex): Uint8Array;
   /** Answers a client again and again, until the signal ends it. */
   subscribe?(query: Uint8Array, node: NodeView, signal: AbortSignal): AsyncIterable<Uint8Array>;
   /** A command as text, for recordings. Throws a DecodeError. */
@@ -83,6 +95,8 @@ export interface Application {
   readonly versions?: VersionedState<unknown, never, unknown>;
   /** Default: a restarted node does not compare its replay with its last run. */
   readonly replay?: ReplayCheck;
+  /** Default: all releases can apply all its commands. */
+  readonly upgrade?: ApplicationUpgrade;
   /** The number of keys, for the status of the node. */
   readonly keys?: number;
   /** The bytes of the state, for the status of the node. */

@@ -3,18 +3,7 @@
  * well.
  * `replica` brings a disk and a port, for Node.
  */
-import type { Observable } from 'rxjs';
-import {
-  asyncScheduler,
-  BehaviorSubject,
-  defer,
-  distinctUntilChanged,
-  filter,
-  map,
-  merge,
-  pipe,
-  take,
-} from 'rxjs';
+import { asyncScheduler, BehaviorSubject, defer, filter, map, merge, pipe, take } from 'rxjs';
 import { ConfigError } from '../../lib/config.js';
 import { converting, promiseOf } from '../clock/virtual-time.js';
 import { checksumOf } from '../codec/checksum.js';
@@ -35,7 +24,7 @@ import type {
   ReducerOptions,
   Replica,
 } from './options.js';
-import { validateVoters } from './protocol.js';
+import { handleOf } from './handle.js';
 import { selectFrom } from './select.js';
 import { guardedNode } from './start/custom-start.js';
 import { ofType } from '../../lib/selectors.js';
@@ -158,20 +147,7 @@ export function replicaOn<State, Command, Result, S>(
   const { status$, applied$, loaded$ } = node.tracker;
   const { id } = node.options;
   const { versions } = application;
-  // The program may neither await `started` nor subscribe to a stream.
-  ended.catch((error: unknown) => application.warn(`${id} has ended: ${errorMessage(error)}`));
-  const started = promiseOf<undefined>(
-    (receiver) =>
-      loaded$.subscribe((isLoaded) => {
-        if (isLoaded) return receiver.resolve(undefined);
-        ended.then(
-          () => receiver.reject(new NotApplied('the node was stopped during its start')),
-          (error: unknown) => receiver.reject(error),
-        );
-      }),
-    node.scheduler,
-  );
-  started.catch(() => undefined);
+  const handle = handleOf(node, ended);
   let readEarly: { readonly state: unknown } | null = null;
   loaded$.subscribe((isLoaded) => {
     if (!isLoaded || readEarly === null || readEarly.state === versions.visible) return;
@@ -216,16 +192,12 @@ export function replicaOn<State, Command, Result, S>(
       client.dispatch(bytes, requestId, decoding);
     }, scheduler);
   return {
-    ...{ id, started, scheduler, state$ },
+    ...{ ...handle, state$ },
     // Also after `state$` has ended.
     get state() {
       if (!node.tracker.isLoaded) readEarly ??= { state: versions.visible };
       return application.state;
     },
-    role$: part(status$, ({ role }) => role),
-    leader$: part(status$, ({ leaderId }) => leaderId),
-    isLeader$: part(status$, ({ role, priority }) => role === 'leader' && priority !== 0),
-    status$: status$.asObservable(),
     select: selectFrom(state$, () => application.state),
     dispatch,
     dispatch$: (command, how) => defer(() => dispatch(command, how)),
@@ -235,16 +207,7 @@ export function replicaOn<State, Command, Result, S>(
         if (how.consistency === 'stale') client.readStale(selecting);
         else client.read(selecting);
       }, scheduler),
-    changeVoters: async (voters) => {
-      refuse(validateVoters(voters));
-      await client.change({ type: 'changeVoters', voters });
-    },
-    stop: () => node.stop(),
   };
-}
-
-function part<T, Part>(source$: Observable<T>, selector: (value: T) => Part): Observable<Part> {
-  return source$.pipe(map(selector), distinctUntilChanged());
 }
 
 function refuse(fault: string | null): void {

@@ -45,6 +45,8 @@ const nodeStatus = v.object({
   paused: v.optional(v.pipe(v.number(), v.minValue(0))),
   writeMs: v.optional(count),
   logFormat: v.optional(count),
+  /** Only until a store is upgraded. On the leader: the members that are older, or silent. */
+  upgradeAwaits: v.optional(v.array(v.string())),
   history: v.optional(v.string()),
   keepsNotes: v.optional(v.boolean()),
 });

@@ -16,6 +16,7 @@ import type { Batch } from './operators/unloading.js';
 import type { ReplicaStore } from './options.js';
 import type { Connect } from './peers.js';
 import { noAnswer } from './peers.js';
+import { upgradeVersion } from './requests/command-log.js';
 import type { NodeState, StateParts } from './state/node-state.js';
 import { nodeState } from './state/node-state.js';
 
@@ -65,6 +66,7 @@ export function nodeView<S>(parts: NodeParts<S>, store: ReplicaStore<S>): NodeVi
     membership: new MembershipChanger({
       ...{ id: options.id, config$, leader$, sender$, stateMachine: state.machine, scheduler },
       askStatus: options.addresses?.askStatus ?? noAnswer,
+      logFormat: () => (options.application.upgrade?.isDone ? upgradeVersion : 0),
       addresses: () => replicated.addresses,
       addressOf: (id) => addresses.addressOf(id),
     }),

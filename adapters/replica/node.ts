@@ -10,6 +10,7 @@ import { checkMembership } from './duties/membership-check.js';
 import { promoteNonVoters } from './duties/rejoin.js';
 import { expireSessions } from './duties/session-expiry.js';
 import { compareStates } from './duties/state-checks.js';
+import { upgradeLog } from './duties/upgrade.js';
 import { switchVersions } from './duties/version-switch.js';
 import type { NodeParts } from './node-view.js';
 import { nodeView } from './node-view.js';
@@ -30,6 +31,7 @@ const ownDuties = [
   checkMembership,
   promoteNonVoters,
   switchVersions,
+  upgradeLog,
   compareStates,
   expireSessions,
 ];

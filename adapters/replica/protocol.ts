@@ -37,7 +37,13 @@ export type NodeRequest =
   /** The index that a state must have reached to be linearizable now. */
   | { readonly type: 'readIndex' }
   /** A question to the application. `stale`: the asked node answers, without the leader. */
-  | { readonly type: 'query'; readonly query: Uint8Array; readonly stale: boolean }
+  | {
+      readonly type: 'query';
+      readonly query: Uint8Array;
+      readonly stale: boolean;
+      /** Only for nodes with an upgraded log. Default false. */
+      readonly isStructured?: true;
+    }
   /** A question to the application that has many answers, until the connection is closed. */
   | { readonly type: 'subscribe'; readonly query: Uint8Array }
   /** The commands after an index, or the state first. Answered by updates without end. */
@@ -181,9 +187,16 @@ const requestKinds: { readonly [Type in NodeRequest['type']]: RequestKind<Reques
   },
   query: {
     ...{ code: 5, role: 'read' },
-    fields: ({ query, stale }) => [query, stale],
-    parse: ([query, stale]) =>
-      query instanceof Uint8Array && typeof stale === 'boolean' && { type: 'query', query, stale },
+    fields: ({ query, stale, isStructured }) =>
+      isStructured ? [query, stale, true] : [query, stale],
+    parse: ([query, stale, isStructured]) =>
+      query instanceof Uint8Array &&
+      typeof stale === 'boolean' && {
+        type: 'query',
+        query,
+        stale,
+        ...(isStructured === true && { isStructured }),
+      },
   },
   subscribe: {
     ...{ code: 6, role: 'read' },
@@ -251,6 +264,7 @@ export function nodeProtocol(
           validateCommand(request.command, highestMaxCommandBytes) ?? validate(request.command)
         );
       }
+      if ('isStructured' in request) return validateCommand(request.query);
       const length = 'query' in request ? request.query.length : 0;
       return length <= maxQueryBytes
         ? null

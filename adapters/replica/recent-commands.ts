@@ -15,6 +15,9 @@ export interface CommandBatch {
 export const maxBatches = 8192;
 export const maxBytes = 8 << 20;
 
+/** Deleted ranges can change more keys than fit into one answer. */
+const maxBatchBytes = (16 << 20) - 2048;
+
 /** The memory of a byte array, without its bytes. */
 const bytesPerCommand = 128;
 
@@ -48,7 +51,8 @@ export class RecentCommands {
     batch.bytes += bytes;
     this.bytes += bytes;
     batch.commands.push(command && new Uint8Array(command));
-    this.shorten();
+    if (batch.bytes > maxBatchBytes) this.reset(index);
+    else this.shorten();
   }
 
   /** A snapshot has replaced the log up to `index`. */

@@ -5,7 +5,7 @@ import type { LogTail } from './log-tail.js';
 import { tailOf } from './log-tail.js';
 import type { NodeParts, NodeView } from './node-view.js';
 import type { NodeStatus } from './protocol.js';
-import { expiryVersion } from './requests/command-log.js';
+import { upgradeVersion } from './requests/command-log.js';
 import type { ReplicaStatus } from './status.js';
 
 /** The status, with the parts that the protocol does not carry. */
@@ -36,7 +36,7 @@ export function nodeStatusOf<S>(node: NodeParts<S> | NodeView<S>): NodeStatus {
     const address = addresses.addressOf(each);
     if (address !== undefined) members.set(each, address);
   }
-  const { keys, bytes, versions } = options.application;
+  const { keys, bytes, versions, upgrade } = options.application;
   return {
     ...{ ...own, id, address: members.get(id) ?? own.address, role, term, commit, applied },
     ...{ leader, ...(keys !== undefined && { keys }), ...(bytes !== undefined && { bytes }) },
@@ -45,7 +45,8 @@ export function nodeStatusOf<S>(node: NodeParts<S> | NodeView<S>): NodeStatus {
     ...(versions !== undefined && versions.newest > 1 && { reducer: versions.status }),
     ...(tracker.checksum !== null && { state: tracker.checksum }),
     ...(history$.value !== null && { history: history$.value }),
-    logFormat: expiryVersion,
+    ...(upgrade?.isDone === false && { upgradeAwaits: [...upgrade.awaited] }),
+    logFormat: upgradeVersion,
     keepsNotes: true,
   };
 }

@@ -77,6 +77,7 @@ export class HostedNode {
   constructor(
     private readonly options: HostOptions,
     private readonly application: Application,
+    moreDuties: readonly Duty<SnapshotFile>[] = [],
   ) {
     const { id, nodes, initialVoters, onEvent } = options;
     const address = nodes[id] ?? options.listen;
@@ -103,6 +104,7 @@ export class HostedNode {
       (node) => this.guard.watch(node),
       (node) => this.guard.endIfSuperseded(node),
       (node) => notices.reportEvents(node),
+      ...moreDuties,
     ];
     this.node = new ReplicaNode(
       {

@@ -1,20 +1,14 @@
 /** A replicated reducer on Node, with a disk and a port. */
-import { validateNodeId } from '../../lib/cluster-config.js';
 import { ConfigError } from '../../lib/config.js';
 import type { NodeId } from '../../lib/position.js';
-import { defaultMaxFrameBytes } from '../network/websocket/options.js';
 import { reducerApplication, replicaOn } from '../replica/custom-replica.js';
 import type { ReducerOptions, Replica } from '../replica/options.js';
 import type { NodeRequest } from '../replica/protocol.js';
-import { isLoopback } from '../rpc/address.js';
 import type { Identity } from '../rpc/identity.js';
-import { validateAllowedHost, validateAllowedOrigin } from './access.js';
 import type { HostEvent } from './events.js';
-import { describeEvent, warningEvents } from './events.js';
 import { HostedNode } from './host.js';
 import type { OnRequest } from './http.js';
-import { parseAddress, validateAddress, validateNodeAddress } from './listen.js';
-import { stripControlChars } from './text.js';
+import { hostOptionsOf } from './program-options.js';
 import { sharedStateSize } from './monitoring/heap.js';
 import type { Meter } from './monitoring/open-telemetry.js';
 import type { Authorize } from './security/rights.js';
@@ -154,37 +148,29 @@ export interface ReplicaOptions<State, Command, Result>
 export function replica<State, Command, Result>(
   options: ReplicaOptions<State, Command, Result>,
 ): Replica<State, Command, Result> {
-  const { nodes, cluster = 'replica' } = options;
-  const listen = validate(options);
+  const { cluster = 'replica' } = options;
+  const shared = hostOptionsOf(options, (text) => application.warn(text));
+  if (options.authorize !== undefined && options.certs === undefined) {
+    throw new ConfigError('authorize', 'it needs certs: without them, clients have no names');
+  }
   const memory = { heap: sharedStateSize(), shrinksState: options.shrinksState };
   const { application, codecs } = reducerApplication(options, memory);
   memory.heap.track(application);
-  const warn = (event: HostEvent): void => {
-    if (!warningEvents.includes(event.type)) return;
-    application.warn(
-      stripControlChars(`${options.id} ${describeEvent(event, options.folder) ?? ''}`),
-    );
-  };
   const hostOptions = {
-    ...{ ...options, cluster, listen, onEvent: options.onEvent ?? warn },
+    ...{ ...options, ...shared, cluster },
     authorize: authorizer(options.authorize, (bytes) => codecs.commands.decode(bytes)),
     describe: {
-      request: (request: NodeRequest) =>
-        request.type === 'dispatch' && options.auditName
-          ? options.auditName(codecs.commands.decode(request.command))
-          : request.type,
+      request: (request: NodeRequest) => {
+        if (request.type !== 'dispatch') return request.type;
+        // The program may return a field of the command, which a client can give any type.
+        const name: unknown =
+          options.auditName?.(codecs.commands.decode(request.command)) ?? request.type;
+        return String(name);
+      },
     },
-    initialVoters: options.initialVoters ?? Object.keys(nodes),
   };
   const host = new HostedNode(hostOptions, application);
-  const { node } = host;
-  const ended = host.end();
-  return Object.assign(replicaOn(node, application, codecs, ended), {
-    stop: () => {
-      node.stop().catch(() => undefined);
-      return ended;
-    },
-  });
+  return replicaOn(host.node, application, codecs, host.end());
 }
 
 function authorizer<Command>(
@@ -204,54 +190,4 @@ function authorizer<Command>(
     isAllowed.catch(() => undefined);
     return 'authorize must return a boolean, not a promise';
   };
-}
-
-/** A batch and its header must fit into a frame, because a longer one could not be replicated. */
-const maxBatchBytes = defaultMaxFrameBytes - 4096;
-
-/** Returns the address on which this node listens. Throws a ConfigError. */
-function validate<State, Command, Result>(options: ReplicaOptions<State, Command, Result>): string {
-  const { id, nodes, folder, certs, insecure = false, origins = [], hosts = [] } = options;
-  const { limits = {} } = options;
-  if (Object(nodes) !== nodes) {
-    throw new ConfigError('nodes', "give the address of each node: { a: '127.0.0.1:7001' }");
-  }
-  for (const [each, address] of Object.entries(nodes)) {
-    refuse('nodes', validateNodeId(each) ?? validateNodeAddress(address));
-  }
-  if (new Set(Object.values(nodes)).size !== Object.keys(nodes).length) {
-    throw new ConfigError('nodes', 'two nodes have the same address');
-  }
-  if (options.initialVoters?.length === 0 && Object.keys(nodes).every((each) => each === id)) {
-    throw new ConfigError('nodes', 'give the address of a member of the cluster, too');
-  }
-  const own = Object.hasOwn(nodes, id) ? nodes[id] : undefined;
-  if (own === undefined)
-    throw new ConfigError('id', `${JSON.stringify(id)} is not among the nodes`);
-  if (options.authorize !== undefined && certs === undefined) {
-    throw new ConfigError('authorize', 'it needs certs: without them, clients have no names');
-  }
-  const { listen = own } = options;
-  refuse('listen', validateAddress(listen));
-  if (!insecure && certs === undefined && !isLoopback(parseAddress(listen))) {
-    const text =
-      `other machines can reach ${listen}, and could read and change all data. Set certs to the ` +
-      'folder that rxraft certs makes, listen on 127.0.0.1, or set insecure: true';
-    throw new ConfigError(options.listen === undefined ? 'nodes' : 'listen', text);
-  }
-  if (typeof folder !== 'string' || folder === '') {
-    throw new ConfigError('folder', 'give a folder that only this node uses, such as ./data/a');
-  }
-  for (const origin of origins) refuse('origins', validateAllowedOrigin(origin));
-  for (const host of hosts) refuse('hosts', validateAllowedHost(host));
-  for (const name of ['maxCommandBytes', 'maxBatchBytes'] as const) {
-    if ((limits[name] ?? 0) <= maxBatchBytes) continue;
-    const text = `${limits[name]} is too large for a frame: the limit is ${maxBatchBytes}`;
-    throw new ConfigError(`limits.${name}`, text);
-  }
-  return listen;
-}
-
-function refuse(field: string, error: string | null): void {
-  if (error !== null) throw new ConfigError(field, error);
 }

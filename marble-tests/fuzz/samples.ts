@@ -8,7 +8,12 @@ import type { Bytes } from './core.js';
 import { entries } from './core.js';
 
 const store = new KeyValueApplication();
-store.values.set(Buffer.from('k'), Uint8Array.of(118, 118));
+store.change({
+  type: 'put',
+  key: Buffer.from('k'),
+  value: Uint8Array.of(118, 118),
+  condition: null,
+});
 const at = (term: number, index: number) => ({ term, index });
 const calls = [
   { ...entries, length: 0, terms: [], configs: [], commands: null, prevPosition: at(3, 7) },

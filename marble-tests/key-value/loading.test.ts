@@ -14,7 +14,7 @@ const [key, value] = [Uint8Array.of(1), Uint8Array.of(2)];
 /** A snapshot with one key, and a store whose reads end only after `finish`. */
 async function slowSnapshot() {
   const source = new KeyValueApplication();
-  source.values.set(key, value);
+  source.change({ type: 'put', key, value, condition: null });
   const data = await writeSnapshot(new ReplicatedState(source).snapshot(), inlineSnapshots);
   let finish = (): void => undefined;
   const finished = new Promise<void>((resolve) => (finish = resolve));

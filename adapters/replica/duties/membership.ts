@@ -46,6 +46,8 @@ export interface MembershipOptions {
   readonly addressOf: (id: NodeId) => string | undefined;
   /** Asks the node at an address for its status. Null: no answer within a moment. */
   readonly askStatus: (address: string) => Promise<NodeStatus | null>;
+  /** The format of the log that a new member must be able to read. Default: any. */
+  readonly logFormat?: () => number;
   /** Emits the newest configuration at once, and each later one. */
   readonly config$: Observable<CurrentConfig>;
   /** Emits the current leader at once, and each later one. */
@@ -215,6 +217,10 @@ export class MembershipChanger {
     }
     if (status.id !== id) {
       throw new ChangeRefused('wrongNode', `the node at ${address} is ${status.id}, not ${id}`);
+    }
+    if ((status.logFormat ?? 0) < (this.options.logFormat?.() ?? 0)) {
+      const text = `${id} runs an older rxraft, which can't read the data: upgrade it first`;
+      throw new ChangeRefused('wrongNode', text);
     }
     const { voters } = status;
     if (voters.length > 0 && !voters.some((each) => isMember(config, each) && each !== id)) {

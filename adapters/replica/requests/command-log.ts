@@ -40,8 +40,13 @@ export interface SessionExpiry {
   readonly expire: true;
 }
 
+/** All members can read the newest format: the application may use what older nodes lack. */
+export interface Upgrade {
+  readonly upgrade: true;
+}
+
 export type LogItem =
-  LoggedCommand | MemberAddress | Note | VersionSwitch | StateCheck | SessionExpiry;
+  LoggedCommand | MemberAddress | Note | VersionSwitch | StateCheck | SessionExpiry | Upgrade;
 
 /** The longest request id, in characters. */
 export const maxRequestIdLength = 128;
@@ -51,6 +56,7 @@ const commandsVersion = 1;
 const addressesVersion = 2;
 const switchesVersion = 3;
 export const expiryVersion = 4;
+export const upgradeVersion = 5;
 
 /** The approximate number of bytes that an item takes in a batch. */
 export function sizeOfItem(item: LogItem): number {
@@ -62,7 +68,8 @@ export function sizeOfItem(item: LogItem): number {
 
 /**
  * Packs the format version, then two fields per item: `requestId, command`; `id, address`; `null,
- * version` for a switch; `null, null` for a check; `null, true` for an expiry.
+ * version` for a switch; `null, null` for a check; `null, true` for an expiry; `null, false` for an
+ * upgrade.
  */
 export function packBatch(items: readonly LogItem[]): Uint8Array {
   const fields: [number, ...unknown[]] = [commandsVersion];
@@ -76,6 +83,7 @@ export function packBatch(items: readonly LogItem[]): Uint8Array {
     else if ('note' in item) add(addressesVersion, ...fieldsOfNote(item));
     else if ('version' in item) add(switchesVersion, null, item.version);
     else if ('check' in item) add(switchesVersion, null, null);
+    else if ('upgrade' in item) add(upgradeVersion, null, false);
     else add(expiryVersion, null, true);
   }
   return new Uint8Array(packTemporary(fields));
@@ -89,7 +97,7 @@ export function unpackBatch(batch: Uint8Array | undefined): readonly LogItem[] {
   if (batch === undefined) return [];
   const fields = unpackList(batch);
   const [version] = fields;
-  if (!isVersion(version) || version > expiryVersion) {
+  if (!isVersion(version) || version > upgradeVersion) {
     throw new DecodeError(
       `the log has a batch of format ${formatOf(version)}, which this version of the program can ` +
         'not read: start the node with the version that wrote it',
@@ -115,6 +123,7 @@ function itemOf(first: unknown, second: unknown): LogItem {
   if (first === null && isVersion(second)) return { version: second };
   if (first === null && second === null) return { check: true };
   if (first === null && second === true) return { expire: true };
+  if (first === null && second === false) return { upgrade: true };
   if (second instanceof Uint8Array) return commandOf(first, second);
   return noteOf(first, second) ?? memberAddressOf(first, second);
 }
@@ -218,7 +227,7 @@ export function isCount(value: unknown): value is number {
 }
 
 /** From 0 to below 2^52. */
-function randomInteger(): number {
+export function randomInteger(): number {
   const [high = 0, low = 0] = crypto.getRandomValues(new Uint32Array(2));
   return high * 2 ** 20 + (low >>> 12);
 }

@@ -3,7 +3,6 @@ import type { NodeId } from '../../../lib/position.js';
 import type { Receiver } from '../../clock/virtual-time.js';
 import { converting } from '../../clock/virtual-time.js';
 import { ChangeRefused, NotApplied, Refused } from '../../errors.js';
-import type { Application } from '../application.js';
 import type { LoggedCommand } from './command-log.js';
 import type { MembershipChange, NodeAnswer, NodeRequest } from '../protocol.js';
 import { Barriers } from '../duties/rejoin.js';
@@ -36,9 +35,7 @@ export class LeaderRequests<S> {
       case 'barrier':
         return settle(this.barriers.commit(request), receiver);
       case 'query':
-        return requests.read(
-          converting(receiver, () => replyTo(request.query, this.node.options.application)),
-        );
+        return requests.read(converting(receiver, () => replyTo(request, this.node)));
       default:
         return requests.read(
           converting<unknown, NodeAnswer>(receiver, () => {
@@ -117,9 +114,15 @@ export class LeaderRequests<S> {
   }
 }
 
-export function replyTo(query: Uint8Array, application: Application): NodeAnswer {
-  if (application.query === undefined) throw new NotApplied('this program answers no queries');
-  return { type: 'reply', reply: application.query(query) };
+export function replyTo<S>(
+  { query, isStructured }: Extract<NodeRequest, { type: 'query' }>,
+  { options: { application }, state }: NodeView<S>,
+): NodeAnswer {
+  const reply = isStructured
+    ? application.read?.(query, state.machine.appliedIndex)
+    : application.query?.(query);
+  if (reply === undefined) throw new NotApplied('this program answers no queries');
+  return { type: 'reply', reply };
 }
 
 function resultAnswer(result: Uint8Array): NodeAnswer {

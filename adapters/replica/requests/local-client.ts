@@ -85,7 +85,8 @@ export class LocalClient {
     if (answer.type === 'changeRefused') throw new ChangeRefused(answer.reason, answer.text);
   }
 
-  private ask(request: NodeRequest, receiver: Receiver<NodeAnswer>): void {
+  /** Rejects with a RequestError. */
+  ask(request: NodeRequest, receiver: Receiver<NodeAnswer>): void {
     const { tracker } = this.node;
     if (tracker.phase !== 'open') return receiver.reject(this.endedError());
     const bytes = request.type === 'dispatch' ? sizeOfItem(request) : 0;

@@ -91,7 +91,7 @@ export class NodeRequests<S> {
     if (request.type !== 'query' || !request.stale) return null;
     const node = this.served?.node;
     if (node?.tracker.isLoaded && !node.state.saved.isLoading) {
-      return replyTo(request.query, node.options.application);
+      return replyTo(request, node);
     }
     // Use `noLeader`, because clients then try the next node.
     const text = `${this.options.id} has not loaded its state yet: ask another node, or try later`;

@@ -7,7 +7,7 @@ import { naturalOf } from '../../codec/entries.js';
 import { DecodeError, pack, unpackList } from '../../codec/message-pack.js';
 import { errorMessage } from '../../errors.js';
 import type { CommandPosition } from '../../state-machine/options.js';
-import type { Application, Pieces } from '../application.js';
+import type { Application, Applied, Pieces } from '../application.js';
 import type { LoggedCommand, LogItem, RequestId } from '../requests/command-log.js';
 import { formatOf, parseRequestId } from '../requests/command-log.js';
 import { RecentCommands } from '../recent-commands.js';
@@ -49,8 +49,8 @@ export class ReplicatedState {
     }
     let effective: Uint8Array | null = null;
     try {
-      const { result, isChanged } = this.applyOnce(item, at);
-      if (isChanged) effective = item.command;
+      const { result, isChanged, effect } = this.applyOnce(item, at);
+      if (isChanged) effective = effect ?? item.command;
       this.hasData ||= isChanged;
       return result;
     } finally {
@@ -119,6 +119,8 @@ export class ReplicatedState {
       this.application.versions?.switchTo(item.version);
       // Clients can't apply commands of two versions to one state: they get the new state.
       this.recent.reset(index);
+    } else if ('upgrade' in item) {
+      if (this.application.upgrade) this.application.upgrade.isDone = true;
     } else if ('check' in item) this.onCheck(index);
     else if ('expire' in item) this.sessions.expire();
     else if ('note' in item) applyNote(this.notes, item);
@@ -127,10 +129,7 @@ export class ReplicatedState {
   }
 
   /** A command with a request id is applied once; a repetition gets the first answer (§6.3). */
-  private applyOnce(
-    { requestId, command }: LoggedCommand,
-    at: CommandPosition,
-  ): { readonly result: Uint8Array; readonly isChanged: boolean } {
+  private applyOnce({ requestId, command }: LoggedCommand, at: CommandPosition): Applied {
     if (requestId === null) return this.application.apply(command, at);
     // A client never gives one number to two commands, but a text may be used twice by mistake.
     const digest = typeof requestId === 'string' ? digestOf(command) : 0;

@@ -14,8 +14,8 @@ import { traceFile } from '../../trace/file.js';
 
 /** Describes requests and results for the audit log, without values. */
 export interface AuditLabels {
-  /** What a command or query is about, such as `put color`. */
-  readonly request: (request: NodeRequest) => string;
+  /** What a command or query is about, such as `put color`. A list has a line for each item. */
+  readonly request: (request: NodeRequest) => string | readonly string[];
   /** The outcome of a command, such as `conflict`. Default: `done`. */
   readonly result?: (result: Uint8Array) => string;
 }
@@ -52,9 +52,10 @@ export class AuditLog {
     const outcome = answer === null ? 'begun' : outcomeOf(answer, this.options.describe);
     if (kindOf(request).isAudited !== true && outcome !== 'forbidden') return;
     const { name, role, address: from } = who;
-    if (outcome === 'forbidden' && !this.mayLogRefusal(name)) return;
-    const what = this.describe(request).slice(0, maxLength);
-    this.write({ who: name, role, from, what, outcome });
+    for (const what of [this.describe(request)].flat()) {
+      if (outcome === 'forbidden' && !this.mayLogRefusal(name)) return;
+      this.write({ who: name, role, from, what: what.slice(0, maxLength), outcome });
+    }
   }
 
   private mayLogRefusal(name: string): boolean {
@@ -75,7 +76,7 @@ export class AuditLog {
     this.file.write(JSON.stringify({ at: new Date().toISOString(), ...record }));
   }
 
-  private describe(request: NodeRequest): string {
+  private describe(request: NodeRequest): string | readonly string[] {
     switch (request.type) {
       case 'add':
         return `add ${request.id} ${request.address}`;
@@ -94,11 +95,9 @@ export class AuditLog {
     }
   }
 
-  private describeSafely(request: NodeRequest): string {
+  private describeSafely(request: NodeRequest): string | readonly string[] {
     try {
-      // The program may return a field of the command, which a client can give any type.
-      const name: unknown = this.options.describe?.request(request) ?? request.type;
-      return String(name);
+      return this.options.describe?.request(request) ?? request.type;
     } catch {
       // The bytes of the client are not a valid request.
       return request.type;

@@ -23,7 +23,12 @@ const states = await Promise.all(
   [0, 1, 40].map((keys) => {
     const application = new KeyValueApplication();
     for (let at = 0; at < keys; at += 1)
-      application.values.set(Buffer.from(`key ${at}`), new Uint8Array(at));
+      application.change({
+        type: 'put',
+        key: Buffer.from(`key ${at}`),
+        value: new Uint8Array(at),
+        condition: null,
+      });
     const state = new ReplicatedState(application);
     if (keys > 0) state.addresses.set('a', 'h:1');
     return inlined(state.snapshot());

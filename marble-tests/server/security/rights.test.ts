@@ -5,7 +5,8 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import type { Request } from '../../../adapters/key-value/protocol.js';
-import { refuseKeys, toNodeRequest } from '../../../adapters/key-value/protocol.js';
+import { refuseKeys } from '../../../adapters/key-value/rights.js';
+import { toNodeRequest } from '../../../adapters/key-value/protocol.js';
 import { Tokens } from '../../../adapters/server/security/tokens.js';
 import { parseRights } from '../../../adapters/server/security/rights.js';
 

@@ -1,0 +1,89 @@
+/** Sends requests of the store through a client of the node protocol. */
+import { firstValueFrom, timer } from 'rxjs';
+import { currentScheduler } from '../clock/turn-scheduler.js';
+import type { Receiver } from '../clock/virtual-time.js';
+import { errorMessage } from '../errors.js';
+import type { NodeAnswer, NodeRequest, NodeStatus } from '../replica/protocol.js';
+import { upgradeVersion } from '../replica/requests/command-log.js';
+import type { Failure } from '../rpc/protocol.js';
+import { failureError, isFailure } from '../rpc/protocol.js';
+import type { Answer, Request, StoreAnswer } from './protocol.js';
+import { toNodeRequest, toStoreAnswer, validateRequest } from './protocol.js';
+
+export interface NodeClient {
+  ask(request: NodeRequest): Promise<NodeAnswer | Failure>;
+  /** True: the store is known to be upgraded. Default: its status says so. */
+  readonly isUpgraded?: boolean;
+}
+
+/** A new cluster is upgraded right after its first election. */
+const upgradeWait = { rounds: 20, delayMs: 50 };
+
+/** The check of each client that is under way, or has passed: an upgrade is final. */
+const checks = new WeakMap<NodeClient, Promise<Failure | null> | null>();
+
+/** Never rejects. */
+export async function askStore(client: NodeClient, request: Request): Promise<Answer> {
+  const text = validateRequest(request);
+  if (text !== null) return { type: 'refused', reason: 'tooLarge', text };
+  try {
+    const asked = toNodeRequest(request);
+    const check = request.type === 'transaction' && !client.isUpgraded ? checkOnce(client) : null;
+    return (check && (await check)) ?? toStoreAnswer(await client.ask(asked));
+  } catch (error) {
+    return { type: 'unknown', text: `the node breaks the protocol: ${errorMessage(error)}` };
+  }
+}
+
+export function settleWith(answer: Promise<Answer>, receiver: Receiver<StoreAnswer>): void {
+  void answer.then((known) => {
+    if (isFailure(known)) receiver.reject(failureError(known, null));
+    else receiver.resolve(known);
+  });
+}
+
+function checkOnce(client: NodeClient): Promise<Failure | null> | null {
+  if (!checks.has(client)) {
+    const check = checkUpgrade(client).then((failure) => {
+      if (failure === null) checks.set(client, null);
+      else checks.delete(client);
+      return failure;
+    });
+    checks.set(client, check);
+  }
+  return checks.get(client) ?? null;
+}
+
+/** An older node closes the connection at a transaction, which would leave no reason. */
+async function checkUpgrade(client: NodeClient): Promise<Failure | null> {
+  for (let round = 0; ; round += 1) {
+    const answer = await client.ask({ type: 'status' });
+    if (answer.type !== 'status') return isFailure(answer) ? answer : null;
+    const { id, logFormat = 0, upgradeAwaits, keys } = answer.status;
+    if (keys === undefined) return refusal(`${id} is a replica(), and has no keys`);
+    if (logFormat < upgradeVersion) return notUpgraded([id]);
+    if (upgradeAwaits === undefined) return null;
+    const read = await client.ask({ type: 'readIndex' });
+    if (isFailure(read)) return read;
+    if (round === 0) continue;
+    if (round >= upgradeWait.rounds) return lagging(answer.status) ?? notUpgraded(upgradeAwaits);
+    await firstValueFrom(timer(upgradeWait.delayMs, currentScheduler()));
+  }
+}
+
+function lagging({ id, health }: NodeStatus): Failure | null {
+  if (health?.isLoading !== true) return null;
+  return { type: 'refused', reason: 'noLeader', text: `${id} is loading its state: try later` };
+}
+
+function notUpgraded(older: readonly string[]): Failure {
+  const nodes = older.length === 0 ? 'the older nodes' : older.join(', ');
+  return refusal(
+    'lists, revisions, transactions and expiry begin when all members have answered with a ' +
+      `version of rxraft that has them: upgrade, start or remove ${nodes}`,
+  );
+}
+
+function refusal(text: string): Failure {
+  return { type: 'refused', reason: 'forbidden', text };
+}

@@ -1,0 +1,42 @@
+/** A node of the key-value store in your own process. */
+import { handleOf } from '../replica/handle.js';
+import { hostOptionsOf } from '../server/program-options.js';
+import type { ReplicaOptions } from '../server/replica.js';
+import { KeyValueApplication } from './application.js';
+import { hostStore, storeSettingsOf } from './host.js';
+import type { KeyValueNode } from './local.js';
+import { localTransport } from './local.js';
+import { storeMethods } from './methods.js';
+import type { KeyValueCodecs } from './transactions/typed.js';
+
+export type { KeyValueNode } from './local.js';
+
+type OfReducer =
+  | ('reducer' | 'initialState' | 'version' | 'previous' | 'migrate' | 'allowReplayDifferences')
+  | ('codecs' | 'authorize' | 'auditName' | 'shrinksState');
+
+/** Those of `replica()` for nodes and certificates. The default `cluster` is `rxraft`. */
+export interface StoreNodeOptions extends Omit<ReplicaOptions<never, never, never>, OfReducer> {
+  /** The limit of all keys and values. Default: half of the limit of the heap. */
+  readonly maxStateBytes?: number;
+}
+
+/**
+ * Starts a node with the methods of `keyValueClient`. Its port also serves clients, HTTP and the
+ * command line, as that of `rxraft node` does. Throws a ConfigError.
+ *
+ *     const store = keyValueNode({ id: 'a', nodes: { a: '127.0.0.1:7001' }, folder: './data/a' });
+ *     await store.put('session/1', 'ann', { ttlMs: 60_000 });
+ */
+export function keyValueNode<Key = string, Value = string>(
+  options: StoreNodeOptions & Partial<KeyValueCodecs<Key, Value>>,
+): KeyValueNode<Key, Value> {
+  const { maxStateBytes, warn } = storeSettingsOf(options);
+  const application = new KeyValueApplication(maxStateBytes, warn);
+  const { cluster = 'rxraft' } = options;
+  const host = hostStore({ ...options, ...hostOptionsOf(options, warn), cluster }, application);
+  return {
+    ...storeMethods(localTransport(host.node, application), options),
+    ...handleOf(host.node, host.end()),
+  };
+}

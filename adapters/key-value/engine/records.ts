@@ -1,0 +1,92 @@
+/**
+ * A key with its value, in memory and in snapshots:
+ * `length of the key: 3 bytes, length of the value: 3, revision: 8, expiry: 8, key, value`.
+ */
+import type { Key } from './keys.js';
+import { readNumber, toKey, writeNumber } from './keys.js';
+
+export type StoredRecord = Uint8Array;
+
+export const headBytes = 22;
+
+export interface Fields {
+  readonly key: Key;
+  readonly value: Uint8Array;
+  readonly revision: number;
+  /** Above 0: when the key expires, as `Date.now()`. Below 0: the negated id of its lease. */
+  readonly expiry: number;
+}
+
+export const noValue = new Uint8Array();
+
+export function sizeOf({ key, value }: Fields): number {
+  return headBytes + key.length + value.length;
+}
+
+export function writeRecord(bytes: Uint8Array, at: number, fields: Fields): void {
+  const { key, value } = fields;
+  writeLength(bytes, at, key.length);
+  writeLength(bytes, at + 3, value.length);
+  writeNumber(bytes, at + 6, fields.revision);
+  writeNumber(bytes, at + 14, fields.expiry);
+  const keyAt = at + headBytes;
+  for (let each = 0; each < key.length; each += 1) bytes[keyAt + each] = key.charCodeAt(each);
+  bytes.set(value, keyAt + key.length);
+}
+
+export function toRecord(fields: Fields): StoredRecord {
+  const record = new Uint8Array(sizeOf(fields));
+  writeRecord(record, 0, fields);
+  return record;
+}
+
+export function fieldsOf(record: StoredRecord): Fields {
+  const [key, value] = [keyOf(record), valueOf(record)];
+  return { key, value, revision: revisionOf(record), expiry: expiryOf(record) };
+}
+
+/** The length of the record that begins at this offset. */
+export function sizeAt(bytes: Uint8Array, at: number): number {
+  return headBytes + readLength(bytes, at) + readLength(bytes, at + 3);
+}
+
+/** Below 0 if the record at this offset is before the key. */
+export function compareAt(bytes: Uint8Array, at: number, key: Key): number {
+  const length = readLength(bytes, at);
+  const common = Math.min(length, key.length);
+  for (let each = 0; each < common; each += 1) {
+    const difference = (bytes[at + headBytes + each] as number) - key.charCodeAt(each);
+    if (difference !== 0) return difference;
+  }
+  return length - key.length;
+}
+
+export function keyBytesOf(record: StoredRecord): Uint8Array {
+  return record.subarray(headBytes, headBytes + readLength(record, 0));
+}
+
+export function keyOf(record: StoredRecord): Key {
+  return toKey(keyBytesOf(record));
+}
+
+export function valueOf(record: StoredRecord): Uint8Array {
+  return record.subarray(headBytes + readLength(record, 0));
+}
+
+export function revisionOf(record: StoredRecord): number {
+  return readNumber(record, 6);
+}
+
+export function expiryOf(record: StoredRecord): number {
+  return readNumber(record, 14);
+}
+
+function writeLength(bytes: Uint8Array, at: number, length: number): void {
+  bytes[at] = length >>> 16;
+  bytes[at + 1] = length >>> 8;
+  bytes[at + 2] = length;
+}
+
+function readLength(bytes: Uint8Array, at: number): number {
+  return ((bytes[at] ?? 0) << 16) | ((bytes[at + 1] ?? 0) << 8) | (bytes[at + 2] ?? 0);
+}

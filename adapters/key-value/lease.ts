@@ -1,0 +1,62 @@
+/** A lease as an Observable: subscribing holds it. */
+import type { Observable, SchedulerLike } from 'rxjs';
+import {
+  defer,
+  distinctUntilChanged,
+  expand,
+  finalize,
+  map,
+  retry,
+  startWith,
+  switchMap,
+  throwError,
+  timer,
+} from 'rxjs';
+import { inBackground } from '../clock/diagram-end.js';
+import { maxDelayMs } from '../clock/turn-scheduler.js';
+import { LeaseEnded, NotApplied } from '../errors.js';
+import { randomInteger } from '../replica/requests/command-log.js';
+import type { Operation } from './transactions/transaction.js';
+import type { Lease } from './transactions/typed.js';
+
+const retryMs = 100;
+
+export function holdLease(
+  ttlMs: number,
+  run: (operation: Operation) => Promise<unknown>,
+  time: SchedulerLike,
+): Observable<Lease> {
+  if (ttlMs > maxDelayMs) throw new NotApplied(`the ttlMs of a lease is at most ${maxDelayMs}`);
+  const scheduler = inBackground(time, ttlMs);
+  const lease = randomInteger() + 1;
+  const at$ = (due: number): Observable<0> => timer(Math.max(0, due - scheduler.now()), scheduler);
+  // Counted from the sending, the lease ends here before it ends in the store.
+  const sentAt$ = (operation: Operation): Observable<number> =>
+    defer(() => {
+      const sentAt = scheduler.now();
+      return defer(() => run(operation)).pipe(map(() => sentAt));
+    });
+  const renewed$ = sentAt$({ type: 'renew', lease }).pipe(
+    retry({
+      delay: (error: unknown) =>
+        error instanceof LeaseEnded ? throwError(() => error) : timer(retryMs, scheduler),
+    }),
+  );
+  const expire = (): never => {
+    throw new LeaseEnded(
+      `no renewal of the lease was confirmed within ${ttlMs} ms: take a new one`,
+    );
+  };
+  // A grant that has waited for an election is nearly over by this count, so renew it first.
+  const granted$ = sentAt$({ type: 'grant', lease, ttlMs }).pipe(
+    switchMap((sentAt) => (scheduler.now() - sentAt > ttlMs / 3 ? renewed$ : [sentAt])),
+  );
+  return granted$.pipe(
+    expand((sentAt) => at$(sentAt + ttlMs / 3).pipe(switchMap(() => renewed$))),
+    switchMap((sentAt) => at$(sentAt + ttlMs).pipe(map(expire), startWith(lease))),
+    distinctUntilChanged(),
+    map((id) => ({ id })),
+    // If this fails, the lease expires.
+    finalize(() => void run({ type: 'revoke', lease }).catch(() => undefined)),
+  );
+}

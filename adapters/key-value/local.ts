@@ -1,0 +1,117 @@
+/** The store on a node of this process. It needs no promise, so it also runs in virtual time. */
+import type { Observable } from 'rxjs';
+import {
+  concat,
+  defer,
+  distinctUntilChanged,
+  EMPTY,
+  filter,
+  map,
+  of,
+  repeat,
+  retry,
+  scheduled,
+  startWith,
+  switchMap,
+  take,
+  timer,
+} from 'rxjs';
+import type { LogIndex } from '../../lib/position.js';
+import { extendDiagramTo, inBackground } from '../clock/diagram-end.js';
+import type { Receiver } from '../clock/virtual-time.js';
+import { converting, promiseOf } from '../clock/virtual-time.js';
+import { NotApplied } from '../errors.js';
+import type { NodeHandle } from '../replica/handle.js';
+import type { NodeAnswer, NodeRequest } from '../replica/protocol.js';
+import type { ReplicaNode } from '../replica/replica-node.js';
+import type { KeyValueApplication } from './application.js';
+import { askStore, settleWith } from './ask.js';
+import type { KeyValueStore } from './client-types.js';
+import type { Transport } from './methods.js';
+import type { WatchAnswer, WatchRequest } from './protocol.js';
+import { toNodeRequest, toStoreAnswer, validateRequest } from './protocol.js';
+import type { Lost } from './watch-client.js';
+import { changesIn, currentValues } from './watch.js';
+
+/** `close` is `stop`, without waiting. */
+export interface KeyValueNode<Key, Value> extends KeyValueStore<Key, Value>, NodeHandle {}
+
+const retryMs = 100;
+
+export function localTransport<S>(
+  node: ReplicaNode<S>,
+  application: KeyValueApplication,
+): Transport {
+  const beforeUpgrade = { ask: (request: NodeRequest) => node.answer(request, false) };
+  return {
+    scheduler: node.scheduler,
+    ask: (request, receiver) => {
+      const asked = toNodeRequest(request);
+      const fault =
+        validateRequest(request) ??
+        ('command' in asked ? node.admission.validate(asked.command) : null);
+      if (fault !== null) return receiver.reject(new NotApplied(fault));
+      if (request.type === 'transaction' && !application.upgrade.isDone) {
+        return settleWith(askStore(beforeUpgrade, request), receiver);
+      }
+      node.client.ask(
+        asked,
+        converting(receiver, (answer: NodeAnswer) => toStoreAnswer(answer)),
+      );
+    },
+    watch$: (request) => watchLocally(request, node, application),
+    closed$: node.stop$,
+    close: () => void node.stop().catch(() => undefined),
+  };
+}
+
+/** Reports `lost` while the node has no leader, and errors with the node. */
+function watchLocally<S>(
+  request: WatchRequest,
+  node: ReplicaNode<S>,
+  application: KeyValueApplication,
+): Observable<WatchAnswer | Lost> {
+  const { tracker, recent } = node;
+  const scheduler = inBackground(node.scheduler);
+  const now = node.hasLeader && tracker.isLoaded ? node.appliedIndex : null;
+  let after: LogIndex | null = request.from === null ? now : request.from - 1;
+  function* answers(): Generator<WatchAnswer> {
+    while (after !== null && after < node.appliedIndex && application.loaded !== null) {
+      if (after < recent.startIndex) {
+        for (const answer of currentValues(application.loaded.keys, node, request)) {
+          if (answer.type !== 'current' || answer.isLast) after = answer.index;
+          yield answer;
+        }
+        continue;
+      }
+      const [batch] = recent.after(after, 1);
+      const changes = batch === undefined ? [] : changesIn(batch, request);
+      after = batch?.index ?? node.appliedIndex;
+      if (changes.length > 0) yield { type: 'changes', index: after, changes };
+    }
+  }
+  const confirm = (receiver: Receiver<LogIndex>): void =>
+    node.client.read(converting(receiver, () => (after ??= node.appliedIndex)));
+  const watching$ = defer(() => promiseOf(confirm, node.scheduler)).pipe(
+    retry({ delay: () => timer(retryMs, scheduler) }),
+    filter((index) => index >= 0),
+    map((index): WatchAnswer => ({ type: 'watching', index })),
+  );
+  const changes$ = tracker.applied$.pipe(
+    startWith(0),
+    filter(() => node.appliedIndex > (after ?? 0) && application.loaded !== null),
+    take(1),
+    switchMap(() => scheduled(answers(), scheduler)),
+    repeat(),
+  );
+  const lost$ = of<Lost>({ type: 'lost', cause: 'this node knows no leader' });
+  return tracker.status$.pipe(
+    map(() => node.hasLeader),
+    distinctUntilChanged(),
+    switchMap((hasLeader, count) => {
+      if (hasLeader) return concat(watching$, changes$);
+      return count === 0 ? EMPTY : lost$;
+    }),
+    extendDiagramTo(() => application.loaded?.nextDeadline ?? Infinity, node.scheduler),
+  );
+}

@@ -1,0 +1,65 @@
+/** The keys of a request: who may use them, and their lines in the audit log. */
+import { textCodec } from '../codec/values.js';
+import type { NodeRequest } from '../replica/protocol.js';
+import type { Identity } from '../rpc/identity.js';
+import type { AuditLabels } from '../server/security/audit.js';
+import { printable } from '../server/text.js';
+import type { Range } from './engine/keys.js';
+import { allKeys, onlyKey, toBytes, toKey, withPrefix } from './engine/keys.js';
+import type { Request } from './protocol.js';
+import { toStoreAnswer, toStoreRequest } from './protocol.js';
+import type { Check, Operation } from './transactions/transaction.js';
+import { rangesOf } from './transactions/transaction.js';
+import { watchedRange } from './watch.js';
+
+/**
+ * Returns why this client may not use the keys of a request, or null. Throws a DecodeError for a
+ * request that has no key.
+ */
+export function refuseKeys({ name, prefixes }: Identity, request: NodeRequest): string | null {
+  // An index shows nothing that the status does not.
+  if (prefixes.length === 0 || request.type === 'readIndex') return null;
+  const allowed = prefixes.map((prefix) => withPrefix(toKey(textCodec.encode(prefix))));
+  const isAllowed = usedRanges(toStoreRequest(request)).every((used) =>
+    allowed.some(({ start, end }) => start <= used.start && used.end <= end),
+  );
+  return isAllowed ? null : `${name} may use only keys that begin with ${prefixes.join(' or ')}`;
+}
+
+function usedRanges(request: Request): Range[] {
+  if (request.type === 'transaction') return rangesOf(request.transaction);
+  if (request.type === 'watch') return [watchedRange(request)];
+  const named = request.type === 'command' ? request.command : request;
+  return ['key' in named ? onlyKey(toKey(named.key)) : allKeys];
+}
+
+/** Without values, and without the ids of leases. */
+export const auditLabels: AuditLabels = {
+  request: (request) => {
+    const asked = toStoreRequest(request);
+    if (asked.type === 'transaction') {
+      const { checks, operations } = asked.transaction;
+      return [...checks, ...operations].filter(isAudited).map(describeStep);
+    }
+    const named = asked.type === 'command' ? asked.command : asked;
+    return 'key' in named ? `${named.type} ${printable(named.key)}` : named.type;
+  },
+  result: (result) => {
+    const { type } = toStoreAnswer({ type: 'result', result });
+    return type === 'committed' ? 'done' : type === 'checkFailed' ? 'conflict' : type;
+  },
+};
+
+/** Renewals would push all other lines out of the log. */
+function isAudited(step: Check | Operation): boolean {
+  return !('type' in step) || step.type !== 'renew';
+}
+
+function describeStep(step: Check | Operation): string {
+  const type = 'type' in step ? step.type : 'check';
+  if ('key' in step) return `${type} ${printable(toBytes(step.key))}`;
+  if (!('range' in step)) return type;
+  const { start, end } = step.range;
+  const upTo = end === allKeys.end ? '' : ` to before ${printable(toBytes(end))}`;
+  return `${type === 'deleteSome' ? 'deleteRange' : type} from ${printable(toBytes(start))}${upTo}`;
+}

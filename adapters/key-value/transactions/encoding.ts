@@ -1,0 +1,176 @@
+/**
+ * The bytes of a transaction, on the wire and in the log: `3: 1 byte, time: 8, [checks,
+ * operations]: MessagePack`. The leader sets the time. Decoding throws a DecodeError, and its
+ * results alias the bytes.
+ */
+import { DecodeError, packTemporary, unpackList } from '../../codec/message-pack.js';
+import { isCount } from '../../replica/requests/command-log.js';
+import type { Key, Range } from '../engine/keys.js';
+import { allKeys, numberBytes, readNumber, toBytes, toKey, writeNumber } from '../engine/keys.js';
+import type {
+  Check,
+  Operation,
+  OperationResult,
+  StoredEntry,
+  Transaction,
+  TransactionAnswer,
+} from './transaction.js';
+import { limits } from './transaction.js';
+
+type Row = readonly unknown[];
+
+/** 1 and 2 are a single put and delete. */
+const kind = 3;
+const headBytes = 1 + numberBytes;
+
+/** The code of an operation is its place here. */
+const types = [
+  ...['get', 'put', 'delete', 'list', 'count', 'deleteRange', 'deleteSome'],
+  ...['grant', 'renew', 'revoke', 'expire'],
+] as readonly Operation['type'][];
+
+export function isTransaction(bytes: Uint8Array): boolean {
+  return bytes[0] === kind;
+}
+
+export function timeOf(bytes: Uint8Array): number {
+  return readNumber(bytes, 1);
+}
+
+export function setTime(bytes: Uint8Array, now: number): void {
+  writeNumber(bytes, 1, now);
+}
+
+export function encodeTransaction({ checks, operations }: Transaction, now = 0): Uint8Array {
+  const checkRows = checks.map(({ key, expected }) => [toBytes(key), expected]);
+  const body = packTemporary([checkRows, operations.map(rowOf)]);
+  const bytes = new Uint8Array(headBytes + body.length);
+  bytes[0] = kind;
+  setTime(bytes, now);
+  bytes.set(body, headBytes);
+  return bytes;
+}
+
+export function decodeTransaction(bytes: Uint8Array): Transaction {
+  if (!isTransaction(bytes)) throw invalid();
+  const body = unpackList(bytes.subarray(headBytes), { depth: 3, maxValues: 8 * limits.steps });
+  return {
+    checks: asRow(body[0]).map((row) => checkOf(asRow(row))),
+    operations: asRow(body[1]).map((row) => operationOf(asRow(row))),
+  };
+}
+
+function rowOf(step: Operation): Row {
+  const code = types.indexOf(step.type);
+  if (step.type === 'put') return [code, toBytes(step.key), step.value, step.ttlMs, step.lease];
+  if ('key' in step) return [code, toBytes(step.key)];
+  if (step.type === 'grant') return [code, step.lease, step.ttlMs];
+  if ('lease' in step) return [code, step.lease];
+  if (step.type === 'expire') return [code];
+  const { start, end } = step.range;
+  const row = [code, toBytes(start), end === allKeys.end ? null : toBytes(end)];
+  return step.type === 'list' ? [...row, step.limit, step.isReversed] : row;
+}
+
+function checkOf([key, expected]: Row): Check {
+  const isValue = expected === null || expected instanceof Uint8Array;
+  return { key: asKey(key), expected: isValue ? expected : asCount(expected) };
+}
+
+function operationOf([code, a, b, c, d]: Row): Operation {
+  const type = types[asCount(code)];
+  switch (type) {
+    case 'get':
+    case 'delete':
+      return { type, key: asKey(a) };
+    case 'put':
+      return { type, key: asKey(a), value: asBytes(b), ttlMs: asCount(c), lease: asCount(d) };
+    case 'list':
+      return { type, range: asRange(a, b), limit: asCount(c), isReversed: d === true };
+    case 'count':
+    case 'deleteRange':
+    case 'deleteSome':
+      return { type, range: asRange(a, b) };
+    case 'grant':
+      return { type, lease: asCount(a), ttlMs: asCount(b) };
+    case 'renew':
+    case 'revoke':
+      return { type, lease: asCount(a) };
+    case 'expire':
+      return { type };
+    default:
+      throw invalid();
+  }
+}
+
+/** 1 to 3 are the answers of a watch. */
+const answerCodes = { committed: 4, checkFailed: 5, leaseEnded: 6, overLimit: 7 };
+
+export function encodeAnswer(answer: TransactionAnswer): Uint8Array {
+  const fields: unknown[] = [answerCodes[answer.type]];
+  if (answer.type === 'committed') fields.push(answer.revision, ...answer.results.map(resultRow));
+  if (answer.type === 'checkFailed') fields.push(answer.check);
+  if (answer.type === 'overLimit') fields.push(answer.text);
+  return new Uint8Array(packTemporary(fields));
+}
+
+/** Null: it is another kind of answer. */
+export function answerOf([code, first, ...rest]: Row): TransactionAnswer | null {
+  switch (code) {
+    case answerCodes.committed:
+      return { type: 'committed', revision: asCount(first), results: rest.map(resultOf) };
+    case answerCodes.checkFailed:
+      return { type: 'checkFailed', check: asCount(first) };
+    case answerCodes.leaseEnded:
+      return { type: 'leaseEnded' };
+    case answerCodes.overLimit:
+      if (typeof first !== 'string') throw invalid();
+      return { type: 'overLimit', text: first };
+    default:
+      return null;
+  }
+}
+
+function resultRow({ count, hasMore, entries }: OperationResult): Row | number {
+  if (!hasMore && entries.length === 0) return count;
+  const row: unknown[] = [count, hasMore];
+  for (const each of entries) row.push(each.key, each.value, each.revision, each.expiresAt);
+  return row;
+}
+
+function resultOf(field: unknown): OperationResult {
+  const row = typeof field === 'number' ? [field] : asRow(field);
+  const entries: StoredEntry[] = [];
+  for (let at = 2; at < row.length; at += 4) {
+    const [key, value] = [asBytes(row[at]), asBytes(row[at + 1])];
+    entries.push({ key, value, revision: asCount(row[at + 2]), expiresAt: asCount(row[at + 3]) });
+  }
+  return { count: asCount(row[0]), hasMore: row[1] === true, entries };
+}
+
+function asRange(start: unknown, end: unknown): Range {
+  return { start: asKey(start), end: end === null ? allKeys.end : asKey(end) };
+}
+
+function asKey(field: unknown): Key {
+  return toKey(asBytes(field));
+}
+
+function asBytes(field: unknown): Uint8Array {
+  if (field instanceof Uint8Array) return field;
+  throw invalid();
+}
+
+function asCount(field: unknown): number {
+  if (isCount(field)) return Math.abs(field);
+  throw invalid();
+}
+
+function asRow(field: unknown): Row {
+  if (Array.isArray(field)) return field;
+  throw invalid();
+}
+
+function invalid(): DecodeError {
+  return new DecodeError('a transaction or its answer has invalid fields');
+}

@@ -1,0 +1,180 @@
+/** Nodes of any kind, with their disks and their network in memory. */
+import type { Observable, SchedulerLike } from 'rxjs';
+import {
+  asyncScheduler,
+  BehaviorSubject,
+  defer,
+  distinctUntilChanged,
+  filter,
+  identity,
+  map,
+  merge,
+  NEVER,
+  of,
+  pipe,
+  Subject,
+  take,
+} from 'rxjs';
+import type { NodeId } from '../../lib/position.js';
+import type { ClockOptions } from '../clock/clock.js';
+import { clock } from '../clock/clock.js';
+import { extendDiagram, stopAfterDiagram } from '../clock/diagram-end.js';
+import { observablePromise } from '../clock/virtual-time.js';
+import { inlineSnapshots } from '../codec/snapshot-store.js';
+import { ConnectionLost } from '../errors.js';
+import type { MemoryNetworkOptions } from '../network/memory-network.js';
+import { memoryNetwork, partition } from '../network/memory-network.js';
+import type { Application } from '../replica/application.js';
+import type { Duty } from '../replica/duties/duty.js';
+import type { CustomReplica, NodeOptions } from '../replica/options.js';
+import { ReplicaNode } from '../replica/replica-node.js';
+import type { Store } from '../storage/store.js';
+import type { NodeAnswer, NodeRequest } from '../replica/protocol.js';
+import { nodeProtocol } from '../replica/protocol.js';
+import type { Connection } from '../rpc/node-connection.js';
+import { decodeAnswer, decodeRequests, encodeAnswer, encodeRequest } from '../rpc/protocol.js';
+import { MemoryDisk, memoryStore } from '../storage/memory-store.js';
+
+type Bytes = Uint8Array;
+
+export interface MemoryClusterOptions
+  extends
+    Pick<NodeOptions, 'snapshotEvery' | 'limits' | 'timeoutMs' | 'priority'>,
+    Pick<ClockOptions, 'electionTimeoutMs' | 'heartbeatMs'>,
+    Pick<MemoryNetworkOptions<Bytes, Bytes>, 'link'> {
+  /** The voters. Default a, b and c. The first one asks for votes first. */
+  readonly ids?: readonly NodeId[];
+  /** How long each write to the disk of a node takes, in milliseconds. Default: no time. */
+  readonly writeMs?: Readonly<Record<NodeId, number>>;
+  /**
+   * The time of all nodes, and of the recipes on them. Default `asyncScheduler`: its time is
+   * virtual in a marble diagram, and follows the fake timers of test runners.
+   */
+  readonly scheduler?: SchedulerLike;
+}
+
+export type Member = Pick<CustomReplica<unknown, never, unknown>, 'requests' | 'stop'>;
+
+interface Devices extends Pick<NodeOptions, 'id' | 'initialVoters' | 'network'> {
+  readonly store: Store<Bytes, Bytes>;
+  readonly clock: ReturnType<typeof clock>;
+  readonly connect: NonNullable<NodeOptions['connect']>;
+  readonly scheduler: SchedulerLike;
+}
+
+export class MemoryCluster<Node extends Member> {
+  readonly ids: readonly NodeId[];
+  /** A disk can be held, so that no write completes: see `MemoryDisk`. */
+  readonly disks = new Map<NodeId, MemoryDisk<Bytes, Bytes>>();
+  protected readonly nodes = new Map<NodeId, Node>();
+  /**
+   * These nodes reach only each other. In a diagram:
+   * `cold('-a--h', { a: ['a'], h: [] }).subscribe(cluster.cut$)`.
+   */
+  readonly cut$ = new BehaviorSubject<readonly NodeId[]>([]);
+  /** Called when a follower sends a request of its clients to the leader. */
+  onForwarded: () => void = () => undefined;
+  private readonly network;
+
+  constructor(options: MemoryClusterOptions) {
+    const { ids = ['a', 'b', 'c'], link = () => identity } = options;
+    this.ids = ids;
+    this.cut$.pipe(extendDiagram(options.scheduler ?? asyncScheduler)).subscribe();
+    this.network = memoryNetwork<Bytes, Bytes>({
+      link: (from, to) => pipe(partition(this.isCut$(from, to)), link(from, to)),
+    });
+  }
+
+  /** Throws if there is no such node. */
+  readonly node = (id: NodeId): Node => {
+    const node = this.nodes.get(id);
+    if (node === undefined) throw new Error(`there is no node ${id}`);
+    return node;
+  };
+
+  /** Stops all nodes. */
+  async stop(): Promise<void> {
+    await Promise.allSettled([...this.nodes.values()].map((node) => node.stop()));
+  }
+
+  protected devicesOf(id: NodeId, options: MemoryClusterOptions): Devices {
+    const { electionTimeoutMs, heartbeatMs, writeMs = {}, scheduler = asyncScheduler } = options;
+    const disk = this.disks.get(id) ?? new MemoryDisk<Bytes, Bytes>();
+    this.disks.set(id, disk);
+    const delayMs = writeMs[id];
+    const place = [...this.disks.keys()].indexOf(id);
+    return {
+      ...{ id, scheduler },
+      initialVoters: this.ids.includes(id) ? this.ids : [],
+      store: memoryStore(disk, { scheduler, ...(delayMs && { writeMs: () => delayMs }) }),
+      network: this.network.node(id),
+      clock: clock({
+        ...{ scheduler, random: () => place / (place + 1) },
+        ...(electionTimeoutMs && { electionTimeoutMs }),
+        ...(heartbeatMs && { heartbeatMs }),
+      }),
+      connect: (to) => observablePromise(defer(() => of(this.connect(id, to)))),
+    };
+  }
+
+  protected startNode(
+    id: NodeId,
+    options: MemoryClusterOptions,
+    application: Application,
+    duties: readonly Duty<Bytes>[],
+  ): ReplicaNode {
+    const devices = this.devicesOf(id, options);
+    const node: ReplicaNode = new ReplicaNode(
+      {
+        ...{ ...options, ...devices, application },
+        clock: pipe(
+          devices.clock,
+          stopAfterDiagram(devices.scheduler, () => node.stop$.next('halt')),
+        ),
+        store: () => ({ ...devices.store, snapshots: inlineSnapshots }),
+      },
+      duties,
+    );
+    return node;
+  }
+
+  private isCut$(from: NodeId, to: NodeId): Observable<boolean> {
+    const isCut = (cut: readonly NodeId[]): boolean => cut.includes(from) !== cut.includes(to);
+    return this.cut$.pipe(map(isCut), distinctUntilChanged());
+  }
+
+  /** Throws a ConnectionLost if a partition separates the nodes. */
+  private connect(from: NodeId, to: NodeId): Connection<NodeRequest, NodeAnswer> {
+    const protocol = nodeProtocol();
+    const lost$ = new Subject<never>();
+    let isOpen = true;
+    const close = (cause = 'closed'): void => {
+      isOpen = false;
+      lost$.error(new ConnectionLost(to, cause));
+    };
+    const cut$ = this.isCut$(from, to).pipe(filter(Boolean), take(1));
+    cut$.subscribe(() => close('cut'));
+    if (!isOpen) throw new ConnectionLost(to, 'cut', false);
+    return {
+      address: to,
+      get isOpen() {
+        return isOpen;
+      },
+      ask: (request) => {
+        const frame = encodeRequest(protocol, { id: 1, forwarded: true, request });
+        const [received] = decodeRequests(protocol, frame);
+        if (!isOpen || received === undefined) {
+          return Promise.reject(new ConnectionLost(to, 'closed', false));
+        }
+        this.onForwarded();
+        const answer$ = defer(() => this.node(to).requests.answer(received.asked.request, true));
+        const decoded$ = answer$.pipe(
+          map((answer) => decodeAnswer(protocol, encodeAnswer(protocol, 1, answer)).answer),
+        );
+        return observablePromise(merge(decoded$, lost$).pipe(take(1)));
+      },
+      answers: () => NEVER,
+      close,
+    };
+  }
+}
