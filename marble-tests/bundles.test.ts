@@ -29,6 +29,7 @@ const nodeOnly = [
   './storage/disk',
   './replica',
   './key-value/node',
+  './keyv',
   './certificates',
   './trace/file',
   './network/websocket',
