@@ -99,7 +99,7 @@ const ofRuntime = [
   ...['network/{websocket-*,upgrade,message-frames}', 'rpc/{client,node-connection,server}'],
   ...['server/{http*,replica,backup,heap}', 'server/security/*', 'server/dashboard/server'],
   ...['storage/disk/!(damage|power-loss)', 'formats/*', 'trace/trace-file', 'clock/runtime'],
-  ...['key-value/{client,http*,snapshot-map}', 'replica/{client,observe,sessions,unloading}'],
+  ...['key-value/{client,http*,engine}', 'replica/{client,observe,sessions,unloading}'],
   'cli/{child-process,input,page-server}',
 ].map((name) => `marble-tests/${name}.test.ts`);
 
@@ -111,7 +111,7 @@ const slowFiles = [
   'server/{backup,deploy,heap,histories,http,recovery,replica}',
   ...['server/security/certificates', 'server/monitoring/faults', 'rpc/server'],
   'storage/disk/{damage,folder,log-reader,power-loss,snapshot-files,writes}',
-  ...['replica/{custom-replica,disk-check,observe,sessions}', 'key-value/snapshot-map'],
+  ...['replica/{custom-replica,disk-check,observe,sessions}', 'key-value/engine'],
   ...['testing/{long-diagrams,simulate-command,simulation}', 'linearizability/checker'],
   ...['trace/{recorder,simulated,tampered,trace,volume}', 'lab/{incident,recording,rules}'],
   ...['recipes/lock-turns', 'cli/certs-command', 'bundles'],

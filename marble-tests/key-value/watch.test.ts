@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import { encodeCommand } from '../../adapters/key-value/commands.js';
 import type { WatchAnswer } from '../../adapters/key-value/protocol.js';
-import { SnapshotMap } from '../../adapters/key-value/snapshot-map.js';
+import { OrderedMap } from '../../adapters/key-value/engine/ordered-map.js';
 import { watchKeys } from '../../adapters/key-value/watch.js';
 import { maxBatches, RecentCommands } from '../../adapters/replica/recent-commands.js';
 
@@ -11,16 +11,20 @@ const bytes = (text: string): Uint8Array => new Uint8Array(Buffer.from(text));
 /** A store with its recent changes, in place of a node. */
 class Store {
   readonly recent = new RecentCommands();
-  readonly values = new SnapshotMap();
+  readonly values = new OrderedMap();
   readonly client = new AbortController();
   appliedIndex = 0;
   hasLeader = true;
   isLoading = false;
 
+  set(key: string, value: Uint8Array): void {
+    this.values.set({ key, value, revision: 1, expiry: 0 });
+  }
+
   put(name: string, text = 'v', index = this.appliedIndex + 1): void {
     const [key, value] = [bytes(name), bytes(text)];
     this.appliedIndex = index;
-    this.values.set(bytes(name), value);
+    this.set(name, value);
     const command = encodeCommand({ type: 'put', key, value, condition: null });
     this.recent.add({ term: 1, index }, command);
     this.recent.notify();
@@ -57,8 +61,6 @@ async function next(watch: AsyncGenerator<WatchAnswer>): Promise<string> {
   if (value.type === 'watching') return `watching ${value.index}`;
   const list = value.type === 'changes' ? value.changes : value.values;
   const keys = list.map(({ key }) => Buffer.from(key).toString());
-  // Current values come in any order.
-  if (value.type === 'current') keys.sort();
   const end = value.type === 'current' && value.isLast ? '!' : '';
   return `${value.type} ${value.index} ${keys.join()}${end}`;
 }
@@ -88,37 +90,6 @@ describe('a watch', () => {
     expect(await next(watch)).toBe('changes 3 c');
   });
 
-  it('shares a copy of the values with other watches', async () => {
-    const store = new Store();
-    for (const key of ['a', 'b', 'c']) store.put(key);
-    store.reset(9);
-    const { values } = store;
-    let looks = 0;
-    const freeze = (): ReturnType<SnapshotMap['freeze']> => {
-      looks += 1;
-      return SnapshotMap.prototype.freeze.call(values);
-    };
-    Object.defineProperty(values, 'freeze', { value: freeze });
-    const watches = Array.from({ length: 20 }, () => store.watch('', true, 1));
-    for (const watch of watches) {
-      store.put('d');
-      await watch.next();
-      expect(await next(watch)).toBe('current 10 a,b,c,d!');
-    }
-    for (const watch of watches.slice(1)) expect(await next(watch)).toBe('changes 11 d');
-    expect(looks).toBe(1);
-    const one = store.watch('d', false, 1);
-    await one.next();
-    expect(await next(one)).toBe('current 29 d!');
-    expect(looks).toBe(1);
-    // The changes since then are no longer kept.
-    for (let times = 0; times < maxBatches + 1; times += 1) store.put('d');
-    const late = store.watch('', true, 1);
-    await late.next();
-    expect(await next(late)).toBe(`current ${30 + maxBatches} a,b,c,d!`);
-    expect(looks).toBe(2);
-  });
-
   it('does not use the values of a watch that has read them all', async () => {
     const store = new Store();
     store.reset(9);
@@ -135,46 +106,48 @@ describe('a watch', () => {
   });
 
   it.each([
-    ['ends', 4, 'too slowly'],
-    ['goes on', 5, 'complete'],
-  ])('%s if its view expires after its client has read %i of 5 values', async (_, count, text) => {
-    const store = new Store();
-    const value = new Uint8Array(1 << 20);
-    for (let key = 0; key < 5; key += 1) store.values.set(bytes(`${key}`), value);
-    store.reset(9);
-    const watch = store.watch('', true, 1);
-    await watch.next();
-    for (let read = 0; read < count; read += 1) await watch.next();
-    for (let times = 0; times < 64; times += 1) store.values.set(bytes('0'), value);
-    const readRest = async (): Promise<string> => {
-      while (!(await next(watch)).endsWith('!'));
-      return 'complete';
-    };
-    expect(await readRest().catch(String)).toContain(text);
-  });
+    ['ends', '4', 'too slowly'],
+    ['goes on', '3', 'complete'],
+  ])(
+    '%s at the limit of old values if key %s changes, and 0 to 3 are read',
+    async (_, name, text) => {
+      const store = new Store();
+      const value = new Uint8Array(1 << 20);
+      for (let key = 0; key < 5; key += 1) store.set(`${key}`, value);
+      store.reset(9);
+      const watch = store.watch('', true, 1);
+      await watch.next();
+      for (let read = 0; read < 4; read += 1) await watch.next();
+      // All readers share one limit.
+      for (let reader = 0; reader < 128; reader += 1) store.values.listeners.add(() => undefined);
+      store.set(name, value);
+      const readRest = async (): Promise<string> => {
+        while (!(await next(watch)).endsWith('!'));
+        return 'complete';
+      };
+      expect(await readRest().catch(String)).toContain(text);
+    },
+  );
 
   it.each([
-    ['the missed changes', 1, ['changes 10 w', 'changes 18 w']],
-    ['the values again', 300_000, ['current 49 w', 'current 49 !']],
+    ['the missed changes', 1, 'changes 10 w'],
+    ['the values again', 300_000, 'current 49 w'],
   ])('gets %s after other writes overflow the recent commands', async (_, length, expected) => {
     const store = new Store();
-    for (let i = 0; i < 50_000; i += 1) store.values.set(bytes(`k${i}`), bytes(''));
+    for (let i = 0; i < 6; i += 1) store.set(`w${i}`, new Uint8Array(300_000));
     store.reset(9);
     const watch = store.watch('w', true, 1);
     await watch.next();
-    const current = next(watch);
     for (let turn = 0; turn < 5; turn += 1) {
+      await watch.next();
       store.put('w', 'v'.repeat(length));
       for (let times = 0; times < 7; times += 1) store.put('other', 'v'.repeat(400_000));
-      await new Promise(setImmediate);
     }
-    expect(await current).toBe('current 9 !');
-    expect([await next(watch), await next(watch)]).toEqual(expected);
+    expect([await next(watch), await next(watch)]).toEqual(['current 9 w5!', expected]);
   });
 
   it('gets the values again if changes were dropped while it read them', async () => {
     const store = new Store();
-    for (let i = 0; i < 10_000; i += 1) store.values.set(bytes(`k${i}`), bytes(''));
     store.reset(9);
     const watch = store.watch('w', true, 1);
     await watch.next();
@@ -198,7 +171,7 @@ describe('a watch', () => {
 
   it('limits the number of values in an answer', async () => {
     const store = new Store();
-    for (let i = 0; i < 5000; i += 1) store.values.set(bytes(`k${i}`), bytes(''));
+    for (let i = 0; i < 5000; i += 1) store.set(`k${i}`, bytes(''));
     store.reset(9);
     const watch = store.watch('', true, 1);
     await watch.next();
@@ -299,7 +272,7 @@ describe('a watch', () => {
 
   it('yields to the event loop after each piece', async () => {
     const store = new Store();
-    for (let i = 0; i < 40_000; i += 1) store.values.set(bytes(`k${i}`), bytes(''));
+    for (let i = 0; i < 40_000; i += 1) store.set(`k${i}`, bytes(''));
     store.reset(9);
     const watch = store.watch('', true, 1);
     await watch.next();

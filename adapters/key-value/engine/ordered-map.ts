@@ -62,7 +62,7 @@ export class OrderedMap {
     this.size -= 1;
     this.recordBytes -= old.length;
     page.remove(place);
-    if (page.count === 0 && page.start !== '') this.pages.delete(page.start);
+    if (page.count === 0 && page.start !== '') this.drop(page);
     else if (page.isSparse) this.shrink(page);
     return true;
   }
@@ -109,11 +109,26 @@ export class OrderedMap {
     this.pack(page.start, records);
   }
 
+  private drop({ start }: Page): void {
+    this.pages.delete(start);
+    const previous = this.pageOf(start);
+    if (previous.count > 0) this.join(previous, this.pages.nextHigherPair(start)?.[1]);
+  }
+
   private shrink(page: Page): void {
-    const next = this.pages.nextHigherPair(page.start)?.[1];
-    const joins = next && fitsInPage(page.count + next.count, page.usedBytes + next.usedBytes);
-    if (joins) this.pages.delete(next.start);
-    this.pack(page.start, [...page.records(), ...(joins ? next.records() : [])]);
+    const isJoined =
+      this.join(this.pages.nextLowerPair(page.start)?.[1], page) ||
+      this.join(page, this.pages.nextHigherPair(page.start)?.[1]);
+    if (!isJoined) this.pack(page.start, page.records());
+  }
+
+  /** False: they do not fit into one page. */
+  private join(low: Page | undefined, high: Page | undefined): boolean {
+    if (low === undefined || high === undefined) return false;
+    if (!fitsInPage(low.count + high.count, low.usedBytes + high.usedBytes)) return false;
+    this.pages.delete(high.start);
+    this.pack(low.start, [...low.records(), ...high.records()]);
+    return true;
   }
 
   private pack(start: Key, records: readonly StoredRecord[]): void {
