@@ -1,6 +1,7 @@
 /** Answers the dashboard's requests about keys. */
 import type { Identity } from '../rpc/identity.js';
 import type { PageAnswer, PageRequest } from '../server/dashboard/requests.js';
+import { listKeys } from './dashboard-rows.js';
 import type { Answer, Request } from './protocol.js';
 
 /** The dashboard shows the beginning of a longer value. */
@@ -8,9 +9,10 @@ const maxShownBytes = 4096;
 
 export async function answerPage(
   request: PageRequest,
-  ask: (request: Request, who: Identity) => Promise<Answer>,
+  ask: (request: Request) => Promise<Answer>,
   who: Identity,
 ): Promise<PageAnswer> {
+  if (request.type === 'list') return listKeys(request.prefix, ask, who);
   const bytesOf = (text: string): Uint8Array => new TextEncoder().encode(text);
   const key = bytesOf(request.key);
   const answer = await ask(
@@ -20,7 +22,6 @@ export async function answerPage(
           type: 'command',
           command: { type: 'put', key, value: bytesOf(request.value), condition: null },
         },
-    who,
   );
   switch (answer.type) {
     case 'done':

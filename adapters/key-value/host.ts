@@ -1,15 +1,19 @@
 /** The store on a node with a disk and a port. */
 import { getHeapStatistics } from 'node:v8';
 import { ConfigError } from '../../lib/config.js';
+import type { Duty } from '../replica/duties/duty.js';
 import type { Identity } from '../rpc/identity.js';
 import { HostedNode } from '../server/host.js';
-import type { HostOptions } from '../server/options.js';
+import type { HostOptions, RequestHandler } from '../server/options.js';
+import { watchAs } from '../server/port.js';
+import type { SnapshotFile } from '../storage/disk/disk-store.js';
 import type { KeyValueApplication } from './application.js';
 import { askStore } from './ask.js';
 import { answerPage } from './dashboard.js';
 import { expireKeys } from './deadlines.js';
-import { keyRoute } from './http.js';
+import { storeRoutes } from './http/routes.js';
 import type { Answer, Request } from './protocol.js';
+import { toNodeRequest } from './protocol.js';
 import { auditLabels, refuseKeys } from './rights.js';
 
 /** Lower values save disk space and shorten a restart, but reduce the throughput. */
@@ -26,24 +30,45 @@ export function storeSettingsOf(options: {
   return { maxStateBytes, warn };
 }
 
-/** Starts the node. Throws a ConfigError. */
-export function hostStore(options: HostOptions, application: KeyValueApplication): HostedNode {
-  const ask = (request: Request, who: Identity): Promise<Answer> =>
-    askStore(
-      { ask: (asked) => host.answer(asked, who), isUpgraded: application.upgrade.isDone },
-      request,
-    );
+/**
+ * Starts the node. `routes` and `duties` add to those of the store; `onPageRequest` replaces its
+ * own. Throws a ConfigError.
+ */
+export function hostStore(
+  options: HostOptions,
+  application: KeyValueApplication,
+  duties: readonly Duty<SnapshotFile>[] = [],
+): HostedNode {
+  const { upgrade } = application;
+  const askAs =
+    (who: Identity, node: RequestHandler) =>
+    (request: Request): Promise<Answer> =>
+      askStore({ ask: (asked) => node.answer(asked, who), isUpgraded: upgrade.isDone }, request);
+  const limited: RequestHandler = {
+    answer: (request, who) => {
+      const text = 'command' in request ? host.node.admission.validate(request.command) : null;
+      if (text === null) return host.answer(request, who);
+      return Promise.resolve({ type: 'refused', reason: 'tooLarge', text });
+    },
+  };
+  const routes = storeRoutes((who) => ({
+    isUpgraded: upgrade.isDone,
+    ask: askAs(who, limited),
+    watch: (request, signal) => watchAs(who, host, toNodeRequest(request), signal),
+  }));
   const host: HostedNode = new HostedNode(
     {
       ...options,
       snapshotEvery: { ...snapshotAfter, ...options.snapshotEvery },
       authorize: refuseKeys,
       describe: auditLabels,
-      route: () => keyRoute(ask),
-      onPageRequest: (request, _, who) => answerPage(request, ask, who),
+      routes: [...routes, ...(options.routes ?? [])],
+      onPageRequest:
+        options.onPageRequest ??
+        ((request, node, who) => answerPage(request, askAs(who, node), who)),
     },
     application,
-    [expireKeys(application)],
+    [expireKeys(application), ...duties],
   );
   return host;
 }

@@ -14,7 +14,9 @@ import type { Identity } from '../rpc/identity.js';
 import { anonymous, unidentified } from '../rpc/identity.js';
 import type { AccessRules } from './access.js';
 import { refuseNavigation, refusePage } from './access.js';
+import { isPreflight, preflightReply, sharedWith } from './cors.js';
 import { clusterFile, pageFile } from './dashboard/files.js';
+import { sendEvents } from './event-stream.js';
 import type { Reply } from './reply.js';
 import {
   errorReply,
@@ -25,6 +27,7 @@ import {
   overloaded,
   overloadedStatus,
   refusalReply,
+  sendHead,
   sendReply,
   statusReply,
   unknownStatus,
@@ -32,9 +35,9 @@ import {
 import type { Reserve, Target } from './request.js';
 import { bodyOf, targetOf } from './request.js';
 
-/** All paths of an application that begin with `path`. */
+/** A path of an application. */
 export interface Route {
-  /** Ends with a slash: `/kv/`. */
+  /** With a slash at its end, as `/kv/`, it stands for all paths that begin with it. */
   readonly path: string;
   readonly methods: readonly string[];
   /** A request with a longer body is refused. */
@@ -59,6 +62,8 @@ export type OnRequest = (request: IncomingMessage, response: ServerResponse, who
 export interface HttpLimits {
   /** The buffers for bodies and replies. Default 128 MiB. */
   readonly bytes: number;
+  /** Open streams of events. Default 2,048. */
+  readonly streams: number;
   /** A client is disconnected if it does not read its reply within this time. Default 30,000. */
   readonly unreadMs: number;
   /** A reply with the status 429 is sent after this time. Default `refusalDelayMs`. */
@@ -79,18 +84,19 @@ export interface HttpOptions extends AccessRules {
   readonly metrics: () => Promise<string>;
   /** The reason if clients should use another node, otherwise null. */
   readonly unreadiness: () => Promise<string | null>;
-  readonly route?: Route | undefined;
+  readonly routes?: readonly Route[] | undefined;
   /** Handles all other paths. The dashboard is then at `/dashboard/` only. */
   readonly onRequest?: OnRequest | undefined;
   /** Called for each request that the server refuses: see `Reply`. */
   readonly onRefused?: (reason: string) => void;
-  /** Counts a request for `route` once its body has arrived. Default: the default limits. */
+  /** Counts a request for a route once its body has arrived. Default: the default limits. */
   readonly admission?: Admission;
   readonly limits?: Partial<HttpLimits>;
 }
 
 const defaultLimits: HttpLimits = Object.freeze({
   bytes: 128 << 20,
+  streams: 2048,
   unreadMs: 30_000,
   refusalDelayMs,
 });
@@ -131,20 +137,23 @@ class HttpHandler {
   private readonly limits: HttpLimits;
   private readonly admission: Admission;
   private readonly bytes: FairLimit;
+  private readonly streams: FairLimit;
   /** The current readiness check, which all requests share. */
   private unreadiness: Promise<string | null> | null = null;
   /** Requests in progress, by connection. */
-  private readonly pendingRequests = new WeakMap<Duplex, number>();
+  private readonly pendingRequests = new WeakMap<Duplex, Set<ServerResponse>>();
 
   constructor(private readonly options: HttpOptions) {
     this.limits = { ...defaultLimits, ...options.limits };
     this.admission = options.admission ?? new Admission();
     this.bytes = new FairLimit(this.limits.bytes);
+    this.streams = new FairLimit(this.limits.streams);
   }
 
   async serve(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const { socket } = request;
-    if ((this.pendingRequests.get(socket) ?? 0) >= maxPipelined) {
+    const pending = this.pendingOn(socket);
+    if (pending.size >= maxPipelined) {
       socket.destroy();
       return;
     }
@@ -160,39 +169,50 @@ class HttpHandler {
       reserved += bytes;
       return true;
     };
-    this.countRequest(socket, 1);
+    pending.add(response);
     const release = (): void => {
       this.bytes.add(client, -reserved);
       reserved = 0;
     };
     response.on('close', () => {
       isClosed = true;
-      this.countRequest(socket, -1);
+      pending.delete(response);
       release();
     });
     request.on('error', () => undefined);
     response.on('error', () => undefined);
-    const reply = await this.replyTo(request, response, who, reserve).catch((error: unknown) =>
-      errorReply(500, 'failed', errorMessage(error)),
+    const target = targetOf(request.url ?? '');
+    let reply = await this.replyTo(request, response, target, who, reserve).catch(
+      (error: unknown) => errorReply(500, 'failed', errorMessage(error)),
     );
+    if (reply?.stream !== undefined && !this.streams.allows(client)) {
+      reply = overloaded('too many watches at once: close one, or watch a common prefix');
+    }
     if (reply?.refusal !== undefined) this.options.onRefused?.(reply.refusal);
     if (reply?.status === overloadedStatus && !isClosed) {
       release();
       await firstValueFrom(race(timer(this.limits.refusalDelayMs), fromEvent(response, 'close')));
     }
     if (isClosed || reply === null) return;
-    const unreadTimer = setTimeout(() => socket.destroy(), this.limits.unreadMs);
+    const { origin } = request.headers;
+    if (origin !== undefined && this.isShared(request, target)) reply = sharedWith(origin, reply);
+    const { unreadMs } = this.limits;
+    if (reply.stream === undefined || request.method === 'HEAD')
+      sendReply(request, response, reply);
+    else {
+      this.streams.add(client, 1);
+      sendHead(response, reply);
+      await sendEvents(response, reply.stream, { reserve, release, unreadMs });
+      this.streams.add(client, -1);
+    }
+    if (!pending.has(response)) return;
+    const unreadTimer = setTimeout(() => socket.destroy(), unreadMs);
     response.on('close', () => clearTimeout(unreadTimer));
-    sendReply(request, response, reply);
   }
 
   /** Replies to requests that are malformed, or sent too slowly. */
   onClientError(error: NodeJS.ErrnoException, socket: Duplex): void {
-    if (
-      !socket.writable ||
-      (this.pendingRequests.get(socket) ?? 0) > 0 ||
-      error.code === 'ECONNRESET'
-    ) {
+    if (!socket.writable || this.pendingOn(socket).size > 0 || error.code === 'ECONNRESET') {
       socket.destroy();
       return;
     }
@@ -206,28 +226,48 @@ class HttpHandler {
     );
   }
 
-  private countRequest(socket: Duplex, count: 1 | -1): void {
-    this.pendingRequests.set(socket, (this.pendingRequests.get(socket) ?? 0) + count);
+  private pendingOn(socket: Duplex): Set<ServerResponse> {
+    const known = this.pendingRequests.get(socket);
+    if (known !== undefined) return known;
+    const pending = new Set<ServerResponse>();
+    this.pendingRequests.set(socket, pending);
+    // Node does not close the responses that wait behind another one.
+    socket.once('close', () => {
+      for (const response of pending) if (response.socket === null) response.emit('close');
+    });
+    return pending;
+  }
+
+  /** Whether the page that sent a request may read the reply. */
+  private isShared({ headers }: IncomingMessage, target: Target | Reply): boolean {
+    return (
+      ('status' in target || this.isOwn(target.path)) && refusePage(headers, this.options) === null
+    );
   }
 
   /** Null: `onRequest` replies. */
   private async replyTo(
     request: IncomingMessage,
     response: ServerResponse,
+    target: Target | Reply,
     who: Identity | null,
     reserve: Reserve,
   ): Promise<Reply | null> {
-    const { method = '', headers, url = '' } = request;
+    const { method = '', headers } = request;
     const { options } = this;
-    const target = targetOf(url);
     if ('status' in target) return target;
-    const { path, query } = target;
+    const { path, query, host } = target;
+    if (host !== undefined) headers.host = host;
     // Supervisors and load balancers send no host name, or any.
     const refusal = healthPaths.includes(path) ? null : refusePage(headers, options);
     if (refusal !== null) return refusalReply(403, 'origin', refusal);
     if (isSpare(request.socket) && !nodePaths.includes(path)) {
       return overloaded('too many connections of this address');
     }
+    const route = this.routeOf(path);
+    const isRoute = route !== undefined;
+    const allowed = isRoute ? route.methods : reads;
+    if (isPreflight(request) && this.isOwn(path)) return preflightReply(request, allowed);
     const login = options.login?.(request, target) ?? null;
     if (login !== null) return login;
     // Supervisors and load balancers have no certificate.
@@ -248,9 +288,6 @@ class HttpHandler {
     if (headers.expect !== undefined && headers.expect.toLowerCase() !== '100-continue') {
       return errorReply(417, 'malformed', 'the only supported value of Expect is 100-continue');
     }
-    const { route } = options;
-    const isRoute = route !== undefined && path.startsWith(route.path);
-    const allowed = isRoute ? route.methods : reads;
     const file = isRoute ? null : this.fileOf(path);
     if (!isRoute && file === null && !nodePaths.includes(path)) {
       return errorReply(404, 'noSuchPath', `the paths of this node are ${this.paths}`);
@@ -291,13 +328,19 @@ class HttpHandler {
     const reply = await route.handle(request).finally(() => this.admission.release(client, bytes));
     const length = reply.body?.length ?? 0;
     // "Overloaded" means that nothing was done, so it must not replace "done" or "unknown".
-    const isKept = reply.status === unknownStatus || length === 0 || reserve(length);
+    const mayHaveChanged = reply.hasChanged === true || reply.status === unknownStatus;
+    const isKept = length === 0 || reserve(length) || mayHaveChanged;
     return isKept ? reply : overloaded('too many bytes of requests and replies at once');
   }
 
+  private routeOf(path: string): Route | undefined {
+    return this.options.routes?.find((route) =>
+      route.path.endsWith('/') ? path.startsWith(route.path) : path === route.path,
+    );
+  }
+
   private isOwn(path: string): boolean {
-    const { route } = this.options;
-    const isRoute = route !== undefined && path.startsWith(route.path);
+    const isRoute = this.routeOf(path) !== undefined;
     return isRoute || nodePaths.includes(path) || path.startsWith(dashboard);
   }
 
@@ -309,9 +352,8 @@ class HttpHandler {
   }
 
   private get paths(): string {
-    const { route } = this.options;
-    const own = `${nodePaths.join(', ')}, and the dashboard at ${dashboard}`;
-    return route === undefined ? own : `${route.path}…, ${own}`;
+    const routes = (this.options.routes ?? []).map(({ path }) => path.replace(/\/$/, '/…'));
+    return `${[...routes, ...nodePaths].join(', ')}, and the dashboard at ${dashboard}`;
   }
 }
 

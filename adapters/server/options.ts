@@ -45,8 +45,8 @@ export interface HostOptions
   /** Names requests in the audit log. Default: by their type. */
   readonly describe?: AuditLabels | undefined;
   /** HTTP paths of the application. */
-  readonly route?: ((node: RequestHandler) => Route) | undefined;
-  /** Answers the put and get requests of the dashboard. */
+  readonly routes?: readonly Route[] | undefined;
+  /** Answers the put, get and list requests of the dashboard. */
   readonly onPageRequest?:
     | ((request: PageRequest, node: RequestHandler, who: Identity) => Promise<PageAnswer>)
     | undefined;

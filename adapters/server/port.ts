@@ -7,6 +7,7 @@ import type { ReplicaNode } from '../replica/replica-node.js';
 import type { NodeAnswer, NodeRequest } from '../replica/protocol.js';
 import { nodeProtocol } from '../replica/protocol.js';
 import { highestMaxCommandBytes } from '../rpc/admission.js';
+import type { Identity } from '../rpc/identity.js';
 import type { RpcServerOptions } from '../rpc/server-options.js';
 import { rpcServer } from '../rpc/server.js';
 import type { SnapshotFile } from '../storage/disk/disk-store.js';
@@ -31,10 +32,24 @@ interface Host extends RequestHandler {
   readonly frame$: Observable<string>;
 }
 
+/** Null: the request is no stream, or the client lacks the rights. Then `answer` refuses it. */
+export function watchAs(
+  who: Identity,
+  { node, security }: Host,
+  request: NodeRequest,
+  signal: AbortSignal,
+  acceptsBacklog = false,
+): AsyncIterable<NodeAnswer> | null {
+  const answers = node.watch(request, signal, acceptsBacklog);
+  if (answers === null || security.refuse(who, request) !== null) return null;
+  security.record(who, request, null);
+  return answers;
+}
+
 /** Returns a function that closes the server and its connections. */
 export function servePort(server: Server, host: Host, options: HostOptions): () => Promise<void> {
   const { id, origins = [], hosts = [], listen } = options;
-  const { route, onRequest, onPageRequest } = options;
+  const { routes, onRequest, onPageRequest } = options;
   const { node, security, metrics, others } = host;
   const { handshakes, identify, login, tls } = security;
   if (tls !== undefined) handshakes.protect(server);
@@ -44,9 +59,16 @@ export function servePort(server: Server, host: Host, options: HostOptions): () 
   const { tracker } = node;
   const { admission } = node;
   const protocol = nodeProtocol((command) => admission.validate(command) ?? node.validate(command));
+  // The dashboard lists its rows every second, which must not show as load in its own charts.
+  const unmeasured: RequestHandler = {
+    answer: (request, who) =>
+      security.refuse(who, request) === null
+        ? new Promise((resolve) => node.requests.answer(request, false, resolve, who))
+        : host.answer(request, who),
+  };
   const serving = merge(
     serveHttp(server, {
-      ...{ ...access, admission, identify, login, onRequest, route: route?.(host) },
+      ...{ ...access, admission, identify, login, onRequest, routes },
       onRefused: metrics.onRefused,
       status: () => node.status(),
       isKnown: ({ socket }) => handshakes.isKnown(socket),
@@ -75,13 +97,8 @@ export function servePort(server: Server, host: Host, options: HostOptions): () 
       onRefused: metrics.onRefused,
       answer: (request, isForwarded, onAnswer, who) =>
         host.answerWith(request, isForwarded, onAnswer, who),
-      watch: (request, signal, who, { acceptsBacklog }) => {
-        const answers = node.watch(request, signal, acceptsBacklog);
-        // `answer` refuses it.
-        if (answers === null || security.refuse(who, request) !== null) return null;
-        security.record(who, request, null);
-        return answers;
-      },
+      watch: (request, signal, who, { acceptsBacklog }) =>
+        watchAs(who, host, request, signal, acceptsBacklog),
     }),
     dashboardServer(server, {
       frame$: (to) => {
@@ -91,7 +108,7 @@ export function servePort(server: Server, host: Host, options: HostOptions): () 
       refusePage: (headers) => refusePage(headers, access),
       identify,
       answer: (request, who) =>
-        onPageRequest?.(request, host, who) ??
+        onPageRequest?.(request, request.type === 'list' ? unmeasured : host, who) ??
         Promise.resolve({ outcome: 'refused', text: 'this program is not a key-value store' }),
     }),
     metrics.watch(node.scheduler),

@@ -2,6 +2,8 @@
 import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from 'node:http';
 import { isSpare } from '../network/websocket/fair-limit.js';
 import type { NodeStatus } from '../replica/protocol.js';
+import type { EventStream } from './event-stream.js';
+import { streamHeaders } from './event-stream.js';
 import type { Target } from './request.js';
 import { table } from './text.js';
 
@@ -9,6 +11,10 @@ export interface Reply {
   readonly status: number;
   readonly headers?: Readonly<Record<string, string>>;
   readonly body?: Uint8Array | string;
+  /** Sent instead of a body. */
+  readonly stream?: EventStream;
+  /** The request has changed the state, so a refusal must not replace this reply. */
+  readonly hasChanged?: boolean;
   /** Why the server has refused the request, for `/metrics`. The node counts its own refusals. */
   readonly refusal?: string;
 }
@@ -100,24 +106,30 @@ function parseWeight(range: string): readonly [string, number] {
   return [type, weight === undefined ? 1 : Number(weight) || 0];
 }
 
-/** Sends the reply, and reads the rest of the request, which is dropped. */
-export function sendReply(
-  request: IncomingMessage,
+export function sendHead(
   response: ServerResponse,
-  { status, headers, body = '' }: Reply,
+  { status, headers, body = '', stream }: Reply,
 ): void {
-  // A client that waits for "100 Continue" does not send the rest.
-  const isWaiting = request.headers.expect !== undefined && request.readableFlowing === null;
+  const hasLength = status !== 204 && status !== 304 && stream === undefined;
   response.writeHead(status, {
     ...headers,
-    ...(status === 204 ? {} : { 'content-length': Buffer.byteLength(body) }),
+    ...(stream && streamHeaders),
+    ...(hasLength && { 'content-length': Buffer.byteLength(body) }),
     'cache-control': 'no-store',
     // A browser must not run a value as a script, or show it as a page or within one.
     'x-content-type-options': 'nosniff',
     'x-frame-options': 'DENY',
     'cross-origin-resource-policy': 'same-origin',
-    ...(isWaiting || isSpare(request.socket) ? { connection: 'close' } : {}),
   });
+}
+
+/** Sends the reply, and reads the rest of the request, which is dropped. */
+export function sendReply(request: IncomingMessage, response: ServerResponse, reply: Reply): void {
+  const { body = '' } = reply;
+  // A client that waits for "100 Continue" does not send the rest.
+  const isWaiting = request.headers.expect !== undefined && request.readableFlowing === null;
+  if (isWaiting || isSpare(request.socket)) response.setHeader('connection', 'close');
+  sendHead(response, reply);
   if (isWaiting || request.complete) return void response.end(body);
   // Closing the connection while the client sends would reset it, and could lose the reply.
   response.write(body);

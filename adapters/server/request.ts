@@ -4,19 +4,24 @@ import type { Reply } from './reply.js';
 import { errorReply, malformed, overloaded } from './reply.js';
 
 export interface Target {
+  /** Only if the target is a whole URL. It replaces the header `Host` (RFC 9112, §3.2.2). */
+  readonly host?: string | undefined;
   readonly path: string;
   /** By name; without `=` the value is empty. */
   readonly query: ReadonlyMap<string, Uint8Array>;
 }
 
 /** Parses the target of a request. Returns an error reply if it is invalid. */
-export function targetOf(url: string): Target | Reply {
+export function targetOf(target: string): Target | Reply {
+  // `URL` would remove the dots of a key such as a/../b.
+  const [, host, rest] = /^https?:\/\/([^/?#@]+)(?:\/|(?=\?)|$)(.*)$/i.exec(target) ?? [];
+  const url = rest === undefined ? target : `/${rest}`;
   if (!url.startsWith('/')) return malformed('the target must be a path, such as /status');
   const at = url.indexOf('?');
   const query = queryOf(at === -1 ? '' : url.slice(at + 1));
   return query === null
     ? malformed('invalid query: % needs two hexadecimal digits, and a name may occur only once')
-    : { path: at === -1 ? url : url.slice(0, at), query };
+    : { host, path: at === -1 ? url : url.slice(0, at), query };
 }
 
 function queryOf(text: string): Map<string, Uint8Array> | null {
@@ -54,7 +59,7 @@ export function bodyOf(
   maxBytes: number,
   reserve: Reserve,
 ): Promise<Uint8Array | Reply> {
-  const text = `the value has too many bytes: the limit is ${maxBytes}`;
+  const text = `the body has too many bytes: the limit is ${maxBytes}`;
   const tooLarge = errorReply(413, 'tooLarge', text);
   const { 'content-length': length, 'transfer-encoding': encoding } = request.headers;
   const announced = Number(length ?? 0);

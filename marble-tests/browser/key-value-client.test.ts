@@ -59,6 +59,44 @@ const get = (page: Page): Promise<string | undefined> =>
 const seen = (page: Page): Promise<(string | undefined)[]> =>
   page.evaluate(() => (globalThis as unknown as Global).store.seen);
 
+const url = (path: string): string => `http://${cluster.nodes[0]}${path}`;
+
+it('uses fetch and EventSource, only from an allowed origin', async () => {
+  const program = `(async () => {
+    const key = '${url('/kv/fetched')}';
+    await fetch(key + '?ttl=600', { method: 'PUT', body: 'old' });
+    const read = await fetch(key);
+    const headers = { 'if-match': read.headers.get('etag') };
+    const write = async () => (await fetch(key, { method: 'PUT', body: 'new', headers })).status;
+    const source = new EventSource(key + '?watch&after=' + read.headers.get('rxraft-revision'));
+    const changes = new Promise((resolve, reject) => {
+      source.onerror = reject;
+      source.onmessage = ({ data }) => data.includes('changes') && resolve(JSON.parse(data).changes);
+    });
+    return [await write(), await write(), await changes.finally(() => source.close())];
+  })()`;
+  const [allowed, other] = [await open('127.0.0.1'), await open('localhost')];
+  expect(await allowed.evaluate(program)).toEqual([204, 412, [{ key: 'fetched', value: 'new' }]]);
+  await expect(other.evaluate(program)).rejects.toThrow('Failed to fetch');
+  await Promise.all([allowed.close(), other.close()]);
+});
+
+it('lists keys in the dashboard: live, by prefix, and as text', async () => {
+  const operations = Array.from({ length: 60 }, (_, at) => ({ put: `user/${at}`, value: '<b>a' }));
+  await fetch(url('/txn'), { method: 'POST', body: JSON.stringify({ operations }) });
+  const page = await browser.newPage({ reducedMotion: 'reduce' });
+  await page.goto(url('/'));
+  const panel = page.getByRole('region', { name: 'Data' });
+  const values = (): Promise<string[]> => panel.locator('td:nth-child(2)').allTextContents();
+  await panel.getByLabel('Prefix').fill('user/');
+  await expect.poll(() => panel.textContent()).toContain('the first 50 of 60');
+  await panel.getByLabel('Prefix').fill('user/7');
+  await expect.poll(values).toEqual(['<b>a']);
+  await fetch(url('/kv/user/70'), { method: 'PUT', body: Uint8Array.of(255) });
+  await expect.poll(values).toEqual(['<b>a', '0xff']);
+  await page.close();
+});
+
 it('puts, compares, gets and watches, also after the leader was killed', async () => {
   const page = await open('127.0.0.1');
   expect(await put(page, 'blue')).toBe('done');

@@ -20,6 +20,7 @@ const pages = [
   'TROUBLE',
   'RECORDINGS',
   'KEY-VALUE',
+  'HTTP',
   'LIMITS',
 ];
 const manual = pages.map((page) => readFileSync(`${root}docs/${page}.md`, 'utf8')).join('\n');

@@ -7,7 +7,8 @@ import type { Subscription } from 'rxjs';
 import { afterEach, describe, expect, it } from 'vitest';
 import type { Answer, NodeStatus, Request } from '../../adapters/key-value/protocol.js';
 import { maxValueBytes } from '../../adapters/key-value/commands.js';
-import { etagOf, keyRoute } from '../../adapters/key-value/http.js';
+import { etagOf } from '../../adapters/key-value/http/conditions.js';
+import { storeRoutes } from '../../adapters/key-value/http/routes.js';
 import { Admission } from '../../adapters/rpc/admission.js';
 import { defaultLimits } from '../../adapters/state-machine/options.js';
 import type { HttpOptions } from '../../adapters/server/http.js';
@@ -32,7 +33,8 @@ async function open(
   };
   server = createServer({ requestTimeout: 2000, connectionsCheckingInterval: 50 });
   serving = serveHttp(server, {
-    ...{ origins: [], addresses: () => [], status: () => status, route: keyRoute(ask) },
+    ...{ origins: [], addresses: () => [], status: () => status },
+    routes: storeRoutes(() => ({ ask, isUpgraded: false, watch: () => null })),
     ...{ verdict: async () => 'Healthy.', metrics: async () => 'up 1\n' },
     unreadiness: async () => null,
     ...options,
@@ -216,6 +218,33 @@ describe('a condition', () => {
     expect(received).toHaveLength(1);
   });
 
+  const tag = etagOf(bytes('blue'));
+  it.each<[Record<string, string>, number, number]>([
+    [{ 'if-match': '*' }, 200, 204],
+    [{ 'if-match': `"a,b", , ${tag}` }, 200, 204],
+    [{ 'if-match': `W/${tag}` }, 412, 412],
+    [{ 'if-none-match': '"a"' }, 200, 204],
+    [{ 'if-none-match': `"a", W/${tag}` }, 304, 412],
+    [{ 'if-match': tag, 'if-none-match': '*' }, 304, 412],
+    [{ 'if-match': '"a"', 'if-none-match': tag }, 412, 412],
+  ])('%j gives a read %i and a write %i, without transactions', async (headers, read, write) => {
+    await open(async ({ type }) =>
+      type === 'get' ? { type: 'value', value: bytes('blue') } : { type: 'done' },
+    );
+    const replies = await Promise.all(
+      ['GET', 'HEAD', 'PUT', 'DELETE'].map((method) => ask(method, '/kv/k', { headers })),
+    );
+    expect(replies.map((reply) => reply.status)).toEqual([read, read, write, write]);
+    expect(received.map(({ type }) => type)).not.toContain('transaction');
+  });
+
+  it('that holds for each new value is not reported as failed', async () => {
+    await open(async ({ type }) =>
+      type === 'get' ? { type: 'value', value: bytes('x') } : { type: 'conflict' },
+    );
+    expect((await ask('PUT', '/kv/k', { headers: { 'if-match': '*' } })).status).toBe(429);
+  });
+
   it('with an ETag fails for a missing key', async () => {
     await open({ type: 'missing' });
     const headers = { 'if-match': '"x"' };
@@ -228,9 +257,9 @@ describe('a condition', () => {
     ['of an unknown kind', '?unless=a', {}],
     ['with an unexpected value', '?if-absent=1', {}],
     ['a duplicate', '?if=a&if=b', {}],
-    ['of any ETag', '', { 'if-match': '*' }],
-    ['of two ETags', '', { 'if-match': '"a", "b"' }],
-    ['of no ETag', '', { 'if-none-match': '"a"' }],
+    ['an ETag without quotes', '', { 'if-match': 'a' }],
+    ['* in a list', '', { 'if-none-match': '*, "a"' }],
+    ['an empty header', '', { 'if-none-match': '' }],
     ['incomplete', '?if=%4', {}],
   ])('is refused without sending a request: %s', async (_, query, headers) => {
     await open();
@@ -306,7 +335,8 @@ describe('the node itself', () => {
       const replied = await ask('GET', path);
       expect([replied.status, replied.reason]).toEqual([404, 'noSuchPath']);
       expect(replied.body.toString()).toContain(
-        '/kv/…, /livez, /readyz, /health, /ready, /status, /metrics, and the dashboard at /dashboard/',
+        '/kv/…, /txn, /leases, /leases/…, /livez, /readyz,' +
+          ' /health, /ready, /status, /metrics, and the dashboard at /dashboard/',
       );
     }
     for (const [method, path, allow] of [
@@ -391,6 +421,31 @@ describe('a web page', () => {
       }
     }
     expect(received).toEqual([]);
+  });
+
+  it('of an allowed origin needs no credentials for a preflight, and can read a refusal', async () => {
+    const origin = 'http://a.b';
+    await open(undefined, { origins: [origin], identify: () => null });
+    const headers = {
+      origin,
+      'access-control-request-method': 'POST',
+      'access-control-request-headers': 'authorization',
+    };
+    const shared = { 'access-control-allow-origin': origin, vary: 'origin' };
+    expect(await ask('OPTIONS', '/txn', { headers })).toMatchObject({
+      status: 204,
+      headers: { ...shared, 'access-control-allow-headers': 'authorization' },
+    });
+    expect(await ask('POST', '/txn', { headers })).toMatchObject({ status: 401, headers: shared });
+    const other = await ask('GET', '/livez', { headers: { origin: 'http://c.d' } });
+    expect(other.headers).not.toHaveProperty('access-control-allow-origin');
+  });
+
+  it('is checked by the host in its target, if that is a whole URL', async () => {
+    await open({ type: 'missing' });
+    expect((await ask('GET', 'http://other.example/kv/k')).status).toBe(403);
+    expect((await ask('GET', 'http://localhost/kv/a/../b?stale')).status).toBe(404);
+    expect(received).toEqual([{ type: 'get', key: bytes('a/../b'), stale: true }]);
   });
 
   it('of this node is allowed', async () => {
@@ -556,7 +611,10 @@ describe('a limit', () => {
   it('on bytes refuses bodies and replies until others have ended', async () => {
     await open({ type: 'value', value: new Uint8Array(900) }, { limits: { bytes: 1000 } });
     expect((await ask('PUT', '/kv/k', { body: new Uint8Array(1001) })).status).toBe(429);
-    expect((await ask('PUT', '/kv/k', { body: new Uint8Array(500) })).status).toBe(429);
+    const body = new Uint8Array(500);
+    expect((await ask('GET', '/kv/k', { body, headers: { 'content-length': '500' } })).status).toBe(
+      429,
+    );
     for (let i = 0; i < 3; i += 1) expect((await ask('GET', '/kv/k')).status).toBe(200);
   });
 
@@ -564,6 +622,14 @@ describe('a limit', () => {
     await open({ type: 'unknown', text: 't' }, { limits: { bytes: 10 } });
     const replied = await ask('PUT', '/kv/k', { body: 'v' });
     expect([replied.status, replied.reason]).toEqual([504, 'unknown']);
+  });
+
+  it('on bytes never replaces the result of a write by a refusal', async () => {
+    const results = [{ count: 1, hasMore: false, entries: [] }];
+    await open({ type: 'committed', revision: 2 ** 50, results }, { limits: { bytes: 32 } });
+    const body = '{"operations":[{"delete":"a"}]}';
+    expect((await ask('POST', '/txn', { body })).status).toBe(200);
+    expect((await ask('DELETE', '/kv/?prefix=a')).status).toBe(200);
   });
 
   it('on time disconnects a client that does not read', async () => {
@@ -594,13 +660,59 @@ describe('a limit', () => {
   });
 });
 
+describe('a stream of events', () => {
+  const get = 'GET /events HTTP/1.1\r\nHost: localhost\r\n\r\n';
+
+  /** Serves endless events of 1 MiB. */
+  async function openStreams(limits: NonNullable<HttpOptions['limits']>) {
+    const counts = { started: 0, events: 0, ended: 0 };
+    async function* events() {
+      counts.started += 1;
+      try {
+        for (;;) yield { id: (counts.events += 1), data: ['x'.repeat(1 << 20)] };
+      } finally {
+        counts.ended += 1;
+      }
+    }
+    const handle = async () => ({
+      status: 200,
+      stream: { events: events(), controller: new AbortController() },
+    });
+    await open(undefined, {
+      limits,
+      routes: [{ path: '/events', methods: ['GET', 'HEAD'], maxBodyBytes: 0, handle }],
+    });
+    return counts;
+  }
+
+  it.each([{ unreadMs: 50 }, { bytes: 1000 }])('that is not read ends at %j', async (limits) => {
+    const counts = await openStreams(limits);
+    const socket = connect(port, '127.0.0.1').on('error', () => undefined);
+    socket.write(get);
+    await expect.poll(() => counts.ended, { timeout: 20_000 }).toBe(1);
+    expect(counts.events).toBeLessThan(32);
+    socket.destroy();
+  });
+
+  it('holds its place until the client leaves, also if it is pipelined', async () => {
+    const counts = await openStreams({ streams: 4, unreadMs: 1e6 });
+    const socket = connect(port, '127.0.0.1');
+    socket.write(get + get);
+    await expect.poll(() => counts.started, { timeout: 20_000 }).toBe(2);
+    expect((await ask('GET', '/events')).status).toBe(429);
+    socket.destroy();
+    await expect.poll(() => counts.ended, { timeout: 20_000 }).toBe(2);
+    expect((await ask('HEAD', '/events')).headers['content-type']).toBe('text/event-stream');
+  });
+});
+
 describe('an invalid request', () => {
   it.each([
     ['nonsense', 'nonsense\r\n\r\n', /^HTTP\/1.1 400 .*"reason":"malformed"/s],
     ['no Host header', 'GET /kv/k HTTP/1.1\r\n\r\n', /^HTTP\/1.1 400 /],
     [
-      'a URL instead of a path',
-      'GET http://localhost/kv/k HTTP/1.1\r\nHost: localhost\r\n\r\n',
+      'a URL of another scheme',
+      'GET ftp://localhost/kv/k HTTP/1.1\r\nHost: localhost\r\n\r\n',
       /^HTTP\/1.1 400 /,
     ],
     [

@@ -122,7 +122,7 @@ export class DashboardFeed {
     const { id: node, cluster, pid, role, term, leader, ...rest } = status;
     const { commit, applied, keys, members, paused, writeMs, notice, health, history } = rest;
     return {
-      ...{ type: 'status', at: this.now(), node, cluster, pid, role, term, leader },
+      ...{ type: 'status', canList: true, at: this.now(), node, cluster, pid, role, term, leader },
       ...(keys !== undefined && { keys }),
       ...{ commit, applied, members, config, log: log ?? emptyLog, paused, writeMs },
       ...{ peers, load, notice, health, history },

@@ -25,6 +25,8 @@ export type DashboardFrame = StatusFrame | EventsFrame | AnswerFrame;
 /** The first frame, and then sent at a steady rate. */
 export interface StatusFrame {
   readonly type: 'status';
+  /** An older node closes the connection at the request `list`. */
+  readonly canList?: boolean;
   readonly at: number;
   readonly node: NodeId;
   readonly cluster: string;
@@ -110,6 +112,17 @@ export interface AnswerFrame {
   readonly outcome: 'done' | 'value' | 'missing' | 'refused' | 'unknown';
   /** The value, or the reason why there is none. */
   readonly text: string;
+  /** The answer to `list`. */
+  readonly tables?: readonly DataTable[];
+}
+
+/** The page shows each cell as text. The node limits the rows and their length. */
+export interface DataTable {
+  readonly name: string;
+  readonly columns: readonly string[];
+  readonly rows: readonly (readonly string[])[];
+  /** The number of all rows that match. */
+  readonly total: number;
 }
 
 /**

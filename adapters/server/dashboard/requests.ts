@@ -10,6 +10,7 @@ const id = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
 const liveRequest = v.variant('type', [
   v.strictObject({ type: v.literal('put'), id, key: v.string(), value: v.string() }),
   v.strictObject({ type: v.literal('get'), id, key: v.string() }),
+  v.strictObject({ type: v.literal('list'), id, prefix: v.string() }),
 ]);
 
 /** `id` is unique among the pending requests of a page. */
@@ -23,6 +24,7 @@ export function parseDashboardRequest(frame: string): DashboardRequest {
 /** A request without its id. */
 export type PageRequest =
   | { readonly type: 'put'; readonly key: string; readonly value: string }
-  | { readonly type: 'get'; readonly key: string };
+  | { readonly type: 'get'; readonly key: string }
+  | { readonly type: 'list'; readonly prefix: string };
 
-export type PageAnswer = Pick<AnswerFrame, 'outcome' | 'text'>;
+export type PageAnswer = Pick<AnswerFrame, 'outcome' | 'text' | 'tables'>;

@@ -49,6 +49,9 @@ const defaultLimits: DashboardLimits = Object.freeze({
   ...{ pages: 64, requests: 256, unreadBytes: 1 << 20 },
 });
 
+/** A list counts as this many requests, because it reads many values. */
+const listWeight = 32;
+
 /** Serves pages while it is subscribed; never emits or completes. */
 export function dashboardServer(
   server: Server,
@@ -148,9 +151,10 @@ class Page {
     if (this.pending >= this.limits.requests) {
       return this.reply(id, { outcome: 'refused', text: 'too many requests of this page at once' });
     }
-    this.pending += 1;
+    const weight = request.type === 'list' ? listWeight : 1;
+    this.pending += weight;
     const outcome = await answer(request, this.who);
-    this.pending -= 1;
+    this.pending -= weight;
     this.reply(id, outcome);
   }
 

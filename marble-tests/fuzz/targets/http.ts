@@ -1,7 +1,8 @@
 /** HTTP requests with mutated targets, headers and bodies. */
 import { anonymous } from '../../../adapters/rpc/identity.js';
 import type { Answer, Request } from '../../../adapters/key-value/protocol.js';
-import { etagOf, keyRoute } from '../../../adapters/key-value/http.js';
+import { etagOf } from '../../../adapters/key-value/http/conditions.js';
+import { storeRoutes } from '../../../adapters/key-value/http/routes.js';
 import { refuseNavigation, refusePage } from '../../../adapters/server/access.js';
 import { targetOf } from '../../../adapters/server/request.js';
 import type { Random } from '../../../adapters/testing/simulation/faults.js';
@@ -57,7 +58,8 @@ export const httpTarget: FuzzTarget<HttpInput> = {
       changes += 1;
       return { type: 'done' };
     };
-    const reply = await keyRoute(answer).handle({
+    const [route] = storeRoutes(() => ({ ask: answer, isUpgraded: false, watch: () => null }));
+    const reply = await route.handle({
       ...{ who: anonymous(), method, rest: path.slice('/kv/'.length), query, headers },
       body: Buffer.from(body),
     });

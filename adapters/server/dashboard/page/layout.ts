@@ -11,6 +11,7 @@ import { logo, timeView } from '../../../views/time.js';
 import type { NodeReport } from '../../monitoring/verdict.js';
 import { verdictOf } from '../../monitoring/verdict.js';
 import { curves } from './charts.js';
+import type { DataPanel } from './data-panel.js';
 import type { KeyValueForm } from './key-value-form.js';
 import type { LivePlayer } from './live-player.js';
 import type { Model } from './model.js';
@@ -21,6 +22,7 @@ import { clusterAt } from './timeline.js';
 export interface PageOptions extends NodesOptions {
   readonly diagram: HTMLElement;
   readonly form: KeyValueForm;
+  readonly data: DataPanel;
   /** See `ConnectionOptions`. */
   readonly secureHost: string | null;
 }
@@ -28,7 +30,7 @@ export interface PageOptions extends NodesOptions {
 const hint = html`<span class="hint">A line is a node, a colour is a term. Drag to go back.</span>`;
 
 export function page(options: PageOptions): TemplateResult {
-  const { model, player, diagram, form, secureHost } = options;
+  const { model, player, diagram, form, data, secureHost } = options;
   const { run, moment, samples } = player;
   const cluster = clusterAt(run, moment);
   const end = player.isPlaying ? 'now' : timeText(run, moment, 1000);
@@ -59,7 +61,7 @@ export function page(options: PageOptions): TemplateResult {
           ${logsView(cluster, moment, { countsCopies: false })}
         </section>
       </div>
-      ${storyView(player, moment)}
+      ${storyView(player, moment)} ${model.isKeyValueStore ? data.template : nothing}
       <section class="curves" aria-label="The last minute">
         ${guard([samples, moment], () => curves(samples, moment, end))}
       </section>

@@ -4,6 +4,7 @@ import { animationFrames, BehaviorSubject, defer, interval, merge, retry, tap, t
 import { diagramView } from '../../../views/time.js';
 import { sampleMs } from './charts.js';
 import { control } from './connection.js';
+import { DataPanel } from './data-panel.js';
 import { KeyValueForm } from './key-value-form.js';
 import { page } from './layout.js';
 import { LivePlayer } from './live-player.js';
@@ -22,14 +23,26 @@ const event$ = connectToMembers(model, members$, { secureHost });
 const player = new LivePlayer(model, draw);
 /** Rendered in every frame, without the rest of the page. */
 const diagram = document.createElement('div');
-const form = new KeyValueForm(new Requests(model, event$), model.timeline, draw);
+const requests = new Requests(model, event$);
+const data = new DataPanel(requests, model);
+const form = new KeyValueForm(requests, model.timeline, draw);
 const { frame$, send } = control();
 let processes: NodesOptions['processes'] = null;
 let isControlLost = false;
 
 function draw(): void {
   player.refresh();
-  const options = { model, player, diagram, form, secureHost, processes, isControlLost, send };
+  const options = {
+    model,
+    player,
+    diagram,
+    form,
+    data,
+    secureHost,
+    processes,
+    isControlLost,
+    send,
+  };
   render(page(options), document.getElementById('page') ?? document.body);
   render(diagramView(player), diagram);
   document.title = model.leader === null ? 'rxraft' : `${model.leader.id} leads · rxraft`;
@@ -65,4 +78,5 @@ const moving$ = animationFrames().pipe(
 const sampling$ = interval(sampleMs).pipe(tap(() => model.samples.take(performance.now())));
 
 addEventListener('keydown', (event) => player.onKey(event));
-merge(event$, firstMembers$, form.writing$, control$, sampling$, drawing$, moving$).subscribe();
+const asking$ = merge(form.writing$, data.refreshing$);
+merge(event$, firstMembers$, asking$, control$, sampling$, drawing$, moving$).subscribe();

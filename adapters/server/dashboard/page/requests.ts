@@ -1,4 +1,4 @@
-/** Puts and gets of the page, sent to the leader, or to another node that responds. */
+/** Requests of the page, sent to the leader, or to another node that responds. */
 import type { Observable } from 'rxjs';
 import {
   defer,
@@ -16,21 +16,16 @@ import {
   timer,
 } from 'rxjs';
 import { ofType } from '../../../../lib/selectors.js';
-import type { AnswerFrame, DashboardFrame } from '../protocol.js';
+import type { DashboardFrame } from '../protocol.js';
+import type { PageAnswer, PageRequest } from '../requests.js';
 import type { ConnectionEvent } from './connection.js';
 import type { Model } from './model.js';
 
-export interface Outcome {
-  readonly outcome: AnswerFrame['outcome'];
-  readonly text: string;
+export interface Outcome extends PageAnswer {
   /** The node that got the request, or empty. */
   readonly node: string;
   readonly elapsedMs: number;
 }
-
-export type Ask =
-  | { readonly type: 'put'; readonly key: string; readonly value: string }
-  | { readonly type: 'get'; readonly key: string };
 
 /** How fast the page writes by itself. */
 export type Pace = 'off' | 'few' | 'some' | 'many';
@@ -47,7 +42,7 @@ export class Requests {
   ) {}
 
   /** Sends a request. Emits one outcome, also after a failure, and completes. */
-  request(asked: Ask): Observable<Outcome> {
+  request(asked: PageRequest): Observable<Outcome> {
     return defer(() => {
       const begin = performance.now();
       const id = (this.ids += 1);
@@ -63,7 +58,7 @@ export class Requests {
         map(({ frame }) => frame),
         ofType<DashboardFrame, 'answer'>('answer'),
         filter((frame) => frame.id === id),
-        map(({ outcome, text }) => end(outcome, text)),
+        map(({ outcome, text, tables }) => ({ ...end(outcome, text), ...(tables && { tables }) })),
       );
       const lost$ = this.event$.pipe(
         ofType<ConnectionEvent, 'down'>('down'),

@@ -1,0 +1,72 @@
+/** `/kv/?prefix=…`: lists, counts and deletes a range of keys. */
+import { byteCodec } from '../../codec/values.js';
+import { NotApplied } from '../../errors.js';
+import type { RouteRequest } from '../../server/http.js';
+import type { Reply } from '../../server/reply.js';
+import { errorReply, jsonReply, unknownStatus } from '../../server/reply.js';
+import { allKeys } from '../engine/keys.js';
+import type { KeyRange } from '../transactions/typed.js';
+import { refuseConditions } from './conditions.js';
+import type { Query } from './input.js';
+import { allowOnly, numberIn, textIn } from './input.js';
+import { codecIn, typedWith } from './json.js';
+import type { ClientStore } from './store.js';
+import { run } from './store.js';
+
+const bounds = ['prefix', 'start', 'end'];
+const ofList = [...bounds, 'reverse', 'limit', 'cursor'];
+const ofRange = [...ofList, 'count', 'all'];
+
+const typed = typedWith(byteCodec);
+
+/** Otherwise `/kv/` is the empty key. */
+export function isRange({ rest, query }: RouteRequest): boolean {
+  return rest === '' && ofRange.some((name) => query.has(name));
+}
+
+export async function listRange({ query }: RouteRequest, store: ClientStore): Promise<Reply> {
+  allowOnly(query, [...ofList, 'count', 'encoding', 'stale']);
+  const json = typedWith(codecIn(query));
+  const list = {
+    ...rangeIn(query),
+    reverse: query.has('reverse'),
+    limit: numberIn(query, 'limit'),
+    cursor: textIn(query, 'cursor'),
+  };
+  const result = await run(store, typed.operation({ list }), query.has('stale'));
+  return jsonReply(200, { ...json.page(result), revision: result.revision });
+}
+
+export async function countRange({ query }: RouteRequest, store: ClientStore): Promise<Reply> {
+  allowOnly(query, [...bounds, 'count', 'stale']);
+  const operation = typed.operation({ count: rangeIn(query) });
+  const { count, revision } = await run(store, operation, query.has('stale'));
+  return jsonReply(200, { count, revision });
+}
+
+export async function deleteRange(request: RouteRequest, store: ClientStore): Promise<Reply> {
+  const { query } = request;
+  allowOnly(query, [...bounds, 'all']);
+  refuseConditions(request);
+  const range = typed.rangeToDelete({ prefix: new Uint8Array(), ...rangeIn(query) });
+  // In a shell, an unset variable makes an empty prefix.
+  if (range.start === allKeys.start && range.end === allKeys.end && !query.has('all')) {
+    throw new NotApplied('this range has all keys: to delete them, use DELETE /kv/?all');
+  }
+  let deleted = 0;
+  try {
+    for (;;) {
+      const { count, hasMore, revision } = await run(store, { type: 'deleteSome', range });
+      deleted += count;
+      if (!hasMore) return { ...jsonReply(200, { deleted, revision }), hasChanged: true };
+    }
+  } catch (error) {
+    if (deleted === 0) throw error;
+    const text = `at least ${deleted} keys are deleted, but some may be left: repeat the request`;
+    return errorReply(unknownStatus, 'unknown', text);
+  }
+}
+
+function rangeIn(query: Query): KeyRange<Uint8Array> {
+  return Object.fromEntries([...query].filter(([name]) => bounds.includes(name)));
+}
