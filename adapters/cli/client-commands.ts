@@ -1,5 +1,4 @@
 /** Options and requests that the client commands share. */
-import { fstatSync, writeFileSync } from 'node:fs';
 import type { Answer, Request } from '../key-value/protocol.js';
 import { askStore } from '../key-value/ask.js';
 import { ClusterClient } from '../replica/cluster-client.js';
@@ -9,7 +8,8 @@ import type { DialTls } from '../network/websocket/options.js';
 import { Certificates } from '../server/security/certificates.js';
 import { validateAddress } from '../server/listen.js';
 import { wrapped } from '../server/text.js';
-import { announceWait, outcomeOf } from './output.js';
+import { UsageError } from './input.js';
+import { announceWait, forTerminal, outcomeOf, writeOutput } from './output.js';
 import type { Command } from 'commander';
 import { InvalidArgumentError, Option } from 'commander';
 
@@ -73,6 +73,18 @@ export function client(
     );
 }
 
+/**
+ * A key or a value can look like `-h`. Then the exit code must not say that the request was done.
+ */
+export function keyCommand(program: Command, name: string, description: string): Command {
+  const hint = 'Write -- before a key or a value that begins with -.';
+  const command = client(program, name, description);
+  return command.showHelpAfterError(`See --help of the command. ${hint}`).exitOverride((error) => {
+    const isAmbiguous = error.code === 'commander.helpDisplayed' && program.args.length > 2;
+    throw isAmbiguous ? new UsageError(`no request was sent. ${hint}`) : error;
+  });
+}
+
 const quorum = 'a leader and a majority of the nodes';
 
 /** What a slow request waits for, if not for a quorum. */
@@ -83,22 +95,21 @@ const waitReasons: Partial<Record<Request['type'], string>> = {
 
 /** Sends a request, prints the answer, and sets the exit code. */
 export async function ask(requested: Request, flags: ClientFlags): Promise<void> {
+  await report(requested, await requestWithFlags(requested, flags));
+}
+
+export function requestWithFlags(requested: Request, flags: ClientFlags): Promise<Answer> {
   const options = { nodes: flags.nodes, timeoutMs: flags.timeout * 1000, tls: tlsOf(flags) };
   const reason = waitReasons[requested.type] ?? quorum;
   const endWait = announceWait(`Waiting up to ${flags.timeout} s for ${reason}.`);
-  const { exitCode, value, text } = outcomeOf(requested, await request(requested, options));
-  endWait();
-  if (value !== null) print(value);
-  if (text !== null) process.stderr.write(`${wrapped(text, process.stderr.columns)}\n`);
-  process.exitCode = exitCode;
+  return request(requested, options).finally(endWait);
 }
 
-function print(value: Uint8Array | string): void {
-  const { stdout } = process;
-  // The stream reports no error if a file takes only a part of the bytes.
-  if (fstatSync(stdout.fd).isFile()) writeFileSync(stdout.fd, value);
-  else stdout.write(value);
-  if (stdout.isTTY) stdout.write('\n');
+export async function report(requested: Request, answer: Answer): Promise<void> {
+  const { exitCode, value, text } = outcomeOf(requested, answer);
+  if (value !== null) await writeOutput(process.stdout.isTTY ? forTerminal(value) : value);
+  if (text !== null) process.stderr.write(`${wrapped(text, process.stderr.columns)}\n`);
+  process.exitCode = exitCode;
 }
 
 export interface ClientOptions {

@@ -9,14 +9,17 @@ import { fileURLToPath } from 'node:url';
 import { Command, CommanderError, InvalidArgumentError } from 'commander';
 import { fromEvent, merge, ReplaySubject, take } from 'rxjs';
 import { addSimulateCommand } from '../testing/campaign/command.js';
-import { errorMessage } from '../errors.js';
+import { errorMessage, OutcomeUnknown } from '../errors.js';
 import { addBackupCommands } from './backup-commands.js';
-import type { ClientFlags } from './client-commands.js';
-import { ask, client, defaultPorts, nodeList } from './client-commands.js';
+import { defaultPorts, nodeList } from './client-commands.js';
 import { addCertsCommand } from './certs-command.js';
 import { addClusterCommands } from './cluster-commands.js';
-import type { Condition } from '../key-value/commands.js';
-import { keyOf, UsageError, valueOf } from './input.js';
+import { UsageError } from './input.js';
+import { addKeyCommands } from './key-commands.js';
+import { addListCommand } from './list-command.js';
+import { addTxnCommand } from './txn-command.js';
+import { addExportCommand } from './export-command.js';
+import { addImportCommand } from './import-command.js';
 import { addLoginCommand } from './login-command.js';
 import { addLabCommand } from './lab-command.js';
 import { addReplayCommand } from './replay-command.js';
@@ -31,16 +34,6 @@ import {
   startMembers,
 } from './node-options.js';
 import { stripControlCharsInLines, paintFor, wrapped } from '../server/text.js';
-
-interface KeyFlags extends ClientFlags {
-  readonly hex?: true;
-}
-
-interface ChangeFlags extends KeyFlags {
-  readonly if?: string;
-  readonly ifAbsent?: true;
-  readonly file?: string;
-}
 
 interface StartFlags extends NodeFlags {
   readonly data: string;
@@ -72,59 +65,6 @@ function addServerOptions(command: Command): void {
     )
     .option('--max-state <MB>', 'memory for keys and values (half of the heap)', positiveInteger)
     .option('--allow-origin <origin,…>', 'other web pages that may read and write');
-}
-
-function conditionOf(flags: ChangeFlags): Condition {
-  if (flags.if !== undefined && flags.ifAbsent) {
-    throw new UsageError('--if and --if-absent exclude each other: use one of them');
-  }
-  if (flags.ifAbsent) return 'absent';
-  return flags.if === undefined ? null : Buffer.from(flags.if);
-}
-
-/**
- * A key or a value can look like `-h`. Then the exit code must not say that the request was done.
- */
-function keyCommand(program: Command, name: string, description: string): Command {
-  const hint = 'Write -- before a key or a value that begins with -.';
-  const command = client(program, name, description);
-  return command.showHelpAfterError(`See --help of the command. ${hint}`).exitOverride((error) => {
-    const isAmbiguous = error.code === 'commander.helpDisplayed' && program.args.length > 2;
-    throw isAmbiguous ? new UsageError(`no request was sent. ${hint}`) : error;
-  });
-}
-
-function addClientCommands(program: Command): void {
-  keyCommand(program, 'put', 'Set the value of a key.')
-    .argument('<key>', 'text of at most 64 KiB')
-    .argument('[value]', 'text of at most 1 MiB; - reads it from standard input')
-    .option('--file <path>', 'read the value from a file')
-    .option('--if <value>', 'only if the current value equals this one (compare and set)')
-    .option('--if-absent', 'only if the key does not exist')
-    .option('--hex', 'the key is given in hexadecimal')
-    .action(async (name: string, text: string | undefined, flags: ChangeFlags) => {
-      const key = keyOf(name, flags.hex === true);
-      const condition = conditionOf(flags);
-      const value = await valueOf({ text, file: flags.file, stdin: process.stdin });
-      await ask({ type: 'command', command: { type: 'put', key, value, condition } }, flags);
-    });
-  keyCommand(program, 'get', 'Print the value of a key, byte for byte.')
-    .argument('<key>')
-    .option('--stale', 'read from one node without asking a majority; may be outdated')
-    .option('--hex', 'the key is given in hexadecimal')
-    .action(async (name: string, flags: KeyFlags & { readonly stale?: true }) => {
-      const key = keyOf(name, flags.hex === true);
-      await ask({ type: 'get', key, stale: flags.stale === true }, flags);
-    });
-  keyCommand(program, 'delete', 'Delete a key and its value.')
-    .argument('<key>')
-    .option('--if <value>', 'only if the current value equals this one')
-    .option('--hex', 'the key is given in hexadecimal')
-    .action(async (name: string, flags: ChangeFlags) => {
-      const key = keyOf(name, flags.hex === true);
-      const condition = conditionOf(flags);
-      await ask({ type: 'command', command: { type: 'delete', key, condition } }, flags);
-    });
 }
 
 function addServerCommands(program: Command): void {
@@ -217,6 +157,8 @@ const examples = `Examples:
   $ rxraft get color
   $ rxraft put color red --if blue    compare and set
   $ rxraft put picture --file cat.png
+  $ rxraft put user/1 ann --ttl 60    expires in a minute
+  $ rxraft list user/ --values
   $ rxraft status
   $ rxraft add n4 127.0.0.1:7104      n4 runs with --join
   $ rxraft remove n2
@@ -272,7 +214,11 @@ async function main(): Promise<void> {
     .addHelpText('after', exitCodesHelp)
     .exitOverride();
   addServerCommands(program);
-  addClientCommands(program);
+  addKeyCommands(program);
+  addListCommand(program);
+  addTxnCommand(program);
+  addExportCommand(program);
+  addImportCommand(program);
   addClusterCommands(program);
   addBackupCommands(program);
   addRehearseCommand(program);
@@ -289,8 +235,10 @@ async function main(): Promise<void> {
       return;
     }
     process.exitCode = error instanceof UsageError ? exitCodes.usage : exitCodes.refused;
+    const doubt = error instanceof OutcomeUnknown ? 'it may or may not have been done: ' : '';
+    if (doubt !== '') process.exitCode = exitCodes.unknown;
     // The message can contain text from the network: strip control characters.
-    const cause = stripControlCharsInLines(errorMessage(error));
+    const cause = stripControlCharsInLines(doubt + errorMessage(error));
     const { stderr } = process;
     const text = `${paintFor(stderr).red(wrapped(`rxraft: ${cause}`, stderr.columns))}\n`;
     // Exit even if sockets are open, so that a supervisor can restart a failed node.

@@ -1,4 +1,5 @@
 /** Exit codes and messages of the client commands. */
+import { fstatSync, writeFileSync } from 'node:fs';
 import type { Answer, Request } from '../key-value/protocol.js';
 import { stripControlChars, printable, wrapped } from '../server/text.js';
 
@@ -17,12 +18,14 @@ export function outcomeOf(request: Request, answer: Answer): Outcome {
   const refused = (text: string): Outcome => ({ exitCode: 1, value: null, text });
   switch (answer.type) {
     case 'done':
+    case 'committed':
       return { exitCode: exitCodes.done, value: null, text: doneText(request) };
     case 'value':
       return { exitCode: exitCodes.done, value: answer.value, text: null };
     case 'missing':
       return refused(`${key}: not found`);
     case 'conflict':
+    case 'checkFailed':
       return refused(`${key}: ${conflictOf(request)}; nothing was changed`);
     case 'refused':
       return refused(`${key}: refused: ${stripControlChars(answer.text)}`);
@@ -75,6 +78,23 @@ function keyOf(request: Request): string {
 function conflictOf(request: Request): string {
   const condition = request.type === 'command' ? request.command.condition : null;
   return condition === 'absent' ? 'the key exists already' : 'the value is different or missing';
+}
+
+/** A value as lines of text. Of its control characters, only tabs and line ends stay. */
+export function forTerminal(value: Uint8Array): string {
+  const text = new TextDecoder().decode(value).replaceAll('\r\n', '\n');
+  return `${text.replace(/[^\t\n]+/g, stripControlChars)}\n`;
+}
+
+/** Waits for a slow reader. False: the output is closed, or has failed. */
+export async function writeOutput(data: Uint8Array | string): Promise<boolean> {
+  const { stdout } = process;
+  if (!fstatSync(stdout.fd).isFile()) {
+    return new Promise((resolve) => stdout.write(data, (error) => resolve(!error)));
+  }
+  // The stream reports no error if a file takes only a part of the bytes.
+  writeFileSync(stdout.fd, data);
+  return true;
 }
 
 type Terminal = Pick<NodeJS.WriteStream, 'isTTY' | 'columns' | 'write'>;

@@ -1,6 +1,5 @@
 /** The command `watch`: prints a line for each change. */
 import type { LogIndex } from '../../lib/position.js';
-import { textCodec } from '../codec/values.js';
 import type { KeyChange, WatchAnswer } from '../key-value/protocol.js';
 import { nodeDialer, nodeTimeouts } from '../rpc/node-connection.js';
 import type { Lost } from '../key-value/watch-client.js';
@@ -8,6 +7,7 @@ import { watchThroughReconnects } from '../key-value/watch-client.js';
 import type { ClientFlags } from './client-commands.js';
 import { client, tlsOf } from './client-commands.js';
 import { InputError, UsageError, keyOf } from './input.js';
+import { jsonBytes, toJson } from './json.js';
 import { announceWait, flushAndExit } from './output.js';
 import { stripControlChars, printable } from '../server/text.js';
 import type { Command } from 'commander';
@@ -126,15 +126,6 @@ function textLine(index: number, name: string, { key, value }: KeyChange): strin
 }
 
 function jsonLine(index: number, type: string, { key, value }: KeyChange): string {
-  const change = { index, type, key: readable(key) };
-  return JSON.stringify(value === null ? change : { ...change, value: readable(value) });
-}
-
-/** The text, or base64 if the bytes are not UTF-8. */
-function readable(bytes: Uint8Array): string | { readonly base64: string } {
-  try {
-    return textCodec.decode(bytes);
-  } catch {
-    return { base64: Buffer.from(bytes).toString('base64') };
-  }
+  const change = { index, type, key: jsonBytes.decode(key) };
+  return toJson(value === null ? change : { ...change, value: jsonBytes.decode(value) });
 }

@@ -9,7 +9,7 @@ import { connect } from '../../adapters/rpc/node-connection.js';
 import { replica } from '../../adapters/server/replica.js';
 import { freeAddresses } from '../free-addresses.js';
 import { Snippets } from '../snippets.js';
-import { cleanUp, Cluster, Run, temporaryFolder } from './cluster.js';
+import { cleanUp, Run, temporaryFolder } from './cluster.js';
 
 const pages = [
   'GUIDE',
@@ -26,7 +26,7 @@ const guide = new Snippets(
   'guide',
 );
 const [shopText = '', usersText = '', deployText = '', ...later] = guide.programs;
-const [officeText = '', clientText = '', secureText = '', keyValueText = ''] = later;
+const [officeText = '', clientText = '', secureText = ''] = later;
 const nodeText = guide.programs.at(-1) ?? '';
 
 type Start<Node> = (id: string, nodes: Record<string, string>, folder: string) => Node;
@@ -44,8 +44,8 @@ afterAll(async () => {
   await cleanUp();
 });
 
-it('has nine programs that compile', () => {
-  expect(guide.programs).toHaveLength(9);
+it('has twelve programs that compile', () => {
+  expect(guide.programs).toHaveLength(12);
   expect(guide.compileErrors()).toEqual([]);
 });
 
@@ -170,17 +170,6 @@ it('runs all recipes in one replica', async () => {
   await node.setPageSize(50);
   expect(await firstValueFrom(pageSize$)).toBe(50);
   await node.stop();
-});
-
-it('uses the key-value store as its comments say', async () => {
-  const { paint } = await guide.start<{
-    readonly paint: (nodes: readonly string[]) => Promise<(string | undefined)[]>;
-  }>(keyValueText, 'paint');
-  const cluster = await Cluster.start();
-  await cluster.live();
-  const seen = await paint(cluster.nodes);
-  expect(seen.filter((each) => each === 'red').length).toBeGreaterThan(0);
-  expect(seen).not.toContain('green');
 });
 
 it('runs three nodes from their parts', async () => {

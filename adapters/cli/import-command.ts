@@ -1,0 +1,125 @@
+/** The command `import`: puts the keys of JSON Lines, in order, a transaction per batch. */
+import type { Command } from 'commander';
+import * as v from 'valibot';
+import { errorMessage, OutcomeUnknown } from '../errors.js';
+import { limits, validateTransaction } from '../key-value/transactions/transaction.js';
+import type { TransactionOperation } from '../key-value/transactions/typed.js';
+import { TypedTransactions } from '../key-value/transactions/typed.js';
+import type { ClientFlags } from './client-commands.js';
+import { keyCommand } from './client-commands.js';
+import { InputError } from './input.js';
+import type { JsonBytes } from './json.js';
+import { jsonBytes } from './json.js';
+import { openInput, readLines } from './lines.js';
+import { withProgress } from './progress.js';
+import type { JsonStore } from './store.js';
+import { keyCount, withStore } from './store.js';
+
+const batchBytes = 1 << 20;
+const form = 'write one object per line, with "key", "value" and optionally "expiresAt"';
+const time = 'give milliseconds since 1970';
+const bytes = v.union(
+  [v.string(), v.strictObject({ base64: v.string() })],
+  'give a text in quotes, or {"base64":"…"}',
+);
+const rowSchema = v.strictObject(
+  {
+    key: bytes,
+    value: bytes,
+    // A time in seconds would count as expired.
+    expiresAt: v.nullish(v.pipe(v.number(time), v.minValue(1e11, time))),
+    // `list --json` prints it.
+    revision: v.optional(v.unknown()),
+  },
+  form,
+);
+type Row = v.InferOutput<typeof rowSchema>;
+
+const typed = new TypedTransactions({ keys: jsonBytes, values: jsonBytes });
+
+export function addImportCommand(program: Command): void {
+  keyCommand(program, 'import', 'Put the keys of an export. Other keys stay.')
+    .argument('[file]', 'lines like {"key":"a","value":"1"}; - is standard input', '-')
+    .action((file: string, flags: ClientFlags) =>
+      withStore(flags, async (store) => {
+        const job = new Import(store);
+        const isInPlace = process.stderr.isTTY && !(file === '-' && process.stdin.isTTY);
+        await withProgress(job.run(openInput(file)), () => `${job.summary} so far`, isInPlace);
+        process.stderr.write(`${job.summary}.\n`);
+      }),
+    );
+}
+
+export class Import {
+  private readonly done = { lines: 0, keys: 0, expired: 0 };
+
+  constructor(private readonly store: Pick<JsonStore, 'transaction'>) {}
+
+  get summary(): string {
+    const { keys, expired } = this.done;
+    const skipped = expired === 0 ? '' : `, and skipped ${keyCount(expired)} that had expired`;
+    return `Imported ${keyCount(keys)}${skipped}`;
+  }
+
+  /** Rejects with an error that says which lines are imported. */
+  async run(input: AsyncIterable<Buffer>): Promise<void> {
+    const { done, store } = this;
+    try {
+      for await (const batch of batchesOf(input)) {
+        const rows = batch.filter((row) => row !== null);
+        const operations = rows.flatMap(putOf);
+        if (operations.length > 0) await store.transaction({ operations });
+        done.lines += batch.length;
+        done.keys += operations.length;
+        done.expired += rows.length - operations.length;
+      }
+    } catch (cause) {
+      const lines = done.lines === 0 ? '' : `, up to line ${done.lines}`;
+      const text = `${errorMessage(cause)}\n${this.summary}${lines}`;
+      if (!(cause instanceof OutcomeUnknown)) throw new InputError(`${text}.`, { cause });
+      throw new OutcomeUnknown(`${text}, and maybe more. Import the file again.`, { cause });
+    }
+  }
+}
+
+/** Null is an empty line. Before it throws for a line, it yields all earlier ones. */
+async function* batchesOf(input: AsyncIterable<Buffer>): AsyncGenerator<(Row | null)[]> {
+  const batch: (Row | null)[] = [];
+  let size = 0;
+  let number = 1;
+  try {
+    for await (const line of readLines(input)) {
+      const length = Buffer.byteLength(line);
+      if (batch.length === limits.steps || size + length > batchBytes) {
+        yield batch.splice(0);
+        size = 0;
+      }
+      batch.push(line === '' ? null : rowOf(line));
+      size += length;
+      number += 1;
+    }
+  } catch (cause) {
+    yield batch;
+    const where = 'syscall' in Object(cause) ? "the input can't be read" : `line ${number}`;
+    const hint = cause instanceof SyntaxError ? `: ${form}` : '';
+    throw new InputError(`${where}: ${errorMessage(cause)}${hint}`, { cause });
+  }
+  yield batch;
+}
+
+function rowOf(line: string): Row {
+  const { success, output, issues } = v.safeParse(rowSchema, JSON.parse(line));
+  if (!success) {
+    const field = v.getDotPath(issues[0])?.slice(0, 40);
+    throw new InputError(field === undefined ? form : `"${field}": ${issues[0].message}`);
+  }
+  const fault = validateTransaction(typed.transaction({ operations: putOf(output) }));
+  if (fault !== null) throw new InputError(fault);
+  return output;
+}
+
+/** None, if the key has expired. */
+function putOf({ key, value, expiresAt }: Row): TransactionOperation<JsonBytes, JsonBytes>[] {
+  const ttlMs = expiresAt ? expiresAt - Date.now() : undefined;
+  return ttlMs === undefined || ttlMs > 0 ? [{ put: key, value, ttlMs }] : [];
+}

@@ -1,0 +1,100 @@
+/** The commands `put`, `get` and `delete`. */
+import type { Command } from 'commander';
+import { InvalidArgumentError, Option } from 'commander';
+import type { Condition } from '../key-value/commands.js';
+import { toKey } from '../key-value/engine/keys.js';
+import { limits } from '../key-value/transactions/transaction.js';
+import { ask, keyCommand, report, requestWithFlags } from './client-commands.js';
+import { keyOf, UsageError, valueOf } from './input.js';
+import type { KeyFlags } from './store.js';
+import { jsonKey, keyCount, withStore } from './store.js';
+
+interface ChangeFlags extends KeyFlags {
+  readonly if?: string;
+  readonly ifAbsent?: true;
+  readonly file?: string;
+  /** In milliseconds. */
+  readonly ttl?: number;
+  readonly prefix?: string;
+  readonly all?: true;
+}
+
+export function addKeyCommands(program: Command): void {
+  keyCommand(program, 'put', 'Set the value of a key.')
+    .argument('<key>', 'text of at most 64 KiB')
+    .argument('[value]', 'text of at most 1 MiB; - reads it from standard input')
+    .option('--file <path>', 'read the value from a file')
+    .option('--ttl <seconds>', 'delete the key after this time', parseTtlMs)
+    .option('--if <value>', 'only if the current value equals this one (compare and set)')
+    .option('--if-absent', 'only if the key does not exist')
+    .option('--hex', 'the key is given in hexadecimal')
+    .action(async (name: string, text: string | undefined, flags: ChangeFlags) => {
+      const key = keyOf(name, flags.hex === true);
+      const condition = conditionOf(flags);
+      const value = await valueOf({ text, file: flags.file, stdin: process.stdin });
+      await put(key, value, condition, flags);
+    });
+  keyCommand(program, 'get', 'Print the value of a key, byte for byte.')
+    .argument('<key>')
+    .option('--stale', 'read from one node without asking a majority; may be outdated')
+    .option('--hex', 'the key is given in hexadecimal')
+    .action(async (name: string, flags: KeyFlags & { readonly stale?: true }) => {
+      const key = keyOf(name, flags.hex === true);
+      await ask({ type: 'get', key, stale: flags.stale === true }, flags);
+    });
+  keyCommand(program, 'delete', 'Delete a key, or all keys with a prefix.')
+    .argument('[key]')
+    .addOption(
+      new Option('--prefix <text>', 'delete the keys that begin with this').conflicts('if'),
+    )
+    .addOption(new Option('--all', 'delete all keys').conflicts('if'))
+    .option('--if <value>', 'only if the current value equals this one')
+    .option('--hex', 'the key is given in hexadecimal')
+    .action(async (name: string | undefined, flags: ChangeFlags) => {
+      if ([name, flags.prefix, flags.all].filter((each) => each !== undefined).length !== 1) {
+        throw new UsageError('give one of a key, --prefix <text> and --all');
+      }
+      if (name === undefined) return deleteRange(flags);
+      const key = keyOf(name, flags.hex === true);
+      const condition = conditionOf(flags);
+      await ask({ type: 'command', command: { type: 'delete', key, condition } }, flags);
+    });
+}
+
+async function put(
+  key: Uint8Array,
+  value: Uint8Array,
+  condition: Condition,
+  flags: ChangeFlags,
+): Promise<void> {
+  const plain = { type: 'command', command: { type: 'put', key, value, condition } } as const;
+  if (flags.ttl === undefined) return ask(plain, flags);
+  const expected = condition === 'absent' ? null : condition;
+  const transaction = {
+    checks: condition === null ? [] : [{ key: toKey(key), expected }],
+    operations: [{ type: 'put', key: toKey(key), value, ttlMs: flags.ttl, lease: 0 } as const],
+  };
+  await report(plain, await requestWithFlags({ type: 'transaction', transaction }, flags));
+}
+
+async function deleteRange(flags: ChangeFlags): Promise<void> {
+  // An unset variable of the shell must not delete the whole store.
+  if (flags.prefix === '') throw new UsageError('the prefix is empty: use --all for all keys');
+  const prefix = jsonKey(flags.prefix ?? '', flags);
+  const count = await withStore(flags, (store) => store.deleteRange({ prefix }));
+  process.stderr.write(`Deleted ${keyCount(count)}.\n`);
+}
+
+function conditionOf(flags: ChangeFlags): Condition {
+  if (flags.if !== undefined && flags.ifAbsent) {
+    throw new UsageError('--if and --if-absent exclude each other: use one of them');
+  }
+  if (flags.ifAbsent) return 'absent';
+  return flags.if === undefined ? null : Buffer.from(flags.if);
+}
+
+function parseTtlMs(seconds: string): number {
+  const ms = Math.round(Number(seconds) * 1000);
+  if (/^\d+(\.\d+)?$/.test(seconds) && ms > 0 && ms <= limits.ttlMs) return ms;
+  throw new InvalidArgumentError('It must be a number of seconds, above 0 and up to 100 years.');
+}

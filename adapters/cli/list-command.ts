@@ -1,0 +1,52 @@
+/** The command `list`: prints or counts the keys with a prefix. */
+import type { Command } from 'commander';
+import { Option } from 'commander';
+import type { Entry } from '../key-value/transactions/typed.js';
+import { keyCommand } from './client-commands.js';
+import type { JsonBytes } from './json.js';
+import { toJson, toText } from './json.js';
+import { positiveInteger } from './node-options.js';
+import { writeOutput } from './output.js';
+import type { JsonStore, KeyFlags } from './store.js';
+import { jsonKey, pagesOf, withStore } from './store.js';
+
+interface ListFlags extends KeyFlags {
+  readonly limit?: number;
+  readonly reverse?: true;
+  readonly count?: true;
+  readonly values?: true;
+  readonly json?: true;
+  readonly stale?: true;
+}
+
+export function addListCommand(program: Command): void {
+  keyCommand(program, 'list', 'Print keys in order, one per line.')
+    .argument('[prefix]', 'only the keys that begin with this (default: all keys)')
+    .option('--values', 'also print each value, after a tab')
+    .option('--json', 'print lines of JSON, with value, revision and expiry')
+    .option('--limit <keys>', 'print at most this many', positiveInteger)
+    .option('--reverse', 'begin with the highest key')
+    .addOption(new Option('--count', 'print only their number').conflicts(['values', 'limit']))
+    .option('--stale', 'read from one node without asking a majority; may be outdated')
+    .option('--hex', 'the prefix is given in hexadecimal')
+    .action((prefix: string | undefined, flags: ListFlags) =>
+      withStore(flags, (store) => list(store, jsonKey(prefix ?? '', flags), flags)),
+    );
+}
+
+async function list(store: JsonStore, prefix: JsonBytes, flags: ListFlags): Promise<void> {
+  const { limit, reverse, stale } = flags;
+  const range = { prefix, consistency: stale ? 'stale' : 'linearizable' } as const;
+  if (flags.count) {
+    await writeOutput(`${await store.count(range)}\n`);
+    return;
+  }
+  for await (const entries of pagesOf(store, { ...range, limit, reverse })) {
+    if (!(await writeOutput(entries.map((entry) => `${lineOf(entry, flags)}\n`).join('')))) return;
+  }
+}
+
+function lineOf(entry: Entry<JsonBytes, JsonBytes>, { json, values }: ListFlags): string {
+  if (json) return toJson(entry);
+  return values ? `${toText(entry.key)}\t${toText(entry.value)}` : toText(entry.key);
+}

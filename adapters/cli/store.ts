@@ -1,0 +1,66 @@
+/** The typed store for commands, with keys and values as they are in JSON. */
+import { asyncScheduler, NEVER } from 'rxjs';
+import { askStore, settleWith } from '../key-value/ask.js';
+import type { GetOptions, KeyValueStore } from '../key-value/client-types.js';
+import type { Transport } from '../key-value/methods.js';
+import { storeMethods } from '../key-value/methods.js';
+import type { Entry, ListOptions } from '../key-value/transactions/typed.js';
+import { ClusterClient } from '../replica/cluster-client.js';
+import { nodeDialer, nodeTimeouts } from '../rpc/node-connection.js';
+import type { ClientFlags } from './client-commands.js';
+import { requestWithFlags, tlsOf } from './client-commands.js';
+import { keyOf } from './input.js';
+import type { JsonBytes } from './json.js';
+import { jsonBytes } from './json.js';
+
+export type JsonStore = Omit<KeyValueStore<JsonBytes, JsonBytes>, 'watch$' | 'lease$'>;
+
+export interface KeyFlags extends ClientFlags {
+  readonly hex?: true;
+}
+
+export function jsonKey(text: string, { hex }: KeyFlags): JsonBytes {
+  return jsonBytes.decode(keyOf(text, hex === true));
+}
+
+/** The first request fails at once if the cluster is down. Later ones wait for it to return. */
+export async function withStore<T>(
+  flags: ClientFlags,
+  use: (store: JsonStore) => Promise<T>,
+): Promise<T> {
+  const dialer = nodeDialer({ tls: tlsOf(flags) });
+  const settings = { ...nodeTimeouts, dialer, timeoutMs: flags.timeout * 1000 };
+  let cluster: ClusterClient | undefined;
+  const transport: Transport = {
+    scheduler: asyncScheduler,
+    ask: (request, receiver) => {
+      settleWith(cluster ? askStore(cluster, request) : requestWithFlags(request, flags), receiver);
+      cluster ??= new ClusterClient(flags.nodes, settings);
+    },
+    watch$: () => NEVER,
+    closed$: NEVER,
+    close: () => cluster?.close(),
+  };
+  const store = storeMethods(transport, { keys: jsonBytes, values: jsonBytes });
+  return use(store).finally(transport.close);
+}
+
+const keysPerPage = 2000;
+
+/** Here, `limit` is for all pages together. */
+export async function* pagesOf(
+  store: JsonStore,
+  options: ListOptions<JsonBytes> & GetOptions,
+): AsyncGenerator<readonly Entry<JsonBytes, JsonBytes>[]> {
+  let { limit = Infinity, cursor } = options;
+  while (limit > 0 && cursor !== null) {
+    const page = await store.list({ ...options, cursor, limit: Math.min(limit, keysPerPage) });
+    yield page.entries;
+    limit -= page.entries.length;
+    cursor = page.cursor;
+  }
+}
+
+export function keyCount(count: number): string {
+  return `${count.toLocaleString('en-US')} ${count === 1 ? 'key' : 'keys'}`;
+}

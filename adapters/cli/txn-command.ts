@@ -1,0 +1,53 @@
+/** The command `txn`: runs a transaction that is given as JSON. */
+import type { Command } from 'commander';
+import { errorMessage } from '../errors.js';
+import type { TransactionRequest } from '../key-value/transactions/typed.js';
+import type { ClientFlags } from './client-commands.js';
+import { keyCommand } from './client-commands.js';
+import { InputError } from './input.js';
+import type { JsonBytes } from './json.js';
+import { toJson } from './json.js';
+import { maxJsonBytes, openInput, readLines } from './lines.js';
+import { writeOutput } from './output.js';
+import { withStore } from './store.js';
+
+const help = `
+Example:
+  { "checks": [{ "key": "a", "value": "1" }],
+    "operations": [{ "put": "a", "value": "2" },
+                   { "delete": "b" }] }
+
+A check has "value", "revision" or "absent": true.
+Operations: get, put (also with "ttlMs"), delete, and
+list, count, deleteRange with { "prefix": "a/" }.
+If a check fails, the exit code is 1.
+`;
+
+export function addTxnCommand(program: Command): void {
+  keyCommand(program, 'txn', 'Check and change several keys atomically.')
+    .argument('[file]', 'the transaction as JSON; - is standard input', '-')
+    .addHelpText('after', help)
+    .action(async (file: string, flags: ClientFlags) => {
+      const request = (await readJson(file)) as TransactionRequest<JsonBytes, JsonBytes>;
+      const result = await withStore(flags, (store) => store.transaction(request));
+      await writeOutput(`${toJson(result)}\n`);
+      if (result.outcome === 'done') return;
+      const check = toJson(request.checks?.[result.failedCheck]).replace(/(?<=^.{200}).+/, '…');
+      throw new Error(`the check ${check} does not hold; nothing was changed`);
+    });
+}
+
+async function readJson(file: string): Promise<unknown> {
+  try {
+    let text = '';
+    for await (const line of readLines(openInput(file))) {
+      text += `${line}\n`;
+      if (text.length > maxJsonBytes) throw new InputError(`it has over ${maxJsonBytes} bytes`);
+    }
+    return JSON.parse(text) as unknown;
+  } catch (cause) {
+    const name = file === '-' ? 'standard input' : file;
+    const text = `${name} can't be read as JSON: ${errorMessage(cause)}. See txn --help`;
+    throw new InputError(text, { cause });
+  }
+}

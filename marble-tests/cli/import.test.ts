@@ -1,0 +1,70 @@
+/** What `import` makes of its input, and how keys and values are printed. */
+import { Readable } from 'node:stream';
+import { expect, it, vi } from 'vitest';
+import { Import } from '../../adapters/cli/import-command.js';
+import { toText } from '../../adapters/cli/json.js';
+import { forTerminal } from '../../adapters/cli/output.js';
+import { OutcomeUnknown } from '../../adapters/errors.js';
+
+const good = '{"key":"é","value":"1"}';
+const put = { put: 'é', value: '1' };
+const inputOf = (...parts: (string | Buffer)[]): Readable =>
+  Readable.from(parts.map((part) => Buffer.from(part)));
+
+it.each([
+  ['no last line end', Buffer.from(`${good}\n${good}`)],
+  ['BOM, CRLF and empty lines', Buffer.from(`\ufeff${good}\r\n\r\n${good}\r\n`)],
+  ['UTF-16', Buffer.from(`\ufeff${good}\r\n${good}\r\n`, 'utf16le')],
+])('reads a file with %s, byte by byte', async (_, bytes) => {
+  const transaction = vi.fn();
+  await new Import({ transaction }).run(inputOf(...[...bytes].map((byte) => Buffer.of(byte))));
+  expect(transaction.mock.calls).toEqual([[{ operations: [put, put] }]]);
+});
+
+it.each([
+  ['one object per line', '{"key":"a","val'],
+  ['one object per line', 'null'],
+  ['"value": give a text', '{"key":"a","value":1}'],
+  ['"ttl"', '{"key":"a","value":"","ttl":5}'],
+  ['milliseconds', '{"key":"a","value":"","expiresAt":1900000000}'],
+  ['Invalid character', '{"key":"a","value":{"base64":"a!bc"}}'],
+  ['not UTF-8', Buffer.from(good, 'latin1')],
+  ['the limit is 65536', `{"key":"${'k'.repeat(65_537)}","value":""}`],
+  ['over 16777216 bytes', Buffer.alloc(17 << 20)],
+])('imports up to a bad line, and says: %s', async (cause, bad) => {
+  const transaction = vi.fn();
+  await expect(
+    new Import({ transaction }).run(inputOf(`${good}\n\n`, bad, `\n${good}`)),
+  ).rejects.toThrow(new RegExp(`^line 3: .*${cause}.*\\nImported 1 key, up to line 2\\.$`));
+  expect(transaction.mock.calls).toEqual([[{ operations: [put] }]]);
+});
+
+it('skips expired keys, and sends large values one by one', async () => {
+  const transaction = vi.fn();
+  const job = new Import({ transaction });
+  const large = `{"key":"a","value":"${'x'.repeat(1 << 20)}"}\n`;
+  await job.run(inputOf(large.repeat(3), '{"key":"b","value":"","expiresAt":1e12}'));
+  expect(transaction).toHaveBeenCalledTimes(3);
+  expect(job.summary).toBe('Imported 3 keys, and skipped 1 key that had expired');
+});
+
+it('stops at a batch whose outcome is unknown', async () => {
+  const transaction = vi
+    .fn()
+    .mockResolvedValueOnce({})
+    .mockRejectedValue(new OutcomeUnknown('lost'));
+  const ended = new Import({ transaction }).run(inputOf(`${good}\n`.repeat(3000)));
+  await expect(ended).rejects.toThrow(OutcomeUnknown);
+  await expect(ended).rejects.toThrow('up to line 1024, and maybe more');
+  expect(transaction).toHaveBeenCalledTimes(2);
+});
+
+it.each([
+  ['a é', 'a é', 'a é\n'],
+  ['', '""', '\n'],
+  ['"a"', '"\\"a\\""', '"a"\n'],
+  ['a\tb\r\nc', '"a\\tb\\r\\nc"', 'a\tb\nc\n'],
+  ['\u001b\u009b\u{e0001}', '"\\u001b\\u009b\\udb40\\udc01"', '\ufffd\ufffd\ufffd\n'],
+])('prints text %# without control characters', (text, listed, got) => {
+  expect([toText(text), forTerminal(Buffer.from(text))]).toEqual([listed, got]);
+});

@@ -1,0 +1,89 @@
+/** The programs and commands of docs/KEY-VALUE.md, and other uses of these commands. */
+import { spawnSync } from 'node:child_process';
+import { afterAll, expect, it } from 'vitest';
+import { WebSocket } from 'ws';
+import { keyValueClient } from '../../adapters/key-value/client.js';
+import { freeAddresses } from '../free-addresses.js';
+import { Snippets } from '../snippets.js';
+import { cleanUp, Cluster, program, temporaryFolder } from './cluster.js';
+
+const page = new Snippets('docs/KEY-VALUE.md', 'key-value-page');
+const [clientText = '', nodeText = '', marbleText = '', keyvText = ''] = page.programs;
+const { nodes } = await Cluster.start();
+const store = keyValueClient(nodes, { webSocket: WebSocket });
+const folder = temporaryFolder();
+
+afterAll(async () => {
+  store.close();
+  page.remove();
+  await cleanUp();
+});
+
+/** The exit code, and both outputs without the progress of a slow run. */
+function shell(line: string, input = ''): [number | null, string] {
+  const script = `exec 2>&1; rxraft() { "${process.execPath}" "${program}" "$@"; }; ${line}`;
+  const env = { ...process.env, RXRAFT_NODES: nodes.join() };
+  const options = { cwd: folder, env, input, timeout: 60_000 };
+  const { status, stdout } = spawnSync('bash', ['-o', 'pipefail', '-c', script], options);
+  return [status, stdout.toString().replace(/^(Exporting: .*|.* so far)\n/gm, '')];
+}
+
+await page.start(marbleText, 'marbles');
+
+it.each([
+  ['client', clientText],
+  ['node', nodeText],
+  ['keyv', keyvText],
+])('the example of the %s has the results in its comments', async (name, text) => {
+  const [free = ''] = await freeAddresses(1);
+  const effects = `
+    await expect.poll(() => [...balances.values()], { timeout: 20_000 }).toEqual(['70', '130']);
+    await expect.poll(() => store.get('online/ann'), { timeout: 20_000 }).toBe('yes');`;
+  const checked = text
+    .replace(/127\.0\.0\.1:710(\d)/g, (_, n: string) => nodes[Number(n) - 1] ?? '')
+    .replace('127.0.0.1:7001', free)
+    .replace('./data', folder)
+    .replace(/^(.*); \/\/ → (.*)$/gm, 'expect($1).toEqual($2);')
+    .replace('// At the end of the program:', effects);
+  expect(checked).toContain('expect(');
+  await page.start(`import { expect } from 'vitest';\n${checked}`, name);
+});
+
+it('the commands print what the page shows', async () => {
+  const steps = [...page.text.matchAll(/^\$ (.*)\n([^$`]*)/gm)];
+  const timeless = (text: string): string => text.replace(/":\d+/g, '":0');
+  expect(steps).toHaveLength(9);
+  for (const [, line = '', shown = ''] of steps) {
+    const [code, output] = shell(line);
+    expect([code, timeless(output)], line).toEqual([0, timeless(shown)]);
+  }
+  expect(await store.getEntry('user/2')).toHaveProperty('expiresAt');
+});
+
+it('exports several pages of any bytes as they were imported', () => {
+  const lines = [
+    ...Array.from({ length: 4500 }, (_, at) => `{"key":"x/${at + 1000}","value":"é${at}"}\n`),
+    '{"key":"x/a\\u001b","value":"\\ufeff\\u009b\\n"}\n',
+    '{"key":{"base64":"eC//"},"value":{"base64":"AP8="}}\n',
+  ].join('');
+  expect(shell('rxraft import', lines)).toEqual([0, 'Imported 4,502 keys.\n']);
+  expect(shell('rxraft export --prefix x/')).toEqual([0, `${lines}Exported 4,502 keys.\n`]);
+  expect(shell('rxraft list x/ --count')).toEqual([0, '4502\n']);
+  expect(shell('rxraft list x/ --limit 2001 | tail -1')).toEqual([0, 'x/3000\n']);
+  expect(shell('rxraft list x/ --json | true')).toEqual([0, '']);
+  expect(shell('rxraft export | true')).toEqual([1, expect.stringContaining('ended before')]);
+});
+
+it.each([
+  ['put taken b --ttl 9 --if-absent', 1, 'taken: the key exists already'],
+  ['put taken b --ttl 9 --if b', 1, 'taken: the value is different'],
+  ['put taken b --ttl 0', 2, 'seconds, above 0'],
+  ['delete --prefix ""', 2, 'use --all'],
+  ['delete taken --prefix t', 2, 'give one of'],
+  [`txn <<< '{"checks":[{"key":"taken","absent":true}],"operations":[]}'`, 1, '"failedCheck":0'],
+  [`txn <<< '{"check":[],"operations":[{"delete":"taken"}]}'`, 1, 'no field "check"'],
+])('%s changes nothing', async (line, code, text) => {
+  await store.put('taken', 'a');
+  expect(shell(`rxraft ${line}`)).toEqual([code, expect.stringContaining(text)]);
+  expect(await store.get('taken')).toBe('a');
+});
