@@ -71,7 +71,8 @@ it('uses fetch and EventSource, only from an allowed origin', async () => {
     const source = new EventSource(key + '?watch&after=' + read.headers.get('rxraft-revision'));
     const changes = new Promise((resolve, reject) => {
       source.onerror = reject;
-      source.onmessage = ({ data }) => data.includes('changes') && resolve(JSON.parse(data).changes);
+      source.onmessage = ({ data }) =>
+        data.includes('changes') && resolve(JSON.parse(data).changes);
     });
     return [await write(), await write(), await changes.finally(() => source.close())];
   })()`;

@@ -38,7 +38,7 @@ export class DataPanel {
     const onInput = ({ target }: Event): void =>
       this.prefix$.next((target as HTMLInputElement).value);
     return html`<section class="data" aria-label="Data">
-      <div class="heading">
+      <div class="search">
         <h2>Data</h2>
         <label
           >Prefix <input type="search" maxlength="1000" spellcheck="false" @input=${onInput}
