@@ -131,18 +131,34 @@ export function answerOf([code, first, ...rest]: Row): TransactionAnswer | null 
   }
 }
 
+/** All keys and values share one byte string: msgpackr takes long to recognize each one. */
 function resultRow({ count, hasMore, entries }: OperationResult): Row | number {
   if (!hasMore && entries.length === 0) return count;
-  const row: unknown[] = [count, hasMore];
-  for (const each of entries) row.push(each.key, each.value, each.revision, each.expiresAt);
+  const length = entries.reduce((sum, { key, value }) => sum + key.length + value.length, 0);
+  const bytes = new Uint8Array(length);
+  const row: unknown[] = [count, hasMore, bytes];
+  let at = 0;
+  for (const { key, value, revision, expiresAt } of entries) {
+    bytes.set(key, at);
+    bytes.set(value, at + key.length);
+    at += key.length + value.length;
+    row.push(key.length, value.length, revision, expiresAt);
+  }
   return row;
 }
 
 function resultOf(field: unknown): OperationResult {
-  const row = typeof field === 'number' ? [field] : asRow(field);
+  if (typeof field === 'number') return { count: asCount(field), hasMore: false, entries: [] };
+  const row = asRow(field);
+  const { buffer, byteOffset, length } = asBytes(row[2]);
+  let taken = 0;
+  const take = (size: number): Uint8Array => {
+    if ((taken += size) > length) throw invalid();
+    return new Uint8Array(buffer, byteOffset + taken - size, size);
+  };
   const entries: StoredEntry[] = [];
-  for (let at = 2; at < row.length; at += 4) {
-    const [key, value] = [asBytes(row[at]), asBytes(row[at + 1])];
+  for (let at = 3; at < row.length; at += 4) {
+    const [key, value] = [take(asCount(row[at])), take(asCount(row[at + 1]))];
     entries.push({ key, value, revision: asCount(row[at + 2]), expiresAt: asCount(row[at + 3]) });
   }
   return { count: asCount(row[0]), hasMore: row[1] === true, entries };
