@@ -111,7 +111,7 @@ const slowFiles = [
   'server/{backup,deploy,heap,histories,http,recovery,replica}',
   ...['server/security/certificates', 'server/monitoring/faults', 'rpc/server'],
   'storage/disk/{damage,folder,log-reader,power-loss,snapshot-files,writes}',
-  ...['replica/{custom-replica,disk-check,observe,sessions}', 'key-value/engine'],
+  ...['replica/{custom-replica,disk-check,observe,sessions}', 'key-value/{engine,model,embedded}'],
   ...['testing/{long-diagrams,simulate-command,simulation}', 'linearizability/checker'],
   ...['trace/{recorder,simulated,tampered,trace,volume}', 'lab/{incident,recording,rules}'],
   ...['recipes/lock-turns', 'cli/certs-command', 'bundles'],

@@ -9,6 +9,9 @@ import { localTransport } from './local.js';
 import { storeMethods } from './methods.js';
 import type { KeyValueCodecs } from './transactions/typed.js';
 
+export { ConfigError } from '../../lib/config.js';
+export { ListenError } from '../server/listen.js';
+export { StoreError } from '../storage/store.js';
 export type { KeyValueNode } from './local.js';
 
 type OfReducer =

@@ -10,6 +10,7 @@ import {
   startWith,
   switchMap,
   throwError,
+  timeout,
   timer,
 } from 'rxjs';
 import { inBackground } from '../clock/diagram-end.js';
@@ -47,9 +48,12 @@ export function holdLease(
       `no renewal of the lease was confirmed within ${ttlMs} ms: take a new one`,
     );
   };
+  const inTime = timeout<number, never>({ first: ttlMs, with: expire, scheduler });
   // A grant that has waited for an election is nearly over by this count, so renew it first.
   const granted$ = sentAt$({ type: 'grant', lease, ttlMs }).pipe(
-    switchMap((sentAt) => (scheduler.now() - sentAt > ttlMs / 3 ? renewed$ : [sentAt])),
+    switchMap((sentAt) =>
+      scheduler.now() - sentAt > ttlMs / 3 ? renewed$.pipe(inTime) : [sentAt],
+    ),
   );
   return granted$.pipe(
     expand((sentAt) => at$(sentAt + ttlMs / 3).pipe(switchMap(() => renewed$))),

@@ -27,6 +27,7 @@ import type { ReplicaNode } from '../replica/replica-node.js';
 import type { KeyValueApplication } from './application.js';
 import { askStore, settleWith } from './ask.js';
 import type { KeyValueStore } from './client-types.js';
+import type { OrderedMap } from './engine/ordered-map.js';
 import type { Transport } from './methods.js';
 import type { WatchAnswer, WatchRequest } from './protocol.js';
 import { toNodeRequest, toStoreAnswer, validateRequest } from './protocol.js';
@@ -47,9 +48,9 @@ export function localTransport<S>(
     scheduler: node.scheduler,
     ask: (request, receiver) => {
       const asked = toNodeRequest(request);
-      const fault =
-        validateRequest(request) ??
-        ('command' in asked ? node.admission.validate(asked.command) : null);
+      const bytes =
+        'command' in asked ? asked.command : 'isStructured' in asked ? asked.query : null;
+      const fault = validateRequest(request) ?? (bytes && node.admission.validate(bytes));
       if (fault !== null) return receiver.reject(new NotApplied(fault));
       if (request.type === 'transaction' && !application.upgrade.isDone) {
         return settleWith(askStore(beforeUpgrade, request), receiver);
@@ -73,12 +74,15 @@ function watchLocally<S>(
 ): Observable<WatchAnswer | Lost> {
   const { tracker, recent } = node;
   const scheduler = inBackground(node.scheduler);
-  const now = node.hasLeader && tracker.isLoaded ? node.appliedIndex : null;
-  let after: LogIndex | null = request.from === null ? now : request.from - 1;
+  let after: LogIndex = (request.from ?? 0) - 1;
+  if (request.from === null) tracker.loaded$.subscribe(() => (after = node.appliedIndex));
+  function* current(keys: OrderedMap): Generator<WatchAnswer> {
+    after = yield* currentValues(keys, node, request);
+  }
   function* answers(): Generator<WatchAnswer> {
-    while (after !== null && after < node.appliedIndex && application.loaded !== null) {
+    while (after < node.appliedIndex && application.loaded !== null) {
       if (after < recent.startIndex) {
-        for (const answer of currentValues(application.loaded.keys, node, request)) {
+        for (const answer of current(application.loaded.keys)) {
           if (answer.type !== 'current' || answer.isLast) after = answer.index;
           yield answer;
         }
@@ -91,7 +95,7 @@ function watchLocally<S>(
     }
   }
   const confirm = (receiver: Receiver<LogIndex>): void =>
-    node.client.read(converting(receiver, () => (after ??= node.appliedIndex)));
+    node.client.read(converting(receiver, () => after));
   const watching$ = defer(() => promiseOf(confirm, node.scheduler)).pipe(
     retry({ delay: () => timer(retryMs, scheduler) }),
     filter((index) => index >= 0),
@@ -99,7 +103,7 @@ function watchLocally<S>(
   );
   const changes$ = tracker.applied$.pipe(
     startWith(0),
-    filter(() => node.appliedIndex > (after ?? 0) && application.loaded !== null),
+    filter(() => node.appliedIndex > after && application.loaded !== null),
     take(1),
     switchMap(() => scheduled(answers(), scheduler)),
     repeat(),

@@ -90,8 +90,11 @@ export function storeMethods<Key, Value>(
   });
 
   const put: Store['put'] = (of, next, options) =>
-    Object.values(options ?? {}).some((each) => each !== undefined) && !Array.isArray(options)
-      ? run(() => typed.operation({ ...options, put: of, value: next }), nothing)
+    hasOptions(options)
+      ? run(() => {
+          if (typeof options !== 'object') throw new NotApplied('give { ttlMs } or { lease }');
+          return typed.operation({ ...options, put: of, value: next });
+        }, nothing)
       : ask(
           () => change(of, next, null),
           ({ type }) => (type === 'done' ? undefined : unexpected()),
@@ -181,6 +184,12 @@ export function storeMethods<Key, Value>(
   };
 }
 
+/** As a callback of `map`, `put` gets an array. */
+function hasOptions(options: unknown): boolean {
+  if (typeof options === 'number') return true;
+  return !Array.isArray(options) && Object.values(options ?? {}).some((each) => each !== undefined);
+}
+
 function committed(answer: StoreAnswer): Extract<TransactionAnswer, { type: 'committed' }> {
   if (answer.type === 'overLimit') throw new NotApplied(answer.text);
   if (answer.type === 'leaseEnded') throw new LeaseEnded('the lease has ended: take a new one');
@@ -213,6 +222,8 @@ export function watchRequest<Key>(
   if (after !== undefined && (from !== undefined || !isCount(after))) {
     throw new NotApplied('give either after, which is a revision or 0, or from');
   }
+  if (!isCount(from ?? 0)) throw new NotApplied('from must be a log index');
+  if (Object(watched) !== watched) throw new NotApplied('watch either { key } or { prefix }');
   const isPrefix = 'prefix' in watched;
   const key = encode(isPrefix ? watched.prefix : watched.key);
   const start = after === undefined ? { from: from ?? null } : positionAfter(after);

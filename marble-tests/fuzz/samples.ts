@@ -1,5 +1,7 @@
 /** Valid messages, which the fuzzer mutates. */
 import { KeyValueApplication } from '../../adapters/key-value/application.js';
+import { encodeTransaction } from '../../adapters/key-value/transactions/encoding.js';
+import type { Operation } from '../../adapters/key-value/transactions/transaction.js';
 import { inlineSnapshots, writeSnapshot } from '../../adapters/codec/snapshot-store.js';
 import { ReplicatedState } from '../../adapters/replica/state/replicated-state.js';
 import type { Message } from '../../lib/message.js';
@@ -14,6 +16,40 @@ store.change({
   value: Uint8Array.of(118, 118),
   condition: null,
 });
+
+const range = { start: 'a', end: 'z' };
+const value = Uint8Array.of(118);
+const reads: readonly Operation[] = [
+  { type: 'get', key: 'k' },
+  { type: 'list', range, limit: 1, isReversed: true },
+  { type: 'count', range },
+];
+const transactionOf = (...operations: Operation[]): Bytes =>
+  encodeTransaction({ checks: [{ key: 'none', expected: null }], operations }, 1000);
+
+export const transactions = {
+  read: transactionOf(...reads),
+  write: transactionOf(
+    { type: 'grant', lease: 7, ttlMs: 5 },
+    { type: 'put', key: 'k', value, ttlMs: 0, lease: 7 },
+    { type: 'put', key: 'l', value, ttlMs: 5, lease: 0 },
+    { type: 'renew', lease: 7 },
+    ...reads,
+  ),
+  remove: transactionOf(
+    { type: 'expire' },
+    { type: 'revoke', lease: 7 },
+    { type: 'deleteRange', range },
+  ),
+};
+
+export function upgradedStore(): KeyValueApplication {
+  const application = new KeyValueApplication();
+  application.upgrade.isDone = true;
+  application.apply(transactions.write, { term: 1, index: 1, offset: 0 });
+  return application;
+}
+
 const at = (term: number, index: number) => ({ term, index });
 const calls = [
   { ...entries, length: 0, terms: [], configs: [], commands: null, prevPosition: at(3, 7) },

@@ -4,7 +4,7 @@ import { encodeCommand } from '../../adapters/key-value/commands.js';
 import type { WatchAnswer } from '../../adapters/key-value/protocol.js';
 import { OrderedMap } from '../../adapters/key-value/engine/ordered-map.js';
 import { watchKeys } from '../../adapters/key-value/watch.js';
-import { maxBatches, RecentCommands } from '../../adapters/replica/recent-commands.js';
+import { RecentCommands } from '../../adapters/replica/recent-commands.js';
 
 const bytes = (text: string): Uint8Array => new Uint8Array(Buffer.from(text));
 

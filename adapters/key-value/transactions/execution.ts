@@ -25,6 +25,7 @@ export class Execution {
   /** For watchers. A null value is a deletion. */
   readonly changes: (readonly [Key, Uint8Array | null])[] = [];
   private readonly undo: (readonly [OrderedMap, Key, StoredRecord | null])[] = [];
+  private undoKeyBytes = 0;
   private readonly isReadOnly: boolean;
   private readonly read = { keys: 0, bytes: 0 };
   private readonly deleted = { keys: 0, bytes: 0 };
@@ -62,8 +63,10 @@ export class Execution {
     const { keys, timers } = this.store;
     const stops = [keys, timers].map((map) => {
       const listener: Listener = (key, old, value) => {
-        // A deletion leaves the bytes of the record as they are.
-        this.undo.push([map, key, value === null ? old : old && old.slice()]);
+        // Only a value of the same length overwrites the bytes of a record.
+        const isOverwritten = old !== null && value?.length === valueOf(old).length;
+        this.undo.push([map, key, isOverwritten ? old.slice() : old]);
+        this.undoKeyBytes += key.length;
         if (map === keys) this.changes.push([key, value]);
       };
       map.listeners.add(listener);
@@ -120,7 +123,9 @@ export class Execution {
         return counted(0);
       case 'expire':
         // A key has a second record, for its deadline.
-        while (this.undo.length < 2 * keysPerStep && store.expireNext(now));
+        while (this.undo.length < 2 * keysPerStep && this.undoKeyBytes < 2 * limits.bytes) {
+          if (!store.expireNext(now)) break;
+        }
         return counted(0);
     }
   }

@@ -20,6 +20,8 @@ export const limits = {
   /** Read by a transaction that writes: all nodes keep its result, for a repeated request. */
   keptBytes: 64 << 10,
   keysOfLease: 1000,
+  /** All keys of a lease are deleted in one step, and are one event. */
+  leasedKeyBytes: 4096,
   /** 100 years. */
   ttlMs: 36_525 * 86_400_000,
 };
@@ -126,8 +128,10 @@ export function validateTransaction({ checks, operations }: Transaction): string
 
 function validateStep(step: Check | Operation): string | null {
   const value = 'expected' in step ? step.expected : 'value' in step && step.value;
+  const leased = 'value' in step && step.lease > 0 ? step.key : '';
   return (
     beyond('the key', 'key' in step ? step.key.length : 0, 'bytes', maxKeyBytes) ??
+    beyond('the key of a lease', leased.length, 'bytes', limits.leasedKeyBytes) ??
     beyond('the value', value instanceof Uint8Array ? value.length : 0, 'bytes', maxValueBytes) ??
     beyond('the page', 'limit' in step ? step.limit : 0, 'keys', limits.keys) ??
     beyond('the time to live', 'ttlMs' in step ? step.ttlMs : 0, 'ms', limits.ttlMs)

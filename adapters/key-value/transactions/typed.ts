@@ -109,8 +109,8 @@ export class TypedTransactions<Key, Value> {
     const { checks = [], operations } = request;
     if (![checks, operations].every(Array.isArray)) refuse('checks and operations must be arrays');
     return {
-      checks: checks.map((check) => this.check(check)),
-      operations: operations.map((step) => this.operation(step)),
+      checks: Array.from(checks, (check) => this.check(check)),
+      operations: Array.from(operations, (step) => this.operation(step)),
     };
   }
 

@@ -10,6 +10,7 @@ import { decodeAnswer, decodeAnswers, decodeRequests } from '../../../adapters/r
 import type { FuzzTarget } from '../target.js';
 import { outcomeOf, forBytes, Violation } from '../target.js';
 import { pack, packMutated } from '../packed.js';
+import { transactions, upgradedStore } from '../samples.js';
 
 const key = Uint8Array.from([107]);
 const value = Uint8Array.from([118, 118]);
@@ -29,6 +30,9 @@ const requests: readonly unknown[] = [
   [11, false, 12],
   [12, false, 20, 'n4', 5, 1, 0, 0, 'h:1'],
   [13, false, 21, 'n4'],
+  [14, false, 1, null, transactions.write],
+  [15, false, 1, null, transactions.remove],
+  [16, false, 5, transactions.read, false, true],
 ];
 const frames: readonly unknown[] = [
   ...requests,
@@ -39,6 +43,7 @@ const status = {
   ...{ id: 'a', cluster: 'x', address: 'h:1', pid: 1, role: 'leader', term: 1, leader: 'a' },
   ...{ commit: 1, applied: 1, members: { a: 'h:1' }, voters: ['a'], nonVoters: [] },
 };
+const upgraded = upgradedStore();
 const answers: readonly unknown[] = [
   [1, 0, 1, Uint8Array.of(0)],
   [2, 0, 2, 9],
@@ -52,10 +57,12 @@ const answers: readonly unknown[] = [
   [10, 2, 'why'],
   [11, 0, 20, false, null, 'a', 5, 1, 0, 0, 'h:1'],
   [12, 0, 21, 9, 2, true],
+  [13, 0, 7, upgraded.read(transactions.read, 1)],
 ];
 const batches: readonly unknown[] = [
   [1, 'request 1', put, null, remove],
   [2, 'n4', 'h:1', null, put],
+  [5, null, false, null, transactions.write, null, transactions.remove],
 ];
 
 const isIndex = (index: number): boolean => Number.isSafeInteger(index) && index >= 0;
@@ -70,7 +77,7 @@ class Store {
       this.changes += 1;
       outcomeOf(() => this.state.apply(item, { term: 1, index: this.changes, offset: 0 }), Error);
     }
-    if (this.changes % 100 === 0) this.state = new ReplicatedState(new KeyValueApplication());
+    if (this.changes % 100 === 0) this.state = new ReplicatedState(upgradedStore());
   }
 }
 
@@ -90,6 +97,7 @@ export const requestsTarget: FuzzTarget<Uint8Array> = {
         if (request.type === 'watch' && !isIndex(request.after ?? 0)) {
           throw new Violation('a watch has an invalid index');
         }
+        if ('isStructured' in request) upgraded.read(request.query, 1);
         if (protocol.validate(request) !== null || request.type !== 'dispatch') continue;
         store.apply(packBatch([request]));
       }

@@ -15,13 +15,13 @@ import type { FuzzTarget } from '../target.js';
 import { outcomeOf, forBytes } from '../target.js';
 import { mutateBytes } from '../mutate.js';
 import { pack, packMutated } from '../packed.js';
-import { inlined, snapshots } from '../samples.js';
+import { inlined, snapshots, upgradedStore } from '../samples.js';
 
 const wholes = snapshots.map((each) => packSnapshot(each, byteCodec));
 const values = wholes.map((each) => new Unpackr({ useRecords: false }).unpack(each) as unknown);
 const states = await Promise.all(
-  [0, 1, 40].map((keys) => {
-    const application = new KeyValueApplication();
+  [0, 1, 2, 40].map((keys) => {
+    const application = keys === 2 ? upgradedStore() : new KeyValueApplication();
     for (let at = 0; at < keys; at += 1)
       application.change({
         type: 'put',

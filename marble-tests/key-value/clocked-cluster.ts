@@ -1,0 +1,61 @@
+/** A store under fake timers, whose nodes have their own time of day. */
+import { onTestFinished, vi } from 'vitest';
+import { KeyValueApplication } from '../../adapters/key-value/application.js';
+import { expireKeys } from '../../adapters/key-value/deadlines.js';
+import type { KeyValueNode } from '../../adapters/key-value/local.js';
+import { localTransport } from '../../adapters/key-value/local.js';
+import { storeMethods } from '../../adapters/key-value/methods.js';
+import { handleOf } from '../../adapters/replica/handle.js';
+import type { ReplicaNode } from '../../adapters/replica/replica-node.js';
+import type { MemoryClusterOptions } from '../../adapters/testing/memory-cluster.js';
+import { MemoryCluster } from '../../adapters/testing/memory-cluster.js';
+
+export interface Node extends KeyValueNode<string, string> {
+  readonly requests: ReplicaNode;
+  readonly application: KeyValueApplication;
+}
+
+interface Options extends MemoryClusterOptions {
+  readonly maxBytes?: number;
+  readonly now?: (id: string) => number;
+}
+
+export const pass = (ms: number): Promise<unknown> => vi.advanceTimersByTimeAsync(ms);
+
+/** Lets time pass until the promise settles. */
+export async function settled<T>(promise: Promise<T>): Promise<T> {
+  const outcomes: unknown[] = [];
+  void Promise.allSettled([promise]).then((outcome) => outcomes.push(outcome));
+  while (outcomes.length === 0) await pass(5);
+  return promise;
+}
+
+export function checksumOf({ application }: Node): number | undefined {
+  return [...application.checksums()].at(-1);
+}
+
+export class ClockedCluster extends MemoryCluster<Node> {
+  constructor(private readonly options: Options = {}) {
+    vi.useFakeTimers();
+    super(options);
+    for (const id of this.ids) this.start(id);
+    onTestFinished(async () => {
+      await settled(this.stop());
+      vi.useRealTimers();
+    });
+  }
+
+  start(id: string): void {
+    const { maxBytes, now = () => Date.now() } = this.options;
+    const application = new KeyValueApplication(maxBytes, undefined, () => now(id));
+    application.upgrade.isDone = true;
+    const node = this.startNode(id, this.options, application, [expireKeys(application)]);
+    const methods = storeMethods<string, string>(localTransport(node, application), {});
+    this.nodes.set(id, { ...methods, ...handleOf(node), requests: node, application });
+  }
+
+  async restart(id: string): Promise<void> {
+    await settled(this.node(id).stop());
+    this.start(id);
+  }
+}

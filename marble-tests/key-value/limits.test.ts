@@ -1,0 +1,152 @@
+/** Bad input, the limits of transactions, and the budget. */
+import { firstValueFrom } from 'rxjs';
+import { describe, expect, it } from 'vitest';
+import { NotApplied, StateFull } from '../../adapters/key-value/client.js';
+import type { Node } from './clocked-cluster.js';
+import { checksumOf, ClockedCluster, pass, settled } from './clocked-cluster.js';
+
+const alone = (maxBytes = Infinity): Node => new ClockedCluster({ ids: ['a'], maxBytes }).node('a');
+const text = (length: number): string => 'x'.repeat(length);
+const times = <T>(length: number, step: T): T[] => Array<T>(length).fill(step);
+const steps = (...operations: unknown[]) => [{ operations }];
+const check = (each: unknown) => [{ checks: [each], operations: [] }];
+
+function fill({ application }: Node, count: number, length = 0, prefix = 'k', expiry = 0): void {
+  const value = new Uint8Array(length);
+  for (let at = 0; at < count; at += 1)
+    application.store.put({ key: `${prefix}${at}`, value, revision: 1, expiry });
+}
+
+it.each<[keyof Node, string, unknown[]]>([
+  ['put', 'no field "ttl"', ['k', 'v', { ttl: 5 }]],
+  ['put', '{ ttlMs', ['k', 'v', 5000]],
+  ...[0, -1, NaN, Infinity, '5', null].map((ttlMs): [keyof Node, string, unknown[]] => [
+    'put',
+    'ttlMs must be',
+    ['k', 'v', { ttlMs }],
+  ]),
+  ['put', 'the time to live has', ['k', 'v', { ttlMs: 1e14 }]],
+  ['put', 'not both', ['k', 'v', { ttlMs: 1, lease: { id: 1 } }]],
+  ['put', 'id of the lease', ['k', 'v', { lease: null }]],
+  ['put', 'key of a lease has 4097', [text(4097), 'v', { lease: { id: 1 } }]],
+  ['put', 'the value has', ['k', text(2 ** 20 + 1), { ttlMs: 1 }]],
+  ['getEntry', 'the key has', [text(65_537)]],
+  ['getEntry', "can't be encoded", [1]],
+  ['list', 'is an object', ['prefix']],
+  ['list', 'the limit must', [{ limit: 0 }]],
+  ['list', 'the page has', [{ limit: 10_001 }]],
+  ['list', 'cursor is invalid', [{ cursor: 'ka' }]],
+  ['list', 'reverse must', [{ reverse: 'false' }]],
+  ['count', 'no field "limit"', [{ limit: 1 }]],
+  ['deleteRange', 'give the prefix', [{}]],
+  ['deleteRange', 'give the prefix', [{ start: 'a', end: undefined }]],
+  ['deleteRange', 'is an object', []],
+  ['transaction', 'is an object', [null]],
+  ['transaction', 'must be arrays', [{}]],
+  ['transaction', 'no field "check"', [{ check: [], operations: [] }]],
+  ['transaction', 'a check has a key', check({ key: 'k' })],
+  ['transaction', 'a check has a key', check({ key: 'k', absent: false })],
+  ['transaction', 'the revision must', check({ key: 'k', revision: 0 })],
+  ['transaction', 'has one of', steps(null)],
+  ['transaction', 'has one of', [{ operations: Array(1) }]],
+  ['transaction', 'no field "delete"', steps({ get: 'k', delete: 'k' })],
+  ['transaction', '1025 checks and operations', steps(...times(1025, { delete: 'k' }))],
+  ['transaction', '17 ranges', steps(...times(17, { count: {} }))],
+  ['transaction', 'split it', steps(...times(3, { put: 'k', value: text(1 << 20) }))],
+  ['count', 'split it', [{ start: text(3 << 20) }]],
+  ['lease$', 'ttlMs must be', []],
+  ['lease$', 'at most', [{ ttlMs: 2 ** 31 }]],
+  ['watch$', '{ prefix }', ['k']],
+  ['watch$', 'give either', [{ key: 'k' }, { after: -1 }]],
+  ['watch$', 'give either', [{ key: 'k' }, { after: 1, from: 1 }]],
+  ['watch$', 'log index', [{ key: 'k' }, { from: 1.5 }]],
+])('%s refuses: %s', async (method, message, input) => {
+  const result = (alone()[method] as (...input: unknown[]) => unknown)(...input);
+  const promise = result instanceof Promise ? result : firstValueFrom(result as never);
+  await expect(settled(promise)).rejects.toThrow(message);
+  await expect(promise).rejects.toThrow(NotApplied);
+});
+
+describe('at a limit', () => {
+  it.each([
+    ['deletes at most 10000', 10_001, 0, 'k', { deleteRange: { prefix: 'k' } }],
+    ['bytes together', 40, 0, text(60_000), { deleteRange: { prefix: 'x' } }],
+    ['that writes reads at most', 1, 65_536, 'k', { get: 'k0' }],
+    ['holds at most 1000', 1000, 0, 'k', { put: 'k', value: '', lease: { id: 7 } }],
+  ])('a transaction changes nothing: %s', async (message, count, length, prefix, last) => {
+    const store = alone();
+    for (const key of ['a', 'b', 'c']) await settled(store.put(key, 'old', { ttlMs: 1e6 }));
+    store.application.store.hold(7, 1e6, Date.now());
+    fill(store, count, length, prefix, 'lease' in last ? -7 : 0);
+    const before = [checksumOf(store), store.application.bytes];
+    const puts = ['new', 'longer', 'longer', ''].flatMap((value) =>
+      ['a', 'd'].map((put) => ({ put, value })),
+    );
+    const operations = [{ delete: 'b' }, { put: 'c', value: '', ttlMs: 5 }, ...puts, last];
+    await expect(settled(store.transaction({ operations }))).rejects.toThrow(message);
+    expect([checksumOf(store), store.application.bytes]).toEqual(before);
+  });
+
+  it('a page ends, and a range is deleted in steps', async () => {
+    const store = alone();
+    const operations = times(1024, { put: 'a', value: '' });
+    expect((await settled(store.transaction({ operations }))).outcome).toBe('done');
+    fill(store, 10_001);
+    fill(store, 3, 1_000_000, 'l');
+    for (const [prefix, length] of [
+      ['k', 10_000],
+      ['l', 2],
+    ] as const) {
+      const { entries, cursor } = await settled(store.list({ prefix, limit: 10_000 }));
+      const rest = await settled(store.list({ prefix, cursor }));
+      expect([entries.length, rest.entries.length, rest.cursor]).toEqual([length, 1, null]);
+    }
+    expect(await settled(store.deleteRange({ start: 'k' }))).toBe(10_004);
+  });
+
+  it.each([
+    [2500, 1],
+    [80, 60_000],
+  ])('%i keys of %i bytes expire in several entries', async (count, length) => {
+    const store = alone();
+    await pass(1000);
+    fill(store, count, 0, text(length), Date.now() + 500);
+    await settled(store.delete('none'));
+    const before = store.requests.appliedIndex;
+    await pass(1000);
+    expect([store.application.bytes, store.requests.appliedIndex - before]).toEqual([0, 3]);
+  });
+});
+
+describe('the budget', () => {
+  it.each([
+    [{}, 100],
+    [{ ttlMs: 1e6 }, 143],
+  ])('counts pending puts with %j', async (options, bytes) => {
+    const store = alone(5 * bytes);
+    await pass(1000);
+    for (let round = 0; round < 2; round += 1) {
+      const puts = times(9, text(67)).map((value, key) =>
+        store.put(`${key}`, value, options).catch((error: unknown) => error),
+      );
+      const errors = await settled(Promise.all(puts));
+      expect(errors.filter((error) => error instanceof StateFull)).toHaveLength(4);
+      expect(store.application.bytes).toBe(5 * bytes);
+      await expect(settled(firstValueFrom(store.lease$({ ttlMs: 1000 })))).rejects.toThrow(
+        StateFull,
+      );
+      expect(await settled(store.deleteRange({ prefix: '' }))).toBe(5);
+      expect(await settled(store.compareAndSet('k', 'other', text(400)))).toBe('conflict');
+    }
+  });
+
+  it('allows each kind of deletion in a store beyond it', async () => {
+    const store = alone(1);
+    await pass(1000);
+    fill(store, 4);
+    await settled(store.delete('k0'));
+    await settled(store.compareAndSet('k1', '', undefined));
+    await settled(store.transaction({ operations: [{ get: 'k2' }, { delete: 'k2' }] }));
+    expect(await settled(store.deleteRange({ prefix: 'k' }))).toBe(1);
+  });
+});
