@@ -33,7 +33,7 @@ it(
     );
     m.cold('10500ms c', { c: ['c'] }).subscribe((cut) => cut$.next(cut));
     m.expect(held$).toBeObservable('405ms h 12594ms (e|)');
-    m.expect(values$(node('a'))).toBeObservable('400ms v 12599ms x');
+    m.expect(values$(node('a'))).toBeObservable('405ms v 12594ms x');
   }),
 );
 
