@@ -1,6 +1,7 @@
 /** The command `export`: writes keys as JSON Lines, page by page. */
 import { realpath, rename, rm, stat, writeFile } from 'node:fs/promises';
 import type { Command } from 'commander';
+import { errorMessage } from '../errors.js';
 import { keyCommand } from './client-commands.js';
 import type { JsonBytes } from './json.js';
 import { toJson } from './json.js';
@@ -39,13 +40,16 @@ async function exportKeys(store: JsonStore, prefix: JsonBytes, file: string): Pr
     isOutput ? print(pieces()) : save(pieces(), file),
     () => `Exporting: ${done.toLocaleString('en-US')} of ${total}`,
     process.stderr.isTTY && !(isOutput && process.stdout.isTTY),
-  );
+  ).catch((cause: unknown) => {
+    const name = isOutput ? 'standard output' : file;
+    throw new Error(`the export to ${name} has failed: ${errorMessage(cause)}`, { cause });
+  });
   process.stderr.write(`Exported ${keyCount(done)}.\n`);
 }
 
 async function print(pieces: AsyncIterable<string>): Promise<void> {
   for await (const piece of pieces) {
-    if (!(await writeOutput(piece))) throw new Error('the output ended before the export');
+    if (!(await writeOutput(piece))) throw new Error('the output ended before the last key');
   }
 }
 

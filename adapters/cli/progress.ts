@@ -8,7 +8,8 @@ export async function withProgress<T>(
 ): Promise<T> {
   const { stderr } = process;
   const clear = '\r\u001b[K';
-  const show = (): boolean => stderr.write(isInPlace ? `${clear}${text()}` : `${text()}\n`);
+  // The cursor returns, so that another message overwrites the line.
+  const show = (): boolean => stderr.write(isInPlace ? `${clear}${text()}\r` : `${text()}\n`);
   const timer = setInterval(show, isInPlace ? 200 : 5000);
   try {
     return await work;
