@@ -54,6 +54,7 @@ const importsOfLib = (packages) => [
  */
 const folders = [
   ['cli'],
+  ['app'],
   ['key-value', 'recipes'],
   ['server'],
   ['replica'],

@@ -30,6 +30,7 @@ const nodeOnly = [
   './replica',
   './key-value/node',
   './keyv',
+  './app/node',
   './certificates',
   './trace/file',
   './network/websocket',

@@ -181,13 +181,17 @@ export class KeyValueApplication implements Application {
   async restore(pieces: Pieces): Promise<() => void> {
     this.dropped = { keys: this.keys, bytes: this.bytes };
     this.loaded = null;
-    const store = new Store();
+    const store = this.emptyStore();
     let isUpgraded = this.upgrade.isDone;
     for await (const piece of pieces) isUpgraded = readPiece(store, piece);
     return () => {
       this.loaded = store;
       this.upgrade.isDone = isUpgraded;
     };
+  }
+
+  protected emptyStore(): Store {
+    return new Store();
   }
 }
 

@@ -31,8 +31,8 @@ export function storeSettingsOf(options: {
 }
 
 /**
- * Starts the node. `routes` and `duties` add to those of the store; `onPageRequest` replaces its
- * own. Throws a ConfigError.
+ * Starts the node. `routes` and `duties` add to those of the store; `onPageRequest` and
+ * `authorize` replace its own. Throws a ConfigError.
  */
 export function hostStore(
   options: HostOptions,
@@ -60,7 +60,7 @@ export function hostStore(
     {
       ...options,
       snapshotEvery: { ...snapshotAfter, ...options.snapshotEvery },
-      authorize: refuseKeys,
+      authorize: options.authorize ?? refuseKeys,
       describe: auditLabels,
       routes: [...routes, ...(options.routes ?? [])],
       onPageRequest:

@@ -84,6 +84,11 @@ export interface Application {
    */
   admit?<T>(command: Uint8Array, receiver: Receiver<T>): Receiver<T> | null;
   /**
+   * Called on the leader instead of logging a command: the application logs what it makes of it,
+   * and answers a repetition by itself. Default: the command is logged as it is.
+   */
+  propose?(command: Uint8Array, receiver: Receiver<Uint8Array>): void;
+  /**
    * Yields a running checksum after each piece of the state as it is at the call. The last value is
    * the checksum of the state. Null: the state can't be compared. Default: the states of the nodes
    * are not compared.

@@ -26,6 +26,7 @@ export { alphabet };
 export { check, checkEqual } from './check.js';
 export { compareDiagrams, diagram, record } from './diagrams.js';
 export { ReplicaCluster, type ReplicaClusterOptions } from './replica-cluster.js';
+export { AppCluster, type AppClusterOptions } from './app-cluster.js';
 export { KeyValueCluster, type KeyValueClusterOptions } from './key-value-cluster.js';
 export { CallHistory, NotDone, type Call } from './linearizability/call-history.js';
 export { overSlowNetwork, type SlowNetworkOptions } from './linearizability/slow-network.js';

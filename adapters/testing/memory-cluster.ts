@@ -113,7 +113,7 @@ export class MemoryCluster<Node extends Member> {
         ...(electionTimeoutMs && { electionTimeoutMs }),
         ...(heartbeatMs && { heartbeatMs }),
       }),
-      connect: (to) => observablePromise(defer(() => of(this.connect(id, to)))),
+      connect: (to) => observablePromise(defer(() => of(this.connectNodes(id, to)))),
     };
   }
 
@@ -144,7 +144,7 @@ export class MemoryCluster<Node extends Member> {
   }
 
   /** Throws a ConnectionLost if a partition separates the nodes. */
-  private connect(from: NodeId, to: NodeId): Connection<NodeRequest, NodeAnswer> {
+  private connectNodes(from: NodeId, to: NodeId): Connection<NodeRequest, NodeAnswer> {
     const protocol = nodeProtocol();
     const lost$ = new Subject<never>();
     let isOpen = true;

@@ -72,6 +72,34 @@ export function acceptSockets(
   });
 }
 
+/**
+ * Takes a path on a server of the user. Its other `upgrade` listeners do not see these requests:
+ * those of `ws` and Fastify destroy each connection for a path that they do not know. Returns a
+ * function that gives the path back.
+ */
+export function claimPath(server: Server, path: string, handler: Handler): () => void {
+  const remove = addRoute(server, path, handler);
+  const emit = server.emit.bind(server) as (event: string, ...args: unknown[]) => boolean;
+  let isClaimed = true;
+  const claiming: typeof emit = (event, ...args) => {
+    const [request, stream, head] = args as Parameters<Handler>;
+    const isOwn = isClaimed && event === 'upgrade' && pathOf(request) === path;
+    if (!isOwn || !offersWebSocket(request)) return emit(event, ...args);
+    handler(request, stream, head);
+    return true;
+  };
+  server.emit = claiming;
+  return () => {
+    isClaimed = false;
+    if (server.emit === claiming) server.emit = emit;
+    remove();
+  };
+}
+
+function pathOf({ url = '' }: IncomingMessage): string {
+  return url.split('?', 1)[0] ?? '';
+}
+
 function addRoute(server: Server, path: string, handler: Handler): () => void {
   const { routes, remove } = routers.get(server) ?? addRouter(server);
   routes.set(path, handler);
@@ -98,7 +126,7 @@ function addRouter(server: SelectiveServer): Router {
     // Node also emits requests that came before the connection was closed.
     if (stream.destroyed) return;
     if (!offersWebSocket(request)) return ignoreUpgrade(server, request, stream, head);
-    const found = routes.get((request.url ?? '').split('?', 1)[0] ?? '');
+    const found = routes.get(pathOf(request));
     if (found !== undefined) return found(request, stream, head);
     if (server.listenerCount('upgrade') > 1) return;
     reject(stream, `404 Not Found: the WebSocket paths are ${[...routes.keys()].join(', ')}`);
@@ -168,7 +196,7 @@ function rejectLater(stream: Duplex): void {
 }
 
 /** `status: text` */
-function reject(stream: Duplex, refusal: string): void {
+export function reject(stream: Duplex, refusal: string): void {
   const [status = '', ...text] = refusal.split(': ');
   const body = Buffer.from(`${text.join(': ')}\n`);
   const head = [

@@ -48,6 +48,9 @@ export class LeaderRequests<S> {
   private dispatch(command: LoggedCommand, receiver: Receiver<NodeAnswer>): void {
     const { application } = this.node.options;
     const { machine } = this.node.state;
+    if (application.propose) {
+      return application.propose(command.command, converting(receiver, resultAnswer));
+    }
     const admitted = this.admit(command, receiver);
     if (admitted === null) return;
     const answer = converting(admitted, resultAnswer);

@@ -1,0 +1,135 @@
+/** Serves pages on a path of the app's own HTTP server. */
+import type { IncomingMessage, Server } from 'node:http';
+import { Server as NetServer } from 'node:net';
+import type { Duplex } from 'node:stream';
+import type { Observable } from 'rxjs';
+import {
+  defer,
+  finalize,
+  fromEvent,
+  map,
+  merge,
+  of,
+  Subscription,
+  switchMap,
+  takeUntil,
+  timeout,
+} from 'rxjs';
+import { WebSocketServer } from 'ws';
+import { ConfigError } from '../../lib/config.js';
+import { claimPath, reject } from '../network/websocket/upgrade.js';
+import { validateAllowedOrigin } from '../server/access.js';
+import { closeCodes } from './frames.js';
+import type { Sessions } from './live/sessions.js';
+import { SocketPeer } from './live/socket.js';
+import type { Caller } from './users.js';
+import { callerOf } from './users.js';
+
+type Nobody = null | undefined | false;
+
+export interface AttachOptions<User> {
+  /** Default `/live`. */
+  readonly path?: string;
+  /** Returns the user of a new connection, or null to refuse it. It may take 10 seconds. */
+  readonly authenticate: (request: IncomingMessage) => User | Nobody | Promise<User | Nobody>;
+  /** Pages of these origins may connect, too: `https://shop.example`. Default: only the own. */
+  readonly origins?: readonly string[];
+}
+
+const authenticationMs = 10_000;
+
+/** Throws a ConfigError. */
+export function attach<S>(
+  sessions: Sessions<S>,
+  server: Server,
+  options: AttachOptions<unknown>,
+): Subscription {
+  validate(server, options);
+  const { path = '/live', origins = [] } = options;
+  const { limits, report } = sessions.runtime;
+  const maxPayload = Math.min(limits.frameBytes, 2 ** 30);
+  const sockets = new WebSocketServer({ noServer: true, clientTracking: false, maxPayload });
+  const peers = new Set<SocketPeer<S>>();
+  const attached = new Subscription(() => {
+    for (const peer of peers) peer.close(closeCodes.tryAgain, 'this node stops');
+  });
+  const onUpgrade = (request: IncomingMessage, stream: Duplex, head: Buffer): void => {
+    if (!isAllowedOrigin(request, origins)) {
+      return reject(stream, '403 Forbidden: a page of another origin needs the option origins');
+    }
+    // A page can read the code of a closed socket, but not the status of a refused one.
+    const accept = (use: (peer: SocketPeer<S>) => void): void =>
+      sockets.handleUpgrade(request, stream, head, (socket) => {
+        const peer = new SocketPeer(socket, stream, sessions);
+        peers.add(peer);
+        socket.on('close', () => peers.delete(peer));
+        if (attached.closed) peer.close(closeCodes.tryAgain, 'this node stops');
+        else use(peer);
+      });
+    authenticated(sessions, request, options)
+      .pipe(
+        timeout({ first: authenticationMs, scheduler: sessions.scheduler }),
+        takeUntil(merge(fromEvent(stream, 'error'), fromEvent(stream, 'close'))),
+      )
+      .subscribe({
+        next: (caller) =>
+          accept((peer) =>
+            caller ? peer.serve(caller) : peer.close(closeCodes.unauthenticated, 'log in first'),
+          ),
+        error: (error: unknown) => {
+          report(error, 'authenticate');
+          accept((peer) => peer.close(closeCodes.tryAgain, 'the server failed to check the login'));
+        },
+      });
+  };
+  attached.add(claimPath(server, path, onUpgrade));
+  attached.add(sessions.ended$.subscribe(() => attached.unsubscribe()));
+  return attached;
+}
+
+/** Asks again if the user was disconnected meanwhile: the answer may be from before a logout. */
+function authenticated<S>(
+  sessions: Sessions<S>,
+  request: IncomingMessage,
+  options: AttachOptions<unknown>,
+): Observable<Caller | null> {
+  const disconnected = new Set<string>();
+  const watching = sessions.disconnected$.subscribe((id) => disconnected.add(id));
+  return defer(async () => options.authenticate(request)).pipe(
+    map((user) => (user || user === 0 ? callerOf(sessions.runtime.app, user, false) : null)),
+    switchMap((caller) =>
+      caller && disconnected.has(caller.id)
+        ? authenticated(sessions, request, options)
+        : of(caller),
+    ),
+    finalize(() => watching.unsubscribe()),
+  );
+}
+
+/** Programs send no origin. A page can't set the headers of a proxy on a WebSocket. */
+function isAllowedOrigin(
+  { headers, socket }: IncomingMessage,
+  origins: readonly string[],
+): boolean {
+  const { origin, host, 'x-forwarded-host': forwarded = '' } = headers;
+  if (origin === undefined || origins.includes(origin)) return true;
+  const isSecure = 'encrypted' in socket || headers['x-forwarded-proto'] === 'https';
+  const hosts = [host ?? '', ...String(forwarded).split(/\s*,\s*/, 1)];
+  return hosts
+    .flatMap((each) => [`https://${each}`, ...(isSecure ? [] : [`http://${each}`])])
+    .some((own) => URL.canParse(own) && new URL(own).origin === origin);
+}
+
+function validate(server: unknown, options: Partial<AttachOptions<unknown>> = {}): void {
+  if (!(server instanceof NetServer)) {
+    const text = 'give the HTTP server: what app.listen() of Express returns, or fastify.server';
+    throw new ConfigError('server', text);
+  }
+  if (typeof options.authenticate !== 'function') {
+    throw new ConfigError('authenticate', 'give a function that returns the user of a request');
+  }
+  if (!/^\/[^?#\s]*$/.test(options.path ?? '/'))
+    throw new ConfigError('path', 'write it as in /live');
+  const fault = options.origins?.map(validateAllowedOrigin).find(Boolean);
+  if (fault) throw new ConfigError('origins', fault);
+}

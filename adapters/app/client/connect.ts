@@ -1,0 +1,79 @@
+/** Connects a page to its app. */
+import { currentScheduler } from '../../clock/turn-scheduler.js';
+import type { App } from '../define.js';
+import type { AppClient } from './client.js';
+import { apiOf } from './api.js';
+import { Client } from './client.js';
+import type { Dial } from './connection.js';
+
+export { AppError, Refused } from '../errors.js';
+export type { ClientFrame, ServerFrame } from '../frames.js';
+export type { Api } from './api.js';
+export type { AppClient, ConnectionStatus } from './client.js';
+
+export interface ConnectOptions {
+  /** For a command with all its repetitions, up to half an hour. Default 30,000. */
+  readonly timeoutMs?: number;
+  /** On Node 20, give the `WebSocket` of the package `ws`. Default: the global one. */
+  readonly webSocket?: new (url: string) => unknown;
+}
+
+/** The nodes keep a request id for at least twice as long. */
+const maxTimeoutMs = 1_800_000;
+
+/**
+ * `url`: the path of `attach`, or the URLs of several nodes, which it tries in turn. The client
+ * reconnects, subscribes again, and repeats its pending commands, which are applied once. Throws a
+ * TypeError for invalid options.
+ *
+ *     const api = connect<typeof seats>('/live');
+ *     api.query.mine().subscribe(render);
+ *     await api.command.hold('A1');
+ */
+export function connect<A extends App>(
+  url: string | readonly string[],
+  options: ConnectOptions = {},
+): AppClient<A> {
+  const { timeoutMs = 30_000, webSocket = globalThis.WebSocket } = options;
+  const urls = [url].flat().map(socketUrl);
+  if (urls.length === 0) throw new TypeError('connect needs at least one URL');
+  if (typeof webSocket !== 'function') {
+    throw new TypeError(
+      'there is no WebSocket: give that of the package ws as the option webSocket',
+    );
+  }
+  if (!(timeoutMs > 0 && timeoutMs <= maxTimeoutMs)) {
+    throw new TypeError(`timeoutMs must be from 1 to ${maxTimeoutMs}`);
+  }
+  const dial: Dial = (attempt, events) => {
+    const socket = new webSocket(urls[attempt % urls.length] as string) as WebSocket;
+    socket.onopen = () => events.onOpen();
+    socket.onmessage = ({ data }) => events.onText(String(data));
+    socket.onclose = ({ code, reason }) => events.onClose(code, reason);
+    // On some runtimes, no `close` follows.
+    socket.onerror = () => events.onClose(1006, '');
+    return socket;
+  };
+  const client = new Client({
+    dial,
+    timeoutMs,
+    scheduler: currentScheduler(),
+    now: () => Date.now(),
+    random: Math.random,
+  });
+  return {
+    ...apiOf<A, true>(client),
+    status$: client.status$.asObservable(),
+    close: () => client.close(),
+  };
+}
+
+function socketUrl(text: string): string {
+  try {
+    const url = new URL(text, globalThis.location?.href).href.replace(/^http/, 'ws');
+    if (/^wss?:/.test(url)) return url;
+  } catch {
+    // The same advice applies.
+  }
+  throw new TypeError(`${JSON.stringify(text)} is no URL: write it as in ws://localhost:3000/live`);
+}

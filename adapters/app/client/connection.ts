@@ -1,0 +1,119 @@
+/** Keeps a client connected to one of the nodes, and leaves a node that is silent. */
+import type { SchedulerLike } from 'rxjs';
+import { interval, Subscription } from 'rxjs';
+import type { ServerFrame } from '../frames.js';
+import { closeCodes } from '../frames.js';
+
+export interface SocketEvents {
+  onOpen(): void;
+  onText(text: string): void;
+  onClose(code: number, reason: string): void;
+}
+
+export interface Socket {
+  send(text: string): void;
+  close(): void;
+}
+
+/** `attempt` counts from 0, to choose the node. No event may come before it returns. */
+export type Dial = (attempt: number, events: SocketEvents) => Socket;
+
+export interface ConnectionEvents {
+  /** The frames to begin with. */
+  greeting(): readonly string[];
+  /** Frames that belong together. The first ones of a socket end with a pong. */
+  onStep(frames: readonly ServerFrame[]): void;
+  onLost(reason: string, isFinal: boolean): void;
+}
+
+const ping = '{"id":0,"type":"ping"}';
+const checkMs = 2000;
+const delayMs = { minimum: 50, maximum: 3000 };
+
+export class Connection {
+  private open: Socket | null = null;
+  private current = Subscription.EMPTY;
+  private attempts = 0;
+  private failures = 0;
+  /** The checks that may find nothing new. It grows, because a slow link looks silent. */
+  private patience = 1;
+
+  constructor(
+    private readonly dial: Dial,
+    private readonly events: ConnectionEvents,
+    private readonly scheduler: SchedulerLike,
+    private readonly random: () => number,
+  ) {
+    this.connect();
+  }
+
+  /** Does nothing without an open socket. */
+  send(text: string): void {
+    this.open?.send(text);
+  }
+
+  close(): void {
+    this.open = null;
+    this.current.unsubscribe();
+  }
+
+  /** Leaves this node. */
+  reconnect(reason: string, code = closeCodes.tryAgain): void {
+    const isFinal = code === closeCodes.unauthenticated;
+    const longestMs = Math.min(delayMs.minimum * 2 ** this.failures++, delayMs.maximum);
+    this.close();
+    if (!isFinal) {
+      this.current = this.scheduler.schedule(
+        () => this.connect(),
+        (longestMs * (1 + this.random())) / 2,
+      );
+    }
+    this.events.onLost(reason, isFinal);
+  }
+
+  private connect(): void {
+    const own = (this.current = new Subscription());
+    const step: ServerFrame[] = [];
+    let isLive = false;
+    let silentChecks = 0;
+    const socket = this.dial(this.attempts++, {
+      onOpen: () => {
+        if (own.closed) return;
+        this.open = socket;
+        silentChecks = -1;
+        for (const text of [...this.events.greeting(), ping]) socket.send(text);
+      },
+      onText: (text) => {
+        if (own.closed) return;
+        const frame = parseFrame(text);
+        if (frame === null) return this.reconnect('the server is no app of rxraft: check the path');
+        silentChecks = -1;
+        step.push(frame);
+        isLive ||= frame.type === 'pong';
+        if (isLive && frame.more !== true) this.events.onStep(step.splice(0));
+      },
+      onClose: (code, reason) => {
+        if (!own.closed) this.reconnect(reason || 'no connection to the server', code);
+      },
+    });
+    const check = (): void => {
+      silentChecks += 1;
+      if (silentChecks === 0 && isLive) [this.failures, this.patience] = [0, 1];
+      if (silentChecks === 1) this.send(ping);
+      if (silentChecks <= this.patience) return;
+      this.patience = Math.min(2 * this.patience, 16);
+      this.reconnect('the server does not answer');
+    };
+    own.add(() => socket.close());
+    own.add(interval(checkMs, this.scheduler).subscribe(check));
+  }
+}
+
+function parseFrame(text: string): ServerFrame | null {
+  try {
+    const frame = JSON.parse(text) as ServerFrame;
+    return typeof frame.revision === 'number' ? frame : null;
+  } catch {
+    return null;
+  }
+}

@@ -1,0 +1,80 @@
+/** What a page and a node send each other, as JSON. */
+import type { ErrorFields } from './errors.js';
+
+export type FrameId = string | number;
+
+interface Named {
+  readonly id: FrameId;
+  readonly name: string;
+  readonly input?: unknown;
+}
+
+export interface CommandFrame extends Named {
+  readonly type: 'command';
+  /** With it, a repetition gets the first outcome. */
+  readonly requestId?: string | undefined;
+  /** Reuses the `requestId` of a finished command, with a higher number. Default 0. */
+  readonly sequence?: number | undefined;
+}
+
+/** The first value has all that was committed before, so it meets any `minRevision`. */
+export interface SubscribeFrame extends Named {
+  readonly type: 'subscribe';
+}
+
+export type ClientFrame =
+  | CommandFrame
+  | SubscribeFrame
+  | { readonly id: FrameId; readonly type: 'unsubscribe' }
+  /** The first one is answered after the subscriptions before it. */
+  | { readonly id: FrameId; readonly type: 'ping' };
+
+export type ServerFrame = {
+  readonly id: FrameId | null;
+  readonly revision: number;
+  /** The next frame belongs to the same step. */
+  readonly more?: true;
+} & (
+  | { readonly type: 'result' | 'next'; readonly value?: unknown }
+  | { readonly type: 'error'; readonly error: ErrorFields }
+  /** `user`: a checksum of the user's id. */
+  | { readonly type: 'pong'; readonly user: number; readonly frameBytes: number }
+);
+
+/** A node keeps the input of each subscription. */
+export const maxSubscribeBytes = 16 << 10;
+
+export const closeCodes = {
+  /** The node stops, has no leader, or is at a limit: connect again, to any node. */
+  tryAgain: 1013,
+  /** `disconnect` was called. A new connection is authenticated again. */
+  disconnected: 4000,
+  unauthenticated: 4401,
+};
+
+/** A request id with its next sequence number. */
+export interface Lane {
+  readonly requestId: string;
+  sequence: number;
+}
+
+/** A client needs only as many request ids as it has pending commands. */
+export class Lanes {
+  private readonly free: Lane[] = [];
+
+  take(): Lane {
+    const lane = this.free.pop() ?? { requestId: randomId(), sequence: 0 };
+    lane.sequence += 1;
+    return lane;
+  }
+
+  release(lane: Lane): void {
+    this.free.push(lane);
+  }
+}
+
+/** Pages without https have no `randomUUID`. */
+export function randomId(): string {
+  const parts = crypto.getRandomValues(new Uint32Array(3));
+  return Array.from(parts, (part) => part.toString(36)).join('-');
+}

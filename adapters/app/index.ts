@@ -1,0 +1,31 @@
+/**
+ * Live applications. The leader runs a command once, and the log carries its writes:
+ *
+ *     page ──► any node ──► leader: run(command) → writes ──► raft ──► store on each node
+ *       ▲                                                                  │
+ *       └────────── the queries that read a changed key run again ◄────────┘
+ */
+export { ConfigError } from '../../lib/config.js';
+export { defineApp } from './define.js';
+export type {
+  App,
+  AppBuilder,
+  AppSchema,
+  CommandContext,
+  Define,
+  Procedure,
+  QueryContext,
+  TaskContext,
+  TaskOptions,
+  When,
+} from './define.js';
+export { AppError, Refused } from './errors.js';
+export { table } from './table.js';
+export type {
+  Bounds,
+  Database,
+  Migration,
+  ReadOnlyDatabase,
+  Selection,
+  TableDefinition,
+} from './table.js';

@@ -1,0 +1,89 @@
+/** Runs the code of a command, and keeps the timers that it sets. */
+import { databaseOf, Table } from '../data/database.js';
+import type { TableLayout } from '../data/layout.js';
+import { timersTable } from '../data/layout.js';
+import type { Reader } from '../data/reader.js';
+import type { App, Procedure, When } from '../define.js';
+import { procedureOf } from '../define.js';
+import { AppError, codes } from '../errors.js';
+import { randomId } from '../frames.js';
+import { parse, parseInput, synchronous } from '../schema.js';
+import type { TableReader, TableWriter } from '../table.js';
+import { plainValues } from '../users.js';
+import type { Draft } from './draft.js';
+
+/** A record, at `NAME/KEY`. The transaction that runs its command deletes it. */
+export interface Timer {
+  readonly id: string;
+  readonly name: string;
+  readonly input: unknown;
+  readonly user: unknown;
+  readonly queue: 'command' | 'task' | 'failed';
+  /** The next attempt. For a failed one: its removal. */
+  readonly at: number;
+  readonly attempts: number;
+  /** Of the last attempt. */
+  readonly error?: string;
+}
+
+const maxTimerBytes = 256 << 10;
+
+type Timers = TableReader<Timer, { byTime: ['queue', 'at'] }> & TableWriter<Timer>;
+
+export function timersOf(reader: Reader): Timers {
+  const table: unknown = new Table(reader, reader.state.tables.get(timersTable) as TableLayout);
+  return table as Timers;
+}
+
+/** Call it within `draft.run`. */
+export function runCommand(
+  app: App,
+  draft: Draft,
+  command: Procedure,
+  { user, input }: Pick<Timer, 'user' | 'input'>,
+): unknown {
+  const context = {
+    db: databaseOf(draft),
+    user,
+    now: draft.now,
+    schedule: (when: When, name: string, next?: unknown): void => {
+      const { kind, input: schema, isPublic } = schedulable(app, name);
+      if (isPublic && user === null) throw new TypeError(`schedule: ${name} needs a user`);
+      if (schema) parse(schema, next, (issue) => new TypeError(`schedule ${name}: ${issue}`));
+      setTimer(draft, when, { name, input: next, user, queue: kind === 'task' ? kind : 'command' });
+    },
+    cancel: (name: string, key: string): boolean => {
+      schedulable(app, name);
+      return timersOf(draft).delete(`${name}/${key}`);
+    },
+  };
+  return synchronous(command.run(context, parseInput(command.input, input)), 'a command');
+}
+
+export function setTimer(
+  draft: Draft,
+  when: When,
+  timer: Pick<Timer, 'name' | 'input' | 'user' | 'queue'>,
+): void {
+  const id = randomId();
+  const { afterMs, at: time, key = id, ...rest } = when;
+  const at = time instanceof Date ? time.getTime() : (time ?? draft.now + (afterMs ?? 0));
+  const isClear = (afterMs === undefined || time === undefined) && Object.keys(rest).length === 0;
+  if (typeof when !== 'object' || when instanceof Date || !isClear || !Number.isFinite(at)) {
+    throw new TypeError('schedule takes { afterMs, key } or { at, key }, with a finite time');
+  }
+  // A failure adds to the record, and may copy it.
+  if (plainValues.encode([timer.input, timer.user]).length > maxTimerBytes) {
+    throw new AppError(
+      codes.limit,
+      `a timer has at most ${maxTimerBytes} bytes: give it the key of a record`,
+    );
+  }
+  timersOf(draft).set(`${timer.name}/${key}`, { ...timer, id, at, attempts: 0 });
+}
+
+function schedulable(app: App, name: string): Procedure {
+  const found = procedureOf(app, name);
+  if (found !== undefined && found.kind !== 'query') return found;
+  throw new TypeError(`a timer needs the name of a command or task, not ${JSON.stringify(name)}`);
+}

@@ -1,0 +1,116 @@
+/** All sessions of a node, by their users. */
+import type { SchedulerLike } from 'rxjs';
+import { AsyncSubject, filter, interval, merge, share, Subject, takeUntil, tap } from 'rxjs';
+import type { Observable } from 'rxjs';
+import { textCodec } from '../../codec/values.js';
+import type { ReplicaNode } from '../../replica/replica-node.js';
+import { ownKeys } from '../data/layout.js';
+import { closeCodes } from '../frames.js';
+import type { Runtime } from '../runtime.js';
+import { Slices } from '../slices.js';
+import type { Caller } from '../users.js';
+import { limitError } from '../users.js';
+import { Gateway } from './gateway.js';
+import { Queries } from './queries.js';
+import type { Peer, SessionHost, Usage } from './session.js';
+import { Session } from './session.js';
+
+export interface UserSessions extends Usage {
+  readonly sessions: Set<Session>;
+  /** The time up to which the frames of the user have used their rate. */
+  framesUntil: number;
+}
+
+/** The session of a page. Call `close` when its connection has ended. */
+export interface Opened {
+  readonly session: Session;
+  readonly user: UserSessions;
+  readonly close: () => void;
+}
+
+/** While pages are connected, the node confirms this often that it is up to date. */
+const confirmMs = 1000;
+
+export class Sessions<S> implements SessionHost {
+  readonly gateway: Gateway<S>;
+  readonly scheduler: SchedulerLike;
+  readonly queries: Queries;
+  readonly slices: Slices;
+  readonly behind = new Set<Session>();
+  /** The id of each user whose connections must end. */
+  readonly disconnected$ = new Subject<string>();
+  readonly ended$ = new AsyncSubject<void>();
+  private readonly users = new Map<string, UserSessions>();
+  private readonly confirming$: Observable<unknown>;
+
+  constructor(
+    readonly runtime: Runtime,
+    readonly node: ReplicaNode<S>,
+  ) {
+    const { state } = runtime;
+    const gateway = (this.gateway = new Gateway(node));
+    const scheduler = (this.scheduler = gateway.scheduler);
+    this.queries = new Queries(runtime, scheduler);
+    this.slices = new Slices(scheduler);
+    const nothing = (): void => undefined;
+    this.confirming$ = interval(confirmMs, scheduler).pipe(
+      tap(() => gateway.confirm(nothing)),
+      takeUntil(this.ended$),
+      share(),
+    );
+    node.tracker.applied$.subscribe({
+      next: () => this.behind.forEach((session) => session.wake()),
+      complete: () => {
+        this.ended$.next();
+        this.ended$.complete();
+      },
+    });
+    // A snapshot may skip a `disconnect`.
+    merge(gateway.stalled$, state.dropped$, this.ended$).subscribe(() => {
+      for (const id of this.users.keys()) {
+        this.end(id, closeCodes.tryAgain, 'this node has stopped, is behind, or reaches no leader');
+      }
+    });
+    state.change$.pipe(filter(({ key }) => key === ownKeys.disconnect)).subscribe(({ value }) => {
+      if (value !== null) this.disconnected$.next(textCodec.decode(value));
+    });
+    this.disconnected$.subscribe((id) => this.end(id, closeCodes.disconnected, 'disconnected'));
+  }
+
+  /** Null: the peer was closed instead. */
+  open(caller: Caller, peer: Peer): Opened | null {
+    const { limits } = this.runtime;
+    const user = this.users.get(caller.id) ?? { ...unused(), sessions: new Set(), framesUntil: 0 };
+    if (user.sessions.size >= limits.connections || this.node.tracker.phase === 'ended') {
+      const isFull = user.sessions.size > 0;
+      peer.close(
+        closeCodes.tryAgain,
+        isFull ? limitError(limits, 'connections').message : 'this node has stopped',
+      );
+      return null;
+    }
+    const session = new Session(this, caller, peer, user);
+    const confirming = this.confirming$.subscribe();
+    this.users.set(caller.id, user);
+    user.sessions.add(session);
+    const close = (): void => {
+      session.close();
+      confirming.unsubscribe();
+      if (user.sessions.delete(session) && user.sessions.size === 0) this.users.delete(caller.id);
+    };
+    return { session, user, close };
+  }
+
+  /** For the server itself. Nothing refers to it while it has no query and no command. */
+  openTrusted(caller: Caller, peer: Peer): Session {
+    return new Session(this, caller, peer, unused());
+  }
+
+  private end(id: string, code: number, reason: string): void {
+    for (const { peer } of this.users.get(id)?.sessions ?? []) peer.close(code, reason);
+  }
+}
+
+function unused(): Usage {
+  return { subscriptions: 0, pendingCommands: 0, recordsRead: 0 };
+}

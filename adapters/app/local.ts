@@ -1,0 +1,141 @@
+/** An app as the program of its node uses it. */
+import { Observable } from 'rxjs';
+import type { Observer } from 'rxjs';
+import { extendDiagramTo } from '../clock/diagram-end.js';
+import { converting, observablePromise, promiseOf } from '../clock/virtual-time.js';
+import type { NodeHandle } from '../replica/handle.js';
+import { handleOf } from '../replica/handle.js';
+import type { ReadOptions } from '../replica/options.js';
+import type { Api, Calls } from './client/api.js';
+import { apiOf } from './client/api.js';
+import type { AppState } from './data/app-state.js';
+import { databaseOf } from './data/database.js';
+import { Reader } from './data/reader.js';
+import type { App } from './define.js';
+import { AppError, codes, errorOf } from './errors.js';
+import type { ServerFrame } from './frames.js';
+import { disconnectCall } from './leader/calls.js';
+import { nextDue } from './leader/timers.js';
+import type { Change } from './live/changes.js';
+import { changesOf } from './live/changes.js';
+import type { Sessions } from './live/sessions.js';
+import type { InputOf } from './schema.js';
+import type { ReadOnlyDatabase, RowOf } from './table.js';
+import type { Caller } from './users.js';
+import { callerOf, serverFor } from './users.js';
+import { errorMessage } from '../errors.js';
+
+export type UserOf<A extends App> = InputOf<A['user']>;
+
+/** Its own `command` and `query` have the internal ones, which get null as their user. */
+export interface LocalApp<A extends App> extends NodeHandle, Api<A, false> {
+  /** All commands and queries, for a user. It needs no closing. Throws a TypeError. */
+  readonly as: (user: UserOf<A>) => Api<A, boolean>;
+  /** Reads the tables once. Rejects with a RequestError. */
+  readonly read: <Part>(
+    selector: (db: ReadOnlyDatabase<A['tables']>) => Part,
+    options?: ReadOptions,
+  ) => Promise<Part>;
+  /**
+   * The committed changes that reach this node from now on; a restart does not repeat them. Errors
+   * if the node falls so far behind that it gets a snapshot. For effects that must happen, use a
+   * task.
+   */
+  readonly changes$: <Name extends keyof A['tables'] & string>(
+    table: Name,
+  ) => Observable<Change<RowOf<A['tables'][Name]>>>;
+  /** Ends the connections of a user on all nodes. Their pages are authenticated again. */
+  readonly disconnect: (user: UserOf<A>) => Promise<void>;
+}
+
+export function localApp<A extends App, S>(
+  sessions: Sessions<S>,
+  ended?: Promise<void>,
+): LocalApp<A> {
+  const {
+    node,
+    runtime: { app, state },
+  } = sessions;
+  const own = localCalls(sessions, serverFor(null));
+  return {
+    ...handleOf(node, ended),
+    ...apiOf<A, false>(own),
+    as: (user) => apiOf(localCalls(sessions, callerOf(app, user, true))),
+    read: (selector, how) =>
+      promiseOf((receiver) => {
+        const selecting = converting(receiver, () => readOnce(state, selector));
+        if (how?.consistency === 'stale') node.client.readStale(selecting);
+        else node.client.read(selecting);
+      }, node.scheduler),
+    changes$: (table) =>
+      changesOf(sessions, table).pipe(extendDiagramTo(() => nextTimer(state), node.scheduler)),
+    disconnect: (user) => {
+      const { id } = callerOf(app, user, true);
+      return own.command(disconnectCall, id) as Promise<void>;
+    },
+  };
+}
+
+export function readOnce<Part>(state: AppState, selector: (db: never) => Part): Part {
+  const reader = new Reader(state);
+  try {
+    return reader.run('a read', Infinity, () => selector(databaseOf(reader) as never));
+  } finally {
+    reader.isClosed = true;
+  }
+}
+
+export function nextTimer(state: AppState): number {
+  return Math.min(nextDue(state, 'command'), nextDue(state, 'task'));
+}
+
+/** Uses the frames of a page, so that the server gets the same values in the same order. */
+export function localCalls<S>(sessions: Sessions<S>, caller: Caller): Calls {
+  const {
+    node: { scheduler, tracker },
+    runtime,
+    ended$,
+  } = sessions;
+  const observers = new Map<unknown, Observer<unknown>>();
+  let lastId = 0;
+  const onText = (text: string): void => {
+    const frame = JSON.parse(text) as Exclude<ServerFrame, { type: 'pong' }>;
+    const observer = observers.get(frame.id);
+    if (frame.type === 'error') return observer?.error(errorOf(frame.error));
+    observer?.next(frame.value);
+    if (frame.type === 'result') observer?.complete();
+  };
+  const session = sessions.openTrusted(caller, {
+    isBusy: false,
+    send: (frames) => frames.forEach(onText),
+    close: () => undefined,
+  });
+  const endedError = (): AppError => {
+    const cause = tracker.fault === null ? '' : `: ${errorMessage(tracker.fault)}`;
+    return new AppError(codes.unavailable, `the node has stopped${cause}`);
+  };
+  const ask = (type: 'command' | 'subscribe', name: string, input: unknown): Observable<unknown> =>
+    new Observable((subscriber) => {
+      if (tracker.phase === 'ended') return subscriber.error(endedError());
+      const id = (lastId += 1);
+      observers.set(id, subscriber);
+      subscriber.add(() => {
+        observers.delete(id);
+        session.receive({ id, type: 'unsubscribe' });
+      });
+      session.receive({ id, type, name, input });
+      if (type === 'command') return;
+      subscriber.add(
+        ended$.subscribe(() =>
+          tracker.fault ? subscriber.error(endedError()) : subscriber.complete(),
+        ),
+      );
+    });
+  return {
+    command: (name, input) => observablePromise(ask('command', name, input), scheduler),
+    query: (name, input) =>
+      ask('subscribe', name, input).pipe(
+        extendDiagramTo(() => nextTimer(runtime.state), scheduler),
+      ),
+  };
+}

@@ -1,0 +1,86 @@
+/** Runs an app on Node, with a disk and a port. */
+import type { Server } from 'node:http';
+import { resolve } from 'node:path';
+import type { Subscription } from 'rxjs';
+import { ConfigError } from '../../lib/config.js';
+import { crc32 } from '../codec/checksum.js';
+import type { StoreNodeOptions } from '../key-value/embedded.js';
+import { hostStore, storeSettingsOf } from '../key-value/host.js';
+import { refuseKeys } from '../key-value/rights.js';
+import { hostOptionsOf } from '../server/program-options.js';
+import type { Authorize } from '../server/security/rights.js';
+import type { SnapshotFile } from '../storage/disk/disk-store.js';
+import type { AttachOptions } from './attach.js';
+import { attach } from './attach.js';
+import { onlyCommands } from './data/app-state.js';
+import type { App } from './define.js';
+import { leadApp } from './leader/duty.js';
+import { Sessions } from './live/sessions.js';
+import type { LocalApp, UserOf } from './local.js';
+import { localApp, localCalls } from './local.js';
+import type { RuntimeOptions } from './runtime.js';
+import { runtimeOf } from './runtime.js';
+import { serverFor } from './users.js';
+
+export type { AttachOptions } from './attach.js';
+export type { Change } from './live/changes.js';
+export type { LocalApp } from './local.js';
+export type { UserLimits } from './users.js';
+
+/**
+ * Without `id` and `nodes`, the app has one node `a`, on a port of 127.0.0.1 that depends on its
+ * folder. The default `folder` is `./data/ID`, and the default `cluster` is `app`.
+ */
+export interface AppOptions extends Partial<Omit<StoreNodeOptions, 'origins'>>, RuntimeOptions {}
+
+export interface AppNode<A extends App> extends LocalApp<A> {
+  /** For other nodes, the command line, the metrics and the dashboard. Pages must not reach it. */
+  readonly address: string;
+  /** Serves pages until it is unsubscribed, or the node stops. Throws a ConfigError. */
+  readonly attach: (server: Server, options: AttachOptions<UserOf<A>>) => Subscription;
+}
+
+/**
+ * Starts a node of an app. Throws a ConfigError; `started` rejects with any later error.
+ *
+ *     const node = startApp(seats);
+ *     node.attach(httpServer, { authenticate: (request) => userOf(request.headers.cookie) });
+ *     await node.as({ name: 'ann' }).command.hold('A1');
+ */
+export function startApp<A extends App>(app: A, options: AppOptions = {}): AppNode<A> {
+  // On the node's own port, it would give those pages the whole store.
+  if ('origins' in options) throw new ConfigError('origins', 'give it to attach');
+  if (options.nodes !== undefined && options.id === undefined) {
+    throw new ConfigError('id', 'say which of the nodes this one is');
+  }
+  const { id = 'a', cluster = 'app', folder = `./data/${id}` } = options;
+  const { nodes = { [id]: options.listen ?? defaultAddress(folder) } } = options;
+  const settings = { ...storeSettingsOf(options), now: () => Date.now() };
+  const runtime = runtimeOf(app, options, settings);
+  const named = { ...options, id, cluster, folder, nodes };
+  // A call names its user, so only nodes may send one.
+  const authorize: Authorize = (who, request) =>
+    request.type === 'dispatch' && options.certs !== undefined
+      ? onlyCommands
+      : refuseKeys(who, request);
+  const host = hostStore(
+    { ...named, ...hostOptionsOf(named, settings.warn), authorize },
+    runtime.state,
+    [
+      leadApp(runtime, (user, name, input) =>
+        localCalls(sessions, serverFor(user)).command(name, input),
+      ),
+    ],
+  );
+  const sessions: Sessions<SnapshotFile> = new Sessions(runtime, host.node);
+  return {
+    ...localApp<A, SnapshotFile>(sessions, host.end()),
+    address: nodes[id] as string,
+    attach: (server, how) => attach(sessions, server, how),
+  };
+}
+
+/** The same after a restart, and rarely that of another app. Systems assign higher ports. */
+function defaultAddress(folder: string): string {
+  return `127.0.0.1:${12_000 + (crc32(Buffer.from(resolve(folder))) % 8000)}`;
+}

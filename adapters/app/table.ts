@@ -1,0 +1,99 @@
+/** Tables, and what commands and queries can do with them. */
+import type { InputOf, OutputOf, Schema } from './schema.js';
+
+/** In this order. Texts are ordered by their code points. */
+export type IndexValue = null | undefined | boolean | number | Date | string;
+
+type FieldOf<Row> = {
+  [Field in keyof Row & string]: Row[Field] extends IndexValue ? Field : never;
+}[keyof Row & string];
+
+/** In a unique index, records that lack one of its fields do not collide. */
+export type IndexDefinition<Field extends string = string> =
+  readonly Field[] | { readonly unique: readonly Field[] };
+
+/** Gets a record as it is stored: annotate its old type. Returns the new one, or null to delete. */
+export type Migration = (old: never, key: string) => unknown;
+
+export interface TableDefinition<
+  S extends Schema = Schema,
+  Indexes = Readonly<Record<string, IndexDefinition>>,
+> {
+  readonly schema: S;
+  readonly indexes: Indexes;
+  /** Each runs once for all records, in this order. Add new ones at the end, and keep all names. */
+  readonly migrations: Readonly<Record<string, Migration>>;
+}
+
+export type TableDefinitions = Readonly<Record<string, TableDefinition<Schema, object>>>;
+
+/**
+ * Records by a key of text. The schema checks each record that is written.
+ *
+ *     table(Seat, { indexes: { byOwner: ['owner', 'since'], byTicket: { unique: ['ticket'] } } })
+ */
+export function table<
+  S extends Schema,
+  const Indexes extends { [Name in keyof Indexes]: IndexDefinition<FieldOf<OutputOf<S>>> } = object,
+>(
+  schema: S,
+  options: Partial<Omit<TableDefinition<S, Indexes>, 'schema'>> = {},
+): TableDefinition<S, Indexes> {
+  return { indexes: {} as Indexes, migrations: {}, ...options, schema };
+}
+
+export interface Bounds<Value> {
+  readonly gt?: Value | undefined;
+  readonly gte?: Value | undefined;
+  readonly lt?: Value | undefined;
+  readonly lte?: Value | undefined;
+  readonly prefix?: (Value & string) | undefined;
+}
+
+/** Records in the order of an index, and then of their keys. Each read returns new objects. */
+export interface Selection<Row, Next = string> {
+  /** Limits the next field of the index, or else the key. */
+  range(bounds: Bounds<Next>): Selection<Row, Next>;
+  reverse(): Selection<Row, Next>;
+  /** Continues after the last entry of a page. Of the record, it needs the fields of the index. */
+  after(key: string, record?: Partial<Row>): Selection<Row, Next>;
+  take(count: number): Selection<Row, Next>;
+  keys(): string[];
+  values(): Row[];
+  entries(): [key: string, record: Row][];
+  first(): Row | undefined;
+  count(): number;
+}
+
+type Values<Row, Fields> = { -readonly [At in keyof Fields]: Row[Fields[At] & keyof Row] };
+
+/** Selects the records that have these values in the first fields of the index. */
+type Index<Row, All, Next = string> = All extends unknown[]
+  ? ((...values: All) => Selection<Row, Next>) &
+      (All extends [...infer First, infer Last] ? Index<Row, First, Last> : unknown)
+  : never;
+
+type FieldsOf<Definition> = Definition extends { readonly unique: infer Fields }
+  ? Fields
+  : Definition;
+
+export type TableReader<Row, Indexes> = Selection<Row> & {
+  get(key: string): Row | undefined;
+} & { readonly [Name in keyof Indexes]: Index<Row, Values<Row, FieldsOf<Indexes[Name]>>> };
+
+export interface TableWriter<Row> {
+  /** Throws a Refused with the code `duplicate` if a unique index has these values. */
+  set(key: string, record: Row): void;
+  /** False: there is no such record. */
+  delete(key: string): boolean;
+}
+
+export type RowOf<Table extends TableDefinitions[string]> = OutputOf<Table['schema']>;
+
+export type ReadOnlyDatabase<Tables extends TableDefinitions> = {
+  readonly [Name in keyof Tables]: TableReader<RowOf<Tables[Name]>, Tables[Name]['indexes']>;
+};
+
+export type Database<Tables extends TableDefinitions> = ReadOnlyDatabase<Tables> & {
+  readonly [Name in keyof Tables]: TableWriter<InputOf<Tables[Name]['schema']>>;
+};

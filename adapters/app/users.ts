@@ -1,0 +1,92 @@
+/** Who calls, and what one user may take of a node. */
+import { ConfigError } from '../../lib/config.js';
+import { valueCodec } from '../codec/values.js';
+import { freeze } from '../codec/freeze.js';
+import type { App, Kind, Procedure } from './define.js';
+import { procedureOf } from './define.js';
+import { AppError, codes } from './errors.js';
+import { parse } from './schema.js';
+
+/** For all pages of one user on one node. */
+export interface UserLimits {
+  /** Default 64. */
+  readonly connections: number;
+  /** A longer frame closes its connection. Default 256 KiB. */
+  readonly frameBytes: number;
+  /** Further frames wait. A frame counts once for each 4 KiB. Default 2,000. */
+  readonly framesPerSecond: number;
+  /** Default 1,000. */
+  readonly subscriptions: number;
+  /** Default 256. */
+  readonly pendingCommands: number;
+  /** By one command, or by all live queries. A record counts once for each KiB. Default 50,000. */
+  readonly recordsRead: number;
+  /** In the whole cluster. Each is kept for one to two hours. Default 100,000. */
+  readonly requestIds: number;
+}
+
+const defaultLimits: UserLimits = {
+  ...{ connections: 64, frameBytes: 256 << 10, framesPerSecond: 2000, subscriptions: 1000 },
+  ...{ pendingCommands: 256, recordsRead: 50_000, requestIds: 100_000 },
+};
+
+/** Throws a ConfigError. */
+export function userLimitsOf(given: Partial<UserLimits> = {}): UserLimits {
+  for (const [name, limit] of Object.entries(given)) {
+    if (name in defaultLimits && limit >= 1) continue;
+    const names = Object.keys(defaultLimits).join(', ');
+    throw new ConfigError(`userLimits.${name}`, `give a number from 1 for one of ${names}`);
+  }
+  return { ...defaultLimits, ...given };
+}
+
+export function limitError(limits: UserLimits, name: keyof UserLimits): AppError {
+  return new AppError(codes.limit, `the limit userLimits.${name} of ${limits[name]} is reached`);
+}
+
+export const plainValues = valueCodec<unknown>();
+
+export interface Caller {
+  /** Null: the server calls in its own name. */
+  readonly user: unknown;
+  readonly encodedUser: Uint8Array;
+  /** JSON. */
+  readonly id: string;
+  /** The server itself, which reaches internal commands and queries. */
+  readonly isTrusted: boolean;
+}
+
+/** Throws a TypeError if the user is invalid. */
+export function callerOf(app: App, given: unknown, isTrusted: boolean): Caller {
+  const user = parse(app.user, given, (issue) => new TypeError(`the user is invalid: ${issue}`));
+  const id = app.userId?.(user) ?? (user as { id?: unknown } | null)?.id ?? user;
+  const encodedUser = plainValues.encode(user);
+  const copy = freeze(plainValues.decode(encodedUser));
+  return { user: copy, encodedUser, id: JSON.stringify(id ?? null, withSortedFields), isTrusted };
+}
+
+/** The server, for a user that was checked before. */
+export function serverFor(user: unknown): Caller {
+  return { user, encodedUser: plainValues.encode(user), id: '', isTrusted: true };
+}
+
+/** Throws an AppError, which is the same for an internal procedure as for none. */
+export function reachable(
+  app: App,
+  kind: Kind,
+  name: string,
+  { user, isTrusted }: Pick<Caller, 'user' | 'isTrusted'>,
+): Procedure {
+  const found = procedureOf(app, name);
+  if (found?.kind !== kind || !(found.isPublic || isTrusted)) {
+    throw new AppError(codes.notFound, `there is no ${kind} ${JSON.stringify(name.slice(0, 64))}`);
+  }
+  if (user !== null || !found.isPublic) return found;
+  throw new AppError(codes.unauthenticated, `${name} needs a user: call it with as(user)`);
+}
+
+function withSortedFields(_: string, value: unknown): unknown {
+  if (typeof value === 'bigint') return String(value);
+  if (typeof value !== 'object' || value === null) return value;
+  return Object.fromEntries(Object.entries(value).sort(([a], [b]) => (a < b ? -1 : 1)));
+}

@@ -1,0 +1,122 @@
+/** An app on nodes in memory, with pages, for its tests. */
+import type { SchedulerLike } from 'rxjs';
+import { asyncScheduler } from 'rxjs';
+import type { NodeId } from '../../lib/position.js';
+import type { Calls } from '../app/client/api.js';
+import { apiOf } from '../app/client/api.js';
+import type { AppClient } from '../app/client/client.js';
+import { Client } from '../app/client/client.js';
+import type { Socket, SocketEvents } from '../app/client/connection.js';
+import type { App } from '../app/define.js';
+import type { ClientFrame } from '../app/frames.js';
+import { leadApp } from '../app/leader/duty.js';
+import { Sessions } from '../app/live/sessions.js';
+import type { LocalApp, UserOf } from '../app/local.js';
+import { localApp, localCalls, nextTimer } from '../app/local.js';
+import type { RuntimeOptions } from '../app/runtime.js';
+import { runtimeOf } from '../app/runtime.js';
+import type { Caller } from '../app/users.js';
+import { callerOf, serverFor } from '../app/users.js';
+import { extendDiagramTo, inBackground } from '../clock/diagram-end.js';
+import { wallClockOf } from '../clock/turn-scheduler.js';
+import { expireKeys } from '../key-value/deadlines.js';
+import type { Member, MemoryClusterOptions } from './memory-cluster.js';
+import { MemoryCluster } from './memory-cluster.js';
+
+export interface AppClusterOptions extends MemoryClusterOptions, RuntimeOptions {
+  /** Default: no limit. */
+  readonly maxStateBytes?: number;
+}
+
+const commandTimeoutMs = 30_000;
+
+/** Like `ReplicaCluster`. Timers, tasks and `now` have the time of its scheduler. */
+export class AppCluster<A extends App> extends MemoryCluster<LocalApp<A> & Member> {
+  protected readonly sessions = new Map<NodeId, Sessions<Uint8Array>>();
+  private readonly clients = new Set<Client>();
+  private readonly time: SchedulerLike;
+
+  constructor(
+    private readonly app: A,
+    private readonly options: AppClusterOptions = {},
+  ) {
+    super(options);
+    this.time = options.scheduler ?? asyncScheduler;
+    for (const id of this.ids) this.start(id);
+  }
+
+  /** Starts a node again, after its `stop()`. `app`: another version of the app. */
+  start<Version extends App = A>(id: NodeId, app?: Version): LocalApp<Version> {
+    const { options } = this;
+    const { maxStateBytes = Infinity } = options;
+    const settings = { maxStateBytes, warn: console.warn, now: wallClockOf(this.time) };
+    const runtime = runtimeOf(app ?? this.app, options, settings);
+    const node = this.startNode(id, options, runtime.state, [
+      expireKeys(runtime.state),
+      leadApp(runtime, (user, name, input) =>
+        localCalls(sessions, serverFor(user)).command(name, input),
+      ),
+    ]);
+    const sessions: Sessions<Uint8Array> = new Sessions(runtime, node);
+    const local: unknown = localApp(sessions);
+    this.sessions.set(id, sessions);
+    this.nodes.set(id, { ...(local as LocalApp<A>), requests: node });
+    return local as LocalApp<Version>;
+  }
+
+  /** The page of a user, as `connect` makes it. It tries these nodes in turn. Default: all. */
+  readonly connect = (user: UserOf<A>, ids: readonly NodeId[] = this.ids): AppClient<A> => {
+    const caller = callerOf(this.app, user, false);
+    ids.forEach(this.node);
+    const scheduler = inBackground(this.time, commandTimeoutMs);
+    const client = new Client({
+      dial: (attempt, events) =>
+        this.dial(ids[attempt % ids.length] ?? '', caller, events, scheduler),
+      ...{ scheduler, now: wallClockOf(this.time), random: () => 1, timeoutMs: commandTimeoutMs },
+    });
+    this.clients.add(client);
+    const calls: Calls = {
+      command: (name, input) => client.command(name, input),
+      query: (name, input) =>
+        client.query(name, input).pipe(extendDiagramTo(() => this.nextTimer(), this.time)),
+    };
+    return {
+      ...apiOf<A, true>(calls),
+      status$: client.status$.asObservable(),
+      close: () => client.close(),
+    };
+  };
+
+  /** Also closes the pages. */
+  override stop(): Promise<void> {
+    for (const client of this.clients) client.close();
+    return super.stop();
+  }
+
+  /** A node that is cut off has old timers. */
+  private nextTimer(): number {
+    const [newest] = [...this.sessions.values()].sort(
+      (a, b) => b.node.appliedIndex - a.node.appliedIndex,
+    );
+    return newest === undefined ? Infinity : nextTimer(newest.runtime.state);
+  }
+
+  private dial(id: NodeId, caller: Caller, events: SocketEvents, scheduler: SchedulerLike): Socket {
+    const later = (work: () => void): void => void scheduler.schedule(work);
+    let close = (): void => undefined;
+    const opened = this.sessions.get(id)?.open(caller, {
+      isBusy: false,
+      send: (frames) => later(() => frames.forEach((text) => events.onText(text))),
+      close: (code, reason) => {
+        close();
+        later(() => events.onClose(code, reason));
+      },
+    });
+    close = opened?.close ?? close;
+    later(() => events.onOpen());
+    return {
+      send: (text) => later(() => opened?.session.receive(JSON.parse(text) as ClientFrame)),
+      close,
+    };
+  }
+}
