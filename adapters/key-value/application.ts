@@ -22,7 +22,7 @@ import type { Command } from './commands.js';
 import { decodeCommand, validateEncoded } from './commands.js';
 import { toBytes, toKey } from './engine/keys.js';
 import { bytesPerKey } from './engine/ordered-map.js';
-import { valueOf } from './engine/records.js';
+import { expiryOf, valueOf } from './engine/records.js';
 import { readPiece, snapshotPieces, sumOfChecksums } from './engine/snapshot-pieces.js';
 import { firstRevision, Store } from './engine/store.js';
 import type { Result } from './protocol.js';
@@ -35,6 +35,7 @@ import {
   timeOf,
 } from './transactions/encoding.js';
 import { Execution, growthOf, holds } from './transactions/execution.js';
+import type { Transaction } from './transactions/transaction.js';
 import { isReadOnly, revisionAt, validateTransaction } from './transactions/transaction.js';
 import { encodeEffect, watchKeys } from './watch.js';
 
@@ -83,17 +84,14 @@ export class KeyValueApplication implements Application {
 
   /** Also writes the time into a transaction. */
   admit<T>(bytes: Uint8Array, receiver: Receiver<T>): Receiver<T> | null {
-    if (!isTransaction(bytes)) return this.reserve(growthOfOne(decodeCommand(bytes)), receiver);
-    setTime(bytes, this.now());
-    return this.reserve(growthOf(decodeTransaction(bytes)), receiver);
-  }
-
-  /** Counts these bytes until the returned receiver settles. Without room, rejects instead. */
-  reserve<T>(bytes: number, receiver: Receiver<T>): Receiver<T> | null {
-    if (bytes <= 0) return receiver;
-    if (fits(this, this.pendingBytes + bytes)) {
-      this.pendingBytes += bytes;
-      return new PendingRequest(this.reserved, bytes, receiver);
+    if (isTransaction(bytes)) setTime(bytes, this.now());
+    const write = isTransaction(bytes) ? decodeTransaction(bytes) : decodeCommand(bytes);
+    const size = 'key' in write ? growthOfOne(write) : growthOf(write);
+    if (size === 0) return receiver;
+    // An overwrite reserves its size, too: a pending write may delete the key first.
+    if (fits(this, this.pendingBytes + size) || onlyOverwrites(write, this.store)) {
+      this.pendingBytes += size;
+      return new PendingRequest(this.reserved, size, receiver);
     }
     const advice = 'Delete keys, or start the nodes with a higher --max-state (maxStateBytes)';
     receiver.reject(fullError(this, 'the store', advice));
@@ -164,9 +162,10 @@ export class KeyValueApplication implements Application {
   }
 
   validate(bytes: Uint8Array): string | null {
-    return isTransaction(bytes)
-      ? validateTransaction(decodeTransaction(bytes))
-      : validateEncoded(bytes);
+    if (!isTransaction(bytes)) return validateEncoded(bytes);
+    const transaction = decodeTransaction(bytes);
+    if (isReadOnly(transaction)) return 'a transaction that only reads must be sent as a query';
+    return validateTransaction(transaction);
   }
 
   snapshot(reuseBuffer = false): Iterable<Uint8Array> {
@@ -197,6 +196,20 @@ export class KeyValueApplication implements Application {
 
 function growthOfOne(command: Command): number {
   return command.type === 'put' ? bytesPerKey + command.key.length + command.value.length : 0;
+}
+
+/** Whether each put replaces a record that is at least as large. */
+function onlyOverwrites(write: Command | Transaction, { keys }: Store): boolean {
+  const steps =
+    'key' in write ? [{ ...write, key: toKey(write.key), ttlMs: 0, lease: 0 }] : write.operations;
+  return steps.every((step) => {
+    if (step.type !== 'put') return step.type !== 'grant';
+    const old = keys.get(step.key);
+    if (old === null || valueOf(old).length < step.value.length) return false;
+    return (
+      step.ttlMs + step.lease === 0 || expiryOf(old) > 0 || (step.lease > 0 && expiryOf(old) < 0)
+    );
+  });
 }
 
 function quoted(part: Uint8Array | string): string {

@@ -135,7 +135,7 @@ function receive(session: Session, data: Buffer): void {
   const frame = v.safeParse(frameSchema, json, { abortEarly: true });
   if (!frame.success) {
     const field = v.getDotPath(frame.issues[0]) ?? 'type';
-    const text = `the ${field} is invalid: send { id, type: 'command' or 'subscribe', name, input }`;
+    const text = `the ${field} is invalid: send { id, type: 'subscribe', name } or a command`;
     return session.refuse(v.is(id, json?.id) ? json.id : null, new AppError(codes.invalid, text));
   }
   if (frame.output.type !== 'subscribe' || data.length <= maxSubscribeBytes)
