@@ -3,7 +3,7 @@ import { firstValueFrom, timer } from 'rxjs';
 import { currentScheduler } from '../clock/turn-scheduler.js';
 import type { Receiver } from '../clock/virtual-time.js';
 import { errorMessage } from '../errors.js';
-import type { NodeAnswer, NodeRequest, NodeStatus } from '../replica/protocol.js';
+import type { NodeAnswer, NodeRequest } from '../replica/protocol.js';
 import { upgradeVersion } from '../replica/requests/command-log.js';
 import type { Failure } from '../rpc/protocol.js';
 import { failureError, isFailure } from '../rpc/protocol.js';
@@ -17,7 +17,7 @@ export interface NodeClient {
 }
 
 /** A new cluster is upgraded right after its first election. */
-const upgradeWait = { rounds: 20, delayMs: 50 };
+const upgradeWait = { rounds: 20, roundsIfBehind: 100, delayMs: 50 };
 
 /** The check of each client that is under way, or has passed: an upgrade is final. */
 const checks = new WeakMap<NodeClient, Promise<Failure | null> | null>();
@@ -56,28 +56,31 @@ function checkOnce(client: NodeClient): Promise<Failure | null> | null {
 
 /** An older node closes the connection at a transaction, which would leave no reason. */
 async function checkUpgrade(client: NodeClient): Promise<Failure | null> {
+  let readIndex = 0;
   for (let round = 0; ; round += 1) {
     const answer = await client.ask({ type: 'status' });
     if (answer.type !== 'status') return isFailure(answer) ? answer : null;
-    const { id, logFormat = 0, upgradeAwaits, keys } = answer.status;
+    const { id, logFormat = 0, upgradeAwaits, keys, applied } = answer.status;
     if (keys === undefined) return refusal(`${id} is a replica(), and has no keys`);
     if (logFormat < upgradeVersion) return notUpgraded([id]);
     if (upgradeAwaits === undefined) return null;
-    const read = await client.ask({ type: 'readIndex' });
-    if (isFailure(read)) return read;
-    if (round === 0) continue;
-    if (round >= upgradeWait.rounds) return lagging(answer.status) ?? notUpgraded(upgradeAwaits);
+    if (round === 0) {
+      const read = await client.ask({ type: 'readIndex' });
+      if (isFailure(read)) return read;
+      if (read.type === 'readIndex') readIndex = read.index;
+      continue;
+    }
+    // The upgrade may be among the entries that this node has yet to apply.
+    if (round >= upgradeWait.rounds && applied >= readIndex) return notUpgraded(upgradeAwaits);
+    if (round >= upgradeWait.roundsIfBehind) {
+      return { type: 'refused', reason: 'noLeader', text: `${id} is catching up: try later` };
+    }
     await firstValueFrom(timer(upgradeWait.delayMs, currentScheduler()));
   }
 }
 
-function lagging({ id, health }: NodeStatus): Failure | null {
-  if (health?.isLoading !== true) return null;
-  return { type: 'refused', reason: 'noLeader', text: `${id} is loading its state: try later` };
-}
-
 function notUpgraded(older: readonly string[]): Failure {
-  const nodes = older.length === 0 ? 'the older nodes' : older.join(', ');
+  const nodes = older.length === 0 ? 'the older or silent members' : older.join(', ');
   return refusal(
     'lists, revisions, transactions and expiry begin when all members have answered with a ' +
       `version of rxraft that has them: upgrade, start or remove ${nodes}`,

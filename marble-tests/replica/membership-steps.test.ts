@@ -25,6 +25,8 @@ let isLagging = false;
 /** The leader loses its role when it has proposed a joint configuration. */
 let losesRole = false;
 let addresses: Map<string, string>;
+/** The log is upgraded when it has this many items. */
+let upgradeAt: number;
 let leader: MembershipChanger;
 
 function take(config: ClusterConfig): void {
@@ -38,6 +40,7 @@ function take(config: ClusterConfig): void {
 beforeEach(() => {
   addresses = new Map();
   log = [];
+  upgradeAt = Infinity;
   refusals = [];
   isLagging = losesRole = false;
   const config = clusterOf(['n1', 'n2', 'n3']);
@@ -68,6 +71,7 @@ beforeEach(() => {
         return { term: 1, index: config$.value.index };
       },
     },
+    logFormat: () => (log.length >= upgradeAt ? 5 : 0),
     addresses: () => addresses,
     addressOf: (id) => addresses.get(id) ?? (/^n[123]$/.test(id) ? addressOf(id) : undefined),
     askStatus: async (address) => (running.get(address) ?? null) as NodeStatus | null,
@@ -103,6 +107,17 @@ describe('a node that is added', () => {
     ]);
     expect(members().voters).toEqual(['n1', 'n2', 'n3', 'n4']);
     expect(addresses.get('n2')).toBe(addressOf('n2'));
+  });
+
+  it.each<[string, number, MembershipChange]>([
+    ['before an add', 0, add('n4')],
+    ['during an add', 1, add('n4')],
+    ['before changeVoters', 0, { type: 'changeVoters', voters: ['n1', 'n4'] }],
+  ])('gets no vote if it is older, and the log is upgraded %s', async (_, at, change) => {
+    upgradeAt = at;
+    addresses.set('n4', addressOf('n4'));
+    expect(await reasonOf(change)).toBe('wrongNode');
+    expect(members().voters).toEqual(['n1', 'n2', 'n3']);
   });
 
   it('is not added twice', async () => {

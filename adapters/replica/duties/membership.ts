@@ -86,9 +86,14 @@ export class MembershipChanger {
    * does.
    */
   async change(change: MembershipChange): Promise<void> {
-    return this.runExclusively(nameOf(change), (config) => {
+    return this.runExclusively(nameOf(change), async (config) => {
       if (change.type === 'add') return this.add(change.id, change.address, config);
       if (change.type === 'remove') return this.remove(change.id, config);
+      const { logFormat, addressOf, askStatus } = this.options;
+      for (const id of logFormat?.() ? change.voters : []) {
+        const address = isVoter(config, id) ? undefined : addressOf(id);
+        if (address !== undefined) this.checkFormat(await askStatus(address));
+      }
       const check = (): Promise<void> => this.checkMajority(change.voters, config);
       return this.makeVoters(change.voters, [], config, check);
     });
@@ -154,12 +159,13 @@ export class MembershipChanger {
     if (isVoter(config, id)) return;
     const other = uniqueNodes(config).find((each) => each !== id && addressOf(each) === address);
     if (other !== undefined) throw new ChangeRefused('addressTaken', `${address} is ${other}`);
-    await this.checkIdentity(id, address, config);
+    const status = await this.checkIdentity(id, address, config);
     const voters = [...config.voters, id];
     await this.checkMajority(voters, config, id);
     await this.recordAddresses(config, [id, address]);
     const waiting = config.nonVoters.filter((each) => each !== id);
-    await this.makeVoters(voters, waiting, config);
+    // An upgrade of the log may have been applied meanwhile.
+    await this.makeVoters(voters, waiting, config, () => this.checkFormat(status));
   }
 
   private async remove(id: NodeId, config: ClusterConfig): Promise<void> {
@@ -190,7 +196,7 @@ export class MembershipChanger {
     voters: readonly NodeId[],
     waiting: readonly NodeId[],
     config: ClusterConfig,
-    check: () => Promise<void> = () => Promise.resolve(),
+    check: () => Promise<void> | void = () => undefined,
   ): Promise<void> {
     const joining = voters.filter((id) => !config.voters.includes(id));
     const leaving = config.voters.filter((id) => !voters.includes(id));
@@ -206,7 +212,11 @@ export class MembershipChanger {
   }
 
   /** The node at the address must have this id, and must not belong to another cluster. */
-  private async checkIdentity(id: NodeId, address: string, config: ClusterConfig): Promise<void> {
+  private async checkIdentity(
+    id: NodeId,
+    address: string,
+    config: ClusterConfig,
+  ): Promise<NodeStatus> {
     const status = await this.options.askStatus(address);
     if (status === null) {
       const hint = `start it with: rxraft node --id ${id} --listen ${address} --join …`;
@@ -218,14 +228,20 @@ export class MembershipChanger {
     if (status.id !== id) {
       throw new ChangeRefused('wrongNode', `the node at ${address} is ${status.id}, not ${id}`);
     }
-    if ((status.logFormat ?? 0) < (this.options.logFormat?.() ?? 0)) {
-      const text = `${id} runs an older rxraft, which can't read the data: upgrade it first`;
-      throw new ChangeRefused('wrongNode', text);
-    }
+    this.checkFormat(status);
     const { voters } = status;
     if (voters.length > 0 && !voters.some((each) => isMember(config, each) && each !== id)) {
       const hint = 'start it again with --join, on an empty folder';
       throw new ChangeRefused('wrongNode', `${id} has created a cluster of its own: ${hint}`);
+    }
+    return status;
+  }
+
+  private checkFormat(status: NodeStatus | null): void {
+    if (status === null) return;
+    if ((status.logFormat ?? 0) < (this.options.logFormat?.() ?? 0)) {
+      const text = `${status.id} runs an older rxraft, which can't read the data: upgrade it first`;
+      throw new ChangeRefused('wrongNode', text);
     }
   }
 

@@ -1,6 +1,6 @@
 /** Logs that all members can apply the newer commands of the application. */
 import type { Observable } from 'rxjs';
-import { EMPTY, exhaustMap, ignoreElements, takeWhile, timer } from 'rxjs';
+import { EMPTY, exhaustMap, finalize, ignoreElements, takeWhile, timer } from 'rxjs';
 import { uniqueNodes } from '../../../lib/cluster-config.js';
 import type { NodeView } from '../node-view.js';
 import { askMembers } from '../peers.js';
@@ -24,7 +24,11 @@ export function upgradeLog<S>(node: NodeView<S>): Observable<never> {
     if (upgrade.isDone || upgrade.awaited.length > 0 || tracker.current.config !== config) return;
     await state.machine.dispatch({ upgrade: true });
   };
-  const due$ = timer(0, retryMs, scheduler).pipe(takeWhile(() => !upgrade.isDone));
+  const due$ = timer(0, retryMs, scheduler).pipe(
+    takeWhile(() => !upgrade.isDone),
+    // A former leader must not name members that were upgraded since.
+    finalize(() => (upgrade.awaited = [])),
+  );
   return tracker.whileLeader(due$).pipe(
     exhaustMap(() => propose().catch(() => undefined)),
     ignoreElements(),
