@@ -1,5 +1,7 @@
 /** Nodes, each a `replica()` in a simulated process, and their clients. */
 import { distinctUntilChanged, EMPTY, interval, map, Subject, switchMap } from 'rxjs';
+import type { StoreNodeOptions } from '../../adapters/key-value/embedded.js';
+import type { NodeHandle } from '../../adapters/replica/handle.js';
 import type { NodeRequest } from '../../adapters/replica/protocol.js';
 import { askNode } from '../../adapters/server/ask-node.js';
 import type { HostEvent, ReplicaStatus } from '../../adapters/server/replica.js';
@@ -18,6 +20,9 @@ import { Process } from './system.js';
 /** What takes longer in virtual time counts as never. */
 const timeoutMs = 60_000;
 
+/** The options that all kinds of node have. */
+export type StartOptions = Omit<StoreNodeOptions, 'maxStateBytes'>;
+
 export class Member {
   // What the next start uses.
   folder = new Folder();
@@ -27,6 +32,8 @@ export class Member {
   joins = false;
   // Since the last start.
   process: Process;
+  handle: NodeHandle | null = null;
+  /** The same node, if it is a `replica()`. */
   running: Running | null = null;
   status: ReplicaStatus | null = null;
   events: HostEvent[] = [];
@@ -160,9 +167,8 @@ export class Cluster {
       expectedError: null,
     });
     this.system.after(member.process, 0, () => {
-      member.running = replica({
+      const options: StartOptions = {
         ...{ id, nodes, priority, cluster: this.name, folder: folderPath, insecure: true },
-        ...{ ...program.code(machine, version), ...changed },
         ...(member.joins && { initialVoters: [] }),
         onWarning: (text) => this.note(`${machine} warns: ${text}`),
         snapshotEvery: { entries: 50 },
@@ -170,8 +176,12 @@ export class Cluster {
           member.events.push(event);
           if (event.type !== 'network') this.note(`${machine} ${JSON.stringify(event)}`);
         },
+      };
+      member.handle = this.launch(member, options, {
+        ...program.code(machine, version),
+        ...changed,
       });
-      member.running.status$.subscribe({
+      member.handle.status$.subscribe({
         next: (status) => {
           member.status = member.process.isAlive ? status : null;
           this.hold(priority !== 'never' || status.role === 'follower', `${id} must never lead`);
@@ -183,7 +193,7 @@ export class Cluster {
           this.end(member, 'kill');
         },
       });
-      this.load(member.running, program);
+      if (member.running !== null) this.load(member.running, program);
     });
   }
 
@@ -194,14 +204,14 @@ export class Cluster {
     this.note(`${machine}: ${how}`);
     const exit = (): void => {
       process.isAlive = false;
-      member.running = member.status = null;
+      member.handle = member.running = member.status = null;
       this.sockets.reset(process);
     };
     if (how === 'power loss') member.folder.losePower(this.random);
     if (how !== 'stop') return exit();
     // The delay lets its last packets arrive.
     const exitSoon = () => setTimeout(exit, this.sockets.maxLatencyMs);
-    this.system.after(process, 0, () => void member.running?.stop().then(exitSoon, exitSoon));
+    this.system.after(process, 0, () => void member.handle?.stop().then(exitSoon, exitSoon));
   }
 
   /** Ends nodes in any way. */
@@ -338,6 +348,11 @@ export class Cluster {
 
   note(text: string): void {
     this.lines.push(`${this.system.time.now.toFixed(1).padStart(9)} ms  ${text}`);
+  }
+
+  /** Runs in the process of the member. */
+  protected launch(member: Member, options: StartOptions, code: Code): NodeHandle {
+    return (member.running = replica({ ...options, ...code }));
   }
 
   private cut(links: readonly string[]): void {

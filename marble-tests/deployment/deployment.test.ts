@@ -4,10 +4,7 @@
  */
 import { describe, expect, it } from 'vitest';
 import { faults, simulateDeployment } from './scenarios.js';
-
-const range = process.env['RXRAFT_SEEDS'] ?? process.env['RXRAFT_SEED'];
-const [first = 1, last = first] = range?.split('-').map(Number) ?? [];
-const seeds = Array.from({ length: last - first + 1 }, (_, at) => first + at);
+import { seeds } from './seeds.js';
 
 describe.each(seeds)('a deployment with seed %i', (seed) => {
   it.each([...faults, 'mixed'] as const)('survives %s', async (fault) => {

@@ -10,7 +10,7 @@ import { codeOf } from './program.js';
 const backupPath = `${sharedPath}/backup`;
 
 /** Resolves with a function that makes the checks for a cluster from this backup. */
-async function backUp(cluster: Cluster): Promise<() => Program> {
+export async function backUp(cluster: Cluster): Promise<() => Program> {
   const { program } = cluster;
   const { applied } = program.operations;
   const addresses = cluster.shuffled().map(({ address }) => address);
@@ -26,7 +26,7 @@ async function backUp(cluster: Cluster): Promise<() => Program> {
   return () => program.branch(applied);
 }
 
-function restore(cluster: Cluster, member: Member): Promise<void> {
+export function restore(cluster: Cluster, member: Member): Promise<void> {
   member.folder = new Folder();
   return rxraft(
     cluster,
@@ -43,7 +43,7 @@ function restore(cluster: Cluster, member: Member): Promise<void> {
 }
 
 /** The first start can be cut short. */
-async function startAlone(cluster: Cluster, member: Member): Promise<void> {
+export async function startAlone(cluster: Cluster, member: Member): Promise<void> {
   cluster.members = [member];
   cluster.updateOptions(member);
   cluster.start(member);
@@ -60,7 +60,7 @@ async function takeLock(cluster: Cluster): Promise<void> {
 }
 
 /** Adds nodes again, on empty disks. */
-async function regrow(cluster: Cluster, others: readonly Member[]): Promise<void> {
+export async function regrow(cluster: Cluster, others: readonly Member[]): Promise<void> {
   for (const each of others) {
     each.folder = new Folder();
     await add(cluster, each);

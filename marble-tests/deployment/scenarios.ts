@@ -52,7 +52,7 @@ export async function simulateDeployment(scenario: Scenario, seed: number): Prom
     size: hasAnySize(fault) ? random.oneOf(3, 5) : 3,
   }));
   const cluster = new Cluster(system, steps[0]?.size ?? 3);
-  try {
+  return simulate(cluster, seed, async () => {
     await cluster.recover();
     await cluster.ask({ type: 'snapshot' }, ...cluster.members);
     for (const { fault, size } of steps) {
@@ -64,6 +64,18 @@ export async function simulateDeployment(scenario: Scenario, seed: number): Prom
       else await cutAtEachStep(cluster, cuts[fault]);
       await cluster.recover();
     }
+  });
+}
+
+/** Runs a scenario, and gives Node its timers and sockets back. */
+export async function simulate(
+  cluster: Cluster,
+  seed: number,
+  scenario: () => Promise<void>,
+): Promise<string> {
+  const { system } = cluster;
+  try {
+    await scenario();
     return system.digest.text;
   } catch (cause) {
     const lines = [

@@ -1,0 +1,169 @@
+/** Runs any kind of node, with its own clients and checks, under the faults of a deployment. */
+import type { Observable } from 'rxjs';
+import type { NodeHandle } from '../../adapters/replica/handle.js';
+import type { Member, StartOptions } from './cluster.js';
+import { Cluster } from './cluster.js';
+import { Folder } from './disk.js';
+import { resize } from './operator.js';
+import { backUp, regrow, restore, startAlone } from './restores.js';
+import { simulate } from './scenarios.js';
+import { Process, System } from './system.js';
+
+/** What a process does with its node or its client. */
+export interface User {
+  /** Sends requests and checks their results, until the process ends. An error is a violation. */
+  readonly load$: Observable<never>;
+  /** Whether all is as it must be in the end, some time after `quiesce`. */
+  isSettled(): Promise<boolean>;
+}
+
+/** The program and the checks of one history. It reports violations with `cluster.hold`. */
+export interface Workload {
+  /** The number of acknowledged writes. */
+  readonly writes: number;
+  startNode(options: StartOptions): User & { readonly node: NodeHandle };
+  connect(addresses: readonly string[]): User;
+  /** Ends the writes. */
+  quiesce(): void;
+  /** The workload for a cluster that is restored from a backup which begins now. */
+  branch(): Workload;
+}
+
+class WorkloadCluster extends Cluster {
+  workload: Workload;
+  private readonly users = new Map<Process, User>();
+  private client: Process | null = null;
+
+  constructor(system: System, workloadOf: (cluster: Cluster) => Workload) {
+    super(system, system.random.oneOf(3, 3, 5));
+    this.workload = workloadOf(this);
+  }
+
+  startClient(): void {
+    const process = (this.client = new Process('client', 'client', new Folder()));
+    const addresses = this.shuffled().map(({ address }) => address);
+    this.system.after(process, 0, () => this.use(process, this.workload.connect(addresses)));
+  }
+
+  killClient(): void {
+    if (this.client === null) return;
+    this.client.isAlive = false;
+    this.sockets.reset(this.client);
+  }
+
+  override async applied(count: number, members: readonly Member[]): Promise<void> {
+    const wanted = this.workload.writes + count;
+    await this.until('writes succeed', () => this.workload.writes >= wanted);
+    const index = Math.max(...this.members.map(({ status }) => status?.commitIndex ?? 0));
+    const hasThem = ({ status }: Member): boolean => (status?.appliedIndex ?? 0) >= index;
+    await this.until('the nodes apply them', () => members.every(hasThem));
+  }
+
+  async settle(): Promise<void> {
+    this.workload.quiesce();
+    for (const [process, user] of this.users) {
+      const isSettled = () => user.isSettled().catch(() => false);
+      for (let round = 0; process.isAlive && !(await this.run(isSettled, process)); round += 1) {
+        this.hold(round < 40, `(L) ${process.id} does not reach the final state`);
+        await this.wait(500);
+      }
+    }
+  }
+
+  protected override launch({ process }: Member, options: StartOptions): NodeHandle {
+    const user = this.workload.startNode(options);
+    this.use(process, user);
+    return user.node;
+  }
+
+  private use(process: Process, user: User): void {
+    this.users.set(process, user);
+    user.load$.subscribe({
+      error: (error: unknown) => this.hold(false, `${process.id} gets ${String(error)}`),
+    });
+  }
+}
+
+async function overlap(cluster: WorkloadCluster): Promise<void> {
+  const { random } = cluster;
+  for (let count = 0; count < 10; count += 1) {
+    const member = random.oneOf(cluster.leader, undefined) ?? cluster.any();
+    await random.oneOf<() => unknown>(
+      () => cluster.end(member, random.oneOf('kill', 'power loss')),
+      () => cluster.sockets.reset(member.process),
+      () => cluster.freeze(member),
+      () => cluster.partition([member], cluster.others(member)),
+      () => cluster.cutLinks(),
+      () => cluster.ask({ type: 'snapshot' }, member),
+      () => cluster.ask({ type: 'transfer', to: null }, member),
+    )();
+    await cluster.wait(random.next() * random.oneOf(50, 2000));
+    if (random.chance(0.5)) cluster.heal();
+    for (const each of cluster.members) if (random.chance(0.7)) cluster.start(each);
+  }
+}
+
+/** The node gets its data late, while it can already forward requests. */
+async function loseDisk(cluster: WorkloadCluster): Promise<void> {
+  const member = cluster.any();
+  await cluster.down(member);
+  member.folder = new Folder();
+  cluster.start(member);
+  await cluster.until('the node finds the leader', () => Boolean(member.status?.leaderId));
+  cluster.files.hanging.set(member.folder, /write|sync/);
+  await cluster.wait(2000);
+}
+
+async function losePower(cluster: WorkloadCluster): Promise<void> {
+  cluster.killClient();
+  for (const each of cluster.members) cluster.end(each, 'power loss');
+  await cluster.wait(cluster.random.oneOf(10, 3000));
+  cluster.startClient();
+}
+
+async function restoreBackup(cluster: WorkloadCluster): Promise<void> {
+  const workload = cluster.workload.branch();
+  const restored = await backUp(cluster);
+  const member = cluster.any();
+  const others = cluster.others(member);
+  await cluster.applied(5, cluster.members);
+  cluster.killClient();
+  await cluster.down(...cluster.members);
+  cluster.workload = workload;
+  cluster.branch(restored(), 'restored');
+  cluster.startClient();
+  await restore(cluster, member);
+  await startAlone(cluster, member);
+  await regrow(cluster, others);
+}
+
+const workloadFaults = {
+  'overlapping faults': overlap,
+  'a lost disk': loseDisk,
+  'a power loss everywhere': losePower,
+  'a restore': restoreBackup,
+  'a change of members': (cluster) => resize(cluster, 4),
+} satisfies Record<string, (cluster: WorkloadCluster) => Promise<void>>;
+
+/** Injects each fault once, in an order that `seed` and `run` determine. */
+export function simulateWorkload(
+  workloadOf: (cluster: Cluster) => Workload,
+  seed: number,
+  run = 0,
+): Promise<string> {
+  const cluster = new WorkloadCluster(new System(seed + run * 1e6), workloadOf);
+  const faults = Object.entries(workloadFaults)
+    .map(([name, fault]) => ({ name, fault, rank: cluster.random.next() }))
+    .sort((a, b) => a.rank - b.rank);
+  return simulate(cluster, seed, async () => {
+    cluster.startClient();
+    await cluster.recover();
+    for (const { name, fault } of faults) {
+      await cluster.applied(10, cluster.members);
+      cluster.note(`== ${name}`);
+      await fault(cluster);
+      await cluster.recover();
+    }
+    await cluster.settle();
+  });
+}
