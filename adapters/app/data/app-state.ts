@@ -1,0 +1,153 @@
+/** The store of an app, with what each node derives from it. No code of the user runs here. */
+import { Subject } from 'rxjs';
+import type { Receiver } from '../../clock/virtual-time.js';
+import { CommandFailed, NotApplied } from '../../errors.js';
+import { KeyValueApplication } from '../../key-value/application.js';
+import type { Key } from '../../key-value/engine/keys.js';
+import { withPrefix } from '../../key-value/engine/keys.js';
+import { OrderedMap } from '../../key-value/engine/ordered-map.js';
+import type { StoredRecord } from '../../key-value/engine/records.js';
+import { valueOf } from '../../key-value/engine/records.js';
+import { Store } from '../../key-value/engine/store.js';
+import { revisionAt } from '../../key-value/transactions/transaction.js';
+import type { Applied } from '../../replica/application.js';
+import type { CommandPosition } from '../../state-machine/options.js';
+import type { App } from '../define.js';
+import { isCall } from '../leader/calls.js';
+import { plainValues } from '../users.js';
+import type { IndexLayout, TableLayout } from './layout.js';
+import { indexChanges, isIndexKey, keyOfValue, layoutOf, ownKeys, timersTable } from './layout.js';
+
+export interface MigrationProgress {
+  /** Those that have begun. */
+  readonly names: readonly string[];
+  /** The last of them continues at this key. Null: it is complete. */
+  readonly next: string | null;
+}
+
+/** Its bytes are valid only during the emission. */
+export interface KeyEvent {
+  readonly key: Key;
+  readonly old: StoredRecord | null;
+  readonly value: Uint8Array | null;
+}
+
+const notMigrated: MigrationProgress = { names: [], next: null };
+
+/** Any other write would bypass the schemas, the unique indexes and the chain of transactions. */
+export const onlyCommands = 'this node runs an app: only its commands change its data';
+
+export class AppState extends KeyValueApplication {
+  readonly tables: ReadonlyMap<string, TableLayout>;
+  /** Each change of a record or an index, just before it is applied. */
+  readonly change$ = new Subject<KeyEvent>();
+  /** Emits when a snapshot begins to replace the state. */
+  readonly dropped$ = new Subject<void>();
+  /** Of the transaction that is being applied, or was applied last. */
+  revision = 0;
+  /** The end of the log when the node started. */
+  storedRevision = 0;
+  /** Set when the node has its store. */
+  onCall: (call: Uint8Array, receiver: Receiver<Uint8Array>) => void = (_, receiver) =>
+    receiver.reject(new NotApplied('the node is still starting'));
+  private indexes = new OrderedMap();
+  private readonly progress = new Map<string, MigrationProgress>();
+
+  /** Throws a ConfigError. */
+  constructor(app: App, maxBytes: number, warn: (text: string) => void, now: () => number) {
+    super(maxBytes, warn, now);
+    this.tables = layoutOf(app.tables);
+    this.upgrade.isDone = true;
+    this.loaded = this.emptyStore();
+  }
+
+  override get bytes(): number {
+    return super.bytes + (this.loaded === null ? 0 : this.indexes.bytes);
+  }
+
+  override get notice(): string | undefined {
+    const [byTime] = this.tables.get(timersTable)?.indexes as [IndexLayout];
+    const failed = this.indexes.count(withPrefix(byTime.prefix + keyOfValue('failed')));
+    const notices = [...this.tables.values()].flatMap((table) => this.obstacleOf(table) ?? []);
+    if (failed > 0) notices.push(`has ${failed} failed timers or tasks: see the dashboard`);
+    return super.notice ?? notices[0];
+  }
+
+  override validate(bytes: Uint8Array): string | null {
+    return isCall(bytes) ? null : onlyCommands;
+  }
+
+  propose(command: Uint8Array, receiver: Receiver<Uint8Array>): void {
+    if (isCall(command)) this.onCall(command, receiver);
+    else receiver.reject(new CommandFailed(onlyCommands));
+  }
+
+  override apply(bytes: Uint8Array, at: CommandPosition): Applied {
+    this.revision = revisionAt(at.index, at.offset);
+    return super.apply(bytes, at);
+  }
+
+  /** The map that has this key. */
+  mapOf(key: Key): OrderedMap {
+    return isIndexKey(key) ? this.indexes : this.store.keys;
+  }
+
+  progressOf({ name }: TableLayout): MigrationProgress {
+    return this.progress.get(name) ?? notMigrated;
+  }
+
+  /** The first migration of the data that this program lacks. */
+  missingMigration(table: TableLayout): string | undefined {
+    return this.progressOf(table).names.find((name, at) => table.migrations[at]?.[0] !== name);
+  }
+
+  /** Why the records of a table may have another shape than this program expects, or null. */
+  obstacleOf(table: TableLayout): string | null {
+    const missing = this.missingMigration(table);
+    if (missing !== undefined) {
+      return `lacks the migration ${missing} of ${table.name}: run the program that has it`;
+    }
+    const { names, next } = this.progressOf(table);
+    const open = next === null ? table.migrations[names.length]?.[0] : names.at(-1);
+    return open === undefined ? null : `waits for the migration ${open} of ${table.name}`;
+  }
+
+  /** The indexes are built as the records arrive: piece by piece, and entry by entry. */
+  protected override emptyStore(): Store {
+    const store = new Store();
+    this.indexes = new OrderedMap();
+    this.progress.clear();
+    store.keys.listeners.add((key, old, value) => this.onChange({ key, old, value }));
+    this.dropped$.next();
+    return store;
+  }
+
+  private onChange(event: KeyEvent): void {
+    const { key, old, value } = event;
+    if (key === ownKeys.chain || key.startsWith(ownKeys.requests)) return;
+    if (key.startsWith(ownKeys.migrations) && value !== null) {
+      const progress = plainValues.decode(value) as MigrationProgress;
+      this.progress.set(key.slice(ownKeys.migrations.length), progress);
+    }
+    this.publish(event);
+    const table = this.tables.get(key.slice(0, key.indexOf('/')));
+    if (table === undefined || table.indexes.length === 0) return;
+    const id = key.slice(table.prefix.length);
+    const after = value === null ? undefined : plainValues.decode(value);
+    for (const { removed, added } of indexChanges(table, id, decodeRecord(old), after)) {
+      if (removed !== null) this.indexes.delete(removed.key);
+      if (added !== null) this.indexes.set(added);
+      for (const each of [removed, added]) {
+        if (each !== null) this.publish({ key: each.key, old: null, value: null });
+      }
+    }
+  }
+
+  private publish(event: KeyEvent): void {
+    if (this.loaded !== null) this.change$.next(event);
+  }
+}
+
+export function decodeRecord(record: StoredRecord | null): unknown {
+  return record === null ? undefined : plainValues.decode(valueOf(record));
+}

@@ -1,0 +1,212 @@
+/** The `db` of commands and queries: tables and indexes as ranges of keys. */
+import { maxValueBytes } from '../../key-value/commands.js';
+import type { Key, Range } from '../../key-value/engine/keys.js';
+import { allKeys, intersect, keyAfter, onlyKey, withPrefix } from '../../key-value/engine/keys.js';
+import type { StoredRecord } from '../../key-value/engine/records.js';
+import { keyOf, revisionOf } from '../../key-value/engine/records.js';
+import { AppError, codes, Refused } from '../errors.js';
+import { parse } from '../schema.js';
+import type { Bounds, Selection, TableWriter } from '../table.js';
+import { plainValues } from '../users.js';
+import { decodeRecord } from './app-state.js';
+import type { IndexChange, IndexLayout, TableLayout } from './layout.js';
+import { indexChanges, indexedValues, indexEntry, keyOfText, keyOfValue, missingValue, startOfText, textOfKey, timersTable } from './layout.js';
+import type { Reader } from './reader.js';
+
+const maxKeyBytes = 2048;
+
+/** Throws an AppError for a table that is being migrated, when that is used. */
+export function databaseOf(reader: Reader): object {
+  const opened: Record<string, Table> = {};
+  return new Proxy(opened, {
+    get: (_, name: string) => {
+      const layout = name === timersTable ? undefined : reader.state.tables.get(name);
+      if (layout === undefined || Object.hasOwn(opened, name)) return opened[name];
+      reader.requireUsable(layout);
+      return (opened[name] = new Table(reader, layout));
+    },
+  });
+}
+
+interface Source {
+  readonly reader: Reader;
+  readonly table: TableLayout;
+  readonly index: IndexLayout | null;
+  /** With the values that the first fields of the index must have. */
+  readonly prefix: Key;
+  /** A field follows the prefix, and not yet the key of the record. */
+  readonly hasField: boolean;
+}
+
+interface Window {
+  readonly range: Range;
+  readonly isReversed: boolean;
+  readonly limit: number;
+  readonly after: Key | null;
+}
+
+const everything: Window = { range: allKeys, isReversed: false, limit: Infinity, after: null };
+
+/** The private members have a `#`, because the names of indexes become members, too. */
+class Selected implements Selection<unknown, unknown> {
+  readonly #source: Source;
+  readonly #window: Window;
+
+  constructor(source: Source, window = everything) {
+    this.#source = source;
+    this.#window = window;
+  }
+
+  range(bounds: Bounds<unknown>): Selected {
+    const given = Object.entries(bounds).filter(([, value]) => value !== undefined);
+    const ranges = given.map(([name, value]) => rangeOf(this.#source, name, value));
+    return this.#with({ range: ranges.reduce(intersect, this.#window.range) });
+  }
+
+  reverse(): Selected {
+    return this.#with({ isReversed: !this.#window.isReversed });
+  }
+
+  after(key: string, record?: object): Selected {
+    const { index, prefix, hasField } = this.#source;
+    if (index === null || !hasField) return this.#with({ after: prefix + keyOfText(key) });
+    if (record === undefined) throw new TypeError(`after(key, record): ${index.name} needs both`);
+    return this.#with({ after: indexEntry(index, keyOfText(key), record).key });
+  }
+
+  take(count: number): Selected {
+    if (!(count >= 0)) throw new TypeError('take needs a number from 0');
+    const limit = Math.min(Math.floor(count), this.#window.limit);
+    return new Selected(this.#source, { ...this.#window, limit });
+  }
+
+  keys(): string[] {
+    return this.#found().map((found) => textOfKey(this.#idOf(found)));
+  }
+
+  values(): unknown[] {
+    return this.#found().map((found) => this.#recordOf(found));
+  }
+
+  entries(): [string, unknown][] {
+    return this.#found().map((found) => [textOfKey(this.#idOf(found)), this.#recordOf(found)]);
+  }
+
+  first(): unknown {
+    return this.take(1).values()[0];
+  }
+
+  count(): number {
+    return Math.min(this.#source.reader.count(this.#range()), this.#window.limit);
+  }
+
+  #with(changed: Partial<Window>): Selected {
+    if (this.#window.limit < Infinity) throw new TypeError('call take after range, reverse and after');
+    return new Selected(this.#source, { ...this.#window, ...changed });
+  }
+
+  #range(): Range {
+    const { range, after, isReversed } = this.#window;
+    const own = intersect(range, withPrefix(this.#source.prefix));
+    if (after === null) return own;
+    return intersect(own, isReversed ? { ...own, end: after } : { ...own, start: keyAfter(after) });
+  }
+
+  #found(): StoredRecord[] {
+    return this.#source.reader.list(this.#range(), this.#window.isReversed, this.#window.limit);
+  }
+
+  #idOf(found: StoredRecord): Key {
+    const { index, table } = this.#source;
+    return keyOf(found).slice(index === null ? table.prefix.length : revisionOf(found));
+  }
+
+  #recordOf(found: StoredRecord): unknown {
+    const { index, table, reader } = this.#source;
+    if (index === null) return decodeRecord(found);
+    // The entry and its record count as one.
+    reader.cost -= 1;
+    return decodeRecord(reader.get(table.prefix + this.#idOf(found)));
+  }
+}
+
+/** A record that lacks the field is within no bounds. */
+function rangeOf({ prefix, hasField }: Source, bound: string, value: unknown): Range {
+  const lowest = hasField ? withPrefix(prefix + missingValue).end : prefix;
+  const equal = hasField ? withPrefix(prefix + keyOfValue(value)) : onlyKey(prefix + keyOfText(value));
+  switch (bound) {
+    case 'gt':
+    case 'gte':
+      return { start: bound === 'gt' ? equal.end : equal.start, end: allKeys.end };
+    case 'lt':
+    case 'lte':
+      return { start: lowest, end: bound === 'lt' ? equal.start : equal.end };
+    case 'prefix':
+      return withPrefix(prefix + (hasField ? startOfText : keyOfText)(value as string));
+    default:
+      throw new TypeError(`a range has no ${bound}: use gt, gte, lt, lte or prefix`);
+  }
+}
+
+export class Table extends Selected implements TableWriter<unknown> {
+  readonly #reader: Reader;
+  readonly #layout: TableLayout;
+
+  constructor(reader: Reader, table: TableLayout) {
+    super({ reader, table, index: null, prefix: table.prefix, hasField: false });
+    this.#reader = reader;
+    this.#layout = table;
+    for (const index of table.indexes) {
+      Reflect.set(this, index.name, (...values: unknown[]): Selected => {
+        const prefix = index.prefix + values.map(keyOfValue).join('');
+        const hasField = values.length < index.fields.length;
+        return new Selected({ reader, table, index, prefix, hasField });
+      });
+    }
+  }
+
+  get(key: string): unknown {
+    return decodeRecord(this.#reader.get(this.#layout.prefix + keyOfText(key)));
+  }
+
+  set(key: string, given: unknown): void {
+    const { schema, name } = this.#layout;
+    const invalid = (issue: string): Error => new TypeError(`a record of ${name} is invalid: ${issue}`);
+    const record = schema === null ? given : parse(schema, given, invalid);
+    if (record === undefined) throw invalid('it is undefined');
+    const [id, value] = [keyOfText(key), plainValues.encode(record)];
+    if (id.length > maxKeyBytes || value.length > maxValueBytes) {
+      const text = `a key has at most ${maxKeyBytes} bytes, and a record ${maxValueBytes}`;
+      throw new AppError(codes.limit, text);
+    }
+    this.#write(id, record, value);
+  }
+
+  delete(key: string): boolean {
+    const id = keyOfText(key);
+    const exists = this.#reader.get(this.#layout.prefix + id) !== null;
+    if (exists) this.#write(id, undefined, null);
+    return exists;
+  }
+
+  #write(id: Key, record: unknown, value: Uint8Array | null): void {
+    const [reader, table] = [this.#reader, this.#layout];
+    const key = table.prefix + id;
+    const before = table.indexes.length === 0 ? undefined : decodeRecord(reader.get(key));
+    const changes = indexChanges(table, id, before, record);
+    // Check first: the command may catch the refusal.
+    for (const change of changes) this.#requireUnique(change, record);
+    reader.write(key, value && { key, value, revision: 0, expiry: 0 });
+    for (const { removed, added } of changes) {
+      if (removed !== null) reader.write(removed.key, null);
+      if (added !== null) reader.write(added.key, added);
+    }
+  }
+
+  #requireUnique({ index, added }: IndexChange, record: unknown): void {
+    if (!index.isUnique || added === null || indexedValues(index, record).includes(missingValue)) return;
+    const same = withPrefix(added.key.slice(0, added.revision));
+    if (this.#reader.list(same, false, 1).length === 0) return;
+    throw new Refused('duplicate', `another record has this ${index.fields.join(' and ')}`);
+  }
+}

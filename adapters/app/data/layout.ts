@@ -1,0 +1,132 @@
+/**
+ * Where an app has its data in the store. A record is MessagePack at `TABLE/KEY`. The keys of
+ * rxraft begin with `$`. Each node derives the entries of indexes: `#NUMBER/`, values, and the key.
+ */
+import { ConfigError } from '../../../lib/config.js';
+import { textCodec } from '../../codec/values.js';
+import type { Key } from '../../key-value/engine/keys.js';
+import { numberKey, toBytes, toKey } from '../../key-value/engine/keys.js';
+import type { Fields } from '../../key-value/engine/records.js';
+import { noValue } from '../../key-value/engine/records.js';
+import { requireName, requireSchema } from '../define.js';
+import type { Schema } from '../schema.js';
+import type { IndexDefinition, Migration, TableDefinitions } from '../table.js';
+
+export const ownKeys = {
+  /** The id of the last transaction. */
+  chain: '$chain',
+  /** The user whose connections were ended last. */
+  disconnect: '$disconnect',
+  requests: '$requests/',
+  migrations: '$migrations/',
+};
+
+export const timersTable = '$timers';
+
+export interface IndexLayout {
+  readonly name: string;
+  readonly prefix: Key;
+  readonly fields: readonly string[];
+  readonly isUnique: boolean;
+}
+
+export interface TableLayout {
+  readonly name: string;
+  readonly prefix: Key;
+  readonly schema: Schema | null;
+  readonly indexes: readonly IndexLayout[];
+  readonly migrations: readonly (readonly [name: string, migrate: Migration])[];
+}
+
+const methods = 'get set delete range reverse after take keys values entries first count'.split(' ');
+
+/** Throws a ConfigError. */
+export function layoutOf(tables: TableDefinitions): ReadonlyMap<string, TableLayout> {
+  let indexCount = 0;
+  const indexOf = ([name, definition]: [string, IndexDefinition]): IndexLayout => {
+    const isUnique = !Array.isArray(definition);
+    const fields: unknown = isUnique ? (definition as { unique?: unknown } | null)?.unique : definition;
+    if (methods.includes(name)) throw new ConfigError(name, 'tables have a method of this name');
+    if (!Array.isArray(fields) || fields.length === 0) {
+      throw new ConfigError(name, "an index is ['field', …] or { unique: ['field', …] }");
+    }
+    return { name, prefix: `#${(indexCount += 1)}/`, fields: fields.map(String), isUnique };
+  };
+  for (const [name, { schema, migrations, indexes, ...rest }] of Object.entries(tables)) {
+    requireSchema(`table(${name})`, schema);
+    // A name that is a number would not keep its place in the object.
+    for (const each of [name, ...Object.keys({ ...migrations, ...indexes })]) requireName(each);
+    const [other] = Object.keys(rest);
+    if (other !== undefined) throw new ConfigError(other, 'a table has indexes and migrations');
+  }
+  const timers = { schema: null, indexes: { byTime: ['queue', 'at'] }, migrations: {} };
+  const all = [...Object.entries(tables), [timersTable, timers] as const];
+  return new Map(
+    all.map(([name, { schema, indexes, migrations }]) => [
+      name,
+      {
+        ...{ name, schema, prefix: `${name}/`, migrations: Object.entries<Migration>(migrations) },
+        indexes: Object.entries(indexes).map(indexOf),
+      },
+    ]),
+  );
+}
+
+export function isIndexKey(key: Key): boolean {
+  return key.startsWith('#');
+}
+
+const ascii = /^[ -~]*$/;
+
+/** Throws a TypeError. */
+export function keyOfText(text: unknown): Key {
+  if (typeof text !== 'string') throw new TypeError(`a key must be a string, not ${typeof text}`);
+  return ascii.test(text) ? text : toKey(textCodec.encode(text));
+}
+
+export function textOfKey(key: Key): string {
+  return ascii.test(key) ? key : textCodec.decode(toBytes(key));
+}
+
+export const missingValue: Key = '\x01';
+
+/** Keeps the order of values, and none begins with another. Other types count as missing. */
+export function keyOfValue(value: unknown): Key {
+  if (typeof value === 'string') return `${startOfText(value)}\0\x01`;
+  if (typeof value === 'boolean') return value ? '\x03' : '\x02';
+  const number = value instanceof Date ? value.getTime() : value;
+  if (typeof number !== 'number' || Number.isNaN(number)) return missingValue;
+  const size = numberKey(Math.abs(number));
+  return number >= 0 ? `\x05${size}` : `\x04${toKey(toBytes(size).map((byte) => ~byte))}`;
+}
+
+export function startOfText(text: string): Key {
+  return `\x06${keyOfText(text).replaceAll('\0', '\0\xff')}`;
+}
+
+/** Stored records may be of an earlier shape. */
+export function indexedValues({ fields }: IndexLayout, record: unknown): Key[] {
+  return fields.map((field) => keyOfValue((record as Record<string, unknown> | null)?.[field]));
+}
+
+/** The entry of a record in an index. Its revision is where the key of the record begins. */
+export function indexEntry(index: IndexLayout, id: Key, record: unknown): Fields {
+  const start = index.prefix + indexedValues(index, record).join('');
+  return { key: start + id, value: noValue, revision: start.length, expiry: 0 };
+}
+
+export interface IndexChange {
+  readonly index: IndexLayout;
+  readonly removed: Fields | null;
+  readonly added: Fields | null;
+}
+
+/** Undefined: there is no record. */
+export function indexChanges(table: TableLayout, id: Key, before: unknown, after: unknown): IndexChange[] {
+  const changes = table.indexes.map((index) => ({
+    index,
+    removed: before === undefined ? null : indexEntry(index, id, before),
+    added: after === undefined ? null : indexEntry(index, id, after),
+  }));
+  return changes.filter(({ removed, added }) => removed?.key !== added?.key);
+}

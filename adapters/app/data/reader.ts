@@ -1,0 +1,99 @@
+/** One run of a query on the applied state. It notes what was read. */
+import type { Key, Range } from '../../key-value/engine/keys.js';
+import { keyAfter } from '../../key-value/engine/keys.js';
+import type { Fields, StoredRecord } from '../../key-value/engine/records.js';
+import { keyOf } from '../../key-value/engine/records.js';
+import { AppError, codes } from '../errors.js';
+import { synchronous } from '../schema.js';
+import type { AppState } from './app-state.js';
+import type { TableLayout } from './layout.js';
+
+export interface Reads {
+  readonly keys: readonly Key[];
+  readonly ranges: readonly Range[];
+}
+
+export class Reader implements Reads {
+  readonly keys: Key[] = [];
+  readonly ranges: Range[] = [];
+  /** What counts towards `recordsRead`. */
+  cost = 0;
+  isClosed = false;
+  private maxCost = Infinity;
+  private fault: AppError | null = null;
+
+  constructor(readonly state: AppState) {}
+
+  /** Runs code of the user. Catching a limit or a migration there does not make it succeed. */
+  run<T>(name: string, maxCost: number, work: () => T): T {
+    this.maxCost = maxCost;
+    try {
+      const result = synchronous(work(), name);
+      if (this.fault !== null) throw this.fault;
+      return result;
+    } catch (error) {
+      throw this.fault ?? error;
+    } finally {
+      this.maxCost = Infinity;
+    }
+  }
+
+  requireUsable(table: TableLayout): void {
+    if (this.state.obstacleOf(table) === null) return;
+    this.fail(codes.unavailable, 'the data is being migrated: try again later');
+  }
+
+  get(key: Key): StoredRecord | null {
+    const record = this.find(key);
+    this.charge(1 + ((record?.length ?? 0) >> 10));
+    this.keys.push(key);
+    return record;
+  }
+
+  list(range: Range, isReversed: boolean, limit: number): StoredRecord[] {
+    const records: StoredRecord[] = [];
+    let read = range;
+    this.charge(1);
+    for (const record of limit === 0 ? [] : this.scan(range, isReversed)) {
+      this.charge(1 + (record.length >> 10));
+      if (records.push(record) < limit) continue;
+      // Changes beyond the last record do not affect the result.
+      const last = keyOf(record);
+      read = isReversed ? { ...range, start: last } : { ...range, end: keyAfter(last) };
+      break;
+    }
+    this.ranges.push(read);
+    return records;
+  }
+
+  count(range: Range): number {
+    const count = this.state.mapOf(range.start).count(range);
+    this.charge(1 + (count >> 10));
+    this.ranges.push(range);
+    return count;
+  }
+
+  /** Without `fields`, deletes the key. */
+  write(key: Key, fields: Fields | null): void {
+    const verb = fields === null ? 'delete' : 'set';
+    throw new TypeError(`a query can't ${verb} ${JSON.stringify(key)}: use a command`);
+  }
+
+  protected find(key: Key): StoredRecord | null {
+    return this.state.mapOf(key).get(key);
+  }
+
+  protected scan(range: Range, isReversed: boolean): Iterable<StoredRecord> {
+    return this.state.mapOf(range.start).scan(range, isReversed);
+  }
+
+  protected charge(cost: number): void {
+    if (this.isClosed) throw new TypeError('db is valid only until its command or query returns');
+    if ((this.cost += cost) <= this.maxCost) return;
+    this.fail(codes.limit, 'the limit userLimits.recordsRead is reached: use an index, or take()');
+  }
+
+  protected fail(code: string, message: string): never {
+    throw (this.fault = new AppError(code, message));
+  }
+}
