@@ -18,6 +18,7 @@ import { isMet } from './row.js';
 import { sizePart } from './size/part.js';
 import { snapshotsPart } from './size/snapshots-part.js';
 import { startPart } from './start/part.js';
+import { storePart } from './store/part.js';
 import { table } from './table.js';
 
 interface Options {
@@ -32,7 +33,7 @@ interface Options {
 export const parts: readonly Part[] = [
   ...[corePart, operatorPart, clusterPart, readsPart, valuesPart, nodesPart],
   ...[dispatchPart, selectPart, recordPart, growthPart, startPart],
-  ...[sizePart, snapshotsPart, floodPart],
+  ...[storePart, sizePart, snapshotsPart, floodPart],
 ];
 
 /** Throws an Error for an unknown name. */

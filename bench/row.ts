@@ -1,8 +1,8 @@
 /** A row of the results: a value, the baseline of the same rounds, and the aim. */
 import { median, medianRatio } from './statistics.js';
 
-/** Less is better for times, more for `perSecond`. */
-export type Unit = 'ns' | 'µs' | 'ms' | 'perSecond';
+/** Less is better for times and memory, more for `perSecond`. */
+export type Unit = 'ns' | 'µs' | 'ms' | 'MB' | 'perSecond';
 
 export interface Aim {
   readonly of: 'ratio' | 'value';

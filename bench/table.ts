@@ -3,7 +3,7 @@ import { formatNumber } from './number.js';
 import type { Aim, Row, Unit } from './row.js';
 import { isMet } from './row.js';
 
-const unitNames: Record<Unit, string> = { ns: 'ns', µs: 'µs', ms: 'ms', perSecond: '/s' };
+const unitNames: Record<Unit, string> = { ns: 'ns', µs: 'µs', ms: 'ms', MB: 'MB', perSecond: '/s' };
 
 const titles = ['case', 'measured', 'baseline', 'ratio', 'aim', ''];
 

@@ -8,13 +8,13 @@ import { keyValueClient } from '../../adapters/key-value/client.js';
 import { client } from '../../adapters/replica/client.js';
 import type { WebSocketClass } from '../../adapters/rpc/connection.js';
 import { quantile } from '../statistics.js';
+import { keyName, requests } from './requests.js';
 
 /**
- * `put`, `get`, `dispatch`: each client sends its next request after the answer to the last one.
- * `fill`: the same with puts, until each key has a value. `paced`: 300 puts a second, also while
- * earlier ones have no answer.
+ * Each client sends its next request after the answer to the last one. `fill`, `fillBlocks`: until
+ * each key has a value. `paced`: 300 puts a second, also while earlier ones have no answer.
  */
-export type Work = 'put' | 'get' | 'dispatch' | 'fill' | 'paced';
+export type Work = keyof typeof requests | 'dispatch';
 
 export interface Load {
   readonly work: Work;
@@ -37,7 +37,6 @@ export interface Measured {
   readonly longestMs: number;
 }
 
-const keyBytes = 8;
 const pacedPerSecond = 300;
 
 /** More clients share these connections. */
@@ -58,7 +57,7 @@ export async function runLoad(
   const length = Math.min(load.clients, maxConnections);
   const connections = Array.from({ length }, () => connect(address, load, webSocket));
   const ask: Ask = async (at, key) => {
-    await connections[at % length]?.send(`${key}`.padStart(keyBytes, '0'));
+    await connections[at % length]?.send(key);
     load.onAnswer?.();
   };
   try {
@@ -72,13 +71,14 @@ async function runClients(ask: Ask, { work, clients, seconds, keys }: Load): Pro
   const begin = performance.now();
   const from = begin + seconds * 1000 * warmUpShare;
   const latencies: number[] = [];
+  const isFill = work.startsWith('fill');
   let sent = 0;
   const runClient = async (_: unknown, at: number): Promise<void> => {
     for (;;) {
       const sentAt = performance.now();
-      if (work === 'fill' ? sent >= keys : sentAt >= begin + seconds * 1000) return;
+      if (isFill ? sent >= keys : sentAt >= begin + seconds * 1000) return;
       sent += 1;
-      await ask(at, work === 'fill' ? sent - 1 : randomKey(keys));
+      await ask(at, isFill ? sent - 1 : randomKey(keys));
       if (sentAt >= from) latencies.push(performance.now() - sentAt);
     }
   };
@@ -106,7 +106,7 @@ function randomKey(keys: number): number {
 }
 
 interface Connection {
-  readonly send: (key: string) => Promise<unknown>;
+  readonly send: (key: number) => Promise<unknown>;
   readonly close: () => void;
 }
 
@@ -114,7 +114,7 @@ let dispatchCount = 0;
 
 function connect(
   address: string,
-  { work, valueBytes }: Load,
+  { work, valueBytes, keys }: Load,
   webSocket: WebSocketClass,
 ): Connection {
   // A long pause of the cluster is a result, not a failure.
@@ -123,11 +123,11 @@ function connect(
     const { dispatch, close } = client([address], options);
     // Each value is new: an immutable map does no work for a value that it already has.
     const next = (): string => `${(dispatchCount += 1)}`.padEnd(valueBytes, 'x');
-    return { send: (key) => dispatch({ key, value: next() }), close };
+    return { send: (key) => dispatch({ key: keyName(key), value: next() }), close };
   }
-  const { get, put, close } = keyValueClient([address], options);
+  const store = keyValueClient([address], options);
   const value = 'x'.repeat(valueBytes);
-  return { send: work === 'get' ? get : (key) => put(key, value), close };
+  return { send: (key) => requests[work](store, key, value, keys), close: store.close };
 }
 
 export function summarize(latencies: readonly number[], ms: number): Measured {

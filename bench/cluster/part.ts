@@ -174,7 +174,7 @@ interface Rounds {
   readonly rounds: Round[];
 }
 
-async function rounds(
+export async function rounds(
   { effort, progress }: Context,
   contenders: readonly ClusterContender[],
   { name, load }: Case,
@@ -189,11 +189,15 @@ async function rounds(
       const measured = await contender.load({ ...smallValues, work: 'put', seconds, ...load });
       const operations = measured.perSecond * seconds;
       const cpuUs = ((cpuOf(contender) - before) * 1000) / operations;
-      const peakMB = Math.max(...contender.processes.map((each) => each.peakMB()));
+      const peakMB = peakOf(contender);
       if (round > 0) all[at]?.rounds.push({ ...measured, cpuUs, peakMB });
     }
   }
   return all;
+}
+
+export function peakOf({ processes }: ClusterContender): number {
+  return Math.max(...processes.map((each) => each.peakMB()));
 }
 
 function cpuOf({ processes }: ClusterContender): number {
@@ -207,7 +211,11 @@ const measures = [
 ] as const;
 
 /** Rows for the throughput, and for each further measure that has an aim. */
-function rowsOf(part: string, { name, aims }: Case, [own, ...others]: readonly Rounds[]): Row[] {
+export function rowsOf(
+  part: string,
+  { name, aims }: Case,
+  [own, ...others]: readonly Rounds[],
+): Row[] {
   const rounds = own?.rounds ?? [];
   const valuesOf = (from: readonly Round[], what: keyof Round): number[] =>
     from.map((each) => each[what]);

@@ -18,9 +18,10 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 )
 
-// As in load.ts.
+// As in load.ts and requests.ts.
 const (
 	keyBytes          = 8
+	blockKeys         = 100
 	pacedPerSecond    = 300
 	connectionsAtMost = 8
 	warmUpShare       = 0.2
@@ -61,6 +62,7 @@ func measure(connections []*clientv3.Client, count int, work string, seconds flo
 		count, from = int(seconds*pacedPerSecond), begin
 	}
 	all := make([][]time.Duration, count)
+	isFill := work == "fill" || work == "fillBlocks"
 	var sent atomic.Int64
 	var group sync.WaitGroup
 	for at := range count {
@@ -71,19 +73,19 @@ func measure(connections []*clientv3.Client, count int, work string, seconds flo
 			if work == "paced" {
 				due := begin.Add(time.Duration(at) * time.Second / pacedPerSecond)
 				time.Sleep(time.Until(due))
-				ask(client, work, rand.Intn(keys), value)
+				ask(client, work, rand.Intn(keys), value, keys)
 				all[at] = append(all[at], time.Since(due))
 				return
 			}
 			for {
 				asked, key := time.Now(), rand.Intn(keys)
-				if work == "fill" {
+				if isFill {
 					key = int(sent.Add(1)) - 1
 				}
-				if key >= keys || (work != "fill" && !asked.Before(until)) {
+				if key >= keys || (!isFill && !asked.Before(until)) {
 					return
 				}
-				ask(client, work, key, value)
+				ask(client, work, key, value, keys)
 				if !asked.Before(from) {
 					all[at] = append(all[at], time.Since(asked))
 				}
@@ -108,17 +110,50 @@ func measure(connections []*clientv3.Client, count int, work string, seconds flo
 	fmt.Printf("%.1f %.4f %.4f %.4f\n", perSecond, quantile(0.5), quantile(0.99), quantile(1))
 }
 
-func ask(client *clientv3.Client, work string, number int, value string) {
+func keyName(number int) string {
 	key := make([]byte, keyBytes)
 	binary.BigEndian.PutUint32(key[keyBytes-4:], uint32(number))
-	var err error
-	if work == "get" {
-		// Linearizable by default.
-		_, err = client.Get(context.Background(), string(key))
-	} else {
-		_, err = client.Put(context.Background(), string(key), value)
-	}
+	return string(key)
+}
+
+func must[T any](answer T, err error) T {
 	if err != nil {
 		panic(err)
+	}
+	return answer
+}
+
+// Reads are linearizable by default.
+func ask(client *clientv3.Client, work string, number int, value string, keys int) {
+	ctx := context.Background()
+	switch work {
+	case "put", "fill", "paced":
+		must(client.Put(ctx, keyName(number), value))
+	case "get":
+		must(client.Get(ctx, keyName(number)))
+	case "fillBlocks":
+		var puts []clientv3.Op
+		for at := range blockKeys {
+			puts = append(puts, clientv3.OpPut(keyName(number*blockKeys+at), value))
+		}
+		must(client.Txn(ctx).Then(puts...).Commit())
+	case "transaction":
+		var checks []clientv3.Cmp
+		var puts []clientv3.Op
+		for _, key := range []string{keyName(number), keyName((number + keys/2) % keys)} {
+			checks = append(checks, clientv3.Compare(clientv3.Value(key), "=", value))
+			puts = append(puts, clientv3.OpPut(key, value))
+		}
+		if !must(client.Txn(ctx).If(checks...).Then(puts...).Commit()).Succeeded {
+			panic("a check has failed: fill the store first")
+		}
+	case "list":
+		first := number - number%blockKeys
+		end := clientv3.WithRange(keyName(first + blockKeys))
+		if len(must(client.Get(ctx, keyName(first), end)).Kvs) != blockKeys {
+			panic("keys are missing: fill the store first")
+		}
+	default:
+		panic("unknown work " + work)
 	}
 }
