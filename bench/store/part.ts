@@ -46,6 +46,9 @@ async function measure(folder: string, context: Context): Promise<Row[]> {
       seconds: 0,
       keys: blocks,
     });
+    // V8 compiles code that runs once per batch late.
+    const seconds = 3 * context.effort.warmUp * context.effort.share;
+    await cluster.load({ ...smallValues, work: 'transaction', clients: 4, seconds, keys });
     return { ...cluster, load: (load) => cluster.load({ ...load, keys }) };
   };
   try {
