@@ -9,7 +9,8 @@ import { cleanUp, temporaryFolder, untilReady } from '../cluster/cluster.js';
 import { freeAddresses } from '../free-addresses.js';
 import { fakeLocks } from '../storage/fake-locks.js';
 import { MixedCluster } from './mixed-cluster.js';
-import { current, release, type Version } from './versions.js';
+import { expectOldKeys, putOldKeys } from './store-upgrade.js';
+import { commandLine, current, release, type Version } from './versions.js';
 import { countDuring, expectCount, workloads } from './workloads.js';
 
 afterEach(cleanUp);
@@ -17,6 +18,8 @@ afterEach(cleanUp);
 it.each(workloads)('$name is restarted after a crash, restored and recovered', async (workload) => {
   const cluster = await MixedCluster.start(workload.program, release);
   const { addresses, folders } = cluster;
+  const isStore = workload.program === commandLine;
+  if (isStore) await putOldKeys(addresses);
   const count = await countDuring(workload.connect(addresses), (moreWrites) => moreWrites());
   await expect.poll(workload.connect(addresses.slice(0, 1)).read, { timeout: 30_000 }).toBe(count);
   const backup = join(temporaryFolder(), 'backup');
@@ -30,6 +33,7 @@ it.each(workloads)('$name is restarted after a crash, restored and recovered', a
 
   await cluster.start(current);
   await expectCount(workload, addresses, count);
+  if (isStore) await expectOldKeys(addresses);
   await cluster.stop('SIGKILL');
 
   expect(await current.rxraft('verify', backup)).toContain('complete');
@@ -43,6 +47,7 @@ it.each(workloads)('$name is restarted after a crash, restored and recovered', a
     current.start(command.replace('HOST:PORT', alone.join()).split(' '), workload.program);
     await untilReady(alone);
     await expectCount(workload, alone, count);
+    if (isStore) await expectOldKeys(alone);
   }
 });
 

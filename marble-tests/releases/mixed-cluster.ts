@@ -25,14 +25,16 @@ export class MixedCluster {
 
   /** Starts these nodes, and waits until all three are voters that have caught up. */
   async start(version: Version, nodes: readonly number[] = [0, 1, 2]): Promise<void> {
+    for (const at of nodes) this.launch(version, at);
+    await untilReady(this.addresses);
+  }
+
+  launch(version: Version, at: number): Run {
     const { addresses, folders } = this;
     const peers = addresses.map((address, at) => `n${at}=${address}`).join();
-    for (const at of nodes) {
-      const node = ['--id', `n${at}`, '--data', folders[at] ?? '', '--listen', addresses[at] ?? ''];
-      const args = ['node', ...node, '--peers', peers, '--snapshot-every', '20'];
-      this.runs[at] = version.start(args, this.program);
-    }
-    await untilReady(addresses);
+    const node = ['--id', `n${at}`, '--data', folders[at] ?? '', '--listen', addresses[at] ?? ''];
+    const args = ['node', ...node, '--peers', peers, '--snapshot-every', '20'];
+    return (this.runs[at] = version.start(args, this.program));
   }
 
   async stop(signal: NodeJS.Signals, nodes: readonly number[] = [0, 1, 2]): Promise<void> {

@@ -2,7 +2,8 @@
 import { afterEach, describe, expect, it, onTestFinished } from 'vitest';
 import { cleanUp, temporaryFolder } from '../cluster/cluster.js';
 import { MixedCluster } from './mixed-cluster.js';
-import { current, release, type Version } from './versions.js';
+import { expectRefusals, expectUpgraded, putOldKeys } from './store-upgrade.js';
+import { commandLine, current, release, type Version } from './versions.js';
 import { countDuring, expectCount, workloads } from './workloads.js';
 
 type Restart = readonly [node: number, version: Version, disk?: 'empty'];
@@ -31,6 +32,8 @@ afterEach(cleanUp);
 describe.each(workloads)('an upgrade of $name loses no write', { timeout: 300_000 }, (workload) => {
   it.each(Object.entries(upgrades))('when %s', async (_, restarts) => {
     const cluster = await MixedCluster.start(workload.program, release);
+    const isStore = workload.program === commandLine;
+    if (isStore) await putOldKeys(cluster.addresses);
     const counter = workload.connect(cluster.addresses);
     const seen: number[] = [];
     const following = counter.value$.subscribe((value) => seen.push(value));
@@ -39,6 +42,7 @@ describe.each(workloads)('an upgrade of $name loses no write', { timeout: 300_00
     const count = await countDuring(counter, async (moreWrites) => {
       await moreWrites();
       for (const [node, version, disk] of restarts) {
+        if (isStore && node === 2 && version === current) await expectRefusals(cluster);
         await cluster.stop('SIGTERM', [node]);
         await moreWrites();
         if (disk === 'empty') cluster.folders[node] = temporaryFolder();
@@ -50,5 +54,6 @@ describe.each(workloads)('an upgrade of $name loses no write', { timeout: 300_00
     await expect.poll(() => seen.at(-1), { timeout: 30_000 }).toBe(count);
     expect(seen).toEqual([...seen].sort((a, b) => a - b));
     await expectCount(workload, cluster.addresses, count);
+    if (isStore) await expectUpgraded(cluster);
   });
 });
