@@ -9,6 +9,7 @@ import { ChaosClient, keys } from './client.js';
 import type { RunningWorkload, Workload } from './workload.js';
 import { lastCalls } from './workload.js';
 import { AllClients } from './all-clients.js';
+import { BankClients } from './bank-clients.js';
 import { DashboardUsers } from './dashboard-users.js';
 import { HeavyWriter } from './heavy-writer.js';
 import { memberFaults } from './member-faults.js';
@@ -34,6 +35,8 @@ async function start(
   seed: number,
   history: HistoryFile,
 ): Promise<RunningWorkload> {
+  const bank = new BankClients(cluster, seed);
+  await bank.start();
   const dashboards = new DashboardUsers(cluster, seed, await cluster.addLinksFrom('page'));
   const clients = new AllClients(cluster, seed, history, (node) => dashboards.load('client', node));
   const heavy = new HeavyWriter(cluster, seed, history);
@@ -44,16 +47,21 @@ async function start(
       return heavy.stop();
     },
     finish: async () => {
+      await bank.finish();
       await recover(cluster, history, clients);
       await dashboards.waitUntilCurrent();
       await watchers.waitUntilCurrent(history.operations);
     },
-    abort: () => Promise.all([clients.stop(), watchers.stop(), dashboards.stop()]),
+    abort: () => {
+      bank.stop();
+      return Promise.all([clients.stop(), watchers.stop(), dashboards.stop()]);
+    },
     check: () => {
       for (const text of checkStaleReads(history.stale, history.operations))
         cluster.reportViolation(text);
       return [
         ...clients.summary,
+        `accounts: ${bank.summary}`,
         `watches: ${watchers.check(history.operations)}`,
         `live page: ${dashboards.check()}`,
       ];

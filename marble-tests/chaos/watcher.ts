@@ -96,7 +96,9 @@ export class Watcher {
 
   private onEvent(received: WatchEvent): void {
     const event =
-      'pairs' in received ? { ...received, pairs: received.pairs.map(shortPair) } : received;
+      'pairs' in received ? { ...received, pairs: checkedPairs(received.pairs) } : received;
+    const hasPairs = 'pairs' in received && received.pairs.length > 0;
+    if (hasPairs && event.type === 'changes' && event.pairs.length === 0) return;
     this.events.push(event);
     if (event.type === 'lost') {
       this.reconnects += 1;
@@ -107,6 +109,11 @@ export class Watcher {
     if (event.type === 'current') this.currentCount += 1;
     this.next = event.index + 1;
   }
+}
+
+/** The accounts have their own checks, and their writes are not in the history. */
+function checkedPairs(pairs: readonly Pair[]): Pair[] {
+  return pairs.filter(([key]) => !key.startsWith('bank/')).map(shortPair);
 }
 
 function shortPair([key, value]: Pair): Pair {
