@@ -22,7 +22,7 @@ const cell = v.strictObject({
 const status = v.strictObject({
   ...{ type: v.literal('status'), at: ms, node: id, cluster: id, pid: count },
   ...{ role, term: count, leader: v.nullable(id), commit: count, applied: count, keys: count },
-  canList: v.optional(v.boolean()),
+  canList: v.exactOptional(v.boolean()),
   members: v.record(id, v.pipe(v.string(), v.minLength(1))),
   config: v.strictObject({ voters: ids, newVoters: ids, nonVoters: ids }),
   ...{ paused: ms, writeMs: ms, notice: v.optional(v.string()) },
