@@ -10,7 +10,9 @@ import {
   map,
   merge,
   of,
+  Subject,
   Subscription,
+  tap,
   switchMap,
   takeUntil,
   timeout,
@@ -49,10 +51,7 @@ export function attach<S>(
   const { limits, report } = sessions.runtime;
   const maxPayload = Math.min(limits.frameBytes, 2 ** 30);
   const sockets = new WebSocketServer({ noServer: true, clientTracking: false, maxPayload });
-  const peers = new Set<SocketPeer<S>>();
-  const attached = new Subscription(() => {
-    for (const peer of peers) peer.close(closeCodes.tryAgain, 'this node stops');
-  });
+  const closing$ = new Subject<void>();
   const onUpgrade = (request: IncomingMessage, stream: Duplex, head: Buffer): void => {
     if (!isAllowedOrigin(request, origins)) {
       return reject(stream, '403 Forbidden: a page of another origin needs the option origins');
@@ -61,15 +60,18 @@ export function attach<S>(
     const accept = (use: (peer: SocketPeer<S>) => void): void =>
       sockets.handleUpgrade(request, stream, head, (socket) => {
         const peer = new SocketPeer(socket, stream, sessions);
-        peers.add(peer);
-        socket.on('close', () => peers.delete(peer));
-        if (attached.closed) peer.close(closeCodes.tryAgain, 'this node stops');
-        else use(peer);
+        closing$
+          .pipe(takeUntil(fromEvent(stream, 'close')))
+          .subscribe(() => peer.close(closeCodes.tryAgain, 'this node stops'));
+        use(peer);
       });
+    const refused$ = closing$.pipe(
+      tap(() => reject(stream, '503 Service Unavailable: this node stops')),
+    );
     authenticated(sessions, request, options)
       .pipe(
         timeout({ first: authenticationMs, scheduler: sessions.scheduler }),
-        takeUntil(merge(fromEvent(stream, 'error'), fromEvent(stream, 'close'))),
+        takeUntil(merge(refused$, fromEvent(stream, 'error'), fromEvent(stream, 'close'))),
       )
       .subscribe({
         next: (caller) =>
@@ -82,9 +84,27 @@ export function attach<S>(
         },
       });
   };
-  attached.add(claimPath(server, path, onUpgrade));
+  const release = claimPath(server, path, onUpgrade);
+  if (release === null)
+    throw new ConfigError('path', `${path} is attached already: choose another`);
+  const attached = new Subscription(release);
+  attached.add(() => closing$.next());
+  attached.add(beforeClose(server, () => closing$.next()));
   attached.add(sessions.ended$.subscribe(() => attached.unsubscribe()));
   return attached;
+}
+
+/** `close` waits for all WebSockets, and no event says that it was called. Returns its undoing. */
+function beforeClose(server: Server, onClosing: () => void): () => void {
+  const close = server.close.bind(server);
+  const closing: typeof close = (callback) => {
+    onClosing();
+    return close(callback);
+  };
+  server.close = closing;
+  return () => {
+    if (server.close === closing) server.close = close;
+  };
 }
 
 /** Asks again if the user was disconnected meanwhile: the answer may be from before a logout. */
@@ -130,6 +150,7 @@ function validate(server: unknown, options: Partial<AttachOptions<unknown>> = {}
   }
   if (!/^\/[^?#\s]*$/.test(options.path ?? '/'))
     throw new ConfigError('path', 'write it as in /live');
+  if (!Array.isArray(options.origins ?? [])) throw new ConfigError('origins', 'give a list');
   const fault = options.origins?.map(validateAllowedOrigin).find(Boolean);
   if (fault) throw new ConfigError('origins', fault);
 }

@@ -12,6 +12,7 @@ import type { Authorize } from '../server/security/rights.js';
 import type { SnapshotFile } from '../storage/disk/disk-store.js';
 import type { AttachOptions } from './attach.js';
 import { attach } from './attach.js';
+import { answerPage } from './dashboard.js';
 import { onlyCommands } from './data/app-state.js';
 import type { App } from './define.js';
 import { leadApp } from './leader/duty.js';
@@ -64,7 +65,12 @@ export function startApp<A extends App>(app: A, options: AppOptions = {}): AppNo
       ? onlyCommands
       : refuseKeys(who, request);
   const host = hostStore(
-    { ...named, ...hostOptionsOf(named, settings.warn), authorize },
+    {
+      ...named,
+      ...hostOptionsOf(named, settings.warn),
+      authorize,
+      onPageRequest: (request, _, who) => Promise.resolve(answerPage(runtime.state, request, who)),
+    },
     runtime.state,
     [
       leadApp(runtime, (user, name, input) =>

@@ -1,13 +1,14 @@
 /** The list of keys in the dashboard. */
 import { isUtf8 } from 'node:buffer';
 import type { Identity } from '../rpc/identity.js';
+import type { DataTable } from '../server/dashboard/protocol.js';
 import type { PageAnswer } from '../server/dashboard/requests.js';
 import type { Range } from './engine/keys.js';
 import { intersect, toKey, withPrefix } from './engine/keys.js';
 import type { Answer, Request } from './protocol.js';
 import type { Operation, StoredEntry } from './transactions/transaction.js';
 
-const maxRows = 50;
+export const maxRows = 50;
 const maxCellBytes = 200;
 
 const columns = ['key', 'value', 'revision', 'expires in'];
@@ -34,12 +35,16 @@ export async function listKeys(
     total += counted?.count ?? 0;
     rows.push(...(listed?.entries ?? []).map(rowOf));
   }
-  const text = who.prefixes.length === 0 ? '' : `You may read only ${who.prefixes.join(', ')}`;
-  return { outcome: 'done', text, tables: [{ name: 'Keys', columns, rows, total }] };
+  return listing([{ name: 'Keys', columns, rows, total }], who);
+}
+
+export function listing(tables: readonly DataTable[], { prefixes }: Identity): PageAnswer {
+  const text = prefixes.length === 0 ? '' : `You may read only ${prefixes.join(', ')}`;
+  return { outcome: 'done', text, tables };
 }
 
 /** In order, and without overlap. */
-function readableRanges(prefix: string, { prefixes }: Identity): Range[] {
+export function readableRanges(prefix: string, { prefixes }: Identity): Range[] {
   const keyOf = (text: string): string => toKey(Buffer.from(text));
   const allowed = prefixes.length === 0 ? [''] : prefixes.map(keyOf).sort();
   return allowed
@@ -53,7 +58,7 @@ function rowOf({ key, value, revision, expiresAt }: StoredEntry): string[] {
   return [cellOf(key), cellOf(value), String(revision), expiresAt === 0 ? '' : `${seconds} s`];
 }
 
-function cellOf(bytes: Uint8Array): string {
+export function cellOf(bytes: Uint8Array): string {
   const shown = bytes.subarray(0, maxCellBytes);
   // `stream` drops a character that is cut in two.
   const text = isUtf8(bytes)

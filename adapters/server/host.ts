@@ -92,7 +92,7 @@ export class HostedNode {
     const others = (this.others = new OtherNodes(options, this.security.tls, this));
     const notices = (this.notices = new Notices((event) => onEvent?.(event)));
     const report = (): StatusReport => this.node.report();
-    const feed = new DashboardFeed({ report });
+    const feed = new DashboardFeed({ report, isApp: application.propose !== undefined });
     const metrics = (this.metrics = new NodeMetrics({
       known: report,
       onAnswered: (elapsedMs, isFailed) => feed.onAnswered(elapsedMs, isFailed),

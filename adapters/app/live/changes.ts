@@ -48,9 +48,9 @@ export function changesOf<S>(sessions: Sessions<S>, name: string): Observable<Ch
       }),
     );
     return merge(changes$, gap$).pipe(
+      takeUntil(ended$),
       observeOn(scheduler),
       mergeAll(),
-      takeUntil(ended$),
       finalize(cancel),
     );
   });

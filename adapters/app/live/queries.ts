@@ -15,7 +15,7 @@ import { Dependencies } from './dependencies.js';
 
 export interface LiveQuery {
   readonly name: string;
-  /** The name and the input, as JSON. */
+  /** The name and the encoded input. */
   readonly call: string;
   readonly input: () => unknown;
   readonly caller: Caller;
@@ -83,7 +83,6 @@ export class Queries {
     const reader = new Reader(state);
     try {
       const query = reachable(app, 'query', name, caller);
-      // The input of the server may be more than JSON shows.
       const known = caller.isTrusted ? undefined : this.shared.get(call);
       if (known !== undefined && known.cost <= maxCost) return known;
       let isPersonal = caller.isTrusted;

@@ -4,6 +4,7 @@
  */
 import type { SchedulerLike } from 'rxjs';
 import { textCodec } from '../../codec/values.js';
+import { toKey } from '../../key-value/engine/keys.js';
 import { digestOf } from '../../replica/state/sessions.js';
 import type { AppError } from '../errors.js';
 import { publicError } from '../errors.js';
@@ -121,7 +122,7 @@ export class Session {
     };
     const query: Subscribed = {
       ...{ id, name, caller, onStale, cost: 0, sent: null },
-      call: caller.isTrusted ? '' : JSON.stringify({ name, input }),
+      call: caller.isTrusted ? '' : JSON.stringify(name) + toKey(encoded),
       input: () => plainValues.decode(encoded),
       cancel: this.host.gateway.confirm(onStale),
     };
@@ -204,12 +205,17 @@ export class Session {
     const ran = [];
     for (const query of stale) {
       usage.recordsRead -= query.cost;
-      const result = host.queries.run(
-        query,
-        limits.recordsRead - (this.caller.isTrusted ? 0 : usage.recordsRead),
-      );
-      usage.recordsRead += query.cost = result?.cost ?? 0;
+      query.cost = 0;
+    }
+    // Queries that fail get the limit once more, which bounds the work of a step.
+    let spare = limits.recordsRead;
+    for (const query of stale) {
+      const used = this.caller.isTrusted ? 0 : usage.recordsRead - Math.min(spare, 0);
+      const room = Math.max(limits.recordsRead - used, 0);
+      const result = host.queries.run(query, room);
       if (result === null) return null;
+      if (result.reads === null) spare -= Math.min(result.cost, room);
+      else usage.recordsRead += query.cost = result.cost;
       ran.push({ query, result });
     }
     stale.clear();

@@ -1,6 +1,16 @@
 /** All sessions of a node, by their users. */
 import type { SchedulerLike } from 'rxjs';
-import { AsyncSubject, filter, interval, merge, share, Subject, takeUntil, tap } from 'rxjs';
+import {
+  AsyncSubject,
+  filter,
+  interval,
+  merge,
+  share,
+  Subject,
+  takeUntil,
+  takeWhile,
+  tap,
+} from 'rxjs';
 import type { Observable } from 'rxjs';
 import { textCodec } from '../../codec/values.js';
 import type { ReplicaNode } from '../../replica/replica-node.js';
@@ -31,6 +41,9 @@ export interface Opened {
 /** While pages are connected, the node confirms this often that it is up to date. */
 const confirmMs = 1000;
 
+/** A user may send the frames of this time at once. */
+export const burstMs = 1000;
+
 export class Sessions<S> implements SessionHost {
   readonly gateway: Gateway<S>;
   readonly scheduler: SchedulerLike;
@@ -41,6 +54,7 @@ export class Sessions<S> implements SessionHost {
   readonly disconnected$ = new Subject<string>();
   readonly ended$ = new AsyncSubject<void>();
   private readonly users = new Map<string, UserSessions>();
+  private readonly lingering = new Set<string>();
   private readonly confirming$: Observable<unknown>;
 
   constructor(
@@ -96,7 +110,7 @@ export class Sessions<S> implements SessionHost {
     const close = (): void => {
       session.close();
       confirming.unsubscribe();
-      if (user.sessions.delete(session) && user.sessions.size === 0) this.users.delete(caller.id);
+      if (user.sessions.delete(session) && user.sessions.size === 0) this.linger(caller.id, user);
     };
     return { session, user, close };
   }
@@ -104,6 +118,25 @@ export class Sessions<S> implements SessionHost {
   /** For the server itself. Nothing refers to it while it has no query and no command. */
   openTrusted(caller: Caller, peer: Peer): Session {
     return new Session(this, caller, peer, unused());
+  }
+
+  /** Keeps what a user without connections still uses, so that reconnecting resets no limit. */
+  private linger(id: string, user: UserSessions): void {
+    const { scheduler, lingering } = this;
+    if (lingering.has(id) || this.node.tracker.phase === 'ended') return;
+    lingering.add(id);
+    const isUsed = (): boolean =>
+      user.pendingCommands > 0 || user.framesUntil > scheduler.now() - burstMs;
+    const complete = (): void => {
+      lingering.delete(id);
+      if (user.sessions.size === 0) this.users.delete(id);
+    };
+    interval(burstMs, scheduler)
+      .pipe(
+        takeWhile(() => user.sessions.size === 0 && isUsed()),
+        takeUntil(this.ended$),
+      )
+      .subscribe({ complete });
   }
 
   private end(id: string, code: number, reason: string): void {

@@ -1,6 +1,6 @@
 /** The session of a page on a WebSocket. */
 import type { Duplex } from 'node:stream';
-import { interval, Subscription } from 'rxjs';
+import { interval, Subscription, timer } from 'rxjs';
 import * as v from 'valibot';
 import type { WebSocket } from 'ws';
 import { validateRequestId } from '../../replica/requests/command-log.js';
@@ -9,6 +9,7 @@ import { closeCodes, maxSubscribeBytes } from '../frames.js';
 import type { Caller } from '../users.js';
 import type { Peer, Session } from './session.js';
 import type { Opened, Sessions } from './sessions.js';
+import { burstMs } from './sessions.js';
 
 const id = v.union([v.pipe(v.number(), v.finite()), v.pipe(v.string(), v.maxLength(128))]);
 const named = { id, name: v.pipe(v.string(), v.maxLength(64)), input: v.optional(v.unknown()) };
@@ -37,8 +38,15 @@ const maxUnreadRefusals = 20_000;
 const pingMs = 30_000;
 const closeTimeoutMs = 1000;
 
+interface Received {
+  readonly bytes: number;
+  readonly handle: () => void;
+}
+
 export class SocketPeer<S> implements Peer {
   private readonly open = new Subscription();
+  /** A paused socket still delivers the rest of its last chunk. */
+  private readonly waiting: Received[] = [];
   private lengthSincePing = 0;
   private awaitsPong = false;
   private unreadRefusals = 0;
@@ -48,7 +56,7 @@ export class SocketPeer<S> implements Peer {
     private readonly stream: Duplex,
     private readonly sessions: Sessions<S>,
   ) {
-    socket.on('error', () => undefined);
+    socket.on('error', () => this.close(closeCodes.tryAgain, 'the connection has failed'));
     socket.on('close', () => this.open.unsubscribe());
   }
 
@@ -69,16 +77,19 @@ export class SocketPeer<S> implements Peer {
     open.add(opened.close);
     open.add(interval(pingMs, sessions.scheduler).subscribe(check));
     this.stream.on('drain', () => opened.session.wake());
-    socket.on('pong', () => {
+    const enqueue = ({ length: bytes }: Buffer, handle: () => void): void => {
+      if (!open.closed && this.waiting.push({ bytes, handle }) === 1) this.pace(opened);
+    };
+    // `ws` answers a ping by itself. That counts like a refusal.
+    const onControl = (data: Buffer): void => enqueue(data, () => this.send([]));
+    socket.on('ping', onControl);
+    socket.on('pong', (data) => {
+      if (!this.awaitsPong) return onControl(data);
       wasAwaited = this.awaitsPong = false;
       if (this.lengthSincePing > windowLength) this.ping();
       opened.session.wake();
     });
-    socket.on('message', (data: Buffer) => {
-      if (open.closed) return;
-      receive(opened.session, data);
-      this.pace(opened, data.length);
-    });
+    socket.on('message', (data: Buffer) => enqueue(data, () => receive(opened.session, data)));
   }
 
   send(frames: readonly string[]): void {
@@ -98,6 +109,7 @@ export class SocketPeer<S> implements Peer {
   close(code: number, reason: string): void {
     this.open.unsubscribe();
     this.socket.close(code, reason);
+    this.socket.resume();
     setTimeout(() => this.socket.terminate(), closeTimeoutMs).unref();
   }
 
@@ -109,19 +121,26 @@ export class SocketPeer<S> implements Peer {
   }
 
   /** Stops reading while the user is more than a second ahead of the rate. */
-  private pace({ user }: Opened, bytes: number): void {
+  private pace(opened: Opened): void {
+    const { waiting, socket, open } = this;
     const { scheduler, runtime } = this.sessions;
-    const now = scheduler.now();
-    const costMs = (1000 * (1 + (bytes >> 12))) / runtime.limits.framesPerSecond;
-    user.framesUntil = Math.max(user.framesUntil, now - 1000) + costMs;
-    if (user.framesUntil <= now || this.socket.isPaused) return;
-    const resumeWhenDue = (): void => {
-      const waitMs = user.framesUntil - scheduler.now();
-      if (waitMs <= 0) this.socket.resume();
-      else this.open.add(scheduler.schedule(resumeWhenDue, waitMs));
-    };
-    this.socket.pause();
-    resumeWhenDue();
+    const { user } = opened;
+    while (waiting[0] !== undefined && !open.closed) {
+      const now = scheduler.now();
+      const turn = Math.max(user.framesUntil, now - burstMs);
+      const frames = 1 + (waiting[0].bytes >> 12);
+      user.framesUntil = turn + (1000 * frames) / runtime.limits.framesPerSecond;
+      if (turn > now) {
+        const onTurn = (): void => {
+          waiting.shift()?.handle();
+          this.pace(opened);
+        };
+        socket.pause();
+        return open.add(timer(turn - now, scheduler).subscribe(onTurn));
+      }
+      waiting.shift()?.handle();
+    }
+    if (socket.isPaused) socket.resume();
   }
 }
 

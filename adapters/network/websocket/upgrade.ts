@@ -73,27 +73,37 @@ export function acceptSockets(
 }
 
 /**
- * Takes a path on a server of the user. Its other `upgrade` listeners do not see these requests:
- * those of `ws` and Fastify destroy each connection for a path that they do not know. Returns a
- * function that gives the path back.
+ * Takes a path on a server of the user. Returns a function that gives it back, or null if the path
+ * is taken.
  */
-export function claimPath(server: Server, path: string, handler: Handler): () => void {
+export function claimPath(server: Server, path: string, handler: Handler): (() => void) | null {
+  if (routers.get(server)?.routes.has(path) === true) return null;
   const remove = addRoute(server, path, handler);
-  const emit = server.emit.bind(server) as (event: string, ...args: unknown[]) => boolean;
-  let isClaimed = true;
-  const claiming: typeof emit = (event, ...args) => {
-    const [request, stream, head] = args as Parameters<Handler>;
-    const isOwn = isClaimed && event === 'upgrade' && pathOf(request) === path;
-    if (!isOwn || !offersWebSocket(request)) return emit(event, ...args);
-    handler(request, stream, head);
-    return true;
+  // The event comes before the listener is added.
+  const onListener = (event: unknown): void => {
+    if (event === 'upgrade') queueMicrotask(() => hideRoutes(server));
   };
-  server.emit = claiming;
+  hideRoutes(server.on('newListener', onListener));
   return () => {
-    isClaimed = false;
-    if (server.emit === claiming) server.emit = emit;
+    server.off('newListener', onListener);
     remove();
   };
+}
+
+const ownListeners = new WeakSet<Handler>();
+
+/** The `upgrade` listeners of `ws` and Fastify destroy a connection for a path that they lack. */
+function hideRoutes(server: Server): void {
+  for (const other of server.rawListeners('upgrade') as (Handler & { listener?: Handler })[]) {
+    if (ownListeners.has(other)) continue;
+    const filtered: Handler = (request, ...rest) => {
+      const isOwn = offersWebSocket(request) && routers.get(server)?.routes.has(pathOf(request));
+      if (isOwn !== true) other.call(server, request, ...rest);
+    };
+    // With `listener`, its owner can still remove it, as after `once`.
+    ownListeners.add(Object.assign(filtered, { listener: other.listener ?? other }));
+    server.off('upgrade', other).on('upgrade', filtered);
+  }
 }
 
 function pathOf({ url = '' }: IncomingMessage): string {
@@ -125,12 +135,13 @@ function addRouter(server: SelectiveServer): Router {
   const onUpgrade: Handler = (request, stream, head) => {
     // Node also emits requests that came before the connection was closed.
     if (stream.destroyed) return;
-    if (!offersWebSocket(request)) return ignoreUpgrade(server, request, stream, head);
     const found = routes.get(pathOf(request));
-    if (found !== undefined) return found(request, stream, head);
+    if (found !== undefined && offersWebSocket(request)) return found(request, stream, head);
     if (server.listenerCount('upgrade') > 1) return;
+    if (!offersWebSocket(request)) return ignoreUpgrade(server, request, stream, head);
     reject(stream, `404 Not Found: the WebSocket paths are ${[...routes.keys()].join(', ')}`);
   };
+  ownListeners.add(onUpgrade);
   server.on('upgrade', onUpgrade);
   const { shouldUpgradeCallback: accepts } = server;
   if (accepts !== undefined) {

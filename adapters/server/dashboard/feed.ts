@@ -21,6 +21,8 @@ import type { StatusReport } from '../../replica/status-report.js';
 
 export interface DashboardFeedOptions {
   readonly report: () => StatusReport;
+  /** Default false. */
+  readonly isApp?: boolean;
   /** Interval of the event frames. Every second one is followed by a status. Default 150. */
   readonly periodMs?: number;
   /** A monotonic clock in milliseconds. Default: `performance`, since 1970. */
@@ -123,6 +125,7 @@ export class DashboardFeed {
     const { commit, applied, keys, members, paused, writeMs, notice, health, history } = rest;
     return {
       ...{ type: 'status', canList: true, at: this.now(), node, cluster, pid, role, term, leader },
+      ...(this.options.isApp === true && { isApp: true }),
       ...(keys !== undefined && { keys }),
       ...{ commit, applied, members, config, log: log ?? emptyLog, paused, writeMs },
       ...{ peers, load, notice, health, history },

@@ -27,6 +27,8 @@ export interface StatusFrame {
   readonly type: 'status';
   /** An older node closes the connection at the request `list`. */
   readonly canList?: boolean;
+  /** Only the commands of the app change the data. */
+  readonly isApp?: boolean;
   readonly at: number;
   readonly node: NodeId;
   readonly cluster: string;

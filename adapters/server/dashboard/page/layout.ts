@@ -50,7 +50,7 @@ export function page(options: PageOptions): TemplateResult {
       </p>
     </header>
     <main>
-      ${timeView(player, diagram, hint)} ${model.isKeyValueStore ? form.template : nothing}
+      ${timeView(player, diagram, hint)} ${model.canPut ? form.template : nothing}
       <section class="now" aria-label="Cluster">
         <h2>Cluster</h2>
         ${ringView(player, moment)}

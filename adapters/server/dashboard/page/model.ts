@@ -148,6 +148,10 @@ export class Model {
     return [...this.nodes.values()].some(({ status }) => status !== null && 'keys' in status);
   }
 
+  get canPut(): boolean {
+    return this.isKeyValueStore && ![...this.nodes.values()].some(({ status }) => status?.isApp);
+  }
+
   private onFrame(node: Member, frame: DashboardFrame, now: number): void {
     node.lastFrameAt = now;
     if (frame.type === 'answer') return;
