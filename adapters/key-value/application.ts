@@ -103,10 +103,16 @@ export class KeyValueApplication implements Application {
     if (!this.upgrade.isDone) return applied[this.change(decodeCommand(bytes))];
     const revision = revisionAt(index, offset);
     if (!isTransaction(bytes)) return applied[this.change(decodeCommand(bytes), revision)];
-    const execution = new Execution(this.store, decodeTransaction(bytes), revision, timeOf(bytes));
+    const transaction = decodeTransaction(bytes);
+    const execution = new Execution(this.store, transaction, revision, timeOf(bytes));
     const result = encodeAnswer(execution.run());
     const { changes } = execution;
-    return { result, isChanged: changes.length > 0, effect: encodeEffect(changes) };
+    const onlyPuts = transaction.operations.every(({ type }) => type === 'put');
+    return {
+      result,
+      isChanged: changes.length > 0,
+      effect: onlyPuts ? bytes : encodeEffect(changes),
+    };
   }
 
   change(command: Command, revision = firstRevision): Result {

@@ -14,6 +14,7 @@ import type { OrderedMap } from './engine/ordered-map.js';
 import { keyBytesOf, valueOf } from './engine/records.js';
 import type { KeyChange, WatchAnswer, WatchRequest } from './protocol.js';
 import { changesOf } from './protocol.js';
+import { decodeTransaction, isTransaction } from './transactions/encoding.js';
 
 /** The limit of a `Backlog`. It is low, because each client has its own. */
 const maxBacklogBytes = 256 << 10;
@@ -88,9 +89,14 @@ export function encodeEffect(changes: readonly (readonly [Key, Uint8Array | null
   return packTemporary(fields);
 }
 
-/** An effect is a MessagePack list, and a single command begins with a low byte. */
+/** An effect is a MessagePack list, or a command that shows all its changes. */
 function decodeEffect(bytes: Uint8Array): KeyChange[] {
   if ((bytes[0] ?? 0) >= 0x90) return changesOf(unpackList(bytes));
+  if (isTransaction(bytes)) {
+    return decodeTransaction(bytes).operations.flatMap((step) =>
+      step.type === 'put' ? { key: toBytes(step.key), value: step.value } : [],
+    );
+  }
   const command = decodeCommand(bytes);
   return [{ key: command.key, value: command.type === 'put' ? command.value : null }];
 }

@@ -6,7 +6,7 @@
  */
 import type { Key, Range } from './keys.js';
 import { keyAfter } from './keys.js';
-import { fitsInPage, Page, totalBytes } from './page.js';
+import { fitsInPage, Page, slotBytes, totalBytes } from './page.js';
 import type { Fields, StoredRecord } from './records.js';
 import { headBytes, keyOf, sizeOf, toRecord } from './records.js';
 import { newTree } from './tree.js';
@@ -49,7 +49,7 @@ export class OrderedMap {
     if (old === null) this.size += 1;
     else page.remove(place);
     if (!page.insert(place, fields)) this.grow(page, place, toRecord(fields));
-    else if (page.isSparse) this.shrink(page);
+    else if (growth < 0 && page.isSparse) this.shrink(page);
   }
 
   /** False: there is no such key. */
@@ -102,7 +102,10 @@ export class OrderedMap {
   private grow(page: Page, place: number, record: StoredRecord): void {
     // Keys often arrive in order, so a full page stays full.
     if (place === page.count && !fitsInPage(place + 1, page.usedBytes + record.length)) {
-      return this.pack(keyAfter(keyOf(page.record(place - 1))), [record]);
+      const start = keyAfter(keyOf(page.record(place - 1)));
+      const isFilling = place > 1 && page.start === this.pages.maxKey();
+      const expectedBytes = isFilling ? page.usedBytes + slotBytes * place : 0;
+      return void this.pages.set(start, new Page(start, [record], expectedBytes));
     }
     const records = page.records();
     records.splice(place, 0, record);

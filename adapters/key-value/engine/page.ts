@@ -6,7 +6,7 @@ import type { Key } from './keys.js';
 import type { Fields, StoredRecord } from './records.js';
 import { compareAt, sizeAt, sizeOf, writeRecord } from './records.js';
 
-const slotBytes = 2;
+export const slotBytes = 2;
 
 /** A page with one record may be larger. */
 export function fitsInPage(count: number, bytes: number): boolean {
@@ -24,14 +24,15 @@ export class Page {
   private readonly bytes: Uint8Array;
   private end = 0;
 
-  /** `start`: the lowest key that belongs here. */
+  /** `start`: the lowest key that belongs here. `expectedBytes`: it has at least this size. */
   constructor(
     readonly start: Key,
     records: readonly StoredRecord[],
+    expectedBytes = 0,
   ) {
     const used = (this.usedBytes = totalBytes(records));
     const spare = records.length < 4 && used > 1024 ? 0 : 128 + (used >> 2);
-    this.bytes = new Uint8Array(used + spare + slotBytes * records.length);
+    this.bytes = new Uint8Array(Math.max(expectedBytes, used + spare + slotBytes * records.length));
     for (const record of records) {
       this.bytes.set(record, this.end);
       this.point(this.count++, record.length);

@@ -42,7 +42,7 @@ export function setTime(bytes: Uint8Array, now: number): void {
 }
 
 export function encodeTransaction({ checks, operations }: Transaction, now = 0): Uint8Array {
-  const checkRows = checks.map(({ key, expected }) => [toBytes(key), expected]);
+  const checkRows = checks.map(({ key, expected }) => [keyField(key), expected]);
   const body = packTemporary([checkRows, operations.map(rowOf)]);
   const bytes = new Uint8Array(headBytes + body.length);
   bytes[0] = kind;
@@ -62,13 +62,13 @@ export function decodeTransaction(bytes: Uint8Array): Transaction {
 
 function rowOf(step: Operation): Row {
   const code = types.indexOf(step.type);
-  if (step.type === 'put') return [code, toBytes(step.key), step.value, step.ttlMs, step.lease];
-  if ('key' in step) return [code, toBytes(step.key)];
+  if (step.type === 'put') return [code, keyField(step.key), step.value, step.ttlMs, step.lease];
+  if ('key' in step) return [code, keyField(step.key)];
   if (step.type === 'grant') return [code, step.lease, step.ttlMs];
   if ('lease' in step) return [code, step.lease];
   if (step.type === 'expire') return [code];
   const { start, end } = step.range;
-  const row = [code, toBytes(start), end === allKeys.end ? null : toBytes(end)];
+  const row = [code, keyField(start), end === allKeys.end ? null : keyField(end)];
   return step.type === 'list' ? [...row, step.limit, step.isReversed] : row;
 }
 
@@ -168,8 +168,15 @@ function asRange(start: unknown, end: unknown): Range {
   return { start: asKey(start), end: end === null ? allKeys.end : asKey(end) };
 }
 
+const ascii = /^[ -~]*$/;
+
+/** Most keys are text, which msgpackr handles faster than bytes. */
+function keyField(key: Key): string | Uint8Array {
+  return ascii.test(key) ? key : toBytes(key);
+}
+
 function asKey(field: unknown): Key {
-  return toKey(asBytes(field));
+  return typeof field === 'string' && ascii.test(field) ? field : toKey(asBytes(field));
 }
 
 function asBytes(field: unknown): Uint8Array {
