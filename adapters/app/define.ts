@@ -129,6 +129,8 @@ export function defineApp<U extends Schema, Tables extends TableDefinitions>(
   schema: AppSchema<U, Tables>,
 ): AppBuilder<U, Tables> {
   requireSchema('user', schema.user);
+  if (typeof schema.tables !== 'object')
+    throw new ConfigError('tables', 'give { name: table(schema) }');
   const both = (kind: Kind): unknown =>
     Object.assign(definer(kind, true), { internal: definer(kind, false) });
   const app = (procedures: Procedures): App<U, Tables> => {
@@ -165,6 +167,12 @@ function validate(name: string, procedures: Procedures): void {
     throw new ConfigError(`${name}.onFailed`, `there is no command ${onFailed}`);
   }
   for (const [field, number] of Object.entries(numbers)) {
+    if (!['attempts', 'backoffMs', 'timeoutMs'].includes(field)) {
+      throw new ConfigError(
+        `${name}.${field}`,
+        'a task has attempts, backoffMs, timeoutMs and onFailed',
+      );
+    }
     if (number >= 1 && number <= maxDelayMs) continue;
     throw new ConfigError(`${name}.${field}`, `give a number from 1 to ${maxDelayMs}`);
   }

@@ -3,7 +3,7 @@ import { Subject } from 'rxjs';
 import type { Receiver } from '../../clock/virtual-time.js';
 import { CommandFailed, NotApplied } from '../../errors.js';
 import { KeyValueApplication } from '../../key-value/application.js';
-import type { Key } from '../../key-value/engine/keys.js';
+import type { Key, Range } from '../../key-value/engine/keys.js';
 import { withPrefix } from '../../key-value/engine/keys.js';
 import { OrderedMap } from '../../key-value/engine/ordered-map.js';
 import type { StoredRecord } from '../../key-value/engine/records.js';
@@ -16,7 +16,15 @@ import type { App } from '../define.js';
 import { isCall } from '../leader/calls.js';
 import { plainValues } from '../users.js';
 import type { IndexLayout, TableLayout } from './layout.js';
-import { indexChanges, isIndexKey, keyOfValue, layoutOf, ownKeys, timersTable } from './layout.js';
+import {
+  collisionsOf,
+  indexChanges,
+  isIndexKey,
+  keyOfValue,
+  layoutOf,
+  ownKeys,
+  timersTable,
+} from './layout.js';
 
 export interface MigrationProgress {
   /** Those that have begun. */
@@ -51,6 +59,8 @@ export class AppState extends KeyValueApplication {
   onCall: (call: Uint8Array, receiver: Receiver<Uint8Array>) => void = (_, receiver) =>
     receiver.reject(new NotApplied('the node is still starting'));
   private indexes = new OrderedMap();
+  /** Of unique indexes: records that a program without the index has written. */
+  private readonly duplicates = new Map<IndexLayout, number>();
   private readonly progress = new Map<string, MigrationProgress>();
 
   /** Throws a ConfigError. */
@@ -70,7 +80,16 @@ export class AppState extends KeyValueApplication {
     const failed = this.indexes.count(withPrefix(byTime.prefix + keyOfValue('failed')));
     const notices = [...this.tables.values()].flatMap((table) => this.obstacleOf(table) ?? []);
     if (failed > 0) notices.push(`has ${failed} failed timers or tasks: see the dashboard`);
-    return super.notice ?? notices[0];
+    for (const { name, indexes } of this.tables.values()) {
+      for (const index of indexes) {
+        const count = this.duplicates.get(index);
+        if (!count) continue;
+        notices.push(
+          `has ${count} duplicates in the unique index ${name}.${index.name}: change or delete them`,
+        );
+      }
+    }
+    return super.notice ?? (notices.length === 0 ? undefined : notices.join('; '));
   }
 
   override validate(bytes: Uint8Array): string | null {
@@ -117,6 +136,7 @@ export class AppState extends KeyValueApplication {
     const store = new Store();
     this.indexes = new OrderedMap();
     this.progress.clear();
+    this.duplicates.clear();
     store.keys.listeners.add((key, old, value) => this.onChange({ key, old, value }));
     this.dropped$.next();
     return store;
@@ -134,13 +154,21 @@ export class AppState extends KeyValueApplication {
     if (table === undefined || table.indexes.length === 0) return;
     const id = key.slice(table.prefix.length);
     const after = value === null ? undefined : plainValues.decode(value);
-    for (const { removed, added } of indexChanges(table, id, decodeRecord(old), after)) {
+    const before = decodeRecord(old);
+    for (const { index, removed, added } of indexChanges(table, id, before, after)) {
       if (removed !== null) this.indexes.delete(removed.key);
+      this.countDuplicate(index, removed && collisionsOf(index, removed, before), -1);
+      this.countDuplicate(index, added && collisionsOf(index, added, after), 1);
       if (added !== null) this.indexes.set(added);
       for (const each of [removed, added]) {
         if (each !== null) this.publish({ key: each.key, old: null, value: null });
       }
     }
+  }
+
+  private countDuplicate(index: IndexLayout, collisions: Range | null, step: number): void {
+    if (collisions === null || this.indexes.scan(collisions, false).next().done) return;
+    this.duplicates.set(index, (this.duplicates.get(index) ?? 0) + step);
   }
 
   private publish(event: KeyEvent): void {

@@ -10,7 +10,17 @@ import type { Bounds, Selection, TableWriter } from '../table.js';
 import { plainValues } from '../users.js';
 import { decodeRecord } from './app-state.js';
 import type { IndexChange, IndexLayout, TableLayout } from './layout.js';
-import { indexChanges, indexedValues, indexEntry, keyOfText, keyOfValue, missingValue, startOfText, textOfKey, timersTable } from './layout.js';
+import {
+  collisionsOf,
+  indexChanges,
+  indexEntry,
+  keyOfText,
+  keyOfValue,
+  missingValue,
+  startOfText,
+  textOfKey,
+  timersTable,
+} from './layout.js';
 import type { Reader } from './reader.js';
 
 const maxKeyBytes = 2048;
@@ -101,7 +111,8 @@ class Selected implements Selection<unknown, unknown> {
   }
 
   #with(changed: Partial<Window>): Selected {
-    if (this.#window.limit < Infinity) throw new TypeError('call take after range, reverse and after');
+    if (this.#window.limit < Infinity)
+      throw new TypeError('call take after range, reverse and after');
     return new Selected(this.#source, { ...this.#window, ...changed });
   }
 
@@ -130,10 +141,20 @@ class Selected implements Selection<unknown, unknown> {
   }
 }
 
+/** Throws a TypeError for a value that would select the records that lack the field. */
+function keyOfArgument(value: unknown): Key {
+  const key = keyOfValue(value);
+  if (key !== missingValue || value === null || value === undefined) return key;
+  const kind = typeof value === 'number' ? 'NaN' : typeof value;
+  throw new TypeError(`an index has no ${kind}: give a string, number, boolean, Date or null`);
+}
+
 /** A record that lacks the field is within no bounds. */
 function rangeOf({ prefix, hasField }: Source, bound: string, value: unknown): Range {
   const lowest = hasField ? withPrefix(prefix + missingValue).end : prefix;
-  const equal = hasField ? withPrefix(prefix + keyOfValue(value)) : onlyKey(prefix + keyOfText(value));
+  const equal = hasField
+    ? withPrefix(prefix + keyOfArgument(value))
+    : onlyKey(prefix + keyOfText(value));
   switch (bound) {
     case 'gt':
     case 'gte':
@@ -158,7 +179,10 @@ export class Table extends Selected implements TableWriter<unknown> {
     this.#layout = table;
     for (const index of table.indexes) {
       Reflect.set(this, index.name, (...values: unknown[]): Selected => {
-        const prefix = index.prefix + values.map(keyOfValue).join('');
+        if (values.length > index.fields.length) {
+          throw new TypeError(`${index.name} has only the fields ${index.fields.join(', ')}`);
+        }
+        const prefix = index.prefix + values.map(keyOfArgument).join('');
         const hasField = values.length < index.fields.length;
         return new Selected({ reader, table, index, prefix, hasField });
       });
@@ -171,7 +195,8 @@ export class Table extends Selected implements TableWriter<unknown> {
 
   set(key: string, given: unknown): void {
     const { schema, name } = this.#layout;
-    const invalid = (issue: string): Error => new TypeError(`a record of ${name} is invalid: ${issue}`);
+    const invalid = (issue: string): Error =>
+      new TypeError(`a record of ${name} is invalid: ${issue}`);
     const record = schema === null ? given : parse(schema, given, invalid);
     if (record === undefined) throw invalid('it is undefined');
     const [id, value] = [keyOfText(key), plainValues.encode(record)];
@@ -195,7 +220,8 @@ export class Table extends Selected implements TableWriter<unknown> {
     const before = table.indexes.length === 0 ? undefined : decodeRecord(reader.get(key));
     const changes = indexChanges(table, id, before, record);
     // Check first: the command may catch the refusal.
-    for (const change of changes) this.#requireUnique(change, record);
+    const checked = table.isMigrating ? indexChanges(table, id, undefined, record) : changes;
+    for (const change of checked) this.#requireUnique(change, record);
     reader.write(key, value && { key, value, revision: 0, expiry: 0 });
     for (const { removed, added } of changes) {
       if (removed !== null) reader.write(removed.key, null);
@@ -204,9 +230,10 @@ export class Table extends Selected implements TableWriter<unknown> {
   }
 
   #requireUnique({ index, added }: IndexChange, record: unknown): void {
-    if (!index.isUnique || added === null || indexedValues(index, record).includes(missingValue)) return;
-    const same = withPrefix(added.key.slice(0, added.revision));
-    if (this.#reader.list(same, false, 1).length === 0) return;
+    const same = added && collisionsOf(index, added, record);
+    if (added === null || same === null) return;
+    const range = this.#layout.isMigrating ? { ...same, end: added.key } : same;
+    if (this.#reader.list(range, false, 1).length === 0) return;
     throw new Refused('duplicate', `another record has this ${index.fields.join(' and ')}`);
   }
 }

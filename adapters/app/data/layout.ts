@@ -4,8 +4,8 @@
  */
 import { ConfigError } from '../../../lib/config.js';
 import { textCodec } from '../../codec/values.js';
-import type { Key } from '../../key-value/engine/keys.js';
-import { numberKey, toBytes, toKey } from '../../key-value/engine/keys.js';
+import type { Key, Range } from '../../key-value/engine/keys.js';
+import { numberKey, toBytes, toKey, withPrefix } from '../../key-value/engine/keys.js';
 import type { Fields } from '../../key-value/engine/records.js';
 import { noValue } from '../../key-value/engine/records.js';
 import { requireName, requireSchema } from '../define.js';
@@ -36,16 +36,22 @@ export interface TableLayout {
   readonly schema: Schema | null;
   readonly indexes: readonly IndexLayout[];
   readonly migrations: readonly (readonly [name: string, migrate: Migration])[];
+  /** The records after the one that is written still have their old values. */
+  readonly isMigrating?: boolean;
 }
 
-const methods = 'get set delete range reverse after take keys values entries first count'.split(' ');
+const methods = 'get set delete range reverse after take keys values entries first count'.split(
+  ' ',
+);
 
 /** Throws a ConfigError. */
 export function layoutOf(tables: TableDefinitions): ReadonlyMap<string, TableLayout> {
   let indexCount = 0;
   const indexOf = ([name, definition]: [string, IndexDefinition]): IndexLayout => {
     const isUnique = !Array.isArray(definition);
-    const fields: unknown = isUnique ? (definition as { unique?: unknown } | null)?.unique : definition;
+    const fields: unknown = isUnique
+      ? (definition as { unique?: unknown } | null)?.unique
+      : definition;
     if (methods.includes(name)) throw new ConfigError(name, 'tables have a method of this name');
     if (!Array.isArray(fields) || fields.length === 0) {
       throw new ConfigError(name, "an index is ['field', …] or { unique: ['field', …] }");
@@ -59,7 +65,7 @@ export function layoutOf(tables: TableDefinitions): ReadonlyMap<string, TableLay
     const [other] = Object.keys(rest);
     if (other !== undefined) throw new ConfigError(other, 'a table has indexes and migrations');
   }
-  const timers = { schema: null, indexes: { byTime: ['queue', 'at'] }, migrations: {} };
+  const timers = { schema: null, indexes: { byTime: ['queue', 'at', 'order'] }, migrations: {} };
   const all = [...Object.entries(tables), [timersTable, timers] as const];
   return new Map(
     all.map(([name, { schema, indexes, migrations }]) => [
@@ -105,7 +111,7 @@ export function startOfText(text: string): Key {
 }
 
 /** Stored records may be of an earlier shape. */
-export function indexedValues({ fields }: IndexLayout, record: unknown): Key[] {
+function indexedValues({ fields }: IndexLayout, record: unknown): Key[] {
   return fields.map((field) => keyOfValue((record as Record<string, unknown> | null)?.[field]));
 }
 
@@ -115,6 +121,12 @@ export function indexEntry(index: IndexLayout, id: Key, record: unknown): Fields
   return { key: start + id, value: noValue, revision: start.length, expiry: 0 };
 }
 
+/** The entries that collide with this entry of a record. Null: none can. */
+export function collisionsOf(index: IndexLayout, entry: Fields, record: unknown): Range | null {
+  if (!index.isUnique || indexedValues(index, record).includes(missingValue)) return null;
+  return withPrefix(entry.key.slice(0, entry.revision));
+}
+
 export interface IndexChange {
   readonly index: IndexLayout;
   readonly removed: Fields | null;
@@ -122,7 +134,12 @@ export interface IndexChange {
 }
 
 /** Undefined: there is no record. */
-export function indexChanges(table: TableLayout, id: Key, before: unknown, after: unknown): IndexChange[] {
+export function indexChanges(
+  table: TableLayout,
+  id: Key,
+  before: unknown,
+  after: unknown,
+): IndexChange[] {
   const changes = table.indexes.map((index) => ({
     index,
     removed: before === undefined ? null : indexEntry(index, id, before),

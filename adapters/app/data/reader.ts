@@ -26,7 +26,7 @@ export class Reader implements Reads {
 
   /** Runs code of the user. Catching a limit or a migration there does not make it succeed. */
   run<T>(name: string, maxCost: number, work: () => T): T {
-    this.maxCost = maxCost;
+    this.maxCost = this.cost + maxCost;
     try {
       const result = synchronous(work(), name);
       if (this.fault !== null) throw this.fault;

@@ -19,9 +19,13 @@ import { decodeCall, disconnectCall, encodeList, encodeOutcome, errorFields } fr
 import type { Chain } from './chain.js';
 import { runCommand } from './context.js';
 import type { Draft } from './draft.js';
+import { storeIsFull } from './draft.js';
 
 const hourMs = 3_600_000;
 const maxResultLength = 64 << 10;
+/** Outcomes may exceed the budget by this part of it, so that a full store still overwrites. */
+const reserve = 1 / 8;
+const shortOutcomeLength = 256;
 
 type Stored = readonly [sequence: number, name: string, digest: number, fields: string];
 
@@ -61,8 +65,16 @@ function runOnce(runtime: Runtime, draft: Draft, call: Call): Ran {
     return { fields: errorFields(limitError(limits, 'requestIds')) };
   }
   const ran = attempt(runtime, draft, call);
-  // Calls without an effect must not fill a full store further.
-  if (stored === undefined && draft.writes.length === 0 && draft.freeBytes <= 0) return ran;
+  const needsRoom =
+    stored === undefined || ran.fields.length > Math.max(stored[3].length, shortOutcomeLength);
+  if (needsRoom && draft.freeBytes <= 0 && name !== disconnectCall) {
+    // Calls without an effect must not fill a full store further.
+    if (draft.writes.length === 0) return ran;
+    if (-draft.freeBytes > reserve * runtime.state.maxBytes && draft.growth() >= 0) {
+      draft.undo();
+      return { fields: errorFields(new AppError(codes.full, storeIsFull)) };
+    }
+  }
   // With whole hours, most commands leave the deadline as it is.
   const expiry = (Math.floor(draft.now / hourMs) + 2) * hourMs;
   draft.put(key, encodeList([sequence, name, digest, ran.fields] satisfies Stored), expiry);

@@ -21,6 +21,8 @@ export interface Timer {
   readonly queue: 'command' | 'task' | 'failed';
   /** The next attempt. For a failed one: its removal. */
   readonly at: number;
+  /** Among the timers that were set for the same time. */
+  readonly order: number;
   readonly attempts: number;
   /** Of the last attempt. */
   readonly error?: string;
@@ -28,7 +30,7 @@ export interface Timer {
 
 const maxTimerBytes = 256 << 10;
 
-type Timers = TableReader<Timer, { byTime: ['queue', 'at'] }> & TableWriter<Timer>;
+type Timers = TableReader<Timer, { byTime: ['queue', 'at', 'order'] }> & TableWriter<Timer>;
 
 export function timersOf(reader: Reader): Timers {
   const table: unknown = new Table(reader, reader.state.tables.get(timersTable) as TableLayout);
@@ -54,7 +56,7 @@ export function runCommand(
     },
     cancel: (name: string, key: string): boolean => {
       schedulable(app, name);
-      return timersOf(draft).delete(`${name}/${key}`);
+      return timersOf(draft).delete(timerKey(name, key));
     },
   };
   return synchronous(command.run(context, parseInput(command.input, input)), 'a command');
@@ -79,7 +81,14 @@ export function setTimer(
       `a timer has at most ${maxTimerBytes} bytes: give it the key of a record`,
     );
   }
-  timersOf(draft).set(`${timer.name}/${key}`, { ...timer, id, at, attempts: 0 });
+  const timers = timersOf(draft);
+  const order = (timers.byTime(timer.queue, at).reverse().first()?.order ?? 0) + 1;
+  timers.set(timerKey(timer.name, key), { ...timer, id, at, order, attempts: 0 });
+}
+
+function timerKey(name: string, key: unknown): string {
+  if (typeof key === 'string') return `${name}/${key}`;
+  throw new TypeError(`the key of a timer must be a string, not ${typeof key}`);
 }
 
 function schedulable(app: App, name: string): Procedure {

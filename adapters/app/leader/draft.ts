@@ -32,6 +32,8 @@ export type PendingWrites = Tree<{ readonly record: StoredRecord | null }>;
 /** They leave room in a transaction of the store for the records of rxraft. */
 const maxWritten = { records: 1000, bytes: 1536 << 10 };
 
+export const storeIsFull = 'the store is full: delete records, or raise maxStateBytes';
+
 export class Draft extends Reader {
   /** With the entries of indexes. */
   readonly writes: Write[] = [];
@@ -57,7 +59,7 @@ export class Draft extends Reader {
       const result = super.run(name, maxCost, work);
       if (this.bytes <= this.freeBytes || this.growth() <= Math.max(this.freeBytes, 0))
         return result;
-      return this.fail(codes.full, 'the store is full: delete records, or raise maxStateBytes');
+      return this.fail(codes.full, storeIsFull);
     } catch (error) {
       this.undo(length);
       throw error;
@@ -99,7 +101,8 @@ export class Draft extends Reader {
 
   /** Undoes all but this many writes. */
   undo(kept = 0): void {
-    for (const { key, hidden } of this.writes.splice(kept).reverse()) {
+    for (const { key, fields, hidden } of this.writes.splice(kept).reverse()) {
+      if (fields !== null) this.bytes -= bytesPerKey + key.length + fields.value.length;
       if (hidden === undefined) this.pending.delete(key);
       else this.pending.set(key, hidden);
     }
@@ -131,7 +134,8 @@ export class Draft extends Reader {
     return scanWith(this.pending, this.state.mapOf(range.start), range, isReversed);
   }
 
-  private growth(): number {
+  /** What the writes add to the state, less what they replace. */
+  growth(): number {
     const sizeOf = (record: StoredRecord | null): number =>
       record === null ? 0 : record.length - headBytes + bytesPerKey;
     let growth = 0;

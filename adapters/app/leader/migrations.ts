@@ -3,7 +3,7 @@
  * record is migrated once. Meanwhile no command or query uses the table.
  */
 import type { Observable } from 'rxjs';
-import { defer, EMPTY, switchMap, timer } from 'rxjs';
+import { defer, EMPTY, merge, switchMap, timer } from 'rxjs';
 import { promiseOf } from '../../clock/virtual-time.js';
 import { errorMessage } from '../../errors.js';
 import { atDeadlines } from '../../key-value/deadlines.js';
@@ -20,7 +20,7 @@ import type { Chain } from './chain.js';
 import type { Draft } from './draft.js';
 
 /** A batch ends at the first of them. */
-const batch = { records: 500, bytes: 256 << 10 };
+const batch = { records: 500, bytes: 256 << 10, cost: 5000 };
 const retryMs = 10_000;
 
 export function migrateTables<S>(
@@ -29,29 +29,29 @@ export function migrateTables<S>(
   chain: Chain,
 ): Observable<never> {
   const tables = [...state.tables.values()].filter(({ migrations }) => migrations.length > 0);
-  const open = (): TableLayout | undefined =>
-    tables.find((table) => state.obstacleOf(table) !== null && !state.missingMigration(table));
-  const step$ = defer(() =>
-    promiseOf<Error | null>(
-      (receiver) => chain.run((draft) => migrateBatch(draft, open()), receiver),
-      node.scheduler,
-    ),
-  );
   const pause = (error: Error | null): Observable<0> => {
     if (error === null) return EMPTY;
     report(error, 'a migration');
     return timer(retryMs, node.scheduler);
   };
-  return atDeadlines(node, {
-    next: () => (open() === undefined ? Infinity : 0),
-    now: state.now,
-    onDue: () => step$.pipe(switchMap(pause)),
-  });
+  const migrate = (table: TableLayout): Observable<never> => {
+    const isOpen = (): boolean =>
+      state.obstacleOf(table) !== null && !state.missingMigration(table);
+    const work = (draft: Draft): Error | null => (isOpen() ? migrateBatch(draft, table) : null);
+    const step$ = defer(() =>
+      promiseOf<Error | null>((receiver) => chain.run(work, receiver), node.scheduler),
+    );
+    return atDeadlines(node, {
+      next: () => (isOpen() ? 0 : Infinity),
+      now: state.now,
+      onDue: () => step$.pipe(switchMap(pause)),
+    });
+  };
+  return merge(...tables.map(migrate));
 }
 
 /** Returns the failure, if there is one: it counts only if the state was the committed one. */
-function migrateBatch(draft: Draft, layout: TableLayout | undefined): Error | null {
-  if (layout === undefined) return null;
+function migrateBatch(draft: Draft, layout: TableLayout): Error | null {
   const progressKey = ownKeys.migrations + layout.name;
   const stored = decodeRecord(draft.get(progressKey)) as MigrationProgress | undefined;
   const { names, next } = stored ?? { names: [], next: null };
@@ -60,11 +60,16 @@ function migrateBatch(draft: Draft, layout: TableLayout | undefined): Error | nu
   if (name === undefined || migrate === undefined) return null;
   // Only the last migration leads to the shape of the schema.
   const isLast = place === layout.migrations.length - 1;
-  const table = new Table(draft, isLast ? layout : { ...layout, schema: null });
+  const indexes = layout.indexes.map((index) => ({ ...index, isUnique: false }));
+  const table = new Table(
+    draft,
+    isLast ? { ...layout, isMigrating: true } : { ...layout, schema: null, indexes },
+  );
   const keys = table
     .range({ gte: next ?? '' })
     .take(batch.records + 1)
     .keys();
+  const maxCost = draft.cost + batch.cost;
   let done = 0;
   try {
     draft.run('a migration', Infinity, () => {
@@ -73,7 +78,7 @@ function migrateBatch(draft: Draft, layout: TableLayout | undefined): Error | nu
         if (record === null) table.delete(key);
         else table.set(key, record);
         done += 1;
-        if (draft.bytes > batch.bytes) break;
+        if (draft.bytes > batch.bytes || draft.cost > maxCost) break;
       }
     });
   } catch (cause) {

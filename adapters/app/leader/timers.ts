@@ -10,11 +10,13 @@ import {
   merge,
   mergeMap,
   of,
+  retry,
   Subject,
   switchMap,
   tap,
   throwError,
   timeout,
+  timer as wait,
 } from 'rxjs';
 import { promiseOf } from '../../clock/virtual-time.js';
 import { errorMessage } from '../../errors.js';
@@ -39,6 +41,7 @@ const defaults = { attempts: 20, backoffMs: 1000, timeoutMs: 30_000 };
 const maxBackoffMs = 3_600_000;
 const keepFailedMs = 7 * 86_400_000;
 const migrationRetryMs = 1000;
+const logRetry = { count: 20, delayMs: 100 };
 const timersPerStep = 100;
 const maxRunningTasks = 32;
 
@@ -110,7 +113,11 @@ export class Timers<S> {
         (receiver) => this.chain.run(work, receiver),
         this.node.scheduler,
       ),
-    ).pipe(tap((onCommitted) => onCommitted?.()));
+    ).pipe(
+      // An overloaded log must not cost a task an attempt.
+      retry({ count: logRetry.count, delay: () => wait(logRetry.delayMs, this.node.scheduler) }),
+      tap((onCommitted) => onCommitted?.()),
+    );
   }
 
   private readonly fire: Step = (draft, key, timer) => {

@@ -1,0 +1,97 @@
+/** An app in virtual time that passes in steps, so that a test can await its promises. */
+import { setImmediate } from 'node:timers/promises';
+import { VirtualTimeScheduler } from 'rxjs';
+import { onTestFinished } from 'vitest';
+import type { ServerFrame } from '../../adapters/app/frames.js';
+import type { App, AppError, ReadOnlyDatabase } from '../../adapters/app/index.js';
+import type { LocalApp } from '../../adapters/app/local.js';
+import { callerOf } from '../../adapters/app/users.js';
+import type { AppClusterOptions } from '../../adapters/testing/app-cluster.js';
+import { AppCluster } from '../../adapters/testing/app-cluster.js';
+
+const stepMs = 20;
+
+export class SteppedCluster<A extends App> extends AppCluster<A> {
+  /** What `onError` has received. */
+  readonly reported: string[];
+  readonly virtual: VirtualTimeScheduler;
+
+  constructor(
+    private readonly definition: A,
+    options: AppClusterOptions = {},
+  ) {
+    const scheduler = new VirtualTimeScheduler(undefined, 0);
+    const reported: string[] = [];
+    const onError = (error: unknown, source: string): void =>
+      void reported.push(`${source}: ${(error as Error).message}`);
+    super(definition, { ...options, scheduler, onError });
+    this.reported = reported;
+    this.virtual = scheduler;
+    onTestFinished(() => this.settle(this.stop()));
+  }
+
+  async pass(ms: number): Promise<void> {
+    const end = this.virtual.frame + ms;
+    await this.until(() => this.virtual.frame >= end);
+  }
+
+  async until(isDone: () => boolean): Promise<void> {
+    const { virtual } = this;
+    const end = virtual.frame + 120_000;
+    while (!isDone()) {
+      if (virtual.frame > end) throw new Error(`it does not happen. ${this.reported.join('\n')}`);
+      virtual.maxFrames += stepMs;
+      virtual.flush();
+      virtual.frame = virtual.maxFrames;
+      await setImmediate();
+    }
+  }
+
+  async settle<T>(promise: Promise<T>): Promise<T> {
+    let isSettled = false;
+    void Promise.allSettled([promise]).then(() => (isSettled = true));
+    await this.until(() => isSettled);
+    return promise;
+  }
+
+  /** The code of the error, or `done`. */
+  codeOf(promise: Promise<unknown>): Promise<string> {
+    return this.settle(
+      promise.then(
+        () => 'done',
+        (error: unknown) => (error as AppError).code,
+      ),
+    );
+  }
+
+  select<T>(selector: (db: ReadOnlyDatabase<A['tables']>) => T, id = 'b'): Promise<T> {
+    return this.settle(this.node(id).read(selector));
+  }
+
+  /** Stops these nodes, starts them with this program, and returns the first of them. */
+  async deploy<Next extends App>(app: Next, ids = this.ids): Promise<LocalApp<Next>> {
+    await this.settle(Promise.all(ids.map((id) => this.node(id).stop())));
+    return ids.map((id) => this.start(id, app))[0] as LocalApp<Next>;
+  }
+
+  /** Sends a frame of a page, and returns its value or the code of its error. */
+  async request(user: string, requestId: string, name: string, input?: unknown): Promise<unknown> {
+    const texts: string[] = [];
+    const opened = this.sessions.get('b')?.open(callerOf(this.definition, user, false), {
+      isBusy: false,
+      send: (frames) => void texts.push(...frames),
+      close: () => undefined,
+    });
+    opened?.session.receive({ id: 1, type: 'command', name, input, requestId });
+    await this.until(() => texts.length > 0);
+    opened?.close();
+    const frame = JSON.parse(texts[0] ?? '') as Exclude<ServerFrame, { type: 'pong' }>;
+    return frame.type === 'error' ? frame.error.code : frame.value;
+  }
+
+  get storeOfB() {
+    return this.sessions.get('b')?.runtime.state;
+  }
+}
+
+export const upTo = (length: number): number[] => Array.from({ length }, (_, at) => at);
