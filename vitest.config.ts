@@ -64,6 +64,8 @@ const browserProjects = [
         'idb',
         'immutable',
         'msgpackr',
+        'react',
+        'react-dom/client',
         'rxjs',
         'rxjs-marbles',
         'sorted-btree',
@@ -72,7 +74,7 @@ const browserProjects = [
     },
     test: {
       name: 'within a page',
-      include: inPages,
+      include: [...inPages, 'marble-tests/browser/*.page.ts'],
       ...slowOptions,
       expect: { requireAssertions: true },
       browser: {
@@ -114,6 +116,7 @@ const slowFiles = [
   ...['replica/{custom-replica,disk-check,observe,sessions}', 'key-value/{engine,model,embedded}'],
   ...['testing/{long-diagrams,simulate-command,simulation}', 'linearizability/checker'],
   ...['trace/{recorder,simulated,tampered,trace,volume}', 'lab/{incident,recording,rules}'],
+  'app/{commands,migrations,tables,timers}',
   ...['recipes/lock-turns', 'cli/certs-command', 'bundles'],
 ].map((name) => `marble-tests/${name}.test.ts`);
 
