@@ -26,6 +26,8 @@ import { MemoryCluster } from './memory-cluster.js';
 export interface AppClusterOptions extends MemoryClusterOptions, RuntimeOptions {
   /** Default: no limit. */
   readonly maxStateBytes?: number;
+  /** The time of day on the nodes. Default: the time of the scheduler. */
+  readonly now?: () => number;
 }
 
 const commandTimeoutMs = 30_000;
@@ -48,8 +50,8 @@ export class AppCluster<A extends App> extends MemoryCluster<LocalApp<A> & Membe
   /** Starts a node again, after its `stop()`. `app`: another version of the app. */
   start<Version extends App = A>(id: NodeId, app?: Version): LocalApp<Version> {
     const { options } = this;
-    const { maxStateBytes = Infinity } = options;
-    const settings = { maxStateBytes, warn: console.warn, now: wallClockOf(this.time) };
+    const { maxStateBytes = Infinity, now = wallClockOf(this.time) } = options;
+    const settings = { maxStateBytes, warn: console.warn, now };
     const runtime = runtimeOf(app ?? this.app, options, settings);
     const node = this.startNode(id, options, runtime.state, [
       expireKeys(runtime.state),
@@ -94,7 +96,7 @@ export class AppCluster<A extends App> extends MemoryCluster<LocalApp<A> & Membe
   }
 
   /** A node that is cut off has old timers. */
-  private nextTimer(): number {
+  protected nextTimer(): number {
     const [newest] = [...this.sessions.values()].sort(
       (a, b) => b.node.appliedIndex - a.node.appliedIndex,
     );

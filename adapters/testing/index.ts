@@ -38,6 +38,11 @@ export { storageAcceptance } from './storage-acceptance.js';
 export type { StorageUnderTest } from './storage-run.js';
 
 export { simulate, type SimulationOptions, type SimulationReport } from './simulation/simulate.js';
+export {
+  simulateApp,
+  type AppSimulationOptions,
+  type AppSimulationReport,
+} from './simulation/simulate-app.js';
 export { Violation, type Reproduction, type DiagramOptions } from './simulation/violation.js';
 export { faultKinds, type FaultCounts, type FaultKind, Random } from './simulation/faults.js';
 export type { Application, Put, Registers } from './simulation/application.js';
