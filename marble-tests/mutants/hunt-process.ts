@@ -25,14 +25,16 @@ const sizes = [3, 5, 7];
 
 const send = (message: HuntMessage): void => void process.send?.(message);
 
-const scenario = JSON.parse(process.argv[3] ?? 'null') as Scenario | null;
+const scenario = JSON.parse(process.argv[3] ?? 'null') as Scenario | 'an app' | null;
 const deployment = scenario && (await import('../deployment/scenarios.js'));
+const app = scenario === 'an app' ? await import('../deployment/app-workload.js') : null;
 
 async function hunt(seeds: number): Promise<Catch | null> {
   for (let seed = 1; seed <= seeds; seed += 1) {
     send({ type: 'seed', seed });
     try {
-      if (scenario !== null) await deployment?.simulateDeployment(scenario, seed);
+      if (scenario === 'an app') await app?.simulateSeats(seed);
+      else if (scenario !== null) await deployment?.simulateDeployment(scenario, seed);
       else await simulate({ seed, nodes: sizes[seed % sizes.length] ?? 3, shrinkRuns: 0 });
     } catch (error) {
       const rule = error instanceof Violation ? error.rule : String(error).replace(/\n.*/s, '');

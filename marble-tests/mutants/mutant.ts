@@ -18,7 +18,7 @@ export interface Mutant {
   readonly before: string;
   readonly after: string;
   /** The simulated deployment that finds it. Default: `simulate` runs. */
-  readonly scenario?: Scenario;
+  readonly scenario?: Scenario | 'an app';
   /** The test that finds it. Default: the simulator must find it. */
   readonly test?: NamedTest;
   /** Why the simulator does not find it. */
