@@ -20,6 +20,7 @@ export type {
   When,
 } from './define.js';
 export { AppError, Refused } from './errors.js';
+export type { AsJson } from './schema.js';
 export { table } from './table.js';
 export type {
   Bounds,
@@ -28,4 +29,6 @@ export type {
   ReadOnlyDatabase,
   Selection,
   TableDefinition,
+  TableReader,
+  TableWriter,
 } from './table.js';

@@ -7,10 +7,12 @@ export type Schema<Input = unknown, Output = Input> = StandardSchemaV1<Input, Ou
 export type InputOf<S extends Schema> = StandardSchemaV1.InferInput<S>;
 export type OutputOf<S extends Schema> = StandardSchemaV1.InferOutput<S>;
 
+type Json = string | number | boolean | null | readonly Json[] | { readonly [field: string]: Json };
+
 /** A value after its way through JSON. */
 export type AsJson<T> = T extends Date
   ? string
-  : T extends string | number | boolean
+  : T extends Json
     ? T
     : T extends object
       ? { [Field in keyof T]: AsJson<T[Field]> }

@@ -23,6 +23,7 @@ const blog = app({
     },
   ),
   keys: query(z.number().default(10), ({ db }, count) => db.posts.take(count).keys()),
+  echo: query(z.json(), (_, value) => [value]),
   who: command.internal(({ user }) => user),
   mail: task(z.string(), () => Promise.resolve()),
 });
@@ -34,6 +35,7 @@ it('infers inputs and results from valibot and zod', async () => {
   expect(post).toEqual({ by: 'ann', at: '1970-01-01T00:00:00.001Z', tags: [] });
   expectTypeOf(post).toEqualTypeOf<{ by: string; at: string; tags: string[] } | undefined>();
   expectTypeOf(page.query.keys()).toEqualTypeOf<Observable<string[]>>();
+  page.query.echo(null) satisfies Observable<z.core.util.JSONType[]>;
   expectTypeOf<keyof typeof page.command>().toEqualTypeOf<'post'>();
   expectTypeOf(cluster.node('a').command.who).returns.resolves.toEqualTypeOf<{
     id: string;

@@ -84,9 +84,8 @@ export class AppState extends KeyValueApplication {
       for (const index of indexes) {
         const count = this.duplicates.get(index);
         if (!count) continue;
-        notices.push(
-          `has ${count} duplicates in the unique index ${name}.${index.name}: change or delete them`,
-        );
+        const where = `the unique index ${name}.${index.name}`;
+        notices.push(`has ${count} duplicates in ${where}: change or delete them`);
       }
     }
     return super.notice ?? (notices.length === 0 ? undefined : notices.join('; '));
