@@ -104,6 +104,14 @@ it('applies a requestId once for each user, also after a restart', async () => {
   expect(await cluster.request('bob', 't', 'add', 1)).toBe(3);
 });
 
+it('keeps fewer long results of a user than short ones', async () => {
+  const cluster = new SteppedCluster(counter, { userLimits: { requestIds: 10 } });
+  expect(await cluster.request('ann', 'r', 'put', ['echo', 6000])).toBe(long(6000));
+  expect(await cluster.request('ann', 's', 'put', ['echo', 7000])).toBe('rxraft/limit');
+  expect(await cluster.select((db) => db.texts.get('echo'))).toBe(long(6000));
+  expect(await cluster.request('ann', 't', 'add', 1)).toBe(1);
+});
+
 it('gives out each number of a hot record once, while leaders change', async () => {
   const cluster = new SteppedCluster(counter, { writeMs: { a: 15, b: 25, c: 35 } });
   const pages = cluster.ids.map((id) => cluster.connect(id, [id, ...cluster.ids]));

@@ -22,6 +22,7 @@ import type { Draft } from './draft.js';
 import { storeIsFull } from './draft.js';
 
 const hourMs = 3_600_000;
+const lengthPerId = 512;
 const maxResultLength = 64 << 10;
 /** Outcomes may exceed the budget by this part of it, so that a full store still overwrites. */
 const reserve = 1 / 8;
@@ -57,14 +58,16 @@ function runOnce(runtime: Runtime, draft: Draft, call: Call): Ran {
   const stored = decodeRecord(draft.get(key)) as Stored | undefined;
   if (stored !== undefined && stored[0] >= sequence) return repeated(stored, call, digest);
   const { limits } = runtime;
-  if (
-    stored === undefined &&
-    owner !== '' &&
-    draft.count(withPrefix(prefix)) >= limits.requestIds
-  ) {
-    return { fields: errorFields(limitError(limits, 'requestIds')) };
+  const isOverLimit = (weight: number): boolean =>
+    owner !== '' && weight > 0 && weight * draft.count(withPrefix(prefix)) >= limits.requestIds;
+  const refusal = (): Ran => ({ fields: errorFields(limitError(limits, 'requestIds')) });
+  if (stored === undefined && isOverLimit(1)) return refusal();
+  let ran = attempt(runtime, draft, call);
+  // The longer an outcome, the fewer ids its user may have. That limits their bytes.
+  if (isOverLimit(Math.floor(ran.fields.length / lengthPerId))) {
+    draft.undo();
+    ran = refusal();
   }
-  const ran = attempt(runtime, draft, call);
   const needsRoom =
     stored === undefined || ran.fields.length > Math.max(stored[3].length, shortOutcomeLength);
   if (needsRoom && draft.freeBytes <= 0 && name !== disconnectCall) {
