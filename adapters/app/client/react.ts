@@ -20,6 +20,9 @@ export interface CommandState<Args extends unknown[], Result> {
 
 const loading: QueryState<never> = { value: undefined, error: undefined, isLoading: true };
 
+/** Of the query or its input, without a subscription between them. React itself stops at 25. */
+const maxChanges = 20;
+
 /**
  * Subscribes while the component is mounted, and again when the input is another one as JSON.
  * Queries that change together are rendered together. Pass the query itself, not a new function.
@@ -30,19 +33,27 @@ export function useQuery<Args extends unknown[], Value>(
   query: (...input: Args) => Observable<Value>,
   ...input: NoInfer<Args>
 ): QueryState<Value> {
-  if (typeof query !== 'function') throw new TypeError('write useQuery(api.query.name, input)');
   const key = JSON.stringify(input);
-  const [last, setLast] = useState({ query, key, state: loading as QueryState<Value> });
+  const [last, setLast] = useState({ query, key, state: loading as QueryState<Value>, changes: 0 });
+  if (typeof query !== 'function' || last.changes > maxChanges) {
+    throw new TypeError(
+      'useQuery needs the same function and an equal input when it renders again: write ' +
+        'useQuery(api.query.name, input)',
+    );
+  }
   useEffect(() => {
-    const show = (value?: Value, error?: AppError): void =>
-      setLast({ query, key, state: { value, error, isLoading: false } });
+    const show = (state: QueryState<Value>): void => setLast({ query, key, state, changes: 0 });
+    show(loading);
     const subscription = query(...input).subscribe({
-      next: (value) => show(value),
-      error: (error: unknown) => show(undefined, error as AppError),
+      next: (value) => show({ value, error: undefined, isLoading: false }),
+      error: (error: unknown) =>
+        show({ value: undefined, error: error as AppError, isLoading: false }),
     });
     return () => subscription.unsubscribe();
   }, [query, key]);
-  return last.query === query && last.key === key ? last.state : loading;
+  if (last.query === query && last.key === key) return last.state;
+  setLast({ query, key, state: loading, changes: last.changes + 1 });
+  return loading;
 }
 
 /**
