@@ -89,7 +89,7 @@ const importsGoDown = folders.flatMap((level, depth) =>
 );
 
 export default defineConfig(
-  { ignores: ['dist/', 'coverage/', 'data/'] },
+  { ignores: ['**/dist/', 'coverage/', 'data/'] },
   { linterOptions: { reportUnusedDisableDirectives: 'error' } },
   {
     rules: {
@@ -109,7 +109,7 @@ export default defineConfig(
     },
   },
   {
-    files: ['**/*.ts'],
+    files: ['**/*.{ts,tsx}'],
     extends: [typescript.configs.strictTypeChecked, rxjsX.configs.recommended],
     languageOptions: {
       parserOptions: {

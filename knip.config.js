@@ -13,6 +13,8 @@ export default {
   entry: [
     ...[...targets, ...Object.values(manifest.bin)].map(sourceOf).filter((f) => f.endsWith('.ts')),
     'marble-tests/**/*.test.ts',
+    'marble-tests/browser/*.page.ts',
+    'examples/seats/{server.ts,page.tsx}',
     'marble-tests/mutants/hunt-process.ts',
     'marble-tests/releases/build-release.ts',
   ],

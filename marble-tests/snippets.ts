@@ -31,9 +31,9 @@ export class Snippets {
     );
   }
 
-  write(text: string, name: string): string {
+  write(text: string, name: string, extension = 'ts'): string {
     mkdirSync(this.folder, { recursive: true });
-    const file = join(this.folder, `${name}.ts`);
+    const file = join(this.folder, `${name}.${extension}`);
     writeFileSync(file, text);
     return file;
   }
@@ -60,13 +60,13 @@ export class Snippets {
   }
 }
 
-function errorsOf(files: readonly string[]): string[] {
+export function errorsOf(files: readonly string[]): string[] {
   const { config } = ts.readConfigFile(join(root, 'tsconfig.json'), (name) =>
     ts.sys.readFile(name),
   ) as { config: unknown };
   const { options } = ts.parseJsonConfigFileContent(config, ts.sys, root);
   const program = ts.createProgram(files, { ...options, noUnusedLocals: false });
-  return ts
-    .getPreEmitDiagnostics(program)
+  return files
+    .flatMap((file) => ts.getPreEmitDiagnostics(program, program.getSourceFile(file)))
     .map(({ file, messageText }) => `${file?.fileName}: ${JSON.stringify(messageText)}`);
 }

@@ -2,8 +2,9 @@
  * Compiles the TypeScript of the README as a user would, and runs it. `cluster/readme.test.ts` runs
  * its commands, and its JavaScript.
  */
+import { once } from 'node:events';
 import type { AddressInfo } from 'node:net';
-import { firstValueFrom, timer, toArray, type Observable } from 'rxjs';
+import { firstValueFrom, Subject, timer, toArray, type Observable } from 'rxjs';
 import { afterAll, expect, it, vi } from 'vitest';
 import { WebSocket, WebSocketServer } from 'ws';
 import { clock } from '../../adapters/clock/clock.js';
@@ -79,6 +80,26 @@ it('connects three nodes by rxjs/webSocket and a relay', async () => {
   await vi.waitFor(() => expect(nodes.map(({ sum }) => sum.state)).toEqual([7, 7, 7]), 5000);
   for (const { running } of nodes) running.unsubscribe();
   await vi.waitFor(() => expect(server.clients.size).toBe(0), 5000);
+  server.close();
+});
+
+it('connects again after a crash and an orderly close of the relay, until the node ends', async () => {
+  type Program = { relayNetwork: (id: string, url: string) => Adapters['network'] };
+  const { relayNetwork } = await readme.start<Program>(relay, 'relay');
+  vi.stubGlobal('WebSocket', WebSocket);
+  const server = new WebSocketServer({ host: '127.0.0.1', port: 0 });
+  await once(server, 'listening');
+  const url = `ws://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const connection = async (): Promise<WebSocket> =>
+    (await once(server, 'connection'))[0] as WebSocket;
+  const action$ = new Subject<never>();
+  const running = relayNetwork('a', url)(action$).subscribe();
+  (await connection()).terminate();
+  (await connection()).close(1001);
+  const closed = once(await connection(), 'close');
+  action$.complete();
+  await closed;
+  expect(running.closed).toBe(true);
   server.close();
 });
 

@@ -1,0 +1,135 @@
+/** Compiles the files in the guide to apps, and runs them on real nodes. */
+import { mkdtempSync, rmSync } from 'node:fs';
+import type { Server } from 'node:http';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import type { FastifyInstance } from 'fastify';
+import type { Observable } from 'rxjs';
+import { filter, firstValueFrom } from 'rxjs';
+import { afterAll, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { WebSocket } from 'ws';
+import type { App, Procedure } from '../../adapters/app/index.js';
+import type { AppNode } from '../../adapters/app/node.js';
+import { AppCluster } from '../../adapters/testing/index.js';
+import { freeAddresses } from '../free-addresses.js';
+import { errorsOf, Snippets } from '../snippets.js';
+
+type Guide = App<
+  App['user'],
+  App['tables'],
+  Record<'hold' | 'pay' | 'join', Procedure<'command', true>> &
+    Record<'mine' | 'progress', Procedure<'query', true>>
+>;
+type Served = { node: AppNode<Guide>; server: Server };
+
+const guide = new Snippets(['docs/APPS.md', 'docs/APP-SERVERS.md', 'docs/APP-PAGES.md'], 'apps');
+const ports = (await freeAddresses(4)).map((address) => address.split(':')[1] ?? '');
+const text = guide.text.replace(/\b(?:3000|700[123])\b/g, (port) => ports[Number(port) % 10] ?? '');
+const files = new Map(
+  [...text.matchAll(/```tsx?\n\/\/ (\S+)\.(tsx?)\n([^]*?)```/g)].map(
+    ([, name = '', extension, code = '']) => [name, guide.write(code, name, extension)],
+  ),
+);
+guide.write(
+  `export const userOf = (cookie?: string) => (cookie ? { id: cookie } : null);
+   export const sendMail = async (_to: string, _options: object) => undefined;`,
+  'your-code',
+);
+
+const load = <T>(name: string): Promise<T> =>
+  import(/* @vite-ignore */ files.get(name) ?? '') as Promise<T>;
+const plain = () => load<Record<'mine' | 'hold', (id?: string) => Observable<unknown>>>('plain');
+const ann = { id: 'ann' };
+
+class AnnsSocket extends WebSocket {
+  constructor(url: string) {
+    super(url, { headers: { cookie: ann.id } });
+  }
+}
+
+async function serve(name: string): Promise<AppNode<Guide>> {
+  const { node, server } = await load<Served>(name);
+  onTestFinished(async () => {
+    await node.stop();
+    server.close();
+  });
+  return node;
+}
+
+afterAll(() => guide.remove());
+
+it('compiles', () => {
+  expect(text.match(/```ts/g)).toHaveLength(files.size);
+  expect(errorsOf([...files.values()])).toEqual([]);
+});
+
+describe('its own test', async () => void (await load('seats.test')));
+
+it('runs a task', async () => {
+  const cluster = new AppCluster((await load<{ signup: Guide }>('signup')).signup);
+  onTestFinished(() => cluster.stop());
+  const { command, query } = cluster.connect(ann);
+  await command.join('ann@example.com');
+  expect(await firstValueFrom(query.progress().pipe(filter((each) => each !== 'pending')))).toBe(
+    'sent',
+  );
+});
+
+describe('in an empty folder', () => {
+  const logged: unknown[] = [];
+
+  beforeEach(() => {
+    const [before, folder] = [process.cwd(), mkdtempSync(join(tmpdir(), 'apps-'))];
+    process.chdir(folder);
+    logged.length = 0;
+    vi.spyOn(console, 'log').mockImplementation((value) => logged.push(value));
+    vi.stubGlobal('WebSocket', AnnsSocket);
+    onTestFinished(() => {
+      process.chdir(before);
+      rmSync(folder, { recursive: true });
+    });
+  });
+
+  it('starts one node, which grows to three with its data', async () => {
+    await load('try');
+    expect(logged.at(-1)).toEqual(['A1']);
+    const { start } = await load<{ start: (id: string) => AppNode<Guide> }>('three');
+    const [a, b, c] = [start('a'), start('b'), start('c')];
+    onTestFinished(async () => void (await Promise.all([a, b, c].map((node) => node.stop()))));
+    await a.changeVoters(['a', 'b', 'c']);
+    await a.stop();
+    await b.as(ann).command.hold('A2');
+    expect(await firstValueFrom(c.as(ann).query.mine())).toEqual(['A1', 'A2']);
+  });
+
+  it('serves rxjs/webSocket with node:http, also after a disconnect', async () => {
+    const node = await serve('http');
+    const { mine, hold } = await plain();
+    const subscription = mine().subscribe(console.log);
+    onTestFinished(() => subscription.unsubscribe());
+    await firstValueFrom(hold('A1'));
+    await expect(firstValueFrom(hold('A1'))).rejects.toThrow('taken');
+    await node.disconnect(ann);
+    await firstValueFrom(hold('A2'));
+    await expect.poll(() => logged.at(-1), { timeout: 20_000 }).toEqual(['A1', 'A2']);
+  });
+
+  it('serves connect with Express, and streams the sales', async () => {
+    const node = await serve('express');
+    const { sales } = await load<{ sales: (node: unknown) => Observable<string> }>('sales');
+    const sold = firstValueFrom(sales(node));
+    await node.as(ann).command.hold('A1');
+    vi.stubGlobal('location', new URL(`http://127.0.0.1:${ports[0] ?? ''}`));
+    onTestFinished((await load<{ api: { close: () => void } }>('api')).api.close);
+    await load('page');
+    expect(logged).toEqual([['A1'], 'taken']);
+    await node.as(ann).command.pay('A1');
+    expect(await sold).toBe('A1 is sold');
+  });
+
+  it('serves with Fastify, and stops with it', async () => {
+    const { fastify } = await load<{ fastify: FastifyInstance }>('fastify');
+    onTestFinished(() => fastify.close());
+    expect(await firstValueFrom((await plain()).mine())).toEqual([]);
+  });
+});
