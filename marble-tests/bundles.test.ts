@@ -29,7 +29,6 @@ const nodeOnly = [
   './storage/disk',
   './replica',
   './key-value/node',
-  './keyv',
   './app/node',
   './certificates',
   './trace/file',
@@ -41,7 +40,7 @@ async function bytesOf(contents: string): Promise<number> {
   const { outputFiles } = await build({
     stdin: { contents, resolveDir: root },
     ...{ bundle: true, minify: true, write: false, logLevel: 'silent' },
-    ...{ format: 'esm', platform: 'browser', target: 'es2022', external: ['rxjs'] },
+    ...{ format: 'esm', platform: 'browser', target: 'es2022', external: ['rxjs', 'react'] },
   });
   const sizes = outputFiles.map((each) => gzipSync(each.contents, { level: 9 }).length);
   return sizes.reduce((sum, each) => sum + each, 0);

@@ -23,6 +23,9 @@ import type { RuntimeOptions } from './runtime.js';
 import { runtimeOf } from './runtime.js';
 import { serverFor } from './users.js';
 
+export { ConfigError } from '../../lib/config.js';
+export { ListenError } from '../server/listen.js';
+export { StoreError } from '../storage/store.js';
 export type { AttachOptions } from './attach.js';
 export type { Change } from './live/changes.js';
 export type { LocalApp } from './local.js';

@@ -11,7 +11,7 @@ vi.stubGlobal('IS_REACT_ACT_ENVIRONMENT', true);
 const loading = { isLoading: true };
 const error = new Refused('taken');
 
-function mount<Input, Result>(useHook: (input: Input) => Result, first: Input) {
+function mount<Input, Result>(useHook: (input: Input) => Result, first: NoInfer<Input>) {
   const root = createRoot(document.createElement('div'));
   const renders: Result[] = [];
   const Probe = ({ input }: { input: Input }): undefined => void renders.push(useHook(input));

@@ -3,6 +3,8 @@ import { useCallback, useEffect, useState } from 'react';
 import type { Observable } from 'rxjs';
 import type { AppError } from '../errors.js';
 
+export { AppError, Refused } from '../errors.js';
+
 export interface QueryState<Value> {
   /** Undefined while it loads, and after an error. */
   readonly value: Value | undefined;
