@@ -102,7 +102,7 @@ const ofRuntime = [
   ...['server/{http*,replica,backup,heap}', 'server/security/*', 'server/dashboard/server'],
   ...['storage/disk/!(damage|power-loss)', 'formats/*', 'trace/trace-file', 'clock/runtime'],
   ...['key-value/{client,http*,engine}', 'replica/{client,observe,sessions,unloading}'],
-  'cli/{child-process,input,page-server}',
+  ...['cli/{child-process,input,page-server}', 'app/attach'],
 ].map((name) => `marble-tests/${name}.test.ts`);
 
 /**
@@ -116,7 +116,7 @@ const slowFiles = [
   ...['replica/{custom-replica,disk-check,observe,sessions}', 'key-value/{engine,model,embedded}'],
   ...['testing/{long-diagrams,simulate-command,simulation}', 'linearizability/checker'],
   ...['trace/{recorder,simulated,tampered,trace,volume}', 'lab/{incident,recording,rules}'],
-  'app/{commands,migrations,tables,timers}',
+  'app/{attach,commands,migrations,operating,tables,timers}',
   ...['recipes/lock-turns', 'cli/certs-command', 'bundles'],
 ].map((name) => `marble-tests/${name}.test.ts`);
 

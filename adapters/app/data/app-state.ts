@@ -40,6 +40,9 @@ export interface KeyEvent {
   readonly value: Uint8Array | null;
 }
 
+/** A failed timer is due for its removal after this time. */
+export const keepFailedMs = 7 * 86_400_000;
+
 const notMigrated: MigrationProgress = { names: [], next: null };
 
 /** Any other write would bypass the schemas, the unique indexes and the chain of transactions. */
@@ -77,9 +80,12 @@ export class AppState extends KeyValueApplication {
 
   override get notice(): string | undefined {
     const [byTime] = this.tables.get(timersTable)?.indexes as [IndexLayout];
-    const failed = this.indexes.count(withPrefix(byTime.prefix + keyOfValue('failed')));
+    const { start, end } = withPrefix(byTime.prefix + keyOfValue('failed'));
+    const anHourAgo = keyOfValue(this.now() - 3_600_000 + keepFailedMs);
+    const failed = this.indexes.count({ start: start + anHourAgo, end });
     const notices = [...this.tables.values()].flatMap((table) => this.obstacleOf(table) ?? []);
-    if (failed > 0) notices.push(`has ${failed} failed timers or tasks: see the dashboard`);
+    if (failed > 0)
+      notices.push(`has ${failed} failed among its timers and tasks in the last hour`);
     for (const { name, indexes } of this.tables.values()) {
       for (const index of indexes) {
         const count = this.duplicates.get(index);

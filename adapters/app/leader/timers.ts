@@ -24,6 +24,7 @@ import { atDeadlines } from '../../key-value/deadlines.js';
 import { cancellable } from '../../recipes/while-leader.js';
 import type { NodeView } from '../../replica/node-view.js';
 import type { AppState } from '../data/app-state.js';
+import { keepFailedMs } from '../data/app-state.js';
 import { timersTable } from '../data/layout.js';
 import { Reader } from '../data/reader.js';
 import type { TaskContext, TaskOptions } from '../define.js';
@@ -39,7 +40,6 @@ import type { Draft } from './draft.js';
 
 const defaults = { attempts: 20, backoffMs: 1000, timeoutMs: 30_000 };
 const maxBackoffMs = 3_600_000;
-const keepFailedMs = 7 * 86_400_000;
 const migrationRetryMs = 1000;
 const logRetry = { count: 20, delayMs: 100 };
 const timersPerStep = 100;

@@ -81,12 +81,11 @@ export class Gateway<S> {
     const isRefused = answer.type === 'refused';
     const code = isRefused && answer.reason === 'tooLarge' ? codes.limit : codes.unavailable;
     const { id, application } = this.node.options;
-    const notice = application.notice === undefined ? '' : `. ${id} ${application.notice}`;
+    // A leader that migrates a table makes the forwarding wait, as if there were none.
+    const isHeldUp = this.node.hasLeader && application.notice?.includes('migration') === true;
+    const cause = isHeldUp ? `${id} ${application.notice}` : 'text' in answer && answer.text;
     // The details name nodes and their addresses.
-    const text =
-      isTrusted && 'text' in answer
-        ? answer.text + notice
-        : "the server can't take this command now";
+    const text = (isTrusted && cause) || "the server can't take this command now";
     return {
       fields: errorFields(new AppError(code, text, isRefused ? 'notApplied' : 'unknown')),
       revision: 0,
