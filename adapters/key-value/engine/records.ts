@@ -17,7 +17,7 @@ export interface Fields {
   readonly expiry: number;
 }
 
-export const noValue = new Uint8Array();
+export const noValue: Uint8Array = new Uint8Array();
 
 export function sizeOf({ key, value }: Fields): number {
   return headBytes + key.length + value.length;
