@@ -1,6 +1,7 @@
 /** The command `npm run bench -- [parts…]`. */
 import { writeFileSync } from 'node:fs';
 import { Command, Option } from 'commander';
+import { appPart } from './app/part.js';
 import { chart } from './chart.js';
 import { clusterPart, dispatchPart, nodesPart, readsPart, valuesPart } from './cluster/part.js';
 import { recordPart, selectPart } from './cluster/switched-parts.js';
@@ -33,7 +34,7 @@ interface Options {
 export const parts: readonly Part[] = [
   ...[corePart, operatorPart, clusterPart, readsPart, valuesPart, nodesPart],
   ...[dispatchPart, selectPart, recordPart, growthPart, startPart],
-  ...[storePart, sizePart, snapshotsPart, floodPart],
+  ...[storePart, appPart, sizePart, snapshotsPart, floodPart],
 ];
 
 /** Throws an Error for an unknown name. */

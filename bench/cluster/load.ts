@@ -14,7 +14,7 @@ import { keyName, requests } from './requests.js';
  * Each client sends its next request after the answer to the last one. `fill`, `fillBlocks`: until
  * each key has a value. `paced`: 300 puts a second, also while earlier ones have no answer.
  */
-export type Work = keyof typeof requests | 'dispatch';
+export type Work = keyof typeof requests | 'dispatch' | 'increment';
 
 export interface Load {
   readonly work: Work;
@@ -40,7 +40,7 @@ export interface Measured {
 const pacedPerSecond = 300;
 
 /** More clients share these connections. */
-const maxConnections = 8;
+export const maxConnections = 8;
 
 /** The first part of the time is not measured, because compilers warm up. */
 const warmUpShare = 0.2;
@@ -67,7 +67,10 @@ export async function runLoad(
   }
 }
 
-async function runClients(ask: Ask, { work, clients, seconds, keys }: Load): Promise<Measured> {
+export async function runClients(
+  ask: Ask,
+  { work, clients, seconds, keys }: Load,
+): Promise<Measured> {
   const begin = performance.now();
   const from = begin + seconds * 1000 * warmUpShare;
   const latencies: number[] = [];
@@ -76,7 +79,8 @@ async function runClients(ask: Ask, { work, clients, seconds, keys }: Load): Pro
   const runClient = async (_: unknown, at: number): Promise<void> => {
     for (;;) {
       const sentAt = performance.now();
-      if (isFill ? sent >= keys : sentAt >= begin + seconds * 1000) return;
+      // A pause can last for a whole round, which then goes on until it has a result.
+      if (isFill ? sent >= keys : sentAt >= begin + seconds * 1000 && latencies.length > 0) return;
       sent += 1;
       await ask(at, isFill ? sent - 1 : randomKey(keys));
       if (sentAt >= from) latencies.push(performance.now() - sentAt);
@@ -117,6 +121,7 @@ function connect(
   { work, valueBytes, keys }: Load,
   webSocket: WebSocketClass,
 ): Connection {
+  if (work === 'increment') throw new Error('only an app and etcd increment: choose another work');
   // A long pause of the cluster is a result, not a failure.
   const options = { webSocket, timeoutMs: 120_000, maxPending: 65_536, maxBufferedBytes: 64 << 20 };
   if (work === 'dispatch') {

@@ -85,6 +85,13 @@ func measure(connections []*clientv3.Client, count int, work string, seconds flo
 				if key >= keys || (!isFill && !asked.Before(until)) {
 					return
 				}
+				if work == "increment" {
+					// It counts by its end, because its conflicts can last for most of a round.
+					if increment(client, keyName(key), value, until) && time.Now().After(from) {
+						all[at] = append(all[at], time.Since(asked))
+					}
+					continue
+				}
 				ask(client, work, key, value, keys)
 				if !asked.Before(from) {
 					all[at] = append(all[at], time.Since(asked))
@@ -121,6 +128,29 @@ func must[T any](answer T, err error) T {
 		panic(err)
 	}
 	return answer
+}
+
+// Compares and swaps until it succeeds, or the time is over. A conflict returns the newer record.
+func increment(client *clientv3.Client, key string, initial string, until time.Time) bool {
+	ctx := context.Background()
+	found := must(client.Get(ctx, key)).Kvs
+	for time.Now().Before(until) {
+		record, revision := []byte(initial), int64(0)
+		if len(found) > 0 {
+			record, revision = found[0].Value, found[0].ModRevision
+		}
+		binary.BigEndian.PutUint64(record, binary.BigEndian.Uint64(record)+1)
+		answer := must(client.Txn(ctx).
+			If(clientv3.Compare(clientv3.ModRevision(key), "=", revision)).
+			Then(clientv3.OpPut(key, string(record))).
+			Else(clientv3.OpGet(key)).
+			Commit())
+		if answer.Succeeded {
+			return true
+		}
+		found = answer.Responses[0].GetResponseRange().Kvs
+	}
+	return false
 }
 
 // Reads are linearizable by default.

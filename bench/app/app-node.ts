@@ -1,0 +1,25 @@
+/**
+ * A node of the app. Takes the options of `rxraft node` that the benchmark uses, and `--pages`, the
+ * address of its HTTP server. Each URL is a user.
+ */
+import { createServer } from 'node:http';
+import { parseArgs } from 'node:util';
+import { startApp } from '../../adapters/app/node.js';
+import { counters } from './counters.js';
+
+const text = { type: 'string', default: '' } as const;
+const { values } = parseArgs({
+  options: { id: text, data: text, listen: text, peers: text, pages: text },
+});
+
+const node = startApp(counters, {
+  id: values.id,
+  folder: values.data,
+  nodes: Object.fromEntries(
+    values.peers.split(',').map((peer) => peer.split('=') as [string, string]),
+  ),
+  userLimits: { framesPerSecond: 1e6, requestIds: 1e8 },
+});
+const [host, port] = values.pages.split(':');
+node.attach(createServer().listen(Number(port), host), { authenticate: ({ url }) => url });
+await node.started;
