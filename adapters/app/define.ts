@@ -14,7 +14,7 @@ export interface QueryContext<User, Tables extends TableDefinitions> {
 export interface When {
   /** Default 0. */
   readonly afterMs?: number;
-  /** Instead of `afterMs`: a time of day. */
+  /** Instead of `afterMs`: a Date, or its milliseconds. */
   readonly at?: number | Date;
   /** Replaces the timer that has this name and key. Default: a new timer. */
   readonly key?: string;

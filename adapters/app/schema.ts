@@ -59,6 +59,6 @@ export function valueField(value: unknown): string {
   const fault = validateValue(value, 64);
   if (fault === null) return `"value":${JSON.stringify(value)},`;
   throw new TypeError(
-    `the result is not JSON: ${fault}. End a selection with keys(), values() or entries()`,
+    `the result is not JSON: ${fault}. Spread a Map or Set; read a selection with entries()`,
   );
 }

@@ -1,6 +1,6 @@
 /** Tables and indexes against a sorted list. */
 import fc from 'fast-check';
-import { expect, it } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { z } from 'zod';
 import type { Database, ReadOnlyDatabase, Selection } from '../../adapters/app/index.js';
 import { defineApp, Refused, table } from '../../adapters/app/index.js';
@@ -158,9 +158,42 @@ it.each<[string, (rows: Database<typeof tables>['rows']) => unknown]>([
   ['an index has no NaN', (rows) => rows.byCode().range({ gte: NaN }).keys()],
   ['byCode has only the fields code', (rows) => rows.byCode(...([1, 2] as never as [1])).keys()],
   ['a record of rows is invalid: text', (rows) => rows.set('a', {} as never)],
-  ['End a selection', (rows) => rows.byCode(1)],
+  ['read a selection', (rows) => rows.byCode(1)],
 ])('reports the mistake: %s', async (message, use) => {
   const cluster = new SteppedCluster(app({ use: command(({ db }) => use(db.rows)) }));
   expect(await cluster.codeOf(cluster.connect('ann').command.use())).toBe('rxraft/internal');
   expect(cluster.reported).toEqual([expect.stringContaining(message)]);
+});
+
+it('takes a date that went through a page for that date', async () => {
+  const tables = { posts: table(z.object({ at: z.date() }), { indexes: { byTime: ['at'] } }) };
+  const { command, app } = defineApp({ user: z.string(), tables });
+  const fill = command(({ db }) => {
+    for (const at of upTo(3)) db.posts.set(`${at}`, { at: new Date(at) });
+    const last = JSON.parse(JSON.stringify(db.posts.get('1'))) as { at: Date };
+    const all = db.posts.byTime();
+    const pages = [all.after('1', last), all.range({ lt: last.at }), db.posts.byTime(last.at)];
+    return pages.map((page) => page.keys());
+  });
+  const cluster = new SteppedCluster(app({ fill }));
+  expect(await cluster.settle(cluster.connect('ann').command.fill())).toEqual([
+    ['2'],
+    ['0'],
+    ['1'],
+  ]);
+});
+
+it('warns of duplicates in a new unique index, and of a migration that was removed', async () => {
+  const warn = vi.spyOn(console, 'warn').mockReturnValue();
+  onTestFinished(() => warn.mockRestore());
+  const versionOf = (options: object) => {
+    const tables = { names: table(z.object({ name: z.string() }), options) };
+    const { command, app } = defineApp({ user: z.string(), tables });
+    return app({ add: command(({ db, user }) => db.names.set(user, { name: 'same' })) });
+  };
+  const cluster = new SteppedCluster(versionOf({ migrations: { keep: (old: unknown) => old } }));
+  for (const user of ['ann', 'bob']) await cluster.settle(cluster.connect(user).command.add());
+  await cluster.deploy(versionOf({ indexes: { byName: { unique: ['name'] } } }), ['b']);
+  await cluster.pass(5000);
+  expect(warn.mock.calls).toEqual([[expect.stringMatching(/^b lacks the migration keep.*byName/)]]);
 });

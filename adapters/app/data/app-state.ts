@@ -97,6 +97,12 @@ export class AppState extends KeyValueApplication {
     return super.notice ?? (notices.length === 0 ? undefined : notices.join('; '));
   }
 
+  /** The program lacks a migration of the data, or has a unique index that the data breaks. */
+  get isAtOddsWithData(): boolean {
+    const lacksOne = [...this.tables.values()].some((table) => this.missingMigration(table));
+    return lacksOne || [...this.duplicates.values()].some(Boolean);
+  }
+
   override validate(bytes: Uint8Array): string | null {
     return isCall(bytes) ? null : onlyCommands;
   }

@@ -13,7 +13,6 @@ import type { IndexChange, IndexLayout, TableLayout } from './layout.js';
 import {
   collisionsOf,
   indexChanges,
-  indexEntry,
   keyOfText,
   keyOfValue,
   missingValue,
@@ -81,7 +80,10 @@ class Selected implements Selection<unknown, unknown> {
     const { index, prefix, hasField } = this.#source;
     if (index === null || !hasField) return this.#with({ after: prefix + keyOfText(key) });
     if (record === undefined) throw new TypeError(`after(key, record): ${index.name} needs both`);
-    return this.#with({ after: indexEntry(index, keyOfText(key), record).key });
+    const values = index.fields.map((field): unknown => Reflect.get(record, field));
+    return this.#with({
+      after: withValues(this.#source.reader, index.prefix, values) + keyOfText(key),
+    });
   }
 
   take(count: number): Selected {
@@ -141,6 +143,19 @@ class Selected implements Selection<unknown, unknown> {
   }
 }
 
+const dateInJson = /^\d{4}-\d\d-\d\dT[\d:]{8}\.\d{3}Z$/;
+
+/** A page returns a date as text. Where the index has dates, such a text stands for its date. */
+function withValues(reader: Reader, start: Key, values: readonly unknown[]): Key {
+  return values.reduce((prefix: Key, value) => {
+    if (typeof value !== 'string' || !dateInJson.test(value)) return prefix + keyOfArgument(value);
+    const dates = { start: prefix + keyOfValue(-Infinity), end: prefix + keyOfValue(Infinity) };
+    return (
+      prefix + keyOfArgument(reader.list(dates, false, 1).length > 0 ? new Date(value) : value)
+    );
+  }, start);
+}
+
 /** Throws a TypeError for a value that would select the records that lack the field. */
 function keyOfArgument(value: unknown): Key {
   const key = keyOfValue(value);
@@ -150,10 +165,10 @@ function keyOfArgument(value: unknown): Key {
 }
 
 /** A record that lacks the field is within no bounds. */
-function rangeOf({ prefix, hasField }: Source, bound: string, value: unknown): Range {
+function rangeOf({ reader, prefix, hasField }: Source, bound: string, value: unknown): Range {
   const lowest = hasField ? withPrefix(prefix + missingValue).end : prefix;
   const equal = hasField
-    ? withPrefix(prefix + keyOfArgument(value))
+    ? withPrefix(withValues(reader, prefix, [value]))
     : onlyKey(prefix + keyOfText(value));
   switch (bound) {
     case 'gt':
@@ -182,7 +197,7 @@ export class Table extends Selected implements TableWriter<unknown> {
         if (values.length > index.fields.length) {
           throw new TypeError(`${index.name} has only the fields ${index.fields.join(', ')}`);
         }
-        const prefix = index.prefix + values.map(keyOfArgument).join('');
+        const prefix = withValues(reader, index.prefix, values);
         const hasField = values.length < index.fields.length;
         return new Selected({ reader, table, index, prefix, hasField });
       });

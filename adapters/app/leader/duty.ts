@@ -1,5 +1,6 @@
-/** All that the leader does for an app. */
-import { merge } from 'rxjs';
+/** The background work of an app, most of it on the leader. */
+import { auditTime, filter, merge, take } from 'rxjs';
+import { onEach } from '../../replica/duties/duty.js';
 import { revisionAt } from '../../key-value/transactions/transaction.js';
 import { lastDataIndex } from '../../replica/duties/loading.js';
 import type { Duty } from '../../replica/duties/duty.js';
@@ -20,7 +21,14 @@ export function leadApp<S>(runtime: Runtime, callAs: CallAs): Duty<S> {
     );
     runtime.state.storedRevision = revisionAt(lastDataIndex(node.store.recovered));
     runtime.state.onCall = (call, receiver) => answerCall(runtime, chain, call, receiver);
+    const { state } = runtime;
+    const mismatch$ = node.tracker.applied$.pipe(
+      auditTime(1000, node.scheduler),
+      filter(() => state.isAtOddsWithData),
+      take(1),
+    );
     return merge(
+      onEach(mismatch$, () => state.warn(`${node.options.id} ${state.notice ?? ''}`)),
       migrateTables(runtime, node, chain),
       new Timers(runtime, node, chain, callAs).run(),
     );
