@@ -1,5 +1,5 @@
 /** A command on its way from any node to the leader, and its outcome. Neither is logged. */
-import { DecodeError, packTemporary, unpackList } from '../../codec/message-pack.js';
+import { DecodeError, packTemporary, unpack } from '../../codec/message-pack.js';
 import { isCount } from '../../replica/requests/command-log.js';
 
 export interface Call {
@@ -35,10 +35,7 @@ export function encodeCall(call: Call): Uint8Array {
 
 /** Throws a DecodeError. */
 export function decodeCall(bytes: Uint8Array): Call {
-  const [name, input, user, isTrusted, owner, requestId, sequence] = unpackList(bytes, {
-    depth: 1,
-    maxValues: 16,
-  });
+  const [name, input, user, isTrusted, owner, requestId, sequence] = decodeList(bytes);
   const hasTexts =
     typeof name === 'string' && typeof owner === 'string' && typeof requestId === 'string';
   if (hasTexts && input instanceof Uint8Array && user instanceof Uint8Array && isCount(sequence)) {
@@ -53,13 +50,19 @@ export function encodeOutcome({ fields, revision }: CallOutcome): Uint8Array {
 
 /** Throws a DecodeError. */
 export function decodeOutcome(bytes: Uint8Array): CallOutcome {
-  const [fields, revision] = unpackList(bytes);
+  const [fields, revision] = decodeList(bytes);
   if (typeof fields === 'string' && isCount(revision)) return { fields, revision };
   throw new DecodeError('the outcome of a command has invalid fields');
 }
 
 export function encodeList(fields: readonly unknown[]): Uint8Array {
   return new Uint8Array(packTemporary(fields));
+}
+
+/** For a few bytes, a copy is faster than the views of `unpackList`. */
+export function decodeList(bytes: Uint8Array): readonly unknown[] {
+  const list = unpack(bytes, { depth: 1, maxValues: 2048 });
+  return Array.isArray(list) ? list : [];
 }
 
 export function errorFields(error: Error): string {

@@ -14,12 +14,12 @@ import type { Receiver } from '../../clock/virtual-time.js';
 import { numberBytes, writeNumber } from '../../key-value/engine/keys.js';
 import { valueOf } from '../../key-value/engine/records.js';
 import { newTree } from '../../key-value/engine/tree.js';
-import { encodeTransaction } from '../../key-value/transactions/encoding.js';
-import { toStoreAnswer } from '../../key-value/protocol.js';
+import { answerOf, encodeTransaction } from '../../key-value/transactions/encoding.js';
 import { randomInteger } from '../../replica/requests/command-log.js';
 import type { AppState } from '../data/app-state.js';
 import { ownKeys } from '../data/layout.js';
 import { Slices } from '../slices.js';
+import { decodeList } from './calls.js';
 import type { PendingWrites } from './draft.js';
 import { Draft } from './draft.js';
 
@@ -96,7 +96,7 @@ export class Chain {
     };
     this.log(encodeTransaction({ checks, operations }, draft.now), {
       resolve: (result) => {
-        const isApplied = toStoreAnswer({ type: 'result', result }).type === 'committed';
+        const isApplied = answerOf(decodeList(result))?.type === 'committed';
         onEnd(isApplied);
         receiver.resolve(isApplied);
       },

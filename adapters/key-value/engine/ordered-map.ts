@@ -8,7 +8,7 @@ import type { Key, Range } from './keys.js';
 import { keyAfter } from './keys.js';
 import { fitsInPage, Page, slotBytes, totalBytes } from './page.js';
 import type { Fields, StoredRecord } from './records.js';
-import { headBytes, keyOf, sizeOf, toRecord } from './records.js';
+import { expiryOf, headBytes, keyOf, sizeOf, toRecord } from './records.js';
 import { newTree } from './tree.js';
 
 /** Called before a change, with the record that it replaces, and the new value. */
@@ -37,19 +37,25 @@ export class OrderedMap {
     return page.has(place, key) ? page.record(place) : null;
   }
 
-  set(fields: Fields): void {
+  /** Returns the expiry of the record that it replaces, or 0. */
+  set(fields: Fields): number {
     const { key } = fields;
     const page = this.pageOf(key);
     const place = page.placeOf(key);
     const old = page.has(place, key) ? page.record(place) : null;
     for (const listener of this.listeners) listener(key, old, fields.value);
     const growth = sizeOf(fields) - (old?.length ?? 0);
-    if (growth === 0) return page.overwrite(place, fields);
+    const expiry = old === null ? 0 : expiryOf(old);
+    if (growth === 0) {
+      page.overwrite(place, fields);
+      return expiry;
+    }
     this.recordBytes += growth;
     if (old === null) this.size += 1;
     else page.remove(place);
     if (!page.insert(place, fields)) this.grow(page, place, toRecord(fields));
     else if (growth < 0 && page.isSparse) this.shrink(page);
+    return expiry;
   }
 
   /** False: there is no such key. */

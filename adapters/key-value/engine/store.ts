@@ -42,12 +42,12 @@ export class Store {
   }
 
   put(fields: Fields): void {
-    this.setExpiry(fields.key, fields.expiry);
-    this.keys.set(fields);
+    this.moveTimer(fields.key, this.keys.set(fields), fields.expiry);
   }
 
   delete(key: Key): boolean {
-    this.setExpiry(key, 0);
+    const record = this.timers.size === 0 ? null : this.keys.get(key);
+    if (record !== null) this.moveTimer(key, expiryOf(record), 0);
     return this.keys.delete(key);
   }
 
@@ -94,9 +94,7 @@ export class Store {
     return this.timers.size === 0 ? null : (this.timers.scan(deadlines).next().value ?? null);
   }
 
-  private setExpiry(key: Key, expiry: number): void {
-    const record = this.timers.size === 0 ? null : this.keys.get(key);
-    const old = record === null ? 0 : expiryOf(record);
+  private moveTimer(key: Key, old: number, expiry: number): void {
     if (old === expiry) return;
     if (old !== 0) this.timers.delete(timerName(key, old));
     if (expiry !== 0) this.addTimer(timerName(key, expiry), expiry);
