@@ -25,7 +25,10 @@ function started(options: AppClusterOptions = {}): AppCluster<typeof notes> & Pi
 
 /** Collects the values and the error. */
 function seen(source: ObservableInput<unknown>, all: unknown[] = []): unknown[] {
-  from(source).subscribe({ next: (value) => all.push(value), error: (error) => all.push(error) });
+  from(source).subscribe({
+    next: (value) => all.push(value),
+    error: (error: unknown) => all.push(error),
+  });
   return all;
 }
 

@@ -74,7 +74,8 @@ it('migrates each record once, through a failover between batches and a restart'
   const { cluster, all } = await filled(upTo(1600));
   let runs = 0;
   const counted = (row: Row): Row => {
-    if ((runs += 1) === 700) cluster.cut$.next(['a']);
+    runs += 1;
+    if (runs === 700) cluster.cut$.next(['a']);
     return plusOne(row);
   };
   const next = version({ migrations: { counted } });

@@ -68,7 +68,7 @@ export function page(url: string): AppClient<typeof notes> {
 export class PlainPage {
   readonly frames: ServerFrame[] = [];
   readonly closed: Promise<number>;
-  private readonly frame$ = new ReplaySubject<ServerFrame>();
+  private readonly frame$ = new ReplaySubject<ServerFrame>(Infinity);
   private lastId = 0;
 
   private constructor(readonly socket: WebSocket) {

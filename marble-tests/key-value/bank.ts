@@ -1,8 +1,19 @@
 /** Transfers between accounts, and their checks. The simulator and the chaos test run them. */
 import { isDeepStrictEqual } from 'node:util';
 import type { Observable } from 'rxjs';
-import { defer, finalize, ignoreElements, merge, repeat, retry } from 'rxjs';
-import { switchMap, takeUntil, tap, throwError, timer } from 'rxjs';
+import {
+  defer,
+  finalize,
+  ignoreElements,
+  merge,
+  repeat,
+  retry,
+  switchMap,
+  takeUntil,
+  tap,
+  throwError,
+  timer,
+} from 'rxjs';
 import type { KeyValueStore, Listing, Pair } from '../../adapters/key-value/client.js';
 import { RequestError } from '../../adapters/key-value/client.js';
 import type { Random } from '../../adapters/testing/simulation/faults.js';

@@ -17,12 +17,13 @@ it.each(['a', 'b'])('on %s has a put that follows it before the first election',
 it('gets the current values once, although other writes overflow the recent commands', () => {
   let pieces = 0;
   marbles((m) => {
-    const { put$, watch$, close } = new KeyValueCluster({ ids: ['a'] }).node('a');
+    const { put, put$, watch$, close } = new KeyValueCluster({ ids: ['a'] }).node('a');
     const fill$ = range(60).pipe(concatMap((key) => put$(`w${key}`, 'v'.repeat(270_000))));
     concat(fill$.pipe(ignoreElements()), watch$({ prefix: 'w' }, { after: 0 })).subscribe(
       (event) => {
         if (event.type !== 'current') return;
-        if ((pieces += 1) <= 20 && pieces % 2 === 0) put$('other', 'v'.repeat(1 << 20)).subscribe();
+        pieces += 1;
+        if (pieces <= 20 && pieces % 2 === 0) void put('other', 'v'.repeat(1 << 20));
       },
     );
     m.cold('2s x').subscribe(close);

@@ -151,7 +151,7 @@ it.each([1, 2, 3])('all operations agree with a model, with seed %i', async (see
       expect(await store().count(range)).toBe(rows.length);
     },
     async grant() {
-      const lease$ = new ReplaySubject<Lease>();
+      const lease$ = new ReplaySubject<Lease>(1);
       const holding = stable.lease$({ ttlMs: leaseMs }).subscribe(lease$);
       const lease = await firstValueFrom(lease$);
       model.leases.set(lease, model.now + leaseMs);

@@ -89,7 +89,8 @@ export class Reader implements Reads {
 
   protected charge(cost: number): void {
     if (this.isClosed) throw new TypeError('db is valid only until its command or query returns');
-    if ((this.cost += cost) <= this.maxCost) return;
+    this.cost += cost;
+    if (this.cost <= this.maxCost) return;
     this.fail(codes.limit, 'the limit userLimits.recordsRead is reached: use an index, or take()');
   }
 

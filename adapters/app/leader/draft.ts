@@ -83,7 +83,9 @@ export class Draft extends Reader {
     this.charge(0);
     if (written !== null && !isIndexKey(key)) {
       const { records, bytes } = maxWritten;
-      if ((written.records += 1) > records || (written.bytes += size) > bytes) {
+      written.records += 1;
+      written.bytes += size;
+      if (written.records > records || written.bytes > bytes) {
         const rule = `a command writes at most ${records} records and ${bytes} bytes`;
         this.fail(codes.limit, `${rule}: schedule another one for the rest`);
       }

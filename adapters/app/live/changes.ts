@@ -47,11 +47,7 @@ export function changesOf<S>(sessions: Sessions<S>, name: string): Observable<Ch
         throw new AppError(codes.unavailable, text);
       }),
     );
-    return merge(changes$, gap$).pipe(
-      takeUntil(ended$),
-      observeOn(scheduler),
-      mergeAll(),
-      finalize(cancel),
-    );
+    const batches$ = merge(changes$, gap$).pipe(takeUntil(ended$));
+    return batches$.pipe(observeOn(scheduler), mergeAll(), finalize(cancel));
   });
 }

@@ -1,17 +1,6 @@
 /** All sessions of a node, by their users. */
-import type { SchedulerLike } from 'rxjs';
-import {
-  AsyncSubject,
-  filter,
-  interval,
-  merge,
-  share,
-  Subject,
-  takeUntil,
-  takeWhile,
-  tap,
-} from 'rxjs';
-import type { Observable } from 'rxjs';
+import type { Observable, SchedulerLike } from 'rxjs';
+import { AsyncSubject, filter, first, interval, merge, share, Subject, takeUntil, tap } from 'rxjs';
 import { textCodec } from '../../codec/values.js';
 import type { ReplicaNode } from '../../replica/replica-node.js';
 import { ownKeys } from '../data/layout.js';
@@ -133,7 +122,7 @@ export class Sessions<S> implements SessionHost {
     };
     interval(burstMs, scheduler)
       .pipe(
-        takeWhile(() => user.sessions.size === 0 && isUsed()),
+        first(() => user.sessions.size > 0 || !isUsed()),
         takeUntil(this.ended$),
       )
       .subscribe({ complete });

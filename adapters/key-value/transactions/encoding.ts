@@ -153,7 +153,8 @@ function resultOf(field: unknown): OperationResult {
   const { buffer, byteOffset, length } = asBytes(row[2]);
   let taken = 0;
   const take = (size: number): Uint8Array => {
-    if ((taken += size) > length) throw invalid();
+    taken += size;
+    if (taken > length) throw invalid();
     return new Uint8Array(buffer, byteOffset + taken - size, size);
   };
   const entries: StoredEntry[] = [];

@@ -1,6 +1,6 @@
 /** Logs that all members can apply the newer commands of the application. */
 import type { Observable } from 'rxjs';
-import { EMPTY, exhaustMap, finalize, ignoreElements, takeWhile, timer } from 'rxjs';
+import { EMPTY, exhaustMap, finalize, ignoreElements, map, takeWhile, timer } from 'rxjs';
 import { uniqueNodes } from '../../../lib/cluster-config.js';
 import type { NodeView } from '../node-view.js';
 import { askMembers } from '../peers.js';
@@ -25,7 +25,8 @@ export function upgradeLog<S>(node: NodeView<S>): Observable<never> {
     await state.machine.dispatch({ upgrade: true });
   };
   const due$ = timer(0, retryMs, scheduler).pipe(
-    takeWhile(() => !upgrade.isDone),
+    map(() => upgrade.isDone),
+    takeWhile((isDone) => !isDone),
     // A former leader must not name members that were upgraded since.
     finalize(() => (upgrade.awaited = [])),
   );
