@@ -34,7 +34,7 @@ const commandTimeoutMs = 30_000;
 
 /** Like `ReplicaCluster`. Timers, tasks and `now` have the time of its scheduler. */
 export class AppCluster<A extends App> extends MemoryCluster<LocalApp<A> & Member> {
-  protected readonly sessions = new Map<NodeId, Sessions<Uint8Array>>();
+  protected readonly sessions: Map<NodeId, Sessions<Uint8Array>> = new Map();
   private readonly clients = new Set<Client>();
   private readonly time: SchedulerLike;
 
