@@ -114,7 +114,10 @@ const slowFiles = [
   ...['server/security/certificates', 'server/monitoring/faults', 'rpc/server'],
   'storage/disk/{damage,folder,log-reader,power-loss,snapshot-files,writes}',
   ...['replica/{custom-replica,disk-check,observe,sessions}', 'key-value/{engine,model,embedded}'],
-  ...['testing/{long-diagrams,simulate-command,simulation}', 'linearizability/checker'],
+  ...[
+    'testing/{long-diagrams,simulate-app,simulate-command,simulation}',
+    'linearizability/checker',
+  ],
   ...['trace/{recorder,simulated,tampered,trace,volume}', 'lab/{incident,recording,rules}'],
   'app/{attach,commands,migrations,operating,tables,timers}',
   ...['recipes/lock-turns', 'cli/certs-command', 'bundles'],

@@ -20,7 +20,9 @@ export interface CommandState<Args extends unknown[], Result> {
   readonly error: AppError | undefined;
 }
 
-const loading: QueryState<never> = { value: undefined, error: undefined, isLoading: true };
+function loading<Value>(): QueryState<Value> {
+  return { value: undefined, error: undefined, isLoading: true };
+}
 
 /** Of the query or its input, without a subscription between them. React itself stops at 25. */
 const maxChanges = 20;
@@ -36,7 +38,7 @@ export function useQuery<Args extends unknown[], Value>(
   ...input: NoInfer<Args>
 ): QueryState<Value> {
   const key = JSON.stringify(input);
-  const [last, setLast] = useState({ query, key, state: loading as QueryState<Value>, changes: 0 });
+  const [last, setLast] = useState({ query, key, state: loading<Value>(), changes: 0 });
   if (typeof query !== 'function' || last.changes > maxChanges) {
     throw new TypeError(
       'useQuery needs the same function and an equal input when it renders again: write ' +
@@ -54,7 +56,7 @@ export function useQuery<Args extends unknown[], Value>(
     return () => subscription.unsubscribe();
   }, [query, key]);
   if (last.query === query && last.key === key) return last.state;
-  setLast({ query, key, state: loading, changes: last.changes + 1 });
+  setLast({ query, key, state: loading<Value>(), changes: last.changes + 1 });
   return loading;
 }
 

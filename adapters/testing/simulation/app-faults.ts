@@ -45,7 +45,7 @@ export class FaultyAppCluster<A extends App> extends AppCluster<A> {
   injectFault(): () => void {
     const { random, skipTo } = this.world;
     const leaders = this.ids.filter((id) => this.partsOf(id).node.tracker.leader$.value === id);
-    const id = random.oneOf(random.pick(leaders), undefined) ?? (random.pick(this.ids) as NodeId);
+    const id = random.oneOf(random.pick(leaders), undefined) ?? random.pick(this.ids) ?? '';
     if (random.chance(0.5)) skipTo(this.nextTimer());
     return random.oneOf(
       () => this.cutOff(id),
