@@ -1,0 +1,37 @@
+/**
+ * The file `acknowledged` has the number of the newest durable batch. LevelDB silently drops a
+ * damaged end of its log, and this number reveals that. It is written without a sync, so it may lag
+ * or be unreadable after a power loss.
+ */
+import { closeSync, constants, openSync, writeFileSync } from 'node:fs';
+import { readFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { crc32 } from '../../codec/checksum.js';
+import type { Readable } from '../../storage/durable-store.js';
+import { headKey, numberBytes, openHead, readNumber, replaceNode } from '../../storage/records.js';
+import { StoreError } from '../../storage/store.js';
+
+export function noteAcknowledged(folder: string, batch: number): void {
+  const bytes = Buffer.alloc(12);
+  bytes.set(numberBytes(batch));
+  bytes.writeUInt32BE(crc32(bytes.subarray(0, 8)), 8);
+  // No truncation: a kill must leave the previous number.
+  const file = openSync(join(folder, 'acknowledged'), constants.O_WRONLY | constants.O_CREAT);
+  try {
+    writeFileSync(file, bytes);
+  } finally {
+    closeSync(file);
+  }
+}
+
+/** Rejects with a StoreError if the database lacks an acknowledged batch. */
+export async function requireAcknowledged(folder: string, database: Readable): Promise<void> {
+  const bytes = await readFile(join(folder, 'acknowledged')).catch(() => Buffer.alloc(0));
+  const number = bytes.subarray(0, 8);
+  if (bytes.length !== 12 || bytes.readUInt32BE(8) !== crc32(number)) return;
+  const head = await database.get(headKey);
+  const newest = head === undefined ? 0 : openHead(head, `${folder}, head`).batch;
+  if (newest >= readNumber(number)) return;
+  const text = `batch ${readNumber(number)} was acknowledged, but the newest is ${newest}`;
+  throw new StoreError('missing', folder, `${text}: ${replaceNode}`);
+}
