@@ -19,6 +19,7 @@ import type { ClientFlags } from './client-commands.js';
 import { client, tlsOf } from './client-commands.js';
 import { InputError, UsageError } from './input.js';
 import { announceWait } from './output.js';
+import { isIncidental } from '../storage/disk/system.js';
 
 export function addBackupCommands(program: Command): void {
   client(program, 'backup', 'Write all data of the cluster to a file, while it runs.')
@@ -117,7 +118,7 @@ async function restore(path: string, id: NodeId, flags: NewClusterFlags): Promis
   const folder = resolve(flags.data);
   const { clearInterrupted, writeNewCluster } = await import('../server/new-cluster.js');
   const names = existsSync(folder) ? await clearInterrupted(folder) : [];
-  const other = names.find((name) => name !== 'lost+found');
+  const other = names.find((name) => !isIncidental(name));
   if (other !== undefined) {
     throw new InputError(`${folder} has ${other} in it: choose a new or an empty folder`);
   }

@@ -17,6 +17,7 @@ import {
   takeUntil,
   timer,
 } from 'rxjs';
+import { hasJobControl } from '../storage/disk/system.js';
 
 export type ChildEvent<Message> =
   | { readonly type: 'started'; readonly pid: number }
@@ -88,7 +89,7 @@ function oneRun<Message>(
     // In a process group of its own, so that Ctrl-C reaches only the parent, which stops the child.
     const running = spawn(process.execPath, [...v8Flags, program, ...args], {
       stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
-      detached: process.platform !== 'win32',
+      detached: hasJobControl(),
     });
     let isWanted = true;
     const end = (cause: string): void => {
@@ -159,7 +160,8 @@ export class Processes {
     const isUp = state === 'running' || state === 'frozen';
     if (type === 'stop' && isUp) this.set(node, 'stopped');
     else if (type === 'start' && state === 'stopped') this.set(node, 'ended');
-    else if (type === 'freeze' && state === 'running') this.signal(node, 'SIGSTOP', 'frozen');
+    else if (type === 'freeze' && state === 'running' && hasJobControl())
+      this.signal(node, 'SIGSTOP', 'frozen');
     else if (type === 'thaw' && state === 'frozen') this.signal(node, 'SIGCONT', 'running');
   }
 

@@ -19,12 +19,22 @@ import { auditLabels, refuseKeys } from './rights.js';
 /** Lower values save disk space and shorten a restart, but reduce the throughput. */
 export const snapshotAfter = { entries: 10_000, bytes: 128 << 20, commands: 500_000 };
 
+/** The memory of a busy process with an empty store. */
+const processBytes = 128 << 20;
+
+/** V8's heap limit is at least 256 MiB, also in a smaller container. */
+function defaultStateBytes(): number {
+  const memory = (process as Partial<NodeJS.Process>).constrainedMemory?.() ?? 0;
+  const free = memory > 0 ? Math.max(memory - processBytes, memory / 8) : Infinity;
+  return Math.min(getHeapStatistics().heap_size_limit, free) / 2;
+}
+
 /** Adds the defaults. Throws a ConfigError. */
 export function storeSettingsOf(options: {
   readonly maxStateBytes?: number;
   readonly onWarning?: ((text: string) => void) | undefined;
 }): { maxStateBytes: number; warn: (text: string) => void } {
-  const { maxStateBytes = getHeapStatistics().heap_size_limit / 2 } = options;
+  const { maxStateBytes = defaultStateBytes() } = options;
   if (!(maxStateBytes > 0)) throw new ConfigError('maxStateBytes', 'give a number above 0');
   const warn = options.onWarning ?? ((text: string) => console.warn(`rxraft: ${text}`));
   return { maxStateBytes, warn };

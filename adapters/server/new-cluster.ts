@@ -4,7 +4,7 @@
  *
  * It has another name, so that the members of the old cluster can't connect to it.
  */
-import { link, mkdir, readdir, rename, rm, stat } from 'node:fs/promises';
+import { link, mkdir, readdir, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { lastValueFrom, of } from 'rxjs';
 import type { ClusterConfig } from '../../lib/cluster-config.js';
@@ -34,6 +34,7 @@ import { SnapshotFiles } from '../storage/disk/snapshot-files.js';
 import { StoreError } from '../storage/store.js';
 import type { SourcePosition } from './start-position.js';
 import { startPosition } from './start-position.js';
+import { renameFile } from '../storage/disk/system.js';
 
 type Bytes = Uint8Array;
 
@@ -129,12 +130,12 @@ export async function keepOldFiles(
 async function replaceStore(folder: string, part: string): Promise<void> {
   const snapshots = (await readdir(part)).filter((name) => name.startsWith('snapshot-'));
   for (const name of ['acknowledged', ...snapshots]) {
-    await rename(join(part, name), join(folder, name));
+    await renameFile(join(part, name), join(folder, name));
     await syncFolder(folder);
   }
   // Segments before a gap in the numbers are no part of the log, so this step replaces the old one.
   const last = (await segmentsIn(folder)).at(-1) ?? 0;
-  await rename(segmentPath(part, 1), segmentPath(folder, last + 2));
+  await renameFile(segmentPath(part, 1), segmentPath(folder, last + 2));
   await syncFolder(folder);
 }
 

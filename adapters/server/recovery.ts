@@ -4,7 +4,7 @@
  * therefore only writes the file `recovery`. The next start applies the log, and restores the
  * resulting state like a backup. It removes the file last, so an interrupted start is repeated.
  */
-import { open, readFile, rename, rm } from 'node:fs/promises';
+import { open, readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
 import { asyncScheduler } from 'rxjs';
@@ -20,6 +20,7 @@ import { rejectOtherOwner } from '../storage/records.js';
 import { StoreError } from '../storage/store.js';
 import type { NewCluster, StoppedNode } from './new-cluster.js';
 import { keepOldFiles, removeReplaced, withStoppedNode, writeNewCluster } from './new-cluster.js';
+import { renameFile } from '../storage/disk/system.js';
 
 const fileName = 'recovery';
 const maxStepMs = 5;
@@ -43,7 +44,7 @@ export async function planRecovery(folder: string, plan: RecoveryPlan): Promise<
     } finally {
       await file.close();
     }
-    await rename(`${path}.part`, path);
+    await renameFile(`${path}.part`, path);
     await syncFolder(folder);
     return copy;
   } catch (error) {

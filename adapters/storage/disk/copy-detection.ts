@@ -3,11 +3,12 @@
  *
  * New files have another inode number or creation time. If the files of an earlier run are written
  * over the present ones, the folder has two identities. A snapshot of a whole file system changes
- * neither, so it is not noticed here.
+ * neither, so it is not noticed here. An equal creation time does not excuse another inode number:
+ * copies on macOS, Windows and SMB can keep that time.
  */
-import { open, readdir, rename, rm, stat } from 'node:fs/promises';
+import { open, readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import { fileMode, syncFolder } from './folder.js';
+import { fileMode, removeFile, renameFile, syncFolder } from './system.js';
 
 /** Whether the files were copied since `saveIdentity`. False if that was never called. */
 export async function isCopy(folder: string): Promise<boolean> {
@@ -30,10 +31,10 @@ export async function saveIdentity(folder: string, generation: number): Promise<
   const { inode, created } = await fileIdOf(folder);
   const path = join(folder, `identity-${inode}-${created}-${generation}`);
   const [name, ...others] = await identitiesIn(folder);
-  for (const each of others) await rm(join(folder, each));
+  for (const each of others) await removeFile(join(folder, each));
   // A rename, because a crash must not leave two identities.
   if (name === undefined) await (await open(path, 'a', fileMode)).close();
-  else await rename(join(folder, name), path);
+  else await renameFile(join(folder, name), path);
   await syncFolder(folder);
 }
 

@@ -23,6 +23,7 @@ import type { LogReader, RecordRange } from './log-reader.js';
 import { RecordBuilder } from './log-record.js';
 import type { LogEnd } from './log-recovery.js';
 import type { SnapshotFiles } from './snapshot-files.js';
+import { synchronous } from './system.js';
 
 /** A longer batch becomes several records, so that no step takes long. */
 const maxRecordBytes = 1 << 20;
@@ -187,12 +188,6 @@ export class DiskLog<C> {
     this.deleting = this.deleting.then(deletion).catch(() => undefined);
   }
 }
-
-/**
- * On Linux, `O_DSYNC` saves a call of `fdatasync`. On macOS the flag does not flush the disk's
- * cache, so the call is needed.
- */
-const synchronous = process.platform === 'linux' ? constants.O_DSYNC : 0;
 
 /** Appends records to the newest segment, and begins the next one when it is full. */
 export class SegmentWriter {

@@ -2,7 +2,6 @@
  * A store on disk, for Node: a log of segment files, and snapshots in pieces. Each batch of actions
  * is one write with one sync.
  */
-import { rm } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { validateNodeId } from '../../../lib/cluster-config.js';
 import { ConfigError, recoveredOf } from '../../../lib/config.js';
@@ -33,6 +32,7 @@ import { recoverLog } from './log-recovery.js';
 import type { VoteMarks } from './vote-marks.js';
 import { markAsCut, openVoteMarks } from './vote-marks.js';
 import { SnapshotFiles } from './snapshot-files.js';
+import { removeFile } from './system.js';
 
 export { ConfigError } from '../../../lib/config.js';
 export type { CommandReader, StoreFault } from '../store.js';
@@ -153,7 +153,7 @@ async function openStore<C>(
       peerLogs,
     });
     await syncFolder(folder);
-    for (const segment of obsolete) await rm(segmentPath(folder, segment), { force: true });
+    for (const segment of obsolete) await removeFile(segmentPath(folder, segment));
     await snapshots.clean();
   } catch (error) {
     await acknowledged?.close();

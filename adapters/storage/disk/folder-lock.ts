@@ -6,7 +6,6 @@
  * refused, in all containers that share the folder. For other machines, see `lock-origin.ts`.
  */
 import { randomBytes } from 'node:crypto';
-import type { FileHandle } from 'node:fs/promises';
 import { open, readdir, rm } from 'node:fs/promises';
 import type { Server } from 'node:net';
 import { connect, createServer } from 'node:net';
@@ -16,6 +15,7 @@ import { errorMessage } from '../../errors.js';
 import { StoreError } from '../store.js';
 import type { LockOrigin } from './lock-origin.js';
 import { lockOriginOf, provesEnd } from './lock-origin.js';
+import { hasCode, hasProc, hasSocketFiles, pipeOf, unshared, withShortPath } from './system.js';
 
 export interface FolderLock {
   release(): Promise<void>;
@@ -26,19 +26,21 @@ const attempts = 4;
 /** The name of a lock is `lock-`, 16 random digits, and its origin. */
 const originAt = 21;
 
-/** Longer paths of sockets are truncated silently. */
-const maxPathBytes = 100;
-
 const held = 'another process, or another store in this one, holds it: close that first';
 
 /** Rejects with a StoreError 'locked' if another store has the folder. */
 export async function lockFolder(folder: string): Promise<FolderLock> {
+  if (!hasSocketFiles()) return lockWithPipe(folder);
   const handle = await open(folder);
   try {
     const origin = await lockOriginOf(folder, handle.fd);
     for (let attempt = 1; ; attempt += 1) {
-      const lock = await tryLock(folder, handle, origin);
-      if (typeof lock !== 'string') return lock;
+      const name = `lock-${randomBytes(8).toString('hex')}${origin}`;
+      const lock = await withShortPath({ folder, fd: handle.fd, name }, (place) =>
+        tryLock(folder, place, name),
+      );
+      if (typeof lock !== 'string')
+        return { release: () => lock.release().then(() => handle.close()) };
       if (attempt === attempts) throw new StoreError('locked', folder, lock);
       // Two stores that open the folder at the same time refuse each other.
       await sleep(Math.random() * 10 * attempt);
@@ -53,22 +55,18 @@ export async function lockFolder(folder: string): Promise<FolderLock> {
  * Resolves with the lock, or with the reason why it is refused.
  * Of two stores, at least one sees the socket of the other, because each listens before it looks.
  */
-async function tryLock(
-  folder: string,
-  handle: FileHandle,
-  origin: LockOrigin,
-): Promise<FolderLock | string> {
-  const name = `lock-${randomBytes(8).toString('hex')}${origin}`;
-  // The path by the descriptor is short, whatever the folder's is.
-  const place = process.platform === 'linux' ? `/proc/self/fd/${handle.fd}` : folder;
-  if (Buffer.byteLength(join(place, name)) > maxPathBytes) {
-    throw new StoreError('failed', folder, 'the path is too long for a socket: choose another');
-  }
+async function tryLock(folder: string, place: string, name: string): Promise<FolderLock | string> {
+  const origin = name.slice(originAt);
   const server = await listen(join(place, name)).catch((cause: unknown) => {
     const text =
       'no socket, which is its lock, can be created in it: choose a folder on a local disk';
     throw new StoreError('failed', folder, `${text} (${errorMessage(cause)})`, { cause });
   });
+  const release = async (): Promise<void> => {
+    await close(server);
+    // Closing deletes the socket only if `place` still leads to the folder.
+    if (!hasProc()) await rm(join(folder, name)).catch(() => undefined);
+  };
   let refusal: string;
   try {
     const others = (await readdir(folder)).filter((each) => /^lock-/.test(each) && each !== name);
@@ -77,14 +75,37 @@ async function tryLock(
     await Promise.all(dead.map((each) => rm(join(folder, each), { force: true })));
     // Another store may have deleted the socket between its creation and the first `listen`.
     const isAlone = dead.length === others.length && (await readdir(folder)).includes(name);
-    if (isAlone) return { release: () => close(server).then(() => handle.close()) };
+    if (isAlone) return { release };
     refusal = found.find((each) => each !== null) ?? held;
   } catch (error) {
-    await close(server);
+    await release();
     throw error;
   }
-  await close(server);
+  await release();
   return refusal;
+}
+
+/**
+ * The pipe keeps out the processes of this machine, in each runtime. The unshared file also keeps
+ * out those of other machines and containers.
+ */
+async function lockWithPipe(folder: string): Promise<FolderLock> {
+  const server = await listen(await pipeOf(folder)).catch((error: unknown) => {
+    throw hasCode(error, 'EADDRINUSE') ? new StoreError('locked', folder, held) : error;
+  });
+  const path = join(folder, 'lock-0');
+  const file = await open(path, unshared).catch(async (error: unknown) => {
+    await close(server);
+    throw hasCode(error, 'EBUSY') ? new StoreError('locked', folder, held) : error;
+  });
+  return {
+    release: async () => {
+      await file.close();
+      // This fails if the next holder has opened the file.
+      await rm(path).catch(() => undefined);
+      await close(server);
+    },
+  };
 }
 
 function listen(path: string): Promise<Server> {
@@ -96,7 +117,6 @@ function listen(path: string): Promise<Server> {
   });
 }
 
-/** Also deletes the socket. */
 function close(server: Server): Promise<void> {
   return new Promise((resolve) => server.close(() => resolve()));
 }

@@ -1,9 +1,12 @@
 /** The folder of a store: its files, and the errors of the file system. */
 import type { FileHandle } from 'node:fs/promises';
-import { mkdir, open, readdir, rm } from 'node:fs/promises';
+import { mkdir, open, readdir } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import type { LogPosition } from '../../../lib/position.js';
 import { StoreError } from '../store.js';
+import { fileMode, folderMode, isIncidental, removeFile, syncFolder } from './system.js';
+
+export { fileMode, syncFolder };
 
 /** The files of a store. Names of segments sort by their numbers. */
 export const storeFile = new RegExp(
@@ -11,10 +14,7 @@ export const storeFile = new RegExp(
     '(lost|identity|cut|incarnation)-[\\d-]+)$',
 );
 
-/**
- * Rejects with a StoreError 'foreign' if the folder contains files, but no store. A `lost+found`
- * does not count: every new ext4 file system has one.
- */
+/** Rejects with a StoreError 'foreign' if the folder contains a user's files, but no store. */
 export async function rejectForeignFolder(folder: string): Promise<void> {
   let names: string[];
   try {
@@ -25,28 +25,19 @@ export async function rejectForeignFolder(folder: string): Promise<void> {
     const text = `choose a folder that this user may read and write (${message})`;
     throw new StoreError('failed', folder, text, { cause });
   }
-  const other = names.find((name) => name !== 'lost+found');
+  const other = names.find((name) => !isIncidental(name));
   if (other === undefined || names.some((name) => storeFile.test(name))) return;
   const text = `it holds other things, such as ${other}: choose a new or an empty folder`;
   throw new StoreError('foreign', folder, text);
 }
 
-/** Other users must not read the data, also if they may read the folder. */
-export const fileMode = 0o600;
-
 /** Syncs the parents of a new folder: without that, a power loss could remove it. */
 export async function makeFolder(folder: string): Promise<void> {
-  const first = await mkdir(folder, { recursive: true, mode: 0o700 });
+  const first = await mkdir(folder, { recursive: true, mode: folderMode });
   if (first === undefined) return;
   for (let each = folder; each.length >= first.length; each = dirname(each)) {
     await syncFolder(dirname(each));
   }
-}
-
-/** Makes the names in a folder durable: of created, renamed and deleted files. */
-export async function syncFolder(folder: string): Promise<void> {
-  const handle = await open(folder);
-  await handle.sync().finally(() => handle.close());
 }
 
 const freedBytesPerStep = 4 << 20;
@@ -59,7 +50,7 @@ const freedBytesPerStep = 4 << 20;
 export async function removeInSteps(path: string, isBeingRead = () => false): Promise<void> {
   const file = await open(path, 'r+').catch(() => null);
   try {
-    await rm(path, { force: true });
+    await removeFile(path);
     // Ignore a failed truncation: `close` frees the remaining blocks.
     if (file !== null && !isBeingRead()) await shrink(file, dirname(path)).catch(() => undefined);
   } finally {
@@ -114,7 +105,7 @@ export async function writeMark(
     await syncFolder(folder);
   }
   if (old.length === 0) return;
-  for (const each of old) if (each !== name) await rm(join(folder, each));
+  for (const each of old) if (each !== name) await removeFile(join(folder, each));
   await syncFolder(folder);
 }
 

@@ -12,6 +12,7 @@
 import { createHash } from 'node:crypto';
 import { readFile, readlink, stat, statfs } from 'node:fs/promises';
 import { hostname } from 'node:os';
+import { hasProc } from './system.js';
 
 /** The digests of a machine, its boot and its mount, in hexadecimal. Empty on a local disk. */
 export type LockOrigin = string;
@@ -35,7 +36,7 @@ const unknown = '0'.repeat(digits);
 
 /** `fd`: of the open folder. */
 export async function lockOriginOf(folder: string, fd: number): Promise<LockOrigin> {
-  if (process.platform !== 'linux' || !(await isOnNetwork(folder, fd))) return '';
+  if (!hasProc() || !(await isOnNetwork(folder, fd))) return '';
   const boot = await textOf('/proc/sys/kernel/random/boot_id');
   const { dev } = await stat(folder);
   const machine = digestOf(boot && (await machineId()), hostname());

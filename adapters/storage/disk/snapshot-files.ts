@@ -4,7 +4,7 @@
  */
 import { createHash, randomBytes } from 'node:crypto';
 import type { FileHandle } from 'node:fs/promises';
-import { open, readdir, rename, rm } from 'node:fs/promises';
+import { open, readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { crc32 } from '../../codec/checksum.js';
@@ -13,6 +13,7 @@ import type { SnapshotStore, SnapshotWriter } from '../../codec/snapshot-store.j
 import { StoreError } from '../store.js';
 import { fileMode, removeInSteps, storeErrorOf, syncFolder, writeWhole } from './folder.js';
 import type { SnapshotFile } from './log-blocks.js';
+import { isInUse, removeFile, renameFile } from './system.js';
 
 const rowBytes = 8;
 
@@ -67,7 +68,12 @@ export class SnapshotFiles implements SnapshotStore<SnapshotFile> {
   create(): SnapshotWriter<SnapshotFile> {
     const publish = (path: string, snapshot: SnapshotFile): Promise<void> =>
       this.change(async () => {
-        await rename(path, pathOf(this.folder, snapshot));
+        await renameFile(path, pathOf(this.folder, snapshot)).catch((error: unknown) => {
+          // The open file has the same digest, so it can stay.
+          const isBeingRead = [...this.readers].some(({ digest }) => digest === snapshot.digest);
+          if (!isInUse(error) || !isBeingRead) throw error;
+          return removeFile(path);
+        });
         await syncFolder(this.folder);
         this.finished.push({ digest: snapshot.digest, isSkipped: false });
       });
@@ -188,7 +194,7 @@ export class SnapshotFiles implements SnapshotStore<SnapshotFile> {
   async clean(): Promise<void> {
     const names = (await readdir(this.folder)).filter((name) => /^snapshot-/.test(name));
     const kept = this.inUse === null ? null : nameOf(this.inUse);
-    for (const name of names) if (name !== kept) await rm(join(this.folder, name));
+    for (const name of names) if (name !== kept) await removeFile(join(this.folder, name));
   }
 
   /** One change of names at a time: two snapshots of the same state have the same name. */

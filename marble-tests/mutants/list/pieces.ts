@@ -30,9 +30,9 @@ export const pieces: readonly Mutant[] = [
     name: 'a snapshot is deleted before the log refers to the next',
     failure: 'C10',
     file: 'adapters/storage/disk/snapshot-files.ts',
-    before: 'await rename(path,',
+    before: 'await renameFile(path,',
     after:
-      'await rm(join(this.folder, nameOf(String(this.inUse))), { force: true }); await rename(path,',
+      'await removeFile(join(this.folder, nameOf(String(this.inUse)))); await renameFile(path,',
     scenario: 'written: kill',
   },
   {
