@@ -1,12 +1,13 @@
 /** The command `certs`: makes an authority, and certificates for nodes and clients. */
 import { createPrivateKey, KeyObject, randomBytes, webcrypto, X509Certificate } from 'node:crypto';
 import { existsSync } from 'node:fs';
-import { mkdir, readdir, readFile, rename, writeFile } from 'node:fs/promises';
+import { mkdir, readdir, rename, writeFile } from 'node:fs/promises';
 import { isIP } from 'node:net';
 import { join } from 'node:path';
 import type { Command } from 'commander';
 import { errorMessage } from '../errors.js';
 import { parseRights } from '../server/security/rights.js';
+import { pemBlocks, readSecretText } from '../server/security/secret-text.js';
 import { parseAddress } from '../server/listen.js';
 import { InputError, UsageError } from './input.js';
 import { peersOf, positiveInteger } from './node-options.js';
@@ -23,6 +24,8 @@ interface Owner {
 
 const dayMs = 24 * 60 * 60 * 1000;
 const authorityDays = 3650;
+/** The longest validity that macOS and iOS accept of a server. */
+const appleDays = 825;
 const organization = 'rxraft';
 const algorithm = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' };
 
@@ -37,6 +40,11 @@ export function addCertsCommand(program: Command): void {
       'a client: read, write or admin, and prefixes of keys; can be repeated',
       (each: string, all: readonly string[]) => [...all, each],
       [],
+    )
+    .option(
+      '--host <name,…>',
+      'further names or IP addresses of all nodes, such as that of a service; can be repeated',
+      (each: string, all: readonly string[] = []) => [...all, ...(each.match(/[^\s,]+/g) ?? [])],
     )
     .option('--days <number>', 'how long the certificates are valid', positiveInteger, 365)
     .option('--new-authority', 'make an authority that replaces the present one step by step')
@@ -55,8 +63,12 @@ async function make(folder: string, { peers, ...flags }: CertificateFlags): Prom
   if (peers === undefined) throw new UsageError('--peers: list the nodes, as ID=HOST:PORT,…');
   const names = await makeCertificates(folder, { ...flags, peers });
   const [first = ''] = names;
+  const days = Math.min(flags.days, Math.round(daysLeft(read(join(folder, authorityFile)))));
   return (
-    `Made certificates for ${names.join(', ')}. They are valid for ${flags.days} days.\n\n` +
+    `Made certificates for ${names.join(', ')}. They are valid for ${days} days.\n` +
+    (days < flags.days ? 'Their authority expires then: see --new-authority.\n' : '') +
+    (days >= appleDays ? `Browsers on macOS and iOS need --days below ${appleDays}.\n` : '') +
+    '\n' +
     `1. Copy ${join(folder, first)} to the host of ${first}, and so on. Start each node with\n` +
     `   its folder: rxraft node --certs FOLDER …\n` +
     `2. For the other commands: export RXRAFT_CERTS=${join(folder, operator.name)}\n` +
@@ -79,6 +91,8 @@ export interface CertificateOptions {
   /** Clients, as `name=rights`: see `parseRights`. */
   readonly client: readonly string[];
   readonly days: number;
+  /** Further names and IP addresses of all nodes. */
+  readonly host?: readonly string[];
 }
 
 /**
@@ -87,25 +101,38 @@ export interface CertificateOptions {
  */
 export async function makeCertificates(
   folder: string,
-  { peers, client, days }: CertificateOptions,
+  { peers, client, days, host = [] }: CertificateOptions,
 ): Promise<readonly string[]> {
-  const owners = [...nodesOf(peers), operator, ...client.map(clientOf)];
+  const owners = [...nodesOf(peers, host.map(hostOf)), operator, ...client.map(clientOf)];
   const names = owners.map(({ name }) => name);
   if (new Set(names).size < names.length) {
     throw new UsageError('two certificates have the same name: choose another one');
   }
   const authority = await Authority.open(folder);
+  if (daysLeft(authority.trusted) <= 0) {
+    throw new InputError(`${join(folder, authorityFile)} has expired: use --new-authority`);
+  }
   for (const owner of owners) await authority.issue(owner, days);
   return names;
 }
 
 const operator: Owner = { name: 'operator', rights: 'admin', hosts: [] };
 
-function nodesOf(peers: string): Owner[] {
+function nodesOf(peers: string, hosts: readonly string[]): Owner[] {
   return Object.entries(peersOf(peers)).map(([name, address]) => ({
     ...{ name: nameOf(name), rights: 'node' },
-    hosts: [parseAddress(address).host, 'localhost', '127.0.0.1'],
+    hosts: [parseAddress(address).host, ...hosts, 'localhost', '127.0.0.1'],
   }));
+}
+
+function hostOf(text: string): string {
+  if (isIP(text) !== 0 || /^(\*\.)?[\w-]+(\.[\w-]+)*$/.test(text)) return text;
+  const hint = 'give a host name or an IP address, without a scheme or a port';
+  throw new UsageError(`--host: ${JSON.stringify(text)} is invalid: ${hint}`);
+}
+
+function daysLeft(certificate: string): number {
+  return (Date.parse(new X509Certificate(certificate).validTo) - Date.now()) / dayMs;
 }
 
 function clientOf(text: string): Owner {
@@ -135,12 +162,10 @@ function nameOf(name: string): string {
  */
 export async function addAuthority(folder: string): Promise<void> {
   const path = join(folder, authorityFile);
-  const before = await readFile(path, 'utf8').catch((cause: unknown) => {
-    throw new InputError(`${path} can't be read: put it back, or make certificates first`, {
-      cause,
-    });
-  });
-  const { trusted } = await Authority.create(folder, before);
+  if (!existsSync(path)) {
+    throw new InputError(`${path} can't be read: put it back, or make certificates first`);
+  }
+  const { trusted } = await Authority.create(folder, read(path));
   for (const { name } of await readdir(folder, { withFileTypes: true })) {
     const copy = join(folder, name, authorityFile);
     if (existsSync(copy)) await write(copy, trusted);
@@ -167,11 +192,15 @@ class Authority {
       if (!(await hasCertificates(folder))) return Authority.create(folder, '');
       throw new InputError(`${folder} has certificates, but ${path} is missing: ${hint}`);
     }
-    const [key, trusted] = [await read(path), await read(join(folder, authorityFile))];
+    const [key, trusted] = [read(path), read(join(folder, authorityFile))];
     if (!isKeyOf(trusted, key)) {
       throw new InputError(`${path} is not the key of the first certificate in ca.pem: ${hint}`);
     }
-    return new Authority(await library(), folder, await importKey(key), trusted);
+    const signingKey = await importKey(key).catch((cause: unknown) => {
+      const remedy = 'issue the certificates with the tools of that authority';
+      throw new InputError(`${path} is not a P-256 key: ${remedy}`, { cause });
+    });
+    return new Authority(await library(), folder, signingKey, trusted);
   }
 
   static async create(folder: string, trustedBefore: string): Promise<Authority> {
@@ -207,7 +236,7 @@ class Authority {
     }));
     const { clientAuth, serverAuth } = x509.ExtendedKeyUsage;
     const certificate = await x509.X509CertificateGenerator.create({
-      ...{ signingAlgorithm: algorithm, ...validity(days) },
+      ...{ signingAlgorithm: algorithm, ...validity(days, issuer.notAfter.getTime()) },
       ...{ issuer: issuer.subjectName, publicKey: keys.publicKey, signingKey: this.key },
       // The library parses quotes and backslashes in a plain string.
       subject: new x509.Name([
@@ -246,10 +275,13 @@ function isKeyOf(certificate: string, key: string): boolean {
   }
 }
 
-function read(path: string): Promise<string> {
-  return readFile(path, 'utf8').catch((cause: unknown) => {
+function read(path: string): string {
+  try {
+    const kind = path.endsWith('.key') ? 'PRIVATE KEY' : 'CERTIFICATE';
+    return pemBlocks(readSecretText(path), kind).join('');
+  } catch (cause) {
     throw new InputError(`${path} can't be read: ${errorMessage(cause)}`, { cause });
-  });
+  }
 }
 
 /** Loaded only by this command. */
@@ -259,9 +291,15 @@ async function library(): Promise<Library> {
 }
 
 /** Begins an hour ago, because clocks differ. */
-function validity(days: number): { readonly notBefore: Date; readonly notAfter: Date } {
+function validity(
+  days: number,
+  latest = Infinity,
+): { readonly notBefore: Date; readonly notAfter: Date } {
   const now = Date.now();
-  return { notBefore: new Date(now - dayMs / 24), notAfter: new Date(now + days * dayMs) };
+  return {
+    notBefore: new Date(now - dayMs / 24),
+    notAfter: new Date(Math.min(now + days * dayMs, latest)),
+  };
 }
 
 function newKeys(): Promise<CryptoKeyPair> {

@@ -26,7 +26,7 @@ export interface ClientFlags {
 export function tlsOf({ certs }: ClientFlags): DialTls | undefined {
   return certs === undefined
     ? undefined
-    : new Certificates(certs, process.env['RXRAFT_TOKEN']).dial();
+    : new Certificates(certs, process.env['RXRAFT_TOKEN']).checkClient().dial();
 }
 
 /** Parses an option. Throws the InvalidArgumentError that commander prints. */

@@ -140,11 +140,15 @@ function discovered(flags: NodeFlags, host: string): NodeFlags & { readonly id: 
   refuse('--discover', validateAddress(addressOf(id)));
   const first = Array.from({ length: expect }, (_, at) => `${name}-${at}`);
   const peers = first.map((each) => `${each}=${addressOf(each)}`).join();
+  // A longer form of the domain, such as DOMAIN.NAMESPACE, also has a name for this node.
+  const hosts = listOf('--allow-host', allowHost, validateAllowedHost).flatMap((each) =>
+    each.startsWith(`${domain}.`) ? [each, `${id}.${each}`] : each,
+  );
   return {
     ...{ cluster: name, advertise: addressOf(id), ...flags, id },
     ...(first.includes(id) ? { peers } : { join: first.map(addressOf) }),
     // Clients may use the domain: it has the addresses of all nodes.
-    allowHost: allowHost === undefined ? domain : `${domain},${allowHost}`,
+    allowHost: [domain, ...hosts].join(),
   };
 }
 

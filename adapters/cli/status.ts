@@ -123,8 +123,10 @@ export async function clusterReport(
   });
   nodes.sort(byId);
   const denial = nodes.flatMap((node) => (node.reachable ? [] : node.error)).find(isAccessFault);
-  const isDenied = statuses.length === 0 && denial !== undefined;
-  const verdict = isDenied ? `No access to ${denial}.` : verdictOf(statuses);
+  const health = verdictOf(statuses);
+  // A node with a refused certificate runs, so the advice to start it would be wrong.
+  const isDenied = statuses.length === 0 || (tls !== undefined && !isUnsafe(health));
+  const verdict = isDenied && denial !== undefined ? `No access to ${denial}.` : health;
   return { verdict, leader: leaderOf(nodes), nodes };
 }
 

@@ -15,6 +15,7 @@ import type {
   NodeView,
   Pieces,
 } from '../replica/application.js';
+import type { Budget } from '../replica/state/budget.js';
 import { budgetNotice, fits, fullError } from '../replica/state/budget.js';
 import type { CommandPosition } from '../state-machine/options.js';
 import { PendingRequest } from '../state-machine/pending.js';
@@ -76,6 +77,10 @@ export class KeyValueApplication implements Application {
 
   get bytes(): number {
     return (this.loaded ?? this.dropped).bytes;
+  }
+
+  get budget(): Budget {
+    return { bytes: this.bytes, maxBytes: this.maxBytes };
   }
 
   get notice(): string | undefined {

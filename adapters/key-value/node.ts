@@ -66,8 +66,12 @@ export async function runNode(
   onEvent: (event: KeyValueEvent) => void,
 ): Promise<void> {
   const { contacts = [], nodes, snapshotEvery: entries = 10_000 } = options;
+  const onEnded = (path: string, cause: string): void => {
+    host.traceWarning = `stopped a trace or recording: can't write ${path} (${cause})`;
+    onEvent({ type: 'traceEnded', path, cause });
+  };
   const [trace, record] = [options.trace, options.record].map(
-    (file) => file && new LazyTraceFile(file, onEvent),
+    (file) => file && new LazyTraceFile(file, onEnded),
   );
   const host = hostStore(
     {
@@ -117,7 +121,7 @@ class LazyTraceFile {
 
   constructor(
     private readonly options: Omit<TraceFileOptions, 'onEnded'>,
-    private readonly onEvent: (event: KeyValueEvent) => void,
+    private readonly onEnded: (path: string, cause: string) => void,
   ) {}
 
   readonly write = (line: string): void => this.open().write(line);
@@ -126,7 +130,7 @@ class LazyTraceFile {
     const { path } = this.options;
     return (this.file ??= traceFile({
       ...this.options,
-      onEnded: ({ message: cause }) => this.onEvent({ type: 'traceEnded', path, cause }),
+      onEnded: ({ message: cause }) => this.onEnded(path, cause),
     }));
   }
 

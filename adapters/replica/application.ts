@@ -16,6 +16,7 @@ import type { VersionedReducer } from '../state-machine/versions.js';
 import { VersionedState } from '../state-machine/versions.js';
 import { unpackBatch } from './requests/command-log.js';
 import type { RecentCommands } from './recent-commands.js';
+import type { Budget } from './state/budget.js';
 import { budgetNotice } from './state/budget.js';
 import type { StateMemory } from './state/heap-admission.js';
 import { HeapAdmission } from './state/heap-admission.js';
@@ -106,6 +107,8 @@ export interface Application {
   readonly keys?: number;
   /** The bytes of the state, for the status of the node. */
   readonly bytes?: number;
+  /** For the metrics. Default: the state has no limit. */
+  readonly budget?: Budget | undefined;
   /** Says that the state is nearly full: see `NodeStatus`. */
   readonly notice?: string | undefined;
 }
@@ -178,6 +181,10 @@ export class ReducerApplication<State, Command, Result> implements Application {
   /** The state, migrated to the newest version of the reducer. */
   get state(): State {
     return this.versions.migrated();
+  }
+
+  get budget(): Budget | undefined {
+    return this.memory?.heap.budget();
   }
 
   get notice(): string | undefined {

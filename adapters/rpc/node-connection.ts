@@ -79,8 +79,12 @@ export function isAccessFault(cause: string): boolean {
 /** Says what to do if the certificates of the two sides don't match. */
 function withHint(cause: string, isSecure: boolean): string {
   if (/^(self.signed|unable to (verify|get))/.test(cause)) {
-    return 'its certificate is from another authority: use the folders of one rxraft certs';
+    return 'its certificate is from another authority, or lacks an intermediate: compare ca.pem';
   }
+  if (cause === 'certificate has expired')
+    return 'its certificate or authority has expired: renew it';
+  if (cause === 'certificate is not yet valid') return `its ${cause}: check the clocks`;
+  if (cause.endsWith('certificate purpose')) return 'its certificate lacks the usage serverAuth';
   if (isSecure && /wrong version number|packet length too long/.test(cause)) {
     return 'this node has no certificates: leave out --certs';
   }

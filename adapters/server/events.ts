@@ -45,6 +45,7 @@ export const warningEvents: readonly HostEvent['type'][] = [
   'logConflict',
   'notMember',
   'certificateExpires',
+  'certificateWarning',
   'certsRefused',
   'auditEnded',
 ];
@@ -76,6 +77,8 @@ export function describeEvent(event: HostEvent, folder: string): string | null {
       const date = event.until.toISOString().slice(0, 10);
       return `needs a new certificate before ${date}: see rxraft certs`;
     }
+    case 'certificateWarning':
+      return event.text;
     case 'certsRefused':
       return `keeps its old certificates and tokens: ${event.cause}`;
     case 'waitingForNodes':

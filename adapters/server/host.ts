@@ -29,6 +29,8 @@ import { batchCodec } from './batch-codec.js';
 import { DashboardFeed } from './dashboard/feed.js';
 import { findCluster } from './join.js';
 import { listen, parseAddress } from './listen.js';
+import type { DiskSpace } from './monitoring/disk-space.js';
+import { diskSpace$, diskWarning } from './monitoring/disk-space.js';
 import { NodeMetrics } from './monitoring/metrics.js';
 import { Security } from './security/security.js';
 import type { HostOptions } from './options.js';
@@ -37,8 +39,9 @@ import { servePort } from './port.js';
 import { completeRecovery } from './recovery.js';
 import { SlowReads } from './slow-reads.js';
 import type { Duty } from '../replica/duties/duty.js';
-import { observedBy } from '../replica/duties/duty.js';
+import { observedBy, onEach } from '../replica/duties/duty.js';
 import type { StatusReport } from '../replica/status-report.js';
+import type { Warnings } from './notices.js';
 import { Notices, withCause } from './notices.js';
 
 type Bytes = Uint8Array;
@@ -65,6 +68,9 @@ export class HostedNode {
   readonly others: OtherNodes;
   /** The frames for the dashboard. They begin when the node takes part. */
   readonly frame$: Observable<string>;
+  /** Set by the owner of a trace or recording that has ended. */
+  traceWarning: string | undefined;
+  private disk: DiskSpace | undefined;
   private readonly notices: Notices;
   private readonly slowReads: SlowReads;
   private readonly guard: Guard<SnapshotFile>;
@@ -95,6 +101,10 @@ export class HostedNode {
     const feed = new DashboardFeed({ report, isApp: application.propose !== undefined });
     const metrics = (this.metrics = new NodeMetrics({
       known: report,
+      resources: () => ({
+        ...{ warnings: this.warnings, budget: application.budget },
+        ...{ disk: this.disk, tls: this.security.tls },
+      }),
       onAnswered: (elapsedMs, isFailed) => feed.onAnswered(elapsedMs, isFailed),
       meter: options.meter,
     }));
@@ -104,6 +114,7 @@ export class HostedNode {
       (node) => this.guard.watch(node),
       (node) => this.guard.endIfSuperseded(node),
       (node) => notices.reportEvents(node),
+      () => onEach(diskSpace$(options.folder), (space) => void (this.disk = space)),
       ...moreDuties,
     ];
     this.node = new ReplicaNode(
@@ -115,7 +126,7 @@ export class HostedNode {
         network: (action$) =>
           this.opened$.pipe(switchMap((opened) => this.network(opened)(action$))),
         connect: (each) => others.connect(each),
-        identity: () => this.identity(address, application),
+        identity: () => this.identity(address),
         addresses: {
           ...{ nodes, contacts: others.contacts, askStatus: (each) => this.find(each) },
           onUnreachable: (peer) => onEvent?.({ type: 'peerUnreachable', ...peer }),
@@ -244,8 +255,17 @@ export class HostedNode {
     void this.node.answer({ type: 'transfer', to: null }, true);
   }
 
-  private identity(address: string, application: Application): NodeIdentity {
-    const notice = this.notices.current(this.node.tracker) ?? application.notice;
+  private get warnings(): Warnings {
+    return {
+      application: this.application.notice,
+      ...this.security.warnings,
+      disk: this.disk && diskWarning(this.disk, this.metrics.snapshotBytes),
+      trace: this.traceWarning,
+    };
+  }
+
+  private identity(address: string): NodeIdentity {
+    const notice = this.notices.current(this.node.tracker, this.warnings);
     const { pausedPart: paused, writeMs } = this.metrics;
     const { history } = this.guard;
     const { cluster } = this.others;

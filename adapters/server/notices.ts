@@ -15,6 +15,9 @@ import { conflictNotice } from './monitoring/verdict.js';
 const priorityNotice = 'leads with priority 0, so no jobs run: if this lasts, use rxraft transfer';
 const neverNotice = 'has priority never: if this lasts, restart all such nodes with priority 0';
 
+/** What expires, fills up or has stopped, by kind. Each text follows the id of the node. */
+export type Warnings = Readonly<Record<string, string | undefined>>;
+
 export class Notices {
   /** The notice while the node starts or catches up; otherwise null. */
   private startup: string | null = 'is starting';
@@ -23,8 +26,14 @@ export class Notices {
 
   constructor(private readonly onEvent: (event: HostEvent) => void) {}
 
-  /** The most urgent notice. */
-  current({ current, isOutside$ }: StatusTracker): string | null {
+  /** The most urgent notice, and all warnings. */
+  current(tracker: StatusTracker, warnings: Warnings): string | undefined {
+    // In term 0, a verdict takes any notice as the reason why the node takes no part.
+    const more = tracker.current.term > 0 ? Object.values(warnings) : [];
+    return [this.mostUrgent(tracker), ...more].filter(Boolean).join('; ') || undefined;
+  }
+
+  private mostUrgent({ current, isOutside$ }: StatusTracker): string | null {
     const { snapshotFault, role, priority, leaderId } = current;
     if (this.hasLogConflict) return conflictNotice;
     if (isOutside$.value) return notMemberNotice;

@@ -65,3 +65,45 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: '{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its heap'
+      - alert: RxraftStateNearlyFull
+        expr: rxraft_state_usage_ratio >= 0.8
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its state limit'
+      - alert: RxraftDiskNearlyFull
+        expr: rxraft_warning{kind="disk"} == 1
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.instance }} has little disk space left'
+      - alert: RxraftCertificate
+        expr: rxraft_warning{kind="certificate"} == 1
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.instance }} needs a new certificate: see rxraft status'
+      - alert: RxraftAuthorityExpires
+        expr: rxraft_warning{kind="authority"} == 1
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.instance }} needs a new authority within 30 days'
+      - alert: RxraftRenewalFails
+        expr: rxraft_warning{kind="renewal"} == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.instance }} refuses its new certificates or tokens'
+      - alert: RxraftFileStopped
+        expr: rxraft_warning{kind=~"audit|trace"} == 1
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.instance }} has stopped its {{ $labels.kind }} file'
+      - alert: RxraftApplication
+        expr: rxraft_warning{kind="application"} == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.instance }} has failed tasks or a problem with its data: see rxraft status'

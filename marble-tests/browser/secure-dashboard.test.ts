@@ -21,7 +21,7 @@ it('shows all nodes by way of one, with the rights of the link', async () => {
   const folder = temporaryFolder();
   const addresses = await freeAddresses(3);
   const peers = addresses.map((address, at) => `n${at + 1}=${address}`).join();
-  await makeCertificates(folder, { peers, client: ['guest=read'], days: 1 });
+  await makeCertificates(folder, { peers, client: ['guest=read'], days: 365 });
   const nodes = addresses.map((address, at) => {
     const id = `n${at + 1}`;
     const data = ['--data', `data-${id}`, '--certs', id];

@@ -166,6 +166,8 @@ describe('nodes with numbered host names', () => {
     expect(nodeOptions(flags, 'db-0').hosts).toEqual(['kv']);
     const { hosts } = nodeOptions({ ...flags, allowHost: 'shop.example' }, 'db-0');
     expect(hosts).toEqual(['kv', 'shop.example']);
+    const longer = nodeOptions({ ...flags, allowHost: 'kv.shop' }, 'db-0');
+    expect(longer.hosts).toEqual(['kv', 'kv.shop', 'db-0.kv.shop']);
   });
 
   it('join it if there are more of them', () => {

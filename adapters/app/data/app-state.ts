@@ -94,7 +94,7 @@ export class AppState extends KeyValueApplication {
         notices.push(`has ${count} duplicates in ${where}: change or delete them`);
       }
     }
-    return super.notice ?? (notices.length === 0 ? undefined : notices.join('; '));
+    return [super.notice, ...notices].filter(Boolean).join('; ') || undefined;
   }
 
   /** The program lacks a migration of the data, or has a unique index that the data breaks. */

@@ -8,12 +8,16 @@ import type { Observable, SchedulerLike } from 'rxjs';
 import { defer, finalize, ignoreElements, interval, tap } from 'rxjs';
 import type { Action } from '../../../lib/action.js';
 import type { Input } from '../../../lib/input.js';
-import type { LogIndex, NodeId } from '../../../lib/position.js';
+import type { NodeId } from '../../../lib/position.js';
 import type { NodeAnswer, NodeRequest, NodeStatus } from '../../replica/protocol.js';
 import type { Batch } from '../../replica/operators/unloading.js';
 import type { Failure } from '../../rpc/protocol.js';
 import { isCertain, isFailure } from '../../rpc/protocol.js';
 import type { SnapshotFile } from '../../storage/disk/disk-store.js';
+import type { Budget } from '../../replica/state/budget.js';
+import type { Warnings } from '../notices.js';
+import type { Certificates } from '../security/certificates.js';
+import type { DiskSpace } from './disk-space.js';
 import type { Meter } from './open-telemetry.js';
 import { ReportedHistogram, reportTo } from './open-telemetry.js';
 import { RecentTimes, RoundTrips } from './recent-times.js';
@@ -22,7 +26,16 @@ import type { StatusReport } from '../../replica/status-report.js';
 /** What the node knows without measuring. */
 type Known = Pick<StatusReport, 'status' | 'log' | 'snapshotFault'>;
 
+/** What can expire, fill up or stop. */
+interface Resources {
+  readonly warnings: Warnings;
+  readonly budget: Budget | undefined;
+  readonly disk: DiskSpace | undefined;
+  readonly tls: Pick<Certificates, 'validUntil' | 'authorityValidUntil'> | undefined;
+}
+
 export interface MetricsOptions {
+  readonly resources: () => Resources;
   readonly known: () => Known;
   /** Called for each read and write of a client, with its time. */
   readonly onAnswered?: (elapsedMs: number, isFailed: boolean) => void;
@@ -80,22 +93,13 @@ export class NodeMetrics {
     'server_safety_violations_total',
     'Messages of a second leader in one term, or in conflict with committed entries.',
   );
-  private readonly committed = this.bufferedCounter(
-    'server_proposals_committed_total',
-    'Committed log entries.',
-  );
-  private readonly applied = this.bufferedCounter(
-    'server_proposals_applied_total',
-    'Applied log entries.',
-  );
   private readonly paused = this.counter(
     'event_loop_paused_seconds_total',
     'Total time of event loop pauses over 0.1 seconds.',
   );
   private pendingWrites = 0;
   private leader: NodeId | null = null;
-  private commitIndex: LogIndex = 0;
-  private snapshotBytes = 0;
+  snapshotBytes = 0;
   /** The number of the last `persist`. */
   private sequence = 0;
   /** When the write in flight began. Null: there is none. */
@@ -109,6 +113,9 @@ export class NodeMetrics {
       onRemoved: (id) => this.peers.remove(id),
     });
     this.addGauges();
+    this.addWarnings();
+    this.addIndex('server_proposals_committed_total', 'Committed log entries.', 'commit');
+    this.addIndex('server_proposals_applied_total', 'Applied log entries.', 'applied');
   }
 
   /** Measures pauses of the event loop, and reports to the meter, while subscribed. Never emits. */
@@ -181,15 +188,7 @@ export class NodeMetrics {
         return this.roundTrips.onSend([action.to], action.message);
       case 'broadcastMessage':
         return this.roundTrips.onSend(action.to, action.message);
-      case 'apply':
-        return this.applied.inc(action.entries.length);
-      case 'committed':
-        this.committed.inc(Math.max(0, action.commitIndex - this.commitIndex));
-        this.commitIndex = action.commitIndex;
-        return;
       case 'restore':
-        // These entries were committed in an earlier run, or on another node.
-        this.commitIndex = Math.max(this.commitIndex, action.snapshot.position.index);
         this.snapshotBytes = action.snapshot.data.bytes;
         return;
       case 'dropped':
@@ -265,6 +264,38 @@ export class NodeMetrics {
     add('log_entries', 'Log entries on disk after the last snapshot.', ({ log }) =>
       log === null ? undefined : log.last.index - log.snapshot,
     );
+    const { resources } = this.options;
+    const seconds = (date?: Date | null): number | undefined =>
+      date ? date.getTime() / 1000 : undefined;
+    add('state_usage_ratio', 'The used part of the limit of the state.', () => {
+      const { budget } = resources();
+      return budget && budget.bytes / budget.maxBytes;
+    });
+    add('state_limit_bytes', 'The limit of the state.', () => resources().budget?.maxBytes);
+    add('disk_free_bytes', 'Free space for the data folder.', () => resources().disk?.freeBytes);
+    add('certificate_expiry_timestamp_seconds', 'When the certificate expires.', () =>
+      seconds(resources().tls?.validUntil),
+    );
+    add(
+      'authority_expiry_timestamp_seconds',
+      'When the first authority of the certificate expires.',
+      () => seconds(resources().tls?.authorityValidUntil),
+    );
+  }
+
+  private addWarnings(): void {
+    const { resources } = this.options;
+    new Gauge({
+      name: 'rxraft_warning',
+      help: '1 while the status has a warning of this kind.',
+      labelNames: ['kind'],
+      registers: [this.registry],
+      collect(): void {
+        for (const [kind, text] of Object.entries(resources().warnings)) {
+          this.set({ kind }, text === undefined ? 0 : 1);
+        }
+      },
+    });
   }
 
   private counter<Label extends string = never>(
@@ -276,15 +307,14 @@ export class NodeMetrics {
     return new Counter({ name: `rxraft_${name}`, help, labelNames, registers });
   }
 
-  /** Adds its increments to the registry at each scrape. */
-  private bufferedCounter(name: string, help: string): { inc(amount: number): void } {
-    let unreported = 0;
+  /** Holds the index, as in etcd, so that members can be compared. */
+  private addIndex(name: string, help: string, field: 'commit' | 'applied'): void {
+    const { known } = this.options;
     const collect = function (this: Counter): void {
-      this.inc(unreported);
-      unreported = 0;
+      this.reset();
+      this.inc(known().status[field]);
     };
     new Counter({ name: `rxraft_${name}`, help, registers: [this.registry], collect });
-    return { inc: (amount) => void (unreported += amount) };
   }
 
   private histogram(

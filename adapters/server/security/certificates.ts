@@ -7,50 +7,27 @@
  *
  * `O` is the same for all nodes and clients of a cluster, so that clusters can share an authority.
  */
-import { createPrivateKey, X509Certificate } from 'node:crypto';
-import { existsSync, readFileSync } from 'node:fs';
 import type { IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
-import { join } from 'node:path';
 import type { PeerCertificate, TlsOptions } from 'node:tls';
 import { TLSSocket } from 'node:tls';
 import { WebSocket } from 'ws';
 import { ConfigError } from '../../../lib/config.js';
 import type { NodeId } from '../../../lib/position.js';
-import { errorMessage } from '../../errors.js';
 import { lookup } from '../../network/websocket/lookup.js';
 import type { DialTls, PeerTls } from '../../network/websocket/options.js';
 import type { WebSocketClass } from '../../rpc/connection.js';
 import type { Identity } from '../../rpc/identity.js';
+import type { CertificateFiles } from './certificate-files.js';
+import { faultOf, readCertificateFiles, subjectOf } from './certificate-files.js';
 import { parseRights } from './rights.js';
 
 export { ConfigError } from '../../../lib/config.js';
 
-/** Who has a certificate. */
-interface Subject {
-  readonly name: string;
-  /** The role and the prefixes, as `parseRights` takes them. */
-  readonly rights: string;
-  readonly organization: string;
-}
-
-interface OwnCertificate {
-  readonly cert: string;
-  readonly key: string;
-  readonly subject: Subject;
-  readonly validUntil: Date;
-}
-
-interface Files {
-  readonly ca: string;
-  /** Null: the folder has only `ca.pem`, for a client with a token. */
-  readonly own: OwnCertificate | null;
-}
-
 const minVersion = 'TLSv1.3';
 
 export class Certificates implements PeerTls {
-  private files: Files;
+  private files: CertificateFiles;
   /** Whom the certificates of connections name, and when these expire. */
   private readonly identities = new WeakMap<Socket, { who: Identity | null; until: number }>();
 
@@ -59,19 +36,40 @@ export class Certificates implements PeerTls {
     private readonly folder: string,
     private readonly token?: string,
   ) {
-    this.files = readFiles(folder);
+    this.files = readCertificateFiles(folder);
   }
 
   /** When the own certificate expires. Null: there is none. */
   get validUntil(): Date | null {
-    return this.files.own?.validUntil ?? null;
+    return this.files.own?.until ?? null;
+  }
+
+  /** When the first of the authorities above the own certificate expires. */
+  get authorityValidUntil(): Date | null {
+    return this.files.own?.authority?.until ?? null;
+  }
+
+  /** Why nodes would refuse the own certificate now, or null. */
+  get fault(): string | null {
+    return faultOf(this.files);
+  }
+
+  /** Throws a ConfigError if nodes would refuse the certificate, and there is no token. */
+  checkClient(): this {
+    const { fault, token } = this;
+    if (fault !== null && !token) throw new ConfigError('certs', fault);
+    return this;
   }
 
   /** Throws a ConfigError unless the certificate is that of this node. */
   checkNode(id: NodeId): void {
     const { own } = this.files;
     if (own?.subject.rights === 'node' && own.subject.name === id) return;
-    const found = own === null ? 'no node.pem' : `the certificate of ${own.subject.name}`;
+    if (own?.subject.name === id) {
+      throw new ConfigError('certs', `${own.path} has OU=${own.subject.rights}, but needs OU=node`);
+    }
+    const found =
+      own === null ? 'no node.pem or tls.crt' : `the certificate of ${own.subject.name}`;
     const needed = `but needs that of the node ${id}: see rxraft certs`;
     throw new ConfigError('certs', `${this.folder} has ${found}, ${needed}`);
   }
@@ -81,13 +79,16 @@ export class Certificates implements PeerTls {
    * trusted any more. Throws a ConfigError.
    */
   reload(): { readonly isNew: boolean; readonly isRevoked: boolean } {
-    const files = readFiles(this.folder);
+    const files = readCertificateFiles(this.folder);
     const [owner, before] = [files, this.files].map(({ own }) => own?.subject.name ?? 'no name');
     if (owner !== before) {
       throw new ConfigError('certs', `${this.folder} has the certificate of ${owner} now`);
     }
     const isNew = files.ca !== this.files.ca || files.own?.cert !== this.files.own?.cert;
-    const isRevoked = authoritiesIn(this.files.ca).some((each) => !files.ca.includes(each));
+    const isRevoked = this.files.authorities.some((each) => !files.authorities.includes(each));
+    // A bad renewal must not replace a certificate that works, but a revocation always counts.
+    const fault = isRevoked || this.fault !== null ? null : faultOf(files);
+    if (fault !== null) throw new ConfigError('certs', fault);
     if (isNew) this.files = files;
     return { isNew, isRevoked };
   }
@@ -111,7 +112,7 @@ export class Certificates implements PeerTls {
       const needed = to === null ? 'a node of this cluster' : `the node ${to}`;
       return new Error(`${host} has no certificate of ${needed}`);
     };
-    const headers = this.token && { headers: { authorization: `Bearer ${this.token}` } };
+    const headers = this.token && { headers: { authorization: `Bearer ${this.token.trim()}` } };
     return { ...this.context, ...headers, checkServerIdentity };
   }
 
@@ -165,43 +166,4 @@ export function certifiedWebSocket(folder: string, token?: string): WebSocketCla
       super(url.replace(/^ws:/, 'wss:'), protocol, options);
     }
   };
-}
-
-/** Throws a ConfigError. */
-function readFiles(folder: string): Files {
-  const read = (name: string): string => readFileSync(join(folder, name), 'utf8');
-  try {
-    const ca = read('ca.pem');
-    // Throws if it is not a certificate.
-    new X509Certificate(ca);
-    const own = existsSync(join(folder, 'node.pem'))
-      ? ownOf(read('node.pem'), read('node.key'))
-      : null;
-    return { ca, own };
-  } catch (error) {
-    throw new ConfigError('certs', `${folder} has no valid certificates: ${errorMessage(error)}`);
-  }
-}
-
-function ownOf(cert: string, key: string): OwnCertificate {
-  const parsed = new X509Certificate(cert);
-  if (!parsed.checkPrivateKey(createPrivateKey(key))) {
-    throw new Error('node.key does not belong to node.pem');
-  }
-  const subject = subjectOf(parsed.toLegacyObject().subject);
-  if (subject === null) throw new Error('the subject of node.pem needs one CN and one OU');
-  return { cert, key, subject, validUntil: new Date(parsed.validTo) };
-}
-
-function authoritiesIn(pem: string): readonly string[] {
-  return pem.match(/-+BEGIN[^]*?-+END [A-Z]+-+/g) ?? [];
-}
-
-/** Null if a field is missing, or occurs more than once: it is a list then. */
-function subjectOf(fields: object | undefined): Subject | null {
-  const { CN: name, OU: rights, O: organization = '' } = { ...fields } as Record<string, unknown>;
-  const texts = [name, rights, organization];
-  if (!texts.every((text) => typeof text === 'string')) return null;
-  const [first = '', second = '', third = ''] = texts;
-  return { name: first, rights: second, organization: third };
 }

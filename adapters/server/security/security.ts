@@ -51,6 +51,8 @@ export interface SecurityRules {
 export type SecurityEvent =
   /** The certificate of this node is no longer valid after this date. Reported every day. */
   | { readonly type: 'certificateExpires'; readonly until: Date }
+  /** The certificate is unusable, or its authority expires. Reported every day. */
+  | { readonly type: 'certificateWarning'; readonly text: string }
   /** New certificates or tokens are invalid. The node keeps the old ones. */
   | { readonly type: 'certsRefused'; readonly cause: string }
   /** The audit log can't be written any more. The node goes on. */
@@ -71,6 +73,7 @@ export class Security {
   private readonly audit: AuditLog | undefined;
   private warnedAt = -Infinity;
   private lastFault = '';
+  private auditFault: string | undefined;
   /** Open connections, each with its last request. */
   private readonly connections = new Map<Socket, Authenticated>();
 
@@ -90,9 +93,25 @@ export class Security {
       if (tokens !== undefined) this.tokens = new Tokens(tokens);
     }
     if (path === undefined) return;
-    const onEnded = ({ message: cause }: Error): void =>
+    const onEnded = ({ message: cause }: Error): void => {
+      this.auditFault = `stopped the audit log: can't write ${path} (${cause})`;
       onEvent({ type: 'auditEnded', path, cause });
+    };
     this.audit = new AuditLog({ path, describe, onEnded });
+  }
+
+  /** See `Warnings`. */
+  get warnings(): Record<'certificate' | 'authority' | 'renewal' | 'audit', string | undefined> {
+    const { tls, lastFault } = this;
+    const fault = tls?.fault;
+    return {
+      certificate: fault
+        ? `has an unusable certificate: ${fault}`
+        : expiryWarning('certificate', tls?.validUntil),
+      authority: expiryWarning('authority', tls?.authorityValidUntil),
+      renewal: lastFault === '' ? undefined : `keeps its old certificates and tokens: ${lastFault}`,
+      audit: this.auditFault,
+    };
   }
 
   /** Returns null if the sender has neither a certificate nor a token of the cluster. */
@@ -185,10 +204,12 @@ export class Security {
     this.lastFault = cause;
     const { validUntil: until } = tls;
     const now = Date.now();
-    if (until === null || until.getTime() - now > warningDays * dayMs) return;
-    if (now - this.warnedAt < dayMs) return;
+    const { certificate, authority } = this.warnings;
+    const text = authority ?? certificate;
+    if (until === null || text === undefined || now - this.warnedAt < dayMs) return;
     this.warnedAt = now;
-    rules.onEvent({ type: 'certificateExpires', until });
+    if (expiryWarning('certificate', until)) rules.onEvent({ type: 'certificateExpires', until });
+    if (authority ?? tls.fault) rules.onEvent({ type: 'certificateWarning', text });
   }
 
   /** Ends the sessions and connections of clients that have lost rights. */
@@ -200,4 +221,9 @@ export class Security {
       if (isRevoked(who, this.authenticate(request))) socket.destroy();
     }
   }
+}
+
+function expiryWarning(name: string, until: Date | null = null): string | undefined {
+  if (until === null || until.getTime() - Date.now() > warningDays * dayMs) return undefined;
+  return `needs a new ${name} before ${until.toISOString().slice(0, 10)}: see rxraft certs`;
 }

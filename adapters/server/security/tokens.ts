@@ -6,13 +6,13 @@
  *     a90c7e15d2b84f36  backup  read
  */
 import { createHash } from 'node:crypto';
-import { readFileSync } from 'node:fs';
 import type { IncomingMessage } from 'node:http';
 import { isDeepStrictEqual } from 'node:util';
 import { ConfigError } from '../../../lib/config.js';
 import { errorMessage } from '../../errors.js';
 import type { Identity } from '../../rpc/identity.js';
 import { parseRights } from './rights.js';
+import { readSecretText } from './secret-text.js';
 
 type Owner = Omit<Identity, 'address'>;
 
@@ -42,7 +42,7 @@ export class Tokens {
 function readTokens(path: string): ReadonlyMap<string, Owner> {
   let text: string;
   try {
-    text = readFileSync(path, 'utf8');
+    text = readSecretText(path);
   } catch (error) {
     throw new ConfigError('tokens', `${path} can't be read: ${errorMessage(error)}`);
   }

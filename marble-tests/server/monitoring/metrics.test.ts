@@ -13,7 +13,7 @@ import { NodeMetrics } from '../../../adapters/server/monitoring/metrics.js';
 import type { Meter } from '../../../adapters/server/monitoring/open-telemetry.js';
 import type { Action } from '../../../lib/action.js';
 import { clusterOf } from '../../../lib/cluster-config.js';
-import { emptyEntries, entriesOf } from '../../../lib/entries.js';
+import { emptyEntries } from '../../../lib/entries.js';
 import type { Message } from '../../../lib/message.js';
 import { marbles } from '../../marbles.js';
 
@@ -31,6 +31,12 @@ function node(meter?: Meter) {
   const log = { last: { term: 2, index: 70 }, snapshot: 60, entries: [] };
   const metrics = new NodeMetrics({
     known: () => ({ status, log, snapshotFault: null }),
+    resources: () => ({
+      warnings: { audit: 'stopped', disk: undefined },
+      budget: { bytes: 90, maxBytes: 100 },
+      disk: { freeBytes: 7, totalBytes: 10 },
+      tls: { validUntil: new Date(5000), authorityValidUntil: new Date(9000) },
+    }),
     now: () => clock.ms,
     meter,
     onAnswered: (...load) => loads.push(load),
@@ -69,6 +75,9 @@ describe('/metrics', () => {
       ...['server_has_leader 1', 'server_is_leader 1'],
       ...['server_commit_index 70', 'server_applied_index 69'],
       ...['state_keys 5', 'state_size_bytes 1234', 'log_entries 10', 'snapshot_failing 0'],
+      ...['warning{kind="audit"} 1', 'warning{kind="disk"} 0', 'disk_free_bytes 7'],
+      ...['state_usage_ratio 0.9', 'state_limit_bytes 100'],
+      ...['certificate_expiry_timestamp_seconds 5', 'authority_expiry_timestamp_seconds 9'],
     ]) {
       expect(await text()).toContain(`\nrxraft_${line}\n`);
     }
@@ -78,20 +87,14 @@ describe('/metrics', () => {
     expect((await node().text()).match(/^# TYPE \w+_total (?!counter).*/gm)).toBe(null);
   });
 
-  it('counts the log entries of this run, not those of an earlier one', async () => {
+  it('also counts the log entries of earlier runs, as etcd does', async () => {
     const { metrics, text } = node();
     const position = { term: 1, index: 60 };
     const data = { digest: '', pieces: 1, bytes: 99 };
     const snapshot = { position, config: clusterOf(['n1']), data };
-    const entries = entriesOf<Uint8Array>(position, [
-      { type: 'term', term: 2 },
-      { type: 'command', command: new Uint8Array() },
-    ]);
     metrics.onAction({ type: 'restore', snapshot });
-    metrics.onAction({ type: 'apply', entries });
-    metrics.onAction({ type: 'committed', commitIndex: 62 });
-    expect(await text()).toContain('rxraft_server_proposals_committed_total 2\n');
-    expect(await text()).toContain('rxraft_server_proposals_applied_total 2\n');
+    expect(await text()).toContain('rxraft_server_proposals_committed_total 70\n');
+    expect(await text()).toContain('rxraft_server_proposals_applied_total 69\n');
     expect(await text()).toContain('rxraft_snapshot_size_bytes 99\n');
   });
 

@@ -425,6 +425,8 @@ describe('the files of a running node', () => {
     expect(refusals).toEqual([
       { type: 'certsRefused', cause: expect.stringContaining('the certificate of b') as string },
     ]);
+    expect((await get('/status', tlsOf('reader'))).body).toMatch(/new certificate.*keeps its old/);
+    expect((await get('/metrics', tlsOf('reader'))).body).toContain('{kind="renewal"} 1');
     expect(await a.dispatch(1)).toBe(2);
   });
 });
