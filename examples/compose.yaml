@@ -1,8 +1,8 @@
 # Three nodes of the key-value store on one machine, in containers. See docs/CONTAINERS.md.
 x-node: &node
-  image: rxraft
+  build: ..
   command: node --discover rxraft --expect 3 --listen 0.0.0.0:7101 --data /data/rxraft --insecure
-  restart: on-failure
+  restart: unless-stopped
 
 services:
   rxraft-0:

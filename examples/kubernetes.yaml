@@ -10,6 +10,15 @@ spec:
   selector: { app: rxraft }
   ports: [{ port: 7101 }]
 ---
+# For clients: it leads only to nodes that are ready.
+apiVersion: v1
+kind: Service
+metadata:
+  name: rxraft-client
+spec:
+  selector: { app: rxraft }
+  ports: [{ port: 7101 }]
+---
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -23,9 +32,18 @@ spec:
   template:
     metadata: { labels: { app: rxraft } }
     spec:
+      affinity:
+        podAntiAffinity:
+          # The loss of one machine must not stop two voters.
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - topologyKey: kubernetes.io/hostname
+              labelSelector: { matchLabels: { app: rxraft } }
       containers:
         - name: rxraft
-          image: rxraft
+          image: rxraft:local
+          # Load the image into the cluster. With your own registry, name it, and delete this line.
+          imagePullPolicy: Never
+          env: [{ name: NAMESPACE, valueFrom: { fieldRef: { fieldPath: metadata.namespace } } }]
           args:
             - node
             - --discover=rxraft
@@ -33,7 +51,11 @@ spec:
             - --listen=0.0.0.0:7101
             - --data=/data/rxraft
             - --insecure
+            - --allow-host=rxraft.$(NAMESPACE), rxraft.$(NAMESPACE).svc,
+              rxraft.$(NAMESPACE).svc.cluster.local, rxraft-client, rxraft-client.$(NAMESPACE),
+              rxraft-client.$(NAMESPACE).svc, rxraft-client.$(NAMESPACE).svc.cluster.local
           ports: [{ containerPort: 7101 }]
+          startupProbe: { httpGet: { path: /health, port: 7101 }, failureThreshold: 30 }
           readinessProbe: { httpGet: { path: /ready, port: 7101 }, timeoutSeconds: 2 }
           livenessProbe: { httpGet: { path: /health, port: 7101 }, timeoutSeconds: 5 }
           volumeMounts: [{ name: data, mountPath: /data }]

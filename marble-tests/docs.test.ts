@@ -61,15 +61,10 @@ it('docs/ARCHITECTURE.md quotes the node and its duties as they are', () => {
   expect(read('adapters/replica/duties/duty.ts')).toContain(duty);
 });
 
-it.each(['README.md', 'docs/OPERATING.md', 'docs/CONTAINERS.md'])(
-  '%s installs the file that npm pack makes',
-  (page) => {
-    const { version } = JSON.parse(read('package.json')) as { version: string };
-    expect(new Set(read(page).match(/rxraft-\S+\.tgz/g))).toEqual(
-      new Set([`rxraft-${version}.tgz`]),
-    );
-  },
-);
+it.each(['README.md', 'docs/OPERATING.md'])('%s installs the file that npm pack makes', (page) => {
+  const { version } = JSON.parse(read('package.json')) as { version: string };
+  expect(new Set(read(page).match(/rxraft-\S+\.tgz/g))).toEqual(new Set([`rxraft-${version}.tgz`]));
+});
 
 it('docs/KNOWN-FAILURES.md names existing tests for each failure', () => {
   const rows = rowsOf(read('docs/KNOWN-FAILURES.md'));

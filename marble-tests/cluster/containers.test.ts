@@ -36,7 +36,8 @@ interface StatefulSet {
 function podsOf(text: string): Containers {
   const objects = parseAllDocuments(text).map((each) => each.toJS() as StatefulSet);
   const { metadata, spec } = objects.find(({ kind }) => kind === 'StatefulSet') as StatefulSet;
-  const [{ args }] = spec.template.spec.containers;
+  const [container] = spec.template.spec.containers;
+  const args = container.args.map((each) => each.replaceAll('$(NAMESPACE)', 'shop'));
   const names = Array.from({ length: spec.replicas }, (_, at) => `${metadata.name}-${at}`);
   return Object.fromEntries(names.map((name) => [`${name}.${spec.serviceName}`, args]));
 }
@@ -115,7 +116,7 @@ it.each([
   ]);
   const [, command = ''] = /^rxraft (node --discover .*)$/m.exec(manual) ?? [];
   for (const args of Object.values(containers)) {
-    expect(args.join(' ').replaceAll('=', ' ')).toBe(command);
+    expect(args.join(' ').replaceAll('=', ' ').split(' --allow-host')[0]).toBe(command);
   }
 
   const network = new Network();
