@@ -21,6 +21,7 @@ import { addTxnCommand } from './txn-command.js';
 import { addExportCommand } from './export-command.js';
 import { addImportCommand } from './import-command.js';
 import { addLoginCommand } from './login-command.js';
+import { addMigrateCommand } from './migrate-command.js';
 import { addLabCommand } from './lab-command.js';
 import { addReplayCommand } from './replay-command.js';
 import { addRehearseCommand } from './rehearse-command.js';
@@ -221,6 +222,7 @@ async function main(): Promise<void> {
   addImportCommand(program);
   addClusterCommands(program);
   addBackupCommands(program);
+  addMigrateCommand(program);
   addRehearseCommand(program);
   addCertsCommand(program);
   addLoginCommand(program);

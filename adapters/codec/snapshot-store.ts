@@ -137,7 +137,7 @@ function collector<S>(
   };
 }
 
-function lengthPrefix(piece: Uint8Array): Uint8Array {
+export function lengthPrefix(piece: Uint8Array): Uint8Array {
   const bytes = new Uint8Array(lengthBytes);
   new DataView(bytes.buffer).setUint32(0, piece.length);
   return bytes;

@@ -6,7 +6,7 @@ import { crc32 } from '../codec/checksum.js';
 import { freeze, freezeState, validateRestorable } from '../codec/freeze.js';
 import type { ImmutableCollection } from '../codec/immutable.js';
 import { findImmutable } from '../codec/immutable.js';
-import { decodePieces, encodePieces } from '../codec/pieces.js';
+import { encodePieces } from '../codec/pieces.js';
 import { valueCodec } from '../codec/values.js';
 import { errorMessage } from '../errors.js';
 import type { CommandPosition } from '../state-machine/options.js';
@@ -18,6 +18,7 @@ import { unpackBatch } from './requests/command-log.js';
 import type { RecentCommands } from './recent-commands.js';
 import type { Budget } from './state/budget.js';
 import { budgetNotice } from './state/budget.js';
+import { decodeState } from './state/first-snapshot.js';
 import type { StateMemory } from './state/heap-admission.js';
 import { HeapAdmission } from './state/heap-admission.js';
 import { ReplayCheck } from './state/replay-check.js';
@@ -133,6 +134,8 @@ export function describeBatch(application: Application, batch: Uint8Array): stri
 export interface ReplicaCodecs<Command, Result> {
   readonly commands: Codec<Command>;
   readonly results: Codec<Result>;
+  /** Only reads a snapshot that release 47d1d0d wrote with this codec. */
+  readonly states?: Codec<unknown>;
 }
 
 export function codecsOf<Command, Result>(
@@ -227,7 +230,7 @@ export class ReducerApplication<State, Command, Result> implements Application {
   async restore(pieces: Pieces, version: number): Promise<() => void> {
     this.versions.require(version);
     if (version === 0) return () => undefined;
-    const state = await decodePieces<unknown>(pieces, { immutable: this.immutable });
+    const state = await decodeState(pieces, { immutable: this.immutable }, this.codecs.states);
     return () => this.versions.replace(state, version);
   }
 

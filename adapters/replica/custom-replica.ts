@@ -13,6 +13,7 @@ import { errorMessage, NotApplied, ReducerVersionError } from '../errors.js';
 import { inlineSnapshots } from '../codec/snapshot-store.js';
 import type { Store } from '../storage/store.js';
 import type { ReplicaCodecs } from './application.js';
+import { withInlineSnapshot } from './state/first-snapshot.js';
 import type { StateMemory } from './state/heap-admission.js';
 import { codecsOf, ReducerApplication } from './application.js';
 import { validateRequestId } from './requests/command-log.js';
@@ -67,6 +68,7 @@ export function customReplica<State, Command, Result>(
   const { store, startRules = false, scheduler = currentScheduler() } = options;
   const withSnapshots = (opened: Store<Uint8Array, Uint8Array>) => ({
     ...{ ...opened, snapshots: inlineSnapshots },
+    recovered: withInlineSnapshot(opened.recovered),
   });
   const time = scheduler ?? asyncScheduler;
   const nodeOptions: NodeOptions = {

@@ -3,6 +3,7 @@ import { existsSync } from 'node:fs';
 import { readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { origin } from '../../lib/position.js';
+import { rejectUnmigrated } from '../storage/disk/first-release.js';
 import { lockFolder } from '../storage/disk/folder-lock.js';
 import { syncFolder, writeLostPosition } from '../storage/disk/folder.js';
 import { StoreError } from '../storage/store.js';
@@ -14,6 +15,7 @@ import { removeRecoveryPlan } from './recovery.js';
  * damaged. Rejects with a StoreError if the node runs, has no data, or is needed for a majority.
  */
 export async function setDataAside(folder: string): Promise<string> {
+  await rejectUnmigrated(folder);
   const names = existsSync(folder) ? await readdir(folder) : [];
   if (!names.some((name) => /^(log-|snapshot-|acknowledged)/.test(name))) throw noData(folder);
   const nothing = new Uint8Array();

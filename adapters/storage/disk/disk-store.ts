@@ -16,6 +16,7 @@ import { generationsPerEntry } from '../store.js';
 import type { PeerLog } from './acknowledged.js';
 import { Acknowledged, readAcknowledged } from './acknowledged.js';
 import { DiskLog, SegmentWriter } from './disk-log.js';
+import { rejectUnmigrated } from './first-release.js';
 import { lockFolder } from './folder-lock.js';
 import {
   makeFolder,
@@ -89,6 +90,7 @@ export async function diskStore<C>(options: DiskStoreOptions<C>): Promise<DiskSt
   if (fault !== null) throw new ConfigError('node', fault);
   const folder = resolve(options.folder);
   try {
+    await rejectUnmigrated(folder);
     await rejectForeignFolder(folder);
     await makeFolder(folder);
     const lock = await lockFolder(folder);

@@ -9,6 +9,7 @@ import type { Identity } from '../records.js';
 import { damaged, decoded, rejectOtherOwner, replaceNode } from '../records.js';
 import { StoreError } from '../store.js';
 import { segmentPath, segmentsIn, storeErrorOf } from './folder.js';
+import { rejectUnmigrated } from './first-release.js';
 import type { Block } from './log-blocks.js';
 import { unpackBlocks } from './log-blocks.js';
 import { LogContent } from './log-content.js';
@@ -79,6 +80,7 @@ export async function recoverLog<C>(
 
 /** The node and the cluster that a folder belongs to, or null without a store. */
 export async function ownerOf(folder: string): Promise<Identity | null> {
+  await rejectUnmigrated(folder);
   try {
     for (const segment of (await segmentsIn(folder)).reverse()) {
       const record = await readSegment(folder, segment, (reader) => reader.recordAt(0));

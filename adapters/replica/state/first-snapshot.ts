@@ -1,0 +1,90 @@
+/**
+ * Reads the snapshots of the first release: `[1, state, answers]`. Only the program has the codec
+ * of that state, so it stays encoded, after a marker piece, until a node loads it.
+ */
+import type { Recovered } from '../../../lib/config.js';
+import { naturalOf } from '../../codec/entries.js';
+import { freezeState } from '../../codec/freeze.js';
+import { joinBytes } from '../../codec/containers.js';
+import { DecodeError, unpackList } from '../../codec/message-pack.js';
+import type { PiecesOptions } from '../../codec/pieces.js';
+import { PiecesDecoder } from '../../codec/pieces.js';
+import { lengthPrefix } from '../../codec/snapshot-store.js';
+import type { Codec } from '../../codec/values.js';
+import { valueCodec } from '../../codec/values.js';
+import { parseRequestId } from '../requests/command-log.js';
+import { packHead } from './replicated-state.js';
+import { SessionTable } from './sessions.js';
+
+type Bytes = Uint8Array;
+
+/** MessagePack never uses this byte. */
+const marker = 0xc1;
+const pieceBytes = 256 << 10;
+
+/** In an inline snapshot, these bytes would begin a piece of over 2 GB. */
+export function isFirstSnapshot(data: Bytes): boolean {
+  return data[0] === 0x93 && data[1] === 1;
+}
+
+/** Throws a DecodeError. */
+export function* piecesOfFirstSnapshot(data: Bytes): Generator<Bytes> {
+  const [, state, answers] = unpackList(data);
+  if (!(state instanceof Uint8Array && answers instanceof Uint8Array)) {
+    throw new DecodeError('the snapshot has no state');
+  }
+  const sessions = sessionsOf(unpackList(answers)).pieces();
+  yield packHead({
+    sessionPieces: sessions.length,
+    version: 1,
+    addresses: new Map(),
+    notes: new Map(),
+  });
+  yield* sessions;
+  yield Uint8Array.of(marker);
+  for (let at = 0; at < state.length; at += pieceBytes) yield state.subarray(at, at + pieceBytes);
+}
+
+function sessionsOf(fields: readonly unknown[]): SessionTable {
+  const sessions = new SessionTable();
+  for (let at = 0; at < fields.length; at += 3) {
+    const [id, digest, result] = fields.slice(at, at + 3);
+    if (typeof id !== 'string' || !(typeof result === 'string' || result instanceof Uint8Array)) {
+      throw new DecodeError('the snapshot has an invalid answer');
+    }
+    sessions.add(parseRequestId(id), { digest: naturalOf(digest), result });
+  }
+  return sessions;
+}
+
+/** Converts a snapshot of the first release to the form of `inlineSnapshots`. */
+export function withInlineSnapshot(recovered: Recovered<Bytes, Bytes>): Recovered<Bytes, Bytes> {
+  const { snapshot } = recovered;
+  if (!snapshot || !isFirstSnapshot(snapshot.data)) return recovered;
+  const pieces = [...piecesOfFirstSnapshot(snapshot.data)];
+  const data = joinBytes(pieces.flatMap((piece) => [lengthPrefix(piece), piece]));
+  return { ...recovered, snapshot: { ...snapshot, data } };
+}
+
+/** Like `decodePieces`, but also for a state that `states` has encoded in the first release. */
+export async function decodeState(
+  pieces: AsyncIterable<Bytes> | Iterable<Bytes>,
+  options: PiecesOptions,
+  states: Pick<Codec<unknown>, 'decode'> = valueCodec({ bytes: 1 << 30, depth: 512 }),
+): Promise<unknown> {
+  const decoder = new PiecesDecoder(options);
+  let encoded: Bytes[] | null = null;
+  for await (const piece of pieces) {
+    if (encoded !== null) encoded.push(new Uint8Array(piece));
+    else if (piece.length === 1 && piece[0] === marker) encoded = [];
+    else decoder.add(piece);
+  }
+  if (encoded === null) return decoder.end();
+  try {
+    return freezeState(states.decode(joinBytes(encoded)));
+  } catch (cause) {
+    const text =
+      "the state of release 47d1d0d can't be loaded: give the codecs.states that wrote it";
+    throw new DecodeError(`${text} (${String(cause)})`, { cause });
+  }
+}
