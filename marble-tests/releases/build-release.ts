@@ -1,4 +1,4 @@
-/** Builds the release from the history of this clone, once for all tests of the suite. */
+/** Builds the releases from the history of this clone, once for all tests of the suite. */
 import { execFileSync, spawnSync } from 'node:child_process';
 import { cpSync, mkdtempSync, readdirSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -9,13 +9,20 @@ import type { TestProject } from 'vitest/node';
 declare module 'vitest' {
   interface ProvidedContext {
     releaseFolder: string;
+    firstFolder: string;
   }
 }
 
-const commit = '0c32fcd28b1dc6d6b24cad1f787f2eb1642b4c2d';
-
 export async function setup(project: TestProject): Promise<() => void> {
   const { root } = project.config;
+  const release = await buildCommit(root, '0c32fcd28b1dc6d6b24cad1f787f2eb1642b4c2d');
+  const first = await buildCommit(root, '47d1d0db90b3168c040bbb85b7cf69ce85fba67c');
+  project.provide('releaseFolder', release);
+  project.provide('firstFolder', first);
+  return () => [release, first].forEach((folder) => rmSync(folder, { recursive: true }));
+}
+
+async function buildCommit(root: string, commit: string): Promise<string> {
   if (spawnSync('git', ['cat-file', '-e', commit], { cwd: root }).status !== 0) {
     throw new Error(`this clone lacks the release ${commit}: run "git fetch --unshallow"`);
   }
@@ -32,6 +39,5 @@ export async function setup(project: TestProject): Promise<() => void> {
   for (const part of ['dist/adapters/server/dashboard/page', 'marble-tests/releases/counter.mjs']) {
     cpSync(join(root, part), join(folder, part), { recursive: true });
   }
-  project.provide('releaseFolder', folder);
-  return () => rmSync(folder, { recursive: true });
+  return folder;
 }

@@ -1,4 +1,4 @@
-/** The two versions of the package that this suite compares. */
+/** The versions of the package that this suite compares. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -40,5 +40,6 @@ export class Version {
   }
 }
 
+export const first = new Version(inject('firstFolder'));
 export const release = new Version(inject('releaseFolder'));
 export const current = new Version(fileURLToPath(new URL('../../', import.meta.url)));
