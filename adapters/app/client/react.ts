@@ -47,7 +47,7 @@ export function useQuery<Args extends unknown[], Value>(
   }
   useEffect(() => {
     const show = (state: QueryState<Value>): void => setLast({ query, key, state, changes: 0 });
-    show(loading);
+    show(loading());
     const subscription = query(...input).subscribe({
       next: (value) => show({ value, error: undefined, isLoading: false }),
       error: (error: unknown) =>
@@ -57,7 +57,7 @@ export function useQuery<Args extends unknown[], Value>(
   }, [query, key]);
   if (last.query === query && last.key === key) return last.state;
   setLast({ query, key, state: loading<Value>(), changes: last.changes + 1 });
-  return loading;
+  return loading();
 }
 
 /**
