@@ -1,5 +1,5 @@
 /**
- * Tells a folder from a copy of it, by an empty file `identity-INODE-CREATED-GENERATION`.
+ * Tells a folder from a copy of it, by an empty file `identity-INODE-CREATED-GENERATION-SAVED`.
  *
  * New files have another inode number or creation time. If the files of an earlier run are written
  * over the present ones, the folder has two identities. A snapshot of a whole file system changes
@@ -10,14 +10,20 @@ import { open, readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fileMode, removeFile, renameFile, syncFolder } from './system.js';
 
+/** After a slower renaming, new inode numbers count as a copy. */
+const maxRenameMs = 500;
+
 /** Whether the files were copied since `saveIdentity`. False if that was never called. */
 export async function isCopy(folder: string): Promise<boolean> {
   const [name, ...others] = await identitiesIn(folder);
   if (name === undefined) return false;
-  const [, savedInode, savedCreated] = name.split('-');
+  const [, savedInode, savedCreated, , savedAt] = name.split('-');
   const { inode, created } = await fileIdOf(folder);
   const areTimesKnown = savedCreated !== '0' && created !== '0';
-  return others.length > 0 || inode !== savedInode || (areTimesKnown && created !== savedCreated);
+  if (others.length > 0 || (areTimesKnown && created !== savedCreated)) return true;
+  if (inode === savedInode) return false;
+  const { ctimeMs } = await stat(join(folder, name));
+  return !(areTimesKnown && Math.abs(ctimeMs - Number(savedAt)) < maxRenameMs);
 }
 
 /** Adds an identity that matches no file. */
@@ -29,7 +35,7 @@ export async function markAsCopy(folder: string): Promise<void> {
 /** Makes this folder the original. Call it at each start, so that each run has its own identity. */
 export async function saveIdentity(folder: string, generation: number): Promise<void> {
   const { inode, created } = await fileIdOf(folder);
-  const path = join(folder, `identity-${inode}-${created}-${generation}`);
+  const path = join(folder, `identity-${inode}-${created}-${generation}-${Date.now()}`);
   const [name, ...others] = await identitiesIn(folder);
   for (const each of others) await removeFile(join(folder, each));
   // A rename, because a crash must not leave two identities.

@@ -123,13 +123,16 @@ it('win32: a snapshot is finished while an equal one is being read', async () =>
   expect(fs.readdirSync(folder)).toHaveLength(1);
 }, 60_000);
 
-it('a copy that keeps creation times is a copy', async () => {
+it('a copy that keeps creation times is a copy, and a folder with new inodes is none', async () => {
   const folder = folderWith('acknowledged');
   const stats = Object.assign(fs.statSync(folder), { birthtimeMs: 1000, ino: 1 });
   vi.spyOn(fs.promises, 'stat').mockResolvedValue(stats);
   syncBuiltinESMExports();
   await saveIdentity(folder, 1);
   stats.ino = 2;
+  stats.ctimeMs = Number(/\d+$/.exec(fs.readdirSync(folder).sort().join()));
+  expect(await isCopy(folder)).toBe(false);
+  stats.ctimeMs += 1000;
   expect(await isCopy(folder)).toBe(true);
 });
 
