@@ -1,0 +1,186 @@
+/** The data of release 47d1d0d, written by its own code. */
+import 'fake-indexeddb/auto';
+import { cpSync, readdirSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import { ignoreElements } from 'rxjs';
+import { afterEach, expect, it, vi } from 'vitest';
+import { byteCodec } from '../../adapters/codec/values.js';
+import { levelStore } from '../../adapters/compat/level/level-store.js';
+import { migrate } from '../../adapters/compat/level/migrate.js';
+import { customReplica } from '../../adapters/replica/custom-replica.js';
+import { withStoppedNode } from '../../adapters/server/new-cluster.js';
+import { replica } from '../../adapters/server/replica.js';
+import { setDataAside } from '../../adapters/server/resync.js';
+import { diskStore } from '../../adapters/storage/disk/disk-store.js';
+import { indexedDbStore } from '../../adapters/storage/indexed-db-store.js';
+import { cleanUp, freePorts, stopAll, temporaryFolder, untilReady } from '../cluster/cluster.js';
+import { freeAddresses } from '../free-addresses.js';
+import { fakeLocks } from '../storage/fake-locks.js';
+import { current, first } from './versions.js';
+
+const files = vi.hoisted(() => ({ beforeCall: (): void => undefined }));
+
+vi.mock('node:fs/promises', async (load) => {
+  const real = await load<Record<string, (...args: unknown[]) => unknown>>();
+  const hooked = { ...real };
+  for (const name of ['open', 'mkdir', 'copyFile', 'rename', 'rm', 'rmdir']) {
+    hooked[name] = (...args) => {
+      files.beforeCall();
+      return real[name]?.(...args);
+    };
+  }
+  return hooked;
+});
+
+afterEach(cleanUp);
+
+const old = {
+  ...(await first.import<{ replica: typeof replica }>('rxraft/adapters/replica')),
+  ...(await first.import<{ bareReplica: typeof customReplica }>('rxraft/adapters/bare-replica')),
+  ...(await first.import<{ levelStore: typeof levelStore }>('rxraft/adapters/level-store')),
+  ...(await first.import<{ indexedDbStore: typeof indexedDbStore }>('rxraft/adapters/idb-store')),
+};
+const oldProgram = 'dist/adapters/key-value/command-line.js';
+const place = { cluster: 'replica', node: 'a', commands: byteCodec, snapshots: byteCodec };
+const counter = {
+  id: 'a',
+  snapshotEvery: { entries: 5 },
+  initialState: 0,
+  reducer: (sum: number, by: number) => ({ state: sum + by, result: sum + by }),
+};
+type Counter = ReturnType<typeof replica<number, number, number>>;
+
+const add = (node: Counter, by: number) => node.dispatch(by, { requestId: `add ${by}` });
+
+async function count(node: Counter): Promise<void> {
+  for (let by = 1; by <= 12; by += 1) await add(node, by);
+  await node.stop();
+}
+
+async function expectCounted(node: Counter): Promise<void> {
+  expect([await add(node, 2), await add(node, 12), await add(node, 100)]).toEqual([3, 78, 178]);
+  await node.stop();
+}
+
+async function oldCounter(codecs = {}) {
+  const nodes = { a: (await freeAddresses(1)).join() };
+  const options = { ...counter, codecs, nodes, folder: temporaryFolder() };
+  await count(old.replica(options));
+  return options;
+}
+
+async function contentOf(opening: ReturnType<typeof diskStore | typeof levelStore>) {
+  const store = await opening;
+  await store.close();
+  const { currentTerm, votedFor, entries, snapshot } = store.recovered;
+  return { currentTerm, votedFor, entries, position: snapshot?.position, config: snapshot?.config };
+}
+
+const digits = {
+  encode: (value: number) => Buffer.from(String(value)),
+  decode: (bytes: Uint8Array) => Number(Buffer.from(bytes).toString()),
+};
+
+it.each([
+  ['default', {}],
+  ['custom', { commands: digits, results: digits, states: digits }],
+])('a replica with %s codecs keeps its state and its answers', async (_, codecs) => {
+  const options = await oldCounter(codecs);
+  await migrate(options.folder);
+  await expectCounted(replica(options));
+  expect(await migrate(options.folder)).toBeNull();
+  await expectCounted(replica(options));
+});
+
+it('a node, resync and recover name the command, and change nothing', async () => {
+  const options = await oldCounter();
+  const { folder } = options;
+  const names = readdirSync(folder);
+  const advice = `rxraft migrate --data ${folder}`;
+  const node = replica({ ...options, onWarning: () => undefined });
+  await expect(node.read((sum) => sum)).rejects.toThrow(advice);
+  await expect(node.stop()).rejects.toThrow(advice);
+  await expect(setDataAside(folder)).rejects.toThrow(advice);
+  await expect(withStoppedNode(folder, async () => null)).rejects.toThrow(advice);
+  expect(readdirSync(folder)).toEqual(names);
+});
+
+it('a kill before any file operation loses nothing, and never leaves two usable stores', async () => {
+  const { folder } = await oldCounter();
+  const expected = await contentOf(old.levelStore({ ...place, folder }));
+  // A copy has what a kill at that moment would leave.
+  const copies = new Map<string, string>();
+  files.beforeCall = () => {
+    const names = readdirSync(folder, { recursive: true }).join();
+    if (copies.has(names)) return;
+    const copy = temporaryFolder();
+    cpSync(folder, copy, { recursive: true, filter: (path) => !statSync(path).isSocket() });
+    copies.set(names, copy);
+  };
+  await migrate(folder).finally(() => (files.beforeCall = () => undefined));
+  expect(copies.size).toBeGreaterThan(12);
+  expect(expected.position?.index).toBeGreaterThan(0);
+  for (const copy of copies.values()) {
+    const at = { ...place, folder: copy };
+    const before = await contentOf(old.levelStore(at)).catch(() => null);
+    const now = await contentOf(diskStore(at)).catch(String);
+    if (before !== null) expect(before).toEqual(expected);
+    if (before !== null || typeof now === 'string') expect(now).toContain('rxraft migrate');
+    await migrate(copy);
+    expect(await contentOf(diskStore(at))).toEqual(expected);
+    const original = { ...place, folder: join(copy, 'before-migration') };
+    expect(await contentOf(old.levelStore(original))).toEqual(expected);
+  }
+});
+
+it('IndexedDB and levelStore open without a migration', async () => {
+  vi.stubGlobal('navigator', { locks: fakeLocks() });
+  const at = { ...place, database: 'tabs', folder: temporaryFolder() };
+  const options = { ...counter, initialVoters: ['a'], network: ignoreElements() };
+  await count(old.bareReplica({ ...options, store: old.indexedDbStore(at) }));
+  await expectCounted(customReplica({ ...options, store: indexedDbStore(at) }));
+  await count(old.bareReplica({ ...options, store: old.levelStore(at) }));
+  await expectCounted(customReplica({ ...options, store: levelStore(at) }));
+});
+
+it('the cluster of rxraft start, and an added node, run with their old command lines', async () => {
+  const data = temporaryFolder();
+  const ports = await freePorts(4);
+  const addresses = ports.map((port) => `127.0.0.1:${port}`);
+  const [contact = '', , , added = ''] = addresses;
+  const lines = [
+    ['start', '--data', data, '--ports', ports.slice(0, 3).join(), '--snapshot-every', '3'],
+    ['node', '--id', 'n4', '--data', join(data, 'n4'), '--listen', added, '--join', contact],
+  ];
+  const runs = lines.map((line) => first.start(line, oldProgram));
+  await runs[0]?.waitForOutput(/Ctrl-C/);
+  await runs[1]?.waitForOutput(/listens/);
+  const adding = () => first.start(['add', 'n4', added, '--nodes', contact], oldProgram).ended;
+  await expect.poll(adding, { timeout: 30_000 }).toMatchObject({ code: 0 });
+  const write = (key: number, request: RequestInit) =>
+    expect
+      .poll(async () => (await fetch(`http://${contact}/kv/${key}`, request)).status, {
+        timeout: 30_000,
+      })
+      .toBeLessThan(500);
+  const values = ['a', 'b', 'c', 'd', 'e', 'f'].map((letter) => letter.repeat(100_000));
+  for (const [key, body] of values.entries()) await write(key, { method: 'PUT', body });
+  await write(0, { method: 'DELETE' });
+  await expect(migrate(join(data, 'n1'))).rejects.toMatchObject({ reason: 'locked' });
+  await stopAll(runs);
+
+  expect((await current.rxraft('migrate', '--data', data)).match(/is migrated/g)).toHaveLength(4);
+  const restarted = lines.map((line) => current.start(line));
+  await untilReady(addresses);
+  await write(values.push('new') - 1, { method: 'PUT', body: 'new' });
+  for (const address of addresses) {
+    const read = async (_: string, key: number) => {
+      const answer = await fetch(`http://${address}/kv/${key}`);
+      return answer.ok ? answer.text() : answer.status;
+    };
+    await expect
+      .poll(() => Promise.all(values.map(read)), { timeout: 30_000 })
+      .toEqual([404, ...values.slice(1)]);
+  }
+  await stopAll(restarted);
+});
