@@ -50,6 +50,15 @@ export const jobs: Slice<Jobs, JobClaim, boolean> = {
 const firingsOf = (state: Jobs, job: string): readonly number[] =>
   (Object.hasOwn(state, job) ? state[job] : undefined) ?? [];
 
+/**
+ * The latest marks that belong to the schedule of `firing`. Another period multiplies numbers that
+ * count from 1970, while an outage takes half a year to add a hundredth to them.
+ */
+function sameSchedule(known: readonly number[], firing: number): readonly number[] {
+  const maxGap = Math.max(2 * knownFirings, Math.abs(firing) / 100);
+  return known.slice(known.map((each) => Math.abs(firing - each) > maxGap).lastIndexOf(true) + 1);
+}
+
 export interface JobOptions {
   /**
    * False: a firing is marked as done before its run. A run that fails, or whose node crashes, is
@@ -136,7 +145,7 @@ class JobRuns<T> {
     const { catchUp } = this.options;
     this.latest = firing;
     const { known } = this;
-    const first = Math.min(...known);
+    const first = Math.min(...sameSchedule(known, firing));
     const missed = Array.from({ length: catchUp }, (_, at) => firing - catchUp + at);
     return [...missed.filter((each) => each > first), firing].filter(
       (each) => !known.includes(each) && !this.running.has(each),
@@ -166,7 +175,7 @@ class JobRuns<T> {
       return this.latest - firing > this.options.catchUp ? EMPTY : this.backOff(failures);
     };
     // A new leader repeats only firings after a mark, so first mark the previous one as done.
-    const begin$ = this.known.length === 0 ? this.mark(firing - 1) : EMPTY;
+    const begin$ = sameSchedule(this.known, firing).length === 0 ? this.mark(firing - 1) : EMPTY;
     return concat(
       begin$.pipe(ignoreElements()),
       this.attempt(firing).pipe(retry({ delay })),

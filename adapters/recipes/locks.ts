@@ -10,6 +10,8 @@ import { inBackground } from '../clock/diagram-end.js';
 import { maxDelayMs } from '../clock/turn-scheduler.js';
 import { commandsPerEntry } from '../state-machine/options.js';
 import { lockHolders } from './lock-holders.js';
+import { turns } from './lock-queue.js';
+import { sweepIfDue } from './lock-sweep.js';
 import type { ReplicaPart, Slice } from './slices.js';
 import { pathOf, requireStorableName } from './slices.js';
 import { cancellable, endOf } from './while-leader.js';
@@ -177,9 +179,26 @@ export function lock(
   if (!isLease(forMs)) {
     throw new ConfigError('leaseMs', `must be above 0 and at most ${maxDelayMs}, not ${forMs}`);
   }
+  const holdTicket = (ticket: string): Observable<number> =>
+    hold(r, { name: ticket, owner, forMs, isShared: true }, of(0)).pipe(retry());
+  const turn$ = turns(r, name, owner, holdTicket);
+  const isShared = options.owner !== undefined;
+  return hold(r, { name, owner, forMs, isShared }, turn$).pipe(takeUntil(endOf(r)));
+}
+
+interface Claim extends Pick<HeldLock, 'owner' | 'forMs'> {
+  readonly name: string;
+  readonly isShared: boolean;
+}
+
+/** Requests a lock while the last value of `turn$` is not null, then renews it. */
+function hold(
+  r: ReplicaPart<Locks, LockCommand, LockResult>,
+  { name, owner, forMs, isShared }: Claim,
+  turn$: Observable<number | null>,
+): Observable<number> {
   const scheduler = inBackground(r.scheduler, 2 * forMs);
   const key = JSON.stringify([...pathOf(r), owner, name]);
-  const isShared = options.owner !== undefined;
   const held$ = defer(() => {
     const used = highestTokens.get(r.status$) ?? 0;
     let token: number | null = null;
@@ -206,29 +225,21 @@ export function lock(
         tap((granted) => {
           until = granted === null ? 0 : sentAt + forMs;
           token = granted ?? token;
+          sweepIfDue(r);
         }),
         catchError(() => EMPTY),
       );
     };
     const tick$ = interval(Math.ceil(forMs / 3), scheduler);
-    const holder$ = r.select(
-      (state) => (Object.hasOwn(state, name) ? state[name] : undefined),
-      (a, b) => a?.renewed === b?.renewed,
-    );
-    /** Emits 0 if the lock is free or this owner holds it, else `renewed` when the lease ends. */
-    const free$ = holder$.pipe(
-      switchMap((held) => {
-        if (held === undefined || held.owner === owner) return of(0);
-        const expiry$ = timer(held.forMs, inBackground(r.scheduler, 2 * held.forMs));
-        return expiry$.pipe(map(() => held.renewed));
-      }),
-    );
-    const acquired$ = free$.pipe(
+    const acquired$ = holders.released$.pipe(
+      switchMap(() => turn$),
       switchMap((expired) =>
-        tick$.pipe(
-          startWith(0),
-          map(() => expired),
-        ),
+        expired === null
+          ? EMPTY
+          : tick$.pipe(
+              startWith(0),
+              map(() => expired),
+            ),
       ),
       exhaustMap((expired) => acquire(expired)),
       // If the answer came after the end of the lease, another owner may have the lock by now.
@@ -265,6 +276,5 @@ export function lock(
       }),
     );
   }).pipe(repeat({ delay: () => timer(Math.ceil(forMs / 3), scheduler) }));
-  const own$ = isShared ? held$ : defer(() => lockHolders(r.status$, key).inTurn(held$));
-  return own$.pipe(takeUntil(endOf(r)));
+  return isShared ? held$ : defer(() => lockHolders(r.status$, key).inTurn(held$));
 }

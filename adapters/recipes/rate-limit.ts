@@ -3,12 +3,16 @@
  *
  * Nodes never compare their clocks. Each measures the age of a window from when it applied the
  * window's first lease, and sends that age with its requests. So a window is never too short.
+ * Without requests, the nodes save the age from time to time, so that it outlasts their restarts.
  */
 import type { Observable } from 'rxjs';
 import { AsyncSubject, defer, filter, map, of, repeat, take, tap } from 'rxjs';
+import { distinctUntilChanged, EMPTY, retry, switchMap, takeUntil, timer } from 'rxjs';
+import { inBackground } from '../clock/diagram-end.js';
 import { observablePromise } from '../clock/virtual-time.js';
 import { requireNumbers, requireStorableName } from './slices.js';
 import type { ReplicaPart, Slice } from './slices.js';
+import { endOf } from './while-leader.js';
 
 export interface RateWindow {
   /** The number of the window, from 1 on. */
@@ -94,10 +98,17 @@ export function rateLease(
   const { scheduler } = r;
   const share = options.share ?? Math.max(1, Math.floor(limit / 10));
   const current = new CurrentWindow(windowMs, () => scheduler.now());
-  r.select((state) => (Object.hasOwn(state, key) ? state[key] : undefined)).subscribe({
-    next: (known) => known && current.follow(known.window, known.ageMs),
-    error: () => undefined,
-  });
+  r.select((state) => (Object.hasOwn(state, key) ? state[key] : undefined))
+    .pipe(
+      filter((known) => known !== undefined),
+      distinctUntilChanged((a, b) => a.window === b.window && a.ageMs === b.ageMs),
+      switchMap((known) => {
+        current.follow(known.window, known.ageMs);
+        return saveAge(r, options, current, known.ageMs);
+      }),
+      takeUntil(endOf(r)),
+    )
+    .subscribe({ error: () => undefined });
   let leasing$: Observable<boolean> | null = null;
   /** Emits whether there are new permits, in a window that has not ended meanwhile. */
   const lease = (): Observable<boolean> => {
@@ -119,6 +130,29 @@ export function rateLease(
     return (leasing$ ?? lease()).pipe(filter((isGranted) => !isGranted));
   }).pipe(repeat(), take(1));
   return () => observablePromise(permit$, scheduler);
+}
+
+/** The age is saved after each twentieth of a window, within these bounds, and at its end. */
+const saveEveryMs = { minimum: 1000, maximum: 600_000 };
+
+/** Saves the age of the window when it is one step ahead of `savedMs`. */
+function saveAge(
+  r: ReplicaPart<Rates, RateRequest, RateResult>,
+  { key, limit, windowMs }: RateOptions,
+  current: CurrentWindow,
+  savedMs: number,
+): Observable<unknown> {
+  const { minimum, maximum } = saveEveryMs;
+  if (savedMs >= windowMs || windowMs < minimum || windowMs === Infinity) return EMPTY;
+  const scheduler = inBackground(r.scheduler);
+  const stepMs = Math.min(maximum, Math.max(minimum, windowMs / 20));
+  const dueMs = Math.min(windowMs, savedMs + stepMs);
+  // With the real length, the last of these requests would begin the next window.
+  const request = { key, limit, want: 0, windowMs: Number.MAX_SAFE_INTEGER };
+  return timer(Math.max(0, Math.ceil(dueMs - current.ageMs)) + 1, scheduler).pipe(
+    switchMap(() => r.dispatch({ ...request, window: current.window, ageMs: current.ageMs })),
+    retry({ delay: () => timer(stepMs, scheduler) }),
+  );
 }
 
 /** The newest window that this node knows, and the permits that it has leased in it. */

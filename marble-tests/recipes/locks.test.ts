@@ -10,6 +10,7 @@ import {
   concat,
   firstValueFrom,
   ignoreElements,
+  map,
   merge,
   mergeMap,
   NEVER,
@@ -25,6 +26,7 @@ import { ConfigError } from '../../lib/config.js';
 import type { HeldLock, LockCommand, LockResult, Locks } from '../../adapters/recipes/locks.js';
 import { lock, LockLost, locks, whileLocked } from '../../adapters/recipes/locks.js';
 import type { ReplicaPart } from '../../adapters/recipes/slices.js';
+import { selectFrom } from '../../adapters/replica/select.js';
 import { marbles } from '../marbles.js';
 
 const later = (result$: Observable<LockResult>, frames = 1): Observable<LockResult> =>
@@ -62,8 +64,10 @@ function replicaThatAnswers(
     id: 'a',
     status$: new Subject(),
     scheduler: { now, schedule },
-    select: () => holder$,
+    state: {},
+    select: selectFrom(holder$.pipe(map((printer) => (printer ? { printer } : {})))),
     dispatch: (command: LockCommand) => {
+      if (command.name.startsWith('rxraft:waiting:')) return NEVER;
       const expired = command.type === 'acquire' ? command.expired || '' : '';
       sent.push(`${asyncScheduler.now()} ${command.type} ${expired}`.trim());
       return answerTo(command);
