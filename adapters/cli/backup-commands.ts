@@ -8,7 +8,6 @@ import type { Command } from 'commander';
 import { InvalidArgumentError } from 'commander';
 import { uniqueNodes, validateNodeId } from '../../lib/cluster-config.js';
 import type { LogIndex, NodeId } from '../../lib/position.js';
-import { errorMessage } from '../errors.js';
 import { maxNameLength } from '../network/network.js';
 import type { BackupHead } from '../server/backup.js';
 import { BackupError, receiveBackup, verifyBackup, withBackup } from '../server/backup.js';
@@ -20,18 +19,26 @@ import { client, tlsOf } from './client-commands.js';
 import { InputError, UsageError } from './input.js';
 import { announceWait } from './output.js';
 import { isIncidental } from '../storage/disk/system.js';
+import { interruptible } from '../server/interrupt.js';
+import { isStandardOutput, isStream } from '../server/output-file.js';
 
 export function addBackupCommands(program: Command): void {
   client(program, 'backup', 'Write all data of the cluster to a file, while it runs.')
-    .argument('<file>')
+    .argument('<file>', '- is standard output')
     .option('--force', 'replace an existing file')
     .action(async (path: string, flags: ClientFlags & { readonly force?: true }) => {
-      if (flags.force !== true && existsSync(path)) {
+      const isOutput = isStandardOutput(path);
+      if (isOutput && process.stdout.isTTY) {
+        throw new UsageError('a backup is binary: give a file, or redirect the output');
+      }
+      if (flags.force !== true && existsSync(path) && !(await isStream(path))) {
         const text = 'the file exists: choose another name, or replace it with --force';
         throw new BackupError(path, text);
       }
       const endWait = announceWait('Waiting for a leader, and for a node to send its data.');
-      process.stdout.write(`${path}: ${describe(await backUp(path, flags).finally(endWait))}\n`);
+      const received = receiveBackup(flags.nodes, path, flags.timeout * 1000, tlsOf(flags));
+      const head = await received.finally(endWait);
+      (isOutput ? process.stderr : process.stdout).write(`${path}: ${describe(head)}\n`);
     });
   program
     .command('verify')
@@ -48,14 +55,16 @@ export function addBackupCommands(program: Command): void {
     .requiredOption('--data <folder>', 'folder of the node; its files are kept in a subfolder')
     .action(async ({ data }: { readonly data: string }) => {
       const { setDataAside } = await import('../server/resync.js');
-      const copy = await setDataAside(resolve(data));
-      process.stdout.write(
-        'Start the node again: it gets the data from the other nodes. They must be a\n' +
-          'majority without it, so resync only one node at a time.\n' +
-          'The folder below has the old files. Delete it when the node has all data.\n' +
-          'You can undo this until the node prints "gets its data": stop the node,\n' +
-          `delete identity-* in that folder, and start the node with it as --data.\n${copy}\n`,
-      );
+      await interruptible(async () => {
+        const copy = await setDataAside(resolve(data));
+        process.stdout.write(
+          'Start the node again: it gets the data from the other nodes. They must be a\n' +
+            'majority without it, so resync only one node at a time.\n' +
+            'The folder below has the old files. Delete it when the node has all data.\n' +
+            'You can undo this until the node prints "gets its data": stop the node,\n' +
+            `delete identity-* in that folder, and start the node with it as --data.\n${copy}\n`,
+        );
+      });
     });
   newCluster(program, 'restore', 'Make a new cluster of one node from a backup.')
     .argument('<file>')
@@ -66,7 +75,7 @@ export function addBackupCommands(program: Command): void {
   newCluster(program, 'recover', 'After the loss of a majority: start over from one node.')
     .option('--yes', 'do not ask')
     .action(async (flags: NewClusterFlags & { readonly yes?: true }) => {
-      await recover(flags, flags.yes === true);
+      await interruptible((signal) => recover(flags, flags.yes === true, signal));
     });
 }
 
@@ -92,22 +101,6 @@ function newCluster(program: Command, name: string, description: string): Comman
     .option('--after-index <index>', 'begin the log after this index at least', parseAfterIndex);
 }
 
-/** Asks one node after the other. */
-async function backUp(path: string, flags: ClientFlags): Promise<BackupHead> {
-  const { nodes, timeout } = flags;
-  const tls = tlsOf(flags);
-  const failures: string[] = [];
-  for (const address of nodes) {
-    try {
-      return await receiveBackup(address, path, timeout * 1000, tls);
-    } catch (error) {
-      if (error instanceof BackupError) throw error;
-      failures.push(errorMessage(error));
-    }
-  }
-  throw new BackupError(path, `no node could send its data: ${failures.join('; ')}`);
-}
-
 function describe({ cluster, index, time }: BackupHead): string {
   return stripControlChars(`entries up to ${index} of the cluster ${cluster}, from ${time}`);
 }
@@ -126,26 +119,34 @@ async function restore(path: string, id: NodeId, flags: NewClusterFlags): Promis
   await verifyBackup(path);
   await withBackup(path, async ({ head, pieces }) => {
     const cluster = nameOf(flags, head.cluster);
-    await writeNewCluster({
-      folder,
-      cluster,
-      id,
-      pieces,
-      source: head,
-      afterIndex: flags.afterIndex,
-    });
+    const options = { folder, cluster, id, source: head, afterIndex: flags.afterIndex };
+    await interruptible((signal) => writeNewCluster({ ...options, pieces: until(signal, pieces) }));
     process.stdout.write(`${folder} has ${describe(head)}\n${nextSteps(folder, cluster, id)}`);
   });
 }
 
-async function recover(flags: NewClusterFlags, isConfirmed: boolean): Promise<void> {
+async function* until<T>(signal: AbortSignal, items: AsyncIterable<T>): AsyncGenerator<T> {
+  for await (const item of items) {
+    signal.throwIfAborted();
+    yield item;
+  }
+}
+
+async function recover(
+  flags: NewClusterFlags,
+  isConfirmed: boolean,
+  signal: AbortSignal,
+): Promise<void> {
   const folder = resolve(flags.data);
   const { withStoppedNode } = await import('../server/new-cluster.js');
   const { planRecovery } = await import('../server/recovery.js');
   await withStoppedNode(folder, async (node) => {
     const cluster = nameOf(flags, node.cluster);
+    signal.throwIfAborted();
     process.stdout.write(warning(folder, node));
-    if (!isConfirmed && !(await isYes(process.stdin))) throw new InputError('nothing was changed');
+    if (!isConfirmed && !(await isYes(process.stdin, signal))) {
+      throw new InputError('nothing was changed');
+    }
     const { id } = node;
     const copy = await planRecovery(folder, { cluster, afterIndex: flags.afterIndex });
     const kept = `The old files are in ${copy}: delete them when the new cluster works.`;
@@ -185,12 +186,15 @@ The node becomes a new cluster of one. Other members can't join that with their 
 }
 
 /** Asks on a terminal. Throws a UsageError if there is none. */
-export async function isYes(input: Readable & { readonly isTTY?: boolean }): Promise<boolean> {
+export async function isYes(
+  input: Readable & { readonly isTTY?: boolean },
+  signal?: AbortSignal,
+): Promise<boolean> {
   if (input.isTTY !== true) {
     throw new UsageError('nothing was changed: to go on, use a terminal, or add --yes');
   }
   process.stdout.write('Type yes to go on: ');
-  for await (const line of createInterface({ input })) return line.trim() === 'yes';
+  for await (const line of createInterface({ input, signal })) return line.trim() === 'yes';
   return false;
 }
 

@@ -1,5 +1,4 @@
 /** The command `export`: writes keys as JSON Lines, page by page. */
-import { realpath, rename, rm, stat, writeFile } from 'node:fs/promises';
 import type { Command } from 'commander';
 import { errorMessage } from '../errors.js';
 import { keyCommand } from './client-commands.js';
@@ -9,6 +8,7 @@ import { writeOutput } from './output.js';
 import { withProgress } from './progress.js';
 import type { JsonStore, KeyFlags } from './store.js';
 import { jsonKey, keyCount, pagesOf, withStore } from './store.js';
+import { isStandardOutput, writeOutputFile } from '../server/output-file.js';
 
 const help = `
 It reads page by page, so under writes it does not show
@@ -35,7 +35,7 @@ async function exportKeys(store: JsonStore, prefix: JsonBytes, file: string): Pr
       done += entries.length;
     }
   }
-  const isOutput = file === '-' || file === '/dev/stdout';
+  const isOutput = isStandardOutput(file);
   await withProgress(
     isOutput ? print(pieces()) : save(pieces(), file),
     () => `Exporting: ${done.toLocaleString('en-US')} of ${total}`,
@@ -53,16 +53,8 @@ async function print(pieces: AsyncIterable<string>): Promise<void> {
   }
 }
 
-/** A part of an export looks complete, so a file gets its name last. */
-async function save(pieces: AsyncIterable<string>, file: string): Promise<void> {
-  const existing = await stat(file).catch(() => null);
-  if (existing?.isFile() === false) return writeFile(file, pieces);
-  const target = existing ? await realpath(file) : file;
-  const partial = `${target}.${process.pid}.partial`;
-  try {
-    await writeFile(partial, pieces, { flag: 'wx', mode: 0o600, flush: true });
-    await rename(partial, target);
-  } finally {
-    await rm(partial, { force: true });
-  }
+function save(pieces: AsyncIterable<string>, file: string): Promise<void> {
+  return writeOutputFile(file, async (write) => {
+    for await (const piece of pieces) write(Buffer.from(piece));
+  });
 }

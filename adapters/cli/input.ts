@@ -33,6 +33,7 @@ export async function valueOf({ text, file, stdin }: ValueSource): Promise<Uint8
   if (file !== undefined && text !== undefined) {
     throw new UsageError('a value and --file exclude each other: use one of them');
   }
+  if (file === '-') return readAll(stdin, 'standard input');
   if (file !== undefined) return readFile(file);
   if (text === undefined)
     throw new UsageError('the value is missing: give a text, - for standard input, or --file');
@@ -42,7 +43,7 @@ export async function valueOf({ text, file, stdin }: ValueSource): Promise<Uint8
 }
 
 /** Node replaces the bytes of an argument that are not UTF-8 with U+FFFD. */
-function utf8Of(text: string, name: string, hint: string): Uint8Array {
+export function utf8Of(text: string, name: string, hint: string): Uint8Array {
   if (!text.includes('\ufffd')) return Buffer.from(text);
   throw new UsageError(`${name} is not UTF-8, or has the character U+FFFD: ${hint}`);
 }

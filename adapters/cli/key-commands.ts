@@ -5,7 +5,7 @@ import type { Condition } from '../key-value/commands.js';
 import { toKey } from '../key-value/engine/keys.js';
 import { limits } from '../key-value/transactions/transaction.js';
 import { ask, keyCommand, report, requestWithFlags } from './client-commands.js';
-import { keyOf, UsageError, valueOf } from './input.js';
+import { keyOf, UsageError, utf8Of, valueOf } from './input.js';
 import type { KeyFlags } from './store.js';
 import { jsonKey, keyCount, withStore } from './store.js';
 
@@ -90,7 +90,7 @@ function conditionOf(flags: ChangeFlags): Condition {
     throw new UsageError('--if and --if-absent exclude each other: use one of them');
   }
   if (flags.ifAbsent) return 'absent';
-  return flags.if === undefined ? null : Buffer.from(flags.if);
+  return flags.if === undefined ? null : utf8Of(flags.if, '--if', 'use rxraft txn');
 }
 
 function parseTtlMs(seconds: string): number {

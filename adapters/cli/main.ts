@@ -35,6 +35,8 @@ import {
   startMembers,
 } from './node-options.js';
 import { stripControlCharsInLines, paintFor, wrapped } from '../server/text.js';
+import { acceptLists } from './lists.js';
+import { keepOwnerOfData } from './sudo.js';
 
 interface StartFlags extends NodeFlags {
   readonly data: string;
@@ -53,6 +55,10 @@ function portNumber(text: string): number {
   const number = Number(text);
   if (/^\d{1,5}$/.test(text) && number <= 65_535) return number;
   throw new InvalidArgumentError('It must be a port from 0 to 65535; 0 takes any free port.');
+}
+
+function logPath(text: string): string {
+  return text === '-' ? '/dev/stdout' : text;
 }
 
 /** The options that `start` and `node` share. They are rare, so the help has them last. */
@@ -120,13 +126,17 @@ function addServerCommands(program: Command): void {
       'the highest priority leads (1); "never": do not lead',
       (text) => (text === 'never' ? text : integerAtLeast(0)(text)),
     )
-    .option('--record <file>', 'keep the newest events of the node, for replay and the lab')
+    .option(
+      '--record <file>',
+      'keep the newest events of the node, for replay and the lab',
+      logPath,
+    )
     .option('--record-values', 'also record keys and values')
-    .option('--trace <file>', 'write every protocol event to this file, as lines of JSON')
+    .option('--trace <file>', 'write every protocol event to this file, as lines of JSON', logPath)
     .option('--trace-limit <MiB>', 'keep the newest part of the trace (256)', positiveInteger)
     .option('--allow-host <name,…>', 'names of proxies and services that lead to this node')
     .option('--tokens <file>', 'also accept clients with these tokens')
-    .option('--audit <file>', 'write who has changed what to this file')
+    .option('--audit <file>', 'write who has changed what to this file', logPath)
     .option('--insecure', 'allow other machines to connect without certificates')
     .option(
       '--snapshot-interval <s>',
@@ -229,6 +239,8 @@ async function main(): Promise<void> {
   addSimulateCommand(program);
   addLabCommand(program);
   addReplayCommand(program);
+  program.commands.forEach(acceptLists);
+  program.hook('preAction', (_, command) => keepOwnerOfData(command));
   try {
     await program.parseAsync(argumentsOf(program));
   } catch (error) {

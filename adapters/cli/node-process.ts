@@ -3,6 +3,7 @@ import { fromEvent, merge, ReplaySubject, take } from 'rxjs';
 import type { KeyValueEvent, KeyValueNodeOptions } from '../key-value/node.js';
 import { runNode } from '../key-value/node.js';
 import { describeEvent } from '../server/events.js';
+import { stripControlChars } from '../server/text.js';
 
 /** Time limit of a graceful stop. */
 const stopMs = 1500;
@@ -38,7 +39,7 @@ function reporter({ id, folder }: KeyValueNodeOptions): (event: KeyValueEvent) =
     const line = lineOf(event, folder);
     if (event.type === 'network' && (line === null || !isDue(event.event.type, line))) return;
     if (process.send === undefined) {
-      if (line !== null) process.stdout.write(`${id} ${line}\n`);
+      if (line !== null) process.stdout.write(`${stripControlChars(`${id} ${line}`)}\n`);
     } else if (process.connected) {
       // The empty callback ignores errors: the parent may have ended.
       process.send(event, undefined, undefined, () => undefined);

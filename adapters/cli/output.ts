@@ -18,8 +18,10 @@ export function outcomeOf(request: Request, answer: Answer): Outcome {
   const refused = (text: string): Outcome => ({ exitCode: 1, value: null, text });
   switch (answer.type) {
     case 'done':
-    case 'committed':
-      return { exitCode: exitCodes.done, value: null, text: doneText(request) };
+    case 'committed': {
+      const text = doneText(request);
+      return { exitCode: exitCodes.done, value: null, text: text && stripControlChars(text) };
+    }
     case 'value':
       return { exitCode: exitCodes.done, value: answer.value, text: null };
     case 'missing':

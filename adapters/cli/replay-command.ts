@@ -1,5 +1,5 @@
 /** The command `replay`: repeats what a node has recorded, turn by turn. */
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync, lstatSync, readFileSync, realpathSync } from 'node:fs';
 import type { Command } from 'commander';
 import type { RecordedInput } from '../trace/turn-text.js';
 import { summaryOf, textOfMessage } from '../trace/turn-text.js';
@@ -37,13 +37,15 @@ export function addReplayCommand(program: Command): void {
 
 /** The older half of a recording is in `FILE.1`. */
 function pathsOf(path: string): string[] {
-  return existsSync(`${path}.1`) ? [`${path}.1`, path] : [path];
+  const isLink = existsSync(path) && lstatSync(path).isSymbolicLink();
+  const older = `${isLink ? realpathSync(path) : path}.1`;
+  return existsSync(older) ? [older, path] : [path];
 }
 
 /** Throws an InputError. */
 function textOf(path: string): string {
   try {
-    return readFileSync(path, 'utf8');
+    return readFileSync(path === '-' ? 0 : path, 'utf8');
   } catch (cause) {
     throw new InputError(`${path} can't be read: ${errorMessage(cause)}`, { cause });
   }

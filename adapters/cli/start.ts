@@ -22,7 +22,7 @@ import { pageServer } from './page-server.js';
 import { lineOf } from './node-process.js';
 import type { KeyValueEvent } from '../key-value/node.js';
 import type { Paint } from '../server/text.js';
-import { table } from '../server/text.js';
+import { stripControlChars, table } from '../server/text.js';
 
 export interface StartOptions {
   /** The program that has the command `node`. */
@@ -199,7 +199,7 @@ class ProgressReporter {
     } else {
       if (event.type === 'removed') this.removed.add(id);
       const line = lineOf(event, `${this.folder}/${id}`);
-      if (line !== null) this.options.print(`${this.time()} ${id} ${line}\n`);
+      if (line !== null) this.options.print(`${this.time()} ${id} ${stripControlChars(line)}\n`);
     }
   }
 

@@ -7,10 +7,8 @@
  *     SHA-256                             of all bytes before
  */
 import { createHash } from 'node:crypto';
-import { closeSync, fsyncSync, openSync, renameSync, rmSync, writeSync } from 'node:fs';
 import type { FileHandle } from 'node:fs/promises';
 import { open } from 'node:fs/promises';
-import { dirname } from 'node:path';
 import { first, firstValueFrom, map, throwError, timeout } from 'rxjs';
 import * as v from 'valibot';
 import type { LogIndex } from '../../lib/position.js';
@@ -22,7 +20,8 @@ import type { Connection } from '../rpc/node-connection.js';
 import { connect } from '../rpc/node-connection.js';
 import type { Failure } from '../rpc/protocol.js';
 import { isFailure } from '../rpc/protocol.js';
-import { syncFolder } from '../storage/disk/folder.js';
+import type { Write } from './output-file.js';
+import { isStream, writeOutputFile } from './output-file.js';
 
 /** A backup can't be written or read. */
 export class BackupError extends Error {
@@ -58,27 +57,53 @@ const digestBytes = 32;
 /** The longest answer of a node. */
 const maxPieceBytes = 16 << 20;
 
-/** Is synchronous, so that the node waits while a slow disk takes the bytes. */
-type Write = (bytes: Uint8Array) => void;
-
 /**
- * Writes a backup of everything that was acknowledged before the call. The file replaces an earlier
- * one when the disk has all of it. Rejects with a BackupError if it can't be written, and with
- * another error if the node can't be reached, knows no leader, or sends nothing for `timeoutMs`.
+ * Writes a backup of everything that was acknowledged before the call: see `writeOutputFile`. Asks
+ * the next node if one can't be reached, knows no leader, or sends nothing for `timeoutMs`. Rejects
+ * with a BackupError.
  */
 export async function receiveBackup(
-  address: string,
+  nodes: string | readonly string[],
   path: string,
   timeoutMs: number,
   tls?: DialTls,
 ): Promise<BackupHead> {
-  const connection = await connect(address, nodeProtocol(), {
-    ...{ connectTimeoutMs: Math.min(1500, timeoutMs), tls },
-  });
-  try {
-    return await replaceFile(path, (write) => copyState(connection, write, timeoutMs));
-  } finally {
-    connection.close();
+  const dial = { connectTimeoutMs: Math.min(1500, timeoutMs), tls };
+  const remaining = [nodes].flat();
+  const failures: string[] = [];
+  const failed = (): Error =>
+    new BackupError(path, `no node could send its data: ${failures.join('; ')}`);
+  const receive = async (write: Write): Promise<BackupHead> => {
+    const address = remaining.shift();
+    if (address === undefined) throw failed();
+    const writes = { begun: 0, done: 0 };
+    const counted: Write = (bytes) => {
+      writes.begun += 1;
+      write(bytes);
+      writes.done += 1;
+    };
+    try {
+      const connection = await connect(address, nodeProtocol(), dial);
+      return await copyState(connection, counted, timeoutMs).finally(() => connection.close());
+    } catch (error) {
+      if (writes.done < writes.begun) throw error;
+      failures.push(errorMessage(error));
+      if (writes.begun > 0) throw failed();
+      return receive(write);
+    }
+  };
+  for (;;) {
+    try {
+      return await writeOutputFile(path, receive);
+    } catch (cause) {
+      if (!(cause instanceof BackupError)) {
+        throw new BackupError(path, `the backup can't be written: ${errorMessage(cause)}`, {
+          cause,
+        });
+      }
+      // A file can begin again, but a pipe can't take bytes back.
+      if (remaining.length === 0 || (await isStream(path))) throw cause;
+    }
   }
 }
 
@@ -124,32 +149,6 @@ async function copyState(
   return written.head;
 }
 
-/** Writes a file beside its place, and renames it when the disk has all of it. */
-async function replaceFile<T>(path: string, body: (write: Write) => Promise<T>): Promise<T> {
-  const part = `${path}.${process.pid}.part`;
-  const attempt = <R>(step: () => R): R => {
-    try {
-      return step();
-    } catch (cause) {
-      const text = `the backup can't be written: ${errorMessage(cause)}`;
-      throw new BackupError(path, text, { cause });
-    }
-  };
-  const file = attempt(() => openSync(part, 'w', 0o600));
-  try {
-    const result = await body((bytes) => {
-      for (let at = 0; at < bytes.length;) at += attempt(() => writeSync(file, bytes, at));
-    });
-    attempt(() => fsyncSync(file));
-    attempt(() => renameSync(part, path));
-    await syncFolder(dirname(path));
-    return result;
-  } finally {
-    closeSync(file);
-    rmSync(part, { force: true });
-  }
-}
-
 /** An open backup. */
 export interface Backup {
   readonly head: BackupHead;
@@ -164,6 +163,9 @@ export interface Backup {
 
 /** Opens a backup while `use` runs. Rejects with a BackupError if the file is none, or damaged. */
 export async function withBackup<T>(path: string, use: (backup: Backup) => Promise<T>): Promise<T> {
+  if (await isStream(path)) {
+    throw new BackupError(path, "a backup can't be read from a pipe: save it to a file first");
+  }
   const file = await open(path).catch((cause: unknown): never => {
     throw new BackupError(path, `the file can't be read: ${errorMessage(cause)}`, { cause });
   });

@@ -5,7 +5,7 @@ import type { NodeStatus } from '../replica/protocol.js';
 import type { EventStream } from './event-stream.js';
 import { streamHeaders } from './event-stream.js';
 import type { Target } from './request.js';
-import { table } from './text.js';
+import { stripControlChars, table } from './text.js';
 
 export interface Reply {
   readonly status: number;
@@ -87,7 +87,8 @@ function textReply(verdict: string, status: NodeStatus): Reply {
   const head = ['node', 'role', 'term', 'commit', 'applied', 'address', 'leader'];
   const row = [id, role, ...[term, commit, applied].map(String), address, leader ?? '-'];
   const headers = { 'content-type': 'text/plain; charset=utf-8' };
-  return { status: 200, headers, body: `${verdict}\n\n${table([head, row])}\n` };
+  const body = `${stripControlChars(verdict)}\n\n${table([head, row.map(stripControlChars)])}\n`;
+  return { status: 200, headers, body };
 }
 
 /** Whether `Accept` names plain text and prefers it to JSON (RFC 9110, §12.5.1). */

@@ -20,9 +20,18 @@ export function paintFor(
   return { bold: code(1, 22), dim: code(2, 22), green: code(32, 39), red: code(31, 39) };
 }
 
+const controls = /[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu;
+
+/** One line. JSON.stringify alone leaves some characters that control a terminal. */
+export function toJson(value: unknown): string {
+  return JSON.stringify(value).replace(controls, (character) =>
+    character.replace(/[^]/g, (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`),
+  );
+}
+
 /** Replaces control characters, which could otherwise control the terminal. */
 export function stripControlChars(text: string): string {
-  return text.replace(/[\p{Cc}\p{Cf}]/gu, '\ufffd');
+  return text.replace(controls, '\ufffd');
 }
 
 /** The same for a text of several lines. */

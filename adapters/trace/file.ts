@@ -1,10 +1,21 @@
 /** Writes a trace to a file of limited size. */
-import { closeSync, fstatSync, openSync, readSync, renameSync, writeSync } from 'node:fs';
+import {
+  closeSync,
+  fstatSync,
+  openSync,
+  readSync,
+  realpathSync,
+  renameSync,
+  statSync,
+  writeSync,
+} from 'node:fs';
+import { resolve } from 'node:path';
 
 export interface TraceFileOptions {
   /**
    * Lines are appended. The file is created if it does not exist. It may also be a device or a
-   * named pipe: opening a pipe blocks until another process reads from it.
+   * named pipe: opening a pipe blocks until another process reads from it. Another program may
+   * rename, delete or truncate the file, as logrotate does: the next line goes to this path.
    */
   readonly path: string;
   /**
@@ -50,7 +61,7 @@ export function traceFile(options: TraceFileOptions): TraceFile {
   const { path, limitBytes = 256 << 20, onEnded = () => undefined } = options;
   if (!(limitBytes >= 2)) throw new RangeError(`limitBytes must be at least 2, got ${limitBytes}`);
   try {
-    return new OpenFile(path, limitBytes / 2, onEnded);
+    return new OpenFile(resolve(path), limitBytes / 2, onEnded);
   } catch (error) {
     throw new TraceFileError(path, error);
   }
@@ -61,6 +72,7 @@ const lineEnd = 0x0a;
 class OpenFile implements TraceFile {
   private file: number | null = null;
   private isRegular = false;
+  private inode = 0;
   private sizeBytes = 0;
 
   constructor(
@@ -76,6 +88,7 @@ class OpenFile implements TraceFile {
   readonly write = (line: string): void => {
     if (this.file === null) return;
     try {
+      if (this.isRegular) this.followPath(this.file);
       if (this.isRegular && this.sizeBytes + line.length >= this.fullBytes) this.rotate();
       this.append(`${line}\n`);
     } catch (error) {
@@ -97,16 +110,31 @@ class OpenFile implements TraceFile {
 
   private open(): void {
     // Other users must not read it: short commands can be guessed from their digests.
-    this.file = openSync(this.path, 'a', 0o600);
+    const file = openSync(this.path, 'a', 0o600);
+    this.close();
+    this.file = file;
     const found = fstatSync(this.file);
+    this.inode = found.ino;
     this.isRegular = found.isFile();
     this.sizeBytes = this.isRegular ? found.size : 0;
+  }
+
+  private followPath(file: number): void {
+    try {
+      const found = statSync(this.path, { throwIfNoEntry: false });
+      if (found?.ino === this.inode) this.sizeBytes = found.size;
+      else this.open();
+    } catch (error) {
+      // The new file may not be ready yet. The old one serves until it is deleted.
+      if (fstatSync(file).nlink === 0) throw error;
+    }
   }
 
   private rotate(): void {
     if (this.sizeBytes === 0) return;
     this.close();
-    renameSync(this.path, `${this.path}.1`);
+    const target = realpathSync(this.path);
+    renameSync(target, `${target}.1`);
     this.open();
   }
 

@@ -1,5 +1,6 @@
 /** The programs and commands of docs/KEY-VALUE.md, and other uses of these commands. */
 import { spawnSync } from 'node:child_process';
+import { pathToFileURL } from 'node:url';
 import { afterAll, expect, it } from 'vitest';
 import { WebSocket } from 'ws';
 import { keyValueClient } from '../../adapters/key-value/client.js';
@@ -78,6 +79,7 @@ it.each([
   ['put taken b --ttl 9 --if-absent', 1, 'taken: the key exists already'],
   ['put taken b --ttl 9 --if b', 1, 'taken: the value is different'],
   ['put taken b --ttl 0', 2, 'seconds, above 0'],
+  [`put taken b --if $'caf\\xe9'`, 2, 'not UTF-8'],
   ['delete --prefix ""', 2, 'use --all'],
   ['delete taken --prefix t', 2, 'give one of'],
   [`txn <<< '{"checks":[{"key":"taken","absent":true}],"operations":[]}'`, 1, '"failedCheck":0'],
@@ -86,4 +88,35 @@ it.each([
   await store.put('taken', 'a');
   expect(shell(`rxraft ${line}`)).toEqual([code, expect.stringContaining(text)]);
   expect(await store.get('taken')).toBe('a');
+});
+
+it.each([
+  ['rxraft backup - | { sleep 1; cat; } > piped && rxraft verify piped', 0, 'piped: complete'],
+  ['mkfifo p; cat p > got & rxraft backup p && wait && rxraft verify got', 0, 'got: complete'],
+  ['ln -s far link; rxraft backup link && test -L link && rxraft verify far', 0, 'far: complete'],
+  ['rxraft backup - > /dev/full', 1, 'ENOSPC'],
+  ['rxraft verify -', 1, 'save it to a file'],
+  ['echo a | rxraft put in --file - && rxraft get in > /dev/full', 1, 'ENOSPC'],
+])('%s ends with %i', (line, code, text) => {
+  expect(shell(line)).toEqual([code, expect.stringContaining(text)]);
+});
+
+it('restored files belong to the owner of the folder, also if root runs the command', () => {
+  const restore = 'rxraft backup b && rxraft restore b --id a --data own';
+  expect(shell(`mkdir own; chown 65534 own; ${restore}`)[0]).toBe(0);
+  expect(shell('stat -c %u own own/* | sort -u | wc -l')).toEqual([0, '1\n']);
+});
+
+it('Ctrl-C removes the incomplete file, and keeps the earlier one', () => {
+  const cwd = temporaryFolder();
+  const module = new URL('../server/output-file.js', pathToFileURL(program));
+  const script = `import { writeOutputFile } from '${module.href}';
+    await writeOutputFile('file', async (write) => write(Buffer.from('old')));
+    await writeOutputFile('file', (write) => {
+      write(Buffer.from('new'));
+      process.kill(process.pid, 'SIGINT');
+      return new Promise((resolve) => setTimeout(resolve, 30_000));
+    });`;
+  const { signal } = spawnSync(process.execPath, ['--input-type=module', '-e', script], { cwd });
+  expect([signal, ...shell(`cat "${cwd}"/*`)]).toEqual(['SIGINT', 0, 'old']);
 });

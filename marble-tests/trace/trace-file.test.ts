@@ -4,7 +4,10 @@ import {
   existsSync,
   mkdtempSync,
   readFileSync,
+  renameSync,
   rmSync,
+  symlinkSync,
+  truncateSync,
   statSync,
   writeFileSync,
 } from 'node:fs';
@@ -39,6 +42,33 @@ describe('a trace file', () => {
     expect(linesOf(path)).toEqual(['before', 'one']);
     file.write('häßlich');
     expect(linesOf(path)).toEqual(['before', 'one', 'häßlich']);
+  });
+
+  it.each<[string, () => void]>([
+    ['renamed', () => renameSync(path, `${path}.old`)],
+    [
+      'replaced',
+      () => {
+        rmSync(path);
+        writeFileSync(path, '');
+      },
+    ],
+    ['truncated', () => truncateSync(path)],
+  ])('begins anew when another program has %s it', (_, rotate) => {
+    file = traceFile({ path, limitBytes: 20 });
+    file.write('monday');
+    rotate();
+    file.write('tuesday');
+    expect([linesOf(path), existsSync(`${path}.1`)]).toEqual([['tuesday'], false]);
+  });
+
+  it('rotates the file behind a link', () => {
+    const target = join(folder, 'target');
+    symlinkSync(target, path);
+    file = traceFile({ path, limitBytes: 20 });
+    file.write('monday');
+    file.write('tuesday');
+    expect([`${target}.1`, target].map(linesOf)).toEqual([['monday'], ['tuesday']]);
   });
 
   it('starts a new line after an incomplete one', () => {

@@ -11,6 +11,7 @@ import type { Failure } from '../../rpc/protocol.js';
 import { isFailure } from '../../rpc/protocol.js';
 import type { TraceFile } from '../../trace/file.js';
 import { traceFile } from '../../trace/file.js';
+import { toJson } from '../text.js';
 
 /** Describes requests and results for the audit log, without values. */
 export interface AuditLabels {
@@ -73,7 +74,7 @@ export class AuditLog {
   }
 
   private write(record: object): void {
-    this.file.write(JSON.stringify({ at: new Date().toISOString(), ...record }));
+    this.file.write(toJson({ at: new Date().toISOString(), ...record }));
   }
 
   private describe(request: NodeRequest): string | readonly string[] {

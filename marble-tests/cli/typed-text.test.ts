@@ -1,0 +1,22 @@
+/** Lists and ids as people type them. */
+import { Command } from 'commander';
+import { expect, it } from 'vitest';
+import { nodeList } from '../../adapters/cli/client-commands.js';
+import { acceptLists } from '../../adapters/cli/lists.js';
+import { outcomeOf } from '../../adapters/cli/output.js';
+
+it.each([
+  [['--nodes', 'a:1, b:2\nc:3,'], { nodes: ['a:1', 'b:2', 'c:3'] }],
+  [['--nodes', 'a:1', '--nodes', 'b:2'], { nodes: ['b:2'] }],
+  [['--peers', 'a=a:1,', '--peers', 'b b=b:2 c=c:3'], { peers: 'a=a:1,b b=b:2,c=c:3' }],
+])('%j means %j', (words, expected) => {
+  const command = new Command()
+    .option('--nodes <host:port,…>', '', nodeList)
+    .option('--peers <id=host:port,…>');
+  acceptLists(command);
+  expect(command.parse(words, { from: 'user' }).opts()).toEqual(expected);
+});
+
+it.each(['\u001b', '\n', '\u2028', '\u2029'])('replaces %j in a printed id', (to) => {
+  expect(outcomeOf({ type: 'transfer', to }, { type: 'done' }).text).toBe('\ufffd leads');
+});
