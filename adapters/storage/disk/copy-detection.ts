@@ -3,8 +3,10 @@
  *
  * New files have another inode number or creation time. If the files of an earlier run are written
  * over the present ones, the folder has two identities. A snapshot of a whole file system changes
- * neither, so it is not noticed here. An equal creation time does not excuse another inode number:
- * copies on macOS, Windows and SMB can keep that time.
+ * neither, so it is not noticed here.
+ *
+ * Some file systems number their files anew at each mount, and copies on macOS, Windows and SMB can
+ * keep creation times. The ctime of the identity tells these apart: no copy keeps it.
  */
 import { open, readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
