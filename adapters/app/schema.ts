@@ -1,5 +1,6 @@
 /** Checks values with any Standard Schema, and turns results into JSON. */
 import type { StandardSchemaV1 } from '@standard-schema/spec';
+import { inThisRealm } from '../codec/realms.js';
 import { validateValue } from '../codec/values.js';
 import { AppError, codes } from './errors.js';
 
@@ -56,7 +57,7 @@ export function asyncError(name: string): TypeError {
 /** The field `value` of a frame, with its comma. Throws a TypeError where JSON would lose data. */
 export function valueField(value: unknown): string {
   if (value === undefined) return '';
-  const fault = validateValue(value, 64);
+  const fault = validateValue(value, 64) && validateValue(inThisRealm(value, 64), 64);
   if (fault === null) return `"value":${JSON.stringify(value)},`;
   throw new TypeError(
     `the result is not JSON: ${fault}. Spread a Map or Set; read a selection with entries()`,

@@ -89,6 +89,7 @@ function oneRun<Message>(
     // In a process group of its own, so that Ctrl-C reaches only the parent, which stops the child.
     const running = spawn(process.execPath, [...v8Flags, program, ...args], {
       stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
+      env: { ...process.env, RXRAFT_PARENT_PRINTS: '1' },
       detached: hasJobControl(),
     });
     let isWanted = true;

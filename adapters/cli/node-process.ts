@@ -34,13 +34,16 @@ export async function nodeProcess(options: KeyValueNodeOptions): Promise<void> {
 }
 
 function reporter({ id, folder }: KeyValueNodeOptions): (event: KeyValueEvent) => void {
+  // `rxraft start` sets this. An IPC channel is no sign of it: supervisors such as PM2 open one.
+  const parentPrints = process.env['RXRAFT_PARENT_PRINTS'] === '1';
   const isDue = linesToPrint();
   return (event) => {
     const line = lineOf(event, folder);
     if (event.type === 'network' && (line === null || !isDue(event.event.type, line))) return;
-    if (process.send === undefined) {
-      if (line !== null) process.stdout.write(`${stripControlChars(`${id} ${line}`)}\n`);
-    } else if (process.connected) {
+    if (line !== null && !parentPrints) {
+      process.stdout.write(`${stripControlChars(`${id} ${line}`)}\n`);
+    }
+    if (process.send !== undefined && process.connected) {
       // The empty callback ignores errors: the parent may have ended.
       process.send(event, undefined, undefined, () => undefined);
     }

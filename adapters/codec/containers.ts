@@ -1,6 +1,7 @@
 /** The containers that `encodePieces` can split, and how they are built again. */
 import type { ImmutableCollection } from './immutable.js';
 import { immutableTypeOf } from './immutable.js';
+import { isRecord } from './realms.js';
 import { DecodeError, refusal } from './values.js';
 
 /** The code of each kind of container in a piece. */
@@ -35,8 +36,7 @@ export function containerOf(value: unknown, maxLength: number): Container | null
   }
   if (typeof value !== 'object' || value === null) return null;
   if (Array.isArray(value)) return { kind: kinds.list, items: value, record: null, batches: null };
-  const prototype: unknown = Object.getPrototypeOf(value);
-  if (prototype === Object.prototype || prototype === null) {
+  if (isRecord(value)) {
     const record = value as Readonly<Record<string, unknown>>;
     return { kind: kinds.record, items: Object.keys(record), record, batches: null };
   }

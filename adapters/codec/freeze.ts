@@ -2,6 +2,7 @@
  * Freezes states. A snapshot is encoded while commands are applied, so a
  * change in place would get into it on some nodes, and not on others.
  */
+import { isRecord } from './realms.js';
 
 /**
  * Freezes a plain value and all that is in it: a later change in place throws a TypeError. Stops at
@@ -20,9 +21,11 @@ export function freezeState<T>(state: T): T {
   return freezeEach(state, validatePrototype);
 }
 
+const noPrototype = 'an object without a prototype: use a Map, or {}';
+
 function validatePrototype(value: object): string | null {
   const prototype: unknown = Object.getPrototypeOf(value);
-  if (prototype === null) return 'an object without a prototype: use a Map, or {}';
+  if (prototype === null) return noPrototype;
   const isBuffer = value instanceof Uint8Array && prototype !== Uint8Array.prototype;
   return isBuffer ? 'a Buffer: use new Uint8Array(buffer)' : null;
 }
@@ -34,6 +37,7 @@ function validatePrototype(value: object): string | null {
 export function validateRestorable(value: object): string | null {
   const prototype: unknown = Object.getPrototypeOf(value);
   if (prototype === Object.prototype) return null;
+  if (!('isPrototypeOf' in value)) return noPrototype;
   if (Array.isArray(value) && value.length <= maxValidatedItems && !isDenseArray(value)) {
     return 'an array with holes or named properties, such as a match: use [...array]';
   }
@@ -97,11 +101,6 @@ export function freezeContainer(value: unknown): boolean {
   else if (!Array.isArray(value) && !isRecord(value)) return false;
   Object.freeze(value);
   return true;
-}
-
-function isRecord(value: object): boolean {
-  const prototype: unknown = Object.getPrototypeOf(value);
-  return prototype === Object.prototype || prototype === null;
 }
 
 /** `Object.freeze` alone does not protect the items of a Map or a Set. */

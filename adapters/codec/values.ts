@@ -2,8 +2,10 @@
  * Codecs for commands and snapshots, and the plain values that every wire and disk can hold.
  * Decoding throws only a DecodeError, whatever the bytes.
  */
+import { detachTexts } from './detach-texts.js';
 import { heapBytesOf } from './heap-bytes.js';
 import { DecodeError, maxBigIntBytes, packTemporary, unpack } from './message-pack.js';
+import { inThisRealm, isRecord } from './realms.js';
 
 export { DecodeError } from './message-pack.js';
 
@@ -62,8 +64,10 @@ export function valueCodec<T>(options: ValueCodecOptions = {}): Codec<T> {
   const { depth = 64, bytes: limit = 64 << 20 } = options;
   const tooLarge = `the value is larger than ${limit} bytes`;
   return {
-    encode(value) {
-      const fault = validateValue(value, depth);
+    encode(given) {
+      const isValid = validateValue(given, depth) === null;
+      const value = isValid ? given : inThisRealm(given, depth);
+      const fault = isValid ? null : validateValue(value, depth);
       if (fault !== null) throw refusal(fault);
       const packed = new Uint8Array(packTemporary(value));
       if (packed.length > limit) throw new TypeError(tooLarge);
@@ -71,7 +75,7 @@ export function valueCodec<T>(options: ValueCodecOptions = {}): Codec<T> {
     },
     decode(bytes) {
       if (bytes.length > limit) throw new DecodeError(tooLarge);
-      return unpack(bytes, { depth }) as T;
+      return detachTexts(unpack(bytes, { depth }), bytes.length) as T;
     },
     heapBytes: (bytes) => heapBytesOf(bytes, { depth }),
   };
@@ -98,8 +102,7 @@ export function validateValue(value: unknown, depth: number): string | null {
   if (value instanceof Date) return Number.isNaN(value.getTime()) ? 'an invalid date' : null;
   if (depth === 0) return 'nested too deeply, or circular';
   if (Array.isArray(value)) return firstFault(value, depth);
-  const prototype: unknown = Object.getPrototypeOf(value);
-  if (prototype !== Object.prototype && prototype !== null) return 'it is not a plain object';
+  if (!isRecord(value)) return 'it is not a plain object';
   if (Object.hasOwn(value, '__proto__')) return 'a key __proto__';
   return firstFault(Object.keys(value), 1) ?? firstFault(Object.values(value), depth);
 }

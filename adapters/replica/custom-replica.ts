@@ -11,6 +11,7 @@ import { findImmutable } from '../codec/immutable.js';
 import { encodePieces } from '../codec/pieces.js';
 import { errorMessage, NotApplied, ReducerVersionError } from '../errors.js';
 import { inlineSnapshots } from '../codec/snapshot-store.js';
+import type { Returning } from '../state-machine/options.js';
 import type { Store } from '../storage/store.js';
 import type { ReplicaCodecs } from './application.js';
 import { withInlineSnapshot } from './state/first-snapshot.js';
@@ -52,19 +53,28 @@ export {
 } from '../errors.js';
 export type { ChangeRefusalReason, Outcome } from '../errors.js';
 export type { CustomReplica, CustomReplicaOptions, Replica } from './options.js';
+export { fromRedux } from '../state-machine/from-redux.js';
 export type { PreviousReducer, VersionedReducer } from '../state-machine/versions.js';
 
 /**
  * Starts a node. Throws a ConfigError for invalid options; a later error ends `state$`, `status$`
  * and `stop()`.
  */
-export function customReplica<State, Command, Result>(
-  options: CustomReplicaOptions<State, Command, Result>,
-): CustomReplica<State, Command, Result> {
+export function customReplica<
+  State,
+  Command,
+  Result,
+  Returned extends { readonly result: unknown } = { readonly result: Result },
+>(
+  options: CustomReplicaOptions<State, Command, Result | Returned['result']> &
+    Returning<State, Command, Returned>,
+): CustomReplica<State, Command, Result | Returned['result']> {
   for (const name of ['initialVoters', 'store', 'network'] as const) {
     if (options[name] === undefined) throw new ConfigError(name, 'it is missing');
   }
-  const { application, codecs } = reducerApplication(options);
+  const { application, codecs } = reducerApplication<State, Command, Result | Returned['result']>(
+    options,
+  );
   const { store, startRules = false, scheduler = currentScheduler() } = options;
   const withSnapshots = (opened: Store<Uint8Array, Uint8Array>) => ({
     ...{ ...opened, snapshots: inlineSnapshots },

@@ -31,6 +31,7 @@ import type { Select } from './select.js';
 import { selectFrom } from './select.js';
 import type { ReplicaCodecs } from './application.js';
 import { codecsOf } from './application.js';
+import type { Returning } from '../state-machine/options.js';
 import type { VersionedReducer } from '../state-machine/versions.js';
 import { VersionedState } from '../state-machine/versions.js';
 
@@ -104,9 +105,15 @@ export interface Observed<State> {
  * `urls`: the nodes, as `host:port` or URLs. Follows one of them at a time. Throws a TypeError if
  * an address is invalid or there is no WebSocket, and a ConfigError for an invalid reducer.
  */
-export function observe<State, Command, Result>(
+export function observe<
+  State,
+  Command,
+  Result,
+  Returned extends { readonly result: unknown } = { readonly result: Result },
+>(
   urls: readonly string[],
-  options: ObserveOptions<State, Command, Result>,
+  options: ObserveOptions<State, Command, Result | Returned['result']> &
+    Returning<State, Command, Returned>,
 ): Observed<State> {
   const { reconnectDelayMs = { minimum: 100, maximum: 5000 }, random = Math.random } = options;
   const following: FollowOptions = {

@@ -133,6 +133,15 @@ export function serveHttp(server: Server, options: HttpOptions): Observable<neve
   });
 }
 
+function callHandler(handler: OnRequest, ...[request, response, who]: Parameters<OnRequest>): void {
+  // Frameworks expect that Node has done this, but it does not if `checkContinue` has a listener.
+  if (request.headers.expect?.toLowerCase() === '100-continue') response.writeContinue();
+  if ('handle' in handler && 'use' in handler) {
+    // Express and Connect would call a third argument as `next`.
+    Reflect.apply(handler, undefined, [request, Object.assign(response, { locals: { who } })]);
+  } else handler(request, response, who);
+}
+
 class HttpHandler {
   private readonly limits: HttpLimits;
   private readonly admission: Admission;
@@ -282,7 +291,7 @@ class HttpHandler {
           `${who.name} has the role read: ${method} needs write`,
         );
       }
-      options.onRequest(request, response, who);
+      callHandler(options.onRequest, request, response, who);
       return null;
     }
     if (headers.expect !== undefined && headers.expect.toLowerCase() !== '100-continue') {

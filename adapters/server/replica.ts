@@ -5,6 +5,7 @@ import { reducerApplication, replicaOn } from '../replica/custom-replica.js';
 import type { ReducerOptions, Replica } from '../replica/options.js';
 import type { NodeRequest } from '../replica/protocol.js';
 import type { Identity } from '../rpc/identity.js';
+import type { Returning } from '../state-machine/options.js';
 import type { HostEvent } from './events.js';
 import { HostedNode } from './host.js';
 import type { OnRequest } from './http.js';
@@ -32,6 +33,7 @@ export {
 export type { ChangeRefusalReason, Outcome } from '../errors.js';
 export type { ReplicaStatus } from '../replica/status.js';
 export type { DispatchOptions, ReadOptions, Replica } from '../replica/options.js';
+export { fromRedux } from '../state-machine/from-redux.js';
 export type { PreviousReducer, VersionedReducer } from '../state-machine/versions.js';
 export type { CommandPosition, Reducer } from '../state-machine/options.js';
 export { StoreError } from '../storage/store.js';
@@ -89,7 +91,8 @@ export interface ReplicaOptions<State, Command, Result>
    * Handles HTTP requests, except for `/livez`, `/readyz`, `/health`, `/ready`, `/status`,
    * `/metrics` and `/dashboard/`. With `certs`, only those of clients that have a certificate or a
    * token. The role `read` may send only GET and HEAD. `authorize` and the audit log don't see
-   * these requests: check `who`, the third parameter. Default: the dashboard is also at `/`.
+   * these requests: check `who`, the third parameter. An Express app finds it in
+   * `response.locals.who`. Default: the dashboard is also at `/`.
    */
   readonly onRequest?: OnRequest;
   /** Names a command in the audit log. Leave out its values. Default: `dispatch`. */
@@ -145,16 +148,25 @@ export interface ReplicaOptions<State, Command, Result>
  * if the address is in use, and with a StoreError if the folder is damaged or belongs to another
  * node. `started`, `dispatch` and `read` reject with the same reason, and `onWarning` gets it.
  */
-export function replica<State, Command, Result>(
-  options: ReplicaOptions<State, Command, Result>,
-): Replica<State, Command, Result> {
+export function replica<
+  State,
+  Command,
+  Result,
+  Returned extends { readonly result: unknown } = { readonly result: Result },
+>(
+  options: ReplicaOptions<State, Command, Result | Returned['result']> &
+    Returning<State, Command, Returned>,
+): Replica<State, Command, Result | Returned['result']> {
   const { cluster = 'replica' } = options;
   const shared = hostOptionsOf(options, (text) => application.warn(text));
   if (options.authorize !== undefined && options.certs === undefined) {
     throw new ConfigError('authorize', 'it needs certs: without them, clients have no names');
   }
   const memory = { heap: sharedStateSize(), shrinksState: options.shrinksState };
-  const { application, codecs } = reducerApplication(options, memory);
+  const { application, codecs } = reducerApplication<State, Command, Result | Returned['result']>(
+    options,
+    memory,
+  );
   memory.heap.track(application);
   const hostOptions = {
     ...{ ...options, ...shared, cluster },

@@ -32,6 +32,14 @@ export type Reducer<State, Command, Result> = (
   at: CommandPosition,
 ) => { readonly state: State; readonly result: Result };
 
+/**
+ * Infers all that a reducer returns, as `Returned`. For `Result` of a `Reducer`, TypeScript takes
+ * only the first of several shapes.
+ */
+export interface Returning<State, Command, Returned> {
+  readonly reducer: (state: State, command: Command, at: CommandPosition) => Returned;
+}
+
 /** At a limit, requests are refused as `Overloaded`. */
 export interface StateMachineLimits {
   /**

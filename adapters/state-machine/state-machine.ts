@@ -11,7 +11,7 @@ import type { LogIndex, LogPosition, NodeId } from '../../lib/position.js';
 import type { Receiver } from '../clock/virtual-time.js';
 import { promiseOf } from '../clock/virtual-time.js';
 import { AppliedLog } from './applied-log.js';
-import type { StateMachineOptions } from './options.js';
+import type { Returning, StateMachineOptions } from './options.js';
 import { stateMachineSettings } from './options.js';
 import { Requests } from './requests.js';
 
@@ -33,6 +33,7 @@ export type {
   StateMachineLimits,
   StateMachineOptions,
   Reducer,
+  Returning,
 } from './options.js';
 
 /** Can be destructured: `const { dispatch, state$ } = stateMachine(…)`. */
@@ -114,10 +115,20 @@ export interface StateMachine<State, Command, Result, Batch = readonly Command[]
  * When its actions complete, it settles all pending requests, completes `state$`, and completes.
  * Throws a ConfigError for invalid options.
  */
-export function stateMachine<State, Command, Result, Batch = readonly Command[], Data = State>(
-  options: StateMachineOptions<State, Command, Result, Batch, Data>,
-): StateMachine<State, Command, Result, Batch, Data> {
-  const settings = stateMachineSettings(options);
+export function stateMachine<
+  State,
+  Command,
+  Result,
+  Batch = readonly Command[],
+  Data = State,
+  Returned extends { readonly result: unknown } = { readonly result: Result },
+>(
+  options: StateMachineOptions<State, Command, Result | Returned['result'], Batch, Data> &
+    Returning<State, Command, Returned>,
+): StateMachine<State, Command, Result | Returned['result'], Batch, Data> {
+  const settings = stateMachineSettings<State, Command, Result | Returned['result'], Batch, Data>(
+    options,
+  );
   const requests = new Requests(settings);
   const state$ = new BehaviorSubject(settings.initialState);
   const log = new AppliedLog(settings, requests, state$);

@@ -4,6 +4,7 @@ import type { CustomReplica, CustomReplicaOptions } from '../replica/custom-repl
 import { customReplica } from '../replica/custom-replica.js';
 import type { MemoryClusterOptions } from './memory-cluster.js';
 import { MemoryCluster } from './memory-cluster.js';
+import type { Returning } from '../state-machine/options.js';
 
 type Given = 'reducer' | 'initialState' | 'id' | 'store' | 'scheduler';
 
@@ -26,10 +27,16 @@ export interface ReplicaClusterOptions<State, Command, Result>
  * see `record`. The nodes run until 1,000 heartbeats after the last marble or long timer of the
  * test. A diagram that goes on after that fails.
  */
-export class ReplicaCluster<State, Command, Result> extends MemoryCluster<
-  CustomReplica<State, Command, Result>
-> {
-  constructor(private readonly options: ReplicaClusterOptions<State, Command, Result>) {
+export class ReplicaCluster<
+  State,
+  Command,
+  Result,
+  Returned extends { readonly result: unknown } = { readonly result: Result },
+> extends MemoryCluster<CustomReplica<State, Command, Result | Returned['result']>> {
+  constructor(
+    private readonly options: ReplicaClusterOptions<State, Command, Result | Returned['result']> &
+      Returning<State, Command, Returned>,
+  ) {
     super(options);
     for (const id of this.ids) this.start(id);
   }
@@ -40,11 +47,11 @@ export class ReplicaCluster<State, Command, Result> extends MemoryCluster<
    */
   start(
     id: NodeId,
-    changed: Partial<ReplicaClusterOptions<State, Command, Result>> = {},
-  ): CustomReplica<State, Command, Result> {
+    changed: Partial<ReplicaClusterOptions<State, Command, Result | Returned['result']>> = {},
+  ): CustomReplica<State, Command, Result | Returned['result']> {
     const options = { ...this.options, ...changed };
     const devices = this.devicesOf(id, options);
-    const node = customReplica<State, Command, Result>({
+    const node = customReplica<State, Command, Result | Returned['result']>({
       ...{ ...devices, ...options, id, scheduler: devices.scheduler },
     });
     this.nodes.set(id, node);

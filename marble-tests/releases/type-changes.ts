@@ -104,8 +104,17 @@ export class TypeChanges {
           ? each.flags === type.flags || (isObject(each) && isObject(type))
           : this.compare(each, type, maker).length === 0,
       );
-    const added = variantsOf(now).filter((each) => !isKnown(each));
+    const added = variantsOf(now).filter((each) => !isKnown(this.byDefault(each)));
     return [...lost, ...added.map((each) => ` can now be ${this.checker.typeToString(each)}`)];
+  }
+
+  /** Resolves `T['field']` with the default of `T`, as for a program that does not give `T`. */
+  private byDefault(type: ts.Type): ts.Type {
+    if (!(type.flags & TypeFlags.IndexedAccess)) return type;
+    const { objectType, indexType } = type as ts.IndexedAccessType;
+    if (!indexType.isStringLiteral()) return type;
+    const field = objectType.getDefault()?.getProperty(indexType.value);
+    return field ? this.checker.getTypeOfSymbol(field) : type;
   }
 
   /** Variants with different tags need no comparison. */

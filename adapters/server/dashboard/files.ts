@@ -1,5 +1,6 @@
 /** The files of the dashboard page, which the build puts next to this module. */
 import { readFileSync } from 'node:fs';
+import { embeddedFiles } from './embedded.js';
 
 export interface PageFile {
   readonly status: number;
@@ -27,7 +28,7 @@ const policy = [
   "frame-ancestors 'none'",
 ].join('; ');
 
-const read = new Map<string, Uint8Array>();
+const read = new Map<string, Uint8Array | string>(Object.entries(embeddedFiles));
 
 /** The response to a GET of this path. Null: there is no such file. */
 export function pageFile(path: string): PageFile | null {
@@ -39,7 +40,9 @@ export function pageFile(path: string): PageFile | null {
     const headers = { 'content-security-policy': policy, 'referrer-policy': 'no-referrer' };
     return { status: 200, headers: { ...headers, 'content-type': type }, body };
   } catch {
-    const body = 'The dashboard has not been built. Run: npm run build\n';
+    const body =
+      'The dashboard has not been built. Before you start or bundle rxraft, run in its folder: ' +
+      'npm run build\n';
     return { status: 503, headers: { 'content-type': 'text/plain; charset=utf-8' }, body };
   }
 }

@@ -1,4 +1,5 @@
 /** Runs a simulated cluster from a seed: see `simulate`. */
+import type { Returning } from '../../state-machine/options.js';
 import type { Store } from '../../storage/store.js';
 import type { Application, Put, Registers } from './application.js';
 import { registers } from './application.js';
@@ -69,8 +70,14 @@ export interface SimulationReport {
  * Rejects with a `Violation` if an invariant is broken. Its history is recorded by repeating the
  * run, and shortened by further runs with fewer steps and faults.
  */
-export async function simulate<State = Registers, Command = Put, Result = number>(
-  options: SimulationOptions<State, Command, Result>,
+export async function simulate<
+  State = Registers,
+  Command = Put,
+  Result = number,
+  Returned extends { readonly result: unknown } = { readonly result: Result },
+>(
+  options: SimulationOptions<State, Command, Result | Returned['result']> &
+    Partial<Returning<State, Command, Returned>>,
 ): Promise<SimulationReport> {
   const plan = planOf(options);
   // Recording the history takes about a quarter more time, so only a repetition does it.

@@ -1,0 +1,33 @@
+/** Recognizes plain data of frameworks, and of other realms such as iframes and Jest's sandbox. */
+
+/**
+ * Whether an object inherits no data and no class. Its prototype is `Object.prototype` of any
+ * realm, null, or an empty object without a prototype, as in Fastify's `request.query`.
+ */
+export function isRecord(value: object): boolean {
+  const prototype = Object.getPrototypeOf(value) as object | null;
+  if (prototype === Object.prototype || prototype === null) return true;
+  if (Object.getPrototypeOf(prototype) !== null || Object.keys(prototype).length > 0) return false;
+  return Object.hasOwn(prototype, 'isPrototypeOf') || Reflect.ownKeys(prototype).length === 0;
+}
+
+/**
+ * Returns a copy whose dates and bytes belong to this realm: msgpackr would write others as
+ * objects. Stops copying at the first value that is nested deeper than `depth`.
+ */
+export function inThisRealm(root: unknown, depth: number): unknown {
+  let isTooDeep = false;
+  const copy = (value: unknown, left: number): unknown => {
+    isTooDeep ||= left < 0;
+    if (typeof value !== 'object' || value === null || isTooDeep) return value;
+    if (Array.isArray(value)) return value.map((item) => copy(item, left - 1));
+    const tag = Object.prototype.toString.call(value);
+    if (tag === '[object Date]') return new Date(value as Date);
+    if (tag === '[object Uint8Array]') return new Uint8Array(value as Uint8Array);
+    if (!isRecord(value)) return value;
+    return Object.fromEntries(
+      Object.entries(value).map(([key, item]) => [key, copy(item, left - 1)]),
+    );
+  };
+  return copy(root, depth);
+}
