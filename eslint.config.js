@@ -50,10 +50,11 @@ const importsOfLib = (packages) => [
 
 /**
  * The folders of `adapters/`, from the top to the bottom. Imports go down this list only. `testing`
- * and `lab` may import any of them, and only `cli` imports these two.
+ * and `lab` may import any of them, and only `cli` and `compat` import these two.
  */
 const folders = [
   ['cli'],
+  ['compat'],
   ['app'],
   ['key-value', 'recipes'],
   ['server'],
@@ -68,7 +69,7 @@ const folders = [
 const importsGoDown = folders.flatMap((level, depth) =>
   level.map((folder) => {
     const above = [...folders.slice(0, depth).flat(), ...level.filter((each) => each !== folder)];
-    const names = folder === 'cli' ? above : [...above, 'testing', 'lab'];
+    const names = ['cli', 'compat'].includes(folder) ? above : [...above, 'testing', 'lab'];
     return {
       files: [`adapters/${folder}/**/*.ts`],
       rules: {
@@ -164,6 +165,15 @@ export default defineConfig(
     },
   },
   ...importsGoDown,
+  {
+    // A wrapper exports all of today's module, and replaces some names.
+    files: ['adapters/compat/**/*.ts'],
+    rules: { 'no-restricted-syntax': ['error', ...plainModules.slice(1)] },
+  },
+  {
+    files: ['adapters/compat/**/*.ts', 'adapters/testing/index.ts', 'marble-tests/compat/*.ts'],
+    rules: { '@typescript-eslint/no-deprecated': 'off' },
+  },
   { files: operatorFiles, rules: { 'no-restricted-imports': importsOfLib('^(?!rxjs$)[^.]') } },
   {
     files: ['**/*.config.{js,ts}'],

@@ -2,7 +2,10 @@
 import { readFileSync } from 'node:fs';
 
 const manifest = JSON.parse(readFileSync(new URL('package.json', import.meta.url), 'utf8'));
-const entryPoints = Object.values(manifest.exports).filter(({ types }) => types !== undefined);
+// Without the deprecated paths and names of the first release.
+const entryPoints = Object.entries({ ...manifest.exports, '.': { types: './dist/lib/index.d.ts' } })
+  .filter(([path, { types }]) => types !== undefined && !path.startsWith('./adapters/'))
+  .map(([, target]) => target);
 
 export default {
   name: 'rxraft',

@@ -32,6 +32,8 @@ export interface Limits {
    * leader steps down (thesis §6.2). Default 10.
    */
   readonly maxHeartbeatsWithoutQuorum: number;
+  /** @deprecated Use `maxHeartbeatsWithoutQuorum`. */
+  readonly heartbeatsAlone?: number;
   /**
    * Entries that a non-voter may be behind when it becomes a voter (thesis §4.2.1). Default 1,024.
    */
@@ -156,7 +158,8 @@ const mayBeZero = ['promotionLag', 'trailingEntries', 'trailingBytes'];
 /** Adds the defaults. Throws a ConfigError. */
 export function limitsOf(limits: Partial<Limits> = {}): Limits {
   const all: Record<string, unknown> = { ...defaultLimits };
-  for (const [field, value] of Object.entries(limits)) {
+  for (const [name, value] of Object.entries(limits)) {
+    const field = name === 'heartbeatsAlone' ? 'maxHeartbeatsWithoutQuorum' : name;
     if (!Object.hasOwn(defaultLimits, field))
       throw new ConfigError(`limits.${field}`, 'unknown limit');
     if (value !== undefined) all[field] = value;

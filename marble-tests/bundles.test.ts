@@ -33,6 +33,9 @@ const nodeOnly = [
   './certificates',
   './trace/file',
   './network/websocket',
+  ...['level-store', 'relay', 'replica', 'trace-file', 'ws-network'].map(
+    (name) => `./adapters/${name}`,
+  ),
 ];
 
 /** Bundles a module, and returns its size in bytes: minified, gzipped, without rxjs. */

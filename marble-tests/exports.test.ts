@@ -24,9 +24,12 @@ const errors = ['lib', 'adapters'].flatMap((folder) =>
     .map(([, name = '']) => name),
 );
 
-it.each(entryPoints)('%s exports the errors that it throws or documents', async (entryPoint) => {
-  expect(errors).toContain('ListenError');
-  const named = errors.filter((name) => new RegExp(`\\b${name}\\b`).test(read(entryPoint)));
-  const exported = Object.keys((await import(`../${entryPoint}`)) as object);
-  expect(named.filter((name) => !exported.includes(name))).toEqual([]);
-});
+it.each([...new Set(entryPoints)])(
+  '%s exports the errors that it throws or documents',
+  async (entryPoint) => {
+    expect(errors).toContain('ListenError');
+    const named = errors.filter((name) => new RegExp(`\\b${name}\\b`).test(read(entryPoint)));
+    const exported = Object.keys((await import(`../${entryPoint}`)) as object);
+    expect(named.filter((name) => !exported.includes(name))).toEqual([]);
+  },
+);

@@ -105,4 +105,9 @@ export class StoreError extends Error {
   ) {
     super(`${location}: ${text}`, options);
   }
+
+  /** @deprecated Use `location`. */
+  get culprit(): string {
+    return this.location;
+  }
 }

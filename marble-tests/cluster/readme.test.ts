@@ -102,7 +102,7 @@ describe('the README', { timeout: 400_000 }, () => {
       exports: Record<string, unknown>;
     };
     const names = Object.keys(exports)
-      .filter((path) => path !== './package.json')
+      .filter((path) => path !== './package.json' && !path.startsWith('./adapters/'))
       .map((path) => `rxraft${path.slice(1)}`);
     const page = readFileSync(join(root, 'docs/IMPORTS.md'), 'utf8');
     const named = [...page.matchAll(/`(rxraft(?:\/[\w-]+)*)`(?=.*\|)/g)].map(([, name]) => name);

@@ -52,6 +52,8 @@ export interface SimulationReport {
     readonly unknown: number;
     readonly failed: number;
   };
+  /** @deprecated Use `outcomes`. */
+  readonly endings: SimulationReport['outcomes'];
   readonly faults: Readonly<FaultCounts>;
   /** A hash of all events: equal if and only if two runs were equal. */
   readonly digest: string;
@@ -143,6 +145,7 @@ async function runOnce<State, Command, Result>(
   return {
     ...{ seed, steps: stepsTaken, virtualMs: time.now, elections: checker.elections },
     ...{ commits: checker.commits.lastIndex, commands: operations.applied, reads, outcomes },
+    endings: outcomes,
     ...{ messages: network.messages, faults: decisions.counts, digest },
   };
 }

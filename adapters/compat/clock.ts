@@ -1,0 +1,16 @@
+/** `rxraft/adapters/clock` of the first release. */
+import * as current from '../clock/index.js';
+
+export * from '../clock/index.js';
+
+export interface ClockOptions extends Omit<current.ClockOptions, 'electionTimeoutMs'> {
+  readonly electionTimeoutMs?: { readonly minimum: number; readonly spread: number };
+}
+
+/** @deprecated Use `clock` of `rxraft/clock`. */
+export function clock(options: ClockOptions = {}): ReturnType<typeof current.clock> {
+  const { electionTimeoutMs, ...rest } = options;
+  if (electionTimeoutMs === undefined) return current.clock(rest);
+  const { minimum, spread } = electionTimeoutMs;
+  return current.clock({ ...rest, electionTimeoutMs: { minimum, jitter: spread } });
+}

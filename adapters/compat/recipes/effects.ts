@@ -1,0 +1,2 @@
+/** `rxraft/adapters/recipes/effects` of the first release. */
+export * from '../../recipes/effects.js';

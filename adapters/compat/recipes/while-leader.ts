@@ -1,0 +1,21 @@
+/** `rxraft/adapters/recipes/while-leader` of the first release. */
+import type { Observable, ObservableInput } from 'rxjs';
+import { distinctUntilChanged, EMPTY, map, switchMap } from 'rxjs';
+import type { Term } from '../../../lib/position.js';
+import type { Part } from './part.js';
+
+export interface Leadership {
+  readonly term: Term;
+}
+
+/** @deprecated Use `whileLeader` of `rxraft/recipes`. */
+export function whileLeader<T>(
+  node: Pick<Part<unknown, never, unknown>, 'status$'>,
+  work: (leadership: Leadership) => ObservableInput<T>,
+): Observable<T> {
+  return node.status$.pipe(
+    map(({ role, term }) => (role === 'leader' ? term : null)),
+    distinctUntilChanged(),
+    switchMap((term) => (term === null ? EMPTY : work({ term }))),
+  );
+}
