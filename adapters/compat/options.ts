@@ -44,6 +44,6 @@ export function currentLimits(limits: Limits = {}): Partial<StateMachineLimits> 
 }
 
 export interface Codecs<State, Command, Result> extends Partial<ReplicaCodecs<Command, Result>> {
-  /** @deprecated It is not used: nodes encode plain states in pieces, and refuse other ones. */
+  /** Only reads a snapshot of the first release. New snapshots need a state of plain values. */
   readonly states?: Codec<State>;
 }
