@@ -28,7 +28,9 @@ it.each([...new Set(entryPoints)])(
   '%s exports the errors that it throws or documents',
   async (entryPoint) => {
     expect(errors).toContain('ListenError');
-    const named = errors.filter((name) => new RegExp(`\\b${name}\\b`).test(read(entryPoint)));
+    const named = errors.filter((name) =>
+      new RegExp(`(?<!503 Service )\\b${name}\\b`).test(read(entryPoint)),
+    );
     const exported = Object.keys((await import(`../${entryPoint}`)) as object);
     expect(named.filter((name) => !exported.includes(name))).toEqual([]);
   },

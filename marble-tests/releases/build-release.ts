@@ -16,19 +16,20 @@ declare module 'vitest' {
 export async function setup(project: TestProject): Promise<() => void> {
   const { root } = project.config;
   const release = await buildCommit(root, '0c32fcd28b1dc6d6b24cad1f787f2eb1642b4c2d');
-  const first = await buildCommit(root, '47d1d0db90b3168c040bbb85b7cf69ce85fba67c');
+  const programs = ['README.md', 'docs/COOKBOOK.md', 'examples'];
+  const first = await buildCommit(root, '47d1d0db90b3168c040bbb85b7cf69ce85fba67c', programs);
   project.provide('releaseFolder', release);
   project.provide('firstFolder', first);
   return () => [release, first].forEach((folder) => rmSync(folder, { recursive: true }));
 }
 
-async function buildCommit(root: string, commit: string): Promise<string> {
+async function buildCommit(root: string, commit: string, more: string[] = []): Promise<string> {
   if (spawnSync('git', ['cat-file', '-e', commit], { cwd: root }).status !== 0) {
     throw new Error(`this clone lacks the release ${commit}: run "git fetch --unshallow"`);
   }
   const folder = mkdtempSync(join(tmpdir(), 'rxraft-release-'));
   const archive = join(folder, 'sources.tar');
-  const parts = ['lib', 'adapters', 'package.json', 'tsconfig.json'];
+  const parts = ['lib', 'adapters', 'package.json', 'tsconfig.json', ...more];
   execFileSync('git', ['archive', '-o', archive, commit, ...parts], { cwd: root });
   execFileSync('tar', ['-xf', archive], { cwd: folder });
   const files = readdirSync(folder, { recursive: true, encoding: 'utf8' });

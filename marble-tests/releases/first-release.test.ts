@@ -1,17 +1,16 @@
 /** Programs, imports, flags and routes of the first release work with today's package. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { cpSync, readFileSync, rmSync } from 'node:fs';
+import { cpSync, readFileSync } from 'node:fs';
 import type { Server } from 'node:http';
 import { join, relative } from 'node:path';
 import { ignoreElements, type Subscription } from 'rxjs';
 import ts from 'typescript';
-import { afterAll, afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { afterAll, afterEach, describe, expect, inject, it, onTestFinished, vi } from 'vitest';
 import type { Run } from '../cluster/cluster.js';
 import { cleanUp, temporaryFolder } from '../cluster/cluster.js';
 import { freeAddresses } from '../free-addresses.js';
 import { Snippets } from '../snippets.js';
-import { buildRelease } from './build-release.js';
 import { compile, exportsOf } from './compiler.js';
 import { flagsOf, routesOf, valuesOf } from './surface.js';
 import { current, Version } from './versions.js';
@@ -22,10 +21,7 @@ class FirstVersion extends Version {
   }
 }
 
-const commit = '47d1d0db90b3168c040bbb85b7cf69ce85fba67c';
-const first = new FirstVersion(
-  await buildRelease(current.folder, commit, 'README.md', 'docs/COOKBOOK.md', 'examples'),
-);
+const first = new FirstVersion(inject('firstFolder'));
 cpSync(
   join(current.folder, 'dist/adapters/server/dashboard/page'),
   join(first.folder, 'dist/adapters/page'),
@@ -42,10 +38,7 @@ const ids = ['a', 'b', 'c'];
 const patience = { timeout: 60_000, interval: 50 };
 
 afterEach(cleanUp);
-afterAll(() => {
-  readme.remove();
-  rmSync(first.folder, { recursive: true });
-});
+afterAll(() => readme.remove());
 
 it('its values can be imported', async () => {
   const values = await valuesOf(current);

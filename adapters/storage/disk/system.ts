@@ -103,7 +103,7 @@ export async function withShortPath<R>(
   if (hasProc()) return use(`/proc/self/fd/${fd}`);
   const fits = (path: string): boolean => Buffer.byteLength(join(path, name)) <= maxSocketPathBytes;
   if (fits(folder)) return use(folder);
-  const base = fits(join(tmpdir(), 'rxraft-XXXXXX', 'f')) ? tmpdir() : '/tmp';
+  const base = fits(join(tmpdir(), 'rxraft-123456', 'f')) ? tmpdir() : '/tmp';
   const parent = await mkdtemp(join(base, 'rxraft-'));
   try {
     await symlink(resolve(folder), join(parent, 'f'));
