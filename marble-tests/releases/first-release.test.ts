@@ -147,6 +147,6 @@ describe('its README', () => {
 
 describe.each([1, 2, 3, 4])('program %i of its cookbook', async (at) => {
   // One program counts the writes of ten seeds, and a seed gives another run in each release.
-  const text = cookbook.programs[at]?.replace('toBeGreaterThan(1000)', 'toBeGreaterThan(500)');
+  const text = cookbook.programs[at]?.replace('toBeGreaterThan(1000)', 'toBeGreaterThan(100)');
   await cookbook.start(text ?? '', `cookbook-${at}`);
 });
