@@ -13,10 +13,11 @@ import { replica } from '../../adapters/server/replica.js';
 import { setDataAside } from '../../adapters/server/resync.js';
 import { diskStore } from '../../adapters/storage/disk/disk-store.js';
 import { indexedDbStore } from '../../adapters/storage/indexed-db-store.js';
+import type { Store } from '../../adapters/storage/store.js';
 import { cleanUp, freePorts, stopAll, temporaryFolder, untilReady } from '../cluster/cluster.js';
 import { freeAddresses } from '../free-addresses.js';
 import { fakeLocks } from '../storage/fake-locks.js';
-import { current, first } from './versions.js';
+import { current, first, type Version } from './versions.js';
 
 const files = vi.hoisted(() => ({ beforeCall: (): void => undefined }));
 
@@ -69,7 +70,7 @@ async function oldCounter(codecs = {}) {
   return options;
 }
 
-async function contentOf(opening: ReturnType<typeof diskStore | typeof levelStore>) {
+async function contentOf<S>(opening: Promise<Store<Uint8Array, S>>) {
   const store = await opening;
   await store.close();
   const { currentTerm, votedFor, entries, snapshot } = store.recovered;
@@ -183,4 +184,43 @@ it('the cluster of rxraft start, and an added node, run with their old command l
       .toEqual([404, ...values.slice(1)]);
   }
   await stopAll(restarted);
+});
+
+/** An unchanged program with the recipes of the first release. */
+async function startWithRecipes(
+  version: Version,
+  options: { folder: string; nodes: { a: string } },
+) {
+  const load = (name: string) =>
+    version.import<typeof import('rxraft/recipes')>(`rxraft/adapters/recipes/${name}`);
+  const parts = {
+    locks: (await load('locks')).locks,
+    jobs: (await load('jobs')).jobs,
+    rates: (await load('rate-lease')).rates,
+    settings: (await load('settings')).settings,
+    sum: (await load('effects')).withEffects(counter, () => true),
+  };
+  const program = await version.import<{ replica: typeof replica }>('rxraft/adapters/replica');
+  return program.replica({ ...counter, ...options, ...(await load('slices')).slices(parts) });
+}
+
+it('recipes keep their locks and tokens, jobs, rates, settings and due effects', async () => {
+  const options = { folder: temporaryFolder(), nodes: { a: (await freeAddresses(1)).join() } };
+  const before = await startWithRecipes(first, options);
+  for (const round of [1, 2, 3, 4]) {
+    const lock = { type: 'acquire', name: 'l', owner: `${round}`, now: 10 * round, forMs: 5 };
+    await Promise.all([
+      before.dispatch({ slice: 'jobs', command: { job: 'j', firing: round } }),
+      before.dispatch({ slice: 'locks', command: lock }),
+      before.dispatch({ slice: 'rates', command: { key: 'r', window: 1, want: 2, limit: 7 } }),
+      before.dispatch({ slice: 'settings', command: { name: 's', value: round, version: null } }),
+      before.dispatch({ slice: 'sum', command: { type: 'do', command: round } }),
+    ]);
+  }
+  const expected = await before.read((state) => state);
+  await before.stop();
+  await migrate(options.folder);
+  const now = await startWithRecipes(current, options);
+  expect(await now.read((state) => state)).toEqual(expected);
+  await now.stop();
 });
