@@ -6,8 +6,8 @@ const targets = Object.values(manifest.exports).map((target) => target.default ?
 const sourceOf = (target) => target.replace('./dist/', '').replace(/\.js$/, '.ts');
 
 export default {
-  // Installed on the system: see docs/picture.mjs.
-  ignoreBinaries: ['ffmpeg'],
+  // Installed on the system: for docs/picture.mjs, and for tests of certificates.
+  ignoreBinaries: ['ffmpeg', 'openssl'],
   // Run as programs, by marble-tests/package.
   ignoreDependencies: ['@arethetypeswrong/cli', 'publint'],
   entry: [
