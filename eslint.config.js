@@ -171,7 +171,12 @@ export default defineConfig(
     rules: { 'no-restricted-syntax': ['error', ...plainModules.slice(1)] },
   },
   {
-    files: ['adapters/compat/**/*.ts', 'adapters/testing/index.ts', 'marble-tests/compat/*.ts'],
+    files: [
+      'adapters/compat/**/*.ts',
+      'adapters/testing/index.ts',
+      'marble-tests/compat/*.ts',
+      'marble-tests/{releases/migrate,storage/level-store}.test.ts',
+    ],
     rules: { '@typescript-eslint/no-deprecated': 'off' },
   },
   { files: operatorFiles, rules: { 'no-restricted-imports': importsOfLib('^(?!rxjs$)[^.]') } },

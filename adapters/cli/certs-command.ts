@@ -44,7 +44,10 @@ export function addCertsCommand(program: Command): void {
     .option(
       '--host <name,…>',
       'further names or IP addresses of all nodes, such as that of a service; can be repeated',
-      (each: string, all: readonly string[] = []) => [...all, ...(each.match(/[^\s,]+/g) ?? [])],
+      (each: string, all?: readonly string[]) => [
+        ...(all ?? []),
+        ...(each.match(/[^\s,]+/g) ?? []),
+      ],
     )
     .option('--days <number>', 'how long the certificates are valid', positiveInteger, 365)
     .option('--new-authority', 'make an authority that replaces the present one step by step')

@@ -4,9 +4,27 @@
  * does not depend on them, and nodes that ignore them have the same state.
  */
 import type { Observable } from 'rxjs';
-import { catchError, combineLatest, defer, EMPTY, exhaustMap, filter, ignoreElements } from 'rxjs';
-import { interval, map, merge, of, pairwise, repeat, startWith, switchMap, take } from 'rxjs';
-import { connect, takeUntil, timer } from 'rxjs';
+import {
+  catchError,
+  combineLatest,
+  defer,
+  EMPTY,
+  exhaustMap,
+  filter,
+  ignoreElements,
+  interval,
+  map,
+  merge,
+  of,
+  pairwise,
+  repeat,
+  startWith,
+  switchMap,
+  take,
+  connect,
+  takeUntil,
+  timer,
+} from 'rxjs';
 import { inBackground } from '../clock/diagram-end.js';
 import type { HeldLock, LockCommand, LockResult, Locks } from './locks.js';
 import type { ReplicaPart } from './slices.js';
@@ -57,7 +75,8 @@ export function turns(
       pairwise(),
       filter(([wasHeld]) => wasHeld),
     );
-  const ticket$ = defer(() => hold(ticket)).pipe(takeUntil(removed$), repeat(), ignoreElements());
+  const held$ = defer(() => hold(ticket)).pipe(takeUntil(removed$));
+  const ticket$ = held$.pipe(repeat(), ignoreElements());
   // `first$` comes first: one state can both add a ticket and free the lock.
   return combineLatest([first$, availability(r, name, owner)]).pipe(
     switchMap(([first, expired]) => {

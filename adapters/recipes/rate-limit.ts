@@ -6,8 +6,22 @@
  * Without requests, the nodes save the age from time to time, so that it outlasts their restarts.
  */
 import type { Observable } from 'rxjs';
-import { AsyncSubject, defer, filter, map, of, repeat, take, tap } from 'rxjs';
-import { distinctUntilChanged, EMPTY, retry, switchMap, takeUntil, timer } from 'rxjs';
+import {
+  AsyncSubject,
+  defer,
+  filter,
+  map,
+  of,
+  repeat,
+  take,
+  tap,
+  distinctUntilChanged,
+  EMPTY,
+  retry,
+  switchMap,
+  takeUntil,
+  timer,
+} from 'rxjs';
 import { inBackground } from '../clock/diagram-end.js';
 import { observablePromise } from '../clock/virtual-time.js';
 import { requireNumbers, requireStorableName } from './slices.js';

@@ -63,7 +63,9 @@ it('compiles', () => {
   expect(errorsOf([...files.values()])).toEqual([]);
 });
 
-describe('its own test', async () => void (await load('seats.test')));
+describe('its own test', async () => {
+  await load('seats.test');
+});
 
 it('runs a task', async () => {
   const cluster = new AppCluster((await load<{ signup: Guide }>('signup')).signup);
@@ -95,7 +97,9 @@ describe('in an empty folder', () => {
     expect(logged.at(-1)).toEqual(['A1']);
     const { start } = await load<{ start: (id: string) => AppNode<Guide> }>('three');
     const [a, b, c] = [start('a'), start('b'), start('c')];
-    onTestFinished(async () => void (await Promise.all([a, b, c].map((node) => node.stop()))));
+    onTestFinished(async () => {
+      await Promise.all([a, b, c].map((node) => node.stop()));
+    });
     await a.changeVoters(['a', 'b', 'c']);
     await a.stop();
     await b.as(ann).command.hold('A2');

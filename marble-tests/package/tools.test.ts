@@ -93,7 +93,9 @@ it('prints its events under PM2, and keeps its data through a reload', async () 
     vizion: false,
   };
   write('apps.json', JSON.stringify({ apps: [app] }));
-  onTestFinished(async () => void (await pm2('kill')));
+  onTestFinished(async () => {
+    await pm2('kill');
+  });
   const elections = () => readFileSync(join(project, 'n1.log'), 'utf8').match(/n1 leads/g);
   await pm2('start apps.json');
   await expect.poll(elections, { timeout: 50_000 }).toHaveLength(1);

@@ -1,8 +1,17 @@
 /** Recipes under contention, and through crashes and deploys. */
 import { map, merge, NEVER, of, repeat, timer } from 'rxjs';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { jobs, lock, locks, rateLease, rates, runOnce } from '../../adapters/recipes/index.js';
-import { slice, slices, whileLocked } from '../../adapters/recipes/index.js';
+import {
+  jobs,
+  lock,
+  locks,
+  rateLease,
+  rates,
+  runOnce,
+  slice,
+  slices,
+  whileLocked,
+} from '../../adapters/recipes/index.js';
 import { ReplicaCluster, settled } from '../replica/replica-cluster.js';
 
 const parts = { locks, jobs, rates };
