@@ -14,9 +14,10 @@ export async function valuesOf(version: Version): Promise<string[]> {
 export async function flagsOf(version: Version, ...command: string[]): Promise<string[]> {
   const help = await version.rxraft(...command, '--help');
   const usage = /^Usage: .*/m.exec(help)?.[0] ?? '';
+  const least = usage.split('<').length - 1;
+  const most = usage.match(/[<[](?!options)/g)?.length ?? 0;
   const facts = [
-    `needs ${usage.split('<').length - 1} arguments`,
-    ...(usage.match(/[<[](?!options)/g) ?? []).map((_, at) => `takes argument ${at + 1}`),
+    ...Array.from({ length: most - least + 1 }, (_, at) => `runs with ${least + at} arguments`),
     ...[...help.matchAll(/^ {2}(?:(-\w), )?(--[\w-]+)( [<[])?/gm)].flatMap(
       ([, short, long, value]) =>
         [short, long].flatMap((flag) => (flag ? flag + (value ? ' VALUE' : '') : [])),
