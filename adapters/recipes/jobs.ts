@@ -16,6 +16,7 @@ import {
   switchMap,
   timer,
 } from 'rxjs';
+import { fieldsOf, oldFormats } from '../state-machine/old-format.js';
 import { requireNumbers, requireStorableName } from './slices.js';
 import type { ReplicaPart, Slice } from './slices.js';
 import { cancellable, whileLeader } from './while-leader.js';
@@ -46,6 +47,11 @@ export const jobs: Slice<Jobs, JobClaim, boolean> = {
     return { state: { ...state, [job]: [...known, firing].slice(-knownFirings) }, result: true };
   },
 };
+
+oldFormats.set(jobs.reducer, {
+  state: (state) => Object.values(fieldsOf(state)).some((known) => typeof known === 'number'),
+  command: () => false,
+});
 
 const firingsOf = (state: Jobs, job: string): readonly number[] =>
   (Object.hasOwn(state, job) ? state[job] : undefined) ?? [];

@@ -9,6 +9,7 @@ import { ConfigError } from '../../lib/config.js';
 import { inBackground } from '../clock/diagram-end.js';
 import { maxDelayMs } from '../clock/turn-scheduler.js';
 import { commandsPerEntry } from '../state-machine/options.js';
+import { fieldsOf, oldFormats } from '../state-machine/old-format.js';
 import { lockHolders } from './lock-holders.js';
 import { turns } from './lock-queue.js';
 import { sweepIfDue } from './lock-sweep.js';
@@ -88,6 +89,11 @@ export const locks: Slice<Locks, LockCommand, LockResult> = {
     return { state: { ...state, [name]: { owner, token, renewed, forMs } }, result: token };
   },
 };
+
+oldFormats.set(locks.reducer, {
+  state: (state) => Object.values(fieldsOf(state)).some((held) => 'until' in fieldsOf(held)),
+  command: (command) => 'now' in fieldsOf(command),
+});
 
 /** A longer timer would fire at once. */
 const isLease = (ms: number): boolean => Number.isFinite(ms) && ms > 0 && ms <= maxDelayMs;

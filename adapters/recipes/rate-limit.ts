@@ -24,6 +24,7 @@ import {
 } from 'rxjs';
 import { inBackground } from '../clock/diagram-end.js';
 import { observablePromise } from '../clock/virtual-time.js';
+import { fieldsOf, oldFormats } from '../state-machine/old-format.js';
 import { requireNumbers, requireStorableName } from './slices.js';
 import type { ReplicaPart, Slice } from './slices.js';
 import { endOf } from './while-leader.js';
@@ -79,6 +80,11 @@ export const rates: Slice<Rates, RateRequest, RateResult> = {
     return { state: { ...state, [key]: next }, result: { window: next.window, granted } };
   },
 };
+
+oldFormats.set(rates.reducer, {
+  state: (state) => Object.values(fieldsOf(state)).some((known) => Array.isArray(known)),
+  command: (command) => 'window' in fieldsOf(command) && !('windowMs' in fieldsOf(command)),
+});
 
 export interface RateOptions {
   readonly key: string;

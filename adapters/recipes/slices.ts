@@ -3,6 +3,7 @@ import type { Replica } from '../replica/options.js';
 import { selectFrom } from '../replica/select.js';
 import type { CommandPosition, Reducer } from '../state-machine/options.js';
 import { requireOutcome } from '../state-machine/options.js';
+import { fieldsOf, hasOldFormat, oldFormats } from '../state-machine/old-format.js';
 import { noteInnerReducers } from '../state-machine/purity.js';
 
 /** A reducer with its initial state: options of `replica`. */
@@ -77,6 +78,18 @@ export function slices<S extends Slices>(
     combined.reducer,
     Object.values(parts).map(({ reducer }) => reducer),
   );
+  const reducers = new Map(Object.entries(parts).map(([name, { reducer }]) => [name, reducer]));
+  oldFormats.set(combined.reducer, {
+    state: (state) =>
+      [...reducers].some(([name, reducer]) =>
+        hasOldFormat(reducer, 'state', fieldsOf(state)[name]),
+      ),
+    command: (whole) => {
+      const { slice: name, command } = fieldsOf(whole);
+      const reducer = reducers.get(name as string);
+      return reducer !== undefined && hasOldFormat(reducer, 'command', command);
+    },
+  });
   return combined;
 }
 

@@ -11,6 +11,7 @@ import { valueCodec } from '../codec/values.js';
 import { errorMessage } from '../errors.js';
 import type { CommandPosition } from '../state-machine/options.js';
 import { requireOutcome } from '../state-machine/options.js';
+import { oldFormatAdvice } from '../state-machine/old-format.js';
 import { PurityWarning, sourceOf } from '../state-machine/purity.js';
 import type { VersionedReducer } from '../state-machine/versions.js';
 import { VersionedState } from '../state-machine/versions.js';
@@ -157,6 +158,7 @@ export class ReducerApplication<State, Command, Result> implements Application {
   private readonly admission: HeapAdmission<Command> | null;
   /** Caches the bytes of the results null, undefined, true and false. */
   private readonly constantResults = new Map<Result, Uint8Array>();
+  private hasOldCommands = false;
 
   /** Throws a ConfigError. `memory`: see `StateMemory`. Default: it is unlimited. */
   constructor(
@@ -198,6 +200,11 @@ export class ReducerApplication<State, Command, Result> implements Application {
   apply(bytes: Uint8Array, at: CommandPosition): Applied {
     const before = this.versions.state;
     const command = freeze(this.codecs.commands.decode(bytes));
+    // Only a warning: any client can send such a command, and it must not end the cluster.
+    if (!this.hasOldCommands && this.versions.isOldCommand(command)) {
+      this.hasOldCommands = true;
+      this.warn(`the log has ${oldFormatAdvice}`);
+    }
     const begin = this.slowReducer.sampleNextCommand() ? performance.now() : null;
     const outcome = this.purity.run(() => this.versions.run(command, at));
     if (begin !== null) this.slowReducer.onApplied(performance.now() - begin, before);
@@ -231,6 +238,7 @@ export class ReducerApplication<State, Command, Result> implements Application {
     this.versions.require(version);
     if (version === 0) return () => undefined;
     const state = await decodeState(pieces, { immutable: this.immutable }, this.codecs.states);
+    this.versions.requireReadable(state, version);
     return () => this.versions.replace(state, version);
   }
 

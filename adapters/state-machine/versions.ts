@@ -6,6 +6,7 @@
 import { ConfigError } from '../../lib/config.js';
 import { freezeState } from '../codec/freeze.js';
 import { errorMessage, ReducerVersionError } from '../errors.js';
+import { hasOldFormat, oldFormatAdvice } from './old-format.js';
 import type { CommandPosition, Reducer } from './options.js';
 import { requireReducer } from './options.js';
 
@@ -191,6 +192,16 @@ export class VersionedState<State, Command, Result> {
     );
   }
 
+  /** Throws a ReducerVersionError if the reducer of this version would misread the state. */
+  requireReadable(state: unknown, version: number): void {
+    if (!hasOldFormat(this.get(version).reducer, 'state', state)) return;
+    throw new ReducerVersionError(version, `the state has ${oldFormatAdvice}. No data is lost`);
+  }
+
+  isOldCommand(command: Command): boolean {
+    return hasOldFormat(this.get(this.active).reducer, 'command', command);
+  }
+
   private get(version: number): PreviousReducer {
     this.require(version);
     return this.versions.get(version) as PreviousReducer;
@@ -206,6 +217,7 @@ export class VersionedState<State, Command, Result> {
         const text = `migrate of version ${version} threw: ${errorMessage(cause)}`;
         throw new ReducerVersionError(version, text, { cause });
       }
+      this.requireReadable(state, version);
     }
     return state;
   }
