@@ -41,8 +41,7 @@ export interface CertificateFiles {
 
 const purposes = { serverAuth: '1.3.6.1.5.5.7.3.1', clientAuth: '1.3.6.1.5.5.7.3.2' };
 
-/** What `openssl x509 -addtrust serverAuth -addtrust clientAuth` appends to a certificate. */
-const trustSettings = Buffer.from('3016301406082b0601050507030106082b06010505070302', 'hex');
+const dayMs = 24 * 60 * 60 * 1000;
 
 /** Throws a ConfigError. */
 export function readCertificateFiles(folder: string): CertificateFiles {
@@ -95,6 +94,17 @@ export function faultOf({ own }: CertificateFiles): string | null {
   return `${path} is from no authority in its folder: append its intermediates, or add its root`;
 }
 
+/**
+ * Whether a renewal is late: cert-manager renews with a third of the lifetime left. A `node.pem`
+ * may be renewed by hand, so it gets at least a day.
+ */
+export function isRenewalDue({ own }: CertificateFiles): boolean {
+  if (own === null) return false;
+  const until = own.until.getTime();
+  const lifetimeMs = until - Date.parse(own.x509.validFrom);
+  return until - Date.now() <= Math.max(lifetimeMs / 4, own.path.endsWith('.pem') ? dayMs : 0);
+}
+
 /** Null if a field is missing, or occurs more than once: it is a list then. */
 export function subjectOf(fields: object | undefined): Subject | null {
   const { CN: name, OU: rights, O: organization = '' } = { ...fields } as Record<string, unknown>;
@@ -128,12 +138,21 @@ function ownOf(path: string, keyPath: string, trusted: readonly Certificate[]): 
 
 /**
  * OpenSSL ends a chain at an intermediate only if that has trust settings. Node's servers ignore
- * the option `allowPartialTrustChain`.
+ * the option `allowPartialTrustChain`. OpenSSL then checks neither its expiry nor its usages.
  */
 function anchorOf(authority: Certificate, trusted: readonly Certificate[]): string {
-  const { pem, x509 } = authority;
+  const { pem, x509, until } = authority;
   if (pem.includes('BEGIN TRUSTED') || !x509.ca || issuerOf(authority, trusted)) return pem;
-  return pemOf('TRUSTED CERTIFICATE', Buffer.concat([x509.raw, trustSettings]));
+  const usages = x509.keyUsage as readonly string[] | undefined;
+  const allowed = Object.values(purposes).filter((oid) => usages?.includes(oid) ?? true);
+  if (allowed.length === 0 || until < new Date()) return pem;
+  return pemOf('TRUSTED CERTIFICATE', Buffer.concat([x509.raw, trustSettings(allowed)]));
+}
+
+/** What `openssl x509 -addtrust` appends for these `purposes`: two nested lists, in DER. */
+function trustSettings(oids: readonly string[]): Buffer {
+  const list = oids.flatMap((oid) => [0x06, 8, 0x2b, ...oid.split('.').slice(2).map(Number)]);
+  return Buffer.from([0x30, list.length + 2, 0x30, list.length, ...list]);
 }
 
 /** Compares names only, for warnings: TLS verifies the signatures. */

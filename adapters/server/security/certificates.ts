@@ -19,7 +19,7 @@ import type { DialTls, PeerTls } from '../../network/websocket/options.js';
 import type { WebSocketClass } from '../../rpc/connection.js';
 import type { Identity } from '../../rpc/identity.js';
 import type { CertificateFiles } from './certificate-files.js';
-import { faultOf, readCertificateFiles, subjectOf } from './certificate-files.js';
+import { faultOf, isRenewalDue, readCertificateFiles, subjectOf } from './certificate-files.js';
 import { parseRights } from './rights.js';
 
 export { ConfigError } from '../../../lib/config.js';
@@ -42,6 +42,11 @@ export class Certificates implements PeerTls {
   /** When the own certificate expires. Null: there is none. */
   get validUntil(): Date | null {
     return this.files.own?.until ?? null;
+  }
+
+  /** `validUntil` in the last part of the certificate's life, and null before. */
+  get renewBefore(): Date | null {
+    return isRenewalDue(this.files) ? this.validUntil : null;
   }
 
   /** When the first of the authorities above the own certificate expires. */

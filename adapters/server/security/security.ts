@@ -107,7 +107,7 @@ export class Security {
     return {
       certificate: fault
         ? `has an unusable certificate: ${fault}`
-        : expiryWarning('certificate', tls?.validUntil),
+        : expiryWarning('certificate', tls?.renewBefore),
       authority: expiryWarning('authority', tls?.authorityValidUntil),
       renewal: lastFault === '' ? undefined : `keeps its old certificates and tokens: ${lastFault}`,
       audit: this.auditFault,
@@ -208,7 +208,8 @@ export class Security {
     const text = authority ?? certificate;
     if (until === null || text === undefined || now - this.warnedAt < dayMs) return;
     this.warnedAt = now;
-    if (expiryWarning('certificate', until)) rules.onEvent({ type: 'certificateExpires', until });
+    if (expiryWarning('certificate', tls.renewBefore))
+      rules.onEvent({ type: 'certificateExpires', until });
     if (authority ?? tls.fault) rules.onEvent({ type: 'certificateWarning', text });
   }
 

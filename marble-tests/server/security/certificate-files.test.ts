@@ -1,5 +1,5 @@
 /** Certificates as other tools issue and save them, and what a node says about them. */
-import { execFileSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
 import { X509Certificate } from 'node:crypto';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -58,6 +58,8 @@ beforeAll(() => {
   issue('own', 'team', 90, 'serverAuth,clientAuth');
   issue('stranger', 'other', 90, 'serverAuth,clientAuth');
   issue('server', 'team', 90, 'serverAuth');
+  issue('short', 'other', 1, 'serverAuth,clientAuth');
+  issue('of-server', 'server', 90);
 });
 afterEach(() => void vi.useRealTimers());
 afterAll(() => rmSync(base, { recursive: true }));
@@ -73,6 +75,27 @@ it.each(['team', 'root'])(
 it('does not trust other intermediates of the same root', async () => {
   const client = secret(['stranger', 'other', 'root']);
   expect(await verdict(secret(), client)).toContain('needs a certificate or a token');
+});
+
+it.each([
+  ['team', 'own', 'sslclient', 1, true],
+  ['team', 'own', 'sslclient', 21, false],
+  ['server', 'of-server', 'sslserver', 1, true],
+  ['server', 'of-server', 'sslclient', 1, false],
+])('the intermediate %s vouches for %s as %s after %i days: %s', (ca, name, use, days, isValid) => {
+  vi.setSystemTime(Date.now() + days * 86_400_000);
+  writeFileSync(join(base, 'anchors'), new Certificates(secret(['own'], ca)).dial().ca);
+  const time = Math.floor(Date.now() / 1000);
+  const line = `verify -CAfile anchors -purpose ${use} -attime ${time} ${name}/crt`;
+  expect(spawnSync('openssl', line.split(' '), { cwd: base }).status === 0).toBe(isValid);
+});
+
+it('warns of a short-lived certificate only in the last quarter of its life', async () => {
+  const folder = secret(['short'], 'other');
+  expect(await verdict(folder, folder)).not.toContain('certificate');
+  const later = secret(['short'], 'other');
+  vi.setSystemTime(Date.now() + 19 * 3_600_000);
+  expect(await verdict(later, later)).toContain('needs a new certificate');
 });
 
 it.each<[string, (text: string) => string | Buffer]>([

@@ -405,7 +405,7 @@ describe('the files of a running node', () => {
     };
     const before = await serial();
 
-    await makeCertificates(certs, { peers: 'a=127.0.0.1:1', client: [], days: 20 });
+    await makeCertificates(certs, { peers: 'a=127.0.0.1:1', client: [], days: 1 });
     await cp(join(certs, 'a'), own, { recursive: true });
     await writeFile(tokens, 'secret-of-the-bank  bank  read\n');
     await minute();
