@@ -1,7 +1,7 @@
 /** The containers that `encodePieces` can split, and how they are built again. */
 import type { ImmutableCollection } from './immutable.js';
 import { immutableTypeOf } from './immutable.js';
-import { isRecord } from './realms.js';
+import { isMap, isRecord, isSet } from './realms.js';
 import { DecodeError, refusal } from './values.js';
 
 /** The code of each kind of container in a piece. */
@@ -40,15 +40,15 @@ export function containerOf(value: unknown, maxLength: number): Container | null
     const record = value as Readonly<Record<string, unknown>>;
     return { kind: kinds.record, items: Object.keys(record), record, batches: null };
   }
-  if (value instanceof Map) return inBatches(kinds.map, entriesOf(value));
-  if (value instanceof Set) return inBatches(kinds.set, itemsOf(value));
+  if (isMap(value)) return inBatches(kinds.map, entriesOf(value));
+  if (isSet(value)) return inBatches(kinds.set, itemsOf(value));
   if (value instanceof Uint8Array && value.length > maxLength) {
     return inBatches(kinds.bytes, partsOfBytes(value, maxLength));
   }
   const type = immutableTypeOf(value);
   if (type === null) return null;
-  const isMap = type === 'OrderedMap';
-  return inBatches(kinds[type], isMap ? entriesOf(value as Pairs) : itemsOf(value as Items));
+  const hasKeys = type === 'OrderedMap';
+  return inBatches(kinds[type], hasKeys ? entriesOf(value as Pairs) : itemsOf(value as Items));
 }
 
 function inBatches(kind: number, batches: Iterator<readonly unknown[]>): Container {

@@ -6,6 +6,7 @@
 import { crc32 } from './checksum.js';
 import type { Container } from './containers.js';
 import { containerOf } from './containers.js';
+import { isForeign } from './realms.js';
 
 /** A slice takes about a millisecond. */
 const workPerSlice = 16_384;
@@ -98,6 +99,7 @@ function hashLeaf(value: unknown): number {
   if (typeof value === 'string') return hashText(value);
   if (value instanceof Uint8Array) return mix(1, crc32(value));
   if (value instanceof Date) return mix(2, hashNumber(value.getTime()));
+  if (isForeign(value, 'Date')) return hashLeaf(new Date(value as Date));
   if (typeof value === 'bigint') return mix(3, hashText(value.toString(16)));
   if (typeof value === 'boolean') return mix(4, Number(value));
   return mix(5, Number(value === null));

@@ -2,7 +2,7 @@
  * Freezes states. A snapshot is encoded while commands are applied, so a
  * change in place would get into it on some nodes, and not on others.
  */
-import { isRecord } from './realms.js';
+import { isMap, isRecord, isSet } from './realms.js';
 
 /**
  * Freezes a plain value and all that is in it: a later change in place throws a TypeError. Stops at
@@ -73,7 +73,7 @@ function freezeEach<T>(value: T, validate?: (value: object) => string | null): T
     }
     if (!freezeContainer(each) && !(validate && unvalidated.delete(each))) continue;
     if (validate) visited.push(each);
-    if (Array.isArray(each) || each instanceof Map || each instanceof Set) {
+    if (Array.isArray(each) || isMap(each) || isSet(each)) {
       // Unlike an iterator, `Object.values` skips holes and includes named properties.
       const items: Iterable<unknown> = Array.isArray(each) ? Object.values(each) : each.values();
       for (const item of items) if (isObject(item)) rest.push(item);
@@ -95,9 +95,8 @@ function isObject(value: unknown): value is object {
 /** Freezes one level. Returns false if the value is not a plain container, or already frozen. */
 export function freezeContainer(value: unknown): boolean {
   if (!isObject(value) || Object.isFrozen(value)) return false;
-  if (value instanceof Map) Object.defineProperties(value, { set: refused, ...refusedMethods });
-  else if (value instanceof Set)
-    Object.defineProperties(value, { add: refused, ...refusedMethods });
+  if (isMap(value)) Object.defineProperties(value, { set: refused, ...refusedMethods });
+  else if (isSet(value)) Object.defineProperties(value, { add: refused, ...refusedMethods });
   else if (!Array.isArray(value) && !isRecord(value)) return false;
   Object.freeze(value);
   return true;

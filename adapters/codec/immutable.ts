@@ -6,6 +6,7 @@
  * Its other collections are refused: the order of their items can change when a snapshot is
  * restored, so the same reducer could reach another state.
  */
+import { isMap, isSet } from './realms.js';
 import { refusal } from './values.js';
 
 /** An `OrderedMap`, an `OrderedSet` or a `List`. */
@@ -35,7 +36,7 @@ export function findImmutable(value: unknown): ImmutableCollection | null {
   if (typeof value !== 'object' || value === null || ArrayBuffer.isView(value)) return null;
   if (immutableTypeOf(value) !== null) return value as ImmutableCollection;
   const items: Iterable<unknown> =
-    value instanceof Map || value instanceof Set ? value.values() : Object.values(value);
+    isMap(value) || isSet(value) ? value.values() : Object.values(value);
   for (const item of items) {
     const found = findImmutable(item);
     if (found !== null) return found;

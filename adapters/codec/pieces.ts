@@ -10,6 +10,7 @@ import { builderOf, containerOf, kinds, noImmutable } from './containers.js';
 import { freeze, freezeContainer } from './freeze.js';
 import type { ImmutableCollection } from './immutable.js';
 import { DecodeError, pack, unpack } from './message-pack.js';
+import { inThisRealm, isForeign } from './realms.js';
 import { refusal, sizeOfValue, validateValue } from './values.js';
 
 export interface PiecesOptions {
@@ -70,6 +71,7 @@ class Path {
   /** The number of levels that a piece has opened. Deeper ones may still be written whole. */
   private begun = 1;
   private parts: unknown[] = [];
+  private hasForeignDate = false;
 
   constructor(
     root: unknown,
@@ -87,7 +89,8 @@ class Path {
       else if (!this.hasNextBatch(level)) this.onEnd();
     }
     this.write();
-    const piece = new Uint8Array(pack(this.parts));
+    const parts = this.hasForeignDate ? inThisRealm(this.parts, Infinity) : this.parts;
+    const piece = new Uint8Array(pack(parts));
     this.parts = [];
     return piece;
   }
@@ -106,7 +109,9 @@ class Path {
     const container = containerOf(value, pieceBytes / 2);
     if (container === null) {
       level.at += 1;
-      return weightOf(value);
+      if (!isForeign(value, 'Date')) return weightOf(value);
+      this.hasForeignDate = true;
+      return weightOf(new Date(value as Date));
     }
     const { kind, items, record, batches } = container;
     const isText = kind === kinds.text || kind === kinds.bytes;

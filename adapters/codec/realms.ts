@@ -11,6 +11,20 @@ export function isRecord(value: object): boolean {
   return Object.hasOwn(prototype, 'isPrototypeOf') || Reflect.ownKeys(prototype).length === 0;
 }
 
+/** Whether an object is of this class of another realm. */
+export function isForeign(value: unknown, type: 'Map' | 'Set' | 'Date'): boolean {
+  if (typeof value !== 'object' || value instanceof Object) return false;
+  return Object.prototype.toString.call(value) === `[object ${type}]`;
+}
+
+export function isMap(value: object): value is Map<unknown, unknown> {
+  return value instanceof Map || isForeign(value, 'Map');
+}
+
+export function isSet(value: object): value is Set<unknown> {
+  return value instanceof Set || isForeign(value, 'Set');
+}
+
 /**
  * Returns a copy whose dates and bytes belong to this realm: msgpackr would write others as
  * objects. Stops copying at the first value that is nested deeper than `depth`.

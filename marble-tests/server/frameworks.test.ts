@@ -8,6 +8,8 @@ import { createSlice } from '@reduxjs/toolkit';
 import express from 'express';
 import fastify from 'fastify';
 import { expect, expectTypeOf, it, onTestFinished } from 'vitest';
+import { fingerprintOf } from '../../adapters/codec/fingerprint.js';
+import { freezeState } from '../../adapters/codec/freeze.js';
 import { decodePieces, encodePieces } from '../../adapters/codec/pieces.js';
 import { valueCodec } from '../../adapters/codec/values.js';
 import { fromRedux, replica } from '../../adapters/server/replica.js';
@@ -49,6 +51,20 @@ it('encodes values and states of another realm', async () => {
   expect(codec.encode(value)).toEqual(codec.encode({ a: [{ at: new Date(5) }, Uint8Array.of(1)] }));
   const state: unknown = runInNewContext('({ a: [{ b: 1 }] })');
   expect(await decodePieces(encodePieces(state))).toStrictEqual({ a: [{ b: 1 }] });
+});
+
+it('treats Maps, Sets and dates of another realm in a state like its own', () => {
+  const own = new Map([['a', { at: new Date(5), seats: new Set([1]) }]]);
+  const code = `new Map([['a', { at: new Date(5), seats: new Set([1]) }]])`;
+  const state = freezeState(runInNewContext(code) as typeof own);
+  expect([...encodePieces(state)]).toEqual([...encodePieces(own)]);
+  expect(fingerprintOf(state)).toBe(fingerprintOf(own));
+  expect(() => state.get('a')?.seats.add(2)).toThrow('in place');
+});
+
+it.each(['constructor', 'toJSON', 'hasOwnProperty'])('encodes a query with the field %s', (key) => {
+  const query = Object.create(Object.create(null) as object) as object;
+  expect(codec.decode(codec.encode(Object.assign(query, { [key]: 'a' })))).toEqual({ [key]: 'a' });
 });
 
 it.each([
