@@ -8,6 +8,7 @@ import type { Command } from 'commander';
 import { errorMessage } from '../errors.js';
 import { parseRights } from '../server/security/rights.js';
 import { pemBlocks, readSecretText } from '../server/security/secret-text.js';
+import { interruptible } from '../server/interrupt.js';
 import { parseAddress } from '../server/listen.js';
 import { InputError, UsageError } from './input.js';
 import { peersOf, positiveInteger } from './node-options.js';
@@ -52,8 +53,10 @@ export function addCertsCommand(program: Command): void {
     .option('--days <number>', 'how long the certificates are valid', positiveInteger, 365)
     .option('--new-authority', 'make an authority that replaces the present one step by step')
     .action(async (folder: string, flags: CertificateFlags) => {
-      const text = flags.newAuthority === true ? await replace(folder) : await make(folder, flags);
-      process.stdout.write(text);
+      // The work is short, so a signal waits for it: a key is useless without its certificate.
+      await interruptible(async () => {
+        process.stdout.write(await (flags.newAuthority ? replace(folder) : make(folder, flags)));
+      });
     });
 }
 

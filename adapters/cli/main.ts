@@ -25,7 +25,7 @@ import { addMigrateCommand } from './migrate-command.js';
 import { addLabCommand } from './lab-command.js';
 import { addReplayCommand } from './replay-command.js';
 import { addRehearseCommand } from './rehearse-command.js';
-import { flushAndExit, exitCodes } from './output.js';
+import { flushAndExit, exitCodes, reportPartialWrites } from './output.js';
 import {
   clusterName,
   nodeOptions,
@@ -208,6 +208,7 @@ function onOutputError({ code, message }: NodeJS.ErrnoException): void {
 }
 
 async function main(): Promise<void> {
+  reportPartialWrites();
   process.stdout.once('error', onOutputError);
   for (const stream of [process.stdout, process.stderr]) stream.on('error', () => undefined);
   // Treat an empty variable as unset.

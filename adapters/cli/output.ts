@@ -88,13 +88,27 @@ export function forTerminal(value: Uint8Array): string {
   return `${text.replace(/[^\t\n]+/g, stripControlChars)}\n`;
 }
 
+/** Node's stream reports no error if a file takes only a part of the bytes. */
+export function reportPartialWrites(): void {
+  const { stdout } = process;
+  if (!fstatSync(1).isFile()) return;
+  stdout._write = (bytes: Uint8Array, _, done): void => {
+    try {
+      writeFileSync(1, bytes);
+    } catch (error) {
+      return done(error as Error);
+    }
+    done();
+  };
+}
+
 /** Waits for a slow reader. False: the output is closed, or has failed. */
 export async function writeOutput(data: Uint8Array | string): Promise<boolean> {
   const { stdout } = process;
   if (!fstatSync(stdout.fd).isFile()) {
     return new Promise((resolve) => stdout.write(data, (error) => resolve(!error)));
   }
-  // The stream reports no error if a file takes only a part of the bytes.
+  // Unlike the stream, this throws, and so ends the command.
   writeFileSync(stdout.fd, data);
   return true;
 }

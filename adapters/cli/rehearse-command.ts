@@ -4,6 +4,7 @@ import { pathToFileURL } from 'node:url';
 import { inspect } from 'node:util';
 import type { Command } from 'commander';
 import { errorMessage } from '../errors.js';
+import { interruptible } from '../server/interrupt.js';
 import type { Outcome, Rehearsal, RehearsalOptions } from '../server/rehearsal.js';
 import { stripControlChars, table } from '../server/text.js';
 import { InputError } from './input.js';
@@ -24,9 +25,18 @@ export function addRehearseCommand(program: Command): void {
       const { withStoppedNode } = await import('../server/new-cluster.js');
       const { rehearse } = await import('../server/rehearsal.js');
       const options = await optionsIn(reducer);
-      const rehearsal = await withStoppedNode(resolve(data), ({ state }) =>
-        rehearse(state, options),
+      // The reducers run without the lock, so that Ctrl-C can end them at once.
+      const state = await interruptible((signal) =>
+        withStoppedNode(resolve(data), async (node) => {
+          const pieces: Uint8Array[] = [];
+          for await (const piece of node.state.pieces) {
+            signal.throwIfAborted();
+            pieces.push(new Uint8Array(piece));
+          }
+          return { ...node.state, pieces };
+        }),
       );
+      const rehearsal = await rehearse(state, options);
       process.stdout.write(formatRehearsal(rehearsal));
       process.exitCode = rehearsal.difference === null ? exitCodes.done : exitCodes.refused;
     });

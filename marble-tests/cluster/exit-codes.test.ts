@@ -22,6 +22,7 @@ it.each([
   ['rxraft help put', 0, 'Usage'],
   ['rxraft node --version', 0, /^\d+\.\d+/],
   ['ulimit -f 0; rxraft status > file', 1, 'incomplete'],
+  ['ulimit -f 1; printf %500s > file; rxraft status >> file', 1, 'incomplete'],
   ['printf %9999s | rxraft put long -; ulimit -f 1; rxraft get long > file', 1, 'EFBIG'],
 ])('%s ends with %i', (line, code, text) => {
   const script = `rxraft() { "$NODE" "$PROGRAM" "$@"; }; ${line}`;

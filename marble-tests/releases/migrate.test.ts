@@ -1,12 +1,15 @@
 /** The data of release 47d1d0d, written by its own code. */
 import 'fake-indexeddb/auto';
-import { cpSync, readdirSync, statSync } from 'node:fs';
+import { spawnSync } from 'node:child_process';
+import { chownSync, cpSync, mkdirSync, readdirSync, rmSync, statSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { ignoreElements } from 'rxjs';
 import { afterEach, expect, it, vi } from 'vitest';
 import { byteCodec } from '../../adapters/codec/values.js';
 import { levelStore } from '../../adapters/compat/level/level-store.js';
 import { migrate } from '../../adapters/compat/level/migrate.js';
+import { locks } from '../../adapters/recipes/locks.js';
+import { slices } from '../../adapters/recipes/slices.js';
 import { customReplica } from '../../adapters/replica/custom-replica.js';
 import { withStoppedNode } from '../../adapters/server/new-cluster.js';
 import { replica } from '../../adapters/server/replica.js';
@@ -14,7 +17,14 @@ import { setDataAside } from '../../adapters/server/resync.js';
 import { diskStore } from '../../adapters/storage/disk/disk-store.js';
 import { indexedDbStore } from '../../adapters/storage/indexed-db-store.js';
 import type { Store } from '../../adapters/storage/store.js';
-import { cleanUp, freePorts, stopAll, temporaryFolder, untilReady } from '../cluster/cluster.js';
+import {
+  cleanUp,
+  freePorts,
+  program,
+  stopAll,
+  temporaryFolder,
+  untilReady,
+} from '../cluster/cluster.js';
 import { freeAddresses } from '../free-addresses.js';
 import { fakeLocks } from '../storage/fake-locks.js';
 import { current, first, type Version } from './versions.js';
@@ -134,6 +144,37 @@ it('a kill before any file operation loses nothing, and never leaves two usable 
   }
 });
 
+it('continues after a real SIGKILL at each of its moves', async () => {
+  const options = await oldCounter();
+  const hook = `import files from 'node:fs/promises';
+    import { syncBuiltinESMExports } from 'node:module';
+    const { rename } = files;
+    files.rename = async (from, to) => {
+      await rename(from, to);
+      if (!to.includes('migration.part')) process.kill(process.pid, 'SIGKILL');
+    };
+    syncBuiltinESMExports();`;
+  const preload = `--import=data:text/javascript,${encodeURIComponent(hook)}`;
+  const line = [preload, program, 'migrate', '--data', options.folder];
+  if (process.getuid?.() === 0) chownSync(options.folder, 65_534, 65_534);
+  let kills = 0;
+  while (kills < 30 && spawnSync(process.execPath, line).signal === 'SIGKILL') kills += 1;
+  expect(kills).toBeGreaterThan(5);
+  const names = ['', ...readdirSync(options.folder, { recursive: true, encoding: 'utf8' })];
+  expect(new Set(names.map((name) => statSync(join(options.folder, name)).uid)).size).toBe(1);
+  await expectCounted(replica(options));
+});
+
+it('refuses a link out of the folder, and a new store that was never committed', async () => {
+  const { folder } = await oldCounter();
+  const original = join(folder, 'before-migration');
+  symlinkSync(temporaryFolder(), original);
+  await expect(migrate(folder)).rejects.toThrow('it is a link');
+  for (const path of [original, join(folder, 'CURRENT')]) rmSync(path, { recursive: true });
+  for (const path of [original, join(folder, 'migration.part')]) mkdirSync(path);
+  await expect(migrate(folder)).rejects.toThrow('CURRENT');
+});
+
 it('IndexedDB and levelStore open without a migration', async () => {
   vi.stubGlobal('navigator', { locks: fakeLocks() });
   const at = { ...place, database: 'tabs', folder: temporaryFolder() };
@@ -220,6 +261,14 @@ it('recipes keep their locks and tokens, jobs, rates, settings and due effects',
   const expected = await before.read((state) => state);
   await before.stop();
   await migrate(options.folder);
+  const mistaken = replica({
+    id: 'a',
+    ...options,
+    ...slices({ locks }),
+    onWarning: () => undefined,
+  });
+  await expect(mistaken.started).rejects.toThrow('rxraft/adapters/recipes');
+  await expect(mistaken.stop()).rejects.toThrow('rxraft/adapters/recipes');
   const now = await startWithRecipes(current, options);
   expect(await now.read((state) => state)).toEqual(expected);
   await now.stop();

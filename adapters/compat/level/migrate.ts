@@ -5,8 +5,8 @@
  * before that, a repetition starts over; after it, a repetition moves the remaining files. The old
  * release refuses the folder from the commit on, and this one until the subfolder is gone.
  */
-import { existsSync } from 'node:fs';
-import { copyFile, lchown, readdir, rename, rm, rmdir, stat } from 'node:fs/promises';
+import { constants, existsSync, lstatSync } from 'node:fs';
+import { copyFile, open, readdir, rm, rmdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { lastValueFrom, of } from 'rxjs';
 import { writeSnapshot } from '../../codec/snapshot-store.js';
@@ -15,6 +15,8 @@ import { diskStore } from '../../storage/disk/disk-store.js';
 import { migrationPart, needsMigration } from '../../storage/disk/first-release.js';
 import { lockFolder } from '../../storage/disk/folder-lock.js';
 import { makeFolder, syncFolder } from '../../storage/disk/folder.js';
+import { changeOwner, stablePath } from '../../storage/disk/ownership.js';
+import { renameFile } from '../../storage/disk/system.js';
 import { recover } from '../../storage/durable-store.js';
 import { StoreError } from '../../storage/store.js';
 import { requireAcknowledged } from './acknowledged.js';
@@ -49,6 +51,8 @@ export async function migrate(folder: string): Promise<string | null> {
         : 'the file CURRENT of its database is missing: use a complete copy of the folder';
       throw new StoreError('failed', folder, text);
     }
+    for (const name of [migrationPart, originalName, 'acknowledged'])
+      rejectLink(join(folder, name));
     const lock = await lockFolder(folder);
     try {
       if (existsSync(join(folder, 'CURRENT'))) await convert(folder);
@@ -62,6 +66,12 @@ export async function migrate(folder: string): Promise<string | null> {
     const text = 'it is not of a key-value store or a replica: keep opening it with levelStore';
     throw new StoreError('foreign', folder, `${text} (${cause.message})`, { cause });
   }
+}
+
+/** Files outside of the folder must not be moved, or get another owner. */
+function rejectLink(path: string): void {
+  if (lstatSync(path, { throwIfNoEntry: false })?.isSymbolicLink() !== true) return;
+  throw new StoreError('failed', path, 'it is a link: remove it, and try again');
 }
 
 /** Holds LevelDB's lock until the commit, so that no old node writes meanwhile. */
@@ -80,7 +90,9 @@ async function convert(folder: string): Promise<void> {
     });
     await makeFolder(original);
     const acknowledged = join(folder, 'acknowledged');
-    if (existsSync(acknowledged)) await copyFile(acknowledged, join(original, 'acknowledged'));
+    const copy = join(original, 'acknowledged');
+    await rm(copy, { force: true });
+    if (existsSync(acknowledged)) await copyFile(acknowledged, copy, constants.COPYFILE_EXCL);
     await move(['CURRENT'], folder, original);
   } finally {
     await database.close();
@@ -112,6 +124,12 @@ async function writeStore(database: Database, where: string, part: string): Prom
 
 async function moveFiles(folder: string): Promise<void> {
   const [part, original] = [join(folder, migrationPart), join(folder, originalName)];
+  if (!existsSync(join(original, 'CURRENT'))) {
+    const text = 'the file CURRENT of an interrupted migration is missing: put it back';
+    throw new StoreError('failed', folder, text);
+  }
+  // An earlier run may have been killed before it synced its commit or its moves.
+  for (const each of [original, folder]) await syncFolder(each);
   await keepOwner(folder, part);
   await move(await readdir(part), part, folder);
   const old = (await readdir(folder)).filter((name) => levelFile.test(name));
@@ -122,7 +140,7 @@ async function moveFiles(folder: string): Promise<void> {
 }
 
 async function move(names: readonly string[], from: string, to: string): Promise<void> {
-  for (const name of names) await rename(join(from, name), join(to, name));
+  for (const name of names) await renameFile(join(from, name), join(to, name));
   await syncFolder(to);
   await syncFolder(from);
 }
@@ -131,6 +149,14 @@ async function move(names: readonly string[], from: string, to: string): Promise
 async function keepOwner(folder: string, subfolder: string): Promise<void> {
   const { uid, gid } = await stat(folder);
   if (process.getuid?.() !== 0 || uid === 0) return;
-  for (const name of [...(await readdir(subfolder)), ''])
-    await lchown(join(subfolder, name), uid, gid);
+  const handle = await open(subfolder, constants.O_DIRECTORY | constants.O_NOFOLLOW);
+  try {
+    const path = stablePath(subfolder, handle.fd);
+    for (const entry of await readdir(path, { withFileTypes: true })) {
+      if (entry.isFile()) changeOwner(join(path, entry.name), uid, gid);
+    }
+    await handle.chown(uid, gid);
+  } finally {
+    await handle.close();
+  }
 }
