@@ -19,7 +19,7 @@ import { unpackBatch } from './requests/command-log.js';
 import type { RecentCommands } from './recent-commands.js';
 import type { Budget } from './state/budget.js';
 import { budgetNotice } from './state/budget.js';
-import { decodeState } from './state/first-snapshot.js';
+import { decodeState } from './state/decode-state.js';
 import type { StateMemory } from './state/heap-admission.js';
 import { HeapAdmission } from './state/heap-admission.js';
 import { ReplayCheck } from './state/replay-check.js';

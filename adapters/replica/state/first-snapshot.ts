@@ -4,22 +4,16 @@
  */
 import type { Recovered } from '../../../lib/config.js';
 import { naturalOf } from '../../codec/entries.js';
-import { freezeState } from '../../codec/freeze.js';
 import { joinBytes } from '../../codec/containers.js';
 import { DecodeError, unpackList } from '../../codec/message-pack.js';
-import type { PiecesOptions } from '../../codec/pieces.js';
-import { PiecesDecoder } from '../../codec/pieces.js';
 import { lengthPrefix } from '../../codec/snapshot-store.js';
-import type { Codec } from '../../codec/values.js';
-import { valueCodec } from '../../codec/values.js';
 import { parseRequestId } from '../requests/command-log.js';
+import { marker } from './decode-state.js';
 import { packHead } from './replicated-state.js';
 import { SessionTable } from './sessions.js';
 
 type Bytes = Uint8Array;
 
-/** MessagePack never uses this byte. */
-const marker = 0xc1;
 const pieceBytes = 256 << 10;
 
 /** In an inline snapshot, these bytes would begin a piece of over 2 GB. */
@@ -64,27 +58,4 @@ export function withInlineSnapshot(recovered: Recovered<Bytes, Bytes>): Recovere
   const pieces = [...piecesOfFirstSnapshot(snapshot.data)];
   const data = joinBytes(pieces.flatMap((piece) => [lengthPrefix(piece), piece]));
   return { ...recovered, snapshot: { ...snapshot, data } };
-}
-
-/** Like `decodePieces`, but also for a state that `states` has encoded in the first release. */
-export async function decodeState(
-  pieces: AsyncIterable<Bytes> | Iterable<Bytes>,
-  options: PiecesOptions,
-  states: Pick<Codec<unknown>, 'decode'> = valueCodec({ bytes: 1 << 30, depth: 512 }),
-): Promise<unknown> {
-  const decoder = new PiecesDecoder(options);
-  let encoded: Bytes[] | null = null;
-  for await (const piece of pieces) {
-    if (encoded !== null) encoded.push(new Uint8Array(piece));
-    else if (piece.length === 1 && piece[0] === marker) encoded = [];
-    else decoder.add(piece);
-  }
-  if (encoded === null) return decoder.end();
-  try {
-    return freezeState(states.decode(joinBytes(encoded)));
-  } catch (cause) {
-    const text =
-      "the state of release 47d1d0d can't be loaded: give the codecs.states that wrote it";
-    throw new DecodeError(`${text} (${String(cause)})`, { cause });
-  }
 }
