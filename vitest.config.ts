@@ -115,7 +115,7 @@ const slowFiles = [
   'storage/disk/{damage,folder,log-reader,power-loss,snapshot-files,systems,writes}',
   ...['replica/{custom-replica,disk-check,observe,sessions}', 'key-value/{engine,model,embedded}'],
   ...[
-    'testing/{long-diagrams,simulate-app,simulate-command,simulation}',
+    'testing/{document,long-diagrams,simulate-app,simulate-command,simulation}',
     'linearizability/checker',
   ],
   ...['trace/{recorder,simulated,tampered,trace,volume}', 'lab/{incident,recording,rules}'],

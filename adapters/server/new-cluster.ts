@@ -16,7 +16,7 @@ import type { Codec } from '../codec/values.js';
 import { byteCodec } from '../codec/values.js';
 import type { Pieces } from '../replica/application.js';
 import { historyNote } from '../replica/state/notes.js';
-import { headOf, initialSnapshot, packHead } from '../replica/state/replicated-state.js';
+import { headOf, initialSnapshot, packHead } from '../replica/state/snapshot-head.js';
 import { restoredHistory } from '../rpc/history.js';
 import { readAcknowledged } from '../storage/disk/acknowledged.js';
 import { diskStore, ownerOf } from '../storage/disk/disk-store.js';

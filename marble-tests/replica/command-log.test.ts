@@ -77,7 +77,7 @@ describe('a batch', () => {
       packr.pack([3, 'a', 2]),
     ];
     for (const batch of invalid) expect(() => unpackBatch(batch)).toThrow(DecodeError);
-    expect(() => unpackBatch(packr.pack([5]))).toThrow('start the node with the version');
+    expect(() => unpackBatch(packr.pack([6]))).toThrow('start the node with the version');
     expect(unpackBatch(packr.pack([1]))).toEqual([]);
     expect(unpackBatch(undefined)).toEqual([]);
   });

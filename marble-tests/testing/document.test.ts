@@ -6,8 +6,8 @@ const page = new Snippets('docs/TESTING.md', 'testing');
 
 afterAll(() => page.remove());
 
-it('has seven programs', () => {
-  expect(page.programs).toHaveLength(7);
+it('has eight programs', () => {
+  expect(page.programs).toHaveLength(8);
 });
 
 describe.each(page.programs.map((text, at) => ({ at, text })))(

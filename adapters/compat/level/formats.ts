@@ -5,7 +5,7 @@ import { encodeCommand, readLength } from '../../key-value/commands.js';
 import type { LogItem } from '../../replica/requests/command-log.js';
 import { memberAddressOf, packBatch, unpackBatch } from '../../replica/requests/command-log.js';
 import { isFirstSnapshot, piecesOfFirstSnapshot } from '../../replica/state/first-snapshot.js';
-import { packHead } from '../../replica/state/replicated-state.js';
+import { packHead } from '../../replica/state/snapshot-head.js';
 
 type Bytes = Uint8Array;
 

@@ -9,7 +9,7 @@ import { DecodeError, unpackList } from '../../codec/message-pack.js';
 import { lengthPrefix } from '../../codec/snapshot-store.js';
 import { parseRequestId } from '../requests/command-log.js';
 import { marker } from './decode-state.js';
-import { packHead } from './replicated-state.js';
+import { packHead } from './snapshot-head.js';
 import { SessionTable } from './sessions.js';
 
 type Bytes = Uint8Array;

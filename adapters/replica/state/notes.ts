@@ -30,3 +30,10 @@ export function noteOf(id: unknown, address: unknown): Note | null {
   const value = typeof address === 'string' ? addressForm.exec(address)?.[1] : address;
   return typeof value === 'string' || value === null ? { note: id.slice(1), value } : null;
 }
+
+export function applyNote(notes: Map<string, string>, { note, value }: Note): void {
+  // An older leader removes notes, but the identity of a history is final.
+  if (note === historyNote && notes.has(note)) return;
+  if (value === null) notes.delete(note);
+  else notes.set(note, value);
+}

@@ -3,26 +3,18 @@
  * answers to requests that may be repeated, the addresses of the members, and the notes.
  */
 import type { LogIndex, NodeId } from '../../../lib/position.js';
-import { naturalOf } from '../../codec/entries.js';
-import { DecodeError, pack, unpackList } from '../../codec/message-pack.js';
+import { DecodeError } from '../../codec/message-pack.js';
 import { errorMessage } from '../../errors.js';
 import type { CommandPosition } from '../../state-machine/options.js';
 import type { Application, Applied, Pieces } from '../application.js';
 import type { LoggedCommand, LogItem, RequestId } from '../requests/command-log.js';
-import { formatOf, parseRequestId } from '../requests/command-log.js';
+import { parseRequestId } from '../requests/command-log.js';
 import { RecentCommands } from '../recent-commands.js';
-import type { Note } from './notes.js';
-import { fieldsOfNote, historyNote, noteOf } from './notes.js';
+import { applyNote, historyNote } from './notes.js';
 import { digestOf, SessionTable } from './sessions.js';
-
-/** The second format has the version of the reducer. The first one is for version 1. */
-const snapshotFormat = 1;
-const versionedFormat = 2;
+import { headOf, packHead } from './snapshot-head.js';
 
 const nothing = new Uint8Array();
-
-/** The snapshot before the first entry, for programs that don't know the initial state. */
-export const initialSnapshot: Pieces = [pack([versionedFormat, 0, 0])];
 
 export class ReplicatedState {
   /** Where members listen, as the log says. */
@@ -153,56 +145,10 @@ export class ReplicatedState {
   }
 }
 
-function applyNote(notes: Map<string, string>, { note, value }: Note): void {
-  // An older leader removes notes, but the identity of a history is final.
-  if (note === historyNote && notes.has(note)) return;
-  if (value === null) notes.delete(note);
-  else notes.set(note, value);
-}
-
 async function* inOrder(pieces: Pieces): AsyncGenerator<Uint8Array, void> {
   yield* pieces;
 }
 
 function* concat<T>(...parts: readonly Iterable<T>[]): Generator<T> {
   for (const part of parts) yield* part;
-}
-
-interface SnapshotHead {
-  readonly sessionPieces: number;
-  /** Of the reducer. */
-  readonly version: number;
-  readonly addresses: Map<NodeId, string>;
-  readonly notes: Map<string, string>;
-}
-
-export function packHead({ sessionPieces, version, addresses, notes }: SnapshotHead): Uint8Array {
-  const counts = [sessionPieces, ...(version === 1 ? [] : [version])];
-  const format = version === 1 ? snapshotFormat : versionedFormat;
-  const noted = [...notes].flatMap(([note, value]) => fieldsOfNote({ note, value }));
-  return pack([format, ...counts, ...[...addresses].flat(), ...noted]);
-}
-
-/** Reads the first piece of a snapshot. Throws a DecodeError if this program can't read it. */
-export function headOf(piece: Uint8Array): SnapshotHead {
-  const [format, sessionPieces, ...fields] = unpackList(piece);
-  if (format !== snapshotFormat && format !== versionedFormat) {
-    throw new DecodeError(
-      `this version of the program can not read the snapshot, of format ${formatOf(format)}: ` +
-        'start the node with the version that wrote it',
-    );
-  }
-  const version = format === versionedFormat ? naturalOf(fields.shift()) : 1;
-  const addresses = new Map<NodeId, string>();
-  const notes = new Map<string, string>();
-  for (let at = 0; at < fields.length; at += 2) {
-    const [id, address] = fields.slice(at, at + 2);
-    if (typeof id !== 'string' || typeof address !== 'string') {
-      throw new DecodeError('the snapshot has an invalid address');
-    }
-    const note = noteOf(id, address);
-    if (note === null) addresses.set(id, address);
-    else applyNote(notes, note);
-  }
-  return { sessionPieces: naturalOf(sessionPieces), version, addresses, notes };
 }

@@ -8,7 +8,7 @@ import type { StateMachine } from '../../state-machine/state-machine.js';
 import type { Store } from '../../storage/store.js';
 import type { ReplicaStore } from '../options.js';
 import type { ReplicatedState } from './replicated-state.js';
-import { headOf } from './replicated-state.js';
+import { headOf } from './snapshot-head.js';
 
 type Head = Pick<ReturnType<typeof headOf>, 'addresses' | 'notes'>;
 
