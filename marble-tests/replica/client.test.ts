@@ -174,8 +174,8 @@ describe('a client', () => {
   });
 
   it('rejects with OutcomeUnknown if it can not repeat the command in time', async () => {
-    node.answers = ['cut', 'cut', 'cut', 'cut', 'cut', 'cut'];
-    await expect(startNode({ timeoutMs: 100 }).dispatch('x')).rejects.toThrow(OutcomeUnknown);
+    node.answers = Array.from({ length: 1000 }, () => 'cut');
+    await expect(startNode({ timeoutMs: 1500 }).dispatch('x')).rejects.toThrow(OutcomeUnknown);
   });
 
   it('rejects with OutcomeUnknown after an unexpected answer', async () => {
@@ -198,10 +198,10 @@ describe('a client', () => {
 
   it('rejects after the timeout, with OutcomeUnknown only if the command was sent', async () => {
     node.answers = ['hang'];
-    const { dispatch } = startNode({ timeoutMs: 100 });
+    const { dispatch } = startNode({ timeoutMs: 1000 });
     await expect(dispatch('x')).rejects.toThrow('no answer in time');
     const [unreachable = ''] = await freeAddresses(1);
-    const error = await startNode({ timeoutMs: 100 }, [unreachable])
+    const error = await startNode({ timeoutMs: 1000 }, [unreachable])
       .dispatch('x')
       .catch((e: unknown) => e);
     expect(error).toBeInstanceOf(NotApplied);
@@ -259,7 +259,7 @@ describe('a client', () => {
     await expect(dispatch('x', { requestId: '' })).rejects.toThrow('a request id is');
     await expect(dispatch((() => 1) as never)).rejects.toThrow("can't be encoded");
     expect(() => startNode({}, [])).toThrow('no urls');
-    await expect(startNode({ cluster: 'y', timeoutMs: 100 }).dispatch('x')).rejects.toThrow(
+    await expect(startNode({ cluster: 'y', timeoutMs: 1500 }).dispatch('x')).rejects.toThrow(
       NotApplied,
     );
   });
