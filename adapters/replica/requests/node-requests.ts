@@ -83,6 +83,10 @@ export class NodeRequests<S> {
   ): Promise<NodeAnswer | Failure> | NodeAnswer | Failure | null {
     if (request.type === 'status') return { type: 'status', status: this.options.status() };
     if (request.type === 'snapshot') return this.takeSnapshot();
+    // If it waited, it could take the vote of a node that has since started and reported ready.
+    if (request.type === 'barrier' && this.options.tracker.leader$.value === null) {
+      return { type: 'refused', reason: 'noLeader', text: `${this.options.id} knows no leader` };
+    }
     const asksForKeys = request.type === 'query' || request.type === 'subscribe';
     if (asksForKeys && this.options.application.query === undefined) {
       const text = 'this node is a replica(), and has no keys: use client() or observe()';
