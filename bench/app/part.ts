@@ -76,8 +76,6 @@ function withQueries(app: AppCluster, blocks: number): ClusterContender {
           ),
         );
         await Promise.all(queries.map(keepLive));
-        // Subscribing leaves garbage and new code to compile, which is no cost of idle queries.
-        await app.load({ ...load, seconds: 2 });
         return app.load(load);
       }),
   };
