@@ -2,7 +2,8 @@
 import type { ChildProcess } from 'node:child_process';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { mkdtempSync, readdirSync } from 'node:fs';
+import { rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -41,7 +42,7 @@ beforeAll(async () => {
 afterAll(async () => {
   example.kill();
   await browser.close();
-  rmSync(data, { recursive: true, force: true });
+  await rm(data, { recursive: true, force: true, maxRetries: 20 });
 });
 
 function leader(): { id: string; pid: number } {

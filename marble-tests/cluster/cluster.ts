@@ -1,7 +1,8 @@
 /** Runs the built program `rxraft` in a temporary folder, on free ports. */
 import type { ChildProcess, ChildProcessWithoutNullStreams } from 'node:child_process';
 import { spawn } from 'node:child_process';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync } from 'node:fs';
+import { rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -25,7 +26,8 @@ export async function cleanUp(): Promise<void> {
   killAll();
   await until('everything has ended', async () => running.size === 0);
   for (const folder of folders.splice(0)) {
-    rmSync(folder, { recursive: true, force: true, maxRetries: 20, retryDelay: 100 });
+    // The nodes of a killed `start` may still add files. Unlike `rmSync`, this lists them anew.
+    await rm(folder, { recursive: true, force: true, maxRetries: 20, retryDelay: 100 });
   }
 }
 

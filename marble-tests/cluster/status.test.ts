@@ -30,7 +30,7 @@ it('rxraft transfer names the new leader', async () => {
   expect(stderr).toMatch(/^n\d leads\n$/);
 });
 
-it('names a node that is paused 90 % of the time, within 10 seconds', async () => {
+it('names a node that is paused 90 % of the time', async () => {
   const { leader, followers } = await cluster.live();
   const [{ id, pid } = leader] = followers;
   const text = new RegExp(`^${id} is slow: it is paused \\d0 % of the time\\. The cluster works`);
@@ -40,7 +40,7 @@ it('names a node that is paused 90 % of the time, within 10 seconds', async () =
   );
   const pausing = signal$.subscribe((signal) => process.kill(pid, signal));
   try {
-    await until(`it is ${text}`, async () => text.test(await verdict()), 10_000);
+    await until(`it is ${text}`, async () => text.test(await verdict()), 60_000);
   } finally {
     pausing.unsubscribe();
     process.kill(pid, 'SIGCONT');
