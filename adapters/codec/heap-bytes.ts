@@ -26,17 +26,14 @@ export function heapBytesOf(bytes: Uint8Array, limits: Limits): number {
   return estimate.heapBytes;
 }
 
-export class Estimate extends Structure {
+class Estimate extends Structure {
   heapBytes = 0;
-  /** The contents of byte strings. */
-  bufferBytes = 0;
 
   protected override value(depth: number): void {
     const start = this.at;
     super.value(depth);
     const type = this.bytes[start] as number;
     this.heapBytes += weights.value + ownBytes(type, this.at - start);
-    if (isBytes(type)) this.bufferBytes += this.at - start;
   }
 
   protected override map(entries: number, depth: number): void {

@@ -67,7 +67,49 @@ it('costly kinds of values need at most their estimated heap, within 5 %', async
   expect(await run('--expose-gc', program)).toBe('');
 }, 120_000);
 
+it('the computed size of a state is its heap after a restore, within 25 %', async () => {
+  const program = `
+    import { List, OrderedMap, OrderedSet } from 'immutable';
+    import { decodePieces, encodePieces } from './adapters/codec/pieces.js';
+    import { sizeOf } from './adapters/server/monitoring/state-bytes.js';
+    const list = (length, item) => Array.from({ length }, (_, n) => item(n));
+    const pairs = (length) => list(length, (n) => ['k' + n, n]);
+    const wide = {};
+    for (let n = 0; n < 30; n += 1) wide['field' + n] = n;
+    const items = [
+      (n) => n + 0.5, (n) => ({ id: n, done: false }), () => wide, () => ({ 2026: 0, 2027: 0 }),
+      (n) => ({ id: String(n).padEnd(36), name: 'u' + n, at: 1e12, tags: ['aa'], ok: true }),
+      (n) => '€'.repeat(99) + n, (n) => new Date(n), () => new Uint8Array(64), () => 7n ** 90n,
+      (n) => new Set([n]), () => ({ 1000: 0 }),
+    ];
+    const kinds = [
+      ...items.map((item) => (length) => list(length, item)),
+      (length) => new Map(pairs(length)), (length) => OrderedMap(pairs(length)),
+      (length) => OrderedSet(list(length, Number)), (length) => List(list(length, String)),
+    ];
+    const options = { immutable: List() };
+    const used = () => (gc(), gc(), process.memoryUsage().heapUsed);
+    const computed = (state) => {
+      for (const steps = sizeOf(state); ; ) {
+        const { done, value } = steps.next();
+        if (done) return value.heap;
+      }
+    };
+    const kept = [];
+    for (const [at, kind] of kinds.entries()) {
+      const state = kind(Math.round((5e6 / computed(kind(500))) * 500));
+      const pieces = [...encodePieces(state, options)];
+      kept.push(state, pieces);
+      const before = used();
+      kept.push(await decodePieces(pieces, options));
+      const ratio = (used() - before) / computed(state);
+      if (Math.abs(ratio - 1) > 0.25) console.log(String(items[at] ?? kind), ratio);
+    }`;
+  expect(await run('--expose-gc', program)).toBe('');
+}, 120_000);
+
 it.for([
+  ['small records', 'Array(1000).fill({ id: 1, done: false })', 10],
   ['sparse objects', 'Array(100).fill({ 1000: 0 })', 30],
   ['bytes', 'new Uint8Array(250_000)', 20],
 ])(
@@ -108,6 +150,28 @@ it.for([
     expect(await run('--max-old-space-size=100', program)).toBe('full\nworks\n');
   },
 );
+
+it('a state of small records grows beside a cache that is larger', async () => {
+  const [address] = await freeAddresses(1);
+  const program = `
+    import { setTimeout } from 'node:timers/promises';
+    import { replica } from './adapters/server/replica.js';
+    const records = (length) => Array.from({ length }, (_, id) => ({ id, x: 1, y: 2, z: 3 }));
+    const node = replica({
+      ...{ id: 'a', nodes: { a: '${address}' }, folder: process.env.FOLDER, timeoutMs: 60_000 },
+      reducer: (lists, count) => ({ state: [...lists, records(count)], result: null }),
+      initialState: [],
+    });
+    const add = () => node.dispatch(10_000).catch((error) => {
+      if (error.name !== 'Overloaded') throw error;
+      return setTimeout(50).then(add);
+    });
+    globalThis.cache = [];
+    while (cache.push(Array(130_000).fill(0.5)) <= 60) await add().then(() => setTimeout(20));
+    console.log(node.state.length);
+    await node.stop();`;
+  expect(await run('--max-old-space-size=200', program)).toBe('60\n');
+}, 120_000);
 
 it('a counter works beside more buffers than a state may have', async () => {
   const [address] = await freeAddresses(1);

@@ -1,22 +1,15 @@
 /**
- * Measures the states of the reducers in a process. An estimate from their encoding is usually
- * several times too high, so it is scaled down to the heap that V8's last collection has left,
- * without the growth that neither commands nor a changed estimate explain.
+ * The budget of the reducers in a process. The size comes from their states alone. The heap tells
+ * when to measure again, and lowers the limit only when the process is about to run out of memory.
  */
-import { Estimate } from '../../codec/heap-bytes.js';
-import type { Application } from '../../replica/application.js';
 import type { Budget } from '../../replica/state/budget.js';
 import type { Heap } from '../../replica/state/heap-admission.js';
+import type { Size } from './state-bytes.js';
+import { sizeOf } from './state-bytes.js';
 
-type State = Pick<Application, 'snapshot' | 'warn'>;
-
-interface Size {
-  readonly heap: number;
-  readonly buffers: number;
-}
-
-interface Measurement extends Size {
-  readonly encoded: number;
+interface State {
+  readonly versions: { readonly state: unknown };
+  warn(text: string): void;
 }
 
 /** The bytes that the process uses, with garbage. `heap` includes `young`. */
@@ -25,7 +18,7 @@ export interface Usage extends Size {
 }
 
 /** Fractions of the heap limit. Above `usable`, V8 may end the process. */
-const ofHeap = { usable: 0.8, buffers: 0.66, minPending: 1 / 32, maxPending: 1 / 4 };
+const ofHeap = { usable: 0.8, crowded: 0.72, buffers: 0.66, minPending: 1 / 32, maxPending: 1 / 4 };
 
 /** Fractions of the budget. */
 const ofBudget = {
@@ -35,12 +28,12 @@ const ofBudget = {
   maxJump: 0.3,
   /** Unmeasured growth may exceed the budget by this much. */
   tolerance: 0.03,
-  /** At most this much is deducted as a cache, so that a wrong guess can't exhaust the heap. */
-  maxCache: 0.8,
+  /** States of this size work in any heap: they are not what fills it. */
+  guaranteed: 1 / 8,
 };
 
-/** The trees of an OrderedMap take about 200 bytes for each pair of a key and a value. */
-const mapOverheadBytesPerValue = 100;
+/** The estimate of a command is its worst case, and usual ones need less than this part of it. */
+const usualPartOfCommand = 1 / 4;
 
 /** The heap of a node without a state. In a small heap, two copies would leave no room for it. */
 const nodeBytes = 16e6;
@@ -55,17 +48,11 @@ export class StateSize implements Heap {
   private readonly max: Size;
   /** Weak, so that the state of a stopped node is freed. */
   private states: WeakRef<State>[] = [];
-  private estimate: Measurement = { heap: 0, buffers: 0, encoded: 0 };
-  /** The real heap for each estimated byte, at most 1. */
-  private scale = 1;
+  private size: Size = { heap: 0, buffers: 0 };
   private usage: Usage;
   private heapAfterCollection = 0;
   /** The part of it that the states don't explain. */
   private otherBytes = 0;
-  /** Growth of the heap that is not the states'. A measurement may still claim `unconfirmed`. */
-  private readonly cache = { bytes: 0, unconfirmed: 0 };
-  /** The most that the states are known to have grown since the last collection. */
-  private explainedBytes = 0;
   /**
    * Two signs of growth since the last measurement, as fractions of the budget. Commands alone are
    * not enough: a reducer can create much more data than its command has.
@@ -86,9 +73,10 @@ export class StateSize implements Heap {
     this.usage = readUsage();
     // Decoding blocks the event loop, so a large heap does not allow larger commands.
     this.maxCommandBytes = Math.min(ofHeap.maxPending * heapLimit, 256 << 20) / 2;
+    // A follower holds two states while it loads a snapshot.
+    const half = (ofHeap.usable * heapLimit) / 2;
     this.max = {
-      // A follower holds two states while it loads a snapshot.
-      heap: (ofHeap.usable * heapLimit) / 2,
+      heap: half - Math.min(nodeBytes, half / 4),
       buffers: Math.max(ofHeap.buffers * heapLimit, 256 << 20),
     };
   }
@@ -100,7 +88,8 @@ export class StateSize implements Heap {
   /** That of the heap or of the buffers, whichever is fuller. */
   budget(): Budget {
     if (performance.now() >= this.sampledAt + 1 || this.mayBeFull) this.sample();
-    const { size, max } = this;
+    const { size } = this;
+    const max = { ...this.max, heap: Math.min(this.max.heap, this.roomBytes) };
     const kind = size.heap / max.heap < size.buffers / max.buffers ? 'buffers' : 'heap';
     return { bytes: size[kind], maxBytes: max[kind] };
   }
@@ -120,34 +109,20 @@ export class StateSize implements Heap {
   }
 
   onSettled(heapBytes: number): void {
-    this.explainedBytes += heapBytes;
-    this.growth.commands += (this.scale * heapBytes) / this.max.heap;
+    this.growth.commands += (usualPartOfCommand * heapBytes) / this.max.heap;
   }
 
   /** V8 has finished a major collection. */
   onCollected(): void {
-    const { heap } = this.readUsage();
-    const change = heap - this.heapAfterCollection;
-    // In doubt, the states have grown and the cache has shrunk.
-    this.resizeCache(change < 0 ? change : Math.max(0, change - this.explainedBytes));
-    this.explainedBytes = 0;
-    this.heapAfterCollection = heap;
-    this.scale = scaleOf(heap - this.cache.bytes, this.estimate);
+    this.heapAfterCollection = this.readUsage().heap;
     this.otherBytes = this.heapAfterCollection - this.size.heap;
     this.sample();
   }
 
-  private resizeCache(change: number): void {
-    this.cache.bytes = Math.max(0, this.cache.bytes + change);
-    this.cache.unconfirmed = Math.max(0, this.cache.unconfirmed + change);
-  }
-
-  private get size(): Size {
-    const atLeast = this.heapAfterCollection - ofBudget.maxCache * this.max.heap;
-    return {
-      heap: Math.max(this.scale * this.estimate.heap, Math.min(atLeast, this.estimate.heap)),
-      buffers: Math.min(this.estimate.buffers, this.usage.buffers),
-    };
+  /** What other data leaves for a single copy of the states. */
+  private get roomBytes(): number {
+    const bytes = ofHeap.crowded * this.heapLimit - this.otherBytes;
+    return Math.max(bytes, ofBudget.guaranteed * this.max.heap);
   }
 
   /** The used fraction of the budget if all unmeasured growth belongs to the states. */
@@ -170,7 +145,8 @@ export class StateSize implements Heap {
     const change = Math.min(levelOf(this.usage) - levelOf(before), ofBudget.maxJump);
     growth.process = Math.max(0, growth.process + change);
     const isDue = this.sampledAt >= this.measuredAt + this.delayMs;
-    if (isDue && this.fillOf(this.usage) > ofBudget.smallProcess) this.measure();
+    const fill = Math.max(this.fillOf(this.usage), this.fillOf(this.size));
+    if (isDue && fill > ofBudget.smallProcess) this.measure();
   }
 
   /** A measurement is urgent if a quarter of the room may be gone, or a full state has changed. */
@@ -182,10 +158,13 @@ export class StateSize implements Heap {
   }
 
   private measure(): void {
-    const { growth, usage, cache, estimate: before, heapAfterCollection } = this;
+    const { growth, usage } = this;
     const { commands, process } = growth;
     const states = this.states.flatMap((each) => each.deref() ?? []);
-    const steps = estimateOf(states, usage);
+    const steps = totalOf(
+      states.map(({ versions }) => versions.state),
+      usage,
+    );
     this.measuredAt = Infinity;
     this.workMs = 0;
     const step = (): void => {
@@ -195,9 +174,7 @@ export class StateSize implements Heap {
       const { done, value } = next;
       this.workMs += performance.now() - startedAt;
       if (done !== true) return void this.setTimeout(step).unref();
-      this.estimate = { ...value, heap: value.heap + this.nodeBytes };
-      this.rescale(before, usage.heap);
-      if (heapAfterCollection === this.heapAfterCollection) cache.unconfirmed = 0;
+      this.size = value;
       growth.commands -= commands;
       growth.process = Math.max(0, growth.process - process);
       this.measuredAt = performance.now();
@@ -207,68 +184,23 @@ export class StateSize implements Heap {
     step();
   }
 
-  /** Divides the heap between the cache and the states, which were measured within `heap`. */
-  private rescale(before: Measurement, heap: number): void {
-    const { cache, estimate, heapAfterCollection } = this;
-    const textBytes = 2 * (estimate.encoded - estimate.buffers - before.encoded + before.buffers);
-    const dataBytes = this.densityOf(before) * (estimate.heap - before.heap);
-    const growth = Math.max(Math.abs(dataBytes), textBytes);
-    const newBytes = Math.max(0, heap - heapAfterCollection);
-    // States that grow more than the heap have taken the place of the cache.
-    const replaced = Math.max(textBytes, this.scale < 1 ? dataBytes : 0) - newBytes;
-    this.explainedBytes += Math.min(growth, newBytes);
-    const claimed = Math.max(replaced, Math.min(growth, cache.unconfirmed));
-    this.resizeCache(-Math.min(claimed, Math.max(0, heap - heapAfterCollection + cache.bytes)));
-    const atMost = Math.min(heap, heapAfterCollection + newBytes - cache.bytes);
-    this.scale = Math.min(this.scale, scaleOf(atMost, estimate));
-  }
-
-  private get nodeBytes(): number {
-    return Math.min(nodeBytes, this.max.heap / 4);
-  }
-
-  /** The scale of the data alone, without the node. */
-  private densityOf({ heap }: Size): number {
-    const { scale, nodeBytes } = this;
-    const dataBytes = scale * heap - nodeBytes;
-    return dataBytes > 0 ? Math.max(dataBytes / (heap - nodeBytes), scale / 2) : scale;
-  }
-
-  /** Warns once if other data takes the room for the second copy of a full state. */
+  /** Warns once if other data takes the room for a full state. */
   private warnOfOtherData(state: State | undefined): void {
     const { otherBytes } = this;
-    if (this.hasWarned || otherBytes <= this.max.heap) return;
+    if (this.hasWarned || this.roomBytes >= this.max.heap) return;
     this.hasWarned = true;
-    state?.warn?.(
+    state?.warn(
       `other data than the state took ${Math.round((100 * otherBytes) / this.heapLimit)} % of ` +
-        'the heap, so a growing state can exhaust it. Free some, or raise --max-old-space-size',
+        'the heap, which lowers the limit of the state. Free some, or raise --max-old-space-size',
     );
   }
 }
 
-function scaleOf(heapBytes: number, estimate: Size): number {
-  return heapBytes < estimate.heap ? heapBytes / estimate.heap : 1;
-}
-
-/** Yields after each piece except the first, so a small state is measured synchronously. */
-function* estimateOf(states: readonly State[], usage: Size): Generator<void, Measurement> {
-  const size = { heap: 0, buffers: 0, encoded: 0 };
+function* totalOf(states: readonly unknown[], usage: Size): Generator<void, Size> {
   try {
-    for (const pieces of states.map((state) => state.snapshot())) {
-      let isFirst = true;
-      for (const piece of pieces) {
-        const estimate = new Estimate(piece, { depth: Infinity });
-        estimate.scan();
-        size.heap += estimate.heapBytes + mapOverheadBytesPerValue * estimate.valueCount;
-        size.buffers += estimate.bufferBytes;
-        size.encoded += piece.length;
-        if (!isFirst) yield;
-        isFirst = false;
-      }
-    }
-    return size;
+    return yield* sizeOf(states);
   } catch {
     // The state can't be encoded. The node reports that when it takes a snapshot.
-    return { ...usage, encoded: usage.heap + usage.buffers };
+    return usage;
   }
 }

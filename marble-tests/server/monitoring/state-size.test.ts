@@ -1,20 +1,22 @@
 /** The budget of a reducer counts its own state, not the other memory of the program. */
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { pack } from '../../../adapters/codec/message-pack.js';
 import { StateSize } from '../../../adapters/server/monitoring/state-size.js';
 
-/** Each is estimated at 1 MB. */
-const text = new Uint8Array(pack('x'.repeat(500_000)));
-const records = new Uint8Array(pack(Array(1450).fill({ a: 1 })));
-const bytes = new Uint8Array(pack(new Uint8Array(1e6)));
+/** Each takes 1 MB. */
+const text = 'x'.repeat(1e6);
+const records = Array(15_625).fill({ id: 1, done: false });
+const bytes = new Uint8Array(1e6);
 
-/** The heap has 100 MB, so the budget is 40 MB. The node adds 10 MB to the estimate. */
-function start(estimateMB: number, heapMB: number, buffersMB = 0, piece = text) {
+/** The heap has 100 MB, so the budget is 40 MB, less 10 MB for the node. */
+function start(stateMB: number, heapMB: number, buffersMB = 0, piece: unknown = text) {
   const usage = { heap: heapMB * 1e6, young: 0, buffers: buffersMB * 1e6 };
   const size = new StateSize(100e6, () => ({ ...usage }));
   const state = {
-    estimateMB,
-    snapshot: vi.fn((): Uint8Array[] => Array<Uint8Array>(state.estimateMB).fill(piece)),
+    stateMB,
+    read: vi.fn((): unknown => Array(state.stateMB).fill(piece)),
+    get versions(): { state: unknown } {
+      return { state: state.read() };
+    },
     warn: vi.fn(),
   };
   size.track(state);
@@ -33,9 +35,10 @@ beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());
 
 it.each([
-  ['a small state beside buffers', 1, 15, 900, text, 11, 0],
-  ['a small state beside objects', 1, 75, 0, text, 11, 1],
-  ['an estimate above the heap', 100, 20, 0, text, 20, 0],
+  ['a small state beside buffers', 1, 15, 900, text, 1, 0],
+  ['a small state beside objects', 1, 75, 0, text, 1, 1],
+  ['small records beside an older cache', 20, 60, 0, records, 20, 0],
+  ['each reference to a text', 100, 20, 0, text, 100, 0],
   ['a state of bytes', 200, 5, 900, bytes, 200, 0],
 ])('measures %s', (_, estimate, heap, buffers, piece, expected, warnings) => {
   const { size, state, measuredMB } = start(estimate, heap, buffers, piece);
@@ -45,17 +48,17 @@ it.each([
 });
 
 it('does not measure in a small process', () => {
-  expect(start(5, 9).state.snapshot).not.toHaveBeenCalled();
+  expect(start(5, 7).state.read).not.toHaveBeenCalled();
 });
 
 it('adds the states of a process', () => {
   const { size, state, measuredMB } = start(5, 30);
   size.track(state);
-  expect(measuredMB(1000)).toBe(20);
+  expect(measuredMB(1000)).toBe(10);
 });
 
 it('does not count garbage or a new cache', () => {
-  const { size, usage, measuredMB } = start(90, 20);
+  const { size, usage, measuredMB } = start(20, 25);
   Object.assign(usage, { heap: 70e6, buffers: 900e6 });
   vi.advanceTimersByTime(1);
   size.budget();
@@ -63,49 +66,52 @@ it('does not count garbage or a new cache', () => {
   expect(measuredMB()).toBe(20);
 });
 
-it('does not count a cache that survives collections', () => {
-  const { size, usage, measuredMB } = start(90, 20);
-  for (const heap of [50e6, 50e6, 20e6]) {
+it('does not count a cache that grows together with the state', () => {
+  const { size, state, usage, measuredMB } = start(5, 10, 0, records);
+  for (const stateMB of [10, 15, 20]) {
+    [state.stateMB, usage.heap] = [stateMB, 3e6 * stateMB];
+    size.onCollected();
+    expect([measuredMB(1000), size.budget().maxBytes]).toEqual([stateMB, 30e6]);
+  }
+  expect(state.warn).not.toHaveBeenCalled();
+});
+
+it('lowers the limit while the heap is nearly exhausted, but not for a small state', () => {
+  const { size, usage, measuredMB } = start(20, 25);
+  const limits = [77e6, 95e6, 25e6].map((heap) => {
     usage.heap = heap;
     size.onCollected();
     expect(measuredMB(1000)).toBe(20);
-  }
-});
-
-it.each([
-  ['beside an older cache', 0, 40, 55, 25],
-  ['up to a full state beside a cache', 0, 40, 75, 45],
-  ['that a collection sees before a measurement', 90, 20, 45, 45],
-])('counts growth %s', (_, estimate, heap, grownHeap, expected) => {
-  const { size, state, usage, measuredMB } = start(estimate, heap, 0, records);
-  [state.estimateMB, usage.heap] = [315, grownHeap * 1e6];
-  size.onCollected();
-  measuredMB(1000);
-  size.onCollected();
-  expect(measuredMB()).toBe(expected);
+    return Math.round(size.budget().maxBytes / 1e6);
+  });
+  expect(limits).toEqual([15, 4, 30]);
 });
 
 it('notices growth without large commands, and shrinking, both without a collection', () => {
-  const { size, state, usage, measuredMB } = start(90, 20);
-  [state.estimateMB, usage.heap] = [215, 50e6];
+  const { size, state, usage, measuredMB } = start(20, 25);
+  [state.stateMB, usage.heap] = [45, 50e6];
   expect(measuredMB()).toBe(45);
-  state.estimateMB = 40;
+  [state.stateMB, usage.heap] = [1, 5e6];
   size.onSettled(32);
-  expect(measuredMB()).toBe(10);
+  expect(measuredMB()).toBe(1);
 });
 
 it('counts commands as growth until a measurement that began after them has ended', () => {
   const { size, state, measuredMB } = start(20, 60);
-  state.snapshot.mockImplementationOnce(() => {
-    vi.advanceTimersByTime(10);
-    return Array<Uint8Array>(20).fill(text);
+  state.read.mockImplementationOnce(() => {
+    const slow = {
+      get part() {
+        return void vi.advanceTimersByTime(10);
+      },
+    };
+    return [slow, Array(20).fill(records)];
   });
-  size.onSettled(20e6);
+  size.onSettled(60e6);
   size.budget();
-  size.onSettled(20e6);
+  size.onSettled(60e6);
   vi.runAllTimers();
   expect(size.mayBeFull).toBe(true);
-  expect(measuredMB(20)).toBe(30);
+  expect(measuredMB(20)).toBe(20);
   expect(size.mayBeFull).toBe(false);
 });
 
@@ -116,8 +122,8 @@ it('limits pending commands to the free heap', () => {
 
 it('takes the heap for the size of a state that can not be encoded', () => {
   const { state, measuredMB } = start(1, 30);
-  state.snapshot.mockImplementation(() => {
-    throw new TypeError('a function');
-  });
+  const circle: unknown[] = [];
+  circle.push(circle);
+  state.read.mockReturnValue(circle);
   expect(measuredMB(1000)).toBe(30);
 });
