@@ -167,7 +167,9 @@ export function limitsOf(limits: Partial<Limits> = {}): Limits {
   for (const [field, value] of Object.entries(all)) {
     const least = mayBeZero.includes(field) ? 0 : 1;
     if (!Number.isSafeInteger(value) || (value as number) < least) {
-      throw new ConfigError(`limits.${field}`, `must be an integer, at least ${least}`);
+      const isOld = field === 'maxHeartbeatsWithoutQuorum' && limits.heartbeatsAlone !== undefined;
+      const name = isOld ? 'heartbeatsAlone' : field;
+      throw new ConfigError(`limits.${name}`, `must be an integer, at least ${least}`);
     }
   }
   if ((all['entriesPerMessage'] as number) > maxEntriesPerMessage) {

@@ -5,6 +5,7 @@
 import type { LogEntries } from './entries.js';
 import type { LogIndex, LogPosition, NodeGeneration, NodeId, Term } from './position.js';
 import { isSafePosition } from './position.js';
+import type { Added } from './releases.js';
 
 export type Message<C = unknown> =
   | PreVoteCall
@@ -63,17 +64,20 @@ export interface PreVoteReply {
  * "Invoked by candidates to gather votes" (§5.2). Sent when the candidate's term and vote are
  * durable.
  */
-export interface RequestVoteCall {
+export interface RequestVoteCall extends Added<TransferField> {
   readonly type: 'requestVoteCall';
   readonly from: NodeId;
   readonly term: Term;
+  /** The candidate's last log position, for the election restriction (§5.4.1). */
+  readonly lastPosition: LogPosition;
+}
+
+interface TransferField {
   /**
    * The leader asked the candidate to take over (thesis §3.10), so nodes vote although that leader
    * is alive.
    */
   readonly isTransfer: boolean;
-  /** The candidate's last log position, for the election restriction (§5.4.1). */
-  readonly lastPosition: LogPosition;
 }
 
 /** Sent when the vote is durable. */
@@ -100,7 +104,7 @@ export interface AppendEntriesCall<C = unknown> {
 /**
  * Acknowledges all calls up to `round`. Calls with entries are acknowledged when these are durable.
  */
-export interface AppendEntriesReply {
+export interface AppendEntriesReply extends Added<PriorityField> {
   readonly type: 'appendEntriesReply';
   readonly from: NodeId;
   readonly term: Term;
@@ -111,8 +115,6 @@ export interface AppendEntriesReply {
   readonly round: number;
   /** Changes when the follower restarts. */
   readonly generation: NodeGeneration;
-  /** The follower's priority as a leader: see `RaftConfig`. -1 stands for `'never'`. */
-  readonly priority: number;
   /** The call's term is older, or the follower's log does not contain `prevPosition`. */
   readonly refused: boolean;
   /**
@@ -121,6 +123,11 @@ export interface AppendEntriesReply {
    * hint where the logs may match.
    */
   readonly lastPosition: LogPosition;
+}
+
+interface PriorityField {
+  /** The follower's priority as a leader: see `RaftConfig`. -1 stands for `'never'`. */
+  readonly priority: number;
 }
 
 /**

@@ -167,7 +167,7 @@ export function onAppendEntriesReply<C, S>(state: State<C, S>, reply: AppendEntr
     peer.answerFloor = state.round;
   }
   peer.generation = reply.generation;
-  peer.priority = reply.priority;
+  peer.priority = reply.priority ?? 1;
   peer.ackRound = Math.max(peer.ackRound, reply.round);
   if (!reply.refused) onAcknowledged(state, peer, reply.lastPosition.index, isNew);
   else if (isNew) onRefused(state, peer, reply.lastPosition);

@@ -197,7 +197,10 @@ export class PiecesDecoder<T> {
   /** The containers that have begun, the innermost last. */
   private readonly builders: Builder[] = [builderOf(kinds.list)];
 
-  constructor(private readonly options: PiecesOptions = {}) {}
+  constructor(
+    private readonly options: PiecesOptions = {},
+    private readonly freezes = true,
+  ) {}
 
   add(piece: Uint8Array): void {
     const { depth = defaultDepth, immutable = null } = this.options;
@@ -220,7 +223,7 @@ export class PiecesDecoder<T> {
   }
 
   private addItems(items: readonly unknown[]): void {
-    for (const item of items) freeze(item);
+    if (this.freezes) for (const item of items) freeze(item);
     this.top.add(items);
   }
 
@@ -231,7 +234,7 @@ export class PiecesDecoder<T> {
   private onEnd(): void {
     if (this.builders.length === 1) throw new DecodeError('a container ends that did not begin');
     const value = this.top.end();
-    freezeContainer(value);
+    if (this.freezes) freezeContainer(value);
     this.builders.pop();
     this.top.add([value]);
   }

@@ -15,6 +15,7 @@ import type { Returning } from '../state-machine/options.js';
 import type { Store } from '../storage/store.js';
 import type { ReplicaCodecs } from './application.js';
 import { withInlineSnapshot } from './state/first-snapshot.js';
+import { firstRulesOf } from './state/first-rules.js';
 import type { StateMemory } from './state/heap-admission.js';
 import { codecsOf, ReducerApplication } from './application.js';
 import { validateRequestId } from './requests/command-log.js';
@@ -130,11 +131,12 @@ export function reducerApplication<State, Command, Result>(
   try {
     const application = new ReducerApplication(options, codecs, onWarning, memory);
     const immutable = findImmutable(application.versions.initialStates);
+    const encode = firstRulesOf(codecs)?.encode ?? encodePieces;
     const [own, migrated] = [options.initialState, application.state].map((state) =>
-      checksumOf(encodePieces(state, { immutable })),
+      checksumOf(encode(state, { immutable })),
     );
     // A log may begin with this version, or with an earlier one.
-    if (own !== migrated) {
+    if (own !== migrated && options.previous) {
       throw new TypeError('it is not what migrate makes of the initialState in previous');
     }
     return { application, codecs };

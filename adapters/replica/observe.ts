@@ -31,6 +31,8 @@ import type { Select } from './select.js';
 import { selectFrom } from './select.js';
 import type { ReplicaCodecs } from './application.js';
 import { codecsOf } from './application.js';
+import type { StateDecoder } from './state/decode-state.js';
+import { firstRulesOf } from './state/first-rules.js';
 import type { Returning } from '../state-machine/options.js';
 import type { VersionedReducer } from '../state-machine/versions.js';
 import { VersionedState } from '../state-machine/versions.js';
@@ -123,7 +125,8 @@ export function observe<
   const status$ = new BehaviorSubject<ObserverStatus>({
     ...{ phase: 'idle', url: null, index: null, error: null },
   });
-  const versions = new VersionedState({ initialState: undefined as State, ...options });
+  const freezes = !firstRulesOf(options.codecs);
+  const versions = new VersionedState({ initialState: undefined as State, ...options }, freezes);
   const { initialState } = options;
   let newest = initialState as State;
   const followed$ = defer(() => new Follower(following, options, versions, status$).state$).pipe(
@@ -139,7 +142,7 @@ export function observe<
 }
 
 interface PartialSnapshot {
-  readonly decoder: PiecesDecoder<unknown>;
+  readonly decoder: StateDecoder;
   /** The commands to apply after the last piece. */
   readonly backlog: EntriesUpdate[];
 }
@@ -171,8 +174,9 @@ class Follower<State, Command, Result> implements Reader<NodeRequest, NodeAnswer
     return new FollowedHistory(() => (this.seen = this.behindSince = null));
   }
 
-  private newDecoder(): PiecesDecoder<unknown> {
-    return new PiecesDecoder({ immutable: findImmutable(this.versions.initialStates) });
+  private newDecoder(): StateDecoder {
+    const options = { immutable: findImmutable(this.versions.initialStates) };
+    return firstRulesOf(this.codecs)?.decoder(options) ?? new PiecesDecoder(options);
   }
 
   position(): LogIndex | null {

@@ -84,7 +84,7 @@ export class VersionedState<State, Command, Result> {
   private lastMigrated: { readonly from: unknown; readonly state: State } | null = null;
 
   /** Throws a ConfigError. */
-  constructor(options: VersionedReducer<State, Command, Result>) {
+  constructor(options: VersionedReducer<State, Command, Result>, freezes = true) {
     const { version = 1 } = options;
     if (!Number.isSafeInteger(version) || version < 1) {
       throw new ConfigError('version', `${version} is not a whole number of at least 1`);
@@ -102,7 +102,8 @@ export class VersionedState<State, Command, Result> {
     this.newest = version;
     this.oldest = number;
     this.logged = number === 1 ? 1 : 0;
-    this.state = freezeState(this.get(number).initialState);
+    this.state = this.get(number).initialState;
+    if (freezes) freezeState(this.state);
   }
 
   /** The version of `state`. */

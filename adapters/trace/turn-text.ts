@@ -39,7 +39,7 @@ export function writeInput<C>(json: TextWriter, input: Input<C>, sizeOf: SizeOf<
 }
 
 function writeReply(json: TextWriter, reply: AppendEntriesReply): void {
-  const { from, term, round, generation, priority, lastPosition: last } = reply;
+  const { from, term, round, generation, priority = 1, lastPosition: last } = reply;
   json.add`{"type":"received","message":{"type":"appendEntriesReply","from":"${from}",\
 "term":${term},"round":${round},"generation":${generation},"priority":${priority},\
 "refused":false,"lastPosition":{"term":${last.term},"index":${last.index}}}}`;

@@ -11,25 +11,46 @@ type Bytes = Uint8Array;
 /** Precedes a state of the first release. MessagePack never uses this byte. */
 export const marker = 0xc1;
 
-/** Like `decodePieces`, but also for a state that `states` has encoded in the first release. */
+export type StateDecoder = Pick<PiecesDecoder<unknown>, 'add' | 'end'>;
+
+/** The default of `codecs.states`. */
+export function plainStates(): Codec<unknown> {
+  return valueCodec({ bytes: 1 << 30, depth: 512 });
+}
+
+/** Like a `PiecesDecoder`, but also for a state that `states` has encoded. */
+export function stateDecoder(
+  options: PiecesOptions,
+  states = plainStates(),
+  freezes = true,
+): StateDecoder {
+  const decoder = new PiecesDecoder(options, freezes);
+  let encoded: Bytes[] | null = null;
+  return {
+    add(piece) {
+      if (encoded !== null) encoded.push(new Uint8Array(piece));
+      else if (piece.length === 1 && piece[0] === marker) encoded = [];
+      else decoder.add(piece);
+    },
+    end() {
+      if (encoded === null) return decoder.end();
+      try {
+        const state = states.decode(joinBytes(encoded));
+        return freezes ? freezeState(state) : state;
+      } catch (cause) {
+        const text =
+          "the state of release 47d1d0d can't be loaded: give the codecs.states that wrote it";
+        throw new DecodeError(`${text} (${String(cause)})`, { cause });
+      }
+    },
+  };
+}
+
 export async function decodeState(
   pieces: AsyncIterable<Bytes> | Iterable<Bytes>,
-  options: PiecesOptions,
-  states: Pick<Codec<unknown>, 'decode'> = valueCodec({ bytes: 1 << 30, depth: 512 }),
+  ...how: Parameters<typeof stateDecoder>
 ): Promise<unknown> {
-  const decoder = new PiecesDecoder(options);
-  let encoded: Bytes[] | null = null;
-  for await (const piece of pieces) {
-    if (encoded !== null) encoded.push(new Uint8Array(piece));
-    else if (piece.length === 1 && piece[0] === marker) encoded = [];
-    else decoder.add(piece);
-  }
-  if (encoded === null) return decoder.end();
-  try {
-    return freezeState(states.decode(joinBytes(encoded)));
-  } catch (cause) {
-    const text =
-      "the state of release 47d1d0d can't be loaded: give the codecs.states that wrote it";
-    throw new DecodeError(`${text} (${String(cause)})`, { cause });
-  }
+  const decoder = stateDecoder(...how);
+  for await (const piece of pieces) decoder.add(piece);
+  return decoder.end();
 }

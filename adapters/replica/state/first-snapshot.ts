@@ -35,6 +35,10 @@ export function* piecesOfFirstSnapshot(data: Bytes): Generator<Bytes> {
     notes: new Map(),
   });
   yield* sessions;
+  yield* piecesOfEncodedState(state);
+}
+
+export function* piecesOfEncodedState(state: Bytes): Generator<Bytes> {
   yield Uint8Array.of(marker);
   for (let at = 0; at < state.length; at += pieceBytes) yield state.subarray(at, at + pieceBytes);
 }

@@ -36,6 +36,8 @@ export interface ReplayCheckOptions {
   readonly allowsDifferences: boolean;
   /** The source text of the reducer. */
   readonly source: string;
+  /** Begins the mark of a state. Null: only outcomes are marked. */
+  readonly fingerprint?: ((state: unknown) => Fingerprint | null) | undefined;
   readonly isImpure: () => boolean;
   readonly warn: (text: string) => void;
 }
@@ -114,7 +116,7 @@ export class ReplayCheck implements ApplyCheck {
     }
     const { state } = this.expected;
     if (state?.index !== index) return undefined;
-    return inSlices(this.options.versions.state, ({ value }) => {
+    return inSlices(new Fingerprint(this.options.versions.state), ({ value }) => {
       if (value === state.fingerprint) this.stateMark = state;
       else this.onDifference(index, 'state');
       this.expected.state = undefined;
@@ -169,10 +171,12 @@ export class ReplayCheck implements ApplyCheck {
   private markState(): Promise<void> | undefined {
     const { index } = this.outcomes;
     this.isStateMarked = true;
-    return inSlices(this.state, ({ value, work }) => {
+    const { fingerprint = (state) => new Fingerprint(state) } = this.options;
+    const begun = fingerprint(this.state);
+    return inSlices(begun ?? new Fingerprint(null), ({ value, work }) => {
       const pauseMs = Math.min(pause.minimumMs + work / pause.workPerMs, 3_600_000);
       this.dueAt = Math.max(this.dueAt, this.scheduler.now() - burstMs) + pauseMs;
-      this.stateMark = { index, fingerprint: value };
+      this.stateMark = begun && { index, fingerprint: value };
       this.save(true);
     });
   }
@@ -208,8 +212,10 @@ function marksAfter(
 }
 
 /** Calls `use` at once for a small state. For a large one, returns a promise of that call. */
-function inSlices(state: unknown, use: (done: Fingerprint) => void): Promise<void> | undefined {
-  const fingerprint = new Fingerprint(state);
+function inSlices(
+  fingerprint: Fingerprint,
+  use: (done: Fingerprint) => void,
+): Promise<void> | undefined {
   const finish = async (): Promise<void> => {
     const scheduler = currentScheduler();
     do await firstValueFrom(timer(0, scheduler));
