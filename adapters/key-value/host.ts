@@ -19,14 +19,16 @@ import { auditLabels, refuseKeys } from './rights.js';
 /** Lower values save disk space and shorten a restart, but reduce the throughput. */
 export const snapshotAfter = { entries: 10_000, bytes: 128 << 20, commands: 500_000 };
 
-/** The memory of a busy process with an empty store. */
-const processBytes = 128 << 20;
+/** The memory of a busy process with an empty store, without the files that it maps. */
+const processBytes = 64 << 20;
+/** The peak of memory for each byte of the state, with overwrites and snapshots. */
+const memoryPerByte = 1.4;
 
 /** V8's heap limit is at least 256 MiB, also in a smaller container. */
 function defaultStateBytes(): number {
   const memory = (process as Partial<NodeJS.Process>).constrainedMemory?.() ?? 0;
   const free = memory > 0 ? Math.max(memory - processBytes, memory / 8) : Infinity;
-  return Math.min(getHeapStatistics().heap_size_limit, free) / 2;
+  return Math.min(getHeapStatistics().heap_size_limit / 2, free / memoryPerByte);
 }
 
 /** Adds the defaults. Throws a ConfigError. */

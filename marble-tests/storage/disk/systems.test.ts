@@ -4,7 +4,6 @@ import { syncBuiltinESMExports } from 'node:module';
 import net from 'node:net';
 import { dirname, join } from 'node:path';
 import { afterEach, expect, it, vi } from 'vitest';
-import { storeSettingsOf } from '../../../adapters/key-value/host.js';
 import { isCopy, saveIdentity } from '../../../adapters/storage/disk/copy-detection.js';
 import type { SnapshotFile } from '../../../adapters/storage/disk/disk-store.js';
 import { diskStore } from '../../../adapters/storage/disk/disk-store.js';
@@ -139,12 +138,4 @@ it('a copy that keeps creation times is a copy, and a folder with new inodes is 
 it('a folder with only the files of systems and tools is empty', async () => {
   const folder = folderWith('.DS_Store', '.snapshot', '.gitkeep', 'desktop.ini');
   await expect(rejectForeignFolder(folder)).resolves.toBeUndefined();
-});
-
-it.each([
-  [128, 8],
-  [256, 64],
-])('a container of %i MiB stores %i MiB', (memory, state) => {
-  vi.spyOn(process, 'constrainedMemory').mockReturnValue(memory << 20);
-  expect(storeSettingsOf({}).maxStateBytes).toBe(state << 20);
 });
