@@ -4,8 +4,9 @@ import { resolve } from 'node:path';
 import type { Subscription } from 'rxjs';
 import { ConfigError } from '../../lib/config.js';
 import { crc32 } from '../codec/checksum.js';
-import type { StoreNodeOptions } from '../key-value/embedded.js';
 import { hostStore, storeSettingsOf } from '../key-value/host.js';
+import type { StoreNodeOptions } from '../key-value/options.js';
+import { refuseForeignOptions } from '../key-value/options.js';
 import { refuseKeys } from '../key-value/rights.js';
 import { hostOptionsOf } from '../server/program-options.js';
 import type { Authorize } from '../server/security/rights.js';
@@ -52,6 +53,7 @@ export interface AppNode<A extends App> extends LocalApp<A> {
  *     await node.as({ name: 'ann' }).command.hold('A1');
  */
 export function startApp<A extends App>(app: A, options: AppOptions = {}): AppNode<A> {
+  refuseForeignOptions(options);
   // On the node's own port, it would give those pages the whole store.
   if ('origins' in options) throw new ConfigError('origins', 'give it to attach');
   if (options.nodes !== undefined && options.id === undefined) {

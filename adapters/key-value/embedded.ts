@@ -1,28 +1,20 @@
 /** A node of the key-value store in your own process. */
 import { handleOf } from '../replica/handle.js';
 import { hostOptionsOf } from '../server/program-options.js';
-import type { ReplicaOptions } from '../server/replica.js';
 import { KeyValueApplication } from './application.js';
 import { hostStore, storeSettingsOf } from './host.js';
 import type { KeyValueNode } from './local.js';
 import { localTransport } from './local.js';
 import { storeMethods } from './methods.js';
+import type { StoreNodeOptions } from './options.js';
+import { refuseForeignOptions } from './options.js';
 import type { KeyValueCodecs } from './transactions/typed.js';
 
 export { ConfigError } from '../../lib/config.js';
 export { ListenError } from '../server/listen.js';
 export { StoreError } from '../storage/store.js';
 export type { KeyValueNode } from './local.js';
-
-type OfReducer =
-  | ('reducer' | 'initialState' | 'version' | 'previous' | 'migrate' | 'allowReplayDifferences')
-  | ('codecs' | 'authorize' | 'auditName' | 'shrinksState');
-
-/** Those of `replica()` for nodes and certificates. The default `cluster` is `rxraft`. */
-export interface StoreNodeOptions extends Omit<ReplicaOptions<never, never, never>, OfReducer> {
-  /** The limit of all keys and values. Default: half of the limit of the heap. */
-  readonly maxStateBytes?: number;
-}
+export type { StoreNodeOptions } from './options.js';
 
 /**
  * Starts a node with the methods of `keyValueClient`. Its port also serves clients, HTTP and the
@@ -34,6 +26,7 @@ export interface StoreNodeOptions extends Omit<ReplicaOptions<never, never, neve
 export function keyValueNode<Key = string, Value = string>(
   options: StoreNodeOptions & Partial<KeyValueCodecs<Key, Value>>,
 ): KeyValueNode<Key, Value> {
+  refuseForeignOptions(options);
   const { maxStateBytes, warn } = storeSettingsOf(options);
   const application = new KeyValueApplication(maxStateBytes, warn);
   const { cluster = 'rxraft' } = options;

@@ -1,0 +1,39 @@
+/** The options of a store or an app in a user's program. */
+import { ConfigError } from '../../lib/config.js';
+import type { NodeOptions } from '../replica/options.js';
+import type { HostOptions } from '../server/options.js';
+import type { ReplicaOptions } from '../server/replica.js';
+
+type OfReducer =
+  | ('reducer' | 'initialState' | 'version' | 'previous' | 'migrate' | 'allowReplayDifferences')
+  | ('codecs' | 'authorize' | 'auditName' | 'shrinksState');
+
+/** Those of `replica()` for nodes and certificates. The default `cluster` is `rxraft`. */
+export interface StoreNodeOptions extends Omit<ReplicaOptions<never, never, never>, OfReducer> {
+  /** The limit of all keys and values. Default: half of the limit of the heap. */
+  readonly maxStateBytes?: number;
+}
+
+type Foreign = Exclude<OfReducer | keyof HostOptions | keyof NodeOptions, keyof StoreNodeOptions>;
+
+const ofReducer = 'only replica() has this option: remove it';
+const internal = 'there is no such option: remove it';
+
+/** The type requires an entry for each option that the inner layers gain. */
+const refusals: Record<Foreign, string> = {
+  authorize: 'only replica() has this option: give clients roles and prefixes of keys instead',
+  ...{ reducer: ofReducer, initialState: ofReducer, version: ofReducer, previous: ofReducer },
+  ...{ migrate: ofReducer, allowReplayDifferences: ofReducer, codecs: ofReducer },
+  ...{ auditName: ofReducer, shrinksState: ofReducer },
+  ...{ contacts: internal, describe: internal, routes: internal, onPageRequest: internal },
+  ...{ application: internal, store: internal, network: internal, clock: internal },
+  ...{ scheduler: internal, connect: internal, identity: internal, addresses: internal },
+  followAfterHandOverMs: internal,
+};
+
+/** Throws a ConfigError for an option that would replace a part of the node, or be ignored. */
+export function refuseForeignOptions(options: object): void {
+  for (const [name, text] of Object.entries(refusals)) {
+    if (Reflect.get(options, name) !== undefined) throw new ConfigError(name, text);
+  }
+}
