@@ -23,10 +23,11 @@ function version(ofRows: object = {}, ofOthers: object = {}) {
   });
 }
 
-async function filled(numbers: number[]) {
+async function filled(numbers: number[], options: object = {}) {
   const cluster = new SteppedCluster(version(), {
     snapshotEvery: { entries: 4 },
     writeMs: { a: 20, b: 20, c: 20 },
+    ...options,
   });
   for (let at = 0; at < numbers.length; at += 1000) {
     await cluster.settle(cluster.node('a').command.append(numbers.slice(at, at + 1000)));
@@ -129,4 +130,13 @@ it('keeps an old program away from a migrated table', async () => {
   const { command } = await cluster.deploy(version());
   await expect(cluster.settle(command.append([1]))).rejects.toThrow('lacks the migration plusOne');
   expect(await cluster.settle(command.others())).toBe(0);
+});
+
+it('does not blame a refusal on an index whose name has "migration"', async () => {
+  const { cluster } = await filled([1, 1], { limits: { maxPending: 1 } });
+  const { command } = await cluster.deploy(version({ indexes: { emigration: byN } }));
+  await cluster.settle(command.others());
+  await cluster.pass(1000);
+  const calls = cluster.ids.map((id) => cluster.node(id).command.others());
+  await expect(cluster.settle(Promise.all(calls))).rejects.toThrow('pending requests');
 });

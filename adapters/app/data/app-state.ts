@@ -83,7 +83,7 @@ export class AppState extends KeyValueApplication {
     const { start, end } = withPrefix(byTime.prefix + keyOfValue('failed'));
     const anHourAgo = keyOfValue(this.now() - 3_600_000 + keepFailedMs);
     const failed = this.indexes.count({ start: start + anHourAgo, end });
-    const notices = [...this.tables.values()].flatMap((table) => this.obstacleOf(table) ?? []);
+    const notices = this.obstacles();
     if (failed > 0)
       notices.push(`has ${failed} failed among its timers and tasks in the last hour`);
     for (const { name, indexes } of this.tables.values()) {
@@ -140,6 +140,11 @@ export class AppState extends KeyValueApplication {
     const { names, next } = this.progressOf(table);
     const open = next === null ? table.migrations[names.length]?.[0] : names.at(-1);
     return open === undefined ? null : `waits for the migration ${open} of ${table.name}`;
+  }
+
+  /** One for each table that can't be used now. */
+  obstacles(): string[] {
+    return [...this.tables.values()].flatMap((table) => this.obstacleOf(table) ?? []);
   }
 
   /** The indexes are built as the records arrive: piece by piece, and entry by entry. */

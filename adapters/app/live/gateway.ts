@@ -9,6 +9,7 @@ import type { NodeAnswer } from '../../replica/protocol.js';
 import type { ReplicaNode } from '../../replica/replica-node.js';
 import { ownProgram } from '../../rpc/admission.js';
 import type { Failure } from '../../rpc/protocol.js';
+import type { AppState } from '../data/app-state.js';
 import { AppError, codes } from '../errors.js';
 import type { CommandFrame } from '../frames.js';
 import { Lanes } from '../frames.js';
@@ -30,7 +31,10 @@ export class Gateway<S> {
   private readonly waiting = new Set<() => void>();
   private isConfirming = false;
 
-  constructor(readonly node: ReplicaNode<S>) {
+  constructor(
+    readonly node: ReplicaNode<S>,
+    private readonly state: AppState,
+  ) {
     this.scheduler = inBackground(node.scheduler);
   }
 
@@ -80,10 +84,12 @@ export class Gateway<S> {
   private failed(answer: NodeAnswer | Failure, { isTrusted }: Caller): CallOutcome {
     const isRefused = answer.type === 'refused';
     const code = isRefused && answer.reason === 'tooLarge' ? codes.limit : codes.unavailable;
-    const { id, application } = this.node.options;
+    const { id } = this.node.options;
     // A leader that migrates a table makes the forwarding wait, as if there were none.
-    const isHeldUp = this.node.hasLeader && application.notice?.includes('migration') === true;
-    const cause = isHeldUp ? `${id} ${application.notice}` : 'text' in answer && answer.text;
+    const isHeldUp = isRefused && answer.reason === 'noLeader' && this.node.hasLeader;
+    const obstacles = isHeldUp ? this.state.obstacles() : [];
+    const cause =
+      obstacles.length > 0 ? `${id} ${obstacles.join('; ')}` : 'text' in answer && answer.text;
     // The details name nodes and their addresses.
     const text = (isTrusted && cause) || "the server can't take this command now";
     return {

@@ -51,7 +51,7 @@ export class Sessions<S> implements SessionHost {
     readonly node: ReplicaNode<S>,
   ) {
     const { state } = runtime;
-    const gateway = (this.gateway = new Gateway(node));
+    const gateway = (this.gateway = new Gateway(node, state));
     const scheduler = (this.scheduler = gateway.scheduler);
     this.queries = new Queries(runtime, scheduler);
     this.slices = new Slices(scheduler);
