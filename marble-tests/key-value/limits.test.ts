@@ -1,5 +1,5 @@
 /** Bad input, the limits of transactions, and the budget. */
-import { firstValueFrom } from 'rxjs';
+import { delay, firstValueFrom } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import { NotApplied, StateFull } from '../../adapters/key-value/client.js';
 import type { Node } from './clocked-cluster.js';
@@ -138,6 +138,39 @@ describe('the budget', () => {
       expect(await settled(store.deleteRange({ prefix: '' }))).toBe(5);
       expect(await settled(store.compareAndSet('k', 'other', text(400)))).toBe('conflict');
     }
+  });
+
+  /** Returns when b leads, and has logged three of five possible keys, but applied none. */
+  async function afterFailover(): Promise<ClockedCluster> {
+    const cluster = new ClockedCluster({ maxBytes: 500, link: () => delay(10) });
+    const [a, b] = [cluster.node('a'), cluster.node('b')];
+    await pass(2000);
+    void Promise.allSettled(['0', '1', '2'].map((key) => a.put(key, text(67))));
+    await pass(5);
+    cluster.cut$.next(['a']);
+    while (b.requests.tracker.current.role !== 'leader') await pass(1);
+    expect(b.application.bytes).toBe(0);
+    return cluster;
+  }
+
+  it('counts the puts that an earlier leader has logged', async () => {
+    const b = (await afterFailover()).node('b');
+    const puts = ['3', '4', '5'].map((key) => b.put(key, text(67)));
+    expect(await settled(Promise.allSettled(puts))).toMatchObject([
+      { status: 'fulfilled' },
+      { status: 'fulfilled' },
+      { reason: { name: 'StateFull' } },
+    ]);
+    expect(b.application.bytes).toBe(500);
+  });
+
+  it.each(['is cut off', 'stops'])('refuses waiting puts if the new leader %s', async (fault) => {
+    const cluster = await afterFailover();
+    const b = cluster.node('b');
+    cluster.cut$.next(['b']);
+    const put = b.put('3', '');
+    if (fault === 'stops') void b.stop();
+    await expect(settled(put)).rejects.toMatchObject({ outcome: 'notApplied' });
   });
 
   it('allows each kind of deletion in a store beyond it', async () => {

@@ -1,8 +1,9 @@
 /** The requests that only the leader answers. */
-import type { NodeId } from '../../../lib/position.js';
+import { first, merge } from 'rxjs';
+import type { NodeId, Term } from '../../../lib/position.js';
 import type { Receiver } from '../../clock/virtual-time.js';
 import { converting } from '../../clock/virtual-time.js';
-import { ChangeRefused, NotApplied, Refused } from '../../errors.js';
+import { ChangeRefused, NotApplied, NotLeader, Refused } from '../../errors.js';
 import type { LoggedCommand } from './command-log.js';
 import type { MembershipChange, NodeAnswer, NodeRequest } from '../protocol.js';
 import { Barriers } from '../duties/rejoin.js';
@@ -10,6 +11,10 @@ import type { NodeView } from '../node-view.js';
 
 export class LeaderRequests<S> {
   private readonly barriers: Barriers;
+  /** Commands that wait for the entries of earlier leaders. `Admission` limits them. */
+  private readonly held: [LoggedCommand, Receiver<NodeAnswer>][] = [];
+  /** All entries before this term are applied. */
+  private caughtUpTerm: Term | null = null;
 
   constructor(private readonly node: NodeView<S>) {
     this.barriers = new Barriers({
@@ -51,11 +56,44 @@ export class LeaderRequests<S> {
     if (application.propose) {
       return application.propose(command.command, converting(receiver, resultAnswer));
     }
+    if (this.held.length > 0 || this.isBudgetBehind()) return this.hold(command, receiver);
     const admitted = this.admit(command, receiver);
     if (admitted === null) return;
     const answer = converting(admitted, resultAnswer);
     if (application.versions?.logged === 0) this.logVersionThenDispatch(command, answer);
     else machine.requests.dispatch(command, answer);
+  }
+
+  /** The budget counts the entries of earlier leaders only when they are applied. */
+  private isBudgetBehind(): boolean {
+    const { core, state, options, tracker } = this.node;
+    if (this.caughtUpTerm === tracker.current.term) return false;
+    const { log } = core.node;
+    const next = state.machine.appliedIndex + 1;
+    const { term, index } = log.lastPosition;
+    if (next <= index && !log.contains({ term, index: next })) {
+      return Number.isFinite(options.application.budget?.maxBytes);
+    }
+    this.caughtUpTerm = term;
+    return false;
+  }
+
+  private hold(command: LoggedCommand, receiver: Receiver<NodeAnswer>): void {
+    if (this.held.push([command, receiver]) > 1) return;
+    const { applied$, leader$ } = this.node.tracker;
+    const leads = (): boolean => leader$.value === this.node.options.id;
+    merge(applied$, leader$)
+      .pipe(first(() => !leads() || !this.isBudgetBehind(), null))
+      .subscribe(() => {
+        for (const [each, waiting] of this.held.splice(0)) {
+          try {
+            if (leads()) this.dispatch(each, waiting);
+            else waiting.reject(new NotLeader(leader$.value));
+          } catch (error) {
+            waiting.reject(error);
+          }
+        }
+      });
   }
 
   private admit<T>(
