@@ -16,7 +16,10 @@ import {
   switchMap,
   timer,
 } from 'rxjs';
+import { CommandFailed } from '../errors.js';
 import { fieldsOf, oldFormats } from '../state-machine/old-format.js';
+import { claimUpgrade } from '../state-machine/upgrade-gate.js';
+import { afterUpgrade, entryOf, removedName, requireRoom, without } from './removal.js';
 import { requireNumbers, requireStorableName } from './slices.js';
 import type { ReplicaPart, Slice } from './slices.js';
 import { cancellable, whileLeader } from './while-leader.js';
@@ -36,14 +39,31 @@ export interface JobClaim {
  */
 const knownFirings = 200;
 
+/** The marks of this many removed jobs are kept, so that their firings do not run again. */
+const knownRemovals = 1000;
+const removedPrefix = `${removedName}:`;
+
+interface JobRemoval {
+  readonly job: null;
+  /** Null removes nothing. */
+  readonly remove?: string | null;
+}
+
 /** The result is true for the first mark of a firing, and false for all others. */
 export const jobs: Slice<Jobs, JobClaim, boolean> = {
   initialState: {},
-  reducer(state, { job, firing }) {
+  reducer(state, command: JobClaim | JobRemoval) {
+    if (command.job === null && command.remove !== undefined && claimUpgrade()) {
+      const rest = command.remove === null ? state : withoutJob(state, command.remove);
+      return { state: rest, result: rest !== state };
+    }
+    const { job, firing } = command as JobClaim;
     requireStorableName(job);
     requireNumbers({ firing });
     const known = firingsOf(state, job);
-    if (known.includes(firing)) return { state, result: false };
+    const wasRemoved = firingsOf(state, removedPrefix + job).includes(firing) && claimUpgrade();
+    if (known.includes(firing) || wasRemoved) return { state, result: false };
+    if (known.length === 0) requireRoom(Object.keys(state), 'call removeJob for unused jobs');
     return { state: { ...state, [job]: [...known, firing].slice(-knownFirings) }, result: true };
   },
 };
@@ -53,8 +73,27 @@ oldFormats.set(jobs.reducer, {
   command: () => false,
 });
 
-const firingsOf = (state: Jobs, job: string): readonly number[] =>
-  (Object.hasOwn(state, job) ? state[job] : undefined) ?? [];
+const firingsOf = (state: Jobs, job: string): readonly number[] => entryOf(state, job) ?? [];
+
+function withoutJob(state: Jobs, job: string): Jobs {
+  requireStorableName(job);
+  if (!Object.hasOwn(state, job)) return state;
+  const name = removedPrefix + job;
+  const marks = [...firingsOf(state, name), ...firingsOf(state, job)].slice(-knownFirings);
+  const others = Object.keys(state).filter(
+    (each) => each.startsWith(removedPrefix) && each !== name,
+  );
+  return { ...without(state, [job, name, ...others.slice(0, 1 - knownRemovals)]), [name]: marks };
+}
+
+/**
+ * Removes a job from the state, and resolves with whether it was there. End its `runOnce` on all
+ * nodes first: a new firing adds the job again. Rejects as `dispatch` does, and with a NotApplied
+ * until all members can remove jobs.
+ */
+export function removeJob(r: ReplicaPart<Jobs, JobClaim, boolean>, job: string): Promise<boolean> {
+  return afterUpgrade(r, { job: null, remove: null }, { remove: job });
+}
 
 /**
  * The latest marks that belong to the schedule of `firing`. Another period multiplies numbers that
@@ -152,26 +191,29 @@ class JobRuns<T> {
     this.latest = firing;
     const { known } = this;
     const first = Math.min(...sameSchedule(known, firing));
+    const done = [...known, ...firingsOf(this.r.state, removedPrefix + this.job)];
     const missed = Array.from({ length: catchUp }, (_, at) => firing - catchUp + at);
     return [...missed.filter((each) => each > first), firing].filter(
-      (each) => !known.includes(each) && !this.running.has(each),
+      (each) => !done.includes(each) && !this.running.has(each),
     );
   }
 
   run(firing: number): Observable<T> {
     this.running.add(firing);
     const run$ = this.options.atLeastOnce ? this.atLeastOnce(firing) : this.atMostOnce(firing);
-    return run$.pipe(finalize(() => this.running.delete(firing)));
+    return run$.pipe(
+      catchError((error: unknown) => {
+        this.options.onError(error, firing);
+        return EMPTY;
+      }),
+      finalize(() => this.running.delete(firing)),
+    );
   }
 
   private atMostOnce(firing: number): Observable<T> {
     return this.mark(firing).pipe(
       filter(Boolean),
       switchMap(() => this.attempt(firing)),
-      catchError((error: unknown) => {
-        this.options.onError(error, firing);
-        return EMPTY;
-      }),
     );
   }
 
@@ -181,7 +223,8 @@ class JobRuns<T> {
       return this.latest - firing > this.options.catchUp ? EMPTY : this.backOff(failures);
     };
     // A new leader repeats only firings after a mark, so first mark the previous one as done.
-    const begin$ = sameSchedule(this.known, firing).length === 0 ? this.mark(firing - 1) : EMPTY;
+    const begin$ =
+      sameSchedule(this.known, firing).length === 0 ? this.mark(firing - 1, firing) : EMPTY;
     return concat(
       begin$.pipe(ignoreElements()),
       this.attempt(firing).pipe(retry({ delay })),
@@ -198,9 +241,18 @@ class JobRuns<T> {
   }
 
   /** Emits whether the firing was not marked before. */
-  private mark(firing: number): Observable<boolean> {
+  private mark(firing: number, run: number = firing): Observable<boolean> {
     return defer(() => this.r.dispatch({ job: this.job, firing })).pipe(
-      retry({ delay: (_, failures) => this.backOff(failures) }),
+      retry({
+        delay: (error: unknown, failures) => {
+          // A refusal can end: when there is room, or when the version with this slice is active.
+          if (error instanceof CommandFailed) {
+            if (this.latest - run > this.options.catchUp) throw error;
+            this.options.onError(error, run);
+          }
+          return this.backOff(failures);
+        },
+      }),
     );
   }
 

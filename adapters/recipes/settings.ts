@@ -9,11 +9,13 @@ import {
   startWith,
   takeUntil,
 } from 'rxjs';
+import { claimUpgrade } from '../state-machine/upgrade-gate.js';
+import { afterUpgrade, removedName, requireRoom, without } from './removal.js';
 import { requireStorableName } from './slices.js';
 import type { ReplicaPart, Slice } from './slices.js';
 import { caughtUp, endOf } from './while-leader.js';
 
-/** The value of a setting, and how often it was set. At version 0 the value is the default. */
+/** The value of a setting, and a version that grows. At version 0 the value is the default. */
 export interface Setting<Value = unknown> {
   readonly value: Value;
   readonly version: number;
@@ -35,6 +37,18 @@ export interface SettingResult {
   readonly version: number;
 }
 
+interface SettingRemoval {
+  readonly name: null;
+  /** Null removes nothing. */
+  readonly remove?: Omit<SettingChange, 'value'> | null;
+  /** Adds a setting after a removal. An older observer would give it another version. */
+  readonly add?: SettingChange;
+}
+
+/** New settings begin above the version of all removed ones, so a late change can't match them. */
+const highestRemoved = (state: Settings): number =>
+  (state[removedName] as { readonly highest?: number } | undefined)?.highest ?? 0;
+
 const versionOf = (state: Settings, name: string): number =>
   Object.hasOwn(state, name) ? (state[name]?.version ?? 0) : 0;
 
@@ -44,18 +58,46 @@ const versionOf = (state: Settings, name: string): number =>
  */
 export const settings: Slice<Settings, SettingChange, SettingResult> = {
   initialState: {},
-  reducer(state, { name, value, version }) {
-    requireStorableName(name);
+  reducer(state, command: SettingChange | SettingRemoval) {
+    if (command.name === null && command.remove !== undefined && claimUpgrade())
+      return remove(state, command.remove);
+    const isAdded = command.name === null && highestRemoved(state) > 0;
+    const { name, value, version } = (
+      isAdded ? (command.add ?? command) : command
+    ) as SettingChange;
+    requireName(state, name);
     const present = versionOf(state, name);
     const isDone = version === null || version === present;
     if (!isDone) return { state, result: { isDone, version: present } };
-    const next = present + 1;
+    if (present === 0) requireRoom(Object.keys(state), 'remove unused settings');
+    const next = (present || highestRemoved(state)) + 1;
     return {
       state: { ...state, [name]: { value, version: next } },
       result: { isDone, version: next },
     };
   },
 };
+
+function requireName(state: Settings, name: string): void {
+  requireStorableName(name);
+  if (name === removedName && highestRemoved(state) > 0)
+    throw new RangeError(`the name ${name} is reserved`);
+}
+
+function remove(
+  state: Settings,
+  removal: Omit<SettingChange, 'value'> | null,
+): { readonly state: Settings; readonly result: SettingResult } {
+  const result = { isDone: true, version: 0 };
+  if (removal === null) return { state, result };
+  requireName(state, removal.name);
+  const version = versionOf(state, removal.name);
+  if (version === 0) return { state, result };
+  if (version !== (removal.version ?? version))
+    return { state, result: { isDone: false, version } };
+  const removed = { value: null, version: 0, highest: Math.max(version, highestRemoved(state)) };
+  return { state: { ...without(state, [removal.name]), [removedName]: removed }, result };
+}
 
 /** The setting was not set, because its version is not the expected one. */
 export class SettingChanged extends Error {
@@ -93,6 +135,12 @@ export interface LiveSettings<T extends object> {
    * for a value that `validate` refuses, and as `dispatch` of a replica does.
    */
   set<N extends keyof T & string>(name: N, value: T[N], version?: number): Promise<number>;
+  /**
+   * Removes a setting, also one that the defaults no longer have. It then has its default, at
+   * version 0. Takes `version` and rejects as `set` does, and with a NotApplied until all members
+   * can remove settings.
+   */
+  remove(name: string, version?: number): Promise<void>;
 }
 
 /**
@@ -138,9 +186,21 @@ export function liveSettings<T extends object>(
     set: async (name, value, version) => {
       const problem = validate(name, value);
       if (problem !== null) throw new RangeError(`${name}: ${problem}`);
-      const result = await r.dispatch({ name, value, version: version ?? null });
+      // Unlike `r.state`, this does not warn while the node loads.
+      let state: Settings = {};
+      r.state$
+        .subscribe({ next: (loaded) => (state = loaded), error: () => undefined })
+        .unsubscribe();
+      const change = { name, value, version: version ?? null };
+      const isAdded = highestRemoved(state) > 0 && versionOf(state, name) === 0;
+      const result = await r.dispatch(isAdded ? ({ name: null, add: change } as never) : change);
       if (!result.isDone) throw new SettingChanged(name, result.version);
       return result.version;
+    },
+    remove: async (name, version) => {
+      const fields = { remove: { name, version: version ?? null } };
+      const result = await afterUpgrade(r, { name: null, remove: null }, fields);
+      if (!result.isDone) throw new SettingChanged(name, result.version);
     },
   };
 }

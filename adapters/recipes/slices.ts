@@ -100,6 +100,12 @@ function stateOf(state: Readonly<Record<string, unknown>>, parts: Slices, name: 
 
 /** By the `state$` of a slice. */
 const paths = new WeakMap<object, readonly string[]>();
+const roots = new WeakMap<object, object>();
+
+/** The same object for a replica and all its slices. */
+export function rootOf({ state$ }: { readonly state$: object }): object {
+  return roots.get(state$) ?? state$;
+}
 
 /** The names that lead from a replica to one of its slices. Empty for the replica itself. */
 export function pathOf({ state$ }: { readonly state$: object }): readonly string[] {
@@ -116,6 +122,7 @@ export function slice<S extends Slices, Name extends keyof S & string>(
   const { id, scheduler, status$, dispatch, read } = whole;
   const partOf = (state: SlicesState<S>): State => stateOf(state, parts, name) as State;
   const state$ = whole.select(partOf);
+  roots.set(state$, rootOf(whole));
   paths.set(state$, [...pathOf(whole), name]);
   return {
     ...{ id, scheduler, status$, state$ },

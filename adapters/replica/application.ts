@@ -13,6 +13,7 @@ import type { CommandPosition } from '../state-machine/options.js';
 import { requireOutcome } from '../state-machine/options.js';
 import { oldFormatAdvice } from '../state-machine/old-format.js';
 import { PurityWarning, sourceOf } from '../state-machine/purity.js';
+import { withUpgrade } from '../state-machine/upgrade-gate.js';
 import type { VersionedReducer } from '../state-machine/versions.js';
 import { VersionedState } from '../state-machine/versions.js';
 import { unpackBatch } from './requests/command-log.js';
@@ -39,6 +40,8 @@ export interface Applied {
 export interface ApplicationUpgrade {
   /** Part of the replicated state. */
   isDone: boolean;
+  /** False: no command has needed it yet, so older nodes can still return. Default true. */
+  readonly isWanted?: boolean;
   /** The members that were older or silent when this node asked last. */
   awaited: readonly NodeId[];
 }
@@ -152,6 +155,11 @@ export function codecsOf<Command, Result>(
 export class ReducerApplication<State, Command, Result> implements Application {
   readonly versions: VersionedState<State, Command, Result>;
   readonly replay: ReplayCheck;
+  readonly upgrade: ApplicationUpgrade & { isWanted: boolean } = {
+    isDone: false,
+    isWanted: false,
+    awaited: [],
+  };
   private readonly immutable: ImmutableCollection | null;
   private readonly purity: PurityWarning;
   private readonly slowReducer: SlowReducerWarning;
@@ -206,7 +214,9 @@ export class ReducerApplication<State, Command, Result> implements Application {
       this.warn(`the log has ${oldFormatAdvice}`);
     }
     const begin = this.slowReducer.sampleNextCommand() ? performance.now() : null;
-    const outcome = this.purity.run(() => this.versions.run(command, at));
+    const outcome = withUpgrade(this.upgrade, () =>
+      this.purity.run(() => this.versions.run(command, at)),
+    );
     if (begin !== null) this.slowReducer.onApplied(performance.now() - begin, before);
     requireOutcome(outcome, before);
     // Checked first: what can't be sent or stored refuses the command on every node alike.

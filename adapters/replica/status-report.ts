@@ -45,7 +45,8 @@ export function nodeStatusOf<S>(node: NodeParts<S> | NodeView<S>): NodeStatus {
     ...(versions !== undefined && versions.newest > 1 && { reducer: versions.status }),
     ...(tracker.checksum !== null && { state: tracker.checksum }),
     ...(history$.value !== null && { history: history$.value }),
-    ...(upgrade?.isDone === false && { upgradeAwaits: [...upgrade.awaited] }),
+    ...(upgrade?.isDone === false &&
+      upgrade.isWanted !== false && { upgradeAwaits: [...upgrade.awaited] }),
     logFormat: upgradeVersion,
     keepsNotes: true,
   };

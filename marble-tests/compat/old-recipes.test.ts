@@ -5,7 +5,7 @@ import { locks as oldLocks } from '../../adapters/compat/recipes/locks.js';
 import { rates as oldRates } from '../../adapters/compat/recipes/rate-lease.js';
 import { jobs } from '../../adapters/recipes/jobs.js';
 import { locks } from '../../adapters/recipes/locks.js';
-import { rates } from '../../adapters/recipes/rate-limit.js';
+import { rates } from '../../adapters/recipes/rates.js';
 import { slices } from '../../adapters/recipes/slices.js';
 import { codecsOf, ReducerApplication } from '../../adapters/replica/application.js';
 

@@ -6,7 +6,7 @@ import type { Committed } from '../../adapters/recipes/effects.js';
 import { effects, maxDue, withEffects } from '../../adapters/recipes/effects.js';
 import { jobs } from '../../adapters/recipes/jobs.js';
 import { lock, locks, whileLocked } from '../../adapters/recipes/locks.js';
-import { rateLease, rates } from '../../adapters/recipes/rate-limit.js';
+import { rateLease, rates } from '../../adapters/recipes/index.js';
 import { settings } from '../../adapters/recipes/settings.js';
 import { slice, slices } from '../../adapters/recipes/slices.js';
 import { ReplicaCluster, settled } from '../replica/replica-cluster.js';

@@ -1,10 +1,18 @@
 /** The recipes of both versions on one log. */
-import { defer, finalize, merge, of, repeat, timer } from 'rxjs';
-import { afterEach, expect, it, vi } from 'vitest';
+import { defer, finalize, lastValueFrom, merge, of, repeat, timer } from 'rxjs';
+import { afterAll, afterEach, expect, it, onTestFinished, vi } from 'vitest';
+import { WebSocket } from 'ws';
 import * as recipes from '../../adapters/recipes/index.js';
+import type * as Observers from '../../adapters/replica/observe.js';
+import type * as Replicas from '../../adapters/server/replica.js';
+import { withUpgrade } from '../../adapters/state-machine/upgrade-gate.js';
+import { cleanUp, temporaryFolder } from '../cluster/cluster.js';
+import { freeAddresses } from '../free-addresses.js';
 import { ReplicaCluster } from '../replica/replica-cluster.js';
-import { release } from './versions.js';
+import type { Version } from './versions.js';
+import { current, release } from './versions.js';
 
+afterAll(cleanUp);
 afterEach(() => vi.useRealTimers());
 
 it('both versions apply all commands alike, and never hold a lock together', async () => {
@@ -37,6 +45,78 @@ it('both versions apply all commands alike, and never hold a lock together', asy
   await cluster.stop();
   expect(counts).toEqual(Array.from({ length: 12 }, () => 1));
   const before = old.slices(partsOf(old));
-  for (const input of reducer.mock.calls)
-    expect(whole.reducer(...input)).toEqual(before.reducer(...input));
+  const upgrade = { isDone: false, isWanted: false };
+  const outcomeOf = (reduce: () => unknown): unknown => {
+    try {
+      return withUpgrade(upgrade, reduce);
+    } catch (error) {
+      return error;
+    }
+  };
+  let state = whole.initialState;
+  const log = new Map(
+    reducer.mock.calls.map(([, command, at]) => [JSON.stringify(at), { command, at }]),
+  );
+  for (const { command, at } of log.values()) {
+    const outcome = outcomeOf(() => whole.reducer(state, command, at));
+    expect(outcome).toEqual(outcomeOf(() => before.reducer(state, command, at)));
+    if (!(outcome instanceof Error)) ({ state } = outcome as { state: typeof state });
+  }
+});
+
+it('names are removed only after the last node is upgraded, and old observers follow', async () => {
+  const [a = '', b = ''] = await freeAddresses(2);
+  const folders = { a: temporaryFolder(), b: temporaryFolder() };
+  const start = async (version: Version, id: 'a' | 'b') => {
+    const own = await version.import<typeof recipes>('rxraft/recipes');
+    const parts = { jobs: own.jobs, rates: own.rates, settings: own.settings };
+    const whole = own.slices(parts);
+    const node = (await version.import<typeof Replicas>('rxraft/replica')).replica({
+      ...{ ...whole, id, nodes: { a, b }, folder: folders[id], timeoutMs: 60_000 },
+    });
+    onTestFinished(() => node.stop().catch(() => undefined));
+    const [jobs, rates] = [own.slice(node, parts, 'jobs'), own.slice(node, parts, 'rates')];
+    const live = own.liveSettings(own.slice(node, parts, 'settings'), { size: 1 });
+    return { own, whole, node, jobs, rates, live, read: () => node.read((state) => state) };
+  };
+  const eventually = (check: () => unknown) => vi.waitFor(check, { timeout: 60_000 });
+  const [old, mixed] = [await start(release, 'a'), await start(current, 'b')];
+  const ended = { key: 'k', window: 1, ageMs: 9e9, want: 1, limit: 1, windowMs: Infinity };
+  await old.rates.dispatch(ended);
+  await old.rates.dispatch(ended);
+  await old.jobs.dispatch({ job: 'j', firing: 1 });
+  await old.live.set('size', 2);
+  const before = await old.read();
+  const { observe } = await release.import<typeof Observers>('rxraft/client');
+  let observed: unknown;
+  const observing = observe([`ws://${b}`], { ...old.whole, webSocket: WebSocket }).state$.subscribe(
+    (state) => (observed = state),
+  );
+  onTestFinished(() => observing.unsubscribe());
+  const options = { key: 'new', limit: 1, windowMs: 600_000 };
+  const isAllowed = mixed.own.rateLease(mixed.rates, options);
+  await expect(mixed.live.remove('size')).rejects.toThrow('upgrade, start or remove');
+  await expect(mixed.jobs.dispatch({ job: null, remove: 'j' } as never)).rejects.toThrow('a name');
+  expect([await old.read(), await mixed.read()]).toEqual([before, before]);
+
+  await old.node.stop();
+  const upgraded = await start(current, 'a');
+  upgraded.own.rateLease(upgraded.rates, options);
+  await eventually(() => mixed.live.remove('size'));
+  await eventually(() => expect(mixed.rates.state).not.toHaveProperty('k'));
+  await eventually(() => expect(observed).toEqual(mixed.node.state));
+  for (const change of [isAllowed, () => mixed.live.set('size', 3)]) {
+    await change();
+    await eventually(() => expect(observed).toEqual(mixed.node.state));
+  }
+
+  await upgraded.read();
+  await current.rxraft('snapshot', '--nodes', a);
+  await upgraded.node.stop();
+  const returned = await start(release, 'a');
+  await expect(lastValueFrom(returned.node.state$)).rejects.toThrow('format');
+  await returned.node.stop().catch(() => undefined);
+  const restarted = await start(current, 'a');
+  expect(await mixed.own.removeJob(mixed.jobs, 'j')).toBe(true);
+  expect((await restarted.read()).jobs).toEqual({ 'rxraft:removed:j': [1] });
 });

@@ -1,6 +1,18 @@
 /** Logs that all members can apply the newer commands of the application. */
 import type { Observable } from 'rxjs';
-import { EMPTY, exhaustMap, finalize, ignoreElements, map, takeWhile, timer } from 'rxjs';
+import {
+  EMPTY,
+  exhaustMap,
+  filter,
+  finalize,
+  ignoreElements,
+  map,
+  startWith,
+  switchMap,
+  take,
+  takeWhile,
+  timer,
+} from 'rxjs';
 import { uniqueNodes } from '../../../lib/cluster-config.js';
 import type { NodeView } from '../node-view.js';
 import { askMembers } from '../peers.js';
@@ -30,7 +42,11 @@ export function upgradeLog<S>(node: NodeView<S>): Observable<never> {
     // A former leader must not name members that were upgraded since.
     finalize(() => (upgrade.awaited = [])),
   );
-  return tracker.whileLeader(due$).pipe(
+  return tracker.applied$.pipe(
+    startWith(0),
+    filter(() => upgrade.isWanted !== false),
+    take(1),
+    switchMap(() => tracker.whileLeader(due$)),
     exhaustMap(() => propose().catch(() => undefined)),
     ignoreElements(),
   );

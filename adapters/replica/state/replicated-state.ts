@@ -6,7 +6,7 @@ import type { LogIndex, NodeId } from '../../../lib/position.js';
 import { DecodeError } from '../../codec/message-pack.js';
 import { errorMessage } from '../../errors.js';
 import type { CommandPosition } from '../../state-machine/options.js';
-import type { Application, Applied, Pieces } from '../application.js';
+import type { Application, ApplicationUpgrade, Applied, Pieces } from '../application.js';
 import type { LoggedCommand, LogItem, RequestId } from '../requests/command-log.js';
 import { parseRequestId } from '../requests/command-log.js';
 import { RecentCommands } from '../recent-commands.js';
@@ -71,7 +71,14 @@ export class ReplicatedState {
     const sessions = this.sessions.pieces();
     const version = this.application.versions?.logged ?? 1;
     const { addresses, notes } = this;
-    const head = packHead({ sessionPieces: sessions.length, version, addresses, notes });
+    const isUpgraded = this.reducerUpgrade?.isDone === true;
+    const head = packHead({
+      sessionPieces: sessions.length,
+      version,
+      isUpgraded,
+      addresses,
+      notes,
+    });
     return concat([head], sessions, this.application.snapshot(reuseBuffer));
   }
 
@@ -88,12 +95,13 @@ export class ReplicatedState {
       return value;
     };
     try {
-      const { addresses, notes, sessionPieces, version } = headOf(await next());
+      const { addresses, notes, sessionPieces, version, isUpgraded } = headOf(await next());
       const sessions = new SessionTable();
       for (let left = sessionPieces; left > 0; left -= 1) sessions.restore(await next());
       const replace = await this.application.restore(rest, version);
       return () => {
         replace();
+        if (this.reducerUpgrade) this.reducerUpgrade.isDone = isUpgraded === true;
         this.hasData = true;
         this.addresses = addresses;
         // The snapshot of an older node may lack the identity.
@@ -104,6 +112,11 @@ export class ReplicatedState {
     } finally {
       await rest.return();
     }
+  }
+
+  /** Other applications save their upgrade in their own pieces. */
+  private get reducerUpgrade(): ApplicationUpgrade | undefined {
+    return this.application.versions && this.application.upgrade;
   }
 
   private applyControlItem(item: Exclude<LogItem, LoggedCommand>, index: LogIndex): void {

@@ -8,6 +8,8 @@ import { applyNote, fieldsOfNote, noteOf } from './notes.js';
 /** The second format has the version of the reducer. The first one is for version 1. */
 const snapshotFormat = 1;
 const versionedFormat = 2;
+/** As the second, after the upgrade of a reducer's log. Older nodes must refuse it. */
+const upgradedFormat = 3;
 
 /** The snapshot before the first entry, for programs that don't know the initial state. */
 export const initialSnapshot: readonly Uint8Array[] = [pack([versionedFormat, 0, 0])];
@@ -16,13 +18,16 @@ interface SnapshotHead {
   readonly sessionPieces: number;
   /** Of the reducer. */
   readonly version: number;
+  readonly isUpgraded?: boolean;
   readonly addresses: Map<NodeId, string>;
   readonly notes: Map<string, string>;
 }
 
-export function packHead({ sessionPieces, version, addresses, notes }: SnapshotHead): Uint8Array {
-  const counts = [sessionPieces, ...(version === 1 ? [] : [version])];
-  const format = version === 1 ? snapshotFormat : versionedFormat;
+export function packHead(head: SnapshotHead): Uint8Array {
+  const { sessionPieces, version, addresses, notes, isUpgraded = false } = head;
+  const olderFormat = version === 1 ? snapshotFormat : versionedFormat;
+  const format = isUpgraded ? upgradedFormat : olderFormat;
+  const counts = [sessionPieces, ...(format === snapshotFormat ? [] : [version])];
   const noted = [...notes].flatMap(([note, value]) => fieldsOfNote({ note, value }));
   return pack([format, ...counts, ...[...addresses].flat(), ...noted]);
 }
@@ -30,13 +35,14 @@ export function packHead({ sessionPieces, version, addresses, notes }: SnapshotH
 /** Reads the first piece of a snapshot. Throws a DecodeError if this program can't read it. */
 export function headOf(piece: Uint8Array): SnapshotHead {
   const [format, sessionPieces, ...fields] = unpackList(piece);
-  if (format !== snapshotFormat && format !== versionedFormat) {
+  const isUpgraded = format === upgradedFormat;
+  if (format !== snapshotFormat && format !== versionedFormat && !isUpgraded) {
     throw new DecodeError(
       `this version of the program can not read the snapshot, of format ${formatOf(format)}: ` +
         'start the node with the version that wrote it',
     );
   }
-  const version = format === versionedFormat ? naturalOf(fields.shift()) : 1;
+  const version = format === snapshotFormat ? 1 : naturalOf(fields.shift());
   const addresses = new Map<NodeId, string>();
   const notes = new Map<string, string>();
   for (let at = 0; at < fields.length; at += 2) {
@@ -48,5 +54,5 @@ export function headOf(piece: Uint8Array): SnapshotHead {
     if (note === null) addresses.set(id, address);
     else applyNote(notes, note);
   }
-  return { sessionPieces: naturalOf(sessionPieces), version, addresses, notes };
+  return { sessionPieces: naturalOf(sessionPieces), version, isUpgraded, addresses, notes };
 }

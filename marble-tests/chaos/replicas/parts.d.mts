@@ -1,7 +1,7 @@
 import type { WithEffects, EffectCommand } from '../../../adapters/recipes/effects.js';
 import type { JobClaim, Jobs } from '../../../adapters/recipes/jobs.js';
 import type { LockCommand, LockResult, Locks } from '../../../adapters/recipes/locks.js';
-import type { RateRequest, RateResult, Rates } from '../../../adapters/recipes/rate-limit.js';
+import type { RateRequest, RateResult, Rates } from '../../../adapters/recipes/rates.js';
 import type { SettingChange, SettingResult, Settings } from '../../../adapters/recipes/settings.js';
 import type { Slice, SliceCommand, SlicesState } from '../../../adapters/recipes/slices.js';
 import type { VersionedReducer } from '../../../adapters/server/replica.js';
