@@ -21,6 +21,7 @@ import type { RecentCommands } from './recent-commands.js';
 import type { Budget } from './state/budget.js';
 import { budgetNotice } from './state/budget.js';
 import { decodeState } from './state/decode-state.js';
+import { type FirstRules, firstRulesOf } from './state/first-rules.js';
 import type { StateMemory } from './state/heap-admission.js';
 import { HeapAdmission } from './state/heap-admission.js';
 import { ReplayCheck } from './state/replay-check.js';
@@ -60,7 +61,7 @@ export interface NodeView {
  */
 export interface Application {
   /** Throws to refuse a command; the state must then be as before. */
-  apply(command: Uint8Array, at: CommandPosition): Applied;
+  apply(command: Uint8Array, at: CommandPosition, hasCustomId?: boolean): Applied;
   /**
    * The state as it is at the call. Its pieces are made one after the other, while later commands
    * are applied; each should take at most a few milliseconds. `reuseBuffer`: each piece is valid
@@ -161,6 +162,7 @@ export class ReducerApplication<State, Command, Result> implements Application {
     awaited: [],
   };
   private readonly immutable: ImmutableCollection | null;
+  private readonly first: FirstRules | undefined;
   private readonly purity: PurityWarning;
   private readonly slowReducer: SlowReducerWarning;
   private readonly admission: HeapAdmission<Command> | null;
@@ -176,7 +178,8 @@ export class ReducerApplication<State, Command, Result> implements Application {
     private readonly memory: StateMemory<Command> | null = null,
   ) {
     const warn = (text: string): void => this.warn(text);
-    this.versions = new VersionedState(reducer);
+    this.first = firstRulesOf(codecs);
+    this.versions = new VersionedState(reducer, !this.first);
     this.immutable = findImmutable(this.versions.initialStates);
     const source = sourceOf(reducer.reducer);
     this.purity = new PurityWarning(warn, source);
@@ -184,6 +187,7 @@ export class ReducerApplication<State, Command, Result> implements Application {
       versions: this.versions,
       allowsDifferences: reducer.allowReplayDifferences === true,
       source,
+      fingerprint: this.first?.fingerprint,
       isImpure: () => this.purity.hasWarned,
       warn,
     });
@@ -205,9 +209,11 @@ export class ReducerApplication<State, Command, Result> implements Application {
     return this.memory ? budgetNotice(this.memory.heap.budget(), remedy) : undefined;
   }
 
-  apply(bytes: Uint8Array, at: CommandPosition): Applied {
+  apply(bytes: Uint8Array, at: CommandPosition, hasCustomId = false): Applied {
+    const { first } = this;
     const before = this.versions.state;
-    const command = freeze(this.codecs.commands.decode(bytes));
+    const command = this.codecs.commands.decode(bytes);
+    if (!first) freeze(command);
     // Only a warning: any client can send such a command, and it must not end the cluster.
     if (!this.hasOldCommands && this.versions.isOldCommand(command)) {
       this.hasOldCommands = true;
@@ -220,10 +226,10 @@ export class ReducerApplication<State, Command, Result> implements Application {
     if (begin !== null) this.slowReducer.onApplied(performance.now() - begin, before);
     requireOutcome(outcome, before);
     // Checked first: what can't be sent or stored refuses the command on every node alike.
-    const result = this.encoded(outcome.result);
-    this.versions.state = freezeState(outcome.state);
+    const result = this.encoded(outcome.result, hasCustomId ? undefined : first?.lostResult);
+    this.versions.state = first ? outcome.state : freezeState(outcome.state);
     this.replay.onResult(at, outcome.result);
-    return { result, isChanged: outcome.state !== before };
+    return { result, isChanged: outcome.state !== before || first !== undefined };
   }
 
   describe(bytes: Uint8Array): string {
@@ -241,13 +247,14 @@ export class ReducerApplication<State, Command, Result> implements Application {
   }
 
   snapshot(): Iterable<Uint8Array> {
-    return encodePieces(this.versions.state, { immutable: this.immutable });
+    return (this.first?.encode ?? encodePieces)(this.versions.state, { immutable: this.immutable });
   }
 
   async restore(pieces: Pieces, version: number): Promise<() => void> {
     this.versions.require(version);
     if (version === 0) return () => undefined;
-    const state = await decodeState(pieces, { immutable: this.immutable }, this.codecs.states);
+    const { immutable, codecs, first } = this;
+    const state = await decodeState(pieces, { immutable }, codecs.states, !first);
     this.versions.requireReadable(state, version);
     return () => this.versions.replace(state, version);
   }
@@ -261,24 +268,26 @@ export class ReducerApplication<State, Command, Result> implements Application {
   }
 
   checksums(): Iterable<number | null> {
-    return checksumsOf(this.versions.state, this.immutable, (text) => this.warn(text));
+    const lazy = checksumsOf(this.versions.state, this.immutable, (text) => this.warn(text));
+    return this.first?.checksums(lazy) ?? lazy;
   }
 
-  private encoded(result: Result): Uint8Array {
+  private encodeCached(result: Result): Uint8Array {
     const isConstant = result === null || result === undefined || typeof result === 'boolean';
-    if (!isConstant) return this.encodeUncached(result);
+    if (!isConstant) return this.codecs.results.encode(result);
     let bytes = this.constantResults.get(result);
     if (bytes === undefined) {
-      bytes = this.encodeUncached(result);
+      bytes = this.codecs.results.encode(result);
       this.constantResults.set(result, bytes);
     }
     return bytes;
   }
 
-  private encodeUncached(result: Result): Uint8Array {
+  private encoded(result: Result, fallback: Uint8Array | undefined): Uint8Array {
     try {
-      return this.codecs.results.encode(result);
+      return this.encodeCached(result);
     } catch (cause) {
+      if (fallback !== undefined) return fallback;
       throw new TypeError(`the result can't be encoded: ${errorMessage(cause)}`, { cause });
     }
   }

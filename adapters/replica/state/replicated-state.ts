@@ -148,7 +148,7 @@ export class ReplicatedState {
       return { result: earlier.result, isChanged: false };
     }
     try {
-      const applied = this.application.apply(command, at);
+      const applied = this.application.apply(command, at, typeof requestId === 'string');
       this.sessions.add(id, { digest, result: applied.result });
       return applied;
     } catch (error) {
