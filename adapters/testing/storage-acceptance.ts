@@ -109,6 +109,18 @@ function recoveryTests(on: On): void {
     });
   }
 
+  on('recovers many appends in the order of their indexes', async (backend) => {
+    // Keys that are sorted as text put 100 before 99.
+    const appends = Array.from({ length: 120 }, (_, at) => ({
+      entries: after({ term: 1, index: at + 1 }, command(at)),
+    }));
+    const writes = [{ ...vote(1), entries: after(origin, term(1)) }, ...appends];
+    const run = new Run(await backend.open());
+    for (const write of writes) run.persist(write);
+    await run.close();
+    await expectContent(backend, writes, 'all of them');
+  });
+
   on('recovers commands and snapshots byte for byte', async (backend) => {
     const text = new TextEncoder().encode('{"__proto__":{"a":1},"constructor":0}');
     const all = Uint8Array.from({ length: 256 }, (_, at) => at);
