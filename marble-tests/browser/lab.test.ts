@@ -4,7 +4,7 @@ import { chromium as driver } from 'playwright';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { rerun, unpack } from '../../adapters/lab/incident.js';
 import { cleanUp, Run, temporaryFolder } from '../cluster/cluster.js';
-import { TracedCluster } from '../trace/traced-cluster.js';
+import { scriptedRun } from '../trace/simulation.js';
 import { chromium } from './chromium.js';
 import { faint } from './contrast.js';
 
@@ -226,10 +226,10 @@ it('is served by `rxraft lab`, with a run, and may do there what it does on a di
 
 describe('the files of a real cluster', () => {
   it('are shown, and can not be changed', async () => {
-    const cluster = new TracedCluster({ withTimes: true });
+    const cluster = scriptedRun({ withTimes: true });
     const leader = cluster.leader();
     cluster.propose(leader);
-    cluster.run(500);
+    cluster.advance(500);
     const page = await open();
     const chooser = page.waitForEvent('filechooser');
     await button(page, 'Open recordings').click();
@@ -244,9 +244,9 @@ describe('the files of a real cluster', () => {
   });
 
   it('can be shared as a link, and copied as a test that passes', async () => {
-    const cluster = new TracedCluster({ withTimes: true });
+    const cluster = scriptedRun({ withTimes: true });
     const leader = cluster.leader();
-    cluster.run(500);
+    cluster.advance(500);
     const page = await open();
     const chooser = page.waitForEvent('filechooser');
     await button(page, 'Open recordings').click();
@@ -284,11 +284,11 @@ describe('the files of a real cluster', () => {
   });
 
   it('offer each of their elections', async () => {
-    const cluster = new TracedCluster({ withTimes: true });
+    const cluster = scriptedRun({ withTimes: true });
     const first = cluster.leader();
-    cluster.run(70_000);
-    cluster.crash(first);
-    cluster.run(3000);
+    cluster.advance(70_000);
+    cluster.member(first).crash();
+    cluster.advance(3000);
     const page = await open();
     const chooser = page.waitForEvent('filechooser');
     await button(page, 'Open recordings').click();

@@ -1,4 +1,5 @@
 /** Changes each field of each line of a trace. The model must reject nearly all changes. */
+import { isDeepStrictEqual } from 'node:util';
 import { describe, expect, it } from 'vitest';
 import { Random } from '../../adapters/testing/simulation/faults.js';
 import type { Line } from '../trace/line.js';
@@ -14,6 +15,16 @@ function changed(value: unknown, random: Random): unknown {
   if (typeof value === 'number') return value > 0 && random.chance(0.5) ? value - 1 : value + 1;
   if (typeof value === 'boolean') return !value;
   return value === 'b' ? 'c' : 'b';
+}
+
+/** A changed message can equal another one that was sent to this node. */
+function wasSent(line: Line, before: readonly Line[]): boolean {
+  if (line.event !== 'receive') return false;
+  const { node, message } = line;
+  return before.some(
+    (each) =>
+      each.event === 'send' && each.to.includes(node) && isDeepStrictEqual(each.message, message),
+  );
 }
 
 /** Changes that are also valid, or that have no consequence. */
@@ -42,7 +53,9 @@ describe('a change of one field', () => {
       for (const key of path.slice(0, -1)) holder = holder[key] as Record<string, unknown>;
       const key = path.at(-1) ?? '';
       holder[key] = changed(holder[key], random);
-      if (broken(replaced(lines, at, line as unknown as Line)) !== null) noticed += 1;
+      const result = line as unknown as Line;
+      if (key === 'from' && wasSent(result, lines.slice(0, at))) continue;
+      if (broken(replaced(lines, at, result)) !== null) noticed += 1;
       else unnoticed.push(`${lines[at]?.event ?? ''} ${path.join(' ')}`);
     }
     expect(unnoticed.filter((each) => !unchecked.some((one) => one.test(each)))).toEqual([]);

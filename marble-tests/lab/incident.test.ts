@@ -10,7 +10,7 @@ import type { Input, Message } from '../../lib/index.js';
 import type { MessageChange, ReplayedTurn } from '../../adapters/trace/replay.js';
 import { replay } from '../../adapters/trace/replay.js';
 import { Node } from '../../lib/index.js';
-import { TracedCluster } from '../trace/traced-cluster.js';
+import { scriptedRun } from '../trace/simulation.js';
 
 type Handler = (this: Node, input: Input) => void;
 const { handle } = Node.prototype as { readonly handle: Handler };
@@ -29,8 +29,8 @@ function voteTwice(): void {
 
 /** Two nodes often become candidates at the same time. */
 function recordings(seed: number, ms = 5000): string[] {
-  const cluster = new TracedCluster({ seed, withTimes: true, traced: false, latencyMs: 400 });
-  cluster.run(ms);
+  const cluster = scriptedRun({ seed, withTimes: true, traced: false, profile: { jitterMs: 400 } });
+  cluster.advance(ms);
   return [...cluster.recordings.values()].map((lines) => lines.join('\n'));
 }
 
@@ -88,14 +88,14 @@ const differencesOf = ({ events }: Run): RunEvent[] =>
 const isSplit = (text: string): boolean => text.startsWith('Two leaders');
 
 it('has the restarts of its time, and nothing from before', async () => {
-  const cluster = new TracedCluster({ withTimes: true, traced: false });
-  cluster.run(3000);
-  const begin = cluster.now;
-  cluster.run(100);
-  cluster.crash('a');
-  cluster.run(500);
-  cluster.start('a');
-  cluster.run(2000);
+  const cluster = scriptedRun({ withTimes: true, traced: false });
+  cluster.advance(3000);
+  const begin = cluster.world.time.now;
+  cluster.advance(100);
+  cluster.member('a').crash();
+  cluster.advance(500);
+  cluster.member('a').start();
+  cluster.advance(2000);
   const texts = [...cluster.recordings.values()].map((lines) => lines.join('\n'));
   const turnsOf = (text: string): ReplayedTurn[] => [...replay([text])];
   const incident = turnsOf(await unpack(await incidentOf(texts, begin, Infinity)));
@@ -134,15 +134,15 @@ it('shows what would have happened if a message had been lost, or had arrived', 
 
 it('a changed history breaks no rule, also if nodes restart later', () => {
   for (let seed = 1; seed <= 25; seed += 1) {
-    const cluster = new TracedCluster({ seed, withTimes: true, traced: false });
+    const cluster = scriptedRun({ seed, withTimes: true, traced: false });
     const leader = cluster.leader();
-    cluster.run(300);
+    cluster.advance(300);
     for (const id of ['a', 'b', 'c']) {
       cluster.propose(cluster.leader());
-      cluster.crash(id);
-      cluster.run(900);
-      cluster.start(id);
-      cluster.run(300);
+      cluster.member(id).crash();
+      cluster.advance(900);
+      cluster.member(id).start();
+      cluster.advance(300);
     }
     const texts = [...cluster.recordings.values()].map((lines) => lines.join('\n'));
     const run = recordedRun(texts);

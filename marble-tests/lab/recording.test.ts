@@ -3,27 +3,27 @@ import { describe, expect, it } from 'vitest';
 import { recordedRun } from '../../adapters/lab/recording.js';
 import type { Run } from '../../adapters/lab/run/history.js';
 import { partsOf } from '../../adapters/lab/trace-lines.js';
-import type { ClusterOptions } from '../trace/traced-cluster.js';
-import { TracedCluster } from '../trace/traced-cluster.js';
+import type { Options, Simulation } from '../trace/simulation.js';
+import { scriptedRun } from '../trace/simulation.js';
 
 const sentencesOf = ({ events }: Run): string[] => events.map(({ text }) => text);
 
 /** The leader is cut off with an entry of its own, and returns. Then the next leader is killed. */
-function incident(options: ClusterOptions = {}): [string, string, TracedCluster] {
-  const cluster = new TracedCluster({ withTimes: true, ...options });
+function incident(options: Options = {}): [string, string, Simulation] {
+  const cluster = scriptedRun({ withTimes: true, ...options });
   const first = cluster.leader();
   cluster.propose(first);
-  cluster.run(300);
+  cluster.advance(300);
   cluster.isolate(first);
   cluster.propose(first);
-  cluster.run(5000);
+  cluster.advance(5000);
   const second = cluster.leader();
   cluster.propose(second);
-  cluster.run(300);
-  cluster.isolate();
-  cluster.run(1000);
-  cluster.crash(second);
-  cluster.run(4000);
+  cluster.advance(300);
+  cluster.network.cut.clear();
+  cluster.advance(1000);
+  cluster.member(second).crash();
+  cluster.advance(4000);
   return [first, second, cluster];
 }
 
@@ -64,11 +64,11 @@ describe('a run from traces', () => {
   });
 
   it('does not show a commit update as lost if the next call has replaced it', () => {
-    const cluster = new TracedCluster({ withTimes: true });
+    const cluster = scriptedRun({ withTimes: true });
     const leader = cluster.leader();
-    cluster.run(300);
+    cluster.advance(300);
     cluster.propose(leader);
-    cluster.run(300);
+    cluster.advance(300);
     const lines = cluster.lines.flatMap((line) => {
       const [parsed] = partsOf(line);
       if (parsed?.event !== 'send' || parsed.message?.type !== 'appendEntriesCall') return [line];
@@ -81,20 +81,18 @@ describe('a run from traces', () => {
   });
 
   it('names slow disks', () => {
-    const [, , { lines }] = incident({ writeMs: 900 });
+    const [, , { lines }] = incident({ profile: { writeMs: 900 } });
     const sentences = sentencesOf(recordedRun([lines.join('\n')])).join('\n');
     expect(sentences).toMatch(/The disk of \w has taken \d{3} ms for a write\./);
   });
 
   it('names the disk of a leader as the cause of an election', () => {
-    const cluster = new TracedCluster({ withTimes: true, traced: false });
+    const cluster = scriptedRun({ withTimes: true, traced: false });
     const leader = cluster.leader();
-    cluster.run(300);
-    cluster.disks.get(leader)?.hold();
+    cluster.advance(300);
+    cluster.member(leader).stalledUntilMs = cluster.world.time.now + 3000;
     cluster.propose(leader);
-    cluster.run(3000);
-    cluster.disks.get(leader)?.release();
-    cluster.run(500);
+    cluster.advance(3500);
     const run = recordedRun([...cluster.recordings.values()].map((lines) => lines.join('\n')));
     expect(sentencesOf(run).join()).toMatch(
       new RegExp(`The disk of ${leader} takes 3000 ms for a write, so \\w asks`),
@@ -114,14 +112,14 @@ describe('a run from traces', () => {
   });
 
   it('shows the minute around the last start of a node, from the state before it', () => {
-    const cluster = new TracedCluster({ withTimes: true });
+    const cluster = scriptedRun({ withTimes: true });
     const leader = cluster.leader();
     const follower = leader === 'a' ? 'b' : 'a';
     cluster.propose(leader);
-    cluster.run(100_000);
-    cluster.crash(follower);
-    cluster.start(follower);
-    cluster.run(100_000);
+    cluster.advance(100_000);
+    cluster.member(follower).crash();
+    cluster.member(follower).start();
+    cluster.advance(100_000);
     const run = recordedRun([cluster.lines.join('\n')]);
     expect(run.plan.until).toBeCloseTo(60_000, 0);
     expect(sentencesOf(run)).toEqual([`${follower} starts, with the entries up to 3 on its disk.`]);
@@ -130,8 +128,8 @@ describe('a run from traces', () => {
   });
 
   it('names a process that hangs', () => {
-    const cluster = new TracedCluster({ withTimes: true });
-    cluster.run(9000);
+    const cluster = scriptedRun({ withTimes: true });
+    cluster.advance(9000);
     const lines = cluster.lines.filter((line) => {
       const { node, at } = JSON.parse(line) as { node: string; at: number };
       return node !== 'a' || at < 4000 || at > 7000;

@@ -1,14 +1,12 @@
 /** Replays traces of simulated clusters: the model and the simulator must both accept each run. */
 import { expect, it } from 'vitest';
-import { faultKinds, simulate } from '../../adapters/testing/index.js';
+import { simulate } from '../../adapters/testing/index.js';
 import { traced } from '../../adapters/trace/trace.js';
 import { raft } from '../../lib/index.js';
 import type { Line } from './line.js';
 import type { Summary } from './model.js';
 import { Model } from './model.js';
-
-/** No node sends the messages of 'far-term', so the model would reject them. */
-const faults = faultKinds.filter((kind) => kind !== 'far-term');
+import { faults } from './simulation.js';
 
 const seeds = Number(process.env['RXRAFT_TRACES'] ?? 40);
 

@@ -452,7 +452,14 @@ const commitments: [string, Rule, () => Line[]][] = [
     'commitment',
     () =>
       tampered('commit', {
-        fits: (line) => line.role === 'leader' && line.last.index > line.commit + 1,
+        fits: ({ role, node, config, last }, _, rest) => {
+          const getsItLater = (id: string): boolean =>
+            rest.some(
+              (line) => line.node === id && line.term === last.term && line.last.index < last.index,
+            );
+          const others = config.voters.filter((id) => id !== node);
+          return role === 'leader' && others.length > 0 && others.every(getsItLater);
+        },
         change: (line) => (line.commit = line.last.index),
       }),
   ],
@@ -461,7 +468,12 @@ const commitments: [string, Rule, () => Line[]][] = [
     'commitment',
     () =>
       tampered('commit', {
-        fits: (line) => line.role === 'follower' && line.last.index > line.commit,
+        fits: ({ role, term, last }, _, rest) =>
+          role === 'follower' &&
+          last.term === term &&
+          rest.some(
+            (line) => line.role === 'leader' && line.term === term && line.commit < last.index,
+          ),
         change: (line) => (line.commit = line.last.index),
       }),
   ],

@@ -5,35 +5,32 @@
 import type { Config, Entries, Line, LineOf } from './line.js';
 import { parseLine } from './line.js';
 import { replay } from './model.js';
-import { randomRun } from './random-run.js';
 import type { Rule } from './rules.js';
 import { Violation } from './rules.js';
-import { TracedCluster } from './traced-cluster.js';
+import type { Simulation } from './simulation.js';
+import { randomRun, scriptedRun } from './simulation.js';
 
 type Content = Entries['list'][number][1];
 
 /** A leader is isolated with uncommitted entries, and returns. */
-function conflictRun(): TracedCluster {
-  const cluster = new TracedCluster({ seed: 2 });
+function conflictRun(): Simulation {
+  const cluster = scriptedRun({ seed: 2 });
   const old = cluster.leader();
   cluster.isolate(old);
   for (let count = 0; count < 5; count += 1) cluster.propose(old);
-  cluster.run(3000);
+  cluster.advance(3000);
   for (let count = 0; count < 9; count += 1) cluster.propose(cluster.leader());
-  cluster.run(100);
-  cluster.isolate();
-  cluster.run(2000);
+  cluster.advance(100);
+  cluster.network.cut.clear();
+  cluster.advance(2000);
   return cluster;
 }
 
 /** The traces of some runs. The first one has a log conflict, the others are random. */
 export const runs: readonly (readonly Line[])[] = [
   conflictRun(),
-  ...[1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12].map((seed) => randomRun(seed, 80)),
-].map((cluster) => {
-  cluster.stop();
-  return cluster.lines.map(parseLine);
-});
+  ...(await Promise.all([1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12].map(randomRun))),
+].map(({ lines }) => lines.map(parseLine));
 
 /** Replaces one line. */
 export function replaced(lines: readonly Line[], at: number, line: Line): Line[] {

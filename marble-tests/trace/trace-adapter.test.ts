@@ -10,9 +10,9 @@ import { traced } from '../../adapters/trace/trace.js';
 import type { Action, Input, Message } from '../../lib/index.js';
 import { clusterOf, emptyEntries, entriesOf, raft } from '../../lib/index.js';
 import { marbles } from '../marbles.js';
-import { randomRun } from './random-run.js';
 import { parseLine } from './line.js';
-import { TracedCluster } from './traced-cluster.js';
+import type { Simulation } from './simulation.js';
+import { randomRun, scriptedRun } from './simulation.js';
 
 type NodeInput = Input<string, string>;
 
@@ -232,13 +232,13 @@ describe('a traced core', () => {
   );
 
   it('behaves the same in a cluster', () => {
-    const run = (isTraced: boolean): TracedCluster => {
-      const cluster = new TracedCluster({ traced: isTraced, turns: true, loss: 0.1, writeMs: 9 });
+    const run = (isTraced: boolean): Simulation => {
+      const profile = { batchesTurns: true, drop: 0.1, writeMs: 9 };
+      const cluster = scriptedRun({ traced: isTraced, profile });
       for (let count = 0; count < 20; count += 1) {
         cluster.propose(cluster.leader());
-        cluster.run(30);
+        cluster.advance(30);
       }
-      cluster.stop();
       return cluster;
     };
     const [plain, seen] = [run(false), run(true)];
@@ -247,13 +247,8 @@ describe('a traced core', () => {
     expect(seen.actions).toEqual(plain.actions);
   });
 
-  it('writes the same lines for the same seed', () => {
-    const lines = [1, 2].map(() => {
-      const cluster = randomRun(7, 40);
-      cluster.stop();
-      return cluster.lines;
-    });
-    expect(lines[0]).toEqual(lines[1]);
+  it('writes the same lines for the same seed', async () => {
+    expect((await randomRun(7)).lines).toEqual((await randomRun(7)).lines);
   });
 
   it('fails with the error of `write` or of the inputs', () => {

@@ -7,7 +7,7 @@ import { parseLine } from './line.js';
 import { Model } from './model.js';
 import { replayNodes } from './replay.js';
 import { linesOfFile } from './trace-lines.js';
-import { TracedCluster } from './traced-cluster.js';
+import { scriptedRun } from './simulation.js';
 import { SentMessages } from './world.js';
 
 describe('what was sent', () => {
@@ -25,19 +25,19 @@ describe('what was sent', () => {
 
 /** A long run with snapshots, some elections, and a node that was stopped for long. */
 function longRun(): readonly string[] {
-  const cluster = new TracedCluster({ snapshotEvery: 5, writeMs: 5 });
+  const cluster = scriptedRun({ profile: { snapshotEntries: 5, writeMs: 5 } });
   for (let round = 0; round < 12; round += 1) {
     const leader = cluster.leader();
-    const away = round % 3 === 0 ? leader : (cluster.voters.find((id) => id !== leader) ?? '');
-    cluster.crash(away);
+    const away =
+      round % 3 === 0 ? leader : (cluster.initialVoters.find((id) => id !== leader) ?? '');
+    cluster.member(away).crash();
     for (let count = 0; count < 25; count += 1) {
       cluster.propose(cluster.leader());
-      cluster.run(30);
+      cluster.advance(30);
     }
-    cluster.start(away);
-    cluster.run(2000);
+    cluster.member(away).start();
+    cluster.advance(2000);
   }
-  cluster.stop();
   return cluster.lines;
 }
 
@@ -79,12 +79,12 @@ describe('a trace in a file', () => {
 describe('an incomplete line', () => {
   /** The trace of a single node with three runs that each crashed, and the first line of each. */
   function threeRuns(): { lines: string[]; starts: number[] } {
-    const cluster = new TracedCluster({ voters: ['a'] });
+    const cluster = scriptedRun({ nodes: 1 });
     for (let run = 0; run < 3; run += 1) {
-      cluster.start('a');
+      cluster.member('a').start();
       cluster.propose(cluster.leader());
-      cluster.run(100);
-      cluster.crash('a');
+      cluster.advance(100);
+      cluster.member('a').crash();
     }
     const { lines } = cluster;
     const starts = [...lines.keys()].filter((at) => lines[at]?.startsWith('{"version":'));

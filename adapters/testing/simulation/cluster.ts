@@ -19,6 +19,7 @@ import { SimulatedNetwork } from './network.js';
 import { VirtualTime } from './node-time.js';
 import type { Core } from './node.js';
 import { Member } from './node.js';
+import type { Profile } from './profile.js';
 import { profileOf } from './profile.js';
 import { Recovery } from './recovery.js';
 import type { World } from './world.js';
@@ -27,6 +28,10 @@ export interface ClusterPlan<State, Command, Result> {
   readonly seed: number;
   /** Initial voters. Two more nodes can be added. */
   readonly nodes: number;
+  /** All nodes, the initial voters first. Default n1, n2, … */
+  readonly ids?: readonly string[];
+  /** Replaces parameters that the seed has drawn. */
+  readonly profile?: Partial<Profile>;
   readonly steps: number;
   readonly faults: readonly FaultKind[];
   /** Names of faults and requests to leave out: see `Decisions`. */
@@ -48,19 +53,19 @@ export class SimulatedCluster<State, Command, Result> {
   /** The first invariant that was broken. */
   violation: string | null = null;
   stepsTaken = 0;
-  private readonly members = new Map<string, SimulatedMember<State, Command>>();
-  private readonly clients: Clients<State, Command>;
+  protected readonly members = new Map<string, SimulatedMember<State, Command>>();
+  readonly clients: Clients<State, Command>;
   private readonly nemesis: Nemesis<State, Command, Result>;
   private readonly recovery: Recovery<State, Command>;
   private readonly disks = new Map<string, Disk>();
-  private readonly initialVoters: readonly string[];
+  readonly initialVoters: readonly string[];
 
   constructor(private readonly plan: ClusterPlan<State, Command, Result>) {
     const { seed, nodes, application } = plan;
-    const ids = Array.from({ length: nodes + 2 }, (_, at) => `n${at + 1}`);
+    const ids = plan.ids ?? Array.from({ length: nodes + 2 }, (_, at) => `n${at + 1}`);
     this.initialVoters = ids.slice(0, nodes);
     const time = new VirtualTime();
-    const profile = profileOf(seed, plan.faults);
+    const profile = { ...profileOf(seed, plan.faults), ...plan.profile };
     const history = new History(time, plan.keepsHistory);
     const fail = (rule: string): void => {
       if (this.violation === null) history.add(null, '!', () => rule);
@@ -148,7 +153,7 @@ export class SimulatedCluster<State, Command, Result> {
   }
 
   /** Runs the next event and all that it causes synchronously. False if there is none. */
-  private step(): boolean {
+  protected step(): boolean {
     try {
       if (!this.world.time.step()) return false;
     } catch (error) {
@@ -159,7 +164,7 @@ export class SimulatedCluster<State, Command, Result> {
   }
 
   /** Checks what holds between two events, such as that a node that ended has no timer left. */
-  private checkSettled(): void {
+  protected checkSettled(): void {
     this.world.checker.checkSettled();
     for (const member of this.members.values()) {
       if (member.running !== null || member.time.timers === 0) continue;
