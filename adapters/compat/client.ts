@@ -1,5 +1,6 @@
 /** `rxraft/adapters/client` of the first release. */
 import * as current from '../replica/client.js';
+import { firstCodecs } from './first-codecs.js';
 import { callerNames, type CallerOptions, type Codecs, renamed } from './options.js';
 
 export * from '../replica/client.js';
@@ -17,5 +18,6 @@ export function client<Command, Result>(
   urls: readonly string[],
   options: ClientOptions<Command, Result> = {},
 ): current.Client<Command, Result> {
-  return current.client(urls, renamed(options, callerNames));
+  const codecs = firstCodecs(options.codecs);
+  return current.client(urls, { ...renamed(options, callerNames), codecs });
 }

@@ -1,6 +1,8 @@
 /** `rxraft/adapters/clock` of the first release. */
 import * as current from '../clock/index.js';
+import { withOldNames } from './options.js';
 
+export type * from './first-types.js';
 export * from '../clock/index.js';
 
 export interface ClockOptions extends Omit<current.ClockOptions, 'electionTimeoutMs'> {
@@ -12,5 +14,7 @@ export function clock(options: ClockOptions = {}): ReturnType<typeof current.clo
   const { electionTimeoutMs, ...rest } = options;
   if (electionTimeoutMs === undefined) return current.clock(rest);
   const { minimum, spread } = electionTimeoutMs;
-  return current.clock({ ...rest, electionTimeoutMs: { minimum, jitter: spread } });
+  return withOldNames({ spread: 'jitter' }, () =>
+    current.clock({ ...rest, electionTimeoutMs: { minimum, jitter: spread } }),
+  );
 }

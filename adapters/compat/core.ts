@@ -1,7 +1,8 @@
 /** `rxraft`: all of `lib/index.ts`, and the names that it had in the first release. */
 import type { Observable, OperatorFunction } from 'rxjs';
-import type { Action, Adapters, Input, Limits } from '../../lib/index.js';
+import type { Action, Input, Limits } from '../../lib/index.js';
 import * as current from '../../lib/index.js';
+import type { Releases } from '../../lib/releases.js';
 
 export * from '../../lib/index.js';
 export {
@@ -15,10 +16,19 @@ export {
   type StateMachineInput as MachineInput,
 } from '../../lib/index.js';
 
-interface Devices<C, S> extends Omit<Adapters<C, S>, 'stateMachine'> {
+interface Devices<C, S> extends Omit<current.Adapters<C, S>, 'stateMachine'> {
   /** @deprecated Use `stateMachine`. */
-  readonly machine: Adapters<C, S>['stateMachine'];
+  readonly machine: current.Adapters<C, S>['stateMachine'];
 }
+
+/**
+ * The operators `clock`, `storage`, `network` and `stateMachine`. Each turns its actions into
+ * inputs, and completes when its actions complete. The last one is named `machine` in a program
+ * that imports `machine`, `clock` or `message-codec` from `rxraft/adapters/`.
+ */
+export type Adapters<C = unknown, S = unknown> = 'first' extends keyof Releases
+  ? Devices<C, S>
+  : current.Adapters<C, S>;
 
 /** @deprecated Use `AdapterName`. */
 export type Device = keyof Devices<unknown, unknown>;
@@ -49,7 +59,7 @@ export const defaultLimits = Object.freeze(
  */
 export function loop<C, S>(
   core: OperatorFunction<Input<C, S>, Action<C, S>>,
-  adapters: Adapters<C, S> | Devices<C, S>,
+  adapters: current.Adapters<C, S> | Devices<C, S>,
 ): Observable<Action<C, S>> {
   if ('stateMachine' in adapters) return current.loop(core, adapters);
   const { clock, storage, network, machine } = adapters;

@@ -1,7 +1,8 @@
 /** `rxraft/adapters/machine` of the first release. */
 import * as current from '../state-machine/state-machine.js';
-import { currentLimits, type Limits } from './options.js';
+import { currentLimits, limitNames, type Limits, withOldNames } from './options.js';
 
+export type * from './first-types.js';
 export * from '../state-machine/state-machine.js';
 export {
   /** @deprecated Use `RequestError`. */
@@ -27,5 +28,6 @@ export interface MachineOptions<
 export function machine<State, Command, Result, Block = readonly Command[], Data = State>(
   options: MachineOptions<State, Command, Result, Block, Data>,
 ): current.StateMachine<State, Command, Result, Block, Data> {
-  return current.stateMachine({ ...options, limits: currentLimits(options.limits) });
+  const limits = currentLimits(options.limits);
+  return withOldNames(limitNames, () => current.stateMachine({ ...options, limits }));
 }

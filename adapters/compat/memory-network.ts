@@ -4,6 +4,10 @@ import type { MonoTypeOperatorFunction } from 'rxjs';
 import { renamed } from './options.js';
 
 export * from '../network/memory-network.js';
+export {
+  /** @deprecated Import it from `rxraft/network/memory`. */
+  memoryNetwork,
+} from '../network/memory-network.js';
 
 export interface Latency extends current.Latency {
   readonly spreadMs?: number;

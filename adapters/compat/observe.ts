@@ -1,5 +1,6 @@
 /** `rxraft/adapters/observe` of the first release. */
 import * as current from '../replica/observe.js';
+import { firstCodecs } from './first-codecs.js';
 import { type Codecs, type Reconnecting, renamed } from './options.js';
 
 export * from '../replica/observe.js';
@@ -22,5 +23,5 @@ export function observe<State, Command, Result>(
   urls: readonly string[],
   options: ObserveOptions<State, Command, Result>,
 ): current.Observed<State> {
-  return current.observe(urls, renamed(options, names));
+  return current.observe(urls, { ...renamed(options, names), codecs: firstCodecs(options.codecs) });
 }

@@ -1,4 +1,5 @@
 /** Translates options of the first release. */
+import { ConfigError } from '../../lib/config.js';
 import type { Codec } from '../codec/values.js';
 import type { ReplicaCodecs } from '../replica/application.js';
 import type { RpcClientOptions } from '../rpc/client.js';
@@ -11,6 +12,22 @@ export function renamed<T extends object>(
 ): T {
   const entries = Object.entries(options) as [keyof T, unknown][];
   return Object.fromEntries(entries.map(([name, value]) => [names[name] ?? name, value])) as T;
+}
+
+/** Calls `create`. Its errors for invalid options get the old names, which are the keys. */
+export function withOldNames<T>(names: Readonly<Record<string, string>>, create: () => T): T {
+  const oldNames = new Map(Object.entries(names).map(([old, now]) => [now, old]));
+  const translated = (text: string): string =>
+    text.replace(/\w+/g, (word) => oldNames.get(word) ?? word);
+  try {
+    return create();
+  } catch (error) {
+    if (error instanceof RangeError)
+      throw new RangeError(translated(error.message), { cause: error });
+    if (!(error instanceof ConfigError)) throw error;
+    const hint = error.message.slice(`${error.field}: `.length);
+    throw new ConfigError(translated(error.field), translated(hint));
+  }
 }
 
 export interface Reconnecting {
@@ -33,17 +50,19 @@ export interface MachineLimits {
 
 export type Limits = Partial<MachineLimits & StateMachineLimits>;
 
+export const limitNames = {
+  blockBytes: 'maxBatchBytes',
+  blockCommands: 'maxBatchCommands',
+  commandBytes: 'maxCommandBytes',
+  waiters: 'maxPending',
+  waitingBytes: 'maxPendingBytes',
+} as const;
+
 export function currentLimits(limits: Limits = {}): Partial<StateMachineLimits> {
-  return renamed(limits, {
-    blockBytes: 'maxBatchBytes',
-    blockCommands: 'maxBatchCommands',
-    commandBytes: 'maxCommandBytes',
-    waiters: 'maxPending',
-    waitingBytes: 'maxPendingBytes',
-  });
+  return renamed(limits, limitNames);
 }
 
 export interface Codecs<State, Command, Result> extends Partial<ReplicaCodecs<Command, Result>> {
-  /** Only reads a snapshot of the first release. New snapshots need a state of plain values. */
+  /** For snapshots and observers. Default: the state is a plain value. */
   readonly states?: Codec<State>;
 }

@@ -1,16 +1,23 @@
 /** `rxraft/adapters/replica` of the first release. */
 import * as current from '../server/replica.js';
 import type { NetworkEvent } from '../network/network.js';
+import { type OnRequest, soleHandlers } from '../server/http.js';
 import { hostOptionsOf } from '../server/program-options.js';
-import { type Codecs, currentLimits, type Limits, renamed } from './options.js';
+import { firstCodecs } from './first-codecs.js';
+import { firstReplica, replicaNames } from './first-replica.js';
+import { type Codecs, currentLimits, type Limits, renamed, withOldNames } from './options.js';
 
 export * from '../server/replica.js';
 export {
   /** @deprecated Use `RequestError`. */
   RequestError as MachineError,
-  /** @deprecated Use `ChangeRefusalReason`. */
-  type ChangeRefusalReason as ChangeFault,
 } from '../errors.js';
+export {
+  type ChangeFault,
+  ChangeRefused,
+  type Replica,
+  type ReplicaStatus,
+} from './first-replica.js';
 
 export interface ReplicaOptions<State, Command, Result> extends current.ReplicaOptions<
   State,
@@ -29,12 +36,25 @@ export function replica<State, Command, Result>(
 ): current.Replica<State, Command, Result> {
   const { onNetworkEvent, onWarning = (text) => console.warn(`rxraft: ${text}`) } = options;
   const { onEvent } = hostOptionsOf(options, onWarning);
-  return current.replica({
-    ...renamed(options, { patienceMs: 'timeoutMs' }),
-    limits: currentLimits(options.limits),
-    onEvent: (event) => {
-      if (event.type === 'network') onNetworkEvent?.(event.event);
-      onEvent(event);
-    },
-  });
+  const node = withOldNames(replicaNames, () =>
+    current.replica<State, Command, Result>({
+      ...renamed(options, { patienceMs: 'timeoutMs' }),
+      limits: currentLimits(options.limits),
+      codecs: firstCodecs(options.codecs),
+      ...(options.onRequest && !options.certs && { onRequest: sole(options.onRequest) }),
+      onEvent: (event) => {
+        if (event.type === 'network') onNetworkEvent?.(event.event);
+        onEvent(event);
+      },
+    }),
+  );
+  return firstReplica(node, options.initialState);
+}
+
+/** The program gets all paths, hosts and origins, also `/status` and `/health`. */
+function sole(listener: OnRequest): OnRequest {
+  const handler: OnRequest = (request, response) =>
+    void Reflect.apply(listener, undefined, [request, response]);
+  soleHandlers.add(handler);
+  return handler;
 }

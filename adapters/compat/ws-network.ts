@@ -3,7 +3,7 @@ import * as current from '../network/websocket/websocket-network.js';
 import type { Adapters } from '../../lib/loop.js';
 import { encodedSnapshots } from '../codec/snapshot-store.js';
 import type { Codec } from '../codec/values.js';
-import { type Reconnecting, renamed } from './options.js';
+import { type Reconnecting, renamed, withOldNames } from './options.js';
 
 export * from '../network/websocket/websocket-network.js';
 
@@ -13,10 +13,12 @@ export interface WsNetworkOptions<C, S>
   readonly maxStrangers?: number;
 }
 
+const names = { reconnectMs: 'reconnectDelayMs', maxStrangers: 'maxPendingHandshakes' } as const;
+
 /** @deprecated Use `websocketNetwork` of `rxraft/network/websocket`. */
 export function wsNetwork<C, S>(options: WsNetworkOptions<C, S>): Adapters<C, S>['network'] {
-  return current.websocketNetwork({
-    ...renamed(options, { reconnectMs: 'reconnectDelayMs', maxStrangers: 'maxPendingHandshakes' }),
-    snapshots: encodedSnapshots(options.snapshots),
-  });
+  const snapshots = encodedSnapshots(options.snapshots);
+  return withOldNames(names, () =>
+    current.websocketNetwork({ ...renamed(options, names), snapshots }),
+  );
 }

@@ -58,6 +58,9 @@ export interface RouteRequest extends Pick<Target, 'query'> {
 /** Handles a request of this client. */
 export type OnRequest = (request: IncomingMessage, response: ServerResponse, who: Identity) => void;
 
+/** Handlers that get every request instead of the node, as in the first release. */
+export const soleHandlers = new WeakSet<OnRequest>();
+
 /** Limits for all clients. One client can take half of each: see `FairLimit`. */
 export interface HttpLimits {
   /** The buffers for bodies and replies. Default 128 MiB. */
@@ -117,7 +120,10 @@ export function serveHttp(server: Server, options: HttpOptions): Observable<neve
   return new Observable(() => {
     const handler = new HttpHandler(options);
     const onRequest = (request: IncomingMessage, response: ServerResponse): void => {
-      void handler.serve(request, response);
+      const own = options.onRequest;
+      if (own && soleHandlers.has(own) && !options.isSecure)
+        callHandler(own, request, response, anonymous());
+      else void handler.serve(request, response);
     };
     const onClientError = (error: NodeJS.ErrnoException, socket: Duplex): void =>
       handler.onClientError(error, socket);

@@ -2,11 +2,22 @@
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { tap } from 'rxjs';
 import { expect, it, onTestFinished } from 'vitest';
 import { WebSocket as NodeSocket } from 'ws';
 import { bareReplica } from '../../adapters/compat/bare-replica.js';
 import { defaultLimits, deviceOf } from '../../adapters/compat/core.js';
-import { machine } from '../../adapters/compat/machine.js';
+import { messageCodec } from '../../adapters/compat/aliases/message-codec.js';
+import { requireAcknowledged } from '../../adapters/compat/level/acknowledged.js';
+import { openDatabase } from '../../adapters/compat/level/database.js';
+import { levelMedium } from '../../adapters/compat/level/level-store.js';
+import { effects, withEffects } from '../../adapters/compat/recipes/effects.js';
+import { liveSettings, settings } from '../../adapters/compat/recipes/settings.js';
+import { slice, slices } from '../../adapters/compat/recipes/slices.js';
+import type { Part } from '../../adapters/compat/recipes/part.js';
 import { rates } from '../../adapters/compat/recipes/rate-lease.js';
 import { relay } from '../../adapters/compat/relay/relay.js';
 import { relayedChannel } from '../../adapters/compat/relay/relayed-channel.js';
@@ -15,6 +26,7 @@ import { channelNetwork } from '../../adapters/network/channel/channel-network.j
 import { memoryNetwork } from '../../adapters/network/memory-network.js';
 import { memoryStore, StoreError } from '../../adapters/storage/memory-store.js';
 import { limitsOf } from '../../lib/config.js';
+import { leading, only, pristine, received, sentTo, settle, timedOut } from '../lib/alphabet.js';
 
 type Bytes = Uint8Array;
 const patience = { timeout: 50_000 };
@@ -25,31 +37,58 @@ const parts = () => ({
   network: memoryNetwork<Bytes, Bytes>().node('a'),
 });
 
-it.each([
-  ['blockBytes', 'maxBatchBytes'],
-  ['blockCommands', 'maxBatchCommands'],
-  ['commandBytes', 'maxCommandBytes'],
-  ['waiters', 'maxPending'],
-  ['waitingBytes', 'maxPendingBytes'],
-])('the limit %s is %s', (old, now) => {
-  expect(() => machine({ ...rates, limits: { [old]: -1 } })).toThrow(now);
-});
-
 it.each(['heartbeatsAlone', 'maxHeartbeatsWithoutQuorum'])('%s overrides its default', (name) => {
   expect(limitsOf({ ...defaultLimits, [name]: 77 }).maxHeartbeatsWithoutQuorum).toBe(77);
 });
 
-it('patienceMs is timeoutMs', () => {
-  expect(() => bareReplica({ ...parts(), ...rates, patienceMs: -1 })).toThrow('timeoutMs');
+it('levelMedium notes the number that a batch is given', async () => {
+  const folder = mkdtempSync(join(tmpdir(), 'rxraft-'));
+  const database = await openDatabase(folder);
+  onTestFinished(() => database.close().then(() => rmSync(folder, { recursive: true })));
+  await levelMedium(folder, database).batch([], 7);
+  await expect(requireAcknowledged(folder, database)).rejects.toThrow('batch 7 was acknowledged');
 });
 
-it('refuses a state that only codecs.states could save', () => {
-  class Sum {
-    readonly value = 0;
-  }
-  const states = { encode: () => new Uint8Array(), decode: () => new Sum() };
-  const sum = { initialState: new Sum(), reducer: (state: Sum) => ({ state, result: null }) };
-  expect(() => bareReplica({ ...parts(), ...sum, codecs: { states } })).toThrow('initialState');
+it('messages work without the later fields', () => {
+  const common = { from: 'b', term: 1, lastPosition: { term: 1, index: 2 } };
+  const call = { type: 'requestVoteCall', ...common } as const;
+  const reply = {
+    type: 'appendEntriesReply',
+    ...common,
+    round: 1,
+    generation: 0,
+    refused: false,
+  } as const;
+  const codec = messageCodec(byteCodec);
+  expect([call, reply].map((message) => codec.decode(codec.encode(message)))).toEqual([
+    { ...call, isTransfer: false },
+    { ...reply, priority: 1 },
+  ]);
+  const actions = settle(leading(pristine(), 'b'), received(reply), timedOut, timedOut);
+  expect(only(actions, 'committed')).toMatchObject([{ commitIndex: 2 }]);
+  expect(sentTo(actions, 'b').map(({ type }) => type)).not.toContain('timeoutNow');
+});
+
+it('recipes take a stand-in for a replica', async () => {
+  const all = { settings, mails: withEffects(settings, () => true) };
+  const node = bareReplica({ ...parts(), initialVoters: ['a'], ...slices(all) });
+  onTestFinished(node.stop);
+  const standIn = <S, C, R>(part: Part<S, C, R>): Part<S, C, R> => {
+    const { id, state, state$, status$, select, dispatch, read } = part;
+    return { id, state, state$, status$, select, dispatch, read };
+  };
+  const seen: unknown[] = [];
+  const live = liveSettings(standIn(slice(standIn(node), all, 'settings')), { limit: 1 });
+  live.value$('limit').subscribe((limit) => seen.push(limit));
+  expect(seen).toEqual([1]);
+  await live.set('limit', 2);
+  const mails = standIn(slice(node, all, 'mails'));
+  effects(
+    mails,
+    tap(({ command }) => seen.push(command.value)),
+  ).subscribe();
+  await mails.dispatch({ type: 'do', command: { name: 'mail', value: 3, version: null } });
+  await expect.poll(() => seen, patience).toEqual([1, 2, 3]);
 });
 
 it('fields have their old names', () => {

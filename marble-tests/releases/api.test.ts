@@ -20,7 +20,10 @@ it('the types are those of the report', async () => {
 
 it('no change of a type breaks programs of the release', () => {
   const sourceOf = (file = ''): string => file.replace(/(.*)\/dist\/(.*)js$/, '$1/$2ts');
-  const files = [...release.entryPoints.values(), ...current.entryPoints.values()];
+  const files = [...release.entryPoints].flatMap(([path, file]) => [
+    file,
+    current.entryPoints.get(path),
+  ]);
   const changes = new TypeChanges(compile(files.map(sourceOf)), ['Replica', 'ReplicaStatus']);
   const breaks = [...release.entryPoints].flatMap(([path, file]) =>
     changes

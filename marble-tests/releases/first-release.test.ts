@@ -45,8 +45,33 @@ it('its values can be imported', async () => {
   expect((await valuesOf(first)).filter((name) => !values.includes(name))).toEqual([]);
 });
 
+const sourceOf = (file: string): string => file.replace(/(.*)\/dist\/(.*)js$/, '$1/$2ts');
+
+it('each of its own paths is deprecated', () => {
+  const isDeprecated = (file: string): boolean =>
+    file.includes('/compat/') && readFileSync(sourceOf(file), 'utf8').includes('@deprecated');
+  const paths = [...first.entryPoints.keys()].filter((path) => path.includes('/adapters/'));
+  expect(paths).toHaveLength(31);
+  expect(paths.filter((path) => !isDeprecated(current.entryPoints.get(path) ?? ''))).toEqual([]);
+});
+
+const builtByHand = `
+  import { type Adapters, loop, type Message, origin, raft } from 'rxraft';
+  import { ChangeRefused } from 'rxraft/adapters/replica';
+  import { ignoreElements } from 'rxjs';
+  const idle = ignoreElements();
+  const adapters: Adapters = { clock: idle, storage: idle, network: idle, machine: idle };
+  loop(raft({ id: 'a' }), adapters);
+  const common = { from: 'b', term: 1, lastPosition: origin };
+  export const messages: Message[] = [
+    { type: 'requestVoteCall', ...common },
+    { type: 'appendEntriesReply', ...common, round: 1, generation: 0, refused: false },
+  ];
+  export const isAway = (error: unknown) =>
+    error instanceof ChangeRefused && (error.reason === 'silent' || error.reason === 'stranger');
+`;
+
 it('its programs compile, and so does an import of each name', () => {
-  const sourceOf = (file: string): string => file.replace(/(.*)\/dist\/(.*)js$/, '$1/$2ts');
   const old = ts.createProgram([...first.entryPoints.values()].map(sourceOf), {
     noResolve: true,
     noLib: true,
@@ -57,7 +82,7 @@ it('its programs compile, and so does an import of each name', () => {
       `export type { ${[...exportsOf(old, sourceOf(file)).keys()].join()} } from '${path}';`,
   );
   expect(imports.join()).toContain('MachineAction');
-  const files = [...imports, ...readme.programs, ...cookbook.programs]
+  const files = [...imports, builtByHand, ...readme.programs, ...cookbook.programs]
     .map((text, at) => readme.write(text, `compiled-${at}`))
     .concat(join(examples, 'tabs/tab.ts'));
   const program = compile(files);
@@ -146,7 +171,5 @@ describe('its README', () => {
 });
 
 describe.each([1, 2, 3, 4])('program %i of its cookbook', async (at) => {
-  // One program counts the writes of ten seeds, and a seed gives another run in each release.
-  const text = cookbook.programs[at]?.replace('toBeGreaterThan(1000)', 'toBeGreaterThan(100)');
-  await cookbook.start(text ?? '', `cookbook-${at}`);
+  await cookbook.start(cookbook.programs[at] ?? '', `cookbook-${at}`);
 });

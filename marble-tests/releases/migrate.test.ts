@@ -8,6 +8,7 @@ import { afterEach, expect, it, vi } from 'vitest';
 import { byteCodec } from '../../adapters/codec/values.js';
 import { levelStore } from '../../adapters/compat/level/level-store.js';
 import { migrate } from '../../adapters/compat/level/migrate.js';
+import { replica as firstReplica } from '../../adapters/compat/replica.js';
 import { locks } from '../../adapters/recipes/locks.js';
 import { slices } from '../../adapters/recipes/slices.js';
 import { customReplica } from '../../adapters/replica/custom-replica.js';
@@ -25,6 +26,7 @@ import {
   temporaryFolder,
   untilReady,
 } from '../cluster/cluster.js';
+import { programs } from '../compat/states.js';
 import { freeAddresses } from '../free-addresses.js';
 import { fakeLocks } from '../storage/fake-locks.js';
 import { current, first, type Version } from './versions.js';
@@ -101,6 +103,21 @@ it.each([
   await expectCounted(replica(options));
   expect(await migrate(options.folder)).toBeNull();
   await expectCounted(replica(options));
+});
+
+it.each(programs)('a replica with %s keeps its state on the old path', async (_, create) => {
+  const nodes = { a: (await freeAddresses(1)).join() };
+  const options = { ...counter, nodes, folder: temporaryFolder() };
+  const expected: number[] = [];
+  for (const start of [old.replica as typeof firstReplica, firstReplica, firstReplica]) {
+    const node = start({ ...options, ...create() });
+    for (const item of [1, 2, 3, 4, 5]) await node.dispatch([item]);
+    await expect(node.dispatch([0])).rejects.toMatchObject({ outcome: 'unknown' });
+    expected.push(1, 2, 3, 4, 5, 0);
+    expect(await node.read(({ items }) => items)).toEqual(expected);
+    await node.stop();
+    await migrate(options.folder);
+  }
 });
 
 it('a node, resync and recover name the command, and change nothing', async () => {

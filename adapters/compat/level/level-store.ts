@@ -67,13 +67,19 @@ export async function ownerOf(folder: string): Promise<Identity | null> {
   }
 }
 
+interface Medium extends KeyValueBackend {
+  /** Default of `number`: the one in the head record of the batch. */
+  batch(operations: Parameters<KeyValueBackend['batch']>[0], number?: number): Promise<void>;
+}
+
 /** A database that also notes the number of each durable batch in its folder. */
-export function levelMedium(folder: string, database: Database): KeyValueBackend {
+export function levelMedium(folder: string, database: Database): Medium {
   return {
     get: (key) => database.get(key),
     iterator: (range) => database.iterator(range),
-    async batch(operations) {
+    async batch(operations, number) {
       await database.batch([...operations], { sync: true });
+      if (number !== undefined) return noteAcknowledged(folder, number);
       const head = operations.find(({ key }) => key === headKey);
       if (head?.type === 'put') noteAcknowledged(folder, openHead(head.value, folder).batch);
     },
