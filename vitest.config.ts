@@ -29,7 +29,11 @@ const resolve = {
   ),
 };
 
+/** On a busy machine, the default of one second can pass before a socket connects. */
+const poll = { timeout: 30_000 };
+
 const slowOptions = {
+  expect: { poll },
   fileParallelism: false,
   testTimeout: 120_000,
   hookTimeout: 60_000,
@@ -76,7 +80,7 @@ const browserProjects = [
       name: 'within a page',
       include: [...inPages, 'marble-tests/browser/*.page.ts'],
       ...slowOptions,
-      expect: { requireAssertions: true },
+      expect: { requireAssertions: true, poll },
       browser: {
         enabled: true,
         headless: true,
@@ -152,7 +156,7 @@ function suiteOf(mode: string) {
     // One more than processors, because many tests wait for elections.
     maxWorkers: availableParallelism() + 1,
     // Without this, a marble test that compares nothing would pass.
-    expect: { requireAssertions: true },
+    expect: { requireAssertions: true, poll },
     coverage: {
       include: ['lib/**/*.ts'],
       reporter: ['text' as const],

@@ -214,6 +214,7 @@ export class ReducerApplication<State, Command, Result> implements Application {
     const before = this.versions.state;
     const command = this.codecs.commands.decode(bytes);
     if (!first) freeze(command);
+    this.memory?.heap.onCommand(command);
     // Only a warning: any client can send such a command, and it must not end the cluster.
     if (!this.hasOldCommands && this.versions.isOldCommand(command)) {
       this.hasOldCommands = true;

@@ -13,7 +13,7 @@ function start({ isFull = false, mayBeFull = false, commands = textCodec } = {})
     return command === 'delete';
   };
   const heap = {
-    onSettled: vi.fn(),
+    onCommand: vi.fn(),
     budget: () => ({ bytes: isFull ? 11e6 : 0, maxBytes: 10e6 }),
     mayBeFull,
     pendingLimitBytes: 8e6,
@@ -53,12 +53,13 @@ it('refuses a short command that needs too much heap, without decoding it', () =
   expect(commands.decode).not.toHaveBeenCalled();
 });
 
-it('counts only admitted commands towards the size of the state', () => {
+it('counts only applied commands towards the size of the state', () => {
   const { application, heap } = start();
   for (const bytes of [5e6, 100]) {
     application.admit(new Uint8Array(bytes), { resolve: vi.fn(), reject: vi.fn() })?.resolve(null);
   }
-  expect(heap.onSettled.mock.calls).toEqual([[100]]);
+  application.apply(textCodec.encode('applied'), { index: 1, term: 1, offset: 0 });
+  expect(heap.onCommand.mock.calls).toEqual([['applied']]);
 });
 
 it('a state that may be full accepts only commands that shrink it, until it is measured', () => {

@@ -9,8 +9,11 @@ import { expect, it } from 'vitest';
 import { oldGenerationLimit } from '../../adapters/server/monitoring/heap.js';
 import { freeAddresses } from '../free-addresses.js';
 
+/** A compiler thread can keep garbage alive. */
+const measuring = '--expose-gc --single-threaded';
+
 /** Runs a module in a new process, and returns its output. `env.FOLDER` is an empty folder. */
-async function run(flag: string, contents: string): Promise<string> {
+async function run(flags: string, contents: string): Promise<string> {
   const FOLDER = await mkdtemp(join(tmpdir(), 'heap-'));
   const { outputFiles } = await build({
     stdin: { contents, resolveDir: '.' },
@@ -20,7 +23,11 @@ async function run(flag: string, contents: string): Promise<string> {
     write: false,
   });
   const options = { env: { FOLDER }, timeout: 100_000 };
-  const running = promisify(execFile)(process.execPath, [flag, '--input-type=module'], options);
+  const running = promisify(execFile)(
+    process.execPath,
+    [...flags.split(' '), '--input-type=module'],
+    options,
+  );
   running.child.stdin?.end(outputFiles[0]?.text);
   return (await running.finally(() => rm(FOLDER, { recursive: true }))).stdout;
 }
@@ -64,14 +71,14 @@ it('costly kinds of values need at most their estimated heap, within 5 %', async
       const ratio = measure(encode(kind));
       if (ratio > 1.05) console.log(String(kind), ratio);
     }`;
-  expect(await run('--expose-gc', program)).toBe('');
+  expect(await run(measuring, program)).toBe('');
 }, 120_000);
 
 it('the computed size of a state is its heap after a restore, within 25 %', async () => {
   const program = `
     import { List, OrderedMap, OrderedSet } from 'immutable';
-    import { decodePieces, encodePieces } from './adapters/codec/pieces.js';
-    import { sizeOf } from './adapters/server/monitoring/state-bytes.js';
+    import { encodePieces, PiecesDecoder } from './adapters/codec/pieces.js';
+    import { Tally } from './adapters/server/monitoring/state-bytes.js';
     const list = (length, item) => Array.from({ length }, (_, n) => item(n));
     const pairs = (length) => list(length, (n) => ['k' + n, n]);
     const wide = {};
@@ -90,22 +97,25 @@ it('the computed size of a state is its heap after a restore, within 25 %', asyn
     const options = { immutable: List() };
     const used = () => (gc(), gc(), process.memoryUsage().heapUsed);
     const computed = (state) => {
-      for (const steps = sizeOf(state); ; ) {
-        const { done, value } = steps.next();
-        if (done) return value.heap;
-      }
+      const tally = new Tally();
+      Array.from(tally.count(state));
+      return tally.heap;
     };
-    const kept = [];
+    const restore = (kind) => {
+      const decoder = new PiecesDecoder(options);
+      const state = kind(Math.round((3e6 / computed(kind(500))) * 500));
+      for (const piece of encodePieces(state, options)) decoder.add(piece);
+      globalThis.restored = decoder.end();
+      return computed(state);
+    };
     for (const [at, kind] of kinds.entries()) {
-      const state = kind(Math.round((5e6 / computed(kind(500))) * 500));
-      const pieces = [...encodePieces(state, options)];
-      kept.push(state, pieces);
+      const bytes = restore(kind);
       const before = used();
-      kept.push(await decodePieces(pieces, options));
-      const ratio = (used() - before) / computed(state);
+      globalThis.restored = null;
+      const ratio = (before - used()) / bytes;
       if (Math.abs(ratio - 1) > 0.25) console.log(String(items[at] ?? kind), ratio);
     }`;
-  expect(await run('--expose-gc', program)).toBe('');
+  expect(await run(measuring, program)).toBe('');
 }, 120_000);
 
 it.for([

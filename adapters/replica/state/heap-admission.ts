@@ -14,8 +14,8 @@ export interface Heap {
   budget(): Budget;
   /** Whether the state may have outgrown its budget since then. */
   readonly mayBeFull: boolean;
-  /** Reports that an admitted command was applied, or has failed. */
-  onSettled(heapBytes: number): void;
+  /** Reports a decoded command, which the state may keep. */
+  onCommand(command: unknown): void;
   /** The bytes that all pending commands may need when they are decoded. It varies. */
   readonly pendingLimitBytes: number;
   /** The bytes that one command may need in an empty heap. */
@@ -60,7 +60,6 @@ export class HeapAdmission<Command> {
 
   release(bytes: number): void {
     this.pendingBytes -= bytes;
-    this.memory.heap.onSettled(bytes);
   }
 
   private heapBytesOf(command: Uint8Array): number {

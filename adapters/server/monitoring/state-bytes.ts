@@ -29,40 +29,40 @@ const v8 = {
   inlineBytes: 64,
 };
 
-/** Further keys and hidden classes count for each object that has them. */
+/** Further or longer keys, and their hidden classes, count for each object that has them. */
 const maxKnown = 10_000;
+const maxKnownLength = 200;
 /** Deeper values can't be in a snapshot, or are circular. */
 const maxDepth = 1024;
 const valuesPerStep = 2000;
 
 /** Objects with the same keys in the same order share a hidden class. */
 type Classes = Map<string, Classes>;
+type Fields = Readonly<Record<string, unknown>>;
 
-/** Yields after each small step. Throws a TypeError for some states that no snapshot can hold. */
-export function* sizeOf(state: unknown): Generator<void, Size> {
-  const tally = new Tally();
-  const path: Iterator<unknown>[] = [[state].values()];
-  for (let count = 1, level = path.at(-1); level !== undefined; count += 1, level = path.at(-1)) {
-    const next = level.next();
-    if (next.done === true) path.pop();
-    else {
-      const items = tally.add(next.value);
-      if (items !== null && path.push(items) > maxDepth) throw new TypeError('nested too deeply');
-    }
-    if (count % valuesPerStep === 0) yield;
-  }
-  return { heap: tally.heap, buffers: tally.buffers };
-}
-
-class Tally {
+/** Adds up the memory of values, which share their keys and hidden classes. */
+export class Tally implements Size {
   heap = 0;
   buffers = 0;
   private readonly classes: Classes = new Map();
   private readonly keys = new Set<string>();
   private knownClasses = 0;
 
-  /** Counts a value without its items, and returns these. */
-  add(value: unknown): Iterator<unknown> | null {
+  /** Yields after each small step. Throws a TypeError for some values that no snapshot can hold. */
+  *count(value: unknown): Generator<void, void> {
+    const path: Iterator<unknown>[] = [];
+    this.heap += bytesOf.slot;
+    for (let count = 1, level = this.add(value); level !== null; count += 1) {
+      const next: IteratorResult<unknown> = level.next();
+      const items = next.done === true ? null : this.add(next.value);
+      if (items !== null && path.push(level) > maxDepth) throw new TypeError('nested too deeply');
+      level = next.done === true ? (path.pop() ?? null) : (items ?? level);
+      if (count % valuesPerStep === 0) yield;
+    }
+  }
+
+  /** Counts a value, and returns the items that are still to be counted. */
+  private add(value: unknown): Iterator<unknown> | null {
     if (typeof value !== 'object' || value === null) this.heap += primitiveBytes(value);
     else if (value instanceof Date) this.heap += bytesOf.date;
     else if (ArrayBuffer.isView(value)) {
@@ -72,31 +72,42 @@ class Tally {
     return null;
   }
 
-  private addContainer(value: object): Iterator<unknown> {
+  private addContainer(value: object): Iterator<unknown> | null {
     if (Array.isArray(value)) {
       this.heap += bytesOf.array + slotBytes(value.length);
       return value.values();
     }
     const builtIn = isMap(value) ? 'Map' : isSet(value) ? 'Set' : null;
     const type = builtIn ?? (Symbol.iterator in value ? immutableTypeOf(value) : null);
-    if (type === null) return this.addRecord(value as Record<string, unknown>);
+    if (type === null) return this.addRecord(value as Fields);
     const collection = value as ReadonlyMap<unknown, unknown>;
     const entries = builtIn === null ? collection.size : capacityFor(collection.size);
     this.heap += bytesOf.collection[type] + bytesOf.entry[type] * entries;
     return type.endsWith('Map') ? keysAndValues(collection) : collection.values();
   }
 
-  private *addRecord(record: Readonly<Record<string, unknown>>): Generator {
+  private addRecord(record: Fields): Iterator<unknown> | null {
     const keys = Object.keys(record);
     // Keys that are array indices come first, in ascending order.
     let indices = 0;
     while (isIndex(keys[indices])) indices += 1;
     this.heap += bytesOf.record + propertyBytes(keys.length - indices);
     if (indices > 0) this.heap += elementBytes(keys.slice(0, indices).map(Number));
+    if (indices > 0 || keys.length > v8.maxFastKeys) return this.addFields(record, keys, indices);
     let classes = this.classes;
+    let rest: unknown[] | undefined;
+    for (const key of keys) {
+      classes = classes.get(key) ?? this.addClass(classes, key);
+      const item = record[key];
+      if (typeof item === 'object') (rest ??= []).push(item);
+      else this.heap += primitiveBytes(item);
+    }
+    return rest?.values() ?? null;
+  }
+
+  private *addFields(record: Fields, keys: readonly string[], indices: number): Generator {
     for (const [at, key] of keys.entries()) {
-      if (keys.length - indices > v8.maxFastKeys && at >= indices) this.addKey(key);
-      else if (at >= indices) classes = classes.get(key) ?? this.addClass(classes, key);
+      if (at >= indices) this.addKey(key);
       yield record[key];
     }
   }
@@ -107,7 +118,7 @@ class Tally {
     const isShared = classes.size < v8.maxSuccessors && this.knownClasses < maxKnown;
     this.heap += bytesOf.hiddenClass;
     this.addKey(key);
-    if (isShared) {
+    if (isShared && key.length <= maxKnownLength) {
       classes.set(key, next);
       this.knownClasses += 1;
     }
@@ -116,7 +127,7 @@ class Tally {
 
   private addKey(key: string): void {
     if (this.keys.has(key)) return;
-    if (this.keys.size < maxKnown) this.keys.add(key);
+    if (this.keys.size < maxKnown && key.length <= maxKnownLength) this.keys.add(key);
     this.heap += textBytes(key);
   }
 }
@@ -126,7 +137,7 @@ function* keysAndValues(map: ReadonlyMap<unknown, unknown>): Generator {
 }
 
 function isIndex(key = ''): boolean {
-  return key < ':' && String(Number(key) >>> 0) === key;
+  return key.charCodeAt(0) <= 0x39 && String(Number(key) >>> 0) === key;
 }
 
 function slotBytes(count: number): number {

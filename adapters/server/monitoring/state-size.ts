@@ -5,7 +5,7 @@
 import type { Budget } from '../../replica/state/budget.js';
 import type { Heap } from '../../replica/state/heap-admission.js';
 import type { Size } from './state-bytes.js';
-import { sizeOf } from './state-bytes.js';
+import { Tally } from './state-bytes.js';
 
 interface State {
   readonly versions: { readonly state: unknown };
@@ -32,9 +32,6 @@ const ofBudget = {
   guaranteed: 1 / 8,
 };
 
-/** The estimate of a command is its worst case, and usual ones need less than this part of it. */
-const usualPartOfCommand = 1 / 4;
-
 /** The heap of a node without a state. In a small heap, two copies would leave no room for it. */
 const nodeBytes = 16e6;
 
@@ -49,6 +46,8 @@ export class StateSize implements Heap {
   /** Weak, so that the state of a stopped node is freed. */
   private states: WeakRef<State>[] = [];
   private size: Size = { heap: 0, buffers: 0 };
+  /** The commands since the last measurement began. */
+  private commands = new Tally();
   private usage: Usage;
   private heapAfterCollection = 0;
   /** The part of it that the states don't explain. */
@@ -108,8 +107,14 @@ export class StateSize implements Heap {
     return Math.min(bytes, 2 * this.maxCommandBytes);
   }
 
-  onSettled(heapBytes: number): void {
-    this.growth.commands += (usualPartOfCommand * heapBytes) / this.max.heap;
+  onCommand(command: unknown): void {
+    const before = this.fillOf(this.commands);
+    try {
+      Array.from(this.commands.count(command));
+    } catch {
+      // A program's own codec can decode anything, and a command must not fail on this node only.
+    }
+    this.growth.commands += this.fillOf(this.commands) - before;
   }
 
   /** V8 has finished a major collection. */
@@ -165,6 +170,7 @@ export class StateSize implements Heap {
       states.map(({ versions }) => versions.state),
       usage,
     );
+    this.commands = new Tally();
     this.measuredAt = Infinity;
     this.workMs = 0;
     const step = (): void => {
@@ -198,7 +204,9 @@ export class StateSize implements Heap {
 
 function* totalOf(states: readonly unknown[], usage: Size): Generator<void, Size> {
   try {
-    return yield* sizeOf(states);
+    const tally = new Tally();
+    yield* tally.count(states);
+    return { heap: tally.heap, buffers: tally.buffers };
   } catch {
     // The state can't be encoded. The node reports that when it takes a snapshot.
     return usage;

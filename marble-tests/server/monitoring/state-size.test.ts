@@ -92,7 +92,7 @@ it('notices growth without large commands, and shrinking, both without a collect
   [state.stateMB, usage.heap] = [45, 50e6];
   expect(measuredMB()).toBe(45);
   [state.stateMB, usage.heap] = [1, 5e6];
-  size.onSettled(32);
+  size.onCommand(null);
   expect(measuredMB()).toBe(1);
 });
 
@@ -106,9 +106,9 @@ it('counts commands as growth until a measurement that began after them has ende
     };
     return [slow, Array(20).fill(records)];
   });
-  size.onSettled(60e6);
+  size.onCommand(Array(15).fill(text));
   size.budget();
-  size.onSettled(60e6);
+  size.onCommand(Array(15).fill(text));
   vi.runAllTimers();
   expect(size.mayBeFull).toBe(true);
   expect(measuredMB(20)).toBe(20);
