@@ -117,7 +117,7 @@ const slowFiles = [
   'server/{backup,deploy,heap,histories,http,recovery,replica}',
   ...['server/security/certificates', 'server/monitoring/faults', 'rpc/server'],
   'storage/disk/{damage,folder,log-reader,power-loss,snapshot-files,systems,writes}',
-  ...['replica/{custom-replica,disk-check,observe,sessions}', 'key-value/{engine,model,embedded}'],
+  ...['replica/{custom-replica,observe,sessions}', 'key-value/{engine,model,embedded}'],
   ...[
     'testing/{document,long-diagrams,simulate-app,simulate-command,simulation}',
     'linearizability/checker',

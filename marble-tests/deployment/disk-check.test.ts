@@ -168,8 +168,6 @@ describe('a node with a disk', () => {
   ofRunningCluster('recovers if it lacks an entry that it has acknowledged', async (a, _, c) => {
     const copy = c.folder.copy();
     await write();
-    // The leader saves an acknowledgement with its next write at the latest.
-    await write();
     kill(c);
     await start(atOnceMs, a);
     expect(await start(barrierMs, on(copy, c))).toBe('recovers');

@@ -98,6 +98,7 @@ export class KnownDisks {
     if (known !== undefined && !isBefore(known, log)) return;
     const { term, index, wasLeader } = log;
     this.store.peerLogs.set(id, { term, index, wasLeader, start: known?.start });
+    this.store.savePeerLogs();
   }
 }
 
