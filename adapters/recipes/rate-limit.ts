@@ -58,9 +58,10 @@ export function rateLease(
     const isGranted$ = new AsyncSubject<boolean>();
     leasing$ = isGranted$;
     const end = (): void => void (leasing$ = null);
-    const request = { key, ...windows.current(name), want: share, limit, windowMs };
+    const request = { key, want: share, limit, windowMs };
     windows.name(name, windowMs);
-    defer(() => r.dispatch(windows.commandFor(request)))
+    windows.queue
+      .run(() => r.dispatch(windows.commandFor({ ...request, ...windows.current(name) })))
       .pipe(
         tap({ next: end, error: end }),
         map(({ window, granted }) => {

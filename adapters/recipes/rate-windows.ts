@@ -1,8 +1,9 @@
 /** Measures the age of all rate windows on one node, saves it, and removes ended windows. */
 import type { Observable } from 'rxjs';
-import { catchError, defer, EMPTY, exhaustMap, interval, merge, takeUntil, tap } from 'rxjs';
+import { catchError, EMPTY, exhaustMap, interval, merge, takeUntil, tap } from 'rxjs';
 import { inBackground } from '../clock/diagram-end.js';
 import { wallClockOf } from '../clock/turn-scheduler.js';
+import { CopyQueue } from './copy-queue.js';
 import type { ClockTime, RateRequest, RateResult, Rates, RateUpdate, RateWindow } from './rates.js';
 import { batchOf, onlySaveMs, summaryOf } from './rates.js';
 import { entryOf, removedName } from './removal.js';
@@ -16,9 +17,8 @@ type Node = ReplicaPart<Rates, RateRequest, RateResult>;
 const saveEveryMs = { minimum: 1000, maximum: 600_000 };
 /** An ended window stays for this time, so that keys in use are not removed. */
 const graceMs = 60_000;
-/** The least length that is assumed for a window that has none: it may be a monthly quota. */
-const unknownLengthMs = 32 * 86_400_000;
 const maxUpdates = 1000;
+const maxSingleUpdates = 10;
 
 interface Seen {
   readonly window: number;
@@ -29,10 +29,12 @@ interface Seen {
 }
 
 class RateWindows {
+  readonly queue: CopyQueue;
   private readonly seen = new Map<string, Seen>();
   /** The lengths that the program has named, and when. */
   private readonly named = new Map<string, { readonly windowMs: number; readonly at: number }>();
-  private longestMs = unknownLengthMs;
+  /** An older observer misnumbers keys that are added after a removal, until the next batch. */
+  private needsBatch = false;
   private batchSize = maxUpdates;
   private failures = 0;
   private sweepsBeforeUpgrade = 0;
@@ -40,6 +42,7 @@ class RateWindows {
   private readonly startedAt: number;
 
   constructor(private readonly r: Node) {
+    this.queue = new CopyQueue(r.scheduler);
     this.startedAt = this.clock.at;
     const sweep$ = interval(saveEveryMs.minimum, inBackground(r.scheduler)).pipe(
       exhaustMap(() => this.sweep()),
@@ -51,7 +54,6 @@ class RateWindows {
 
   name(key: string, windowMs: number): void {
     if (!(windowMs > 0)) return;
-    this.longestMs = Math.max(this.longestMs, windowMs);
     const longestMs = Math.max(windowMs, this.named.get(key)?.windowMs ?? 0);
     this.named.set(key, { windowMs: longestMs, at: this.r.scheduler.now() });
   }
@@ -78,11 +80,8 @@ class RateWindows {
   }
 
   /** The command for a lease. */
-  commandFor(request: RateRequest): RateRequest {
-    if (summaryOf(this.state) === undefined) return request;
-    const update: RateUpdate = { ...request, clock: this.clock };
-    // An older observer would give the window of a new key another number.
-    return Object.hasOwn(this.state, request.key) ? update : batchOf([update]);
+  commandFor(request: RateRequest): RateUpdate {
+    return summaryOf(this.state) === undefined ? request : { ...request, clock: this.clock };
   }
 
   private get clock(): ClockTime {
@@ -90,16 +89,23 @@ class RateWindows {
   }
 
   private onState(state: Rates): void {
-    for (const [key, known] of Object.entries(state))
-      if (known !== this.state[key]) this.follow(key, known);
+    const keys = Object.keys(state);
+    for (const key of keys) {
+      const known = state[key];
+      if (known === undefined || known === this.state[key]) continue;
+      this.follow(key, known);
+      this.needsBatch ||= known.window > 1 && !Object.hasOwn(this.state, key);
+    }
+    this.queue.names = keys.length;
     this.state = state;
   }
 
   private sweep(): Observable<unknown> {
     this.dropUnused();
+    const unsavedMs = ({ key, ageMs }: RateUpdate): number => ageMs - (this.state[key]?.ageMs ?? 0);
     const due = Object.entries(this.state)
       .flatMap(([key, known]) => (key === removedName ? [] : this.dueUpdate(key, known)))
-      .sort((a, b) => Number(b.remove) - Number(a.remove));
+      .sort((a, b) => Number(b.remove) - Number(a.remove) || unsavedMs(b) - unsavedMs(a));
     // Begin elsewhere after a failure, so that a key that fits no command does not block the rest.
     const updates = due.slice(this.failures % (due.length || 1)).slice(0, this.batchSize);
     return merge(...this.commandsFor(updates).map((command) => this.send(command)));
@@ -108,46 +114,58 @@ class RateWindows {
   private commandsFor(updates: readonly RateUpdate[]): readonly RateRequest[] {
     if (summaryOf(this.state) !== undefined) {
       // A batch copies the state only once, but makes older observers reload it.
-      const isBatch = updates.length > 10 || updates.some(({ remove }) => remove === true);
+      const isBatch =
+        this.needsBatch ||
+        updates.length > maxSingleUpdates ||
+        updates.some(({ remove }) => remove === true);
+      this.needsBatch = false;
       return isBatch ? [batchOf(updates)] : updates;
     }
     if (this.seen.size === 0) return [];
     const sweeps = (this.sweepsBeforeUpgrade += 1);
     // The empty batch fails until the log is upgraded.
-    return [...updates, ...(sweeps <= 3 || sweeps % 30 === 0 ? [batchOf([])] : [])];
+    return [
+      ...updates.slice(0, maxSingleUpdates),
+      ...(sweeps <= 3 || sweeps % 30 === 0 ? [batchOf([])] : []),
+    ];
   }
 
   private dueUpdate(key: string, known: RateWindow): RateUpdate[] {
     const { minimum, maximum } = saveEveryMs;
     const summary = summaryOf(this.state);
     const lengthMs = Math.max(known.windowMs ?? 0, this.named.get(key)?.windowMs ?? 0);
-    if (summary === undefined && lengthMs === 0) return [];
-    const endMs = lengthMs || Math.max(this.longestMs, summary?.windowMs ?? 0);
+    // A window of unknown length may be a quota for a year, or have no end.
+    if (lengthMs === 0) return [];
     const { window, ageMs } = this.current(key);
-    const stepMs = Math.min(maximum, Math.max(minimum, endMs / 20));
-    const dueMs = Math.min(endMs, (Math.floor(known.ageMs / stepMs) + 1) * stepMs);
-    const isOlder = endMs >= minimum && endMs < Infinity && known.ageMs < endMs && ageMs >= dueMs;
+    const stepMs = Math.min(maximum, Math.max(minimum, lengthMs / 20));
+    const dueMs = Math.min(lengthMs, (Math.floor(known.ageMs / stepMs) + 1) * stepMs);
+    const isOlder =
+      lengthMs >= minimum && lengthMs < Infinity && known.ageMs < lengthMs && ageMs >= dueMs;
     const save = { key, window, ageMs, want: 0, limit: 0, windowMs: onlySaveMs };
     if (summary === undefined) return isOlder ? [save] : [];
-    const remove = ageMs >= endMs + graceMs;
-    const isIncomplete = known.began === undefined || lengthMs > (known.windowMs ?? 0);
+    const remove = ageMs >= lengthMs + graceMs;
+    const needsClock = known.began === undefined && lengthMs < Infinity;
+    const isIncomplete = needsClock || lengthMs > (known.windowMs ?? 0);
     if (!isOlder && !remove && !isIncomplete) return [];
     return [{ ...save, lengthMs, remove, clock: this.clock }];
   }
 
   /** The next sweep repeats what fails, in a smaller batch. */
   private send(command: RateRequest): Observable<unknown> {
-    return defer(() => this.r.dispatch(command)).pipe(
-      tap(() => {
-        this.failures = 0;
-        this.batchSize = Math.min(maxUpdates, 2 * this.batchSize);
-      }),
-      catchError(() => {
-        this.failures += 1;
-        this.batchSize = Math.ceil(this.batchSize / 2);
-        return EMPTY;
-      }),
-    );
+    return this.queue
+      .run(() => this.r.dispatch(command))
+      .pipe(
+        tap(() => {
+          this.failures = 0;
+          this.batchSize = Math.min(maxUpdates, 2 * this.batchSize);
+        }),
+        catchError(() => {
+          this.needsBatch ||= 'updates' in command;
+          this.failures += 1;
+          this.batchSize = Math.ceil(this.batchSize / 2);
+          return EMPTY;
+        }),
+      );
   }
 
   /** Waits, because the state may lag behind an answer, or still be loading. */

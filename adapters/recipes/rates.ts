@@ -54,26 +54,28 @@ export interface RateUpdate extends RateRequest {
   readonly remove?: boolean;
 }
 
-interface RateBatch {
-  readonly key: null;
+interface RateBatch extends RateRequest {
   readonly updates?: readonly RateUpdate[];
 }
 
 /** The `windowMs` of a request that saves an age. The real one could begin the next window. */
 export const onlySaveMs = Number.MAX_SAFE_INTEGER;
 
+/** Each command copies all windows, which must take far less than an election timeout. */
+const maxWindows = 20_000;
+const batchKey = '__proto__';
 const maxClocks = 5;
 const noWindow: RateWindow = { window: 0, ageMs: 0, leased: 0 };
 const noPermits: RateResult = { window: 0, granted: 0 };
 
-/** The result is that of the last update. */
-export function batchOf(updates: readonly RateUpdate[]): RateRequest {
-  return { key: null, updates } satisfies RateBatch as never;
+/** Has all fields of a request, because the reducer or the codec of a program may rely on them. */
+export function batchOf(updates: readonly RateUpdate[]): RateBatch {
+  return { key: batchKey, window: 0, ageMs: 0, want: 0, limit: 0, windowMs: onlySaveMs, updates };
 }
 
 /**
- * The highest number of all removed windows, and the greatest length of any window. The first
- * batch adds this entry. Without it, the state is that of release 0c32fcd.
+ * Has the highest number of all removed windows. The first batch adds this entry. Without it, the
+ * state is that of release 0c32fcd.
  */
 export function summaryOf(state: Rates): RateWindow | undefined {
   return state[removedName]?.windowMs === undefined ? undefined : state[removedName];
@@ -81,10 +83,9 @@ export function summaryOf(state: Rates): RateWindow | undefined {
 
 export const rates: Slice<Rates, RateRequest, RateResult> = {
   initialState: {},
-  reducer(state, command: RateRequest | RateBatch) {
-    if (command.key === null && command.updates !== undefined && claimUpgrade())
-      return applyUpdates(state, command.updates);
-    const request = command as RateRequest;
+  reducer(state, request: RateBatch) {
+    if (request.key === batchKey && request.updates !== undefined && claimUpgrade())
+      return applyUpdates(state, request.updates);
     if (summaryOf(state) !== undefined) return applyUpdates(state, [request]);
     requireValid(request);
     const { next, result } = lease(entryOf(state, request.key), request, 0);
@@ -120,7 +121,7 @@ function applyUpdates(
   updates: readonly RateUpdate[],
 ): { readonly state: Rates; readonly result: RateResult } {
   const state = { ...before };
-  let { window: highestRemoved, windowMs: longestMs = 0 } = summaryOf(state) ?? noWindow;
+  let highestRemoved = summaryOf(state)?.window ?? 0;
   let result = noPermits;
   for (const update of updates) {
     requireValid(update);
@@ -130,24 +131,23 @@ function applyUpdates(
     const isSave = update.want === 0 && update.windowMs === onlySaveMs;
     if (isSave && known?.window !== update.window) continue;
     if (known === undefined) {
-      // Windows of unknown length stay for weeks, and must not block new keys.
+      // Windows of unknown length are never removed, and must not block new keys.
       const counted = Object.keys(state).filter((each) => (state[each]?.windowMs ?? 0) > 0);
-      requireRoom(counted, 'wait until windows have ended, or use fewer keys');
+      requireRoom(counted, 'wait until windows have ended, or use fewer keys', maxWindows);
     }
     const { next, result: leased } = lease(known, update, highestRemoved);
     const windowMs = Math.max(
       next.windowMs ?? 0,
-      isSave ? (update.lengthMs ?? 0) : update.windowMs,
+      isSave ? (update.lengthMs ?? 0) : Math.max(1, update.windowMs),
     );
     requireNumbers({ windowMs });
     result = leased;
-    longestMs = Math.max(longestMs, windowMs);
     if (isSave && update.remove === true && next.ageMs >= windowMs) {
       highestRemoved = Math.max(highestRemoved, next.window);
       Reflect.deleteProperty(state, key);
     } else state[key] = withClock({ ...next, windowMs }, update, next.window !== known?.window);
   }
-  state[removedName] = { ...noWindow, window: highestRemoved, windowMs: longestMs };
+  state[removedName] = { ...noWindow, window: highestRemoved, windowMs: 0 };
   return { state, result };
 }
 

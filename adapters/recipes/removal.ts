@@ -1,8 +1,8 @@
 /**
  * Limits and removes the names in the state of a recipe.
  *
- * Commands that release 0c32fcd can't apply have the name null, for which its reducers throw. Ours
- * throw the same until the log is upgraded. An observer of that release then reloads the state.
+ * Commands that release 0c32fcd can't apply have a name for which its reducers throw. Ours throw
+ * the same until the log is upgraded. An observer of that release then reloads the state.
  */
 import type { SchedulerLike } from 'rxjs';
 import { defer, retry, switchMap, timer } from 'rxjs';
@@ -13,11 +13,10 @@ import { claimUpgrade } from '../state-machine/upgrade-gate.js';
 /** The entry that protects against late commands for removed names. */
 export const removedName = 'rxraft:removed';
 
-const maxNames = 100_000;
 const upgradeWait = { attempts: 8, delayMs: 250 };
 
 /** Throws a RangeError if there is no room for one more name. */
-export function requireRoom(names: readonly string[], remedy: string): void {
+export function requireRoom(names: readonly string[], remedy: string, maxNames = 100_000): void {
   if (names.length < maxNames) return;
   const { length } = names.filter((name) => !name.startsWith(removedName));
   if (length >= maxNames && claimUpgrade())

@@ -43,7 +43,7 @@ async function outage(ms: number): Promise<void> {
 it('only ended windows leave the state, also those of an earlier process', async () => {
   await take('first', 100);
   await advance(4000);
-  for (const [key, ms] of Object.entries({ short: 5000, long: dayMs, endless: Infinity }))
+  for (const [key, ms] of Object.entries({ none: 0, short: 5000, long: dayMs, endless: Infinity }))
     await take(key, ms);
   await outage(0);
   await take('long', dayMs, 'b');
@@ -74,22 +74,49 @@ it('repeated commands of a removed window leave its successor alone', async () =
   expect(await settled(isAllowed())).toBe(false);
 });
 
-it.each([
-  [31, 1000, ['k']],
-  [33, 1000, []],
-  [33, 365 * dayMs, ['k']],
-])(
-  'of a window of unknown length, after %i days beside one of %i ms, %j is left',
-  async (days, ms, left) => {
-    await settled(at('a', 'rates').dispatch(request));
-    rateLease(at('a', 'rates'), { key: 'other', limit: 1, windowMs: ms });
-    await advance(4000);
-    await outage(days * dayMs);
-    rateLease(at('a', 'rates'), { key: 'other', limit: 1, windowMs: ms });
-    await advance(3000);
-    expect(namesIn('rates')).toEqual(left);
-  },
-);
+it('a window of unknown length stays until the program names its key', async () => {
+  const yearly = { ...request, window: 1, ageMs: 100 * dayMs, windowMs: 365 * dayMs };
+  for (const key of ['k', 'k', 'ended', 'ended'])
+    await settled(at('a', 'rates').dispatch({ ...yearly, key }));
+  rateLease(at('a', 'rates'), { key: 'ended', limit: 1, windowMs: dayMs });
+  await advance(5000);
+  expect(namesIn('rates')).toEqual(['k']);
+  expect(await take('k', yearly.windowMs)).toBe(false);
+});
+
+it('a program that wraps the commands gets whole requests, and each lease by its key', async () => {
+  const node = at('a', 'rates');
+  const dispatch = vi.fn(node.dispatch);
+  const isAllowed = rateLease({ ...node, dispatch }, request);
+  await settled(isAllowed());
+  await advance(70_000);
+  await settled(isAllowed());
+  const commands = dispatch.mock.calls.map(([each]) => each);
+  const typesOf = (command: object) =>
+    Object.fromEntries(Object.entries(command).map(([name, value]) => [name, typeof value]));
+  for (const command of commands) expect(typesOf(command)).toMatchObject(typesOf(request));
+  expect(commands.filter(({ want }) => want > 0).map(({ key }) => key)).toEqual(['k', 'k']);
+});
+
+it('with many windows, commands take turns, and those that wait too long are refused', async () => {
+  const keys = Array.from({ length: 5000 }, (_, n) => `k${n}`);
+  const state = Object.fromEntries(keys.map((key) => [key, { window: 1, ageMs: 0, leased: 0 }]));
+  const pending = { now: 0, most: 0 };
+  const dispatch = async () => {
+    pending.most = Math.max(pending.most, (pending.now += 1));
+    await new Promise((resolve) => setTimeout(resolve, 3000));
+    pending.now -= 1;
+    return { window: 1, granted: 1 };
+  };
+  const node = { ...at('a', 'rates'), state$: of(state), dispatch };
+  const call = (key: string) =>
+    rateLease(node, { key, limit: 1, windowMs: 60_000 })().catch((error: unknown) => error);
+  const outcomes = Promise.all(keys.slice(0, 20).map(call));
+  await advance(15_000);
+  expect(pending.most).toBe(2);
+  expect((await outcomes).slice(7, 9)).toEqual([true, expect.any(NotApplied)]);
+  expect(await settled(call('k99'))).toBe(true);
+});
 
 it.each([
   [1, true],
@@ -169,12 +196,13 @@ it.each([
     (key: string) => ({ ...request, key }),
   ],
 ] as const)('%s refuses only new names at its limit', (name, entry, commandFor) => {
-  const names = [...Array(100_000).keys(), 'rxraft:removed'];
+  const limit = name === 'rates' ? 20_000 : 100_000;
+  const names = [...Array(limit).keys(), 'rxraft:removed'];
   const state = Object.fromEntries(names.map((each) => [each, entry]));
   const apply = (key: string) => () =>
     parts[name].reducer(state as never, commandFor(key) as never, position);
   expect(apply('7')).not.toThrow();
-  expect(apply('new')).toThrow('100000 names');
+  expect(apply('new')).toThrow(`${limit} names`);
 });
 
 it.each([false, true])('reports a refused job, at least once: %s', async (atLeastOnce) => {

@@ -93,7 +93,8 @@ it('names are removed only after the last node is upgraded, and old observers fo
     (state) => (observed = state),
   );
   onTestFinished(() => observing.unsubscribe());
-  const options = { key: 'new', limit: 1, windowMs: 600_000 };
+  // The age of an endless window is never saved, so the state rests between the steps.
+  const options = { key: 'new', limit: 1, windowMs: Infinity };
   const isAllowed = mixed.own.rateLease(mixed.rates, options);
   await expect(mixed.live.remove('size')).rejects.toThrow('upgrade, start or remove');
   await expect(mixed.jobs.dispatch({ job: null, remove: 'j' } as never)).rejects.toThrow('a name');
@@ -101,11 +102,12 @@ it('names are removed only after the last node is upgraded, and old observers fo
 
   await old.node.stop();
   const upgraded = await start(current, 'a');
-  upgraded.own.rateLease(upgraded.rates, options);
+  upgraded.own.rateLease(upgraded.rates, { key: 'k', limit: 1, windowMs: 1000 });
   await eventually(() => mixed.live.remove('size'));
   await eventually(() => expect(mixed.rates.state).not.toHaveProperty('k'));
   await eventually(() => expect(observed).toEqual(mixed.node.state));
-  for (const change of [isAllowed, () => mixed.live.set('size', 3)]) {
+  const addRaw = () => mixed.rates.dispatch({ ...ended, key: 'raw' });
+  for (const change of [isAllowed, addRaw, () => mixed.live.set('size', 3)]) {
     await change();
     await eventually(() => expect(observed).toEqual(mixed.node.state));
   }
