@@ -61,8 +61,6 @@ interface RateBatch extends RateRequest {
 /** The `windowMs` of a request that saves an age. The real one could begin the next window. */
 export const onlySaveMs = Number.MAX_SAFE_INTEGER;
 
-/** Each command copies all windows, which must take far less than an election timeout. */
-const maxWindows = 20_000;
 const batchKey = '__proto__';
 const maxClocks = 5;
 const noWindow: RateWindow = { window: 0, ageMs: 0, leased: 0 };
@@ -133,7 +131,7 @@ function applyUpdates(
     if (known === undefined) {
       // Windows of unknown length are never removed, and must not block new keys.
       const counted = Object.keys(state).filter((each) => (state[each]?.windowMs ?? 0) > 0);
-      requireRoom(counted, 'wait until windows have ended, or use fewer keys', maxWindows);
+      requireRoom(counted, 'wait until windows have ended, or use fewer keys');
     }
     const { next, result: leased } = lease(known, update, highestRemoved);
     const windowMs = Math.max(

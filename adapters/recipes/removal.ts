@@ -13,10 +13,13 @@ import { claimUpgrade } from '../state-machine/upgrade-gate.js';
 /** The entry that protects against late commands for removed names. */
 export const removedName = 'rxraft:removed';
 
+/** Copying this many takes about an election timeout. A lower limit would end working programs. */
+const maxNames = 100_000;
+
 const upgradeWait = { attempts: 8, delayMs: 250 };
 
 /** Throws a RangeError if there is no room for one more name. */
-export function requireRoom(names: readonly string[], remedy: string, maxNames = 100_000): void {
+export function requireRoom(names: readonly string[], remedy: string): void {
   if (names.length < maxNames) return;
   const { length } = names.filter((name) => !name.startsWith(removedName));
   if (length >= maxNames && claimUpgrade())

@@ -196,7 +196,7 @@ it.each([
     (key: string) => ({ ...request, key }),
   ],
 ] as const)('%s refuses only new names at its limit', (name, entry, commandFor) => {
-  const limit = name === 'rates' ? 20_000 : 100_000;
+  const limit = 100_000;
   const names = [...Array(limit).keys(), 'rxraft:removed'];
   const state = Object.fromEntries(names.map((each) => [each, entry]));
   const apply = (key: string) => () =>
