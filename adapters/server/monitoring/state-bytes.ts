@@ -44,6 +44,9 @@ type Fields = Readonly<Record<string, unknown>>;
 export class Tally implements Size {
   heap = 0;
   buffers = 0;
+  /** The texts that are long enough to be slices, which keep a longer text in the heap. */
+  slices = 0;
+  longestTextBytes = 0;
   private readonly classes: Classes = new Map();
   private readonly keys = new Set<string>();
   private knownClasses = 0;
@@ -63,13 +66,21 @@ export class Tally implements Size {
 
   /** Counts a value, and returns the items that are still to be counted. */
   private add(value: unknown): Iterator<unknown> | null {
-    if (typeof value !== 'object' || value === null) this.heap += primitiveBytes(value);
+    if (typeof value !== 'object' || value === null) this.addPrimitive(value);
     else if (value instanceof Date) this.heap += bytesOf.date;
     else if (ArrayBuffer.isView(value)) {
       this.heap += bytesOf.byteArray;
       this[value.byteLength > v8.inlineBytes ? 'buffers' : 'heap'] += value.byteLength;
     } else return this.addContainer(value);
     return null;
+  }
+
+  private addPrimitive(value: unknown): void {
+    const bytes = primitiveBytes(value);
+    this.heap += bytes;
+    if (typeof value !== 'string' || value.length < v8.minSlice) return;
+    this.slices += 1;
+    this.longestTextBytes = Math.max(this.longestTextBytes, bytes);
   }
 
   private addContainer(value: object): Iterator<unknown> | null {
@@ -100,7 +111,7 @@ export class Tally implements Size {
       classes = classes.get(key) ?? this.addClass(classes, key);
       const item = record[key];
       if (typeof item === 'object') (rest ??= []).push(item);
-      else this.heap += primitiveBytes(item);
+      else this.addPrimitive(item);
     }
     return rest?.values() ?? null;
   }

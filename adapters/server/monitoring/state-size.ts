@@ -17,6 +17,8 @@ export interface Usage extends Size {
   readonly young: number;
 }
 
+type Measurement = Size & Pick<Tally, 'slices'>;
+
 /** Fractions of the heap limit. Above `usable`, V8 may end the process. */
 const ofHeap = { usable: 0.8, crowded: 0.72, buffers: 0.66, minPending: 1 / 32, maxPending: 1 / 4 };
 
@@ -45,7 +47,9 @@ export class StateSize implements Heap {
   private readonly max: Size;
   /** Weak, so that the state of a stopped node is freed. */
   private states: WeakRef<State>[] = [];
-  private size: Size = { heap: 0, buffers: 0 };
+  private size: Measurement = { heap: 0, buffers: 0, slices: 0 };
+  /** Of all commands so far. */
+  private longestTextBytes = 0;
   /** The commands since the last measurement began. */
   private commands = new Tally();
   private usage: Usage;
@@ -115,6 +119,7 @@ export class StateSize implements Heap {
       // A program's own codec can decode anything, and a command must not fail on this node only.
     }
     this.growth.commands += this.fillOf(this.commands) - before;
+    this.longestTextBytes = Math.max(this.longestTextBytes, this.commands.longestTextBytes);
   }
 
   /** V8 has finished a major collection. */
@@ -127,7 +132,11 @@ export class StateSize implements Heap {
   /** What other data leaves for a single copy of the states. */
   private get roomBytes(): number {
     const bytes = ofHeap.crowded * this.heapLimit - this.otherBytes;
-    return Math.max(bytes, ofBudget.guaranteed * this.max.heap);
+    // A small state can fill the heap: each part of a command's text keeps the whole text.
+    const { heap, slices } = this.size;
+    const worstFill = (slices * this.longestTextBytes) / this.max.heap;
+    const guaranteed = ofBudget.guaranteed * this.max.heap;
+    return Math.max(bytes, worstFill > 1 ? Math.min(guaranteed, heap / worstFill) : guaranteed);
   }
 
   /** The used fraction of the budget if all unmeasured growth belongs to the states. */
@@ -202,13 +211,13 @@ export class StateSize implements Heap {
   }
 }
 
-function* totalOf(states: readonly unknown[], usage: Size): Generator<void, Size> {
+function* totalOf(states: readonly unknown[], usage: Size): Generator<void, Measurement> {
   try {
     const tally = new Tally();
     yield* tally.count(states);
-    return { heap: tally.heap, buffers: tally.buffers };
+    return { heap: tally.heap, buffers: tally.buffers, slices: tally.slices };
   } catch {
     // The state can't be encoded. The node reports that when it takes a snapshot.
-    return usage;
+    return { ...usage, slices: 0 };
   }
 }

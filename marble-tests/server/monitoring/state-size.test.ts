@@ -1,5 +1,6 @@
 /** The budget of a reducer counts its own state, not the other memory of the program. */
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
+import { fits } from '../../../adapters/replica/state/budget.js';
 import { StateSize } from '../../../adapters/server/monitoring/state-size.js';
 
 /** Each takes 1 MB. */
@@ -85,6 +86,17 @@ it('lowers the limit while the heap is nearly exhausted, but not for a small sta
     return Math.round(size.budget().maxBytes / 1e6);
   });
   expect(limits).toEqual([15, 4, 30]);
+});
+
+it.each([
+  ['parts of long texts', Array(70).fill(text.slice(0, 20)), text, false],
+  ['short texts', Array(70).fill(text.slice(0, 20)), text.slice(0, 20), true],
+  ['numbers, after long texts', records, text, true],
+])('in a nearly exhausted heap, judges a small state of %s', (_, piece, body, hasRoom) => {
+  const { size, measuredMB } = start(1, 78, 0, piece);
+  size.onCommand({ body });
+  measuredMB(1000);
+  expect(fits(size.budget())).toBe(hasRoom);
 });
 
 it('notices growth without large commands, and shrinking, both without a collection', () => {
