@@ -7,7 +7,7 @@ import { encodePieces } from '../codec/pieces.js';
 import type { Codec } from '../codec/values.js';
 import { OutcomeUnknown } from '../errors.js';
 import { codecsOf, type ReplicaCodecs } from '../replica/application.js';
-import { marker, stateDecoder } from '../replica/state/decode-state.js';
+import { marker } from '../replica/state/decode-state.js';
 import { firstRules, type FirstRules } from '../replica/state/first-rules.js';
 import { piecesOfEncodedState } from '../replica/state/first-snapshot.js';
 
@@ -46,7 +46,6 @@ function rulesOf(states: Codec<unknown> | undefined): FirstRules {
           ? piecesOfEncodedState(new Uint8Array(states.encode(state)))
           : encodePieces(state, options),
       ),
-    decoder: (options) => stateDecoder(options, states, false),
     checksums: (lazy) => (states ? [null] : [...lazy]),
     fingerprint: (state) => {
       if (states) return null;

@@ -3,6 +3,7 @@ import type { LogIndex, NodeId } from '../../lib/position.js';
 import type { Receiver } from '../clock/virtual-time.js';
 import type { Codec } from '../codec/values.js';
 import { crc32 } from '../codec/checksum.js';
+import { Fingerprint } from '../codec/fingerprint.js';
 import { freeze, freezeState, validateRestorable } from '../codec/freeze.js';
 import type { ImmutableCollection } from '../codec/immutable.js';
 import { findImmutable } from '../codec/immutable.js';
@@ -101,6 +102,8 @@ export interface Application {
    * are not compared.
    */
   checksums?(): Iterable<number | null>;
+  /** Begins the fingerprint of the state as it is at the call. Null: it has none. */
+  fingerprint?(): Fingerprint | null;
   /** Tells the developer of a mistake in the application. */
   warn?(text: string): void;
   /** The versions of the reducer. Default: there is only version 1. */
@@ -271,6 +274,11 @@ export class ReducerApplication<State, Command, Result> implements Application {
   checksums(): Iterable<number | null> {
     const lazy = checksumsOf(this.versions.state, this.immutable, (text) => this.warn(text));
     return this.first?.checksums(lazy) ?? lazy;
+  }
+
+  fingerprint(): Fingerprint | null {
+    const { state } = this.versions;
+    return this.first ? this.first.fingerprint(state) : new Fingerprint(state);
   }
 
   private encodeCached(result: Result): Uint8Array {

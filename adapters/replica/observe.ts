@@ -16,7 +16,6 @@ import {
 import { currentScheduler } from '../clock/turn-scheduler.js';
 import type { LogIndex } from '../../lib/position.js';
 import { findImmutable } from '../codec/immutable.js';
-import { PiecesDecoder } from '../codec/pieces.js';
 import { errorMessage, ReducerVersionError } from '../errors.js';
 import type { WebSocketClass } from '../rpc/connection.js';
 import { webDialer } from '../rpc/connection.js';
@@ -31,7 +30,7 @@ import type { Select } from './select.js';
 import { selectFrom } from './select.js';
 import type { ReplicaCodecs } from './application.js';
 import { codecsOf } from './application.js';
-import type { StateDecoder } from './state/decode-state.js';
+import { type StateDecoder, stateDecoder } from './state/decode-state.js';
 import { firstRulesOf } from './state/first-rules.js';
 import type { Returning } from '../state-machine/options.js';
 import type { VersionedReducer } from '../state-machine/versions.js';
@@ -176,7 +175,7 @@ class Follower<State, Command, Result> implements Reader<NodeRequest, NodeAnswer
 
   private newDecoder(): StateDecoder {
     const options = { immutable: findImmutable(this.versions.initialStates) };
-    return firstRulesOf(this.codecs)?.decoder(options) ?? new PiecesDecoder(options);
+    return stateDecoder(options, this.codecs.states, !firstRulesOf(this.codecs));
   }
 
   position(): LogIndex | null {

@@ -4,6 +4,7 @@ import type { NodeId } from '../../lib/position.js';
 import { reducerApplication, replicaOn } from '../replica/custom-replica.js';
 import type { ReducerOptions, Replica } from '../replica/options.js';
 import type { NodeRequest } from '../replica/protocol.js';
+import { firstRulesOf } from '../replica/state/first-rules.js';
 import type { Identity } from '../rpc/identity.js';
 import type { Returning } from '../state-machine/options.js';
 import type { HostEvent } from './events.js';
@@ -167,7 +168,8 @@ export function replica<
     options,
     memory,
   );
-  memory.heap.track(application);
+  // A state that its own codec saves may have cycles and shared parts, so it can't be measured.
+  if (!(firstRulesOf(codecs) && codecs.states)) memory.heap.track(application);
   const hostOptions = {
     ...{ ...options, ...shared, cluster },
     authorize: authorizer(options.authorize, (bytes) => codecs.commands.decode(bytes)),

@@ -2,9 +2,10 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { firstValueFrom, NEVER } from 'rxjs';
+import { firstValueFrom, NEVER, of, skip, VirtualTimeScheduler } from 'rxjs';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { WebSocket } from 'ws';
+import { fingerprintOf } from '../../adapters/codec/fingerprint.js';
 import { decodePieces } from '../../adapters/codec/pieces.js';
 import { type BareReplica, bareReplica } from '../../adapters/compat/bare-replica.js';
 import { client } from '../../adapters/compat/client.js';
@@ -13,6 +14,9 @@ import { observe } from '../../adapters/compat/observe.js';
 import { replica } from '../../adapters/compat/replica.js';
 import { memoryNetwork } from '../../adapters/network/memory-network.js';
 import { reducerApplication } from '../../adapters/replica/custom-replica.js';
+import { compareStates } from '../../adapters/replica/duties/state-checks.js';
+import { observe as currentObserve } from '../../adapters/replica/observe.js';
+import { sharedStateSize } from '../../adapters/server/monitoring/heap.js';
 import { MemoryDisk, memoryStore } from '../../adapters/storage/memory-store.js';
 import { freeAddresses } from '../free-addresses.js';
 import { inPlace, type Items, programs, withClass } from './states.js';
@@ -141,6 +145,51 @@ it('a snapshot and a checksum lack later changes in place', async () => {
   application.state.items.push(1);
   expect(await decodePieces(pieces)).toEqual({ items: [] });
   expect([...checksums]).toEqual(expected);
+});
+
+it('the fingerprint that nodes compare lacks later changes in place', () => {
+  const { application } = reducerApplication({
+    ...inPlace(),
+    id: 'a',
+    codecs: firstCodecs<number[], unknown>(),
+  });
+  const scheduler = new VirtualTimeScheduler(undefined, 0);
+  application.replay.open(undefined, scheduler);
+  const current = { id: 'a', config: { voters: ['a'] } };
+  const tracker = { checksum: null, current, whileLeader: () => NEVER };
+  const node = { options: { application }, scheduler, tracker, check$: of(1) };
+  const comparing = compareStates(node as never).subscribe();
+  application.state.items.push(1);
+  scheduler.flush();
+  comparing.unsubscribe();
+  expect(tracker.checksum).toMatchObject({ fingerprint: fingerprintOf({ items: [] }) >>> 0 });
+});
+
+describe('a state with its own codec', () => {
+  async function start(program = withClass) {
+    const [a = ''] = await freeAddresses(1);
+    const node = replica({ ...program(), ...common, id: 'a', nodes: { a }, folder: newFolder() });
+    onTestFinished(node.stop);
+    await node.dispatch([1]);
+    return [a];
+  }
+
+  it('reaches an observer on the new path', async () => {
+    const { state$ } = currentObserve(await start(), {
+      ...withClass(),
+      webSocket: WebSocket,
+    });
+    expect(itemsOf(await firstValueFrom(state$.pipe(skip(1))))).toEqual([1]);
+  });
+
+  it('stays out of the budget of the process, unlike a plain one', async () => {
+    const track = vi.spyOn(sharedStateSize(), 'track');
+    onTestFinished(() => track.mockRestore());
+    await start(withClass);
+    expect(track).not.toHaveBeenCalled();
+    await start(inPlace);
+    expect(track).toHaveBeenCalledOnce();
+  });
 });
 
 it('a node keeps running while its codec refuses the state', async () => {

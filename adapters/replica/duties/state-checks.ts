@@ -26,7 +26,7 @@ import {
 import { uniqueNodes } from '../../../lib/cluster-config.js';
 import type { LogIndex } from '../../../lib/position.js';
 import { hasQuorum } from '../../../lib/quorum.js';
-import { Fingerprint } from '../../codec/fingerprint.js';
+import type { Fingerprint } from '../../codec/fingerprint.js';
 import { StateDiffers } from '../../errors.js';
 import { statusOf } from '../peers.js';
 import type { StateChecksum } from '../status.js';
@@ -67,7 +67,7 @@ function checksumAt<S>(
   { options: { application }, scheduler }: NodeView<S>,
 ): Observable<StateChecksum | null> {
   const checksums = application.checksums?.() ?? [];
-  const fingerprint = application.versions && new Fingerprint(application.versions.state);
+  const fingerprint = application.fingerprint?.() ?? undefined;
   return scheduled(after(fingerprint, checksums), scheduler).pipe(
     last(null, null),
     map((checksum) =>

@@ -1,11 +1,9 @@
 /** What differs for a reducer on a path of the first release. Nothing of it is frozen. */
 import type { Fingerprint } from '../../codec/fingerprint.js';
 import type { PiecesOptions } from '../../codec/pieces.js';
-import type { StateDecoder } from './decode-state.js';
 
 export interface FirstRules {
   readonly encode: (state: unknown, options: PiecesOptions) => Iterable<Uint8Array>;
-  readonly decoder: (options: PiecesOptions) => StateDecoder;
   readonly checksums: (lazy: Iterable<number | null>) => Iterable<number | null>;
   /** Null: the state can't be compared. */
   readonly fingerprint: (state: unknown) => Fingerprint | null;
