@@ -167,7 +167,7 @@ export function limitsOf(limits: Partial<Limits> = {}): Limits {
   for (const [field, value] of Object.entries(all)) {
     const least = mayBeZero.includes(field) ? 0 : 1;
     if (!Number.isSafeInteger(value) || (value as number) < least) {
-      const isOld = field === 'maxHeartbeatsWithoutQuorum' && limits.heartbeatsAlone !== undefined;
+      const isOld = field === 'maxHeartbeatsWithoutQuorum' && 'heartbeatsAlone' in limits;
       const name = isOld ? 'heartbeatsAlone' : field;
       throw new ConfigError(`limits.${name}`, `must be an integer, at least ${least}`);
     }

@@ -44,7 +44,8 @@ export function rateLease(
   const { scheduler } = r;
   const share = options.share ?? Math.max(1, Math.floor(limit / 10));
   // The state has a numeric key as a string.
-  const name = String(key as unknown);
+  const given: unknown = key;
+  const name = String(given);
   const windows = rateWindows(r);
   windows.name(name, windowMs);
   let permits = { window: 0, count: 0 };

@@ -32,7 +32,10 @@ const resultOf = ([first]: number[]): unknown => (first === 0 ? Symbol() : first
 
 export const withClass = (): Program => ({
   initialState: new Basket([]),
-  reducer: (state, items) => ({ state: (state as Basket).with(items), result: resultOf(items) }),
+  reducer: (state, items) => {
+    if (!(state instanceof Basket)) throw new TypeError('the state has lost its class');
+    return { state: state.with(items), result: resultOf(items) };
+  },
   codecs: {
     states: {
       encode: ({ items }) => Uint8Array.from(items),

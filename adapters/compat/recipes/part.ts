@@ -2,7 +2,6 @@
 import { defer, map } from 'rxjs';
 import { currentScheduler } from '../../clock/turn-scheduler.js';
 import type { ReplicaPart } from '../../recipes/slices.js';
-import type { Select } from '../../replica/select.js';
 import type { Replica } from '../first-replica.js';
 
 export type Part<State, Command, Result> = Pick<
@@ -26,7 +25,7 @@ export function currentPart<State, Command, Result>(
     status$: defer(() => part.status$).pipe(
       map((status) => ({ priority: 1, version: 1, ...status })),
     ),
-    select: select as Select<State>,
+    select,
     dispatch: (...values) => part.dispatch(...values),
     read: (...values) => part.read(...values),
   };
