@@ -1,12 +1,10 @@
 /** All nodes of a campaign, and a link from each node to each other. */
-import { randomInt } from 'node:crypto';
 import { appendFileSync, existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { NodeStatus } from '../../adapters/replica/protocol.js';
 import { askStatus } from '../../adapters/server/ask-node.js';
-import { program as built, until } from '../cluster/cluster.js';
+import { freePorts, program as built, until } from '../cluster/cluster.js';
 import { Random } from '../../adapters/testing/simulation/faults.js';
 import { stamp } from './clock.js';
 import type { MemberOptions } from './member.js';
@@ -50,7 +48,7 @@ export class ChaosCluster {
 
   static async open(count: number, seed: number, program = built): Promise<ChaosCluster> {
     const cluster = new ChaosCluster(program, count);
-    const ports = await lowPorts(count);
+    const ports = await freePorts(count);
     cluster.snapshotEvery = new Random(seed + count).pick([10, 50, 300, 2000]) ?? 50;
     const peers = (): string => initial.map(({ id, address }) => `${id}=${address}`).join();
     const membership = (): string[] => (count === 1 ? ['--alone'] : ['--peers', peers()]);
@@ -146,7 +144,7 @@ export class ChaosCluster {
 
   /** Creates a node that can be added. */
   async createMember(): Promise<Member> {
-    const [port = 0] = await lowPorts(1);
+    const [port = 0] = await freePorts(1);
     const id = `n${this.members.length + this.removedMembers.length + 1}`;
     const member = this.member(id, port, () => ['--join', this.addresses.join()]);
     await this.addLinksTo(member);
@@ -158,7 +156,7 @@ export class ChaosCluster {
   /** Starts a node again at another address. The others keep their command lines. */
   async move(member: Member): Promise<void> {
     await this.closeLinks(({ to }) => to === member.id);
-    [member.port = 0] = await lowPorts(1);
+    [member.port = 0] = await freePorts(1);
     await this.addLinksTo(member);
     await member.crash();
     await member.start();
@@ -229,27 +227,6 @@ export class ChaosCluster {
     this.leaders.set(term, id);
     this.log(`${id} leads in term ${term}`);
   }
-}
-
-/**
- * Free ports below the range for outgoing connections. Otherwise the port of a stopped node could
- * be taken before its restart, or a connection to it could connect to itself.
- */
-async function lowPorts(count: number): Promise<number[]> {
-  const ports = new Set<number>();
-  while (ports.size < count) {
-    const port = randomInt(11_000, 32_000);
-    if (await isFree(port)) ports.add(port);
-  }
-  return [...ports];
-}
-
-function isFree(port: number): Promise<boolean> {
-  return new Promise((resolve) => {
-    const probe = createServer();
-    probe.once('error', () => resolve(false));
-    probe.listen(port, '127.0.0.1', () => probe.close(() => resolve(true)));
-  });
 }
 
 async function statusOf(address: string): Promise<NodeStatus | null> {

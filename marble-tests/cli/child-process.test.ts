@@ -138,6 +138,6 @@ describe('a child', () => {
         return true;
       }
     };
-    await expect.poll(isGone, { timeout: 5000 }).toBe(true);
+    await expect.poll(isGone).toBe(true);
   });
 });

@@ -1,7 +1,6 @@
 /** The key-value client: outcomes, watches, and how it finds the leader. */
 import type { Server } from 'node:http';
 import { createServer } from 'node:http';
-import type { AddressInfo } from 'node:net';
 import type { Subscription } from 'rxjs';
 import { firstValueFrom, lastValueFrom, take, toArray } from 'rxjs';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
@@ -20,6 +19,7 @@ import {
   OutcomeUnknown,
   Overloaded,
 } from '../../adapters/state-machine/state-machine.js';
+import { freeAddresses } from '../free-addresses.js';
 
 /** The leader that all nodes report, and the store that they share. */
 let leader: string | null;
@@ -54,11 +54,11 @@ class FakeNode {
         return sendAll(events.splice(0), signal);
       },
     }).subscribe();
-    const [, port = '0'] = this.address.split(':');
+    this.address ||= (await freeAddresses(1)).join();
+    const [, port] = this.address.split(':');
     await new Promise<void>((resolve) =>
       this.server.listen(Number(port), '127.0.0.1', () => resolve()),
     );
-    this.address = `127.0.0.1:${(this.server.address() as AddressInfo).port}`;
   }
 
   async stop(): Promise<void> {

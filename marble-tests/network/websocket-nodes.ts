@@ -23,6 +23,7 @@ import { entriesOf } from '../../lib/entries.js';
 import type { NetworkInput } from '../../lib/input.js';
 import type { Message } from '../../lib/message.js';
 import type { NodeId } from '../../lib/position.js';
+import { freeAddresses } from '../free-addresses.js';
 
 export type Action = NetworkAction<Uint8Array, Uint8Array>;
 type Input = NetworkInput<Uint8Array, Uint8Array>;
@@ -63,7 +64,8 @@ export class Site {
   async open(id: NodeId): Promise<Server> {
     const server = createServer();
     this.servers.set(id, server);
-    this.ports.set(id, await listen(server, this.ports.get(id)));
+    const port = this.ports.get(id) ?? Number((await freeAddresses(1)).join().split(':')[1]);
+    this.ports.set(id, await listen(server, port));
     cleanups.push(() => this.shut(id));
     return server;
   }

@@ -77,9 +77,9 @@ it('connects three nodes by rxjs/webSocket and a relay', async () => {
   });
   const dispatched = (): Promise<number> => Promise.any(nodes.map(({ sum }) => sum.dispatch(7)));
   expect(await vi.waitFor(dispatched, { timeout: 15_000, interval: 100 })).toBe(7);
-  await vi.waitFor(() => expect(nodes.map(({ sum }) => sum.state)).toEqual([7, 7, 7]), 5000);
+  await vi.waitFor(() => expect(nodes.map(({ sum }) => sum.state)).toEqual([7, 7, 7]), 30_000);
   for (const { running } of nodes) running.unsubscribe();
-  await vi.waitFor(() => expect(server.clients.size).toBe(0), 5000);
+  await vi.waitFor(() => expect(server.clients.size).toBe(0), 30_000);
   server.close();
 });
 

@@ -40,8 +40,9 @@ class FakeNode {
   private serving: Subscription | null = null;
   address = '';
 
-  async open(address = '127.0.0.1:0'): Promise<void> {
-    const [host = '', port = ''] = address.split(':');
+  async open(): Promise<void> {
+    this.address ||= (await freeAddresses(1)).join();
+    const [host = '', port = ''] = this.address.split(':');
     this.server = createServer();
     this.serving = rpcServer(this.server, {
       ...{ cluster: () => 'x', refusePage: () => null },
@@ -49,7 +50,6 @@ class FakeNode {
       answer: (request, _, onAnswer) => void this.answer(request).then(onAnswer),
     }).subscribe();
     await new Promise<void>((resolve) => this.server.listen(Number(port), host, resolve));
-    this.address = `127.0.0.1:${(this.server.address() as AddressInfo).port}`;
   }
 
   close(): Promise<unknown> {
@@ -63,7 +63,7 @@ class FakeNode {
     const answer = this.answers.shift() ?? result(this.requests.length);
     if (answer === 'cut') {
       this.serving?.unsubscribe();
-      void this.close().then(() => this.open(this.address));
+      void this.close().then(() => this.open());
     }
     if (answer === 'hang' || answer === 'cut') return new Promise(() => undefined);
     return Promise.resolve(answer);
@@ -140,7 +140,7 @@ describe('a client', () => {
     const { dispatch } = startNode({ webSocket: Noted as unknown as WebSocketClass });
     expect(await dispatch('x')).toBe(1);
     await node.close();
-    await node.open(node.address);
+    await node.open();
     await expect.poll(() => opened[0]?.readyState).toBe(WebSocket.CLOSED);
     // The command was not sent on the lost connection, so its outcome is known.
     expect(await dispatch('y')).toBe(2);
