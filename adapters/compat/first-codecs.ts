@@ -14,7 +14,10 @@ import { piecesOfEncodedState } from '../replica/state/first-snapshot.js';
 type Bytes = Uint8Array;
 
 /** Snapshots contain these bytes, so they must not change. */
-export const lostResult = Uint8Array.of(marker, ...new TextEncoder().encode('rxraft: no result'));
+export const lostResult: Uint8Array = Uint8Array.of(
+  marker,
+  ...new TextEncoder().encode('rxraft: no result'),
+);
 export const lostResultText =
   "the command was applied, and its result can't be encoded: return what codecs.results takes";
 

@@ -119,7 +119,9 @@ it('compares and deploys a new reducer for the shop, whose old commands keep the
   execFileSync('sh', ['-c', copy.slice(2)], { cwd: folder });
   const args = command.replace('./shop.js', guide.compile(deployText, 'shop')).split(' ').slice(2);
   const compared = await new Run(args, { folder }).ended;
-  expect(compared.stdout.toString().replace(/^ +/gm, '')).toBe(output.join('\n'));
+  // A node logs entries of its own between the commands. rehearsal.test.ts checks the index.
+  const plain = (text: string) => text.replace(/^ +/gm, '').replace(/entry \d+/, 'entry N');
+  expect(plain(compared.stdout.toString())).toBe(plain(output.join('\n')));
   expect(compared.code).toBe(1);
 
   const shop = next.openShop('a', { a: address }, data);
