@@ -32,6 +32,8 @@ let closeChannels = (): void => undefined;
 afterEach(() => {
   closeChannels();
   vi.unstubAllGlobals();
+  // Later test files must not get the scheduler whose channel is closed.
+  vi.resetModules();
   vi.useRealTimers();
 });
 

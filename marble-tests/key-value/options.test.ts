@@ -1,4 +1,6 @@
 /** The options of `keyValueNode` and `startApp`. */
+import { syncBuiltinESMExports } from 'node:module';
+import v8 from 'node:v8';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { keyValueNode } from '../../adapters/key-value/embedded.js';
 import { storeSettingsOf } from '../../adapters/key-value/host.js';
@@ -6,10 +8,7 @@ import { newFolder, startOne } from '../app/served.js';
 import { freeAddresses } from '../free-addresses.js';
 
 // The limit that V8 chooses in containers of up to 512 MiB.
-vi.mock('node:v8', async (original) => ({
-  ...(await original<object>()),
-  getHeapStatistics: () => ({ heap_size_limit: 259 << 20 }),
-}));
+const smallHeap = { ...v8.getHeapStatistics(), heap_size_limit: 259 << 20 };
 
 it.each([
   [0, 129],
@@ -19,8 +18,14 @@ it.each([
   [384, 129],
   [2 ** 44, 129],
 ])('a memory limit of %i MiB allows a state of %i MiB', (memory, state) => {
-  const spy = vi.spyOn(process, 'constrainedMemory').mockReturnValue(memory * 2 ** 20);
-  onTestFinished(() => spy.mockRestore());
+  vi.spyOn(process, 'constrainedMemory').mockReturnValue(memory * 2 ** 20);
+  // `vi.mock` would miss the modules that an earlier test file has loaded.
+  vi.spyOn(v8, 'getHeapStatistics').mockReturnValue(smallHeap);
+  syncBuiltinESMExports();
+  onTestFinished(() => {
+    vi.restoreAllMocks();
+    syncBuiltinESMExports();
+  });
   expect(storeSettingsOf({}).maxStateBytes >> 20).toBe(state);
 });
 
