@@ -5,7 +5,7 @@ import type { Command } from 'commander';
 export function addMigrateCommand(program: Command): void {
   program
     .command('migrate')
-    .description('Convert the data of release 47d1d0d, and keep the original.')
+    .description('Convert the data of release 0.1, and keep the original.')
     .requiredOption('--data <folder>', 'folder of a stopped node, or of rxraft start')
     .action(async ({ data }: { readonly data: string }) => {
       const { migrate, nodeFolders } = await import('../compat/level/migrate.js');

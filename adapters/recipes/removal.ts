@@ -1,7 +1,7 @@
 /**
  * Limits and removes the names in the state of a recipe.
  *
- * Commands that release 0c32fcd can't apply have a name for which its reducers throw. Ours throw
+ * Commands that release 0.2 can't apply have a name for which its reducers throw. Ours throw
  * the same until the log is upgraded. An observer of that release then reloads the state.
  */
 import type { SchedulerLike } from 'rxjs';

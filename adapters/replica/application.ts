@@ -142,7 +142,7 @@ export function describeBatch(application: Application, batch: Uint8Array): stri
 export interface ReplicaCodecs<Command, Result> {
   readonly commands: Codec<Command>;
   readonly results: Codec<Result>;
-  /** Only reads a snapshot that release 47d1d0d wrote with this codec. */
+  /** Only reads a snapshot that release 0.1 wrote with this codec. */
   readonly states?: Codec<unknown>;
 }
 

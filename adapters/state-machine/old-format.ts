@@ -7,7 +7,7 @@ export type OldFormat = Readonly<Record<'state' | 'command', (value: unknown) =>
 export const oldFormats = new WeakMap<object, OldFormat>();
 
 export const oldFormatAdvice =
-  "locks, jobs or rates of release 47d1d0d, which rxraft/recipes can't read: import them from " +
+  "locks, jobs or rates of release 0.1, which rxraft/recipes can't read: import them from " +
   'rxraft/adapters/recipes/…';
 
 export function hasOldFormat(reducer: object, kind: keyof OldFormat, value: unknown): boolean {

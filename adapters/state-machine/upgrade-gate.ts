@@ -20,7 +20,7 @@ export function withUpgrade<T>(upgrade: Upgrade, reduce: () => T): T {
 
 /**
  * Asks the leader to upgrade the log, and returns whether it has. Until then the reducer must do
- * exactly what that of release 0c32fcd does. True outside of a node: observers get only the
+ * exactly what that of release 0.2 does. True outside of a node: observers get only the
  * commands that a node has accepted.
  */
 export function claimUpgrade(): boolean {

@@ -1,4 +1,4 @@
-/** The converted entries and snapshots of release 47d1d0d have the effect that they had there. */
+/** The converted entries and snapshots of release 0.1 have the effect that they had there. */
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { DecodeError, pack } from '../../adapters/codec/message-pack.js';

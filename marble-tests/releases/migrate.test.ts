@@ -1,4 +1,4 @@
-/** The data of release 47d1d0d, written by its own code. */
+/** The data of release 0.1, written by its own code. */
 import 'fake-indexeddb/auto';
 import { spawnSync } from 'node:child_process';
 import { chownSync, cpSync, mkdirSync, readdirSync, rmSync, statSync, symlinkSync } from 'node:fs';

@@ -39,7 +39,7 @@ export function stateDecoder(
         return freezes ? freezeState(state) : state;
       } catch (cause) {
         const text =
-          "the state of release 47d1d0d can't be loaded: give the codecs.states that wrote it";
+          "the state of release 0.1 can't be loaded: give the codecs.states that wrote it";
         throw new DecodeError(`${text} (${String(cause)})`, { cause });
       }
     },
