@@ -65,7 +65,12 @@ export class DiskLog<C> {
     content.apply({ type: 'head', head });
     if (writer.isFull) await this.rotate();
     this.addHead();
-    await writer.append(true);
+    try {
+      await writer.append(true);
+    } catch (error) {
+      await writer.takeBack();
+      throw error;
+    }
   }
 
   /** Resolves when all actions survive a power loss. Rejects with a StoreError. */
@@ -84,6 +89,7 @@ export class DiskLog<C> {
         reader.add(await writer.append(isLast), blocks);
       }
     } catch (error) {
+      await writer.takeBack();
       throw storeErrorOf(folder, error);
     }
     const { snapshot } = content;
@@ -195,6 +201,8 @@ export class SegmentWriter {
   readonly record = new RecordBuilder();
   /** Zeros were written up to this position of the segment. */
   private zeroedTo = 0;
+  /** Where the batch begins that is not durable yet. A batch stays within one segment. */
+  private batchStart: number | null = null;
 
   private constructor(
     private readonly folder: string,
@@ -253,11 +261,29 @@ export class SegmentWriter {
     const { file, end } = this;
     if (file === null) throw new Error('no segment was begun');
     const { bytes, number, checksum } = this.record.seal(end.salt, end, isLast);
+    this.batchStart ??= end.position;
     await writeWhole(file, this.withZeros(bytes), end.position);
     if (synchronous === 0) await file.datasync();
+    if (isLast) this.batchStart = null;
     const { segment, salt, position: start, isTorn } = end;
     this.end = { segment, salt, position: start + bytes.length, number, checksum, isTorn };
     return { segment, start, end: this.end.position };
+  }
+
+  /**
+   * Removes a batch that has failed, and so was never acknowledged. The next run could not tell its
+   * remains from a damaged acknowledged write, and would not vote. Only `close` may follow.
+   */
+  async takeBack(): Promise<void> {
+    const { file, batchStart } = this;
+    if (file === null || batchStart === null) return;
+    try {
+      // Unlike overwriting with zeros, this needs no room.
+      await file.truncate(batchStart);
+      await file.sync();
+    } catch {
+      // The next run finds a cut tail, as after a power loss. The caller reports the first error.
+    }
   }
 
   async close(): Promise<void> {

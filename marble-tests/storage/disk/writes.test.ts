@@ -1,4 +1,5 @@
 /** One write with one sync at a time, and an error ends the run. */
+import type { FileHandle } from 'node:fs/promises';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { diskStore } from '../../../adapters/storage/disk/disk-store.js';
 import { storageAcceptance } from '../../../adapters/testing/storage-acceptance.js';
@@ -139,5 +140,71 @@ describe('writes', () => {
     await run.settled();
     expect((run.error as Error).message).toContain('its snapshot was not written');
     await store.close();
+  });
+});
+
+describe.each([
+  ['within a segment', 8 << 20],
+  ['at the start of a segment', 1],
+])('a failed write %s', (_, segmentBytes) => {
+  /** The disk takes this many more bytes of records. */
+  const leaveRoom = (room: number): Promise<void> =>
+    onWrite(
+      (write) =>
+        function (...args) {
+          const [bytes, , length, position] = args as [Buffer, number, number, number];
+          if (bytes.toString('latin1', 0, 3) !== 'rxl') return write.apply(this, args);
+          const taken = Math.min(length, room);
+          room -= taken;
+          return write.call(this, bytes, 0, taken, position);
+        },
+    );
+
+  async function failAfter(room: number, beforeFailure = (): unknown => null): Promise<string> {
+    const folder = newFolder();
+    const run = new Run(await openAt(folder, { segmentBytes }));
+    run.persist({ entries: entriesOf(origin, [command(1)]) });
+    await run.settled();
+    await leaveRoom(room);
+    beforeFailure();
+    const long = { type: 'command', command: new Uint8Array(1 << 20).fill(1) } as const;
+    run.persist({ entries: entriesOf({ term: 0, index: 1 }, [long, long, long]) });
+    await run.settled();
+    expect(run.answers).toEqual([1]);
+    expect((run.error as Error).message).toContain('make room');
+    await run.store.close();
+    vi.restoreAllMocks();
+    return folder;
+  }
+
+  async function reopened(folder: string): Promise<{ isCut: boolean; entries: unknown }> {
+    const store = await diskStore({ ...optionsAt(folder), segmentBytes });
+    await store.close();
+    return { isCut: store.voteMarks.isCut, entries: store.recovered.entries?.length };
+  }
+
+  it.each([0, 10, 5000, 2_500_000])('is taken back after %i bytes', async (room) => {
+    const folder = await failAfter(room);
+    expect(await reopened(folder)).toEqual({ isCut: false, entries: 1 });
+    expect(await reopened(folder)).toEqual({ isCut: false, entries: 1 });
+  });
+
+  it('is taken back at a start on a disk that is still full', async () => {
+    const folder = await failAfter(0);
+    await leaveRoom(40);
+    await expect(reopened(folder)).rejects.toThrow('make room');
+    vi.restoreAllMocks();
+    expect(await reopened(folder)).toEqual({ isCut: false, entries: 1 });
+  });
+
+  it('counts as a cut tail if the disk refuses to take it back', async () => {
+    const methods = await fileMethods();
+    const { truncate } = methods;
+    const folder = await failAfter(5000, () =>
+      vi.spyOn(methods, 'truncate').mockImplementation(function (this: FileHandle, size) {
+        return size === segmentBytes ? truncate.call(this, size) : Promise.reject(new Error('EIO'));
+      }),
+    );
+    expect(await reopened(folder)).toEqual({ isCut: true, entries: 1 });
   });
 });
