@@ -2,6 +2,8 @@
 import type { Command } from 'commander';
 import * as v from 'valibot';
 import { errorMessage, OutcomeUnknown } from '../errors.js';
+import { TooLarge } from '../key-value/input.js';
+import { parseJson } from '../key-value/json-text.js';
 import { limits, validateTransaction } from '../key-value/transactions/transaction.js';
 import type { TransactionOperation } from '../key-value/transactions/typed.js';
 import { TypedTransactions } from '../key-value/transactions/typed.js';
@@ -101,6 +103,7 @@ async function* batchesOf(input: AsyncIterable<Buffer>): AsyncGenerator<(Row | n
   } catch (cause) {
     yield batch;
     const where = 'syscall' in Object(cause) ? "the input can't be read" : `line ${number}`;
+    if (cause instanceof TooLarge) throw new InputError(`${where}: ${form}`, { cause });
     const hint = cause instanceof SyntaxError ? `: ${form}` : '';
     throw new InputError(`${where}: ${errorMessage(cause)}${hint}`, { cause });
   }
@@ -108,12 +111,13 @@ async function* batchesOf(input: AsyncIterable<Buffer>): AsyncGenerator<(Row | n
 }
 
 function rowOf(line: string): Row {
-  const { success, output, issues } = v.safeParse(rowSchema, JSON.parse(line));
+  const { success, output, issues } = v.safeParse(rowSchema, parseJson(line));
   if (!success) {
     const field = v.getDotPath(issues[0])?.slice(0, 40);
     throw new InputError(field === undefined ? form : `"${field}": ${issues[0].message}`);
   }
-  const fault = validateTransaction(typed.transaction({ operations: putOf(output) }));
+  const operations = putOf(output).map((step) => typed.operation(step));
+  const fault = validateTransaction({ checks: [], operations });
   if (fault !== null) throw new InputError(fault);
   return output;
 }

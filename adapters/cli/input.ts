@@ -58,15 +58,20 @@ async function readFile(path: string): Promise<Uint8Array> {
   }
 }
 
-async function readAll(stream: Readable, name: string): Promise<Uint8Array> {
+/** Stops at the limit, with an InputError. */
+export async function readAll(
+  input: AsyncIterable<Buffer>,
+  name: string,
+  kind = 'a value',
+  maxBytes = maxValueBytes,
+): Promise<Uint8Array> {
   const chunks: Buffer[] = [];
   let length = 0;
-  for await (const chunk of stream as AsyncIterable<Buffer>) {
+  for await (const chunk of input) {
     chunks.push(chunk);
     length += chunk.length;
-    if (length <= maxValueBytes) continue;
-    stream.destroy();
-    throw new InputError(`${name} is too long: a value has at most ${maxValueBytes} bytes`);
+    if (length > maxBytes)
+      throw new InputError(`${name} is too long: ${kind} has at most ${maxBytes} bytes`);
   }
   return Buffer.concat(chunks);
 }

@@ -2,7 +2,8 @@
 import type { Command } from 'commander';
 import { InvalidArgumentError, Option } from 'commander';
 import type { Condition } from '../key-value/commands.js';
-import { toKey } from '../key-value/engine/keys.js';
+import { secondsToMs } from '../key-value/input.js';
+import { changeRequest } from '../key-value/protocol.js';
 import { limits } from '../key-value/transactions/transaction.js';
 import { ask, keyCommand, report, requestWithFlags } from './client-commands.js';
 import { keyOf, UsageError, utf8Of, valueOf } from './input.js';
@@ -67,21 +68,16 @@ async function put(
   condition: Condition,
   flags: ChangeFlags,
 ): Promise<void> {
-  const plain = { type: 'command', command: { type: 'put', key, value, condition } } as const;
-  if (flags.ttl === undefined) return ask(plain, flags);
-  const expected = condition === 'absent' ? null : condition;
-  const transaction = {
-    checks: condition === null ? [] : [{ key: toKey(key), expected }],
-    operations: [{ type: 'put', key: toKey(key), value, ttlMs: flags.ttl, lease: 0 } as const],
-  };
-  await report(plain, await requestWithFlags({ type: 'transaction', transaction }, flags));
+  const command = { type: 'put', key, value, condition } as const;
+  const request = changeRequest(command, { ttlMs: flags.ttl ?? 0 });
+  await report({ type: 'command', command }, await requestWithFlags(request, flags));
 }
 
 async function deleteRange(flags: ChangeFlags): Promise<void> {
   // An unset variable of the shell must not delete the whole store.
   if (flags.prefix === '') throw new UsageError('the prefix is empty: use --all for all keys');
-  const prefix = jsonKey(flags.prefix ?? '', flags);
-  const count = await withStore(flags, (store) => store.deleteRange({ prefix }));
+  const range = flags.all ? { all: flags.all } : { prefix: jsonKey(flags.prefix ?? '', flags) };
+  const count = await withStore(flags, (store) => store.deleteRange(range));
   process.stderr.write(`Deleted ${keyCount(count)}.\n`);
 }
 
@@ -94,7 +90,7 @@ function conditionOf(flags: ChangeFlags): Condition {
 }
 
 function parseTtlMs(seconds: string): number {
-  const ms = Math.round(Number(seconds) * 1000);
-  if (/^\d+(\.\d+)?$/.test(seconds) && ms > 0 && ms <= limits.ttlMs) return ms;
+  const ms = secondsToMs(seconds);
+  if (ms > 0 && ms <= limits.ttlMs) return ms;
   throw new InvalidArgumentError('It must be a number of seconds, above 0 and up to 100 years.');
 }

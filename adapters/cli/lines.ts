@@ -1,11 +1,8 @@
 /** Reads the lines of a file or a pipe, in bounded memory. */
-import { isUtf8 } from 'node:buffer';
 import { createReadStream } from 'node:fs';
+import { maxJsonBytes, textOf, utf16Decoder } from '../key-value/json-text.js';
 import { InputError } from './input.js';
 import { announceWait } from './output.js';
-
-/** Has room for the largest transaction, even if JSON escapes each byte. */
-export const maxJsonBytes = 16 << 20;
 
 /** `-` is the standard input. */
 export function openInput(file: string): AsyncIterable<Buffer> {
@@ -17,8 +14,12 @@ export function openInput(file: string): AsyncIterable<Buffer> {
 /** Yields each line, trimmed. Throws an InputError instead of an invalid one. */
 export async function* readLines(input: AsyncIterable<Buffer>): AsyncGenerator<string> {
   let rest = '';
+  let isAfterReturn = false;
   for await (const chunk of asUtf8(input)) {
-    const [first = '', ...others] = chunk.toString('latin1').split('\n');
+    if (chunk.length === 0) continue;
+    const text = chunk.toString('latin1', isAfterReturn && chunk[0] === 0x0a ? 1 : 0);
+    isAfterReturn = chunk.at(-1) === 0x0d;
+    const [first = '', ...others] = text.split(/\r\n?|\n/);
     rest += first;
     if (rest.length > maxJsonBytes) throw new InputError(`it has over ${maxJsonBytes} bytes`);
     for (const next of others) {
@@ -31,17 +32,20 @@ export async function* readLines(input: AsyncIterable<Buffer>): AsyncGenerator<s
 
 /** Trimming also removes a byte order mark. */
 function decoded(line: string): string {
-  const bytes = Buffer.from(line, 'latin1');
-  if (!isUtf8(bytes)) throw new InputError('it is not UTF-8: convert the file');
-  return bytes.toString().trim();
+  return textOf(Buffer.from(line, 'latin1')).trim();
 }
 
-/** Windows PowerShell writes UTF-16. No UTF-8 begins like its byte order mark. */
+/** Windows PowerShell writes UTF-16. */
 async function* asUtf8(input: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
-  let utf16: TextDecoder | false | undefined;
-  for await (const chunk of input) {
-    utf16 ??= chunk[0] === 0xff && new TextDecoder('utf-16le', { fatal: true });
+  let utf16: TextDecoder | null | undefined;
+  let head = Buffer.alloc(0);
+  for await (let chunk of input) {
+    if (utf16 === undefined) {
+      chunk = head = Buffer.concat([head, chunk]);
+      if (head.length < 2) continue;
+      utf16 = utf16Decoder(head);
+    }
     yield utf16 ? Buffer.from(utf16.decode(chunk, { stream: true })) : chunk;
   }
-  if (utf16) yield Buffer.from(utf16.decode());
+  if (utf16 !== null) yield utf16 ? Buffer.from(utf16.decode()) : head;
 }

@@ -1,5 +1,6 @@
 /** Accepts lists with commas, spaces or line breaks, and in repeated options. */
 import type { Command, Option } from 'commander';
+import { InvalidArgumentError } from 'commander';
 
 /** Two of these lists may be of different clusters, as when a command overrides an alias. */
 const replacing = ['nodes', 'ports'];
@@ -23,4 +24,15 @@ function acceptList(option: Option): void {
     items = [...items, ...text.split(separator)].map((item) => item.trim()).filter(Boolean);
     return parse ? parse<unknown>(items.join(), option.defaultValue) : items.join();
   });
+}
+
+/** A second one of these reads as an addition, but would replace the first. */
+export function refuseRepeats(command: Command): void {
+  for (const option of command.options) {
+    if (!['--prefix <text>', '--if <value>', '--file <path>'].includes(option.flags)) continue;
+    option.argParser((text: string, previous: string | undefined): string => {
+      if (text === (previous ?? text)) return text;
+      throw new InvalidArgumentError('Give this option only once.');
+    });
+  }
 }

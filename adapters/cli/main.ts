@@ -35,7 +35,7 @@ import {
   startMembers,
 } from './node-options.js';
 import { stripControlCharsInLines, paintFor, wrapped } from '../server/text.js';
-import { acceptLists } from './lists.js';
+import { acceptLists, refuseRepeats } from './lists.js';
 import { keepOwnerOfData } from './sudo.js';
 
 interface StartFlags extends NodeFlags {
@@ -241,6 +241,7 @@ async function main(): Promise<void> {
   addLabCommand(program);
   addReplayCommand(program);
   program.commands.forEach(acceptLists);
+  program.commands.forEach(refuseRepeats);
   program.hook('preAction', (_, command) => keepOwnerOfData(command));
   try {
     await program.parseAsync(argumentsOf(program));

@@ -1,12 +1,15 @@
 /** The command `replay`: repeats what a node has recorded, turn by turn. */
-import { existsSync, lstatSync, readFileSync, realpathSync } from 'node:fs';
+import { existsSync, lstatSync, realpathSync } from 'node:fs';
+import { getHeapStatistics } from 'node:v8';
 import type { Command } from 'commander';
 import type { RecordedInput } from '../trace/turn-text.js';
 import { summaryOf, textOfMessage } from '../trace/turn-text.js';
 import type { ReplayedTurn } from '../trace/replay.js';
 import { errorMessage } from '../errors.js';
+import { utf16Decoder } from '../key-value/json-text.js';
 import { stripControlCharsInLines } from '../server/text.js';
-import { InputError } from './input.js';
+import { InputError, readAll } from './input.js';
+import { openInput } from './lines.js';
 import { exitCodes } from './output.js';
 
 export function addReplayCommand(program: Command): void {
@@ -16,11 +19,15 @@ export function addReplayCommand(program: Command): void {
     .argument('<files...>', 'the recordings of one or more nodes')
     .action(async (files: string[]) => {
       const { isRecording, replay } = await import('../trace/replay.js');
-      const texts = [...new Set(files.flatMap(pathsOf))].map((path) => {
-        const text = textOf(path);
-        if (isRecording(text)) return text;
-        throw new InputError(`${path} is not a recording. "rxraft node --record FILE" writes one`);
-      });
+      const texts: string[] = [];
+      for (const path of new Set(files.flatMap(pathsOf))) {
+        const text = await textOf(path);
+        if (!isRecording(text))
+          throw new InputError(
+            `${path} is not a recording. "rxraft node --record FILE" writes one`,
+          );
+        texts.push(text);
+      }
       let steps = 0;
       for (const turn of replay(texts)) {
         process.stdout.write(`${stripControlCharsInLines(describeTurn(turn))}\n`);
@@ -42,11 +49,14 @@ function pathsOf(path: string): string[] {
   return existsSync(older) ? [older, path] : [path];
 }
 
-/** Throws an InputError. */
-function textOf(path: string): string {
+/** Rejects with an InputError. */
+async function textOf(path: string): Promise<string> {
+  const maxBytes = Math.min(Math.floor(getHeapStatistics().heap_size_limit / 2), 500 << 20);
   try {
-    return readFileSync(path === '-' ? 0 : path, 'utf8');
+    const bytes = await readAll(openInput(path), path, 'in this heap, a recording', maxBytes);
+    return (utf16Decoder(bytes) ?? new TextDecoder()).decode(bytes);
   } catch (cause) {
+    if (cause instanceof InputError) throw cause;
     throw new InputError(`${path} can't be read: ${errorMessage(cause)}`, { cause });
   }
 }

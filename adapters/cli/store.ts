@@ -41,7 +41,7 @@ export async function withStore<T>(
     closed$: NEVER,
     close: () => cluster?.close(),
   };
-  const store = storeMethods(transport, { keys: jsonBytes, values: jsonBytes });
+  const store = storeMethods(transport, { keys: jsonBytes, values: jsonBytes }, true);
   return use(store).finally(transport.close);
 }
 

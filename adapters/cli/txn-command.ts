@@ -1,13 +1,15 @@
 /** The command `txn`: runs a transaction that is given as JSON. */
 import type { Command } from 'commander';
 import { errorMessage } from '../errors.js';
+import { TooLarge } from '../key-value/input.js';
+import { maxJsonBytes, parseJson, textOf } from '../key-value/json-text.js';
 import type { TransactionRequest } from '../key-value/transactions/typed.js';
 import type { ClientFlags } from './client-commands.js';
 import { keyCommand } from './client-commands.js';
-import { InputError } from './input.js';
+import { InputError, readAll } from './input.js';
 import type { JsonBytes } from './json.js';
 import { toJson } from './json.js';
-import { maxJsonBytes, openInput, readLines } from './lines.js';
+import { openInput } from './lines.js';
 import { writeOutput } from './output.js';
 import { withStore } from './store.js';
 
@@ -20,6 +22,7 @@ Example:
 A check has "value", "revision" or "absent": true.
 Operations: get, put (also with "ttlMs"), delete, and
 list, count, deleteRange with { "prefix": "a/" }.
+To delete all keys, give deleteRange { "all": true }.
 If a check fails, the exit code is 1.
 `;
 
@@ -38,15 +41,11 @@ export function addTxnCommand(program: Command): void {
 }
 
 async function readJson(file: string): Promise<unknown> {
+  const name = file === '-' ? 'standard input' : file;
   try {
-    let text = '';
-    for await (const line of readLines(openInput(file))) {
-      text += `${line}\n`;
-      if (text.length > maxJsonBytes) throw new InputError(`it has over ${maxJsonBytes} bytes`);
-    }
-    return JSON.parse(text) as unknown;
+    return parseJson(textOf(await readAll(openInput(file), name, 'a transaction', maxJsonBytes)));
   } catch (cause) {
-    const name = file === '-' ? 'standard input' : file;
+    if (cause instanceof InputError || cause instanceof TooLarge) throw cause;
     const text = `${name} can't be read as JSON: ${errorMessage(cause)}. See txn --help`;
     throw new InputError(text, { cause });
   }

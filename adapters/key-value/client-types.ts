@@ -8,6 +8,7 @@ import type {
   ListOptions,
   Page,
   PutOptions,
+  RangeToDelete,
   TransactionOperation,
   TransactionRequest,
   TransactionResult,
@@ -19,8 +20,10 @@ export interface GetOptions {
   readonly consistency?: 'linearizable' | 'stale';
 }
 
-/** One key, or all keys whose bytes begin with `prefix`. */
-export type Watched<Key> = { readonly key: Key } | { readonly prefix: Key };
+/** One key, or all keys whose bytes begin with `prefix`, from `start` to before `end`. */
+export type Watched<Key> =
+  | { readonly key: Key }
+  | { readonly prefix: Key; readonly start?: Key | undefined; readonly end?: Key | undefined };
 
 export interface WatchOptions {
   /**
@@ -33,6 +36,11 @@ export interface WatchOptions {
    * with the `current` values. Default: `from` applies.
    */
   readonly after?: number;
+  /**
+   * The history of `after` or `from`; empty if you know none yet. Another history sends its
+   * `current` values. With this option, each event has the `history` of its index. Default: any.
+   */
+  readonly history?: string | undefined;
 }
 
 /** A put, or a delete if the value is undefined. */
@@ -44,11 +52,12 @@ export interface Pair<Key, Value> {
 /** The events of a watch, in log order. */
 export type WatchEvent<Key, Value> =
   /** All changes up to this index were reported. */
-  | { readonly type: 'watching'; readonly index: LogIndex }
+  | { readonly type: 'watching'; readonly index: LogIndex; readonly history?: string }
   /** All changes of watched keys in one log entry. */
   | {
       readonly type: 'changes';
       readonly index: LogIndex;
+      readonly history?: string;
       readonly changes: readonly Pair<Key, Value>[];
     }
   /**
@@ -59,6 +68,7 @@ export type WatchEvent<Key, Value> =
   | {
       readonly type: 'current';
       readonly index: LogIndex;
+      readonly history?: string;
       readonly isLast: boolean;
       readonly values: readonly Pair<Key, Value>[];
     }
@@ -113,6 +123,8 @@ export interface KeyValueClient<Key, Value> {
 export interface Listing<Key, Value> extends Page<Key, Value> {
   /** The page shows the store at this revision. Give it to `watch$` as `after`. */
   readonly revision: number;
+  /** The founding, restore or recovery that the revision belongs to. Give it to `watch$`, too. */
+  readonly history?: string;
 }
 
 /**
@@ -123,6 +135,18 @@ export interface KeyValueStore<Key, Value> extends KeyValueClient<Key, Value> {
   /** Rejects with a LeaseEnded if its lease has ended. */
   readonly put: (key: Key, value: Value, options?: PutOptions) => Promise<void>;
   readonly put$: (key: Key, value: Value, options?: PutOptions) => Observable<void>;
+  readonly compareAndSet: (
+    key: Key,
+    expected: Value | undefined,
+    next: Value | undefined,
+    options?: PutOptions,
+  ) => Promise<'done' | 'conflict'>;
+  readonly compareAndSet$: (
+    key: Key,
+    expected: Value | undefined,
+    next: Value | undefined,
+    options?: PutOptions,
+  ) => Observable<'done' | 'conflict'>;
   /** Like `get`, with the revision and the expiry of the key. */
   readonly getEntry: (key: Key, options?: GetOptions) => Promise<Entry<Key, Value> | undefined>;
   readonly getEntry$: (key: Key, options?: GetOptions) => Observable<Entry<Key, Value> | undefined>;
@@ -135,8 +159,8 @@ export interface KeyValueStore<Key, Value> extends KeyValueClient<Key, Value> {
    * Deletes any number of keys, in steps of 1,000, and resolves with that number. If a later step
    * fails, it rejects with an OutcomeUnknown. Within a transaction, a range is deleted atomically.
    */
-  readonly deleteRange: (range: KeyRange<Key>) => Promise<number>;
-  readonly deleteRange$: (range: KeyRange<Key>) => Observable<number>;
+  readonly deleteRange: (range: RangeToDelete<Key>) => Promise<number>;
+  readonly deleteRange$: (range: RangeToDelete<Key>) => Observable<number>;
   /** Runs all operations if all checks hold, and none otherwise. Watchers get one event. */
   readonly transaction: <const Steps extends readonly TransactionOperation<Key, Value>[]>(
     request: TransactionRequest<Key, Value, Steps>,

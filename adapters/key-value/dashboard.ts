@@ -1,7 +1,10 @@
 /** Answers the dashboard's requests about keys. */
+import { textCodec } from '../codec/values.js';
+import { NotApplied } from '../errors.js';
 import type { Identity } from '../rpc/identity.js';
 import type { PageAnswer, PageRequest } from '../server/dashboard/requests.js';
 import { listKeys } from './dashboard-rows.js';
+import { bytesOf } from './input.js';
 import type { Answer, Request } from './protocol.js';
 
 /** The dashboard shows the beginning of a longer value. */
@@ -12,15 +15,32 @@ export async function answerPage(
   ask: (request: Request) => Promise<Answer>,
   who: Identity,
 ): Promise<PageAnswer> {
-  if (request.type === 'list') return listKeys(request.prefix, ask, who);
-  const bytesOf = (text: string): Uint8Array => new TextEncoder().encode(text);
-  const key = bytesOf(request.key);
+  try {
+    return await (request.type === 'list'
+      ? listKeys(request.prefix, ask, who)
+      : answerForm(request, ask));
+  } catch (error) {
+    if (error instanceof NotApplied) return { outcome: 'refused', text: error.message };
+    throw error;
+  }
+}
+
+async function answerForm(
+  request: Exclude<PageRequest, { type: 'list' }>,
+  ask: (request: Request) => Promise<Answer>,
+): Promise<PageAnswer> {
+  const key = bytesOf(textCodec, request.key, 'key');
   const answer = await ask(
     request.type === 'get'
       ? { type: 'get', key, stale: false }
       : {
           type: 'command',
-          command: { type: 'put', key, value: bytesOf(request.value), condition: null },
+          command: {
+            type: 'put',
+            key,
+            value: bytesOf(textCodec, request.value, 'value'),
+            condition: null,
+          },
         },
   );
   switch (answer.type) {

@@ -11,6 +11,7 @@ import type { KeyValueApplication } from './application.js';
 import { askStore } from './ask.js';
 import { answerPage } from './dashboard.js';
 import { expireKeys } from './deadlines.js';
+import { markSupport } from './http/event-id.js';
 import { storeRoutes } from './http/routes.js';
 import type { Answer, Request } from './protocol.js';
 import { toNodeRequest } from './protocol.js';
@@ -63,7 +64,13 @@ export function hostStore(
       return Promise.resolve({ type: 'refused', reason: 'tooLarge', text });
     },
   };
+  const readsMarks = markSupport(() => {
+    const others = Object.entries(host.node.status().members).filter(([id]) => id !== options.id);
+    return Promise.all(others.map(([, address]) => host.others.statusAt(address)));
+  });
   const routes = storeRoutes((who) => ({
+    history: () => host.node.history$.value,
+    readsMarks,
     isUpgraded: upgrade.isDone,
     ask: askAs(who, limited),
     watch: (request, signal) => watchAs(who, host, toNodeRequest(request), signal),

@@ -29,10 +29,11 @@ import { askStore, settleWith } from './ask.js';
 import type { KeyValueStore } from './client-types.js';
 import type { OrderedMap } from './engine/ordered-map.js';
 import type { Transport } from './methods.js';
-import type { WatchAnswer, WatchRequest } from './protocol.js';
+import type { NamedAnswer, WatchAnswer, WatchRequest } from './protocol.js';
 import { toNodeRequest, toStoreAnswer, validateRequest } from './protocol.js';
 import type { Lost } from './watch-client.js';
-import { changesIn, currentValues } from './watch.js';
+import { named } from './watch-request.js';
+import { changesIn, currentValues, isAhead } from './watch.js';
 
 /** `close` is `stop`, without waiting. */
 export interface KeyValueNode<Key, Value> extends KeyValueStore<Key, Value>, NodeHandle {}
@@ -46,6 +47,7 @@ export function localTransport<S>(
   const beforeUpgrade = { ask: (request: NodeRequest) => node.answer(request, false) };
   return {
     scheduler: node.scheduler,
+    history: () => node.history$.value,
     ask: (request, receiver) => {
       const asked = toNodeRequest(request);
       const bytes =
@@ -71,7 +73,7 @@ function watchLocally<S>(
   request: WatchRequest,
   node: ReplicaNode<S>,
   application: KeyValueApplication,
-): Observable<WatchAnswer | Lost> {
+): Observable<NamedAnswer | Lost> {
   const { tracker, recent } = node;
   const scheduler = inBackground(node.scheduler);
   let after: LogIndex = (request.from ?? 0) - 1;
@@ -94,8 +96,17 @@ function watchLocally<S>(
       if (changes.length > 0) yield { type: 'changes', index: after, changes };
     }
   }
+  /** Drops a position of another history, once. */
+  const position = (): LogIndex => {
+    const { history } = request;
+    if (isAhead(request, node.appliedIndex) || (history && history !== node.history$.value)) {
+      request = { ...request, from: 0, offset: 0, history: history && '' };
+      after = -1;
+    }
+    return after;
+  };
   const confirm = (receiver: Receiver<LogIndex>): void =>
-    node.client.read(converting(receiver, () => after));
+    node.client.read(converting(receiver, position));
   const watching$ = defer(() => promiseOf(confirm, node.scheduler)).pipe(
     retry({ delay: () => timer(retryMs, scheduler) }),
     filter((index) => index >= 0),
@@ -113,7 +124,10 @@ function watchLocally<S>(
     map(() => node.hasLeader),
     distinctUntilChanged(),
     switchMap((hasLeader, count) => {
-      if (hasLeader) return concat(watching$, changes$);
+      if (hasLeader)
+        return concat(watching$, changes$).pipe(
+          map((answer) => named(answer, request, node.history$.value)),
+        );
       return count === 0 ? EMPTY : lost$;
     }),
     extendDiagramTo(() => application.loaded?.nextDeadline ?? Infinity, node.scheduler),

@@ -5,31 +5,25 @@ import type { Receiver } from '../clock/virtual-time.js';
 import { converting, observablePromise, promiseOf } from '../clock/virtual-time.js';
 import { textCodec } from '../codec/values.js';
 import { errorMessage, LeaseEnded, NotApplied, OutcomeUnknown } from '../errors.js';
-import { encoded } from '../replica/cluster-client.js';
-import { isCount } from '../replica/requests/command-log.js';
-import type {
-  GetOptions,
-  KeyValueStore,
-  Pair,
-  Watched,
-  WatchEvent,
-  WatchOptions,
-} from './client-types.js';
+import type { GetOptions, KeyValueStore, Pair, WatchEvent } from './client-types.js';
 import type { Condition } from './commands.js';
+import { bytesOf, isStale, optionsOf, refuse, ttlOf } from './input.js';
 import { holdLease } from './lease.js';
-import type { KeyChange, Request, StoreAnswer, WatchAnswer, WatchRequest } from './protocol.js';
-import { validateRequest } from './protocol.js';
+import type { KeyChange, NamedAnswer, Request, StoreAnswer, WatchRequest } from './protocol.js';
+import { changeRequest } from './protocol.js';
 import type { Operation, OperationResult, TransactionAnswer } from './transactions/transaction.js';
-import { positionAfter } from './transactions/transaction.js';
-import type { KeyValueCodecs } from './transactions/typed.js';
-import { ttlOf, TypedTransactions } from './transactions/typed.js';
+import type { KeyValueCodecs, PutOptions } from './transactions/typed.js';
+import { expiryIn, TypedTransactions } from './transactions/typed.js';
 import type { Lost } from './watch-client.js';
+import { rangeFilter, watchRequest } from './watch-request.js';
 
 export interface Transport {
+  /** That of the last answer. */
+  readonly history?: () => string | null;
   readonly scheduler: SchedulerLike;
   /** Rejects with a RequestError. */
   ask(request: Request, receiver: Receiver<StoreAnswer>): void;
-  watch$(request: WatchRequest): Observable<WatchAnswer | Lost>;
+  watch$(request: WatchRequest): Observable<NamedAnswer | Lost>;
   readonly closed$: Observable<unknown>;
   readonly close: () => void;
 }
@@ -38,6 +32,7 @@ export interface Transport {
 export function storeMethods<Key, Value>(
   transport: Transport,
   { keys, values }: Partial<KeyValueCodecs<Key, Value>>,
+  isText = false,
 ): KeyValueStore<Key, Value> {
   type Store = KeyValueStore<Key, Value>;
   const codecs = { keys: keys ?? textCodec, values: values ?? textCodec } as KeyValueCodecs<
@@ -45,9 +40,9 @@ export function storeMethods<Key, Value>(
     Value
   >;
   const { scheduler, closed$, close } = transport;
-  const typed = new TypedTransactions(codecs);
-  const key = (of: Key): Uint8Array => encoded(codecs.keys, of, 'key');
-  const value = (of: Value): Uint8Array => encoded(codecs.values, of, 'value');
+  const typed = new TypedTransactions(codecs, isText);
+  const key = (of: Key): Uint8Array => bytesOf(codecs.keys, of, 'key');
+  const value = (of: Value): Uint8Array => bytesOf(codecs.values, of, 'value');
 
   /** An error of either function rejects. */
   const ask = <Asked extends Request, T>(
@@ -69,86 +64,98 @@ export function storeMethods<Key, Value>(
   const run = <T>(
     build: () => Operation,
     convert: (result: OperationResult, revision: number) => T,
-    how?: GetOptions,
+    how?: () => GetOptions,
   ): Promise<T> =>
     ask(
       () => {
         const transaction = { checks: [], operations: [build()] };
-        return { type: 'transaction', transaction, stale: how?.consistency === 'stale' };
+        return { type: 'transaction', transaction, stale: isStale(how?.() ?? {}) };
       },
       (answer) => {
         const { results, revision } = committed(answer);
         return convert(results[0] ?? unexpected(), revision);
       },
     );
-  const change = (of: Key, next: Value | undefined, condition: Condition): Request => ({
-    type: 'command',
-    command:
-      next === undefined
-        ? { type: 'delete', key: key(of), condition }
-        : { type: 'put', key: key(of), value: value(next), condition },
-  });
+  const deletion = (of: Key, condition: Condition): Request =>
+    changeRequest({ type: 'delete', key: key(of), condition });
 
   const put: Store['put'] = (of, next, options) =>
-    hasOptions(options)
-      ? run(() => {
-          if (typeof options !== 'object') throw new NotApplied('give { ttlMs } or { lease }');
-          return typed.operation({ ...options, put: of, value: next });
-        }, nothing)
-      : ask(
-          () => change(of, next, null),
-          ({ type }) => (type === 'done' ? undefined : unexpected()),
-        );
+    ask(
+      () =>
+        changeRequest(
+          { type: 'put', key: key(of), value: value(next), condition: null },
+          expiryOf(options, 'put'),
+        ),
+      (answer) => (answer.type === 'done' ? undefined : void committed(answer)),
+    );
   const get: Store['get'] = (of, how) =>
     ask(
-      () => ({ type: 'get', key: key(of), stale: how?.consistency === 'stale' }),
+      () => ({ type: 'get', key: key(of), stale: isStale(optionsOf(how, 'get', ['consistency'])) }),
       (answer) => {
         if (answer.type === 'value') return codecs.values.decode(answer.value);
         return answer.type === 'missing' ? undefined : unexpected();
       },
     );
-  const remove: Store['delete'] = (of) =>
+  const remove: Store['delete'] = (of, extra?: object) =>
     ask(
-      () => change(of, undefined, null),
+      () => deletion(alone('delete', of, extra), null),
       ({ type }) => (type === 'done' || type === 'missing' ? type : unexpected()),
     );
-  const compareAndSet: Store['compareAndSet'] = (of, expected, next) =>
+  const compareAndSet: Store['compareAndSet'] = (of, expected, next, options) =>
     ask(
-      () => change(of, next, expected === undefined ? 'absent' : value(expected)),
-      ({ type }) => {
+      () => {
+        const condition = expected === undefined ? 'absent' : value(expected);
+        const expiry = expiryOf(options, 'compareAndSet');
+        if (next !== undefined)
+          return changeRequest(
+            { type: 'put', key: key(of), value: value(next), condition },
+            expiry,
+          );
+        if (expiry.ttlMs + expiry.lease > 0)
+          refuse('a deletion takes no ttlMs or lease: give a value');
+        return deletion(of, condition);
+      },
+      (answer) => {
+        if (answer.type === 'conflict' || answer.type === 'checkFailed') return 'conflict';
         // `missing`: the key was absent and `next` is undefined.
-        if (type === 'done' || type === 'missing') return 'done';
-        return type === 'conflict' ? type : unexpected();
+        if (answer.type !== 'done' && answer.type !== 'missing') committed(answer);
+        return 'done';
       },
     );
   const getEntry: Store['getEntry'] = (of, how) =>
     run(
       () => typed.operation({ get: of }),
       (result) => typed.page(result).entries[0],
-      how,
+      () => optionsOf(how, 'getEntry', ['consistency']),
     );
-  const list: Store['list'] = (options = {}) =>
+  const list: Store['list'] = (options = {}, extra?: object) =>
     run(
-      () => typed.operation({ list: options }),
-      (result, revision) => ({ ...typed.page(result), revision }),
-      options,
+      () => typed.operation({ list: alone('list', options, extra) }),
+      (result, revision) => {
+        const history = transport.history?.();
+        return { ...typed.page(result), revision, ...(history && { history }) };
+      },
+      () => options,
     );
-  const count: Store['count'] = (range = {}) =>
+  const count: Store['count'] = (range = {}, extra?: object) =>
     run(
-      () => typed.operation({ count: range }),
+      () => typed.operation({ count: alone('count', range, extra) }),
       (result) => result.count,
-      range,
+      () => range,
     );
-  const deleteRange$: Store['deleteRange$'] = (range) =>
+  const deleteRange$: Store['deleteRange$'] = (range, extra?: object) =>
     inSteps(() =>
       run(
-        () => ({ type: 'deleteSome', range: typed.rangeToDelete(range) }),
+        () => ({
+          type: 'deleteSome',
+          range: typed.rangeToDelete(alone('deleteRange', range, extra)),
+        }),
         (result) => result,
       ),
     );
-  const transaction: Store['transaction'] = (request) =>
+  const transaction: Store['transaction'] = (request, extra?: object) =>
     ask(
-      () => ({ type: 'transaction', transaction: typed.transaction(request) }),
+      () => typed.request(alone('transaction', request, extra)),
       (answer, { transaction: { operations } }) => {
         if (answer.type === 'checkFailed')
           return { outcome: 'conflict', failedCheck: answer.check };
@@ -162,32 +169,46 @@ export function storeMethods<Key, Value>(
 
   return {
     ...{ put, get, delete: remove, compareAndSet, getEntry, list, count, transaction, close },
-    deleteRange: (range) => observablePromise(deleteRange$(range), scheduler),
+    deleteRange: (...given) => observablePromise(deleteRange$(...given), scheduler),
     deleteRange$,
-    put$: (of, next, options) => defer(() => put(of, next, options)),
-    get$: (of, how) => defer(() => get(of, how)),
-    delete$: (of) => defer(() => remove(of)),
-    compareAndSet$: (of, expected, next) => defer(() => compareAndSet(of, expected, next)),
-    getEntry$: (of, how) => defer(() => getEntry(of, how)),
-    list$: (options) => defer(() => list(options)),
-    count$: (range) => defer(() => count(range)),
-    transaction$: (request) => defer(() => transaction(request)),
+    put$: (...given) => defer(() => put(...given)),
+    get$: (...given) => defer(() => get(...given)),
+    delete$: (...given) => defer(() => remove(...given)),
+    compareAndSet$: (...given) => defer(() => compareAndSet(...given)),
+    getEntry$: (...given) => defer(() => getEntry(...given)),
+    list$: (...given) => defer(() => list(...given)),
+    count$: (...given) => defer(() => count(...given)),
+    transaction$: (...given) => defer(() => transaction(...given)),
     lease$: (options) =>
       defer(() =>
-        holdLease(ttlOf(options?.ttlMs), (step) => run(() => step, nothing), scheduler),
+        holdLease(
+          ttlOf(optionsOf(options, 'lease$', ['ttlMs']).ttlMs),
+          (step) => run(() => step, nothing),
+          scheduler,
+        ),
       ).pipe(takeUntil(closed$)),
-    watch$: (watched, options = {}) =>
-      defer(() => transport.watch$(watchRequest(watched, options, key))).pipe(
-        map((answer) => eventOf(answer, codecs)),
-        takeUntil(closed$),
-      ),
+    watch$: (watched, options) =>
+      defer(() => {
+        const request = watchRequest(watched, options, key);
+        const within = rangeFilter(watched, key);
+        return transport
+          .watch$(request)
+          .pipe(
+            map((answer) => (answer.type === 'lost' ? answer : eventOf(within(answer), codecs))),
+          );
+      }).pipe(takeUntil(closed$)),
   };
 }
 
-/** As a callback of `map`, `put` gets an array. */
-function hasOptions(options: unknown): boolean {
-  if (typeof options === 'number') return true;
-  return !Array.isArray(options) && Object.values(options ?? {}).some((each) => each !== undefined);
+function expiryOf(options: PutOptions | undefined, method: string): ReturnType<typeof expiryIn> {
+  if (typeof options === 'number') refuse('give { ttlMs } or { lease }');
+  return expiryIn(optionsOf(options, method, ['ttlMs', 'lease']));
+}
+
+/** Refuses options after the only argument. `forEach` of a Set passes that twice. */
+function alone<T>(method: string, argument: T, extra: object | undefined): T {
+  if (extra !== argument) optionsOf(extra, method);
+  return argument;
 }
 
 function committed(answer: StoreAnswer): Extract<TransactionAnswer, { type: 'committed' }> {
@@ -213,28 +234,8 @@ function inSteps(step: () => Promise<OperationResult>): Observable<number> {
   );
 }
 
-/** Throws a NotApplied. */
-export function watchRequest<Key>(
-  watched: Watched<Key>,
-  { from, after }: WatchOptions,
-  encode: (key: Key) => Uint8Array,
-): WatchRequest {
-  if (after !== undefined && (from !== undefined || !isCount(after))) {
-    throw new NotApplied('give either after, which is a revision or 0, or from');
-  }
-  if (!isCount(from ?? 0)) throw new NotApplied('from must be a log index');
-  if (Object(watched) !== watched) throw new NotApplied('watch either { key } or { prefix }');
-  const isPrefix = 'prefix' in watched;
-  const key = encode(isPrefix ? watched.prefix : watched.key);
-  const start = after === undefined ? { from: from ?? null } : positionAfter(after);
-  const request = { type: 'watch', key, isPrefix, ...start } as const;
-  const fault = validateRequest(request);
-  if (fault !== null) throw new NotApplied(fault);
-  return request;
-}
-
 function eventOf<Key, Value>(
-  answer: WatchAnswer | Lost,
+  answer: NamedAnswer,
   { keys, values }: KeyValueCodecs<Key, Value>,
 ): WatchEvent<Key, Value> {
   const pairs = (list: readonly KeyChange[]): Pair<Key, Value>[] =>

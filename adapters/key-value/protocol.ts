@@ -11,6 +11,7 @@ import type { Failure } from '../rpc/protocol.js';
 import { isFailure } from '../rpc/protocol.js';
 import type { Command } from './commands.js';
 import { decodeCommand, encodeCommand, validateCommand, validateKey } from './commands.js';
+import { toKey } from './engine/keys.js';
 import {
   answerOf,
   decodeTransaction,
@@ -31,6 +32,8 @@ export interface WatchRequest {
   readonly from: LogIndex | null;
   /** Skips this many commands of the entry `from`. Default 0. */
   readonly offset?: number | undefined;
+  /** The history of `from`, or empty. It is not sent: the receiver of the answers compares it. */
+  readonly history?: string | undefined;
 }
 
 export type Request =
@@ -70,6 +73,8 @@ export type WatchAnswer =
       readonly values: readonly KeyChange[];
     };
 
+export type NamedAnswer = WatchAnswer & { readonly history?: string };
+
 export type StoreAnswer =
   /** A change that is durable on a majority. */
   | { readonly type: 'done' }
@@ -104,6 +109,19 @@ export function validateRequest(request: Request): string | null {
   if (request.type === 'command') return validateCommand(request.command);
   if (request.type === 'transaction') return validateTransaction(request.transaction);
   return 'key' in request ? validateKey(request.key) : null;
+}
+
+/** Only a put that expires needs a transaction, which nodes of release 0.2 lack. */
+export function changeRequest(command: Command, { ttlMs = 0, lease = 0 } = {}): Request {
+  if (command.type === 'delete' || ttlMs + lease === 0) return { type: 'command', command };
+  const { condition, value } = command;
+  const key = toKey(command.key);
+  const checks =
+    condition === null ? [] : [{ key, expected: condition === 'absent' ? null : condition }];
+  return {
+    type: 'transaction',
+    transaction: { checks, operations: [{ type: 'put', key, value, ttlMs, lease }] },
+  };
 }
 
 export function toNodeRequest(request: Request): NodeRequest {

@@ -9,8 +9,9 @@ import { nodeProtocol } from '../replica/protocol.js';
 import type { FollowOptions, Reader } from '../rpc/follow.js';
 import { follow, Forbidden, Unavailable } from '../rpc/follow.js';
 import { FollowedHistory } from '../rpc/followed-history.js';
-import type { WatchAnswer, WatchRequest } from './protocol.js';
+import type { NamedAnswer, WatchRequest } from './protocol.js';
 import { decodeWatchAnswer, toNodeRequest } from './protocol.js';
+import { named } from './watch-request.js';
 
 export interface WatchSettings extends FollowOptions, Omit<WatchRequest, 'type'> {
   /** Errors when no node has answered for this time. Default 10,000. */
@@ -24,16 +25,17 @@ export interface Lost {
 }
 
 /** Errors after `timeoutMs` without an answer, or if the client lacks the right. */
-export function watchThroughReconnects(settings: WatchSettings): Observable<WatchAnswer | Lost> {
+export function watchThroughReconnects(settings: WatchSettings): Observable<NamedAnswer | Lost> {
   const { key, isPrefix, timeoutMs = 10_000, scheduler = currentScheduler() } = settings;
   return defer(() => {
-    let { from } = settings;
+    let { from, offset } = settings;
     let answeredAt = scheduler.now();
     /** `watching` answers of this connection. The first can precede a long transfer. */
     let idleAnswers = 0;
     // The indexes of another history mean nothing there, so get its current values.
     const history = new FollowedHistory(() => (from = 0));
-    const reader: Reader<NodeRequest, NodeAnswer, WatchAnswer | Lost> = {
+    if (settings.history) history.current = settings.history;
+    const reader: Reader<NodeRequest, NodeAnswer, NamedAnswer | Lost> = {
       position: () => from,
       isCaughtUp: () => idleAnswers > 1,
       resume: (url) => ({
@@ -42,7 +44,7 @@ export function watchThroughReconnects(settings: WatchSettings): Observable<Watc
           key,
           isPrefix,
           from,
-          offset: from === settings.from ? settings.offset : 0,
+          offset: from === settings.from ? offset : 0,
         }),
         history: history.check(url),
       }),
@@ -53,7 +55,9 @@ export function watchThroughReconnects(settings: WatchSettings): Observable<Watc
         if (update.type === 'watching') idleAnswers += 1;
         // Current values come in several answers: continue after the last one.
         if (update.type !== 'current' || update.isLast) from = nextIndex(update.index);
-        return update;
+        else if (update.index < (from ?? 0)) from = 0;
+        if (update.type === 'current') offset = 0;
+        return named(update, settings, history.current);
       },
       onLost: (error) => {
         idleAnswers = 0;

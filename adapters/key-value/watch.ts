@@ -27,9 +27,6 @@ const valuesPerAnswer = 1024;
 /** Sends the current index after this many entries without a change of a watched key. */
 const maxUnreportedEntries = 1000;
 
-/** A node that has not reached the requested index ends the watch after this many answers. */
-const maxIdleAnswers = 2;
-
 /** The old values that are kept for all clients that still read the current ones. */
 const maxKeptBytes = 128 << 20;
 
@@ -48,14 +45,16 @@ export function watchKeys(
 ): AsyncGenerator<WatchAnswer> {
   const start = request.from === null ? node.appliedIndex : request.from - 1;
   let sentIndex = start;
-  let idleAnswers = 0;
   const watching = (index: LogIndex): WatchAnswer | null => {
     sentIndex = index;
     return index < 0 ? null : { type: 'watching', index };
   };
   const encoding: ChangeEncoding<WatchAnswer> = {
+    isAhead: () => isAhead(request, node.appliedIndex),
     first: watching,
     current: () => {
+      // The offset may be of another history.
+      request = { ...request, offset: 0 };
       const values = store();
       sentIndex = node.appliedIndex;
       return values && inTurns(currentValues(values, node, request));
@@ -71,15 +70,14 @@ export function watchKeys(
       sentIndex = index;
       return { index, update: { type: 'changes', index, changes } };
     },
-    idle: (after) => {
-      idleAnswers = after > node.appliedIndex ? idleAnswers + 1 : 0;
-      if (idleAnswers <= maxIdleAnswers) return watching(after);
-      throw new Error(
-        `this node has applied entry ${node.appliedIndex}, but not yet entry ${after}`,
-      );
-    },
+    idle: watching,
   };
   return streamChanges(node, encoding, start, signal, idleMs);
+}
+
+/** Whether the client claims changes that do not exist. The node must be up to date. */
+export function isAhead({ from, offset }: WatchRequest, appliedIndex: LogIndex): boolean {
+  return from !== null && (offset ? from : from - 1) > appliedIndex;
 }
 
 /** What `recent` keeps of a transaction. Valid until the next `pack`. */

@@ -49,6 +49,8 @@ const nodeStatus = v.object({
   upgradeAwaits: v.optional(v.array(v.string())),
   history: v.optional(v.string()),
   keepsNotes: v.optional(v.boolean()),
+  /** A store accepts a `Last-Event-ID` with the mark of a history. */
+  readsMarks: v.optional(v.boolean()),
 });
 
 /**

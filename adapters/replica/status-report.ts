@@ -49,5 +49,6 @@ export function nodeStatusOf<S>(node: NodeParts<S> | NodeView<S>): NodeStatus {
       upgrade.isWanted !== false && { upgradeAwaits: [...upgrade.awaited] }),
     logFormat: upgradeVersion,
     keepsNotes: true,
+    ...(keys !== undefined && { readsMarks: true }),
   };
 }

@@ -6,6 +6,8 @@ import { setImmediate } from 'node:timers/promises';
 export interface ServerEvent {
   /** A client that reconnects sends it as `Last-Event-ID`. Null: the previous one stays. */
   readonly id: number | null;
+  /** Replaces `id` for a reconnect. It follows in a block without data, which is no event. */
+  readonly resumeId?: string;
   readonly data: object;
 }
 
@@ -41,8 +43,9 @@ export async function sendEvents(
   response.once('close', abort);
   response.write('retry: 1000\n\n');
   try {
-    for await (const { id, data } of events) {
-      const text = `${id === null ? '' : `id: ${id}\n`}data: ${JSON.stringify(data)}\n\n`;
+    for await (const { id, resumeId, data } of events) {
+      const event = `${id === null ? '' : `id: ${id}\n`}data: ${JSON.stringify(data)}\n\n`;
+      const text = resumeId === undefined ? event : `${event}id: ${resumeId}\n\n`;
       if (!reserve(Buffer.byteLength(text))) break;
       if (!response.write(text)) {
         const unreadTimer = setTimeout(abort, unreadMs);

@@ -14,6 +14,9 @@ const inputOf = (...parts: (string | Buffer)[]): Readable =>
 it.each([
   ['no last line end', Buffer.from(`${good}\n${good}`)],
   ['BOM, CRLF and empty lines', Buffer.from(`\ufeff${good}\r\n\r\n${good}\r\n`)],
+  ['CR', Buffer.from(`${good}\r${good}\r`)],
+  ['big-endian UTF-16', Buffer.from(`\ufeff${good}\n${good}`, 'utf16le').swap16()],
+  ['UTF-16 without BOM', Buffer.from(`${good}\n${good}`, 'utf16le')],
   ['UTF-16', Buffer.from(`\ufeff${good}\r\n${good}\r\n`, 'utf16le')],
 ])('reads a file with %s, byte by byte', async (_, bytes) => {
   const transaction = vi.fn();

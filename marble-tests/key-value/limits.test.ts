@@ -19,6 +19,25 @@ function fill({ application }: Node, count: number, length = 0, prefix = 'k', ex
 
 it.each<[keyof Node, string, unknown[]]>([
   ['put', 'no field "ttl"', ['k', 'v', { ttl: 5 }]],
+  ['put', 'the value is undefined', ['k', undefined]],
+  ['put', 'no field "value"', ['k', 'v', { value: 'w' }]],
+  ['put', '{ ttlMs', ['k', 'v', true]],
+  ['get', 'no field "stale"', ['k', { stale: true }]],
+  ['get$', '{ consistency }', ['k', 'stale']],
+  ['getEntry', 'consistency must', ['k', { consistency: 'weak' }]],
+  ['delete$', 'no further options', ['k', { if: 'v' }]],
+  ['list$', 'no further options', [{}, { limit: 1 }]],
+  ['count', 'no further options', [{}, { consistency: 'stale' }]],
+  ['deleteRange', 'no further options', [{ prefix: 'k' }, { limit: 1 }]],
+  ['deleteRange', 'all must be true', [{ all: false }]],
+  ['transaction', 'no further options', [{ operations: [] }, { checks: [] }]],
+  ['compareAndSet$', 'no field "ttl"', ['k', 'v', 'w', { ttl: 5 }]],
+  ['compareAndSet', 'a deletion', ['k', 'v', undefined, { ttlMs: 5 }]],
+  ['lease$', 'no field "id"', [{ ttlMs: 5000, id: 1 }]],
+  ['watch$', 'no field "after"', [{ prefix: 'k', after: 0 }]],
+  ['watch$', 'no field "revision"', [{ key: 'k' }, { revision: 1 }]],
+  ['watch$', '{ prefix }', [{ key: 'k', prefix: 'k' }]],
+  ['watch$', 'history must', [{ key: 'k' }, { history: 1 }]],
   ['put', '{ ttlMs', ['k', 'v', 5000]],
   ...[0, -1, NaN, Infinity, '5', null].map((ttlMs): [keyof Node, string, unknown[]] => [
     'put',
@@ -65,6 +84,37 @@ it.each<[keyof Node, string, unknown[]]>([
   const promise = result instanceof Promise ? result : firstValueFrom(result as never);
   await expect(settled(promise)).rejects.toThrow(message);
   await expect(promise).rejects.toThrow(NotApplied);
+});
+
+it('compareAndSet takes a lock that expires', async () => {
+  const { compareAndSet } = alone();
+  const lock = () => settled(compareAndSet('lock', undefined, 'ann', { ttlMs: 5000 }));
+  expect([await lock(), await lock()]).toEqual(['done', 'conflict']);
+  await pass(6000);
+  expect(await lock()).toBe('done');
+});
+
+it('a watch keeps to its range', async () => {
+  const { put, watch$ } = alone();
+  const putAll = () => settled(Promise.all(['a', 'b', 'c'].map((key) => put(key, ''))));
+  const pairs: unknown[] = [];
+  await putAll();
+  watch$({ prefix: '', start: 'b', end: 'c' }, { after: 0 }).subscribe((event) => {
+    if (event.type === 'current') pairs.push(...event.values);
+    if (event.type === 'changes') pairs.push(...event.changes);
+  });
+  await pass(200);
+  await putAll();
+  await pass(200);
+  expect(pairs).toEqual(times(2, { key: 'b', value: '' }));
+});
+
+it('methods work as callbacks of map', async () => {
+  const store = alone();
+  const asked = [store.get, store.delete].flatMap((method) =>
+    ['a', 'b'].map(method as (key: string) => Promise<unknown>),
+  );
+  expect(await settled(Promise.all(asked))).toEqual([undefined, undefined, 'missing', 'missing']);
 });
 
 describe('at a limit', () => {

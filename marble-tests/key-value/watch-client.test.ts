@@ -76,6 +76,13 @@ describe('a watch through reconnects', () => {
     expect(froms(asked)).toEqual([3, 3, 8]);
   });
 
+  it('drops an index of another history at the first piece of the current values', async () => {
+    const piece: WatchAnswer = { type: 'current', index: 7, isLast: false, values: [] };
+    const { answers$, asked } = following([[piece], [piece]], { from: 9 });
+    await firstValueFrom(answers$.pipe(take(3), toArray()));
+    expect(froms(asked)).toEqual([9, 0]);
+  });
+
   it('requests a valid index after an invalid answer (H6)', async () => {
     const last = Number.MAX_SAFE_INTEGER;
     const { answers$, asked } = following([[changes(last)], [changes(last)], [changes(last)]]);

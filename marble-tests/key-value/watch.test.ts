@@ -223,18 +223,13 @@ describe('a watch', () => {
     expect(Number(index)).toBeLessThan(1000);
   });
 
-  it('ends on a node that does not reach the requested index', async () => {
+  it.each([3, 1e15])('begins with the current values if the log ends before %i', async (from) => {
     const store = new Store();
     store.put('a');
-    const late = store.watch('', true, 4, 10);
-    for (let i = 0; i < 2; i += 1) expect(await next(late)).toBe('watching 3');
-    for (const key of ['b', 'c', 'd']) store.put(key);
-    expect(await next(late)).toBe('changes 4 d');
-    const missing = store.watch('', true, 1e15, 10);
-    for (let i = 0; i < 3; i += 1) expect(await next(missing)).toBe('watching 999999999999999');
-    await expect(next(missing)).rejects.toThrow(
-      'applied entry 4, but not yet entry 999999999999999',
-    );
+    const watch = store.watch('', true, from);
+    expect(await next(watch)).toBe('current 1 a!');
+    store.put('b');
+    expect(await next(watch)).toBe('changes 2 b');
   });
 
   it('begins with the current values if the changes are no longer kept', async () => {

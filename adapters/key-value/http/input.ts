@@ -4,6 +4,7 @@ import type { RouteRequest } from '../../server/http.js';
 import { errorReply } from '../../server/reply.js';
 import { decodePercent } from '../../server/request.js';
 import { toKey } from '../engine/keys.js';
+import { secondsToMs } from '../input.js';
 import { ReplyError } from './store.js';
 
 export type Query = RouteRequest['query'];
@@ -45,8 +46,7 @@ export function numberIn(query: Query, name: string, min = 1): number | undefine
 }
 
 export function ttlMsIn(query: Query): number {
-  const text = textIn(query, 'ttl') ?? '';
-  const ms = /^\d+(\.\d+)?$/.test(text) ? Math.round(Number(text) * 1000) : 0;
+  const ms = secondsToMs(textIn(query, 'ttl') ?? '');
   if (ms > 0) return ms;
   throw new NotApplied('give ttl in seconds, at least 0.001, as in ?ttl=60');
 }

@@ -6,6 +6,7 @@ import { overloaded } from '../../server/reply.js';
 import type { Condition } from '../commands.js';
 import { toKey } from '../engine/keys.js';
 import type { Request } from '../protocol.js';
+import { changeRequest } from '../protocol.js';
 import type { StoredEntry } from '../transactions/transaction.js';
 import { conditionOf, etagOf, failedHeader } from './conditions.js';
 import { allowOnly, keyOf, numberIn, plainBody, ttlMsIn } from './input.js';
@@ -38,15 +39,9 @@ export async function putKey(request: RouteRequest, store: ClientStore): Promise
   const ttlMs = query.has('ttl') ? ttlMsIn(query) : 0;
   const lease = numberIn(query, 'lease') ?? 0;
   if (ttlMs > 0 && lease > 0) throw new NotApplied('give ttl or lease, not both');
-  const reply = await change(request, store, (condition) => {
-    if (ttlMs === 0 && lease === 0) {
-      return { type: 'command', command: { type: 'put', key, value, condition } };
-    }
-    const put = { type: 'put', key: toKey(key), value, ttlMs, lease } as const;
-    const expected = condition === 'absent' ? null : condition;
-    const checks = condition === null ? [] : [{ key: put.key, expected }];
-    return { type: 'transaction', transaction: { checks, operations: [put] } };
-  });
+  const reply = await change(request, store, (condition) =>
+    changeRequest({ type: 'put', key, value, condition }, { ttlMs, lease }),
+  );
   return reply.status === 204 ? { ...reply, headers: { etag: etagOf(value) } } : reply;
 }
 

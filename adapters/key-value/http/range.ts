@@ -1,12 +1,11 @@
 /** `/kv/?prefix=…`: lists, counts and deletes a range of keys. */
 import { byteCodec } from '../../codec/values.js';
-import { NotApplied } from '../../errors.js';
 import type { RouteRequest } from '../../server/http.js';
 import type { Reply } from '../../server/reply.js';
 import { errorReply, jsonReply, unknownStatus } from '../../server/reply.js';
-import { allKeys } from '../engine/keys.js';
-import type { KeyRange } from '../transactions/typed.js';
+import type { KeyRange, ListOptions } from '../transactions/typed.js';
 import { refuseConditions } from './conditions.js';
+import { continued, shortCursor } from './cursor.js';
 import type { Query } from './input.js';
 import { allowOnly, numberIn, textIn } from './input.js';
 import { codecIn, typedWith } from './json.js';
@@ -33,8 +32,13 @@ export async function listRange({ query }: RouteRequest, store: ClientStore): Pr
     limit: numberIn(query, 'limit'),
     cursor: textIn(query, 'cursor'),
   };
-  const result = await run(store, typed.operation({ list }), query.has('stale'));
-  return jsonReply(200, { ...json.page(result), revision: result.revision });
+  const read = (options: ListOptions<Uint8Array>): ReturnType<typeof run> =>
+    run(store, typed.operation({ list: options }), query.has('stale'));
+  const result = await read(await continued(list, read));
+  const { entries, cursor: whole } = json.page(result);
+  const cursor = whole && (await shortCursor(whole, list, read));
+  const history = store.history?.() ?? undefined;
+  return jsonReply(200, { entries, cursor, revision: result.revision, history });
 }
 
 export async function countRange({ query }: RouteRequest, store: ClientStore): Promise<Reply> {
@@ -48,11 +52,7 @@ export async function deleteRange(request: RouteRequest, store: ClientStore): Pr
   const { query } = request;
   allowOnly(query, [...bounds, 'all']);
   refuseConditions(request);
-  const range = typed.rangeToDelete({ prefix: new Uint8Array(), ...rangeIn(query) });
-  // In a shell, an unset variable makes an empty prefix.
-  if (range.start === allKeys.start && range.end === allKeys.end && !query.has('all')) {
-    throw new NotApplied('this range has all keys: to delete them, use DELETE /kv/?all');
-  }
+  const range = typed.rangeToDelete({ ...rangeIn(query), ...(query.has('all') && { all: true }) });
   let deleted = 0;
   try {
     for (;;) {

@@ -3,8 +3,10 @@ import { NotApplied } from '../../errors.js';
 import type { Identity } from '../../rpc/identity.js';
 import type { Route, RouteRequest } from '../../server/http.js';
 import type { Reply } from '../../server/reply.js';
-import { malformed } from '../../server/reply.js';
+import { errorReply, malformed } from '../../server/reply.js';
 import { maxValueBytes } from '../commands.js';
+import { TooLarge } from '../input.js';
+import { maxJsonBytes } from '../json-text.js';
 import { deleteKey, getKey, putKey } from './key.js';
 import { changeLease, grantLease } from './leases.js';
 import { countRange, deleteRange, isRange, listRange } from './range.js';
@@ -15,9 +17,6 @@ import { watch } from './watch.js';
 
 /** Throws a NotApplied for invalid input, or a ReplyError. */
 type Handler = (request: RouteRequest, store: ClientStore) => Promise<Reply>;
-
-/** Holds a check and a put of the longest value, in base64. */
-const maxTransactionBytes = 3 * maxValueBytes;
 
 export function storeRoutes(storeOf: (who: Identity) => ClientStore): [Route, ...Route[]] {
   const route = (
@@ -32,6 +31,7 @@ export function storeRoutes(storeOf: (who: Identity) => ClientStore): [Route, ..
         return await handler(request, storeOf(request.who));
       } catch (error) {
         if (error instanceof ReplyError) return error.reply;
+        if (error instanceof TooLarge) return errorReply(413, 'tooLarge', error.message);
         if (error instanceof NotApplied) return malformed(error.message);
         throw error;
       }
@@ -40,7 +40,7 @@ export function storeRoutes(storeOf: (who: Identity) => ClientStore): [Route, ..
   const keys: Handler = (request, store) => handlerOf(request)(request, store);
   return [
     route('/kv/', ['GET', 'HEAD', 'PUT', 'DELETE'], maxValueBytes, keys),
-    route('/txn', ['POST'], maxTransactionBytes, postTransaction),
+    route('/txn', ['POST'], maxJsonBytes, postTransaction),
     route('/leases', ['POST'], 0, grantLease),
     route('/leases/', ['PUT', 'DELETE'], 0, changeLease),
   ];

@@ -10,6 +10,10 @@ import type { Operation, OperationResult } from '../transactions/transaction.js'
 export interface ClientStore {
   /** False: it has no transactions and revisions yet. */
   readonly isUpgraded: boolean;
+  /** Null: the node knows none yet. */
+  history?(): string | null;
+  /** Whether all members read ids with the mark of a history. Never rejects. */
+  readsMarks?(): Promise<boolean>;
   /** Never rejects. */
   ask(request: Request): Promise<Answer>;
   /** Null: it is refused, and `ask` says why. */

@@ -5,34 +5,73 @@ import type { NodeAnswer } from '../../replica/protocol.js';
 import type { ServerEvent } from '../../server/event-stream.js';
 import type { RouteRequest } from '../../server/http.js';
 import type { Reply } from '../../server/reply.js';
-import { watchRequest } from '../methods.js';
-import type { KeyChange } from '../protocol.js';
-import { toStoreAnswer } from '../protocol.js';
+import type { KeyChange, NamedAnswer } from '../protocol.js';
+import { decodeWatchAnswer } from '../protocol.js';
 import { revisionAt } from '../transactions/transaction.js';
-import { allowOnly, keyOf, numberIn, wholeNumber } from './input.js';
+import { named, rangeFilter, watchRequest } from '../watch-request.js';
+import { markOf, parseEventId } from './event-id.js';
+import { allowOnly, keyOf, numberIn, textIn } from './input.js';
 import { codecIn } from './json.js';
 import type { ClientStore } from './store.js';
 import { replyOf } from './store.js';
 
 export async function watch(request: RouteRequest, store: ClientStore): Promise<Reply> {
   const { query, rest, headers } = request;
-  allowOnly(query, ['watch', 'after', 'encoding', ...(rest === '' ? ['prefix'] : [])]);
+  const bounds = rest === '' ? ['prefix', 'start', 'end'] : [];
+  allowOnly(query, ['watch', 'after', 'history', 'encoding', ...bounds]);
   const codec = codecIn(query);
+  const history = textIn(query, 'history');
+  const inQuery = { after: numberIn(query, 'after', 0), mark: history && markOf(history) };
   // An EventSource reconnects with its first URL, so the header takes precedence.
   const lastId = String(headers['last-event-id'] ?? '');
-  const after =
-    lastId === '' ? numberIn(query, 'after', 0) : wholeNumber(lastId, 'Last-Event-ID', 0);
-  const prefix = query.get('prefix');
-  const watched = prefix === undefined ? { key: keyOf(request) } : { prefix };
-  const asked = watchRequest(watched, after === undefined ? {} : { after }, (key) => key);
+  const { after, mark } = lastId === '' ? inQuery : parseEventId(lastId);
+  const [prefix = new Uint8Array(), start, end] = bounds.map((name) => query.get(name));
+  const watched = bounds.some((name) => query.has(name))
+    ? { prefix, start, end }
+    : { key: keyOf(request) };
+  const asked = watchRequest(
+    watched,
+    { history, ...(after !== undefined && { after }) },
+    (key) => key,
+  );
+  const within = rangeFilter(watched, (key) => key);
   const controller = new AbortController();
   const answers = store.watch(asked, controller.signal);
   if (answers === null) return replyOf(await store.ask(asked));
-  return { status: 200, stream: { events: eventsOf(answers, after ?? 0, codec), controller } };
+
+  // A node that starts knows its history only at the first answer.
+  async function* inHistory(
+    source: AsyncIterable<NodeAnswer> | null,
+    expected?: string,
+  ): AsyncGenerator<NamedAnswer> {
+    for await (const each of source ?? []) {
+      const own = store.history?.() ?? '';
+      if (expected && expected !== markOf(own)) break;
+      expected = undefined;
+      if (each.type !== 'reply') throw new Error('the node sent an unexpected answer');
+      yield within(named(decodeWatchAnswer(each.reply), asked, own));
+    }
+    if (!expected || controller.signal.aborted) return;
+    yield* inHistory(store.watch({ ...asked, from: 0, offset: 0 }, controller.signal));
+  }
+  const events = marked(eventsOf(inHistory(answers, mark), after ?? 0, codec), store);
+  return { status: 200, stream: { events, controller } };
+}
+
+async function* marked(
+  events: AsyncIterable<ServerEvent>,
+  store: ClientStore,
+): AsyncGenerator<ServerEvent> {
+  let mark: string | undefined;
+  for await (const event of events) {
+    const history = store.history?.();
+    if (!event.id || !history || !(await store.readsMarks?.())) yield event;
+    else yield { ...event, resumeId: `${event.id}${(mark ??= markOf(history))}` };
+  }
 }
 
 async function* eventsOf(
-  answers: AsyncIterable<NodeAnswer>,
+  answers: AsyncIterable<NamedAnswer>,
   after: number,
   codec: Codec<unknown>,
 ): AsyncGenerator<ServerEvent> {
@@ -40,16 +79,18 @@ async function* eventsOf(
     list.map(({ key, value }) => ({ key: codec.decode(key), value: value && codec.decode(value) }));
   let isFirst = true;
   try {
-    for await (const each of answers) {
-      const answer = toStoreAnswer(each);
-      if (!('index' in answer)) throw new Error('the node sent an unexpected answer');
+    for await (const answer of answers) {
+      // A revision of another history must not be used again, even if this transfer is cut short.
+      const isForeign = answer.type === 'current' && after > revisionAt(answer.index);
+      if (isForeign) after = 0;
       // A watch that begins within a log entry first reports the entry before it.
       const revision = Math.max(after, revisionAt(answer.index));
-      const data = { type: answer.type, revision };
+      const data = { type: answer.type, revision, history: answer.history };
       if (answer.type === 'current') {
         const { isLast } = answer;
         const values = pairs(answer.values);
-        yield { id: isLast ? revision : null, data: { ...data, isFirst, isLast, values } };
+        const id = isLast ? revision : isForeign ? 0 : null;
+        yield { id, data: { ...data, isFirst, isLast, values } };
         isFirst = isLast;
       } else if (answer.type === 'changes') {
         yield { id: revision, data: { ...data, changes: pairs(answer.changes) } };

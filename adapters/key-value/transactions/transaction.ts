@@ -4,9 +4,10 @@
  */
 import type { LogIndex } from '../../../lib/position.js';
 import { commandsPerEntry } from '../../state-machine/options.js';
+import { maxDelayMs } from '../../clock/turn-scheduler.js';
 import { maxKeyBytes, maxValueBytes } from '../commands.js';
 import type { Key, Range } from '../engine/keys.js';
-import { onlyKey } from '../engine/keys.js';
+import { onlyKey, toBytes } from '../engine/keys.js';
 
 export const limits = {
   /** Checks and operations. */
@@ -113,26 +114,49 @@ export function rangesOf({ checks, operations }: Transaction): Range[] {
 
 /** Returns which limit a transaction exceeds, or null. */
 export function validateTransaction({ checks, operations }: Transaction): string | null {
-  let ranges = 0;
-  for (const step of [...checks, ...operations]) {
-    const fault = validateStep(step);
-    if (fault !== null) return fault;
-    if (!('key' in step)) ranges += 1;
-  }
-  const steps = checks.length + operations.length;
+  const ranges = operations.filter((step) => !('key' in step)).length;
   return (
-    beyond('the transaction', steps, 'checks and operations', limits.steps) ??
+    validateLength(checks.length + operations.length) ??
+    validateSteps('checks', checks) ??
+    validateSteps('operations', operations) ??
     beyond('the transaction', ranges, 'ranges', limits.ranges)
   );
 }
 
+export function validateLength(steps: number): string | null {
+  return beyond('the transaction', steps, 'checks and operations', limits.steps);
+}
+
+/** As in `operations[3] (put "a")`. */
+export function stepName(list: string, at: number, verb?: string, key?: unknown): string {
+  if (verb === undefined) return `${list}[${at}]`;
+  if (typeof key !== 'string') return `${list}[${at}] (${verb})`;
+  return `${list}[${at}] (${verb} ${JSON.stringify(key.length > 60 ? `${key.slice(0, 60)}…` : key)})`;
+}
+
+function validateSteps(list: string, steps: readonly (Check | Operation)[]): string | null {
+  for (const [at, step] of steps.entries()) {
+    const fault = validateStep(step);
+    if (fault === null) continue;
+    // Methods such as `list` send one step, and their caller has written no transaction.
+    if (steps.length === 1) return fault;
+    const key = 'key' in step && new TextDecoder().decode(toBytes(step.key.slice(0, 256)));
+    return `${stepName(list, at, 'type' in step ? step.type : 'key', key)}: ${fault}`;
+  }
+  return null;
+}
+
 function validateStep(step: Check | Operation): string | null {
+  if ('type' in step && step.type === 'grant' && step.ttlMs > maxDelayMs) {
+    return `the time to live of a lease is at most ${maxDelayMs} ms`;
+  }
+  const name = 'expected' in step ? 'the expected value' : 'the value';
   const value = 'expected' in step ? step.expected : 'value' in step && step.value;
   const leased = 'value' in step && step.lease > 0 ? step.key : '';
   return (
     beyond('the key', 'key' in step ? step.key.length : 0, 'bytes', maxKeyBytes) ??
     beyond('the key of a lease', leased.length, 'bytes', limits.leasedKeyBytes) ??
-    beyond('the value', value instanceof Uint8Array ? value.length : 0, 'bytes', maxValueBytes) ??
+    beyond(name, value instanceof Uint8Array ? value.length : 0, 'bytes', maxValueBytes) ??
     beyond('the page', 'limit' in step ? step.limit : 0, 'keys', limits.keys) ??
     beyond('the time to live', 'ttlMs' in step ? step.ttlMs : 0, 'ms', limits.ttlMs)
   );

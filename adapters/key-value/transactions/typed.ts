@@ -1,10 +1,11 @@
 /** Transactions as users write them, with their own types of keys and values. */
 import type { Codec } from '../../codec/values.js';
 import { NotApplied } from '../../errors.js';
-import { encoded } from '../../replica/cluster-client.js';
 import type { Key as StoredKey, Range } from '../engine/keys.js';
 import { allKeys, intersect, keyAfter, toKey, withPrefix } from '../engine/keys.js';
+import { bytesOf, isStale, positive, refuse, requireFields, TooLarge, ttlOf } from '../input.js';
 import type { Check, Operation, OperationResult, StoredEntry, Transaction } from './transaction.js';
+import { stepName, validateLength } from './transaction.js';
 
 /** Convert keys and values to bytes, and back. */
 export interface KeyValueCodecs<Key, Value> {
@@ -17,6 +18,11 @@ export interface KeyRange<Key> {
   readonly prefix?: Key | undefined;
   readonly start?: Key | undefined;
   readonly end?: Key | undefined;
+}
+
+export interface RangeToDelete<Key> extends KeyRange<Key> {
+  /** Allows a range that has all keys. */
+  readonly all?: true;
 }
 
 export interface ListOptions<Key> extends KeyRange<Key> {
@@ -68,7 +74,7 @@ export type TransactionOperation<Key, Value> =
   | { readonly delete: Key }
   | { readonly list: ListOptions<Key> }
   | { readonly count: KeyRange<Key> }
-  | { readonly deleteRange: KeyRange<Key> };
+  | { readonly deleteRange: RangeToDelete<Key> };
 
 export interface TransactionRequest<
   Key,
@@ -102,15 +108,39 @@ const verbs = ['get', 'put', 'delete', 'list', 'count', 'deleteRange'];
 
 /** Throws a NotApplied for invalid input, which may be any JSON: a typo must not drop a check. */
 export class TypedTransactions<Key, Value> {
-  constructor(private readonly codecs: KeyValueCodecs<Key, Value>) {}
+  /** `isText`: the input may come from a shell, where an unset variable is an empty text. */
+  constructor(
+    private readonly codecs: KeyValueCodecs<Key, Value>,
+    private readonly isText = false,
+  ) {}
+
+  /** It is stale if all its steps ask for that. */
+  request(given: TransactionRequest<Key, Value>): {
+    readonly type: 'transaction';
+    readonly transaction: Transaction;
+    readonly stale: boolean;
+  } {
+    const transaction = this.transaction(given);
+    const wishes = eachStep('operations', given.operations, (step) =>
+      'list' in step ? isStale(step.list) : 'count' in step && isStale(step.count),
+    );
+    const at = wishes.indexOf(true);
+    if (at >= 0 && (wishes.includes(false) || transaction.checks.length > 0)) {
+      const name = stepName('operations', at, transaction.operations[at]?.type);
+      refuse(`${name}: it can be stale only if all operations are, and there is no check`);
+    }
+    return { type: 'transaction', transaction, stale: at >= 0 };
+  }
 
   transaction(request: TransactionRequest<Key, Value>): Transaction {
     requireFields(request, 'a transaction', ['checks', 'operations']);
     const { checks = [], operations } = request;
     if (![checks, operations].every(Array.isArray)) refuse('checks and operations must be arrays');
+    const fault = validateLength(checks.length + operations.length);
+    if (fault !== null) throw new TooLarge(fault);
     return {
-      checks: Array.from(checks, (check) => this.check(check)),
-      operations: Array.from(operations, (step) => this.operation(step)),
+      checks: eachStep('checks', checks, (check) => this.check(check)),
+      operations: eachStep('operations', operations, (step) => this.operation(step)),
     };
   }
 
@@ -124,19 +154,27 @@ export class TypedTransactions<Key, Value> {
     if ('count' in step) return { type: 'count', range: this.range(step.count, readFields) };
     if ('deleteRange' in step)
       return { type: 'deleteRange', range: this.rangeToDelete(step.deleteRange) };
-    if (step.ttlMs !== undefined && step.lease !== undefined)
-      refuse('give ttlMs or lease, not both');
-    const ttlMs = step.ttlMs === undefined ? 0 : ttlOf(step.ttlMs);
-    const lease = step.lease === undefined ? 0 : positive(step.lease?.id, 'the id of the lease');
-    return { type: 'put', key: this.key(step.put), value: this.value(step.value), ttlMs, lease };
+    return {
+      type: 'put',
+      key: this.key(step.put),
+      value: this.value(step.value),
+      ...expiryIn(step),
+    };
   }
 
-  /** An undefined variable must not widen the range. */
-  rangeToDelete(given: KeyRange<Key>): Range {
-    const range = this.range(given);
+  /** An unset variable must not widen the range. */
+  rangeToDelete(given: RangeToDelete<Key>): Range {
+    const range = this.range(given, [...bounds, 'all']);
     const fields = Object.values(given);
-    if (fields.length > 0 && !fields.includes(undefined)) return range;
-    return refuse('give the prefix, start or end of the keys to delete; an empty prefix is all');
+    if (fields.length === 0 || fields.includes(undefined)) {
+      refuse('give the prefix, start or end of the keys to delete, or all: true');
+    }
+    const all: unknown = given.all;
+    if (all !== undefined && all !== true) refuse('all must be true, or left out');
+    if (this.isText && !all && range.start === allKeys.start && range.end === allKeys.end) {
+      refuse('this range has all keys: to delete them, give "all": true, or use DELETE /kv/?all');
+    }
+    return range;
   }
 
   /** Throws a DecodeError if a codec does. */
@@ -196,45 +234,47 @@ export class TypedTransactions<Key, Value> {
   }
 
   private key(key: Key): StoredKey {
-    return toKey(encoded(this.codecs.keys, key, 'key'));
+    return toKey(bytesOf(this.codecs.keys, key, 'key'));
   }
 
   private value(value: Value): Uint8Array {
-    return encoded(this.codecs.values, value, 'value');
+    return bytesOf(this.codecs.values, value, 'value');
   }
 }
 
 /** Throws a NotApplied. */
-export function ttlOf(ms: unknown): number {
-  return positive(typeof ms === 'number' ? Math.ceil(ms) : ms, 'ttlMs');
+export function expiryIn({ ttlMs, lease }: PutOptions): { ttlMs: number; lease: number } {
+  if (ttlMs !== undefined && lease !== undefined) refuse('give ttlMs or lease, not both');
+  return {
+    ttlMs: ttlMs === undefined ? 0 : ttlOf(ttlMs),
+    lease: lease === undefined ? 0 : positive(lease?.id, 'the id of the lease'),
+  };
+}
+
+/** A refusal names its step. */
+function eachStep<Step, T>(list: string, steps: readonly Step[], convert: (step: Step) => T): T[] {
+  return Array.from(steps, (step, at) => {
+    try {
+      return convert(step);
+    } catch (cause) {
+      if (!(cause instanceof NotApplied)) throw cause;
+      const fields = Object(step) as Record<string, unknown>;
+      const verb = [...verbs, 'key'].find((each) => each in fields);
+      throw new NotApplied(`${stepName(list, at, verb, verb && fields[verb])}: ${cause.message}`, {
+        cause,
+      });
+    }
+  });
 }
 
 /** Needs no escaping in a URL, and is never empty. */
-function cursorOf(key: StoredKey): string {
+export function cursorOf(key: StoredKey): string {
   return `k${btoa(key).replaceAll('+', '-').replaceAll('/', '_').replaceAll('=', '')}`;
 }
 
-function keyOfCursor(cursor: unknown): StoredKey {
+export function keyOfCursor(cursor: unknown): StoredKey {
   if (typeof cursor !== 'string' || !/^k[\w-]*$/.test(cursor) || cursor.length % 4 === 2) {
     refuse('the cursor is invalid: give that of the previous page');
   }
   return atob(cursor.slice(1).replaceAll('-', '+').replaceAll('_', '/'));
-}
-
-function positive(number: unknown, name: string): number {
-  if (Number.isSafeInteger(number) && (number as number) > 0) return number as number;
-  return refuse(`${name} must be a whole number above 0`);
-}
-
-function requireFields(object: unknown, name: string, known: readonly string[]): void {
-  if (typeof object !== 'object' || object === null || Array.isArray(object)) {
-    refuse(`${name} is an object with ${known.join(', ')}`);
-  }
-  const other = Object.keys(object).find((field) => !known.includes(field));
-  if (other === undefined) return;
-  refuse(`${name} has no field ${JSON.stringify(other.slice(0, 40))}: use ${known.join(', ')}`);
-}
-
-function refuse(text: string): never {
-  throw new NotApplied(text);
 }

@@ -13,6 +13,8 @@ export interface ChangeSource {
 
 /** Makes the updates of a stream. `after`: the client has all changes up to this index. */
 export interface ChangeEncoding<Update> {
+  /** Whether the position of the client is beyond the log, and so of another history. */
+  isAhead?(): boolean;
   first(after: LogIndex): Update | null;
   /** The state, and the backlog of changes meanwhile. Returns its index. Null: it is loading. */
   current(): AsyncGenerator<Update, LogIndex> | null;
@@ -43,7 +45,7 @@ export async function* streamChanges<Update>(
 ): AsyncGenerator<Update> {
   const wait = waiting(node, signal);
   if (!(await confirmStart(node, wait))) return;
-  let after = start;
+  let after = encoding.isAhead?.() ? -1 : start;
   const first = encoding.first(after);
   if (first !== null) yield first;
   let sentAt = performance.now();

@@ -153,3 +153,6 @@ export interface ControlRequest {
   readonly type: 'stop' | 'start' | 'freeze' | 'thaw';
   readonly node: NodeId;
 }
+
+/** A longer request closes its connection. */
+export const maxRequestBytes = 64 << 10;

@@ -2,8 +2,7 @@
 import * as v from 'valibot';
 import type { AnswerFrame } from './protocol.js';
 
-/** A longer frame closes its connection. */
-export const maxRequestBytes = 64 << 10;
+export { maxRequestBytes } from './protocol.js';
 
 const id = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
 

@@ -1,8 +1,12 @@
 /** Reads certificates, keys and tokens as editors, shells and secret stores save them. */
-import { readFileSync } from 'node:fs';
+import { readFileSync, statSync } from 'node:fs';
+
+const maxBytes = 16 << 20;
 
 /** Windows PowerShell saves UTF-16. Drops byte order marks and zero-width spaces. */
 export function readSecretText(path: string): string {
+  if (statSync(path).size > maxBytes)
+    throw new Error(`it has over ${maxBytes} bytes: give another file`);
   const bytes = readFileSync(path);
   if (bytes[0] === 0xfe && bytes[1] === 0xff && bytes.length % 2 === 0) bytes.swap16();
   const text = bytes.toString(bytes[0] === 0xff && bytes[1] === 0xfe ? 'utf16le' : 'utf8');

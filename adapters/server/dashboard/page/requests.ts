@@ -17,6 +17,7 @@ import {
 } from 'rxjs';
 import { ofType } from '../../../../lib/selectors.js';
 import type { DashboardFrame } from '../protocol.js';
+import { maxRequestBytes } from '../protocol.js';
 import type { PageAnswer, PageRequest } from '../requests.js';
 import type { ConnectionEvent } from './connection.js';
 import type { Model } from './model.js';
@@ -52,6 +53,11 @@ export class Requests {
         elapsedMs: performance.now() - begin,
       });
       if (node === null || node.send === null) return of(end('refused', 'no node responds'));
+      if (new TextEncoder().encode(JSON.stringify({ ...asked, id })).length > maxRequestBytes) {
+        return of(
+          end('refused', `this page sends at most ${maxRequestBytes} bytes: use rxraft put --file`),
+        );
+      }
       const answer$ = this.event$.pipe(
         ofType<ConnectionEvent, 'frame'>('frame'),
         filter((event) => event.id === node.id),

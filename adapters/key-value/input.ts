@@ -1,0 +1,67 @@
+/** The rules for input that client, node, HTTP and command line share. They throw a NotApplied. */
+import type { Codec } from '../codec/values.js';
+import { NotApplied } from '../errors.js';
+import { encoded } from '../replica/cluster-client.js';
+
+/** HTTP answers it with 413. */
+export class TooLarge extends NotApplied {}
+
+export function refuse(text: string): never {
+  throw new NotApplied(text);
+}
+
+/** Undefined stands for an absent key, so it is no value, whatever the codec accepts. */
+export function bytesOf<T>(codec: Codec<T>, given: T, name: 'key' | 'value'): Uint8Array {
+  if (name === 'value' && given === undefined)
+    refuse('the value is undefined: give one, or use delete');
+  const bytes = encoded(codec, given, name);
+  return ArrayBuffer.isView(bytes)
+    ? bytes
+    : refuse(`the ${name} can't be encoded: give a Uint8Array`);
+}
+
+export function requireFields(object: unknown, name: string, known: readonly string[]): void {
+  if (typeof object !== 'object' || object === null || Array.isArray(object)) {
+    refuse(`${name} is an object with ${known.join(', ')}`);
+  }
+  const other = Object.keys(object).find((field) => !known.includes(field));
+  if (other === undefined) return;
+  refuse(`${name} has no field ${JSON.stringify(other.slice(0, 40))}: use ${known.join(', ')}`);
+}
+
+/** The options that are set. As a callback of `map`, a method gets an index or an array instead. */
+export function optionsOf<T extends object>(
+  given: T | null | undefined,
+  method: string,
+  known: readonly string[] = [],
+): Partial<T> {
+  if (given === undefined || given === null || typeof given === 'number' || Array.isArray(given))
+    return {};
+  const isObject = typeof given === 'object';
+  const set = isObject ? Object.entries(given).filter(([, value]) => value !== undefined) : [];
+  if (known.length === 0 && (!isObject || set.length > 0))
+    refuse(`${method} takes no further options`);
+  if (!isObject) refuse(`give ${known.map((name) => `{ ${name} }`).join(' or ')}`);
+  requireFields(Object.fromEntries(set), method, known);
+  return given;
+}
+
+export function isStale(options: object): boolean {
+  const consistency: unknown = Reflect.get(options, 'consistency') ?? 'linearizable';
+  if (consistency === 'stale' || consistency === 'linearizable') return consistency === 'stale';
+  return refuse('consistency must be "linearizable" or "stale"');
+}
+
+export function positive(number: unknown, name: string): number {
+  if (Number.isSafeInteger(number) && (number as number) > 0) return number as number;
+  return refuse(`${name} must be a whole number above 0`);
+}
+
+export function ttlOf(ms: unknown): number {
+  return positive(typeof ms === 'number' ? Math.ceil(ms) : ms, 'ttlMs');
+}
+
+/** 0: the text is not a number of seconds. */
+export function secondsToMs(text: string): number {
+  return /^\d+(\.\d+)?$/.test(text) ? Math.round(Number(text) * 1000) : 0;
+}

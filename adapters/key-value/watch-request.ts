@@ -1,0 +1,67 @@
+/** What a user asks to watch, and which parts of the answers belong to it. */
+import { isCount } from '../replica/requests/command-log.js';
+import type { Watched, WatchOptions } from './client-types.js';
+import { allKeys, contains, toKey } from './engine/keys.js';
+import { optionsOf, refuse } from './input.js';
+import type { KeyChange, NamedAnswer, WatchAnswer, WatchRequest } from './protocol.js';
+import { validateRequest } from './protocol.js';
+import { positionAfter } from './transactions/transaction.js';
+
+/** Throws a NotApplied. */
+export function watchRequest<Key>(
+  watched: Watched<Key>,
+  options: WatchOptions | undefined,
+  encode: (key: Key) => Uint8Array,
+): WatchRequest {
+  const { from, after, history } = optionsOf(options, 'watch', ['after', 'from', 'history']);
+  if (after !== undefined && (from !== undefined || !isCount(after))) {
+    refuse('give either after, which is a revision or 0, or from');
+  }
+  if (!isCount(from ?? 0)) refuse('from must be a log index');
+  if (history !== undefined && (typeof history !== 'string' || !/^[\w-]{0,64}$/.test(history))) {
+    refuse('history must be that of a list, an event or the status, or empty');
+  }
+  const { key, prefix } = Object(watched) as { readonly key?: Key; readonly prefix?: Key };
+  const isPrefix = prefix !== undefined;
+  if (isPrefix === (key !== undefined)) refuse('watch either { key } or { prefix }');
+  optionsOf(watched, 'what is watched', isPrefix ? ['prefix', 'start', 'end'] : ['key']);
+  const request = {
+    type: 'watch',
+    key: encode(isPrefix ? prefix : (key as Key)),
+    isPrefix,
+    history,
+    ...(after === undefined ? { from: from ?? null } : positionAfter(after)),
+  } as const;
+  const fault = validateRequest(request);
+  return fault === null ? request : refuse(fault);
+}
+
+/** Applies `start` and `end`. The protocol has only prefixes. */
+export function rangeFilter<Key>(
+  watched: Watched<Key>,
+  encode: (key: Key) => Uint8Array,
+): (answer: NamedAnswer) => NamedAnswer {
+  const { start, end } = 'prefix' in watched ? watched : {};
+  if (start === undefined && end === undefined) return (answer) => answer;
+  const range = {
+    start: start === undefined ? allKeys.start : toKey(encode(start)),
+    end: end === undefined ? allKeys.end : toKey(encode(end)),
+  };
+  const isWithin = ({ key }: KeyChange): boolean => contains(range, toKey(key));
+  return (answer) => {
+    if (answer.type === 'watching') return answer;
+    if (answer.type === 'current') return { ...answer, values: answer.values.filter(isWithin) };
+    const { changes, ...rest } = answer;
+    const kept = changes.filter(isWithin);
+    return kept.length > 0 ? { ...rest, changes: kept } : { ...rest, type: 'watching' };
+  };
+}
+
+/** Adds the history, if the watch has that option. */
+export function named(
+  answer: WatchAnswer,
+  request: Pick<WatchRequest, 'history'>,
+  history: string | null,
+): NamedAnswer {
+  return request.history === undefined ? answer : { ...answer, history: history ?? '' };
+}
