@@ -19,6 +19,7 @@ const node = nodeProtocol();
 /** The node protocol, for clients of the store. */
 export const keyValueProtocol: Protocol<Request, StoreAnswer> = {
   ...node,
+  sequenceOf: () => null,
   isRead: ({ type }) => !['command', 'add', 'remove', 'transfer'].includes(type),
   isRepeatable: (request) => request.type !== 'command' || (request.requestId ?? null) !== null,
   probe: { type: 'status' },

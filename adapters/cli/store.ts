@@ -39,7 +39,7 @@ export async function withStore<T>(
     },
     watch$: () => NEVER,
     closed$: NEVER,
-    close: () => cluster?.close(),
+    close: () => void cluster?.close(),
   };
   const store = storeMethods(transport, { keys: jsonBytes, values: jsonBytes }, true);
   return use(store).finally(transport.close);

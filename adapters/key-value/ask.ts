@@ -3,15 +3,17 @@ import { firstValueFrom, timer } from 'rxjs';
 import { currentScheduler } from '../clock/turn-scheduler.js';
 import type { Receiver } from '../clock/virtual-time.js';
 import { errorMessage } from '../errors.js';
+import type { AskOptions } from '../replica/cluster-client.js';
 import type { NodeAnswer, NodeRequest } from '../replica/protocol.js';
 import { upgradeVersion } from '../replica/requests/command-log.js';
+import type { Purpose } from '../replica/requests/purpose.js';
 import type { Failure } from '../rpc/protocol.js';
 import { failureError, isFailure } from '../rpc/protocol.js';
 import type { Answer, Request, StoreAnswer } from './protocol.js';
 import { toNodeRequest, toStoreAnswer, validateRequest } from './protocol.js';
 
 export interface NodeClient {
-  ask(request: NodeRequest): Promise<NodeAnswer | Failure>;
+  ask(request: NodeRequest, options?: AskOptions): Promise<NodeAnswer | Failure>;
   /** True: the store is known to be upgraded. Default: its status says so. */
   readonly isUpgraded?: boolean;
 }
@@ -28,8 +30,14 @@ export async function askStore(client: NodeClient, request: Request): Promise<An
   if (text !== null) return { type: 'refused', reason: 'tooLarge', text };
   try {
     const asked = toNodeRequest(request);
-    const check = request.type === 'transaction' && !client.isUpgraded ? checkOnce(client) : null;
-    return (check && (await check)) ?? toStoreAnswer(await client.ask(asked));
+    const purpose = purposeOf(request);
+    const check = upgradeCheck(client, request);
+    if (check === null) return toStoreAnswer(await client.ask(asked, { purpose }));
+    const scheduler = currentScheduler();
+    const since = scheduler.now();
+    const failure = await check;
+    const waitedMs = scheduler.now() - since;
+    return failure ?? toStoreAnswer(await client.ask(asked, { purpose, waitedMs }));
   } catch (error) {
     return { type: 'unknown', text: `the node breaks the protocol: ${errorMessage(error)}` };
   }
@@ -40,6 +48,26 @@ export function settleWith(answer: Promise<Answer>, receiver: Receiver<StoreAnsw
     if (isFailure(known)) receiver.reject(failureError(known, null));
     else receiver.resolve(known);
   });
+}
+
+export function purposeOf(request: Request): Purpose | undefined {
+  const type = request.type === 'transaction' ? request.transaction.operations[0]?.type : null;
+  if (type === 'renew') return 'renewal';
+  return type === 'revoke' ? 'release' : undefined;
+}
+
+/**
+ * What a request must wait for, or null. A transaction needs an upgraded store. A plain write does
+ * not, but must not overtake the transactions that wait.
+ */
+export function upgradeCheck(
+  client: NodeClient,
+  { type }: Request,
+): Promise<Failure | null> | null {
+  if (type !== 'transaction' && type !== 'command') return null;
+  const check =
+    type === 'transaction' && !client.isUpgraded ? checkOnce(client) : checks.get(client);
+  return check?.then((failure) => (type === 'transaction' ? failure : null)) ?? null;
 }
 
 function checkOnce(client: NodeClient): Promise<Failure | null> | null {

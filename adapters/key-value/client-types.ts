@@ -116,7 +116,10 @@ export interface KeyValueClient<Key, Value> {
     watched: Watched<Key>,
     options?: WatchOptions,
   ) => Observable<WatchEvent<Key, Value>>;
-  /** Ends all pending requests. An open client keeps a Node process alive. */
+  /**
+   * Ends all pending requests and leases. An open client keeps a Node process alive. Sending the
+   * end of the leases takes at most 2 seconds: `await` the call before `process.exit`.
+   */
   readonly close: () => void;
 }
 

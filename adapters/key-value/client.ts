@@ -89,7 +89,7 @@ function connected(urls: readonly string[], options: ClientSettings): Transport 
     close: () => {
       closed$.next();
       closed$.complete();
-      calls.close();
+      return calls.close();
     },
   };
 }

@@ -20,19 +20,22 @@ type TextStore = Pick<
 const requestsAtOnce = 24;
 
 /**
- * Takes the addresses of the nodes, or a client or node whose keys and values are text. Each Keyv
- * needs its own adapter, and adapters can share a client.
+ * Takes the addresses of the nodes, or a client or node whose keys and values are text. Each
+ * namespace needs its own adapter, and adapters can share a client.
  *
  *     const cache = new Keyv({ store: new KeyvRxraft(['127.0.0.1:7101', '127.0.0.1:7102']) });
  */
 export class KeyvRxraft {
-  /** Set by Keyv. */
-  namespace: string | undefined = undefined;
   /** Keyv 5 offers `iterator` only for the dialects in its own list. */
   readonly opts = { dialect: 'etcd', url: '' };
   private readonly store: TextStore;
   private readonly prefix: string;
   private readonly ownClient: KeyValueStore<string, string> | undefined;
+  private readonly errorListeners: ((error: Error) => void)[] = [];
+  private ownNamespace: string | undefined;
+  /** A Keyv that takes the adapter calls `on`, and then sets the namespace. */
+  private isAttaching = false;
+  private keyvCount = 0;
 
   constructor(nodes: string | readonly string[] | TextStore, options: KeyvRxraftOptions = {}) {
     const { prefix = 'keyv/', ...rest } = options;
@@ -45,8 +48,32 @@ export class KeyvRxraft {
     else this.store = this.ownClient = keyValueClient(given, { webSocket: WebSocket, ...rest });
   }
 
+  /** Set by Keyv. Throws a TypeError if that would change the namespace of another Keyv. */
+  get namespace(): string | undefined {
+    return this.ownNamespace;
+  }
+
+  set namespace(namespace: string | undefined) {
+    const keyvCount = this.keyvCount + (this.isAttaching ? 1 : 0);
+    this.isAttaching = false;
+    if (keyvCount > 1 && namespace !== this.ownNamespace) {
+      throw new TypeError(
+        `another Keyv uses this adapter for the namespace "${this.ownNamespace ?? ''}": give ` +
+          `"${namespace ?? ''}" its own KeyvRxraft. Adapters can share one keyValueClient`,
+      );
+    }
+    this.keyvCount = keyvCount;
+    this.ownNamespace = namespace;
+  }
+
+  /** A failure is also an event, because Keyv 5 turns the rejection into a miss. */
   async get<Value = string>(key: string): Promise<Value | undefined> {
-    return (await this.store.get(this.stored(key))) as Value | undefined;
+    try {
+      return await this.read<Value>(key);
+    } catch (error) {
+      this.report(error);
+      throw error;
+    }
   }
 
   /** `ttl` is in milliseconds. 0: the key does not expire. */
@@ -68,14 +95,36 @@ export class KeyvRxraft {
   }
 
   async getMany<Value = string>(keys: readonly string[]): Promise<(Value | undefined)[]> {
-    return inGroups(keys, (key) => this.get<Value>(key));
+    return inGroups(keys, (key) => this.read<Value>(key));
   }
 
-  /** Generic, because Keyv 5 declares no result, but passes it on to its caller. */
+  /**
+   * Says for each entry whether it was set, and rejects if none was. Generic, because Keyv 5
+   * declares no result, but passes it on to its caller.
+   */
   async setMany<Result = boolean[]>(
     entries: readonly { readonly key: string; readonly value: string; readonly ttl?: number }[],
   ): Promise<Result> {
-    return (await inGroups(entries, ({ key, value, ttl }) => this.set(key, value, ttl))) as Result;
+    let firstError: unknown;
+    let failuresInRow = 0;
+    const results = await inGroups(entries, async ({ key, value, ttl }) => {
+      // Without a cluster, each further group would wait for its own timeout.
+      if (failuresInRow >= requestsAtOnce) return false;
+      try {
+        await this.set(key, value, ttl);
+        failuresInRow = 0;
+        return true;
+      } catch (error) {
+        firstError ??= error;
+        failuresInRow += 1;
+        return false;
+      }
+    });
+    if (results.includes(false)) {
+      if (!results.includes(true)) throw firstError;
+      this.report(firstError);
+    }
+    return results as Result;
   }
 
   async hasMany(keys: readonly string[]): Promise<boolean[]> {
@@ -107,9 +156,21 @@ export class KeyvRxraft {
     return Promise.resolve();
   }
 
-  /** Keyv requires it. There are no events: a request that fails rejects. */
-  on(): this {
+  /** The event `error` reports the failures that Keyv would hide: see `get` and `setMany`. */
+  on(event?: string, listener?: (error: Error) => void): this {
+    if (event !== 'error' || listener === undefined) return this;
+    this.errorListeners.push(listener);
+    this.isAttaching = true;
+    queueMicrotask(() => (this.isAttaching = false));
     return this;
+  }
+
+  private report(error: unknown): void {
+    for (const listener of this.errorListeners) listener(error as Error);
+  }
+
+  private read<Value>(key: string): Promise<Value | undefined> {
+    return this.store.get(this.stored(key)) as Promise<Value | undefined>;
   }
 
   /** The escaping keeps the namespace `a/b` out of `a`. */

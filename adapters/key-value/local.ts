@@ -7,6 +7,7 @@ import {
   EMPTY,
   filter,
   map,
+  merge,
   of,
   repeat,
   retry,
@@ -24,8 +25,9 @@ import { NotApplied } from '../errors.js';
 import type { NodeHandle } from '../replica/handle.js';
 import type { NodeAnswer, NodeRequest } from '../replica/protocol.js';
 import type { ReplicaNode } from '../replica/replica-node.js';
+import { failureError } from '../rpc/protocol.js';
 import type { KeyValueApplication } from './application.js';
-import { askStore, settleWith } from './ask.js';
+import { purposeOf, upgradeCheck } from './ask.js';
 import type { KeyValueStore } from './client-types.js';
 import type { OrderedMap } from './engine/ordered-map.js';
 import type { Transport } from './methods.js';
@@ -44,7 +46,12 @@ export function localTransport<S>(
   node: ReplicaNode<S>,
   application: KeyValueApplication,
 ): Transport {
-  const beforeUpgrade = { ask: (request: NodeRequest) => node.answer(request, false) };
+  const beforeUpgrade = {
+    ask: (request: NodeRequest) => node.answer(request, false),
+    get isUpgraded(): boolean {
+      return application.upgrade.isDone;
+    },
+  };
   return {
     scheduler: node.scheduler,
     history: () => node.history$.value,
@@ -54,16 +61,17 @@ export function localTransport<S>(
         'command' in asked ? asked.command : 'isStructured' in asked ? asked.query : null;
       const fault = validateRequest(request) ?? (bytes && node.admission.validate(bytes));
       if (fault !== null) return receiver.reject(new NotApplied(fault));
-      if (request.type === 'transaction' && !application.upgrade.isDone) {
-        return settleWith(askStore(beforeUpgrade, request), receiver);
-      }
-      node.client.ask(
-        asked,
-        converting(receiver, (answer: NodeAnswer) => toStoreAnswer(answer)),
+      const answered = converting(receiver, (answer: NodeAnswer) => toStoreAnswer(answer));
+      const send = (): void => node.client.ask(asked, answered, purposeOf(request));
+      const check = upgradeCheck(beforeUpgrade, request);
+      if (check === null) return send();
+      check.then(
+        (failure) => (failure === null ? send() : receiver.reject(failureError(failure, null))),
+        (error: unknown) => receiver.reject(error),
       );
     },
     watch$: (request) => watchLocally(request, node, application),
-    closed$: node.stop$,
+    closed$: merge(node.client.closing$, node.stop$),
     close: () => void node.stop().catch(() => undefined),
   };
 }

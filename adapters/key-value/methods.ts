@@ -25,7 +25,7 @@ export interface Transport {
   ask(request: Request, receiver: Receiver<StoreAnswer>): void;
   watch$(request: WatchRequest): Observable<NamedAnswer | Lost>;
   readonly closed$: Observable<unknown>;
-  readonly close: () => void;
+  readonly close: () => unknown;
 }
 
 /** No method is an async function, so that all of them work in marble diagrams. */

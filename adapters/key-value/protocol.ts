@@ -133,7 +133,8 @@ export function toNodeRequest(request: Request): NodeRequest {
         command: encodeCommand(request.command),
       };
     case 'get':
-      return { type: 'query', query: request.key, stale: request.stale };
+      // A copy: the request may wait, while the caller changes the bytes of its key.
+      return { type: 'query', query: new Uint8Array(request.key), stale: request.stale };
     case 'transaction': {
       const bytes = encodeTransaction(request.transaction);
       return isReadOnly(request.transaction)

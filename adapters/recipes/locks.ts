@@ -8,6 +8,7 @@
 import { ConfigError } from '../../lib/config.js';
 import { inBackground } from '../clock/diagram-end.js';
 import { maxDelayMs } from '../clock/turn-scheduler.js';
+import { withPurpose } from '../replica/requests/purpose.js';
 import { commandsPerEntry } from '../state-machine/options.js';
 import { fieldsOf, oldFormats } from '../state-machine/old-format.js';
 import { lockHolders } from './lock-holders.js';
@@ -214,7 +215,9 @@ function hold(
     const holders = lockHolders(r.status$, key);
     holders.add();
     const release = (granted: number): void =>
-      holders.release(granted, () => r.dispatch({ type: 'release', name, token: granted }));
+      holders.release(granted, () =>
+        r.dispatch({ type: 'release', name, token: granted }, withPurpose('release')),
+      );
     /** The cluster can grant the lock after this subscription has ended. */
     const releaseLateGrant = (granted: LockResult): void => {
       if (isOver && granted !== null && granted !== token) release(granted);
@@ -225,7 +228,8 @@ function hold(
       return holders.released$.pipe(
         switchMap(() => {
           sentAt = scheduler.now();
-          const request = r.dispatch({ type: 'acquire', name, owner, forMs, expired });
+          const how = withPurpose(sentAt < until ? 'renewal' : undefined);
+          const request = r.dispatch({ type: 'acquire', name, owner, forMs, expired }, how);
           return holders.track(request, releaseLateGrant);
         }),
         tap((granted) => {

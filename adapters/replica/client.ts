@@ -64,7 +64,8 @@ export function client<Command, Result>(
     const answer = await rpc.ask({
       type: 'dispatch',
       requestId: requestId ?? null,
-      command: bytes,
+      // The command may wait, and a codec may return bytes that the caller changes meanwhile.
+      command: options.codecs?.commands ? new Uint8Array(bytes) : bytes,
     });
     if (isFailure(answer)) throw failureError(answer, null);
     if (answer.type === 'result') return results.decode(answer.result);
@@ -73,6 +74,6 @@ export function client<Command, Result>(
   return {
     dispatch,
     dispatch$: (command, how) => defer(() => dispatch(command, how)),
-    close: () => rpc.close(),
+    close: () => void rpc.close(),
   };
 }

@@ -19,6 +19,7 @@ import { firstRulesOf } from './state/first-rules.js';
 import type { StateMemory } from './state/heap-admission.js';
 import { codecsOf, ReducerApplication } from './application.js';
 import { validateRequestId } from './requests/command-log.js';
+import { purposeIn } from './requests/purpose.js';
 import { ReplicaNode } from './replica-node.js';
 import type {
   CustomReplica,
@@ -203,7 +204,7 @@ export function replicaOn<State, Command, Result, S>(
         return receiver.reject(error);
       }
       const decoding = converting(receiver, (result: Uint8Array) => codecs.results.decode(result));
-      client.dispatch(bytes, requestId, decoding);
+      client.dispatch(bytes, requestId, decoding, purposeIn(how));
     }, scheduler);
   return {
     ...{ ...handle, state$ },

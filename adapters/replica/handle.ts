@@ -42,7 +42,7 @@ export function handleOf<S>(node: ReplicaNode<S>, ended: Promise<void> = node.en
       await node.client.change({ type: 'changeVoters', voters });
     },
     stop: () => {
-      node.stop$.next('handOver');
+      void node.stop();
       return ended;
     },
   };

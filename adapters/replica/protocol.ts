@@ -11,7 +11,7 @@ import { defaultMaxCommandBytes, highestMaxCommandBytes } from '../rpc/admission
 import type { AccessRole } from '../rpc/identity.js';
 import type { Protocol } from '../rpc/protocol.js';
 import type { LoggedCommand } from './requests/command-log.js';
-import { commandOf, isVersion } from './requests/command-log.js';
+import { commandOf, parseRequestId, isVersion } from './requests/command-log.js';
 import type { NodeStatus, Standing } from './node-status.js';
 import { parseStanding, parseStatus } from './node-status.js';
 import type { CommandBatch } from './recent-commands.js';
@@ -258,6 +258,10 @@ export function nodeProtocol(
     probe: { type: 'status' },
     isRead: (request) => kindOf(request).isChange !== true,
     isRepeatable: (request) => kindOf(request).isRepeatable?.(request) ?? true,
+    sequenceOf: (request) =>
+      request.type === 'dispatch' && request.requestId instanceof Uint8Array
+        ? parseRequestId(request.requestId)
+        : null,
     validate: (request) => {
       if (request.type === 'dispatch') {
         return (

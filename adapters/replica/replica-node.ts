@@ -163,7 +163,7 @@ export class ReplicaNode<S = Bytes> {
    * need no election. Rejects with the error that ended the node before, if one did.
    */
   stop(): Promise<void> {
-    this.stop$.next('handOver');
+    this.client.close(() => this.stop$.next('handOver'));
     return this.ended;
   }
 

@@ -32,7 +32,7 @@ export interface WatchSource extends ChangeSource {
 /** The node that answers. */
 interface Answering {
   readonly node: NodeView & {
-    readonly client: Pick<LocalClient, 'read'>;
+    readonly client: Pick<LocalClient, 'confirm'>;
   };
   readonly application: Application;
   /** The state with the request ids, in pieces. */
@@ -68,7 +68,7 @@ export function answersTo(
 }
 
 function readOn({ client }: Answering['node']): Promise<null> {
-  return promiseOf((receiver: Receiver<null>) => client.read(receiver));
+  return promiseOf((receiver: Receiver<null>) => client.confirm(receiver));
 }
 
 async function* asAnswers(replies: AsyncIterable<Uint8Array>): AsyncGenerator<NodeAnswer> {

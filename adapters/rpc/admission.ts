@@ -13,7 +13,7 @@ export const highestMaxCommandBytes = (16 << 20) - 4096;
 export const ownProgram = 'program';
 
 export class Admission {
-  private readonly limits: StateMachineLimits;
+  readonly limits: StateMachineLimits;
   private readonly requests: FairLimit;
   private readonly bytes: FairLimit;
 
@@ -27,7 +27,12 @@ export class Admission {
   /** Says that a command is too long, or null. */
   validate({ length }: Uint8Array): string | null {
     const limit = this.limits.maxCommandBytes;
-    if (length <= limit) return null;
+    const { maxPendingBytes } = this.limits;
+    if (length <= Math.min(limit, maxPendingBytes)) return null;
+    if (length <= limit) {
+      const remedy = 'split it, or raise limits.maxPendingBytes on all nodes';
+      return `the command has ${length} bytes, and the limit is ${maxPendingBytes}: ${remedy}`;
+    }
     const raise =
       limit < highestMaxCommandBytes ? ', or raise limits.maxCommandBytes on all nodes' : '';
     return (

@@ -12,6 +12,7 @@ import { FollowedHistory } from './followed-history.js';
 import type { Found, LeaderQuery } from './leader-search.js';
 import { searchLeader } from './leader-search.js';
 import type { Failure, Protocol, Typed } from './protocol.js';
+import { outcomeOfRead } from './protocol.js';
 import type { Retried } from './retry.js';
 import { finalAnswer, lostOutcome, unreachable } from './retry.js';
 
@@ -25,7 +26,7 @@ export interface DialOptions {
 }
 
 export interface RpcClientOptions extends DialOptions {
-  /** Time limit of a request, including all retries, in milliseconds. Default 10,000. */
+  /** Time limit of a request, with all waiting and retries, in milliseconds. Default 10,000. */
   readonly timeoutMs?: number;
   /**
    * The delay before a retry, after each node has failed once. It doubles with each further
@@ -33,9 +34,9 @@ export interface RpcClientOptions extends DialOptions {
    * 1. Default 50 to 1,000.
    */
   readonly reconnectDelayMs?: { readonly minimum: number; readonly maximum: number };
-  /** Maximum number of pending requests; more are refused. Default 1,024. */
+  /** Maximum number of requests under way; more wait for room. Default 1,024. */
   readonly maxPending?: number;
-  /** Maximum bytes of unsent requests; more are refused. Default 16 MiB. */
+  /** Maximum bytes of the requests under way; more wait for room. Default 16 MiB. */
   readonly maxBufferedBytes?: number;
   /** Returns a number from 0 to below 1. Default `Math.random`. */
   readonly random?: () => number;
@@ -69,6 +70,16 @@ interface Retries {
   timer?: Subscription;
 }
 
+/** Lasts until the timer fires, or until the former connection has answered its writes. */
+interface WritePause<Request, Answer extends Typed> {
+  readonly cause: string;
+  timer: Subscription;
+  readonly awaited?: Set<Call<Request, Answer>>;
+}
+
+/** After this time without an answer, writes no longer wait for those at the former node. */
+const formerNodeMs = 2000;
+
 /** One timer serves all requests. It fires at the next deadline, and at least this often. */
 const tickMs = 250;
 
@@ -77,22 +88,22 @@ const searchDelayMs = { minimum: 1000, maximum: 30_000 };
 
 export class RpcClient<Request, Answer extends Typed> {
   private readonly urls: readonly string[];
-  private readonly timeoutMs: number;
-  /** The oldest first. */
+  readonly timeoutMs: number;
+  /** In the order of their calls. */
   private calls = new Set<Call<Request, Answer>>();
   private current: SocketConnection<Request, Answer> | null = null;
   /** Former connections, which still wait for answers. They get no new requests. */
   private readonly draining = new Set<SocketConnection<Request, Answer>>();
-  private readonly scheduler = currentScheduler();
+  readonly scheduler = currentScheduler();
   private urlIndex = 0;
   private timer: Subscription | undefined;
   private search = Subscription.EMPTY;
   private searchedAt = -Infinity;
   private searchDelayMs = 0;
   private isClosed = false;
-  /** How often another history has replaced the one of this client. */
-  private replacements = 0;
-  private readonly history = new FollowedHistory(() => (this.replacements += 1));
+  private history = new FollowedHistory();
+  /** While an earlier write waits, later ones must not overtake it. */
+  private writePause: WritePause<Request, Answer> | null = null;
 
   constructor(
     urls: readonly string[],
@@ -104,25 +115,36 @@ export class RpcClient<Request, Answer extends Typed> {
     this.timeoutMs = settings.timeoutMs ?? 10_000;
   }
 
-  /** Never rejects. Tries one node after the other, as `finalAnswer` decides. */
-  ask(request: Request): Promise<Answer | Failure> {
-    return new Promise((resolve) => {
-      const refusal = this.refusalOf(request);
-      if (refusal !== null) return resolve(refusal);
-      const call: Call<Request, Answer> = {
-        request,
-        resolve,
-        startedAt: this.scheduler.now(),
-        unknownOutcome: null,
-        connection: null,
-        id: 0,
-        replacements: this.replacements,
-        retries: null,
-      };
-      this.calls.add(call);
-      this.timer ??= this.scheduler.schedule(() => this.onTick(), Math.min(tickMs, this.timeoutMs));
-      this.attempt(call);
-    });
+  get isIdle(): boolean {
+    return this.calls.size === 0;
+  }
+
+  /** Shares the history of another client, and dials its node first. */
+  follow(other: RpcClient<Request, Answer>): this {
+    this.history = other.history;
+    if (this.current === null && this.isIdle) this.urlIndex = other.urlIndex;
+    return this;
+  }
+
+  /**
+   * Tries one node after the other, as `finalAnswer` decides. The caller limits the number of
+   * requests: see `RequestQueue`.
+   */
+  send(request: Request, startedAt: number, resolve: (answer: Answer | Failure) => void): void {
+    if (this.isClosed) return resolve(unreachable('the client is closed'));
+    const call: Call<Request, Answer> = {
+      request,
+      resolve,
+      startedAt,
+      unknownOutcome: null,
+      connection: null,
+      id: 0,
+      replacements: this.history.replacements,
+      retries: null,
+    };
+    this.calls.add(call);
+    this.timer ??= this.scheduler.schedule(() => this.onTick(), Math.min(tickMs, this.timeoutMs));
+    this.attempt(call);
   }
 
   /** Ends all pending requests. An open client keeps a Node process alive. */
@@ -134,29 +156,15 @@ export class RpcClient<Request, Answer extends Typed> {
     for (const connection of [this.current, ...this.draining]) connection?.close();
   }
 
-  private refusalOf(request: Request): Failure | null {
-    const { maxPending = 1024 } = this.settings;
-    const fault = this.protocol.validate(request);
-    if (fault !== null) return { type: 'refused', reason: 'tooLarge', text: fault };
-    if (this.isClosed) return unreachable('the client is closed');
-    if (this.calls.size < maxPending) return null;
-    const text = `limit reached: ${maxPending} requests of this client`;
-    return { type: 'refused', reason: 'overloaded', text };
-  }
-
   private attempt(call: Call<Request, Answer>): void {
-    if (call.replacements !== this.replacements) {
+    if (call.replacements !== this.history.replacements) {
       if (call.unknownOutcome !== null) return this.settle(call, replacedMeanwhile);
-      call.replacements = this.replacements;
+      call.replacements = this.history.replacements;
       call.retries?.causes.clear();
     }
+    if (this.writePause !== null && this.isWrite(call)) return;
     const connection = (this.current ??= this.dial(this.urls[this.urlIndex] ?? ''));
-    const { overload, requests } = connection;
-    if (overload !== null) {
-      if (call.unknownOutcome === null || call.retries === null) return this.settle(call, overload);
-      call.retries.timer = this.scheduler.schedule(() => this.attempt(call), tickMs);
-      return;
-    }
+    const { requests } = connection;
     call.connection = connection;
     call.id = requests.enqueue(call.request, (received, id) => {
       requests.cancel(id);
@@ -165,7 +173,11 @@ export class RpcClient<Request, Answer extends Typed> {
         received instanceof ConnectionLost
           ? connection.outcomeOf(call.request, received)
           : received;
-      const answer = finalAnswer(this.protocol, call, outcome);
+      const answer = finalAnswer(
+        this.protocol,
+        call,
+        this.isWrite(call) ? outcome : outcomeOfRead(outcome),
+      );
       if (answer === null) this.retry(call, connection, outcome as Failure);
       else this.settle(call, answer);
     });
@@ -184,22 +196,54 @@ export class RpcClient<Request, Answer extends Typed> {
     retries.causes.set(failed.address, { text, isDenied: failed.ending === 'denied' });
     this.leave(failed);
     const causes = [...retries.causes.values()];
-    if (causes.length === this.urls.length && call.replacements === this.replacements) {
+    if (causes.length === this.urls.length && call.replacements === this.history.replacements) {
       // One denial is not final: each node has its own tokens.
       const isFinal = this.settings.isOneRound === true || causes.every((each) => each.isDenied);
       if (isFinal) return this.giveUp(call);
     }
     // Try each node once before the first delay.
     const failures = retries.count - this.urls.length + 1;
+    const isWrite = this.isWrite(call);
+    if (isWrite && this.writePause !== null) return this.onWriteEnded(call);
     if (failures < 1) return this.attempt(call);
     const delayMs = backoffMs(failures, { reconnectDelayMs, random });
-    retries.timer = this.scheduler.schedule(() => this.attempt(call), delayMs);
+    if (isWrite) this.writePause = { cause: text, timer: this.resumeWritesIn(delayMs) };
+    else retries.timer = this.scheduler.schedule(() => this.attempt(call), delayMs);
+  }
+
+  private isWrite({ request }: Call<Request, Answer>): boolean {
+    return !this.protocol.isRead(request);
+  }
+
+  private onWriteEnded(call: Call<Request, Answer>): void {
+    const pause = this.writePause;
+    if (this.isIdle) return this.resumeWrites();
+    if (!pause?.awaited?.delete(call)) return;
+    if (pause.awaited.size === 0) return this.resumeWrites();
+    pause.timer.unsubscribe();
+    pause.timer = this.resumeWritesIn(formerNodeMs);
+  }
+
+  private resumeWritesIn(delayMs: number): Subscription {
+    return this.scheduler.schedule(() => this.resumeWrites(), delayMs);
+  }
+
+  private resumeWrites(): void {
+    this.writePause?.timer.unsubscribe();
+    this.writePause = null;
+    if (this.isClosed) return;
+    for (const call of this.calls) {
+      if (call.connection === null && this.isWrite(call)) this.attempt(call);
+    }
   }
 
   /** Ends a request during an attempt, or between two. */
   private abort(call: Call<Request, Answer>, cause: string): void {
     const { connection } = call;
-    if (connection === null) return this.giveUp(call);
+    if (connection === null) {
+      if (call.retries !== null) return this.giveUp(call);
+      return this.giveUp(call, this.isClosed ? cause : (this.writePause?.cause ?? cause));
+    }
     const lost = new ConnectionLost(connection.address, cause, connection.requests.cancel(call.id));
     const answer = finalAnswer(this.protocol, call, lostOutcome(lost));
     this.leave(connection);
@@ -219,12 +263,13 @@ export class RpcClient<Request, Answer extends Typed> {
     // See `RequestManager.cancel`.
     if (this.calls.size === 0) this.calls = new Set();
     call.resolve(answer);
+    if (this.writePause !== null) this.onWriteEnded(call);
   }
 
   private onTick(): void {
     const now = this.scheduler.now();
     for (const call of this.calls) {
-      if (now - call.startedAt < this.timeoutMs) break;
+      if (now - call.startedAt < this.timeoutMs) continue;
       const isOpening = call.connection?.requests.isHeld === true;
       this.abort(call, isOpening ? 'no connection in time' : 'no answer in time');
     }
@@ -255,10 +300,23 @@ export class RpcClient<Request, Answer extends Typed> {
       this.leave(former);
       this.urlIndex = this.urls.indexOf(url);
       this.current = this.dial(url);
+      this.awaitWritesAt(former);
       if (former.requests.isIdle) former.close();
     }
     if (isCutOff) former.close('the node knows no leader');
     this.searchDelayMs = searchDelayMs.minimum;
+  }
+
+  private awaitWritesAt(former: SocketConnection<Request, Answer>): void {
+    const writes = [...this.calls].filter(
+      (call) => call.connection === former && this.isWrite(call),
+    );
+    if (writes.length === 0) return;
+    this.writePause ??= {
+      cause: `${former.address}: no answer to an earlier command`,
+      timer: this.resumeWritesIn(formerNodeMs),
+      awaited: new Set(writes),
+    };
   }
 
   /** Sends further requests to the next node. The connection closes after its last answer. */
@@ -272,13 +330,13 @@ export class RpcClient<Request, Answer extends Typed> {
   }
 
   private dial(url: string): SocketConnection<Request, Answer> {
-    const { dialer, connectTimeoutMs, pingMs, maxBufferedBytes = 16 << 20 } = this.settings;
+    const { dialer, connectTimeoutMs, pingMs } = this.settings;
     const connection: SocketConnection<Request, Answer> = new SocketConnection(
       url,
       this.protocol,
       dialer,
       {
-        ...{ connectTimeoutMs, pingMs, maxBufferedBytes, scheduler: this.scheduler },
+        ...{ connectTimeoutMs, pingMs, scheduler: this.scheduler },
         // A search for the leader must not change the history of the connection in use.
         history: this.history.check(url, () => this.current === connection),
         isPatient: () =>

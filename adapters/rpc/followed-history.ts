@@ -19,11 +19,13 @@ const maxKept = 256;
  */
 export class FollowedHistory {
   current: string | null = null;
+  /** How often another history has replaced the current one. */
+  replacements = 0;
   private readonly addresses = new Set<string>();
   private readonly left = new Set<string>();
 
   /** `onReplaced` must drop all that the client has from the former history. */
-  constructor(private readonly onReplaced: () => void) {}
+  constructor(private readonly onReplaced?: () => void) {}
 
   /** For a new connection. `mayReplace`: whether its report may end the current history. */
   check(address: string, mayReplace = (): boolean => true): HistoryCheck {
@@ -46,7 +48,8 @@ export class FollowedHistory {
       keep(this.left, current);
       this.addresses.clear();
       this.current = history;
-      this.onReplaced();
+      this.replacements += 1;
+      this.onReplaced?.();
     }
     keep(this.addresses, address);
     return true;

@@ -87,6 +87,8 @@ export interface Protocol<Request, Answer extends Typed> {
   isRead(request: Request): boolean;
   /** True if sending the request twice has the same effect as once. Always true for reads. */
   isRepeatable(request: Request): boolean;
+  /** The place of a command among those of its sender. Default: null, it has none. */
+  sequenceOf?(request: Request): Sequence | null;
   /** Returns values that MessagePack supports. */
   fieldsOfRequest(request: Request): readonly unknown[];
   /** The request may alias the fields. Throws a DecodeError. */
@@ -94,6 +96,13 @@ export interface Protocol<Request, Answer extends Typed> {
   fieldsOfAnswer(answer: Answer): readonly unknown[];
   /** The answer must not alias the fields. Throws a DecodeError. */
   answerOf(fields: readonly unknown[]): Answer;
+}
+
+export interface Sequence {
+  readonly client: string | number;
+  readonly number: number;
+  /** The sender has the answers up to this number. */
+  readonly answered: number;
 }
 
 /** Every answer has a type, which must differ from the types of `Failure`. */
@@ -293,6 +302,25 @@ function answerOf<Request, Answer extends Typed>(
 
 export function isFailure(answer: Typed): answer is Failure {
   return answer.type === 'refused' || answer.type === 'unknown';
+}
+
+/** The answer if it is a refusal as overloaded, otherwise null. */
+export function overloadIn(answer: Typed): Failure | null {
+  const isRefused = isFailure(answer) && answer.type === 'refused';
+  return isRefused && answer.reason === 'overloaded' ? answer : null;
+}
+
+/** Part of the protocol: clients recognize this text. */
+const dropped = 'was dropped: the client has not read earlier answers';
+
+export function answerDropped(bytes: number): Failure {
+  return { type: 'unknown', text: `the answer of ${bytes} bytes ${dropped}` };
+}
+
+/** A read whose answer was dropped needs room, not another node. */
+export function outcomeOfRead<Answer extends Typed>(answer: Answer | Failure): Answer | Failure {
+  if (!isFailure(answer) || !answer.text.endsWith(dropped)) return answer;
+  return { type: 'refused', reason: 'overloaded', text: answer.text };
 }
 
 /** The state machine has decided, so the answer holds even if an earlier try was done. */

@@ -10,13 +10,16 @@ import type { Identity } from './identity.js';
 import { decodeIdentity } from './identity.js';
 import type { ClientQuery, RpcRequest, Failure, Received, Typed } from './protocol.js';
 import {
+  answerDropped,
   batchesOf,
   decodeRequests,
   encodeAnswer,
   encodeBatch,
   historyReportId,
+  overloadIn,
   parseClientQuery,
 } from './protocol.js';
+import type { RefusalOrder } from './refusal-order.js';
 import type { RpcServerLimits, RpcServerOptions } from './server-options.js';
 import type { IncomingMessage } from 'node:http';
 import { filter, firstValueFrom, fromEvent, interval, map, race, takeUntil, timer } from 'rxjs';
@@ -44,6 +47,7 @@ const holdCheckMs = 50;
 /** What all clients of a node use together. */
 export interface Usage {
   readonly admission: Admission;
+  readonly order: RefusalOrder;
   readonly answerBytes: FairLimit;
   readonly watches: FairLimit;
 }
@@ -154,10 +158,13 @@ export class ServerConnection<Request, Answer extends Typed> {
     const expected = this.query.history;
     if (expected && expected !== this.history) return this.send(id, otherHistory(this.history));
     const who = this.senderOf(asked);
+    const isRead = this.options.protocol.isRead(request);
+    // A client can't know how long the answers to a burst of reads will be.
+    const isExcused = isRead && this.droppedBytes === 0;
     const reply = (answer: Answer | Failure | null): void => {
       if (answer === null) return;
-      const isRefused = this.options.protocol.isRead(request) && this.isOverAnswerLimit();
-      this.send(id, isRefused ? this.overloaded('unread answers') : answer);
+      const isRefused = isRead && this.isOverAnswerLimit();
+      this.send(id, isRefused ? this.overloaded('unread answers') : answer, isExcused);
     };
     try {
       const stream = this.options.watch?.(request, this.disconnected.signal, who, this.query);
@@ -192,16 +199,24 @@ export class ServerConnection<Request, Answer extends Typed> {
     reply: (answer: Answer | Failure) => void,
   ): void {
     const { id, request } = asked;
-    const { answer, isImmediate } = this.options;
-    const { admission } = this.usage;
+    const { answer, isImmediate, protocol } = this.options;
+    const { admission, order } = this.usage;
     const isForwarded = asked.forwarded && this.who.role === 'node';
     if (isImmediate?.(request) === true) return answer(request, isForwarded, reply, who);
     const sender = who === this.who ? this.client : clientOf(who, this.request.socket);
     const client = isForwarded && asked.client === undefined ? ownProgram : sender;
-    const limit = admission.take(client, bytes);
-    if (limit !== null) return this.refuse(id, who, limit);
+    const sequence = order.isEmpty ? null : protocol.sequenceOf?.(request);
+    const limit =
+      sequence && !order.allows(client, sequence)
+        ? 'no room for an earlier command of this client'
+        : admission.take(client, bytes);
+    if (limit !== null) {
+      this.keepOrderAfter(request, client);
+      return this.refuse(id, who, limit);
+    }
     const onAnswer = (outcome: Answer | Failure): void => {
       admission.release(client, bytes);
+      if (overloadIn(outcome) !== null) this.keepOrderAfter(request, client);
       reply(outcome);
     };
     try {
@@ -209,6 +224,11 @@ export class ServerConnection<Request, Answer extends Typed> {
     } catch (error) {
       onAnswer(failed(error));
     }
+  }
+
+  private keepOrderAfter(refused: Request, client: string): void {
+    const sequence = this.options.protocol.sequenceOf?.(refused);
+    if (sequence) this.usage.order.onRefused(client, sequence);
   }
 
   /** Resolves with null when all answers were sent. */
@@ -258,7 +278,7 @@ export class ServerConnection<Request, Answer extends Typed> {
     return firstValueFrom(race(read$, timeout$));
   }
 
-  private send(id: number, answer: Answer | Failure): void {
+  private send(id: number, answer: Answer | Failure, isExcused = false): void {
     const { socket, limits } = this;
     if (socket.readyState !== socket.OPEN) return;
     let frame = this.frameOf(id, answer);
@@ -266,7 +286,7 @@ export class ServerConnection<Request, Answer extends Typed> {
       this.droppedBytes = 0;
     } else if (this.unreadBytes + frame.length > limits.unreadBytes) {
       // Drop the answer, not the connection: other requests, maybe of other clients, share it.
-      this.droppedBytes += frame.length + noticeBytes;
+      this.droppedBytes += (isExcused ? 0 : frame.length) + noticeBytes;
       if (this.droppedBytes > 4 * limits.unreadBytes) return socket.terminate();
       frame = this.frameOf(id, answerDropped(frame.length));
     }
@@ -329,9 +349,4 @@ function otherHistory(own: string | null): Failure {
 
 function failed(error: unknown): Failure {
   return { type: 'refused', reason: 'failed', text: errorMessage(error) };
-}
-
-function answerDropped(bytes: number): Failure {
-  const text = `the answer of ${bytes} bytes was dropped: the client has not read earlier answers`;
-  return { type: 'unknown', text };
 }

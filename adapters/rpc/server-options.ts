@@ -17,8 +17,9 @@ export interface RpcServerLimits {
   readonly answerBytes: number;
   /**
    * The same for one client. An answer beyond the limit is dropped, and the client gets `unknown`
-   * instead. After four times as many dropped bytes the connection is closed. A single answer may
-   * be longer if the client has read all answers before it. Default 64 MiB.
+   * instead. After four times as many dropped bytes the connection is closed. A read that arrived
+   * before the first drop counts as 1 KiB. A single answer may be longer if the client has read
+   * all answers before it. Default 64 MiB.
    */
   readonly unreadBytes: number;
   /** Watches of all clients. Beyond the limit, new ones are refused. Default 2,048. */

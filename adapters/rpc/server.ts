@@ -5,6 +5,7 @@ import { FairLimit } from '../network/fair-limit.js';
 import { acceptSockets } from '../network/websocket/upgrade.js';
 import { Admission } from './admission.js';
 import { anonymous, unidentified } from './identity.js';
+import { RefusalOrder } from './refusal-order.js';
 import type { Usage } from './server-connection.js';
 import { ServerConnection } from './server-connection.js';
 import type { RpcServerOptions } from './server-options.js';
@@ -24,6 +25,7 @@ export function rpcServer<Request, Answer extends Typed>(
   const { identify = () => anonymous() } = options;
   const usage: Usage = {
     admission: options.admission ?? new Admission(),
+    order: new RefusalOrder(),
     answerBytes: new FairLimit(limits.answerBytes),
     watches: new FairLimit(limits.watches),
   };

@@ -61,3 +61,57 @@ it('closes only a client that it has opened', async () => {
   expect(await shared.get('a')).toBe('1');
   expect(() => new KeyvRxraft(undefined as never)).toThrow(/give the addresses/);
 });
+
+/** A Keyv, and its `error` events. */
+function observed(store: KeyvRxraft): [Keyv, unknown[]] {
+  const errors: unknown[] = [];
+  const keyv = new Keyv(store, { namespace: 'observed' });
+  keyv.on('error', (error) => errors.push(error));
+  return [keyv, errors];
+}
+
+it('has no miss in a burst of reads', async () => {
+  const [keyv] = observed(adapter());
+  await keyv.set('a', 1);
+  const values = await Promise.all(Array.from({ length: 2000 }, () => keyv.get('a')));
+  expect(new Set(values)).toEqual(new Set([1]));
+});
+
+it.each<[string, (keyv: Keyv) => Promise<unknown> | undefined, unknown, number]>([
+  ['get', (keyv) => keyv.get('a'), undefined, 1],
+  ['set', (keyv) => keyv.set('a', 1), false, 1],
+  ['setMany', (keyv) => keyv.setMany([{ key: 'a', value: 1 }]), [false], 1],
+  ['delete', (keyv) => keyv.delete('a'), false, 1],
+  ['deleteMany', (keyv) => keyv.deleteMany(['a']), false, 1],
+  ['clear', (keyv) => keyv.clear(), undefined, 1],
+  ['getMany', (keyv) => keyv.getMany(['a']), 'rejects', 0],
+  ['has', (keyv) => keyv.has('a'), 'rejects', 0],
+  ['hasMany', (keyv) => keyv.hasMany(['a']), 'rejects', 0],
+  ['iterator', (keyv) => keyv.iterator?.(undefined).next(), 'rejects', 0],
+])('reports once that %s has failed', async (_, call, result, events) => {
+  const [keyv, errors] = observed(new KeyvRxraft(nodes));
+  await keyv.disconnect();
+  expect(await call(keyv)?.catch(() => 'rejects')).toEqual(result);
+  expect(errors).toHaveLength(events);
+});
+
+it('says which entries of setMany were set', async () => {
+  const [keyv, errors] = observed(adapter());
+  const entries = [1, 2 << 20, 2].map((length) => ({
+    key: `${length}`,
+    value: 'x'.repeat(length),
+  }));
+  expect(await keyv.setMany(entries)).toEqual([true, false, true]);
+  expect(await keyv.hasMany(entries.map(({ key }) => key))).toEqual([true, false, true]);
+  expect(errors).toMatchObject([{ outcome: 'notApplied' }]);
+});
+
+it('lets a Keyv change its namespace, but not that of another Keyv', async () => {
+  const store = adapter().on('error', () => undefined);
+  const keyv = new Keyv(store);
+  keyv.namespace = 'sessions';
+  await keyv.set('a', 1);
+  expect(() => new Keyv(store, { namespace: 'cache' })).toThrow('give "cache" its own KeyvRxraft');
+  expect(await new Keyv(store, { namespace: 'sessions' }).get('a')).toBe(1);
+  expect(() => (keyv.namespace = 'cache')).toThrow(TypeError);
+});

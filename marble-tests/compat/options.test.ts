@@ -84,10 +84,12 @@ describe.each([
     },
   ],
 ])('%s', (_, create) => {
-  it('refuses more requests than maxUnderway', async () => {
+  it('has no more requests under way than maxUnderway', async () => {
     const ask = create({ ...fakeSockets(false), maxUnderway: 1 });
     void ask();
-    expect(await ask()).toMatchObject({ name: 'Overloaded' });
+    const second = ask();
+    await vi.advanceTimersByTimeAsync(10_000);
+    expect(await second).toMatchObject({ name: 'Overloaded' });
   });
 
   it('waits for reconnectMs', async () => {

@@ -9,16 +9,12 @@ import { byteCodec, DecodeError, textCodec, valueCodec } from '../../adapters/co
 import { rpcServer } from '../../adapters/rpc/server.js';
 import type { Failure } from '../../adapters/rpc/protocol.js';
 import type { RpcClientOptions } from '../../adapters/rpc/client.js';
-import { keyValueClient } from '../../adapters/key-value/client.js';
+import { keyValueClient, StateFull } from '../../adapters/key-value/client.js';
 import type { Answer, Request, StoreAnswer } from '../../adapters/key-value/protocol.js';
 import { keyValueProtocol as protocol } from '../store-protocol.js';
 import { maxKeyBytes } from '../../adapters/key-value/commands.js';
 import { KeyValueApplication } from '../../adapters/key-value/application.js';
-import {
-  NotApplied,
-  OutcomeUnknown,
-  Overloaded,
-} from '../../adapters/state-machine/state-machine.js';
+import { NotApplied, OutcomeUnknown } from '../../adapters/state-machine/state-machine.js';
 import { freeAddresses } from '../free-addresses.js';
 
 /** The leader that all nodes report, and the store that they share. */
@@ -163,7 +159,7 @@ describe('a client of the store', () => {
   });
 
   it.each<[Failure, new (...of: never[]) => Error]>([
-    [{ type: 'refused', reason: 'overloaded', text: 'x' }, Overloaded],
+    [{ type: 'refused', reason: 'full', text: 'x' }, StateFull],
     [{ type: 'refused', reason: 'tooLarge', text: 'too long' }, NotApplied],
   ])('rejects with a typed error: %o', async (failure, type) => {
     for (const node of nodes) node.scripted = [failure];

@@ -102,7 +102,6 @@ describe('a client', () => {
 
   it.each<[Failure, new (...of: never[]) => Error, string]>([
     [{ type: 'refused', reason: 'failed', text: 'no' }, CommandFailed, 'the reducer threw: no'],
-    [{ type: 'refused', reason: 'overloaded', text: 'x' }, Overloaded, 'limit reached: x'],
     [{ type: 'refused', reason: 'tooLarge', text: 'too long' }, NotApplied, 'too long'],
   ])('rejects with a typed error: %o', async (failure, type, text) => {
     node.answers = [failure];

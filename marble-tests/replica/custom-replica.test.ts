@@ -218,15 +218,14 @@ describe('dispatch', () => {
     }
   });
 
-  it('is refused above the limit on every node', async () => {
+  it('waits for room above the limit on every node', async () => {
     start({ limits: { maxPending: 1 } });
     await cluster.leader();
     for (const node of cluster.all) {
       const both = [node.dispatch({ add: 'x' }), node.dispatch({ add: 'y' })];
       const [first, second] = await Promise.all(both.map((each) => settled(each)));
       expect(first).toHaveProperty('place');
-      expect(second).toBeInstanceOf(Overloaded);
-      expect((second as Error).message).toBe('limit reached: 1 pending requests');
+      expect(second).toEqual({ place: Number((first as Verdict).place) + 1 });
     }
   });
 

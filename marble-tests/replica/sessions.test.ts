@@ -1,5 +1,4 @@
 /** The limits of kept request ids, which depend only on the log (E13). */
-import { lastValueFrom, Subject } from 'rxjs';
 import { assert, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { OutcomeUnknown } from '../../adapters/errors.js';
 import { parseRequestId, RequestIds } from '../../adapters/replica/requests/command-log.js';
@@ -209,29 +208,19 @@ it.each([
 });
 
 describe('RequestIds', () => {
-  it('names the answers that the client no longer needs', async () => {
+  it('names the answers that the client no longer needs', () => {
     const ids = new RequestIds();
     const numbers: unknown[] = [];
-    const ends = [0, 1, 2].map(() => new Subject<void>());
-    const calls = ends.map((end$) =>
-      ids.use((id) => {
-        const { number, answered } = parseRequestId(id);
-        numbers.push([number, answered]);
-        return lastValueFrom(end$, { defaultValue: null });
-      }),
-    );
-    ends[1]?.complete();
-    await calls[1];
-    await ids.use(async (id) =>
-      numbers.push([parseRequestId(id).number, parseRequestId(id).answered]),
-    );
-    ends[0]?.complete();
-    await calls[0];
-    await ids.use(async (id) =>
-      numbers.push([parseRequestId(id).number, parseRequestId(id).answered]),
-    );
-    ends[2]?.complete();
-    await calls[2];
+    const begin = (): void => {
+      const { number, answered } = parseRequestId(ids.idOf(ids.begin()));
+      numbers.push([number, answered]);
+    };
+    [1, 2, 3].forEach(begin);
+    ids.end(2);
+    begin();
+    ids.end(4);
+    ids.end(1);
+    begin();
     expect(numbers).toEqual([
       [1, 0],
       [2, 0],

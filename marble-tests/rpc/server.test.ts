@@ -6,6 +6,7 @@ import type { AddressInfo } from 'node:net';
 import type { Subscription } from 'rxjs';
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { WebSocket, WebSocketServer } from 'ws';
+import { keyValueClient } from '../../adapters/key-value/client.js';
 import { Admission } from '../../adapters/rpc/admission.js';
 import type { StateMachineLimits } from '../../adapters/state-machine/options.js';
 import { defaultLimits } from '../../adapters/state-machine/options.js';
@@ -397,6 +398,7 @@ describe('a limit', () => {
     socket.pause();
     for (let id = 0; id < 200; id += 1) {
       socket.send(encodeRequest({ id, forwarded: false, request: get }));
+      await new Promise((resolve) => setImmediate(resolve));
     }
     await expect
       .poll(() => new Promise((resolve) => server.getConnections((_, count) => resolve(count))))
@@ -417,6 +419,16 @@ describe('a limit', () => {
     const types = answers.map(({ type }) => type);
     expect(new Set(types.slice(0, -1))).toEqual(new Set(['value', 'unknown']));
     expect(types.at(-1)).toBe('done');
+  });
+
+  it('on unread answers lets a client repeat a burst of long reads on its connection', async () => {
+    const long: Answer = { type: 'value', value: new Uint8Array(10_000) };
+    await open({ answer: async () => long, limits: { unreadBytes: 200_000 } });
+    let connections = 0;
+    server.on('connection', () => (connections += 1));
+    const store = keyValueClient([address], { webSocket: WebSocket, timeoutMs: 50_000 });
+    await Promise.all(Array.from({ length: 150 }, () => store.get('k'))).finally(store.close);
+    expect(connections).toBe(1);
   });
 
   it('on unread answers disconnects a client after too many dropped answers', async () => {

@@ -33,7 +33,7 @@ it('a request stays with the only node', async () => {
   const open = vi.fn(() => scriptedSocket(nodeProtocol(), () => []));
   const query = { request: { type: 'status' }, leaderInfo: () => null } as const;
   const client = new RpcClient(['a'], nodeProtocol(), query, { dialer: { open } });
-  void client.ask({ type: 'readIndex' });
+  client.send({ type: 'readIndex' }, client.scheduler.now(), () => undefined);
   await vi.advanceTimersByTimeAsync(9000);
   client.close();
   expect(open).toHaveBeenCalledTimes(1);

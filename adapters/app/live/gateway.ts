@@ -109,7 +109,7 @@ export class Gateway<S> {
     };
     scheduler.schedule(() => {
       const asked = [...waiting];
-      defer(() => promiseOf<null>((receiver) => node.client.read(receiver), node.scheduler))
+      defer(() => promiseOf<null>((receiver) => node.client.confirm(receiver), node.scheduler))
         .pipe(timeout({ first: stallMs, scheduler }), takeUntil(node.stop$))
         .subscribe({
           next: () => {

@@ -1,4 +1,5 @@
 /** The locks of the first release. Its logs need this reducer: today's has another state. */
+import { withPurpose } from '../../replica/requests/purpose.js';
 import type { Observable } from 'rxjs';
 import {
   catchError,
@@ -85,12 +86,20 @@ export function lock(
     const wishes = wishesOf(r.status$, JSON.stringify([owner, name]));
     wishes.enter();
     const leaveBehind = (given: number): void =>
-      wishes.leaveBehind(given, () => r.dispatch({ type: 'release', name, token: given }));
+      wishes.leaveBehind(given, () =>
+        r.dispatch({ type: 'release', name, token: given }, withPurpose('release')),
+      );
     const onLate = (given: LockResult): void => {
       if (isOver && given !== null && given !== token) leaveBehind(given);
     };
     const acquire = (asked: number): Promise<LockResult> =>
-      wishes.ask(r.dispatch({ type: 'acquire', name, owner, now: asked, forMs }), onLate);
+      wishes.ask(
+        r.dispatch(
+          { type: 'acquire', name, owner, now: asked, forMs },
+          withPurpose(token === null ? undefined : 'renewal'),
+        ),
+        onLate,
+      );
     const acquire$ = defer(() => {
       let asked = 0;
       return wishes.returned$.pipe(

@@ -183,16 +183,6 @@ export class RequestIds {
   /** Numbers that have ended before an earlier one. */
   private readonly ended = new Set<number>();
 
-  /** Calls `send` with a new id. `send` may repeat the command until its promise settles. */
-  async use<T>(send: (requestId: Uint8Array) => Promise<T>): Promise<T> {
-    const number = this.begin();
-    try {
-      return await send(this.idOf(number));
-    } finally {
-      this.end(number);
-    }
-  }
-
   /** Returns the number of a new command. It may be retried until `end(number)` is called. */
   begin(): number {
     return (this.last += 1);

@@ -1,19 +1,25 @@
 /** The requests of the program in which a node runs: with limits, and with errors for failures. */
-import { endWith, filter, map, merge, race, take, timer } from 'rxjs';
+import {
+  BehaviorSubject,
+  endWith,
+  filter,
+  map,
+  merge,
+  race,
+  ReplaySubject,
+  take,
+  timer,
+} from 'rxjs';
 import type { LogIndex } from '../../../lib/position.js';
 import type { Receiver } from '../../clock/virtual-time.js';
 import { converting, promiseOf } from '../../clock/virtual-time.js';
 import type { RequestError } from '../../errors.js';
-import {
-  ChangeRefused,
-  errorMessage,
-  NotApplied,
-  OutcomeUnknown,
-  Overloaded,
-} from '../../errors.js';
+import { ChangeRefused, errorMessage, NotApplied, OutcomeUnknown } from '../../errors.js';
 import type { Failure } from '../../rpc/protocol.js';
-import { failureError, isFailure } from '../../rpc/protocol.js';
-import { PendingRequest } from '../../state-machine/pending.js';
+import { failureError, isFailure, overloadIn } from '../../rpc/protocol.js';
+import type { QueuedRequest } from '../../rpc/request-queue.js';
+import { RequestQueue } from '../../rpc/request-queue.js';
+import { unreachable } from '../../rpc/retry.js';
 import { sizeOfItem } from './command-log.js';
 import type { NodeRequests } from './node-requests.js';
 import type { NodeOptions } from '../options.js';
@@ -22,7 +28,9 @@ import { notMemberNotice } from '../duties/membership-check.js';
 import type { OwnWritesOptions } from './own-writes.js';
 import { OwnWrites } from './own-writes.js';
 import type { Admission } from '../../rpc/admission.js';
-import { ownProgram } from '../../rpc/admission.js';
+import { LocalRequest } from './local-request.js';
+import type { Purpose } from './purpose.js';
+import { releaseTimeoutMs } from './purpose.js';
 
 type Bytes = Uint8Array;
 
@@ -34,12 +42,18 @@ interface LocalNode extends Omit<OwnWritesOptions, 'askIndex'> {
 }
 
 export class LocalClient {
+  /** Emits when the program stops the node, while it can still send releases. */
+  readonly closing$ = new ReplaySubject<void>(1);
+  private readonly pendingReleases$ = new BehaviorSubject(0);
   private readonly ownWrites: OwnWrites;
-  private readonly share = {
-    release: (bytes: number): void => this.node.admission.release(ownProgram, bytes),
-  };
+  private readonly queue: RequestQueue;
 
   constructor(private readonly node: LocalNode) {
+    const { admission, timeoutMs, scheduler, tracker } = node;
+    this.queue = new RequestQueue({ ...admission.limits, timeoutMs, scheduler });
+    tracker.phase$
+      .pipe(filter((phase) => phase !== 'open'))
+      .subscribe(() => this.queue.refuseAll(unreachable(this.endedError().message)));
     this.ownWrites = new OwnWrites({
       ...node,
       askIndex: (onIndex) =>
@@ -50,34 +64,45 @@ export class LocalClient {
   }
 
   /** Applies a command on all nodes. Rejects with a RequestError. */
-  dispatch(command: Bytes, requestId: string | null, receiver: Receiver<Bytes>): void {
+  dispatch(
+    command: Bytes,
+    requestId: string | null,
+    receiver: Receiver<Bytes>,
+    purpose?: Purpose,
+  ): void {
     const result = converting(receiver, (answer: NodeAnswer) => {
       if (answer.type === 'result') return answer.result;
       throw new OutcomeUnknown('unexpected answer: run the same version on all nodes');
     });
-    this.ask({ type: 'dispatch', requestId, command }, result);
+    this.ask({ type: 'dispatch', requestId, command }, result, purpose);
   }
 
   /** Resolves when the state has everything that was acknowledged before the call. */
   read(receiver: Receiver<null>): void {
-    const resolve = (answer: NodeAnswer): void => {
-      if (answer.type === 'readIndex') this.reach(answer.index, receiver);
-      else receiver.resolve(null);
-    };
-    this.ask({ type: 'readIndex' }, { resolve, reject: (error) => receiver.reject(error) });
+    this.ask({ type: 'readIndex' }, this.reaching(receiver));
+  }
+
+  /** Like `read`, but does not wait for room: a stream must tell a busy node from a silent one. */
+  confirm(receiver: Receiver<null>): void {
+    if (this.node.tracker.phase !== 'open') return receiver.reject(this.endedError());
+    const read = this.requestOf({ type: 'readIndex' }, 'read', this.reaching(receiver));
+    read.start((overload) => {
+      if (overload !== null) read.refuse(overload);
+    });
   }
 
   /** Resolves when the state has the data of the store. */
   readStale(receiver: Receiver<null>): void {
     const { tracker, timeoutMs, scheduler, options } = this.node;
     if (tracker.isLoaded) return receiver.resolve(null);
-    const pending = this.admit(0, receiver);
-    if (pending === null) return;
-    race(tracker.loaded$, timer(timeoutMs, scheduler)).subscribe(() => {
-      if (tracker.isLoaded) return pending.resolve(null);
-      const text = `${options.id} has not loaded its state yet: await started, or try later`;
-      pending.reject(tracker.phase === 'ended' ? this.endedError() : new NotApplied(text));
-    });
+    const wait = (pending: Receiver<null>): void => {
+      race(tracker.loaded$, timer(timeoutMs, scheduler)).subscribe(() => {
+        if (tracker.isLoaded) return pending.resolve(null);
+        const text = `${options.id} has not loaded its state yet: await started, or try later`;
+        pending.reject(tracker.phase === 'ended' ? this.endedError() : new NotApplied(text));
+      });
+    };
+    this.queue.add(new LocalRequest(this.node, 'read', 0, receiver, wait));
   }
 
   async change(change: MembershipChange): Promise<void> {
@@ -85,17 +110,76 @@ export class LocalClient {
     if (answer.type === 'changeRefused') throw new ChangeRefused(answer.reason, answer.text);
   }
 
-  /** Rejects with a RequestError. */
-  ask(request: NodeRequest, receiver: Receiver<NodeAnswer>): void {
-    const { tracker } = this.node;
-    if (tracker.phase !== 'open') return receiver.reject(this.endedError());
+  /** Waits for room. Rejects with a RequestError. */
+  ask(request: NodeRequest, receiver: Receiver<NodeAnswer>, purpose?: Purpose): void {
+    if (this.node.tracker.phase !== 'open') return receiver.reject(this.endedError());
+    const kind = purpose === 'renewal' ? purpose : request.type === 'dispatch' ? 'write' : 'read';
+    const isRelease = purpose === 'release';
+    const queued = this.requestOf(request, kind, isRelease ? this.releasing(receiver) : receiver);
+    queued.isRelease = isRelease;
+    this.queue.add(queued);
+  }
+
+  /** Ends the requests that wait. Calls `onClosed` after the releases, at once without any. */
+  close(onClosed: () => void): void {
+    this.queue.refuseAll(
+      unreachable(this.endedError().message),
+      (request) => request instanceof LocalRequest && request.isRelease,
+    );
+    this.closing$.next();
+    if (this.pendingReleases$.value === 0) return onClosed();
+    const { scheduler } = this.node;
+    const released$ = this.pendingReleases$.pipe(filter((count) => count === 0));
+    race(released$, timer(releaseTimeoutMs, scheduler))
+      .pipe(take(1))
+      // The last answer arrives while the node applies an entry.
+      .subscribe(() => scheduler.schedule(onClosed));
+  }
+
+  private releasing<T>(receiver: Receiver<T>): Receiver<T> {
+    const count = (change: number): void =>
+      this.pendingReleases$.next(this.pendingReleases$.value + change);
+    count(1);
+    return {
+      resolve: (value) => {
+        count(-1);
+        receiver.resolve(value);
+      },
+      reject: (error) => {
+        count(-1);
+        receiver.reject(error);
+      },
+    };
+  }
+
+  private reaching(receiver: Receiver<null>): Receiver<NodeAnswer> {
+    const resolve = (answer: NodeAnswer): void => {
+      if (answer.type === 'readIndex') this.reach(answer.index, receiver);
+      else receiver.resolve(null);
+    };
+    return { resolve, reject: (error) => receiver.reject(error) };
+  }
+
+  private requestOf(
+    request: NodeRequest,
+    kind: QueuedRequest['kind'],
+    receiver: Receiver<NodeAnswer>,
+  ): LocalRequest<NodeAnswer> {
     const bytes = request.type === 'dispatch' ? sizeOfItem(request) : 0;
-    const onAnswer = this.node.options.onRequest?.(request);
-    const pending = this.admit(bytes, receiver);
-    if (pending === null) return onAnswer?.({ type: 'refused', reason: 'overloaded', text: '' });
+    const queued = new LocalRequest(this.node, kind, bytes, receiver, (pending) =>
+      this.attempt(request, pending),
+    );
+    queued.onAnswer = this.node.options.onRequest?.(request);
+    return queued;
+  }
+
+  private attempt(request: NodeRequest, pending: LocalRequest<NodeAnswer>): void {
+    const { tracker } = this.node;
     const { role, term } = tracker.current;
     this.node.requests.answer(request, false, (answer, givenId) => {
-      onAnswer?.(answer);
+      const overload = overloadIn(answer);
+      if (overload !== null && tracker.phase === 'open') return pending.endAttempt(overload);
+      pending.onAnswer?.(answer);
       if (isFailure(answer)) return pending.reject(this.errorOf(answer));
       const requestId = request.type === 'dispatch' ? (givenId ?? request.requestId) : null;
       const isOwnAnswer = role === 'leader' && term === tracker.current.term;
@@ -106,14 +190,6 @@ export class LocalClient {
           converting(pending, () => answer),
         );
     });
-  }
-
-  /** Counts a request until the returned receiver settles. At a limit, rejects and returns null. */
-  private admit<T>(bytes: number, receiver: Receiver<T>): Receiver<T> | null {
-    const limit = this.node.admission.take(ownProgram, bytes);
-    if (limit === null) return new PendingRequest(this.share, bytes, receiver);
-    receiver.reject(new Overloaded(limit));
-    return null;
   }
 
   private errorOf(failure: Failure): RequestError {

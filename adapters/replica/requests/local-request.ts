@@ -1,0 +1,54 @@
+/** A request of the node's own program. Each attempt counts in the admission until it ends. */
+import type { SchedulerLike } from 'rxjs';
+import type { Receiver } from '../../clock/virtual-time.js';
+import type { Admission } from '../../rpc/admission.js';
+import { ownProgram } from '../../rpc/admission.js';
+import type { Failure } from '../../rpc/protocol.js';
+import { failureError } from '../../rpc/protocol.js';
+import type { QueuedRequest } from '../../rpc/request-queue.js';
+import type { NodeAnswer } from '../protocol.js';
+
+export class LocalRequest<T> implements QueuedRequest, Receiver<T> {
+  readonly since: number;
+  isRelease = false;
+  /** Reports the outcome to the metrics. */
+  onAnswer: ((answer: NodeAnswer | Failure) => void) | undefined | null;
+  private onEnd: ((overload: Failure | null) => void) | undefined;
+
+  constructor(
+    private readonly node: { readonly admission: Admission; readonly scheduler: SchedulerLike },
+    readonly kind: QueuedRequest['kind'],
+    readonly bytes: number,
+    private readonly receiver: Receiver<T>,
+    private readonly attempt: (request: LocalRequest<T>) => void,
+  ) {
+    this.since = node.scheduler.now();
+  }
+
+  start(onEnd: (overload: Failure | null) => void): void {
+    const limit = this.node.admission.take(ownProgram, this.bytes);
+    if (limit !== null) return onEnd({ type: 'refused', reason: 'overloaded', text: limit });
+    this.onEnd = onEnd;
+    this.attempt(this);
+  }
+
+  endAttempt(overload: Failure | null): void {
+    this.node.admission.release(ownProgram, this.bytes);
+    this.onEnd?.(overload);
+  }
+
+  resolve(value: T): void {
+    this.endAttempt(null);
+    this.receiver.resolve(value);
+  }
+
+  reject(error: unknown): void {
+    this.endAttempt(null);
+    this.receiver.reject(error);
+  }
+
+  refuse(failure: Failure): void {
+    this.onAnswer?.(failure);
+    this.receiver.reject(failureError(failure, null));
+  }
+}
