@@ -3,7 +3,6 @@
  * durable snapshot lets the node compact its log, restore the state, or acknowledge it. After the
  * node's own snapshot, the log keeps the newest entries that the snapshot covers, until a restart.
  */
-import { validateConfig } from './cluster-config.js';
 import { raiseTermToLimit, followLeader, isSecondLeader } from './election.js';
 import type { LogIndex, LogPosition, NodeId, Term } from './position.js';
 import { isSafePosition } from './position.js';
@@ -61,7 +60,7 @@ export function onSnapshotReceived<C, S>(
     state.drop(from, 'staleTerm');
     return;
   }
-  if (snapshot.position.term > term || validateConfig(snapshot.config) !== null) {
+  if (snapshot.position.term > term) {
     state.drop(from, 'invalid');
     return;
   }

@@ -136,6 +136,19 @@ function areConfigsWellFormed(entries: LogEntries): boolean {
   return true;
 }
 
+/** JSON writes null for undefined. Where the entry is no command, that loses nothing: undo it. */
+export function withEmptySlots<C>(entries: LogEntries<C>): LogEntries<C> {
+  const { prevPosition, terms, configs, commands } = entries;
+  if (commands === null || terms.length + configs.length === 0) return entries;
+  const changed = [...terms, ...configs]
+    .map(({ index }) => index - prevPosition.index - 1)
+    .filter((at) => commands[at] !== undefined);
+  if (changed.length === 0) return entries;
+  const restored = [...commands];
+  for (const at of changed) restored[at] = undefined;
+  return { ...entries, commands: restored };
+}
+
 /** Checks an index. `prevPosition` counts as part of the range. */
 export function containsIndex(entries: LogEntries, index: LogIndex): boolean {
   return index >= entries.prevPosition.index && index <= lastIndex(entries);

@@ -28,7 +28,8 @@ export interface StorageInput {
 
 export type NetworkInput<C = unknown, S = unknown> =
   /**
-   * A message of a peer. The adapter has checked that it is well-formed and sent by `message.from`.
+   * A message of a peer. The adapter has checked that it was sent by `message.from`. If it has
+   * lost its shape on the way, the core reports it as `dropped`.
    */
   | { readonly type: 'received'; readonly message: Message<C> }
   /** A complete snapshot from the leader of `term`, sent by its `installSnapshot`. */

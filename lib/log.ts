@@ -8,6 +8,7 @@ import { noCluster } from './cluster-config.js';
 import { Column } from './column.js';
 import type { Unload } from './config.js';
 import type { ConfigEntry, LogEntries, TermRun } from './entries.js';
+import { withEmptySlots } from './entries.js';
 import { ensure } from './invariant.js';
 import type { LogIndex, LogPosition, Term } from './position.js';
 import { origin } from './position.js';
@@ -125,8 +126,25 @@ export class Log<C> {
     for (const command of commands) this.push(command);
   }
 
+  /** False if `sizeOf` fails for a command, which is then not the one that the leader measured. */
+  canMeasure(entries: LogEntries<C>): boolean {
+    const { sizeOf } = this;
+    if (sizeOf === null) return true;
+    try {
+      const { commands } = withEmptySlots(entries);
+      return (
+        commands?.every(
+          (each) => each === undefined || sizeOf(each) >= 0 || !isJsonOfBytes(each),
+        ) ?? true
+      );
+    } catch {
+      return false;
+    }
+  }
+
   /** Appends entries, without the first `skip`, which the log has already. */
-  appendEntries(entries: LogEntries<C>, skip: number): void {
+  appendEntries(given: LogEntries<C>, skip: number): void {
+    const entries = withEmptySlots(given);
     const start = this.lastIndex;
     ensure(start === entries.prevPosition.index + skip, () => `a gap after index ${start}`);
     const { terms, configs, commands } = entries;
@@ -297,6 +315,12 @@ export class Log<C> {
     const slots = this.commands.slice(from + 1, to);
     return slots.some((slot) => slot !== undefined) ? slots : null;
   }
+}
+
+/** A leader also appends commands whose size is NaN, so that alone shows no change. */
+function isJsonOfBytes(command: unknown): boolean {
+  const fields = Object(command) as Readonly<Record<string, unknown>>;
+  return fields['type'] === 'Buffer' || (!('length' in fields) && typeof fields[0] === 'number');
 }
 
 /** The last index in a sorted list for which `holds` is true, or -1. */

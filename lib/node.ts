@@ -29,6 +29,7 @@ import type { LogIndex, LogPosition, NodeGeneration, NodeId, Term } from './posi
 import { isSafePosition } from './position.js';
 import { heartbeat, onReadRequested } from './reads.js';
 import { onAppendEntriesCall, onAppendEntriesReply, onProposed } from './replication.js';
+import { hasInputShape, hasMessageShape, senderOf } from './shapes.js';
 import { State } from './state.js';
 import { isMoreDue, render, take } from './take.js';
 import { onTransferLeadership } from './transfer.js';
@@ -209,7 +210,8 @@ export class Node<C = unknown, S = unknown> {
         this.receive(input.message);
         return;
       case 'snapshotReceived':
-        if (input.from === state.id) state.drop(input.from, 'fromSelf');
+        if (!hasInputShape(input)) state.drop(senderOf(input), 'invalid');
+        else if (input.from === state.id) state.drop(input.from, 'fromSelf');
         else onSnapshotReceived(state, input.from, input.term, input.snapshot);
         return;
       case 'snapshotSent':
@@ -246,6 +248,7 @@ export class Node<C = unknown, S = unknown> {
    * many shapes is slower.
    */
   receive(message: Message<C>): void {
+    if (!hasMessageShape(message)) return this.state.drop(senderOf(message), 'invalid');
     switch (message.type) {
       case 'appendEntriesCall': {
         const { from, term, round, commitIndex } = message;

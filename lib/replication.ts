@@ -80,7 +80,10 @@ function isStale<C, S>(state: State<C, S>, call: AppendEntriesCall<C>): boolean 
 function isValidCall<C, S>(state: State<C, S>, call: AppendEntriesCall<C>): boolean {
   const { entries, from, term } = call;
   const sound =
-    areWellFormed(entries) && entries.length <= maxEntriesPerMessage && lastTerm(entries) <= term;
+    areWellFormed(entries) &&
+    entries.length <= maxEntriesPerMessage &&
+    lastTerm(entries) <= term &&
+    state.log.canMeasure(entries);
   if (sound && !isSecondLeader(state, from, term)) return true;
   state.drop(from, sound ? 'contradiction' : 'invalid');
   return false;

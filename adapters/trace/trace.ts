@@ -73,6 +73,7 @@ import {
 import type { Input } from '../../lib/input.js';
 import type { Message } from '../../lib/message.js';
 import type { LogIndex, NodeId, Term } from '../../lib/position.js';
+import { hasInputShape } from '../../lib/shapes.js';
 import { origin } from '../../lib/position.js';
 import type { Snapshot } from '../../lib/snapshot.js';
 import { MutableLog } from '../storage/mutable-log.js';
@@ -176,9 +177,9 @@ export class Trace<C, S> {
   }
 
   onInput(input: Input<C, S>): void {
-    if (input.type === 'received') {
+    if (input.type === 'received' && hasInputShape(input)) {
       this.write('receive', { message: this.message(input.message) });
-    } else if (input.type === 'snapshotReceived') {
+    } else if (input.type === 'snapshotReceived' && hasInputShape(input)) {
       const { from, term: leaderTerm, snapshot } = input;
       this.write('receiveSnapshot', { from, leaderTerm, snapshot: withoutData(snapshot) });
     } else if (input.type === 'persisted') {
