@@ -24,7 +24,7 @@ import { framesOf } from '../codec/messages.js';
 /** The connections of a node, for one subscription of its network. */
 export interface Transport<C, S> {
   /** Sends a frame to each peer, or drops and reports it. */
-  readonly send: (to: readonly NodeId[], bytes: Uint8Array) => void;
+  readonly send: (to: readonly NodeId[], bytes: Uint8Array, message: Message<C>) => void;
   /** Transfers a snapshot while it is subscribed to. */
   readonly transfer: (install: InstallSnapshot<C, S>) => Observable<never>;
   /** What arrives from peers. Its error is the network's. */
@@ -77,7 +77,7 @@ export function networkOperator<C, S>(
         const to = action.type === 'sendMessage' ? [action.to] : action.to;
         // A broadcast is encoded once.
         for (const bytes of framesOf(action.message, codec, maxFrameBytes)) {
-          transport.send(to, bytes);
+          transport.send(to, bytes, action.message);
         }
       };
       const complete = (): void => subscriber.complete();
@@ -207,6 +207,14 @@ export function checkNetworkSettings(
     if ((settings[name] ?? '').length > maxNameLength)
       throw new RangeError(`${name}: at most ${maxNameLength} characters`);
   }
+  checkNumbers(settings, ranges);
+}
+
+/** The part of `checkNetworkSettings` for numbers. */
+export function checkNumbers(
+  settings: object,
+  ranges: Readonly<Record<string, { readonly minimum: number; readonly maximum: number }>>,
+): void {
   const options: [string, unknown][] = Object.entries(settings);
   for (const [name, { minimum, maximum }] of Object.entries(ranges)) {
     options.push([`${name}.minimum`, minimum], [`${name}.maximum`, maximum]);

@@ -28,6 +28,7 @@ import type {
   ReducerOptions,
   Replica,
 } from './options.js';
+import { customNetwork } from './custom-network.js';
 import { handleOf } from './handle.js';
 import { selectFrom } from './select.js';
 import { guardedNode } from './start/custom-start.js';
@@ -83,8 +84,11 @@ export function customReplica<
     recovered: withInlineSnapshot(opened.recovered),
   });
   const time = scheduler ?? asyncScheduler;
+  const peers = customNetwork(options, time, (text) => application.warn(text));
   const nodeOptions: NodeOptions = {
     ...{ ...options, application },
+    network: peers.network,
+    connect: peers.connect,
     clock: pipe(
       options.clock ?? clock({ scheduler: time }),
       stopAfterDiagram(time, () => node.stop$.next('halt')),
@@ -95,10 +99,11 @@ export function customReplica<
     ? guardedNode(nodeOptions, [warnOfFaults], startRules === true ? [] : startRules.contacts)
     : null;
   const node = guarded?.node ?? new ReplicaNode(nodeOptions, [warnOfFaults]);
+  const requests = guarded?.requests ?? node;
+  const served = peers.serve(requests);
+  node.tracker.phase$.subscribe((phase) => phase === 'ended' && served.unsubscribe());
   // A spread would read `state` once, instead of copying its getter.
-  return Object.assign(replicaOn(node, application, codecs), {
-    requests: guarded?.requests ?? node,
-  });
+  return Object.assign(replicaOn(node, application, codecs), { requests });
 }
 
 const warnOfFaults: Duty<Uint8Array> = ({ action$, tracker, options: { id, application } }) => {

@@ -225,8 +225,9 @@ export interface NodeOptions<S = Bytes> {
    */
   readonly scheduler?: SchedulerLike | null | undefined;
   /**
-   * Connects to another node. Default: requests to a follower reject with NotLeader, and a new
-   * version of the reducer is activated only in a cluster of one node.
+   * Connects to another node. Default: over the channels of a `channelNetwork`. On another
+   * network, requests to a follower reject with NotLeader, and a new version of the reducer is
+   * activated only in a cluster of one node.
    */
   readonly connect?: ((leader: NodeId) => Promise<Connection<NodeRequest, NodeAnswer>>) | undefined;
   /** Added to the status of this node. */
@@ -255,9 +256,9 @@ export interface CustomReplicaOptions<State, Command, Result>
   /**
    * Set on all nodes, it lets a node whose store was lost return with its id: it votes only when it
    * has the data of the others. The old process must have ended. A new cluster then begins when all
-   * its nodes run. It needs `connect` and a store with `lostMark`, and does not run in a marble
-   * diagram. `contacts`: members that are not among `initialVoters`. Default false: an empty store
-   * can lose acknowledged writes.
+   * its nodes run. It needs `connect` or a `channelNetwork`, and a store with `lostMark`, and does
+   * not run in a marble diagram. `contacts`: members that are not among `initialVoters`. Default
+   * false: an empty store can lose acknowledged writes.
    */
   readonly startRules?: boolean | { readonly contacts: readonly NodeId[] };
 }

@@ -1,28 +1,44 @@
 /**
- * The network between the tabs and workers of one browser: over a BroadcastChannel that all share,
- * or over one MessagePort for each pair of nodes.
+ * The network for nodes that can't listen, such as pages: over a relay or BroadcastChannel that all
+ * share, or over a MessagePort or Subject for each pair of nodes.
  *
- * Any script of the origin can post on a BroadcastChannel, with any sender. On a port, each frame
- * must come from the peer that the port belongs to.
+ * On a shared channel, each participant can post with any sender. On a channel to one peer, each
+ * frame must come from that peer.
  */
 import type { OperatorFunction } from 'rxjs';
-import { Observable, Subject, from, map } from 'rxjs';
+import { Observable, from, map } from 'rxjs';
 import type { NetworkAction } from '../../../lib/action.js';
 import type { NetworkInput } from '../../../lib/input.js';
 import type { NodeId } from '../../../lib/position.js';
 import { messageCodec } from '../../codec/messages.js';
 import { networkOperator } from '../network.js';
-import type { Answer } from './incoming.js';
 import { listen } from './incoming.js';
 import type { Channel, ChannelNetworkOptions, PeerChannel } from './options.js';
 import { channelSettingsOf } from './options.js';
-import { ChannelSender } from './outgoing.js';
+import { PacedSender } from './pacing.js';
 import { transferSnapshot } from './snapshot.js';
+import type { PeerStreams } from './streams.js';
+import { ChannelStreams } from './streams.js';
 
 export { EntryTooLarge } from '../../codec/messages.js';
 export { initialVotersOf } from '../network.js';
 export type { NetworkEvent, UnsentReason } from '../network.js';
 export type { Channel, ChannelNetworkOptions, PeerChannel } from './options.js';
+export { subjectChannel } from './subject-channel.js';
+export type { SubjectChannelOptions, TextSubject } from './subject-channel.js';
+export { webSocketChannel } from './websocket-channel.js';
+export type { WebSocketChannelOptions } from './websocket-channel.js';
+
+export interface ChannelNetwork<C, S> extends OperatorFunction<
+  NetworkAction<C, S>,
+  NetworkInput<C, S>
+> {
+  /**
+   * A `customReplica` forwards requests on these. An operator around the network keeps them by
+   * `Object.assign(pipe(yours, network), network)`.
+   */
+  readonly streams?: PeerStreams;
+}
 
 /**
  * The network adapter of one node. Faults of peers and lost messages are reported to `onEvent`, and
@@ -33,21 +49,28 @@ export type { Channel, ChannelNetworkOptions, PeerChannel } from './options.js';
  *     actions          -m-----i------|      m: sendMessage, i: installSnapshot
  *     inputs           ---r-------s--|      r: received, s: snapshotSent
  */
-export function channelNetwork<C, S>(
-  options: ChannelNetworkOptions<C, S>,
-): OperatorFunction<NetworkAction<C, S>, NetworkInput<C, S>> {
+export function channelNetwork<C, S>(options: ChannelNetworkOptions<C, S>): ChannelNetwork<C, S> {
   const settings = channelSettingsOf(options);
   const { commands, maxFrameBytes } = settings;
   const codec = messageCodec(commands);
-  return networkOperator({ codec, maxFrameBytes, onEvent: options.onEvent }, (report) => {
-    const answer$ = new Subject<Answer>();
-    const sender = new ChannelSender(settings, report);
-    return {
-      send: (to, bytes) => sender.send(to, bytes),
-      transfer: (install) => transferSnapshot(install, sender, answer$, settings, report),
-      input$: listen(sender, (answer) => answer$.next(answer), settings, report),
-    };
-  });
+  const streams = new ChannelStreams();
+  const network = networkOperator<C, S>(
+    { codec, maxFrameBytes, onEvent: options.onEvent },
+    (report) => {
+      const sender = new PacedSender(settings, report, codec);
+      const detach = streams.attach(sender);
+      return {
+        send: (to, bytes, message) => sender.sendMessage(to, bytes, message),
+        transfer: (install) => transferSnapshot(install, sender, settings, report),
+        input$: listen(sender, streams, settings, report),
+        close: () => {
+          detach();
+          sender.close();
+        },
+      };
+    },
+  );
+  return Object.assign(network, { streams });
 }
 
 /**

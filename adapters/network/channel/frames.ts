@@ -1,7 +1,7 @@
 /**
  * The frames that nodes post on channels. Each names its cluster, sender and receivers. Messages
- * and snapshots are encoded by the same codecs as on a WebSocket. A channel delivers all frames in
- * order, or none.
+ * and snapshots are encoded by the same codecs as on a WebSocket. A channel delivers frames in
+ * order, and may lose some.
  */
 import * as v from 'valibot';
 import { validateNodeId } from '../../../lib/cluster-config.js';
@@ -9,7 +9,7 @@ import type { NodeId, Term } from '../../../lib/position.js';
 import type { HandshakeFault } from '../network.js';
 import { maxNameLength } from '../network.js';
 
-/** Increment it with every change of the format. */
+/** Increment it when a kind of frame changes. Older nodes refuse only the kinds they lack. */
 export const frameVersion = 2;
 
 /** The most receivers of one frame, far above the number of members. */
@@ -36,6 +36,25 @@ export type Content =
       readonly bytes: Uint8Array;
       readonly ask: number;
     }
+  /** The bytes from `offset` of the transfer `id`: a packed list of contents, `length` long. */
+  | {
+      readonly type: 'part';
+      readonly lane: 'queue' | 'snapshot';
+      readonly id: number;
+      readonly offset: number;
+      readonly length: number;
+      readonly bytes: Uint8Array;
+      readonly ask: number;
+    }
+  /** A frame of a stream, counted from 0 in each direction. Null closes the stream. */
+  | {
+      readonly type: 'stream';
+      readonly id: number;
+      /** The sender has opened the stream, and has chosen its id. */
+      readonly isOpener: boolean;
+      readonly sequence: number;
+      readonly bytes: Uint8Array | null;
+    }
   /** Checks that the receiver is running. */
   | { readonly type: 'ask'; readonly ask: number }
   | { readonly type: 'answer'; readonly ask: number };
@@ -59,6 +78,24 @@ const frameSchema = v.variant('type', [
   v.strictObject({ ...envelope, type: v.literal('hello') }),
   v.strictObject({ ...envelope, type: v.literal('message'), bytes, ask: v.nullable(natural) }),
   v.strictObject({ ...envelope, type: v.literal('snapshot'), term: natural, bytes, ask: natural }),
+  v.strictObject({
+    ...envelope,
+    type: v.literal('part'),
+    lane: v.picklist(['queue', 'snapshot']),
+    id: natural,
+    offset: natural,
+    length: natural,
+    bytes,
+    ask: natural,
+  }),
+  v.strictObject({
+    ...envelope,
+    type: v.literal('stream'),
+    id: natural,
+    isOpener: v.boolean(),
+    sequence: natural,
+    bytes: v.nullable(bytes),
+  }),
   v.strictObject({ ...envelope, type: v.literal('ask'), ask: natural }),
   v.strictObject({ ...envelope, type: v.literal('answer'), ask: natural }),
 ]);

@@ -10,22 +10,19 @@ import type { Content, Envelope } from './frames.js';
 import { frameOf, validateFrame } from './frames.js';
 import type { Channel, ChannelSettings, PeerChannel } from './options.js';
 import type { ChannelSender } from './outgoing.js';
-
-/** The answer to a frame that asked for one. */
-export interface Answer {
-  readonly from: NodeId;
-  readonly ask: number;
-}
+import { partBytes, PartReader } from './parts.js';
+import type { ChannelStreams } from './streams.js';
 
 /** A newer channel replaces an older one to the same peer. Unsubscribing removes all listeners. */
 export function listen<C, S>(
   sender: ChannelSender,
-  onAnswer: (answer: Answer) => void,
+  streams: ChannelStreams,
   settings: ChannelSettings<C, S>,
   report: (event: NetworkEvent) => void,
 ): Observable<NetworkInput<C, S>> {
   return new Observable((subscriber) => {
     const read = frameReader(settings, report, (input) => subscriber.next(input));
+    const readPart = partReader(settings, report);
     const onFrame = (channel: Channel, data: unknown, peer: NodeId | null): void => {
       const frame = subscriber.closed ? null : read(data, peer);
       if (frame === null) return;
@@ -34,13 +31,16 @@ export function listen<C, S>(
         sender.reset(from);
       } else if (type === 'answer') {
         sender.onAnswer(from, frame.ask);
-        onAnswer({ from, ask: frame.ask });
+      } else if (type === 'stream') {
+        streams.onFrame(from, frame);
       } else if (frame.ask !== null) {
+        if (type === 'part') for (const each of readPart(frame)) onFrame(channel, each, peer);
         sender.post(channel, [from], { type: 'answer', ask: frame.ask });
       }
     };
     const listeners = new Map<NodeId | null, Subscription>();
-    const add = ({ channel, peer }: PeerChannel): void => {
+    const add = (added: PeerChannel): void => {
+      const { channel, peer } = added;
       listeners.get(peer)?.unsubscribe();
       const onMessage = ({ data }: { readonly data: unknown }): void =>
         onFrame(channel, data, peer);
@@ -56,14 +56,40 @@ export function listen<C, S>(
       listeners.set(peer, listener);
       subscriber.add(listener);
       channel.start?.();
-      sender.add({ channel, peer });
+      sender.add(added);
     };
     const error = (cause: unknown): void => subscriber.error(cause);
     subscriber.add(settings.channels.subscribe({ next: add, error }));
   });
 }
 
-type Payload = Extract<Content, { readonly bytes: Uint8Array }>;
+/** Returns a function that gives the frames of a transfer at its last part. */
+function partReader<C, S>(
+  { maxFrameBytes, maxSnapshotBytes }: ChannelSettings<C, S>,
+  report: (event: NetworkEvent) => void,
+): (part: Envelope & Extract<Content, { readonly type: 'part' }>) => readonly unknown[] {
+  const maxBytes = maxSnapshotBytes + 2 * (maxFrameBytes + partBytes.maximum);
+  const reader = new PartReader(maxBytes);
+  return (part) => {
+    const { rxraft, cluster, from, to, length, offset } = part;
+    if (length > maxBytes) {
+      if (offset === 0)
+        report({ type: 'dropped', from, reason: 'tooLarge', cause: `${length} bytes` });
+      return [];
+    }
+    try {
+      // A part within a part is malformed.
+      return (reader.read(part) as readonly Content[]).map((content) =>
+        content.type === 'part' ? null : { ...content, rxraft, cluster, from, to },
+      );
+    } catch (error) {
+      report({ type: 'dropped', from, reason: 'malformed', cause: errorMessage(error) });
+      return [];
+    }
+  };
+}
+
+type Payload = Extract<Content, { readonly type: 'message' | 'snapshot' }>;
 
 interface Drop {
   readonly reason: DropCause;
@@ -110,7 +136,7 @@ function frameReader<C, S>(
       if (fault !== 'elsewhere') report({ type: 'refused', from: frame.from, reason: fault });
       return null;
     }
-    if (!('bytes' in frame)) return frame;
+    if (frame.type !== 'message' && frame.type !== 'snapshot') return frame;
     const input = inputOf(frame);
     if ('type' in input) {
       onInput(input);

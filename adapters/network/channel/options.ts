@@ -22,6 +22,8 @@ export interface Channel {
 export interface PeerChannel {
   readonly channel: Channel;
   readonly peer: NodeId | null;
+  /** The channel may be slow, so long frames are sent in parts. Default false. */
+  readonly isRemote?: boolean;
 }
 
 export interface ChannelNetworkOptions<C, S> {
@@ -29,9 +31,10 @@ export interface ChannelNetworkOptions<C, S> {
   readonly cluster: string;
   readonly id: NodeId;
   /**
-   * The channels to the other nodes: `broadcastChannel(name)`, `portsTo({ b, c })`, or several
-   * merged. A newer channel replaces an older one to the same peer. A direct channel is preferred
-   * over a broadcast channel. If this stream errors, the network errors.
+   * The channels to the other nodes: `webSocketChannel(url)`, `subjectChannel(subject)`,
+   * `broadcastChannel(name)`, `portsTo({ b, c })`, or several merged. A newer channel replaces an
+   * older one to the same peer. A direct channel is preferred over one to all nodes. If this stream
+   * errors, the network errors.
    */
   readonly channels: Observable<PeerChannel>;
   /**
@@ -52,13 +55,13 @@ export interface ChannelNetworkOptions<C, S> {
   readonly maxBufferedBytes?: number;
   /** The same limit in frames. Default 1,024. */
   readonly maxBufferedFrames?: number;
-  /** The largest snapshot that is sent or received, in bytes. It is one frame. Default 64 MiB. */
+  /** The largest snapshot that is sent or received, in bytes. Default 64 MiB. */
   readonly maxSnapshotBytes?: number;
   /**
    * How long a peer may take to answer before it gets a snapshot, in milliseconds. Default 3,000.
    */
   readonly handshakeTimeoutMs?: number;
-  /** How long the transfer of a snapshot may take, in milliseconds. Default 30,000. */
+  /** How long the transfer of a snapshot or part may take, in milliseconds. Default 30,000. */
   readonly stallTimeoutMs?: number;
   /**
    * The delay before one more message is sent to a peer that does not answer, in milliseconds. It

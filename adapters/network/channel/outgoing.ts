@@ -1,5 +1,20 @@
 /** Sends frames on the channels, and limits how many a peer has not read yet. */
-import type { SchedulerLike } from 'rxjs';
+import type { Observable, SchedulerLike } from 'rxjs';
+import {
+  defer,
+  filter,
+  from,
+  ignoreElements,
+  merge,
+  mergeMap,
+  of,
+  Subject,
+  take,
+  tap,
+  throwError,
+  timeout,
+  timer,
+} from 'rxjs';
 import type { NodeId } from '../../../lib/position.js';
 import type { NetworkEvent, UnsentReason } from '../network.js';
 import type { Content, Envelope } from './frames.js';
@@ -7,24 +22,28 @@ import { frameVersion } from './frames.js';
 import type { Channel, ChannelSettings, PeerChannel } from './options.js';
 
 export class ChannelSender {
-  /** The BroadcastChannel. */
-  private shared: Channel | null = null;
-  private readonly channels = new Map<NodeId, Channel>();
+  /** The channel to all nodes. */
+  private shared: PeerChannel | null = null;
+  private readonly channels = new Map<NodeId, PeerChannel>();
   private readonly windows = new Map<NodeId, PeerWindow>();
+  private readonly answer$ = new Subject<{ readonly from: NodeId; readonly ask: number }>();
   /** It starts at random, so that answers to an earlier run do not match. */
   private lastAsk: number;
 
   constructor(
-    private readonly settings: ChannelSettings<unknown, unknown>,
-    private readonly report: (event: NetworkEvent) => void,
+    protected readonly settings: ChannelSettings<unknown, unknown>,
+    protected readonly report: (event: NetworkEvent) => void,
   ) {
     this.lastAsk = Math.floor(settings.random() * 2 ** 40);
   }
 
   /** Uses the channel from now on, and announces on it that this node has started. */
-  add({ channel, peer }: PeerChannel): void {
-    if (peer === null) this.shared = channel;
-    else this.channels.set(peer, channel);
+  add(added: PeerChannel): void {
+    const { channel, peer } = added;
+    if (peer === null) this.shared = added;
+    else this.channels.set(peer, added);
+    // What was sent on the channel before will not be answered.
+    for (const to of this.windows.keys()) if (this.channelTo(to) === channel) this.reset(to);
     this.post(channel, [], { type: 'hello' });
   }
 
@@ -52,14 +71,48 @@ export class ChannelSender {
     if (shared.length > 0) this.postMessage(shared, bytes, isSharedAsking);
   }
 
-  /** Posts even if the window is full. Without a channel to the peer, the content is lost. */
-  postTo(to: NodeId, content: Content): void {
+  /** Posts even if the window is full. Returns false without an open channel to the peer. */
+  postTo(to: NodeId, content: Content): boolean {
     const channel = this.channelTo(to);
-    if (channel !== null) this.post(channel, [to], content);
+    return channel !== null && this.post(channel, [to], content);
+  }
+
+  /** Posts at each of `timesMs`. Completes at the answer, or errors after `timeoutMs`. */
+  ask(
+    to: NodeId,
+    contentOf: (ask: number) => Content,
+    timeoutMs: number,
+    timesMs: readonly number[],
+  ): Observable<never> {
+    const { scheduler } = this.settings;
+    return defer(() => {
+      const ask = this.nextAsk();
+      const posted$ = from(timesMs).pipe(
+        mergeMap((ms) => (ms === 0 ? of(ms) : timer(ms, scheduler))),
+        tap(() => this.postTo(to, contentOf(ask))),
+        ignoreElements(),
+      );
+      const onTimeout = () => throwError(() => new Error('no answer in time'));
+      const ours$ = this.answer$.pipe(filter((answer) => answer.from === to && answer.ask === ask));
+      return merge(ours$, posted$).pipe(
+        timeout({ first: timeoutMs, scheduler, with: onTimeout }),
+        take(1),
+        ignoreElements(),
+      );
+    });
+  }
+
+  hasRoomFor(to: NodeId): boolean {
+    return this.windows.get(to)?.isFull(0) !== true;
+  }
+
+  isRemote(to: NodeId): boolean {
+    return to !== this.settings.id && (this.channels.get(to) ?? this.shared)?.isRemote === true;
   }
 
   onAnswer(from: NodeId, ask: number): void {
     this.windows.get(from)?.onAnswer(ask);
+    this.answer$.next({ from, ask });
   }
 
   /** The peer has restarted. */
@@ -100,7 +153,7 @@ export class ChannelSender {
   }
 
   private channelTo(to: NodeId): Channel | null {
-    return this.channels.get(to) ?? this.shared;
+    return (this.channels.get(to) ?? this.shared)?.channel ?? null;
   }
 
   private windowOf(to: NodeId): PeerWindow {
@@ -148,13 +201,17 @@ class PeerWindow {
   /** Whether a frame may be sent, and asks for an answer; null if the window is full. */
   admit(bytes: number): 'send' | 'ask' | null {
     const { maxBufferedBytes, maxBufferedFrames } = this.settings;
-    const isFull = this.frames >= maxBufferedFrames || this.bytes + bytes > maxBufferedBytes;
-    if (isFull && this.frames > 0) return this.isProbeDue() ? 'ask' : null;
+    if (this.isFull(bytes) && this.frames > 0) return this.isProbeDue() ? 'ask' : null;
     const last = this.groups.at(-1);
     const open = last?.ask === null ? last : { frames: 0, bytes: 0 };
     const isQuarter =
       (open.frames + 1) * 4 >= maxBufferedFrames || (open.bytes + bytes) * 4 >= maxBufferedBytes;
     return isQuarter ? 'ask' : 'send';
+  }
+
+  isFull(bytes: number): boolean {
+    const { maxBufferedBytes, maxBufferedFrames } = this.settings;
+    return this.frames >= maxBufferedFrames || this.bytes + bytes > maxBufferedBytes;
   }
 
   onSent(bytes: number, ask: number | null): void {

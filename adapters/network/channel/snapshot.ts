@@ -1,28 +1,13 @@
 /** The transfer of a snapshot over a channel (§7). */
-import {
-  Observable,
-  catchError,
-  concat,
-  defer,
-  filter,
-  from,
-  ignoreElements,
-  merge,
-  mergeMap,
-  of,
-  take,
-  tap,
-  throwError,
-  timeout,
-  timer,
-} from 'rxjs';
+import type { Observable } from 'rxjs';
+import { catchError, concat, defer, ignoreElements, timer } from 'rxjs';
 import { packSnapshot } from '../../codec/entries.js';
 import { errorMessage } from '../../errors.js';
 import type { InstallSnapshot, NetworkEvent } from '../network.js';
 import type { Content } from './frames.js';
-import type { Answer } from './incoming.js';
 import type { ChannelSettings } from './options.js';
 import type { ChannelSender } from './outgoing.js';
+import { PartWriter } from './parts.js';
 
 /** When to ask whether a peer is running, in milliseconds: its channel may not be open yet. */
 const asksMs = [0, 100, 300, 700, 1500];
@@ -38,39 +23,22 @@ const retryDelayMs = 2000;
 export function transferSnapshot<C, S>(
   { to, term, snapshot }: InstallSnapshot<C, S>,
   sender: ChannelSender,
-  answer$: Observable<Answer>,
   settings: ChannelSettings<C, S>,
   report: (event: NetworkEvent) => void,
 ): Observable<never> {
   const { handshakeTimeoutMs, id, maxSnapshotBytes, scheduler, stallTimeoutMs } = settings;
-  const post = (
-    contentOf: (ask: number) => Content,
-    timeoutMs: number,
-    timesMs: readonly number[],
-  ): Observable<never> =>
-    defer(() => {
-      const ask = sender.nextAsk();
-      const posted$ = from(timesMs).pipe(
-        mergeMap((ms) => (ms === 0 ? of(ms) : timer(ms, scheduler))),
-        tap(() => sender.postTo(to, contentOf(ask))),
-        ignoreElements(),
-      );
-      const onTimeout = () => throwError(() => new Error('no answer in time'));
-      const isOurs = (answer: Answer): boolean => answer.from === to && answer.ask === ask;
-      return merge(answer$.pipe(filter(isOurs)), posted$).pipe(
-        timeout({ first: timeoutMs, scheduler, with: onTimeout }),
-        take(1),
-        ignoreElements(),
-      );
-    });
+  const post = (contentOf: (ask: number) => Content): Observable<never> =>
+    sender.isRemote(to)
+      ? new PartWriter(to, sender, settings).transfer('snapshot', [contentOf(sender.nextAsk())])
+      : sender.ask(to, contentOf, stallTimeoutMs, [0]);
   return defer(() => {
     const bytes = packSnapshot(snapshot, settings.snapshots);
     return defer(() => {
       if (to === id) throw new Error('the receiver is this node');
       if (bytes.length > maxSnapshotBytes) throw new Error('too large');
       return concat(
-        post((ask) => ({ type: 'ask', ask }), handshakeTimeoutMs, asksMs),
-        post((ask) => ({ type: 'snapshot', term, bytes, ask }), stallTimeoutMs, [0]),
+        sender.ask(to, (ask) => ({ type: 'ask', ask }), handshakeTimeoutMs, asksMs),
+        defer(() => post((ask) => ({ type: 'snapshot', term, bytes, ask }))),
       );
     }).pipe(
       catchError((error: unknown) => {

@@ -1,0 +1,172 @@
+/** A channel on a Subject that sends what it is given, and emits what it receives. */
+import type { SchedulerLike } from 'rxjs';
+import { defer, interval, Observable, observeOn, retry, timer } from 'rxjs';
+import type { NodeId } from '../../../lib/position.js';
+import { inBackground } from '../../clock/diagram-end.js';
+import { currentScheduler } from '../../clock/turn-scheduler.js';
+import { backoffMs, checkNumbers } from '../network.js';
+import type { Channel, Listener, PeerChannel } from './options.js';
+import type { FrameText } from './text-frames.js';
+import { decodeText, encodeText, PieceReader, piecesOf } from './text-frames.js';
+
+/** The used part of a Subject or WebSocketSubject. */
+export type TextSubject = Observable<unknown> & { next(text: string): void };
+
+export interface SubjectChannelOptions {
+  /** The only node at the other end. Frames of others are refused. Default: it reaches all. */
+  readonly peer?: NodeId;
+  /** Called with the cause before each reconnect. If it throws, the network errors. */
+  readonly onLost?: (cause: string) => void;
+  /** Reconnect if no other node sends anything for this time, in milliseconds. Default 10,000. */
+  readonly silenceMs?: number;
+  /**
+   * The delay before a reconnect, in milliseconds. It doubles with each failure in a row, from
+   * `minimum` to `maximum`. Default 50 to 1,000.
+   */
+  readonly reconnectDelayMs?: { readonly minimum: number; readonly maximum: number };
+  /** Returns a number from 0 to below 1, different on every node. Default `Math.random`. */
+  readonly random?: () => number;
+  /** Default `turnScheduler`. */
+  readonly scheduler?: SchedulerLike;
+}
+
+type Settings = Required<Omit<SubjectChannelOptions, 'peer' | 'onLost'>> & {
+  readonly peer: NodeId | null;
+};
+
+/**
+ * A channel for `channelNetwork`. It passes ASCII texts of at most 16 KiB to `subject.next`. The
+ * subjects of the other nodes must emit them in order; they may lose some. When the subject ends or
+ * stays silent, the channel subscribes again, which reconnects a WebSocketSubject. A function is
+ * called for each connection. Throws a RangeError for an option out of range.
+ *
+ *     subject          --t-t-#  ---t--      t: a text of another node
+ *     subjectChannel   --c---------c--      c: a channel, until the connection is lost
+ */
+export function subjectChannel(
+  subject: TextSubject | (() => TextSubject),
+  options: SubjectChannelOptions = {},
+): Observable<PeerChannel> {
+  if (typeof subject !== 'function' && typeof subject?.next !== 'function') {
+    throw new TypeError('subjectChannel takes a Subject: for a URL, use webSocketChannel');
+  }
+  const settings: Settings = {
+    peer: options.peer ?? null,
+    silenceMs: options.silenceMs ?? 10_000,
+    reconnectDelayMs: options.reconnectDelayMs ?? { minimum: 50, maximum: 1000 },
+    random: options.random ?? Math.random,
+    scheduler: inBackground(options.scheduler ?? currentScheduler()),
+  };
+  checkNumbers(settings, { reconnectDelayMs: settings.reconnectDelayMs });
+  const delay = (error: unknown, failures: number): Observable<unknown> => {
+    options.onLost?.(causeOf(error));
+    return timer(backoffMs(failures, settings), settings.scheduler);
+  };
+  return defer(() =>
+    connection(typeof subject === 'function' ? subject() : subject, settings),
+  ).pipe(retry({ delay, resetOnSuccess: true }));
+}
+
+/** Silence is counted in ticks, so a pause of this process counts only once. */
+const ticksPerSilence = 10;
+
+/** For a connection that only receives. On a slow link, a pong waits behind long frames. */
+const maxTicksWithoutPong = 6 * ticksPerSilence;
+
+/**
+ * Emits the channel when another node has sent something, and errors when the connection is lost.
+ * Until then it sends only pings, because a WebSocketSubject buffers without a limit while it
+ * connects. Afterwards the windows of `ChannelSender` limit what is unread.
+ */
+function connection(subject: TextSubject, settings: Settings): Observable<PeerChannel> {
+  const { peer, random, scheduler, silenceMs } = settings;
+  return new Observable((subscriber) => {
+    const sender = Math.floor(random() * 2 ** 52).toString(36);
+    const lose = (cause: unknown): void => subscriber.error(cause);
+    const send = (kind: FrameText['kind'], fields: readonly string[] = []): boolean => {
+      try {
+        if (!subscriber.closed) subject.next(encodeText({ sender, kind, fields }));
+      } catch (error) {
+        lose(error);
+      }
+      return !subscriber.closed;
+    };
+    const channel = new PieceChannel((fields) => send('piece', fields));
+    let isOpen = false;
+    let silentTicks = 0;
+    let ticksWithoutPong = 0;
+    let silence = 'no other node answers';
+    const onData = (data: unknown): void => {
+      const text = decodeText(data);
+      if (text === null) {
+        if (!isOpen) silence = 'only unreadable data arrives: pass on each text unchanged';
+        return channel.emit(null);
+      }
+      // Some relays also return each text to its sender.
+      if (text.sender === sender) return;
+      silentTicks = 0;
+      if (!isOpen) {
+        isOpen = true;
+        subscriber.next({ channel, peer, isRemote: true });
+      }
+      if (text.kind === 'piece') channel.read(text);
+      else if (text.kind === 'ping') send('pong', [text.sender]);
+      else if (text.fields[0] === sender) ticksWithoutPong = 0;
+    };
+    const onTick = (): void => {
+      silentTicks += 1;
+      ticksWithoutPong += 1;
+      if (silentTicks > ticksPerSilence || ticksWithoutPong > maxTicksWithoutPong) lose(silence);
+      else if (!isOpen || silentTicks > 1 || ticksWithoutPong > ticksPerSilence) send('ping');
+    };
+    // A plain Subject would deliver an answer while its question is still being sent.
+    const data$ = defer(() => subject).pipe(observeOn(scheduler));
+    subscriber.add(data$.subscribe({ next: onData, error: lose, complete: () => lose('closed') }));
+    subscriber.add(interval(silenceMs / ticksPerSilence, scheduler).subscribe(onTick));
+    send('ping');
+  });
+}
+
+class PieceChannel implements Channel {
+  private readonly listeners = new Set<Listener>();
+  private readonly reader = new PieceReader();
+
+  /** `send` returns false if the connection is lost. */
+  constructor(private readonly send: (fields: readonly string[]) => boolean) {}
+
+  postMessage(frame: unknown): void {
+    for (const fields of piecesOf(frame)) {
+      if (!this.send(fields)) throw new Error('not connected');
+    }
+  }
+
+  addEventListener(type: string, listener: Listener): void {
+    if (type === 'message') this.listeners.add(listener);
+  }
+
+  removeEventListener(_: string, listener: Listener): void {
+    this.listeners.delete(listener);
+  }
+
+  read(piece: FrameText): void {
+    let frame: unknown;
+    try {
+      frame = this.reader.read(piece);
+    } catch {
+      frame = null;
+    }
+    if (frame !== undefined) this.emit(frame);
+  }
+
+  /** The network reports null as a malformed frame. */
+  emit(data: unknown): void {
+    for (const listener of this.listeners) listener({ data });
+  }
+}
+
+/** A WebSocketSubject errors with an event, which has no message in a browser. */
+function causeOf(error: unknown): string {
+  if (typeof error === 'string') return error;
+  const { message, code } = Object(error) as { readonly message?: string; readonly code?: number };
+  return message || (code === undefined ? 'no connection' : `closed with code ${code}`);
+}

@@ -1,0 +1,82 @@
+/** What a `customReplica` adds to the network of the user. */
+import type { MonoTypeOperatorFunction, SchedulerLike } from 'rxjs';
+import { defer, filter, NEVER, Subscription } from 'rxjs';
+import { positionedEntries } from '../../lib/entries.js';
+import type { NetworkInput } from '../../lib/input.js';
+import { hasInputShape } from '../../lib/shapes.js';
+import { inBackground } from '../clock/diagram-end.js';
+import type { ChannelNetwork } from '../network/channel/channel-network.js';
+import { connectToPeer, servePeer } from '../rpc/peer-connection.js';
+import type { CustomReplica, NodeOptions } from './options.js';
+import { nodeProtocol } from './protocol.js';
+
+type Bytes = Uint8Array;
+type Requests = CustomReplica<unknown, never, unknown>['requests'];
+
+interface CustomNetworkOptions extends Pick<NodeOptions, 'id' | 'connect' | 'timeoutMs'> {
+  readonly network: ChannelNetwork<Bytes, Bytes>;
+  readonly startRules?: unknown;
+}
+
+export interface CustomNetwork extends Pick<NodeOptions, 'network' | 'connect'> {
+  /** Answers the requests that other nodes forward, until it is unsubscribed. */
+  serve(requests: Requests): Subscription;
+}
+
+/** Drops changed messages. On channels, also carries the requests between nodes. */
+export function customNetwork(
+  options: CustomNetworkOptions,
+  time: SchedulerLike,
+  warn: (text: string) => void,
+): CustomNetwork {
+  const { id, network, timeoutMs = 5000 } = options;
+  const streams = options.connect === undefined ? network.streams : undefined;
+  const peers = { protocol: nodeProtocol(), scheduler: inBackground(time), silenceMs: timeoutMs };
+  const untilStart = new Subscription();
+  const warnOfChange = (): void =>
+    warn(
+      `${id} drops messages that were changed on their way, as JSON changes bytes: ` +
+        'use channelNetwork, or encode them with messageCodec',
+    );
+  return {
+    network: (action$) =>
+      defer(() => {
+        untilStart.unsubscribe();
+        return action$.pipe(network, dropChanged(warnOfChange));
+      }),
+    connect: streams ? (to) => connectToPeer(streams, to, peers) : options.connect,
+    serve: (requests) => {
+      if (streams === undefined) return Subscription.EMPTY;
+      const served = streams.accepted$.subscribe((stream) =>
+        servePeer(stream, (request) => requests.answer(request, true), peers),
+      );
+      served.add(untilStart);
+      // The start rules ask other nodes before the core runs. Its messages are lost until then.
+      if (options.startRules) {
+        const error = (cause: unknown): void => warn(`${id} can't start: ${String(cause)}`);
+        untilStart.add(NEVER.pipe(network).subscribe({ error }));
+      }
+      return served;
+    },
+  };
+}
+
+/** The core checks the shape, too, but not that commands and snapshots are still bytes. */
+function dropChanged(onFirst: () => void): MonoTypeOperatorFunction<NetworkInput<Bytes, Bytes>> {
+  let isFirst = true;
+  return filter((input) => {
+    if (hasInputShape(input) && hasBytes(input)) return true;
+    if (isFirst) onFirst();
+    isFirst = false;
+    return false;
+  });
+}
+
+function hasBytes(input: NetworkInput<Bytes, Bytes>): boolean {
+  if (input.type === 'snapshotReceived') return ArrayBuffer.isView(input.snapshot.data);
+  if (input.type !== 'received' || input.message.type !== 'appendEntriesCall') return true;
+  for (const { entry } of positionedEntries(input.message.entries)) {
+    if (entry.type === 'command' && !ArrayBuffer.isView(entry.command)) return false;
+  }
+  return true;
+}

@@ -1,0 +1,114 @@
+/**
+ * Requests from one node to another, on a stream of a channel network. The frames are those of
+ * `protocol.ts`. An empty frame is a ping, which the other side returns.
+ */
+import type { SchedulerLike } from 'rxjs';
+import { from, interval, take } from 'rxjs';
+import type { NodeId } from '../../lib/position.js';
+import { observablePromise, promiseOf } from '../clock/virtual-time.js';
+import { ConnectionLost, errorMessage } from '../errors.js';
+import type { PeerStream, PeerStreams } from '../network/channel/streams.js';
+import type { Connection } from './node-connection.js';
+import type { Failure, Protocol, Typed } from './protocol.js';
+import { batchesOf, decodeRequests, encodeAnswer, encodeBatch } from './protocol.js';
+import { RequestManager } from './request-manager.js';
+
+export interface PeerOptions<Request, Answer extends Typed> {
+  readonly protocol: Protocol<Request, Answer>;
+  readonly scheduler: SchedulerLike;
+  /** How long the peer may be silent while requests wait. At least `openMs` counts. */
+  readonly silenceMs: number;
+}
+
+const ping = new Uint8Array();
+
+/** Only a further frame shows that the last one was lost. */
+const pingMs = 250;
+const openMs = 2000;
+
+/**
+ * Resolves when the peer has returned a ping. So no request is sent, and no outcome is unknown, if
+ * the peer takes no requests or has not read an earlier stream. Rejects with ConnectionLost.
+ */
+export function connectToPeer<Request, Answer extends Typed>(
+  streams: PeerStreams,
+  address: NodeId,
+  { protocol, scheduler, silenceMs }: PeerOptions<Request, Answer>,
+): Promise<Connection<Request, Answer>> {
+  return promiseOf((opening) => {
+    const stream = streams.open(address);
+    if (stream === null) return opening.reject(new ConnectionLost(address, 'unreachable', false));
+    const send = (frames: readonly Uint8Array[]): void => {
+      for (const frame of frames) stream.send(frame);
+    };
+    const requests = new RequestManager(protocol, { address, forwarded: true, send, scheduler });
+    let isOpening = true;
+    let silentMs = 0;
+    const pings = interval(pingMs, scheduler).subscribe(() => {
+      silentMs = requests.isIdle && !isOpening ? 0 : silentMs + pingMs;
+      if (silentMs > Math.max(openMs, isOpening ? 0 : silenceMs)) close('no answer in time');
+      else if (silentMs > pingMs) stream.send(ping);
+    });
+    const close = (cause = 'closed'): void => {
+      if (pings.closed) return;
+      pings.unsubscribe();
+      stream.close();
+      requests.end(cause);
+      if (isOpening) opening.reject(new ConnectionLost(address, cause, false));
+    };
+    const connection: Connection<Request, Answer> = {
+      address,
+      get isOpen() {
+        return requests.isOpen;
+      },
+      ask: (request) => observablePromise(requests.answers(request).pipe(take(1))),
+      answers: (request) => requests.answers(request),
+      close,
+    };
+    const onFrame = (frame: Uint8Array): void => {
+      silentMs = 0;
+      if (isOpening) {
+        isOpening = false;
+        return opening.resolve(connection);
+      }
+      try {
+        if (frame.length > 0) requests.onFrame(frame);
+      } catch (error) {
+        close(`the node breaks the protocol: ${errorMessage(error)}`);
+      }
+    };
+    stream.received$.subscribe({ next: onFrame, complete: close });
+    stream.send(ping);
+  });
+}
+
+/** Answers each request once, until the stream ends. `answer` never rejects. */
+export function servePeer<Request, Answer extends Typed>(
+  stream: PeerStream,
+  answer: (request: Request) => Promise<Answer | Failure>,
+  { protocol, scheduler }: PeerOptions<Request, Answer>,
+): void {
+  const unsent: Uint8Array[] = [];
+  const flush = (): void => {
+    for (const batch of batchesOf(unsent.splice(0), protocol.maxFrameBytes)) {
+      stream.send(encodeBatch(batch));
+    }
+  };
+  const reply = (id: number, outcome: Answer | Failure): void => {
+    if (unsent.push(encodeAnswer(protocol, id, outcome)) === 1) scheduler.schedule(flush);
+  };
+  const onRequest = (id: number, request: Request): void => {
+    const text = protocol.validate(request);
+    if (text !== null) reply(id, { type: 'refused', reason: 'tooLarge', text });
+    // `then` would not run in a marble diagram: see `promiseOf`.
+    else from(answer(request)).subscribe((outcome) => reply(id, outcome));
+  };
+  stream.received$.subscribe((frame) => {
+    if (frame.length === 0) return stream.send(ping);
+    try {
+      for (const { asked } of decodeRequests(protocol, frame)) onRequest(asked.id, asked.request);
+    } catch {
+      stream.close();
+    }
+  });
+}

@@ -1,0 +1,204 @@
+/** Replicas on a channel network: forwarded requests, and links that are slow or lose frames. */
+import { first, firstValueFrom, map, pipe, Subject } from 'rxjs';
+import { afterEach, describe, expect, it, onTestFinished } from 'vitest';
+import { clock } from '../../adapters/clock/clock.js';
+import { byteCodec } from '../../adapters/codec/values.js';
+import { channelNetwork, subjectChannel } from '../../adapters/network/channel/channel-network.js';
+import type { CustomReplicaOptions } from '../../adapters/replica/custom-replica.js';
+import { customReplica } from '../../adapters/replica/custom-replica.js';
+import { memoryStore } from '../../adapters/storage/memory-store.js';
+import { Random } from '../../adapters/testing/index.js';
+import { VirtualRelay } from '../network/virtual-relay.js';
+
+type Options = CustomReplicaOptions<string[], string, number>;
+
+const codecs = { commands: byteCodec, snapshots: byteCodec };
+const list = {
+  initialVoters: ['a', 'b', 'c'],
+  initialState: [] as string[],
+  reducer: (all: string[], text: string) => ({ state: [...all, text], result: all.length + 1 }),
+};
+
+const cleanups: (() => Promise<unknown>)[] = [];
+afterEach(() => Promise.all(cleanups.splice(0).map((cleanup) => cleanup())));
+
+/** Node a leads while it runs. */
+function clusterOn(relay: VirtualRelay, options: Partial<Options> = {}) {
+  const scheduler = relay.time;
+  const seeded = Random.of(1);
+  const random = () => seeded.next();
+  const warnings: string[] = [];
+  const start = (id: string, around = (network: Options['network']) => network) => {
+    const channels = subjectChannel(relay.subject(id), { scheduler, random });
+    const node = customReplica({
+      ...list,
+      id,
+      scheduler,
+      priority: id === 'a' ? 2 : 1,
+      clock: clock({ scheduler, random }),
+      store: memoryStore(),
+      network: around(channelNetwork({ cluster: 'ours', id, channels, scheduler, ...codecs })),
+      onWarning: (text) => warnings.push(text),
+      ...options,
+    });
+    cleanups.push(() => settled(node.stop()));
+    return node;
+  };
+  const settled = async <T>(promise: Promise<T>): Promise<T> => {
+    let isPending = true;
+    void Promise.allSettled([promise]).then(() => (isPending = false));
+    for (let ms = 0; isPending && ms < 300_000; ms += 50) await relay.wait(50);
+    if (isPending) throw new Error('the promise does not settle');
+    return promise;
+  };
+  return { start, settled, warnings };
+}
+
+async function threeOn(relay: VirtualRelay, options: Partial<Options> = {}) {
+  const cluster = clusterOn(relay, options);
+  const [a, b, c] = [cluster.start('a'), cluster.start('b'), cluster.start('c')];
+  await relay.wait(4000);
+  expect(await firstValueFrom(b.leader$)).toBe('a');
+  return { ...cluster, a, b, c };
+}
+
+const texts = (count: number, length = 0) =>
+  Array.from({ length: count }, (_, at) => String(at).padEnd(length));
+
+describe('a follower', () => {
+  it('forwards a burst of commands in order, and reads', async () => {
+    const { b, c, settled } = await threeOn(new VirtualRelay());
+    const results = await settled(Promise.all(texts(1500).map((text) => b.dispatch(text))));
+    expect(results).toEqual(texts(1500).map((_, at) => at + 1));
+    expect(await settled(c.read((all) => all))).toEqual(texts(1500));
+  });
+
+  it.each([
+    ['request', 'b'],
+    ['answer', 'a'],
+  ])('applies a command once if the %s is lost', async (_, sender) => {
+    const relay = new VirtualRelay();
+    const { b, settled } = await threeOn(relay);
+    await settled(b.dispatch('x'));
+    relay.change = (text, from, to) => (from === sender && to !== 'c' ? null : text);
+    const result = b.dispatch('y');
+    await relay.wait(100);
+    relay.change = (text) => text;
+    expect([await settled(result), b.state]).toEqual([2, ['x', 'y']]);
+  });
+
+  it('applies each command once while the relay loses frames and restarts', async () => {
+    const relay = new VirtualRelay();
+    const { b, c, settled } = await threeOn(relay, { timeoutMs: 60_000 });
+    const random = Random.of(2);
+    relay.change = (text) => (random.next() < 0.1 ? null : text);
+    for (const text of texts(40)) {
+      const result = b.dispatch(text);
+      if (random.next() < 0.3) relay.restart();
+      await settled(result);
+    }
+    expect(await settled(c.read((all) => all))).toEqual(texts(40));
+  });
+
+  it('repeats a command at the next leader', async () => {
+    const relay = new VirtualRelay();
+    const { b, settled } = await threeOn(relay);
+    await settled(b.dispatch('x'));
+    relay.change = (text, from) => (from === 'a' ? null : text);
+    expect(await settled(b.dispatch('y'))).toBe(2);
+  });
+
+  it('reports an unknown outcome if the relay fails for good', async () => {
+    const relay = new VirtualRelay();
+    const { b, settled } = await threeOn(relay);
+    await settled(b.dispatch('x'));
+    relay.change = () => null;
+    await expect(settled(b.dispatch('y'))).rejects.toMatchObject({ outcome: 'unknown' });
+    await expect(settled(b.dispatch('z'))).rejects.toMatchObject({ outcome: 'notApplied' });
+  });
+
+  it('rejects with NotLeader if the leader takes no requests', async () => {
+    const relay = new VirtualRelay();
+    const { start, settled } = clusterOn(relay);
+    const a = start('a', (network) => (action$) => network(action$));
+    const b = start('b');
+    await relay.wait(4000);
+    await expect(settled(b.dispatch('x'))).rejects.toMatchObject({ leaderId: 'a' });
+    expect(await settled(a.dispatch('y'))).toBe(1);
+  });
+});
+
+describe('on links of 2 Mbit/s with 50 ms of latency', () => {
+  it('a late node gets a log of 2 MB once, without an election', async () => {
+    const relay = new VirtualRelay(50, 250);
+    const { start, settled } = clusterOn(relay);
+    const [a, b] = [start('a'), start('b')];
+    await relay.wait(4000);
+    for (const text of texts(20, 100_000)) await settled(a.dispatch(text));
+    const { term } = await firstValueFrom(a.status$);
+    relay.sent = 0;
+    const c = start('c');
+    await relay.wait(2000);
+    expect([await settled(b.dispatch('x')), c.state]).toEqual([21, []]);
+    await settled(firstValueFrom(c.state$.pipe(first((all) => all.length === 21))));
+    expect(await firstValueFrom(b.status$)).toMatchObject({ term });
+    expect(relay.sent).toBeLessThan(4_000_000);
+  });
+
+  it.each([
+    ['one command of 1 MB', texts(1, 1_000_000)],
+    ['commands faster than the link', texts(40, 30_000)],
+  ])('a follower sends %s, without an election', async (_, commands) => {
+    const relay = new VirtualRelay(50, 250);
+    const { b, c, settled } = await threeOn(relay, { timeoutMs: 60_000 });
+    await settled(c.stop());
+    const { term } = await firstValueFrom(b.status$);
+    const results = [];
+    for (const text of commands) {
+      results.push(b.dispatch(text));
+      await relay.wait(50);
+    }
+    expect(await settled(Promise.all(results))).toEqual(commands.map((_, at) => at + 1));
+    expect(await firstValueFrom(b.status$)).toMatchObject({ term });
+  });
+});
+
+it('drops messages that JSON has changed, says so once, and keeps running', async () => {
+  const relay = new VirtualRelay();
+  const { start, settled, warnings } = clusterOn(relay);
+  let isJson = true;
+  const changed = <T>(input: T) => (isJson ? (JSON.parse(JSON.stringify(input)) as T) : input);
+  start('a');
+  const b = start('b');
+  const c = start('c', (network) => Object.assign(pipe(network, map(changed)), network));
+  await relay.wait(4000);
+  await settled(b.dispatch('x'));
+  await relay.wait(1000);
+  expect([c.state, warnings]).toEqual([[], [expect.stringMatching(/^c drops .* JSON/)]]);
+  isJson = false;
+  expect(await settled(c.dispatch('y'))).toBe(2);
+});
+
+it('with startRules, a node returns with an empty store', async () => {
+  const bus$ = new Subject<string>();
+  const start = (id: string) => {
+    const network = channelNetwork({
+      cluster: 'ours',
+      id,
+      channels: subjectChannel(bus$),
+      ...codecs,
+    });
+    const options = { id, network, startRules: true, timeoutMs: 30_000 };
+    const node = customReplica({ ...list, ...options, store: memoryStore() });
+    onTestFinished(() => node.stop());
+    return node;
+  };
+  const [a, b, c] = [start('a'), start('b'), start('c')];
+  await c.dispatch('x');
+  await c.stop();
+  const again = start('c');
+  expect(await again.dispatch('y')).toBe(2);
+  await Promise.all([a, b, again].map((node) => node.stop()));
+  await start('a').stop();
+  expect(bus$.observed).toBe(false);
+});
