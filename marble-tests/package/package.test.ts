@@ -38,6 +38,14 @@ function run(program: string, ...output: string[]): string {
 }
 
 describe('the package', () => {
+  const [pack] = JSON.parse(
+    execFileSync('npm', ['pack', '--dry-run', '--json', '--ignore-scripts'], {
+      cwd: root,
+      encoding: 'utf8',
+    }),
+  ) as [{ readonly size: number; readonly files: readonly { readonly path: string }[] }];
+  const paths = pack.files.map(({ path }) => path);
+
   it('passes publint', () => {
     expect(run('publint', '--strict')).toContain('All good!');
   });
@@ -54,15 +62,24 @@ describe('the package', () => {
   });
 
   it('includes the sources for its source maps and the licence, but no tests', () => {
-    const [pack] = JSON.parse(
-      execFileSync('npm', ['pack', '--dry-run', '--json', '--ignore-scripts'], {
-        cwd: root,
-        encoding: 'utf8',
-      }),
-    ) as [{ readonly files: readonly { readonly path: string }[] }];
-    const paths = pack.files.map(({ path }) => path);
     expect(paths).toEqual(expect.arrayContaining(['LICENSE', 'README.md', 'lib/raft.ts']));
     expect(paths.filter((path) => /marble-tests|coverage|\.test\./.test(path))).toEqual([]);
+  });
+
+  it('includes the manual and what it links to, except tests, benchmarks and the film', () => {
+    const targets = paths
+      .filter((path) => path.endsWith('.md'))
+      .flatMap((page) => {
+        const text = readFileSync(join(root, page), 'utf8');
+        const links = text.match(/(?<=\]\(|<img src=")(?!https?:)[^)"#]+/g) ?? [];
+        return links.map((link) => join(dirname(page), link));
+      });
+    expect(targets).toContain('examples/monitoring/alerts.yml');
+    const missing = targets
+      .filter((target) => !/^(marble-tests|bench|docs\/live\.webp)/.test(target))
+      .filter((target) => !paths.some((path) => `${path}/`.startsWith(join(target, '/'))));
+    expect(missing).toEqual([]);
+    expect(pack.size).toBeLessThan(3e6);
   });
 });
 
