@@ -16,7 +16,12 @@ const { bin, scripts, version } = JSON.parse(read('package.json')) as {
 
 /** Returns the last line of the output. */
 function shell(line: string, cwd: string, variables: NodeJS.ProcessEnv = {}): string | undefined {
-  const env = { ...process.env, ...variables };
+  const env = {
+    ...process.env,
+    npm_config_audit: 'false',
+    npm_config_prefer_offline: 'true',
+    ...variables,
+  };
   return execSync(line, { cwd, env, encoding: 'utf8', stdio: 'pipe' }).trim().split('\n').at(-1);
 }
 
@@ -51,7 +56,7 @@ it.each([
   expect(shell(command, smallClone(), offline)).toBe(expected);
 });
 
-describe('a project installs the package', () => {
+describe('a project installs the package', { timeout: 300_000 }, () => {
   const manual = read('README.md') + read('docs/OPERATING.md');
   const commands = [...new Set(manual.match(/\b(npm install|pnpm add|bun add) [^`\n]* rxjs/g))];
   const fromGit = commands.filter((command) => command.includes('$REPO'));
@@ -59,7 +64,7 @@ describe('a project installs the package', () => {
   const PATH = `${tools}/node_modules/.bin:${process.env['PATH']}`;
 
   beforeAll(() => {
-    shell('npm install --no-audit bun@1 pnpm@12', tools);
+    shell('npm install bun@1 pnpm@12', tools);
     shell(`npm pack --ignore-scripts --pack-destination ${tools}`, root);
   }, 300_000);
 
@@ -86,13 +91,16 @@ describe('a project installs the package', () => {
     expectUsable(cwd);
   });
 
-  it.each([...fromGit, 'bun add $REPO && bun pm trust rxraft'])('%s runs the build', (command) => {
-    const variables = { PATH, REPO: `git+file://${smallClone()}` };
-    expect(shell(`${command} && node_modules/.bin/rxraft`, project(), variables)).toBe('new');
-  });
+  it.each([...fromGit, 'bun add $REPO && bun pm trust rxraft && bun install'])(
+    '%s runs the build',
+    (command) => {
+      const variables = { PATH, REPO: `git+file://${smallClone()}` };
+      expect(shell(`${command} && node_modules/.bin/rxraft`, project(), variables)).toBe('new');
+    },
+  );
 
   // The others install the build tools by themselves, as in a clone.
-  it('with Bun, which gets the build tools for the last commit', { timeout: 300_000 }, () => {
+  it('with Bun, which gets the build tools for the last commit', () => {
     const cwd = project();
     const command = fromGit.find((each) => each.startsWith('bun')) ?? '';
     shell(command, cwd, { PATH, REPO: `git+file://${root}`, NODE_ENV: 'production' });
