@@ -1,14 +1,15 @@
 /**
  * The public API equals its report, which `npm run api` rewrites. It is also compared with the
- * release itself, so a rewritten report does not hide a break.
+ * releases themselves, so a rewritten report does not hide a break.
  */
 import { afterEach, expect, it } from 'vitest';
 import { cleanUp } from '../cluster/cluster.js';
 import { compile } from './compiler.js';
+import { framesOf } from './pages.js';
 import { flagsOf, routesOf, valuesOf } from './surface.js';
 import { TypeChanges } from './type-changes.js';
 import { typeReport } from './type-report.js';
-import { current, release } from './versions.js';
+import { current, releases, releasesWithApps } from './versions.js';
 
 const hint = 'if the change is intended, run "npm run api"';
 
@@ -18,7 +19,7 @@ it('the types are those of the report', async () => {
   await expect(typeReport(current.entryPoints), hint).toMatchFileSnapshot('report/types.txt');
 });
 
-it('no change of a type breaks programs of the release', () => {
+it.each(releases)('no change of a type breaks programs of $number', (release) => {
   const sourceOf = (file = ''): string => file.replace(/(.*)\/dist\/(.*)js$/, '$1/$2ts');
   const files = [...release.entryPoints].flatMap(([path, file]) => [
     file,
@@ -35,16 +36,19 @@ it('no change of a type breaks programs of the release', () => {
   expect(breaks.filter((text) => !isInternal(text))).toEqual([]);
 });
 
-it('all values of the release can be imported', async () => {
+it.each(releases)('all values of $number can be imported', async (release) => {
   const values = await valuesOf(current);
   expect((await valuesOf(release)).filter((name) => !values.includes(name))).toEqual([]);
 });
 
+// Release 0.3 has all flags and routes of 0.2.
 it.each([
   ['flags', flagsOf],
   ['routes', routesOf],
-])('the %s include those of the release, and are those of the report', async (name, factsOf) => {
-  const [before, now] = await Promise.all([factsOf(release), factsOf(current)]);
-  expect(before.filter((fact) => !now.includes(fact))).toEqual([]);
+  ['frames', framesOf],
+])('the %s include those of the releases, and are those of the report', async (name, factsOf) => {
+  const versions = [current, ...releasesWithApps];
+  const [now = [], ...before] = await Promise.all(versions.map((version) => factsOf(version)));
+  expect(before.flat().filter((fact) => !now.includes(fact))).toEqual([]);
   await expect(`${now.join('\n')}\n`, hint).toMatchFileSnapshot(`report/${name}.txt`);
 });

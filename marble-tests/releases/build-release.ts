@@ -5,25 +5,30 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { build } from 'esbuild';
 import type { TestProject } from 'vitest/node';
+import { releaseCommits } from './published.js';
 
 declare module 'vitest' {
   interface ProvidedContext {
-    releaseFolder: string;
-    firstFolder: string;
+    releaseFolders: Record<string, string>;
   }
 }
 
 export async function setup(project: TestProject): Promise<() => void> {
   const { root } = project.config;
-  const release = await buildCommit(root, '0c32fcd28b1dc6d6b24cad1f787f2eb1642b4c2d');
   const programs = ['README.md', 'docs/COOKBOOK.md', 'examples'];
-  const first = await buildCommit(root, '47d1d0db90b3168c040bbb85b7cf69ce85fba67c', programs);
-  project.provide('releaseFolder', release);
-  project.provide('firstFolder', first);
-  return () => [release, first].forEach((folder) => rmSync(folder, { recursive: true }));
+  const folders: Record<string, string> = {};
+  for (const [number, commit] of releaseCommits) {
+    folders[number] = await buildCommit(
+      root,
+      `${commit}^{commit}`,
+      number === '0.1' ? programs : [],
+    );
+  }
+  project.provide('releaseFolders', folders);
+  return () => Object.values(folders).forEach((folder) => rmSync(folder, { recursive: true }));
 }
 
-async function buildCommit(root: string, commit: string, more: string[] = []): Promise<string> {
+async function buildCommit(root: string, commit: string, more: string[]): Promise<string> {
   if (spawnSync('git', ['cat-file', '-e', commit], { cwd: root }).status !== 0) {
     throw new Error(`this clone lacks the release ${commit}: run "git fetch --unshallow"`);
   }
@@ -36,8 +41,9 @@ async function buildCommit(root: string, commit: string, more: string[] = []): P
   const entryPoints = files.filter((name) => name.endsWith('.ts'));
   await build({ absWorkingDir: folder, entryPoints, outdir: 'dist', target: 'es2022' });
   symlinkSync(join(root, 'node_modules'), join(folder, 'node_modules'));
-  // The release serves today's page, which saves a build. The counter imports the package it is in.
-  for (const part of ['dist/adapters/server/dashboard/page', 'marble-tests/releases/counter.mjs']) {
+  // The release serves today's page, which saves a build. A counter imports the package it is in.
+  const counters = ['counter', 'counter-app'].map((name) => `marble-tests/releases/${name}.mjs`);
+  for (const part of ['dist/adapters/server/dashboard/page', ...counters]) {
     cpSync(join(root, part), join(folder, part), { recursive: true });
   }
   return folder;

@@ -10,20 +10,20 @@ import { freeAddresses } from '../free-addresses.js';
 import { fakeLocks } from '../storage/fake-locks.js';
 import { MixedCluster } from './mixed-cluster.js';
 import { expectOldKeys, putOldKeys } from './store-upgrade.js';
-import { commandLine, current, release, type Version } from './versions.js';
+import { commandLine, current, releases, second, type Version } from './versions.js';
 import { countDuring, expectCount, workloads } from './workloads.js';
 
 afterEach(cleanUp);
 
 it.each(workloads)('$name is restarted after a crash, restored and recovered', async (workload) => {
-  const cluster = await MixedCluster.start(workload.program, release);
+  const cluster = await MixedCluster.start(workload.program, second);
   const { addresses, folders } = cluster;
   const isStore = workload.program === commandLine;
   if (isStore) await putOldKeys(addresses);
   const count = await countDuring(workload.connect(addresses), (moreWrites) => moreWrites());
   await expect.poll(workload.connect(addresses.slice(0, 1)).read, { timeout: 30_000 }).toBe(count);
   const backup = join(temporaryFolder(), 'backup');
-  await release.rxraft('backup', backup, '--nodes', addresses.join());
+  await second.rxraft('backup', backup, '--nodes', addresses.join());
   await cluster.stop('SIGKILL');
   const survivor = join(temporaryFolder(), 'data');
   cpSync(folders[0] ?? '', survivor, {
@@ -39,7 +39,7 @@ it.each(workloads)('$name is restarted after a crash, restored and recovered', a
   expect(await current.rxraft('verify', backup)).toContain('complete');
   for (const instructions of [
     await current.rxraft('restore', backup, '--id', 'n0', '--data', temporaryFolder()),
-    await release.rxraft('restore', backup, '--id', 'n0', '--data', temporaryFolder()),
+    await second.rxraft('restore', backup, '--id', 'n0', '--data', temporaryFolder()),
     await current.rxraft('recover', '--data', survivor, '--yes'),
   ]) {
     const alone = await freeAddresses(1);
@@ -52,7 +52,7 @@ it.each(workloads)('$name is restarted after a crash, restored and recovered', a
 });
 
 /** A node with recipes, as in a page. */
-async function startOnIndexedDb(version: Version) {
+async function startOnIndexedDb(version: Version, database: string) {
   const { indexedDbStore } = await version.import<typeof import('rxraft/storage/indexed-db')>(
     'rxraft/storage/indexed-db',
   );
@@ -67,7 +67,7 @@ async function startOnIndexedDb(version: Version) {
     ...slices(parts),
     ...{ id: 'a', initialVoters: ['a'], snapshotEvery: { entries: 5 } },
     network: ignoreElements(),
-    store: indexedDbStore({ database: 'tabs', cluster: 'tabs', node: 'a', ...codecs }),
+    store: indexedDbStore({ database, cluster: 'tabs', node: 'a', ...codecs }),
   });
   const sum = slice(node, parts, 'sum');
   return {
@@ -85,17 +85,20 @@ async function startOnIndexedDb(version: Version) {
   };
 }
 
-it('a database in IndexedDB keeps its state, answers, due effects and lock tokens', async () => {
-  vi.stubGlobal('navigator', { locks: fakeLocks() });
-  const old = await startOnIndexedDb(release);
-  const token = await old.token();
-  for (let by = 1; by <= 12; by += 1) await old.add(by);
-  const effect = await old.firstEffect();
-  await old.stop();
+it.each(releases)(
+  'a database of $number in IndexedDB keeps its state, answers, due effects and lock tokens',
+  async (release) => {
+    vi.stubGlobal('navigator', { locks: fakeLocks() });
+    const old = await startOnIndexedDb(release, release.number);
+    const token = await old.token();
+    for (let by = 1; by <= 12; by += 1) await old.add(by);
+    const effect = await old.firstEffect();
+    await old.stop();
 
-  const now = await startOnIndexedDb(current);
-  expect([await now.add(2), await now.add(100)]).toEqual([3, 178]);
-  expect(await now.firstEffect()).toMatchObject(effect as object);
-  expect(await now.token()).toBeGreaterThan(token);
-  await now.stop();
-});
+    const now = await startOnIndexedDb(current, release.number);
+    expect([await now.add(2), await now.add(100)]).toEqual([3, 178]);
+    expect(await now.firstEffect()).toMatchObject(effect as object);
+    expect(await now.token()).toBeGreaterThan(token);
+    await now.stop();
+  },
+);

@@ -21,7 +21,7 @@ class FirstVersion extends Version {
   }
 }
 
-const first = new FirstVersion(inject('firstFolder'));
+const first = new FirstVersion('0.1', inject('releaseFolders')['0.1'] ?? '');
 cpSync(
   join(current.folder, 'dist/adapters/server/dashboard/page'),
   join(first.folder, 'dist/adapters/page'),
@@ -171,5 +171,10 @@ describe('its README', () => {
 });
 
 describe.each([1, 2, 3, 4])('program %i of its cookbook', async (at) => {
-  await cookbook.start(cookbook.programs[at] ?? '', `cookbook-${at}`);
+  // UPGRADING.md lists this difference: the suites make no fixed number of writes.
+  const text = cookbook.programs[at]?.replace(
+    '(writes).toBeGreaterThan(1000)',
+    '(writes).not.toBe(0)',
+  );
+  await cookbook.start(text ?? '', `cookbook-${at}`);
 });

@@ -4,11 +4,11 @@ import type * as Module from '../../adapters/server/replica.js';
 import { cleanUp, temporaryFolder } from '../cluster/cluster.js';
 import { freeAddresses } from '../free-addresses.js';
 import type { Version } from './versions.js';
-import { current, release } from './versions.js';
+import { current, second } from './versions.js';
 
 afterEach(cleanUp);
 
-it('a follower has its own commands under a leader of the release', async () => {
+it('a follower has its own commands under a leader of release 0.2', async () => {
   const [a = '', b = ''] = await freeAddresses(2);
   const start = async (version: Version, id: string, priority: number | 'never') =>
     (await version.import<typeof Module>('rxraft/replica')).replica({
@@ -16,7 +16,7 @@ it('a follower has its own commands under a leader of the release', async () => 
       initialState: 0,
       reducer: (sum: number, by: number) => ({ state: sum + by, result: sum + by }),
     });
-  const leader = await start(release, 'a', 1);
+  const leader = await start(second, 'a', 1);
   const follower = await start(current, 'b', 'never');
   try {
     for (let sum = 1; sum <= 20; sum += 1) {

@@ -10,13 +10,13 @@ import { cleanUp, temporaryFolder } from '../cluster/cluster.js';
 import { freeAddresses } from '../free-addresses.js';
 import { ReplicaCluster } from '../replica/replica-cluster.js';
 import type { Version } from './versions.js';
-import { current, release } from './versions.js';
+import { current, second } from './versions.js';
 
 afterAll(cleanUp);
 afterEach(() => vi.useRealTimers());
 
 it('both versions apply all commands alike, and never hold a lock together', async () => {
-  const old = await release.import<typeof recipes>('rxraft/recipes');
+  const old = await second.import<typeof recipes>('rxraft/recipes');
   const partsOf = ({ locks, jobs, rates }: typeof recipes) => ({ locks, jobs, rates });
   const parts = partsOf(recipes);
   const whole = recipes.slices(parts);
@@ -80,14 +80,14 @@ it('names are removed only after the last node is upgraded, and old observers fo
     return { own, whole, node, jobs, rates, live, read: () => node.read((state) => state) };
   };
   const eventually = (check: () => unknown) => vi.waitFor(check, { timeout: 60_000 });
-  const [old, mixed] = [await start(release, 'a'), await start(current, 'b')];
+  const [old, mixed] = [await start(second, 'a'), await start(current, 'b')];
   const ended = { key: 'k', window: 1, ageMs: 9e9, want: 1, limit: 1, windowMs: Infinity };
   await old.rates.dispatch(ended);
   await old.rates.dispatch(ended);
   await old.jobs.dispatch({ job: 'j', firing: 1 });
   await old.live.set('size', 2);
   const before = await old.read();
-  const { observe } = await release.import<typeof Observers>('rxraft/client');
+  const { observe } = await second.import<typeof Observers>('rxraft/client');
   let observed: unknown;
   const observing = observe([`ws://${b}`], { ...old.whole, webSocket: WebSocket }).state$.subscribe(
     (state) => (observed = state),
@@ -115,7 +115,7 @@ it('names are removed only after the last node is upgraded, and old observers fo
   await upgraded.read();
   await current.rxraft('snapshot', '--nodes', a);
   await upgraded.node.stop();
-  const returned = await start(release, 'a');
+  const returned = await start(second, 'a');
   await expect(lastValueFrom(returned.node.state$)).rejects.toThrow('format');
   await returned.node.stop().catch(() => undefined);
   const restarted = await start(current, 'a');

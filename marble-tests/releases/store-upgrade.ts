@@ -6,7 +6,7 @@ import { keyValueClient } from '../../adapters/key-value/client.js';
 import { temporaryFolder } from '../cluster/cluster.js';
 import { freeAddresses } from '../free-addresses.js';
 import type { MixedCluster } from './mixed-cluster.js';
-import { current, release } from './versions.js';
+import { current, second } from './versions.js';
 import { keyValueClient as oldClient } from './workloads.js';
 
 const patience = { timeout: 30_000 };
@@ -93,13 +93,13 @@ async function expectNoOldNode(cluster: MixedCluster): Promise<void> {
   const nodes = cluster.addresses.join();
   const [address = ''] = await freeAddresses(1);
   const place = ['--id', 'n3', '--data', temporaryFolder(), '--listen', address];
-  await release.start(['node', ...place, '--join', nodes]).waitForOutput(/listens on/);
+  await second.start(['node', ...place, '--join', nodes]).waitForOutput(/listens on/);
   await expect(current.rxraft('add', 'n3', address, '--nodes', nodes)).rejects.toThrow(
     'n3 runs an older rxraft',
   );
 
   await cluster.stop('SIGTERM', [1]);
-  const old = cluster.launch(release, 1);
+  const old = cluster.launch(second, 1);
   expect((await old.ended).code).toBeGreaterThan(0);
   expect(old.output).toContain('start the node with the version that wrote it');
   await cluster.start(current, [1]);

@@ -1,7 +1,7 @@
 /** Asks a built version for its exports, flags and routes. Each line is one fact. */
-import { temporaryFolder, untilReady } from '../cluster/cluster.js';
+import { temporaryFolder, until, untilReady } from '../cluster/cluster.js';
 import { freeAddresses } from '../free-addresses.js';
-import type { Version } from './versions.js';
+import { first, second, type Version } from './versions.js';
 
 export async function valuesOf(version: Version): Promise<string[]> {
   const facts: string[] = [];
@@ -41,21 +41,47 @@ const requests = [
   ...['GET /', 'GET /dashboard/', 'GET /cluster.json', 'GET /other'],
 ];
 
+const transaction = JSON.stringify({
+  checks: [{ key: 't', absent: true }],
+  operations: [
+    { put: 't', value: { base64: '/w==' }, ttlMs: 600_000 },
+    ...[{ get: 't' }, { get: 'u' }, { list: { prefix: 't' } }, { count: { prefix: 't' } }],
+    ...[{ delete: 'u' }, { deleteRange: { start: 'u', end: 'v' } }],
+  ],
+});
+
+/** Since 0.3. `LEASE` is the last one that the node has granted. */
+const orderedRequests = [
+  ...['POST /txn', 'POST /txn', 'GET /txn', 'PUT /kv/e?ttl=600&if-absent', 'GET /kv/e'],
+  ...['GET /kv/e If-None-Match ETAG', 'GET /kv/?prefix=', 'GET /kv/?start=a&end=z&reverse&limit=1'],
+  ...['GET /kv/?prefix=&count&stale', 'GET /kv/?prefix=t&encoding=base64'],
+  ...['GET /kv/e?watch', 'GET /kv/?prefix=e&watch&after=0'],
+  ...['POST /leases?ttl=600', 'PUT /kv/f?lease=LEASE', 'PUT /leases/LEASE', 'DELETE /leases/LEASE'],
+  ...['PUT /leases/1', 'DELETE /kv/?prefix=e', 'DELETE /kv/?prefix=', 'DELETE /kv/?all'],
+];
+
 export async function routesOf(version: Version): Promise<string[]> {
   const [address = ''] = await freeAddresses(1);
   version.start(['node', '--id', 'a', '--alone', '--data', temporaryFolder(), '--listen', address]);
   await untilReady([address]);
   const facts: string[] = [];
   let etag = '';
-  for (const request of requests) {
+  let lease = 0;
+  const isOrdered = ![first.number, second.number].includes(version.number);
+  if (isOrdered)
+    await until('lists', async () => (await fetch(`http://${address}/kv/?prefix=`)).ok);
+  for (const request of [...requests, ...(isOrdered ? orderedRequests : [])]) {
     const [method = '', path = '', header, value = ''] = request.split(' ');
-    const response = await fetch(`http://${address}${path}`, {
+    const response = await fetch(`http://${address}${path.replace('LEASE', String(lease))}`, {
       method,
       headers: header === undefined ? {} : { [header]: value.replace('ETAG', etag) },
-      body: method === 'PUT' ? 'blue' : null,
+      body: request === 'POST /txn' ? transaction : request.startsWith('PUT /kv/') ? 'blue' : null,
     });
+    if (request.startsWith('POST /leases'))
+      ({ id: lease } = (await response.clone().json()) as { id: number });
     etag = response.headers.get('etag') ?? etag;
-    facts.push(...(await factsOf(response)).map((fact) => `${request}: ${fact}`));
+    const headers = [...response.headers.keys()].filter((name) => name.startsWith('rxraft-'));
+    facts.push(...[...(await factsOf(response)), ...headers].map((fact) => `${request}: ${fact}`));
   }
   return [...new Set(facts)];
 }
@@ -65,14 +91,26 @@ async function factsOf(response: Response): Promise<string[]> {
   const head = [response.status, type, response.url.includes('/kv/') && etag]
     .filter(Boolean)
     .join(' ');
+  if (type?.includes('event-stream'))
+    return [head, ...fieldsOf(await firstEvent(response), '').sort()];
   const body = await response.text();
   if (type?.includes('json')) return [head, ...fieldsOf(JSON.parse(body), '').sort()];
   if (type?.includes('octet-stream')) return [head, `"${body}"`];
   return [head, ...[...(body.match(/(?<=^# TYPE )rxraft_.*/gm) ?? [])].sort()];
 }
 
+async function firstEvent({ body }: Response): Promise<unknown> {
+  let text = '';
+  for await (const piece of body?.pipeThrough(new TextDecoderStream()) ?? []) {
+    const data = /^data: (.*)\n/m.exec((text += piece))?.[1];
+    if (data !== undefined) return JSON.parse(data);
+  }
+  throw new Error(`the stream ends without an event: ${text}`);
+}
+
 function fieldsOf(value: unknown, path: string): string[] {
-  if (value === null || path === '.error.reason') return [`${path} ${JSON.stringify(value)}`];
+  if (value === null || ['.error.reason', '.outcome', '.type'].includes(path))
+    return [`${path} ${JSON.stringify(value)}`];
   if (Array.isArray(value))
     return [`${path} array`, ...value.flatMap((each) => fieldsOf(each, `${path}[]`))];
   if (typeof value !== 'object') return [`${path} ${typeof value}`];

@@ -11,7 +11,10 @@ export class Version {
   /** The built file of each import, such as `rxraft/client`. */
   readonly entryPoints = new Map<string, string>();
 
-  constructor(readonly folder: string) {
+  constructor(
+    readonly number: string,
+    readonly folder: string,
+  ) {
     const { exports } = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8')) as {
       exports: Record<string, string | { readonly default: string }>;
     };
@@ -40,6 +43,13 @@ export class Version {
   }
 }
 
-export const first = new Version(inject('firstFolder'));
-export const release = new Version(inject('releaseFolder'));
-export const current = new Version(fileURLToPath(new URL('../../', import.meta.url)));
+const all = Object.entries(inject('releaseFolders'))
+  .map(([number, folder]) => new Version(number, folder))
+  .sort((a, b) => a.number.localeCompare(b.number, 'en', { numeric: true }));
+
+export const [first, second] = all as [Version, Version];
+/** 0.2 and later: their nodes and clients work with those of this version. */
+export const releases = all.slice(1);
+/** 0.3 and later: they also have apps and transactions. */
+export const releasesWithApps = all.slice(2);
+export const current = new Version('current', fileURLToPath(new URL('../../', import.meta.url)));

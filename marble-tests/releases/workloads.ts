@@ -1,15 +1,15 @@
-/** A counter in the key-value store, and one in a `replica()`, used by clients of the release. */
+/** A counter in the key-value store, and one in a `replica()`, used by clients of a release. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { firstValueFrom, map, mergeMap, type Observable } from 'rxjs';
 import { expect, onTestFinished } from 'vitest';
 import { WebSocket } from 'ws';
 import { until } from '../cluster/cluster.js';
-import { commandLine, release } from './versions.js';
+import { commandLine, second, type Version } from './versions.js';
 
-export const { keyValueClient } =
-  await release.import<typeof import('rxraft/key-value')>('rxraft/key-value');
-const { client, observe, RequestError } =
-  await release.import<typeof import('rxraft/client')>('rxraft/client');
+type StoreModule = typeof import('rxraft/key-value');
+type ClientModule = typeof import('rxraft/client');
+
+export const { keyValueClient } = await second.import<StoreModule>('rxraft/key-value');
 
 interface Counter {
   /** Raises the counter to `next`, and returns its value. It is safe to repeat. */
@@ -28,12 +28,22 @@ export interface Workload {
 
 const options = { webSocket: WebSocket };
 
-function keyCounter(addresses: readonly string[]): Counter {
-  const store = keyValueClient(addresses, options);
+function keyCounter(module: StoreModule, addresses: readonly string[]): Counter {
+  const store = module.keyValueClient(addresses, options);
   onTestFinished(() => store.close());
   return {
     async increment(next) {
-      await store.compareAndSet('count', next === 1 ? undefined : String(next - 1), String(next));
+      if (Object.hasOwn(store, 'transaction') && next % 2 === 0) {
+        await store.transaction({
+          checks: [{ key: 'count', value: String(next - 1) }],
+          operations: [
+            { put: 'count', value: String(next) },
+            { put: `recent/${next}`, value: '', ttlMs: 100 },
+          ],
+        });
+      } else {
+        await store.compareAndSet('count', next === 1 ? undefined : String(next - 1), String(next));
+      }
       return Number(await store.get('count'));
     },
     read: async () => Number(await store.get('count', { consistency: 'stale' })),
@@ -46,7 +56,7 @@ function keyCounter(addresses: readonly string[]): Counter {
   };
 }
 
-function reducerCounter(addresses: readonly string[]): Counter {
+function reducerCounter({ client, observe }: ClientModule, addresses: readonly string[]): Counter {
   const counter = client<number, number>(addresses, options);
   onTestFinished(() => counter.close());
   const reducer = (sum: number, by: number) => ({ state: sum + by, result: sum + by });
@@ -58,10 +68,24 @@ function reducerCounter(addresses: readonly string[]): Counter {
   };
 }
 
-export const workloads: readonly Workload[] = [
-  { name: 'the key-value store', program: commandLine, connect: keyCounter },
-  { name: 'a replica', program: 'marble-tests/releases/counter.mjs', connect: reducerCounter },
-];
+export async function workloadsOf(release: Version): Promise<Workload[]> {
+  const store = await release.import<StoreModule>('rxraft/key-value');
+  const client = await release.import<ClientModule>('rxraft/client');
+  return [
+    {
+      name: 'the key-value store',
+      program: commandLine,
+      connect: (addresses) => keyCounter(store, addresses),
+    },
+    {
+      name: 'a replica',
+      program: 'marble-tests/releases/counter.mjs',
+      connect: (addresses) => reducerCounter(client, addresses),
+    },
+  ];
+}
+
+export const workloads = await workloadsOf(second);
 
 /**
  * Counts while `work` runs, and returns the last value. Each write builds on the one before, so a
@@ -75,7 +99,9 @@ export async function countDuring(
   const done = new AbortController();
   const increment = (tries: number): Promise<number> =>
     counter.increment(count + 1).catch(async (error: unknown) => {
-      if (!(error instanceof RequestError) || tries === 1) throw error;
+      // Each release has its own RequestError. A page repeats its commands by itself.
+      const isRequestError = error instanceof Error && 'outcome' in error && !('code' in error);
+      if (!isRequestError || tries === 1) throw error;
       await sleep(200);
       return increment(tries - 1);
     });

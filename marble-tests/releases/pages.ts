@@ -1,0 +1,95 @@
+/** The pages of counter-app.mjs. */
+import { on, once } from 'node:events';
+import { firstValueFrom, map, type Observable } from 'rxjs';
+import { onTestFinished } from 'vitest';
+import { WebSocket } from 'ws';
+import type { ServerFrame } from '../../adapters/app/frames.js';
+import { temporaryFolder, untilReady } from '../cluster/cluster.js';
+import { freeAddresses } from '../free-addresses.js';
+import { current, type Version } from './versions.js';
+import type { Workload } from './workloads.js';
+
+interface Page {
+  readonly command: { add(by: number): Promise<number> };
+  readonly query: Record<'count' | 'receipts', () => Observable<number>>;
+  close(): void;
+}
+
+const program = 'marble-tests/releases/counter-app.mjs';
+const urlOf = (address: string): string => `ws://127.0.0.2:${address.split(':')[1]}/live`;
+
+/** In each step, three pages of the release and one of this version add 1 at the same time. */
+export async function appWorkload(release: Version): Promise<Workload> {
+  const clients = await Promise.all(
+    [release, release, release, current].map((version) =>
+      version.import<{ connect(urls: string[], options: object): Page }>('rxraft/app/client'),
+    ),
+  );
+  const steps = (count: number): number => count / clients.length;
+  return {
+    name: 'an app',
+    program,
+    connect(addresses) {
+      const options = { webSocket: WebSocket, timeoutMs: 60_000 };
+      const pages = clients.map((client) => client.connect(addresses.map(urlOf), options));
+      onTestFinished(() => pages.forEach((page) => page.close()));
+      const { query } = pages[0] as Page;
+      return {
+        increment: async () =>
+          steps(Math.max(...(await Promise.all(pages.map(({ command }) => command.add(1)))))),
+        // The timer of each command writes one receipt.
+        read: async () => steps(await firstValueFrom(query.receipts())),
+        value$: query.count().pipe(map(steps)),
+      };
+    },
+  };
+}
+
+const add = { type: 'command', name: 'add', input: 2, requestId: 'r' };
+const conversation = [
+  { type: 'ping' },
+  { type: 'subscribe', name: 'count', minRevision: 1 },
+  add,
+  add,
+  { ...add, sequence: 1 },
+  { type: 'unsubscribe', id: 1 },
+  { ...add, requestId: undefined, id: 'text' },
+  { ...add, requestId: 'refused', input: -1 },
+  { ...add, requestId: 'invalid', input: 'two' },
+  { type: 'command', name: 'confirm', input: 1 },
+  { type: 'subscribe', name: 'other' },
+  { type: 'other' },
+].map((frame, id) => ({ id, ...frame }));
+
+/** What a node answers to a page without a client library. Each line is one field of a frame. */
+export async function framesOf(version: Version): Promise<string[]> {
+  const [address = ''] = await freeAddresses(1);
+  version.start(['--id', 'a', '--data', temporaryFolder(), '--listen', address], program);
+  await untilReady([address]);
+  const socket = new WebSocket(urlOf(address));
+  const messages = on(socket, 'message');
+  await once(socket, 'open');
+  const facts: string[] = [];
+  for (const sent of conversation) {
+    socket.send(JSON.stringify(sent));
+    for (let at = 1, isAnswered = sent.type === 'unsubscribe'; !isAnswered; at += 1) {
+      const [data] = (await messages.next()).value as [Buffer];
+      const frame = JSON.parse(data.toString()) as ServerFrame;
+      facts.push(...fieldsOf(frame).map((field) => `${JSON.stringify(sent)} ${at}: ${field}`));
+      isAnswered = frame.id === sent.id;
+    }
+  }
+  socket.terminate();
+  const [code] = (await once(new WebSocket(`${urlOf(address)}?guest`), 'close')) as [number];
+  return [...facts, `without a user: closed with ${code}`];
+}
+
+function fieldsOf(frame: object): string[] {
+  return Object.entries(frame).flatMap(([name, value]: [string, unknown]) => {
+    // Whether a value and a result share a step depends on timing.
+    if (name === 'more') return [];
+    if (name === 'error') return fieldsOf(value as object).map((field) => `error.${field}`);
+    const varies = name === 'revision' || name === 'message';
+    return `${name} ${varies ? typeof value : JSON.stringify(value)}`;
+  });
+}
