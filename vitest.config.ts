@@ -124,7 +124,7 @@ const slowFiles = [
   ],
   ...['trace/{recorder,simulated,tampered,trace,volume}', 'lab/{incident,recording,rules}'],
   'app/{attach,commands,migrations,operating,tables,timers}',
-  ...['recipes/lock-turns', 'cli/certs-command', 'bundles'],
+  ...['recipes/lock-turns', 'cli/certs-command', 'bundles', 'formats/formats'],
 ].map((name) => `marble-tests/${name}.test.ts`);
 
 function suiteOf(mode: string) {
