@@ -6,6 +6,7 @@ import { AppError, codes } from './errors.js';
 import type { UserLimits } from './users.js';
 import { userLimitsOf } from './users.js';
 import { ConfigError } from '../../lib/config.js';
+import { stripControlChars } from '../server/text.js';
 
 export interface RuntimeOptions {
   /** Receives the exceptions of the app's code, except for `Refused`. Default: `onWarning`. */
@@ -54,5 +55,5 @@ export function isFault(error: unknown): boolean {
 /** The message may have text of a user, which must neither control a terminal nor forge a line. */
 function describe(error: unknown): string {
   const lines = String(error instanceof Error ? error.stack : error).split('\n');
-  return lines.map((line) => line.replace(/[\p{C}\p{Zl}\p{Zp}]/gu, '\ufffd')).join('\n  ');
+  return lines.map(stripControlChars).join('\n  ');
 }

@@ -1,7 +1,8 @@
 /** Exit codes and messages of the client commands. */
 import { fstatSync, writeFileSync } from 'node:fs';
+import { maxKeyBytes } from '../key-value/commands.js';
 import type { Answer, Request } from '../key-value/protocol.js';
-import { stripControlChars, printable, wrapped } from '../server/text.js';
+import { stripControlChars, printable, textOrBase64, toJson, wrapped } from '../server/text.js';
 
 export const exitCodes = { done: 0, refused: 1, usage: 2, unknown: 3 } as const;
 
@@ -68,13 +69,18 @@ function keyOf(request: Request): string {
       return request.type;
     case 'get':
     case 'watch':
-      return printable(request.key);
+      return nameOf(request.key);
     case 'command':
-      return printable(request.command.key);
+      return nameOf(request.command.key);
     case 'add':
     case 'remove':
       return `${request.type} ${printable(Buffer.from(request.id))}`;
   }
+}
+
+/** A key above the limit names nothing in the store, and would bury the message. */
+function nameOf(key: Uint8Array): string {
+  return key.length > maxKeyBytes ? `${printable(key.subarray(0, 80))}…` : printable(key);
 }
 
 function conflictOf(request: Request): string {
@@ -82,10 +88,17 @@ function conflictOf(request: Request): string {
   return condition === 'absent' ? 'the key exists already' : 'the value is different or missing';
 }
 
-/** A value as lines of text. Of its control characters, only tabs and line ends stay. */
+/**
+ * A value as lines of text. It becomes JSON if it is binary, has other control characters than tabs
+ * and line ends, or could be taken for such JSON.
+ */
 export function forTerminal(value: Uint8Array): string {
-  const text = new TextDecoder().decode(value).replaceAll('\r\n', '\n');
-  return `${text.replace(/[^\t\n]+/g, stripControlChars)}\n`;
+  const text = textOrBase64(value);
+  const isPlain =
+    typeof text === 'string' &&
+    text.split(/\t|\r?\n/).every((part) => stripControlChars(part) === part) &&
+    !/^(".*\\|\{"base64")/.test(text);
+  return `${isPlain ? text : toJson(text)}\n`;
 }
 
 /** Node's stream reports no error if a file takes only a part of the bytes. */

@@ -9,7 +9,7 @@ import { client, tlsOf } from './client-commands.js';
 import { InputError, UsageError, keyOf } from './input.js';
 import { jsonBytes, toJson } from './json.js';
 import { announceWait, flushAndExit } from './output.js';
-import { stripControlChars, printable } from '../server/text.js';
+import { stripControlChars, printable, printableWord } from '../server/text.js';
 import type { Command } from 'commander';
 import { InvalidArgumentError } from 'commander';
 import { finalize, fromEvent, lastValueFrom, merge, takeUntil, tap } from 'rxjs';
@@ -120,7 +120,7 @@ export function linesOf(answer: WatchAnswer, isJson: boolean, isFirst: boolean):
 }
 
 function textLine(index: number, name: string, { key, value }: KeyChange): string {
-  const parts = [String(index), name, printable(key)];
+  const parts = [String(index), name, printableWord(key)];
   if (value !== null && value.length > 0) parts.push(printable(value));
   return parts.join(' ');
 }

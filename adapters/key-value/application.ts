@@ -17,6 +17,7 @@ import type {
 } from '../replica/application.js';
 import type { Budget } from '../replica/state/budget.js';
 import { budgetNotice, fits, fullError } from '../replica/state/budget.js';
+import { textOrBase64 } from '../server/text.js';
 import type { CommandPosition } from '../state-machine/options.js';
 import { PendingRequest } from '../state-machine/pending.js';
 import type { Command } from './commands.js';
@@ -224,5 +225,5 @@ function onlyOverwrites(write: Command | Transaction, { keys }: Store): boolean 
 }
 
 function quoted(part: Uint8Array | string): string {
-  return JSON.stringify(new TextDecoder().decode(typeof part === 'string' ? toBytes(part) : part));
+  return JSON.stringify(textOrBase64(typeof part === 'string' ? toBytes(part) : part));
 }

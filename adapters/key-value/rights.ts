@@ -3,7 +3,7 @@ import { textCodec } from '../codec/values.js';
 import type { NodeRequest } from '../replica/protocol.js';
 import type { Identity } from '../rpc/identity.js';
 import type { AuditLabels } from '../server/security/audit.js';
-import { printable } from '../server/text.js';
+import { printable, printableWord } from '../server/text.js';
 import type { Range } from './engine/keys.js';
 import { allKeys, onlyKey, toBytes, toKey, withPrefix } from './engine/keys.js';
 import type { Request } from './protocol.js';
@@ -60,6 +60,6 @@ function describeStep(step: Check | Operation): string {
   if ('key' in step) return `${type} ${printable(toBytes(step.key))}`;
   if (!('range' in step)) return type;
   const { start, end } = step.range;
-  const upTo = end === allKeys.end ? '' : ` to before ${printable(toBytes(end))}`;
-  return `${type === 'deleteSome' ? 'deleteRange' : type} from ${printable(toBytes(start))}${upTo}`;
+  const upTo = end === allKeys.end ? '' : ` to before ${printableWord(toBytes(end))}`;
+  return `${type === 'deleteSome' ? 'deleteRange' : type} from ${printableWord(toBytes(start))}${upTo}`;
 }

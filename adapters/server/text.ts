@@ -1,4 +1,5 @@
 /** Formats text for a terminal: colours, tables, and text without control characters. */
+import { textCodec } from '../codec/values.js';
 
 export interface Paint {
   readonly bold: (text: string) => string;
@@ -22,16 +23,28 @@ export function paintFor(
 
 const controls = /[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu;
 
-/** One line. JSON.stringify alone leaves some characters that control a terminal. */
-export function toJson(value: unknown): string {
-  return JSON.stringify(value).replace(controls, (character) =>
-    character.replace(/[^]/g, (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`),
+/** The joiners that Persian and Indic words and many emoji need. Elsewhere they are invisible. */
+const joiners = [
+  /(?<=[\u0600-\u0dff])[\u200c\u200d](?=[\u0600-\u0dff])/u,
+  /(?<=\p{Extended_Pictographic}(?:\p{Emoji_Modifier}|\ufe0f)?)\u200d(?=\p{Extended_Pictographic})/u,
+].map(({ source }) => source);
+const unprintable = new RegExp(`(?!${joiners.join('|')})${controls.source}|\\p{Cs}`, 'gu');
+
+function escaped(character: string): string {
+  return character.replace(
+    /[^]/g,
+    (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`,
   );
 }
 
-/** Replaces control characters, which could otherwise control the terminal. */
+/** One line. JSON.stringify alone leaves some characters that control a terminal. */
+export function toJson(value: unknown): string {
+  return JSON.stringify(value).replace(controls, escaped);
+}
+
+/** Writes control characters as `\u001b`: they could otherwise control the terminal. */
 export function stripControlChars(text: string): string {
-  return text.replace(controls, '\ufffd');
+  return text.replace(unprintable, escaped);
 }
 
 /** The same for a text of several lines. */
@@ -39,10 +52,38 @@ export function stripControlCharsInLines(text: string): string {
   return text.split('\n').map(stripControlChars).join('\n');
 }
 
-/** The first 80 bytes of a key or a value as text, without control characters. */
+type TextOrBase64 = string | { readonly base64: string };
+
+/** Base64 if the bytes are not UTF-8. */
+export function textOrBase64(bytes: Uint8Array): TextOrBase64 {
+  try {
+    return textCodec.decode(bytes);
+  } catch {
+    return { base64: btoa(Array.from(bytes, (byte) => String.fromCharCode(byte)).join('')) };
+  }
+}
+
+/** Plain text, or JSON where that would be invisible or ambiguous. */
+export function toText(bytes: TextOrBase64): string {
+  const isPlain =
+    typeof bytes === 'string' &&
+    stripControlChars(bytes) === bytes &&
+    !/^($|"|\{"base64")/.test(bytes);
+  return isPlain ? bytes : toJson(bytes);
+}
+
+const emptyKey = '(the empty key)';
+
+/** A whole key or value in one line. Different bytes give different texts. */
 export function printable(bytes: Uint8Array): string {
-  const shown = stripControlChars(new TextDecoder().decode(bytes.subarray(0, 80)));
-  return bytes.length > 80 ? `${shown}…` : shown === '' ? '(the empty key)' : shown;
+  const text = textOrBase64(bytes);
+  return text === '' ? emptyKey : text === emptyKey ? toJson(text) : toText(text);
+}
+
+/** The same for a key that other words follow: it is quoted if it has a space. */
+export function printableWord(bytes: Uint8Array): string {
+  const text = textOrBase64(bytes);
+  return typeof text === 'string' && /\s/.test(text) ? toJson(text) : printable(bytes);
 }
 
 /** Breaks a text into lines, between words. Without a width, as for a pipe, it stays as it is. */

@@ -66,8 +66,8 @@ it.each([
   ['a é', 'a é', 'a é\n'],
   ['', '""', '\n'],
   ['"a"', '"\\"a\\""', '"a"\n'],
-  ['a\tb\r\nc', '"a\\tb\\r\\nc"', 'a\tb\nc\n'],
-  ['\u001b\u009b\u{e0001}', '"\\u001b\\u009b\\udb40\\udc01"', '\ufffd\ufffd\ufffd\n'],
+  ['a\tb\r\nc', '"a\\tb\\r\\nc"', 'a\tb\r\nc\n'],
+  ['\u001b\u009b\u{e0001}', '"\\u001b\\u009b\\udb40\\udc01"', '"\\u001b\\u009b\\udb40\\udc01"\n'],
 ])('prints text %# without control characters', (text, listed, got) => {
   expect([toText(text), forTerminal(Buffer.from(text))]).toEqual([listed, got]);
 });

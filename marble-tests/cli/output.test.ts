@@ -34,7 +34,7 @@ describe('an answer', () => {
     { type: 'unknown', text: 'no\u001b[2J' },
     { type: 'changeRefused', reason: 'unreachable', text: 'no\u001b[2J' },
   ])('%j is stripped of control characters', (answer) => {
-    expect(outcomeOf(put(value), answer).text).toContain('no\ufffd[2J');
+    expect(outcomeOf(put(value), answer).text).toContain('no\\u001b[2J');
   });
 
   it('says that the key exists if it should be absent', () => {
@@ -51,9 +51,9 @@ describe('on a terminal', () => {
     expect(paintFor({}, {}).dim('x')).toBe('x');
   });
 
-  it('a key is stripped of control characters and shortened', () => {
-    expect(printable(Buffer.from('a\u001b[2Jb\nc\u202e'))).toBe('a\ufffd[2Jb\ufffdc\ufffd');
-    expect(printable(Buffer.alloc(5000, 'x'))).toBe(`${'x'.repeat(80)}…`);
+  it('a key is whole, with its control characters escaped', () => {
+    expect(printable(Buffer.from('a\u001b[2Jb\nc\u202e'))).toBe('"a\\u001b[2Jb\\nc\\u202e"');
+    expect(printable(Buffer.alloc(5000, 'x'))).toBe('x'.repeat(5000));
     expect(printable(Buffer.alloc(0))).toBe('(the empty key)');
   });
 

@@ -17,6 +17,7 @@ it.each([
   expect(command.parse(words, { from: 'user' }).opts()).toEqual(expected);
 });
 
-it.each(['\u001b', '\n', '\u2028', '\u2029'])('replaces %j in a printed id', (to) => {
-  expect(outcomeOf({ type: 'transfer', to }, { type: 'done' }).text).toBe('\ufffd leads');
+it.each(['001b', '000a', '2028', '2029'])('escapes U+%s in a printed id', (code) => {
+  const to = String.fromCharCode(parseInt(code, 16));
+  expect(outcomeOf({ type: 'transfer', to }, { type: 'done' }).text).toBe(`\\u${code} leads`);
 });

@@ -114,7 +114,7 @@ describe('watch', () => {
     const { code, stderr } = await new Run(['watch', ...flags]).ended;
     hostile.close();
     expect(code).toBe(1);
-    expect(stderr).toMatch(/^rxraft: .*\ufffd\[2Jowned/m);
+    expect(stderr).toMatch(/^rxraft: .*\\u001b\[2Jowned/m);
     expect(stderr).not.toContain('\u001b');
   });
 

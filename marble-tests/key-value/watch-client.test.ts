@@ -121,7 +121,7 @@ describe('a line', () => {
     const list = [{ key, value: null }, invalid];
     expect(linesOf({ type: 'changes', index: 6, changes: list }, false, true)).toEqual([
       '6 delete color',
-      '6 put \ufffd\ufffd',
+      '6 put {"base64":"/wo="}',
     ]);
     expect(linesOf({ type: 'watching', index: 6 }, false, true)).toEqual([]);
   });

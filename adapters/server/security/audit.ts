@@ -2,6 +2,7 @@
  * The audit log: a line of JSON for each change that a client has asked for, and for each request
  * that was refused because of missing rights. It has no values.
  */
+import { createHash } from 'node:crypto';
 import { ConfigError } from '../../../lib/config.js';
 import { errorMessage } from '../../errors.js';
 import type { NodeAnswer, NodeRequest } from '../../replica/protocol.js';
@@ -29,7 +30,7 @@ export interface AuditOptions {
 }
 
 /** The longest description. Clients choose the names of nodes and keys. */
-const maxLength = 200;
+const maxLength = 2048;
 
 /** The refusals of a client that are logged in a minute: it must not push out what others did. */
 const maxRefusals = 100;
@@ -55,7 +56,7 @@ export class AuditLog {
     const { name, role, address: from } = who;
     for (const what of [this.describe(request)].flat()) {
       if (outcome === 'forbidden' && !this.mayLogRefusal(name)) return;
-      this.write({ who: name, role, from, what: what.slice(0, maxLength), outcome });
+      this.write({ who: name, role, from, what: shortened(what), outcome });
     }
   }
 
@@ -104,6 +105,13 @@ export class AuditLog {
       return request.type;
     }
   }
+}
+
+/** A digest of the whole keeps different descriptions different. */
+function shortened(what: string): string {
+  if (what.length <= maxLength) return what;
+  const start = what.slice(0, maxLength).replace(/\p{Cs}$/u, '');
+  return `${start}… sha256:${createHash('sha256').update(what).digest('hex')}`;
 }
 
 /** `done`, `unknown`, or why it was refused. */
