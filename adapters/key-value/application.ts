@@ -14,6 +14,7 @@ import type {
   Applied,
   NodeView,
   Pieces,
+  RequestGate,
 } from '../replica/application.js';
 import type { Budget } from '../replica/state/budget.js';
 import { budgetNotice, fits, fullError } from '../replica/state/budget.js';
@@ -53,6 +54,8 @@ export class KeyValueApplication implements Application {
   readonly upgrade: ApplicationUpgrade = { isDone: false, awaited: [] };
   /** Null while a snapshot is being loaded. */
   loaded: Store | null = new Store();
+  /** Set by the duty `expireKeys`. */
+  gate?: RequestGate;
   /** The budget and the status use these numbers while a snapshot is being loaded. */
   private dropped = { keys: 0, bytes: 0 };
   /** What the writes may add that this node has logged, and not yet applied. */

@@ -6,6 +6,7 @@ import {
   first,
   ignoreElements,
   map,
+  merge,
   NEVER,
   repeat,
   retry,
@@ -16,6 +17,7 @@ import {
 import type { Duty } from '../replica/duties/duty.js';
 import type { NodeView } from '../replica/node-view.js';
 import type { KeyValueApplication } from './application.js';
+import { OverdueGate } from './overdue.js';
 import { encodeTransaction } from './transactions/encoding.js';
 
 export interface Deadlines {
@@ -59,11 +61,15 @@ export function atDeadlines<S>(
 export function expireKeys<S>(application: KeyValueApplication): Duty<S> {
   const { now } = application;
   const expiry = { checks: [], operations: [{ type: 'expire' }] } as const;
-  return (node) =>
-    atDeadlines(node, {
+  return (node) => {
+    const gate = new OverdueGate(application, node);
+    application.gate = gate;
+    const expiry$ = atDeadlines(node, {
       now,
       next: () => application.loaded?.nextDeadline ?? Infinity,
       onDue: () =>
         node.state.machine.dispatch({ requestId: null, command: encodeTransaction(expiry, now()) }),
     });
+    return merge(node.tracker.whileLeader(gate.resume$), expiry$);
+  };
 }

@@ -48,6 +48,17 @@ export interface ApplicationUpgrade {
   awaited: readonly NodeId[];
 }
 
+/**
+ * Lets the leader log commands of its own before a request, or delay it. The entries of earlier
+ * leaders are applied by then. Both methods may throw a DecodeError.
+ */
+export interface RequestGate {
+  /** Calls `log` with the receiver to use, or rejects `receiver`. */
+  write<T>(command: Uint8Array, receiver: Receiver<T>, log: (receiver: Receiver<T>) => void): void;
+  /** Resolves `receiver` when the query may be answered. */
+  read(query: Uint8Array, isStructured: boolean, receiver: Receiver<unknown>): void;
+}
+
 /** What an application sees of its node. */
 export interface NodeView {
   readonly recent: RecentCommands;
@@ -112,6 +123,8 @@ export interface Application {
   readonly replay?: ReplayCheck;
   /** Default: all releases can apply all its commands. */
   readonly upgrade?: ApplicationUpgrade;
+  /** Default: requests pass at once. */
+  readonly gate?: RequestGate;
   /** The number of keys, for the status of the node. */
   readonly keys?: number;
   /** The bytes of the state, for the status of the node. */

@@ -16,7 +16,7 @@ function watched(key: Uint8Array | string, value: Uint8Array | string): string {
 }
 
 function audited(keys: readonly Uint8Array[]): string[] {
-  const path = `${newFolder()}.log`;
+  const path = newFolder();
   const log = new AuditLog({ path, describe: auditLabels, onEnded: () => undefined });
   for (const key of keys) {
     const command = { type: 'delete', key, condition: null } as const;
@@ -63,7 +63,8 @@ it('a watch shows where the key ends', () => {
 });
 
 it('any text can be read back', () => {
-  const property = fc.property(fc.string({ unit: 'binary', minLength: 1 }), (text) => {
+  const unit = fc.constantFrom(...Array.from('a "\\\n\u009b\u200d\ufeff\u{e0001}ی💻'));
+  const property = fc.property(fc.string({ unit, minLength: 1 }), (text) => {
     const shown = printable(Buffer.from(text));
     expect(shown.startsWith('"') ? JSON.parse(shown) : shown).toBe(text);
   });

@@ -54,8 +54,13 @@ export class Store {
   /** When a key expires, unless its lease is renewed. 0: never. */
   deadlineOf(record: StoredRecord): number {
     const expiry = expiryOf(record);
-    const lease = expiry < 0 ? this.timers.get(leaseName(-expiry)) : null;
-    return lease === null ? expiry : expiryOf(lease);
+    return expiry < 0 ? (this.deadlineOfLease(-expiry) ?? expiry) : expiry;
+  }
+
+  /** Null: there is no such lease. */
+  deadlineOfLease(lease: number): number | null {
+    const record = this.timers.get(leaseName(lease));
+    return record && expiryOf(record);
   }
 
   /** Null: there is no such lease. */

@@ -17,7 +17,7 @@ import type {
 import { isReadOnly, limits } from './transaction.js';
 
 /** Keeps the step of a long deletion at a few milliseconds. */
-const keysPerStep = 1000;
+export const keysPerStep = 1000;
 
 type Refusal = Extract<TransactionAnswer, { type: 'leaseEnded' | 'overLimit' }>;
 

@@ -1,6 +1,6 @@
 /** The requests that only the leader answers. */
 import { first, merge } from 'rxjs';
-import type { NodeId, Term } from '../../../lib/position.js';
+import type { LogIndex, NodeId, Term } from '../../../lib/position.js';
 import type { Receiver } from '../../clock/virtual-time.js';
 import { converting } from '../../clock/virtual-time.js';
 import { ChangeRefused, NotApplied, NotLeader, Refused } from '../../errors.js';
@@ -40,7 +40,7 @@ export class LeaderRequests<S> {
       case 'barrier':
         return settle(this.barriers.commit(request), receiver);
       case 'query':
-        return requests.read(converting(receiver, () => replyTo(request, this.node)));
+        return this.query(request, receiver);
       default:
         return requests.read(
           converting<unknown, NodeAnswer>(receiver, () => {
@@ -50,13 +50,39 @@ export class LeaderRequests<S> {
     }
   }
 
+  private query(
+    request: Extract<NodeRequest, { type: 'query' }>,
+    receiver: Receiver<NodeAnswer>,
+  ): void {
+    const { gate } = this.node.options.application;
+    const { requests } = this.node.state.machine;
+    const replying = converting<unknown, NodeAnswer>(receiver, () => replyTo(request, this.node));
+    if (gate === undefined) return requests.read(replying);
+    const resolve = (): void => {
+      try {
+        // The node may have begun another term since the read was confirmed.
+        if (this.isStateBehind()) this.query(request, receiver);
+        else gate.read(request.query, request.isStructured === true, replying);
+      } catch (error) {
+        receiver.reject(error);
+      }
+    };
+    requests.read({ resolve, reject: (error) => receiver.reject(error) });
+  }
+
   private dispatch(command: LoggedCommand, receiver: Receiver<NodeAnswer>): void {
     const { application } = this.node.options;
-    const { machine } = this.node.state;
     if (application.propose) {
       return application.propose(command.command, converting(receiver, resultAnswer));
     }
-    if (this.held.length > 0 || this.isBudgetBehind()) return this.hold(command, receiver);
+    if (this.held.length > 0 || this.isStateBehind()) return this.hold(command, receiver);
+    if (application.gate === undefined) return this.log(command, receiver);
+    application.gate.write(command.command, receiver, (passed) => this.log(command, passed));
+  }
+
+  private log(command: LoggedCommand, receiver: Receiver<NodeAnswer>): void {
+    const { application } = this.node.options;
+    const { machine } = this.node.state;
     const admitted = this.admit(command, receiver);
     if (admitted === null) return;
     const answer = converting(admitted, resultAnswer);
@@ -64,18 +90,33 @@ export class LeaderRequests<S> {
     else machine.requests.dispatch(command, answer);
   }
 
-  /** The budget counts the entries of earlier leaders only when they are applied. */
-  private isBudgetBehind(): boolean {
+  /** The budget and the gate see the entries of earlier leaders only when they are applied. */
+  private isStateBehind(): boolean {
     const { core, state, options, tracker } = this.node;
     if (this.caughtUpTerm === tracker.current.term) return false;
     const { log } = core.node;
     const next = state.machine.appliedIndex + 1;
     const { term, index } = log.lastPosition;
     if (next <= index && !log.contains({ term, index: next })) {
-      return Number.isFinite(options.application.budget?.maxBytes);
+      const { gate, budget } = options.application;
+      return (
+        Number.isFinite(budget?.maxBytes) ||
+        (gate !== undefined && this.mayHaveEarlierCommands(next))
+      );
     }
     this.caughtUpTerm = term;
     return false;
+  }
+
+  /** Whether earlier leaders left more from this index on than starts of terms and the members. */
+  private mayHaveEarlierCommands(from: LogIndex): boolean {
+    const { log } = this.node.core.node;
+    for (let index = from; ; index += 1) {
+      const [before, own] = [log.positionAt(index - 1), log.positionAt(index)];
+      if (before === null || own === null) return true;
+      if (own.term === log.lastPosition.term) return false;
+      if (own.term === before.term && log.configAt(index) === log.configAt(index - 1)) return true;
+    }
   }
 
   private hold(command: LoggedCommand, receiver: Receiver<NodeAnswer>): void {
@@ -83,7 +124,7 @@ export class LeaderRequests<S> {
     const { applied$, leader$ } = this.node.tracker;
     const leads = (): boolean => leader$.value === this.node.options.id;
     merge(applied$, leader$)
-      .pipe(first(() => !leads() || !this.isBudgetBehind(), null))
+      .pipe(first(() => !leads() || !this.isStateBehind(), null))
       .subscribe(() => {
         for (const [each, waiting] of this.held.splice(0)) {
           try {
