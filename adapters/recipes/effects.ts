@@ -5,6 +5,7 @@
 import type { CommandPosition } from '../state-machine/options.js';
 import { requireOutcome } from '../state-machine/options.js';
 import { noteInnerReducers } from '../state-machine/purity.js';
+import { viewOf, viewOfFields, views } from '../state-machine/views.js';
 import type { ReplicaPart, Slice } from './slices.js';
 import type { Leadership } from './while-leader.js';
 import { whileLeader } from './while-leader.js';
@@ -59,6 +60,7 @@ export function withEffects<State, Command, Result>(
     },
   };
   noteInnerReducers(wrapped.reducer, [slice.reducer, hasEffect]);
+  views.set(wrapped.reducer, viewOfFields({ state: slice }, viewOf));
   return wrapped;
 }
 

@@ -26,7 +26,9 @@ import {
   timer,
 } from 'rxjs';
 import { inBackground } from '../clock/diagram-end.js';
+import { wholeState } from '../state-machine/views.js';
 import type { HeldLock, LockCommand, LockResult, Locks } from './locks.js';
+import { entryOf } from './removal.js';
 import type { ReplicaPart } from './slices.js';
 
 type Node = ReplicaPart<Locks, LockCommand, LockResult>;
@@ -37,6 +39,10 @@ const turnMs = 2000;
 
 const prefix = 'rxraft:waiting:';
 
+export function isTicket(name: string): boolean {
+  return name.startsWith(prefix);
+}
+
 /** All waiters share one pass over each state. */
 const firstTickets = new WeakMap<Locks, Map<string, Ticket>>();
 
@@ -45,7 +51,7 @@ function firstTicket(state: Locks, queue: string): Ticket | undefined {
   if (known !== undefined) return known.get(queue);
   const first = new Map<string, Ticket>();
   for (const [name, held] of Object.entries(state)) {
-    if (!name.startsWith(prefix)) continue;
+    if (!isTicket(name)) continue;
     const key = name.slice(0, name.lastIndexOf('\n'));
     if (held.token < (first.get(key)?.token ?? Infinity)) first.set(key, { ...held, name });
   }
@@ -66,11 +72,11 @@ export function turns(
   const queue = prefix + name;
   const ticket = `${queue}\n${JSON.stringify(owner)}`;
   const first$ = r.select(
-    (state) => firstTicket(state, queue),
+    (state) => firstTicket(wholeState(state), queue),
     (a, b) => a?.token === b?.token,
   );
   const removed$ = r
-    .select((state) => Object.hasOwn(state, ticket))
+    .select((state) => Object.hasOwn(wholeState(state), ticket))
     .pipe(
       pairwise(),
       filter(([wasHeld]) => wasHeld),
@@ -100,7 +106,7 @@ export function turns(
 /** Emits 0 for a free lock, null during the lease of another owner, and `renewed` after it. */
 function availability(r: Node, name: string, owner: string): Observable<number | 'own' | null> {
   const holder$ = r.select(
-    (state) => (Object.hasOwn(state, name) ? state[name] : undefined),
+    (state) => entryOf(wholeState(state), name),
     (a, b) => a?.renewed === b?.renewed,
   );
   return holder$.pipe(

@@ -1,11 +1,12 @@
 /** Removes the locks and tickets of crashed owners, whose names may never be requested again. */
 import { catchError, concatMap, defer, EMPTY, from } from 'rxjs';
+import { wholeState } from '../state-machine/views.js';
 import type { LockCommand, LockResult, Locks } from './locks.js';
 import type { ReplicaPart } from './slices.js';
 import { pathOf } from './slices.js';
 
 const sweepEveryMs = 60_000;
-const owner = 'rxraft:sweep';
+export const sweepOwner = 'rxraft:sweep';
 
 interface Sweep {
   readonly at: number;
@@ -23,14 +24,16 @@ export function sweepIfDue(r: ReplicaPart<Locks, LockCommand, LockResult>): void
   const last = sweeps.get(path);
   const at = r.scheduler.now();
   if (last !== undefined && at - last.at < sweepEveryMs) return;
-  const all = Object.entries(r.state);
+  const all = Object.entries(wholeState(r.state));
   const since = (renewed: number): number => last?.seenAt.get(renewed) ?? at;
   const seenAt = new Map(all.map(([, { renewed }]) => [renewed, since(renewed)]));
   lastSweeps.set(r.status$, sweeps.set(path, { at, seenAt }));
   from(all.filter(([, { renewed, forMs }]) => at - since(renewed) > forMs))
     .pipe(
       concatMap(([name, { renewed: expired }]) =>
-        defer(() => r.dispatch({ type: 'acquire', name, owner, forMs: 1, expired })).pipe(
+        defer(() =>
+          r.dispatch({ type: 'acquire', name, owner: sweepOwner, forMs: 1, expired }),
+        ).pipe(
           concatMap((token) =>
             token === null ? EMPTY : r.dispatch({ type: 'release', name, token }),
           ),

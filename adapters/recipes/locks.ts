@@ -6,18 +6,22 @@
  * expired lock names the last renewal, and is refused if the holder has renewed the lock since.
  */
 import { ConfigError } from '../../lib/config.js';
+import { currentContext, keepContext } from '../clock/async-context.js';
 import { inBackground } from '../clock/diagram-end.js';
 import { maxDelayMs } from '../clock/turn-scheduler.js';
 import { withPurpose } from '../replica/requests/purpose.js';
 import { commandsPerEntry } from '../state-machine/options.js';
 import { fieldsOf, oldFormats } from '../state-machine/old-format.js';
+import { views, viewWithout } from '../state-machine/views.js';
 import { lockHolders } from './lock-holders.js';
-import { turns } from './lock-queue.js';
-import { sweepIfDue } from './lock-sweep.js';
+import type { LockRequest } from './lock-nesting.js';
+import { holdWithin, workWithin } from './lock-nesting.js';
+import { isTicket, turns } from './lock-queue.js';
+import { sweepIfDue, sweepOwner } from './lock-sweep.js';
 import type { ReplicaPart, Slice } from './slices.js';
 import { pathOf, requireStorableName } from './slices.js';
 import { cancellable, endOf } from './while-leader.js';
-import type { Observable, ObservableInput } from 'rxjs';
+import type { Observable, ObservableInput, ObservableNotification } from 'rxjs';
 import {
   EMPTY,
   catchError,
@@ -96,6 +100,9 @@ oldFormats.set(locks.reducer, {
   command: (command) => 'now' in fieldsOf(command),
 });
 
+const onlyHeld = viewWithout((name, { owner }) => isTicket(name) || owner === sweepOwner);
+views.set(locks.reducer, onlyHeld).set(locks.initialState, onlyHeld);
+
 /** A longer timer would fire at once. */
 const isLease = (ms: number): boolean => Number.isFinite(ms) && ms > 0 && ms <= maxDelayMs;
 
@@ -115,7 +122,7 @@ export interface LockOptions {
   /**
    * Identifies the holder. Subscriptions with the same owner on one replica hold the lock together,
    * and the last one releases it. Default: subscriptions hold the lock one after the other, under
-   * the id of the node. So work under a lock must not wait for the same lock.
+   * the id of the node. Those that the work of `whileLocked` starts share its lock.
    */
   readonly owner?: string;
   /**
@@ -140,6 +147,10 @@ export interface LockLease {
  * an Observable is unsubscribed, and the `signal` of an async function is aborted. It starts again
  * as soon as this node has the lock again.
  *
+ * The work may take the same lock again: that call gets its token. Browsers recognize such a call
+ * only before the first `await`. There, a call without an `owner` errors with a NotApplied if the
+ * work that ran on this node at its start still runs after `leaseMs`.
+ *
  * A process can be suspended, and act for a moment after another one has got the lock. Pass the
  * token to what the lock protects, and refuse a token there that is lower than one seen before.
  *
@@ -156,15 +167,18 @@ export function whileLocked<T>(
   work: (lease: LockLease) => ObservableInput<T>,
   options: LockOptions = {},
 ): Observable<T> {
-  return lock(r, name, options).pipe(
-    switchMap((token) => cancellable((signal) => work({ token, signal })).pipe(materialize())),
+  const request = requestOf(r, name, options);
+  const start = (token: number): Observable<ObservableNotification<T>> =>
+    cancellable((signal) => work({ token, signal })).pipe(materialize());
+  const attempts$ = defer(() => workWithin(currentContext(), request, start)).pipe(
+    // Each attempt begins in the context of the subscriber.
+    keepContext,
     retry({
       delay: (error: unknown) => (error instanceof LockLost ? of(null) : throwError(() => error)),
     }),
-    // Completes with the work, or with the node.
-    dematerialize(),
-    takeUntil(endOf(r)),
   );
+  // Completes with the work, or with the node.
+  return attempts$.pipe(dematerialize(), takeUntil(endOf(r)));
 }
 
 /**
@@ -182,6 +196,15 @@ export function lock(
   name: string,
   options: LockOptions = {},
 ): Observable<number> {
+  const request = requestOf(r, name, options);
+  return defer(() => holdWithin(currentContext(), request)).pipe(takeUntil(endOf(r)), keepContext);
+}
+
+function requestOf(
+  r: ReplicaPart<Locks, LockCommand, LockResult>,
+  name: string,
+  options: LockOptions,
+): LockRequest {
   const { owner = r.id, leaseMs: forMs = 10_000 } = options;
   if (!isLease(forMs)) {
     throw new ConfigError('leaseMs', `must be above 0 and at most ${maxDelayMs}, not ${forMs}`);
@@ -190,7 +213,12 @@ export function lock(
     hold(r, { name: ticket, owner, forMs, isShared: true }, of(0)).pipe(retry());
   const turn$ = turns(r, name, owner, holdTicket);
   const isShared = options.owner !== undefined;
-  return hold(r, { name, owner, forMs, isShared }, turn$).pipe(takeUntil(endOf(r)));
+  const held$ = hold(r, { name, owner, forMs, isShared }, turn$).pipe(takeUntil(endOf(r)));
+  return { node: r, name, key: keyOf(r, owner, name), forMs, isShared, held$ };
+}
+
+function keyOf(r: { readonly state$: object }, owner: string, name: string): string {
+  return JSON.stringify([...pathOf(r), owner, name]);
 }
 
 interface Claim extends Pick<HeldLock, 'owner' | 'forMs'> {
@@ -205,7 +233,7 @@ function hold(
   turn$: Observable<number | null>,
 ): Observable<number> {
   const scheduler = inBackground(r.scheduler, 2 * forMs);
-  const key = JSON.stringify([...pathOf(r), owner, name]);
+  const key = keyOf(r, owner, name);
   const held$ = defer(() => {
     const used = highestTokens.get(r.status$) ?? 0;
     let token: number | null = null;

@@ -5,6 +5,7 @@ import type { CommandPosition, Reducer } from '../state-machine/options.js';
 import { requireOutcome } from '../state-machine/options.js';
 import { fieldsOf, hasOldFormat, oldFormats } from '../state-machine/old-format.js';
 import { noteInnerReducers } from '../state-machine/purity.js';
+import { viewOf, viewOfFields, views } from '../state-machine/views.js';
 
 /** A reducer with its initial state: options of `replica`. */
 export interface Slice<State, Command, Result> {
@@ -90,6 +91,7 @@ export function slices<S extends Slices>(
       return reducer !== undefined && hasOldFormat(reducer, 'command', command);
     },
   });
+  views.set(combined.reducer, viewOfFields(parts, viewOf));
   return combined;
 }
 

@@ -5,6 +5,7 @@
  */
 import { asyncScheduler, BehaviorSubject, defer, filter, map, merge, pipe, take } from 'rxjs';
 import { ConfigError } from '../../lib/config.js';
+import { keepContext } from '../clock/async-context.js';
 import { converting, promiseOf } from '../clock/virtual-time.js';
 import { checksumOf } from '../codec/checksum.js';
 import { findImmutable } from '../codec/immutable.js';
@@ -186,6 +187,7 @@ export function replicaOn<State, Command, Result, S>(
   const state$ = current$.pipe(
     filter((state) => state !== notLoaded),
     map(() => application.state),
+    keepContext,
   );
   const encoded = (command: Command): Uint8Array => {
     let bytes: Uint8Array;

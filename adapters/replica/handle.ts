@@ -1,6 +1,7 @@
 /** What a program can do with its node, whatever that replicates. */
 import type { Observable } from 'rxjs';
 import { distinctUntilChanged, map } from 'rxjs';
+import { keepContext } from '../clock/async-context.js';
 import { promiseOf } from '../clock/virtual-time.js';
 import { errorMessage, NotApplied } from '../errors.js';
 import type { Replica } from './options.js';
@@ -35,7 +36,7 @@ export function handleOf<S>(node: ReplicaNode<S>, ended: Promise<void> = node.en
     role$: part(status$, ({ role }) => role),
     leader$: part(status$, ({ leaderId }) => leaderId),
     isLeader$: part(status$, ({ role, priority }) => role === 'leader' && priority !== 0),
-    status$: status$.asObservable(),
+    status$: keepContext(status$),
     changeVoters: async (voters) => {
       const fault = validateVoters(voters);
       if (fault !== null) throw new NotApplied(fault);
@@ -49,5 +50,5 @@ export function handleOf<S>(node: ReplicaNode<S>, ended: Promise<void> = node.en
 }
 
 function part<T, Part>(source$: Observable<T>, selector: (value: T) => Part): Observable<Part> {
-  return source$.pipe(map(selector), distinctUntilChanged());
+  return source$.pipe(map(selector), distinctUntilChanged(), keepContext);
 }

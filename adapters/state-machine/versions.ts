@@ -9,6 +9,8 @@ import { errorMessage, ReducerVersionError } from '../errors.js';
 import { hasOldFormat, oldFormatAdvice } from './old-format.js';
 import type { CommandPosition, Reducer } from './options.js';
 import { requireReducer } from './options.js';
+import type { View } from './views.js';
+import { viewOf } from './views.js';
 
 /** A reducer, and those that it replaces. */
 export interface VersionedReducer<State, Command, Result> {
@@ -80,6 +82,7 @@ export class VersionedState<State, Command, Result> {
   /** Why the newest version can't be activated, as the leader has found out. Else null. */
   fault: string | null = null;
   private readonly versions = new Map<number, PreviousReducer>();
+  private readonly view: View;
   private held: { readonly state: unknown; readonly active: number } | null = null;
   private lastMigrated: { readonly from: unknown; readonly state: State } | null = null;
 
@@ -99,6 +102,7 @@ export class VersionedState<State, Command, Result> {
       const text = `it is ${version}, but must be higher than the number of versions in previous`;
       throw new ConfigError('version', text);
     }
+    this.view = viewOf(options) ?? ((state) => state);
     this.newest = version;
     this.oldest = number;
     this.logged = number === 1 ? 1 : 0;
@@ -132,11 +136,11 @@ export class VersionedState<State, Command, Result> {
   migrated(): State {
     const { newest } = this;
     const { active, state } = this.held ?? this;
-    if (active === newest) return state as State;
+    if (active === newest) return this.view(state) as State;
     if (this.lastMigrated === null || this.lastMigrated.from !== state) {
       this.lastMigrated = { from: state, state: this.migrate(state, active, newest) as State };
     }
-    return this.lastMigrated.state;
+    return this.view(this.lastMigrated.state) as State;
   }
 
   /** For the status of the node. */
