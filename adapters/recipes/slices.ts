@@ -20,7 +20,7 @@ export interface SliceCommand<Name extends string = string> {
 }
 
 /** A slice of any types. */
-interface AnySlice {
+export interface AnySlice {
   readonly reducer: (
     state: never,
     command: never,
