@@ -1,5 +1,5 @@
 /** Tells code which work has started it, also after an `await` or a timer. */
-import { Observable, takeWhile } from 'rxjs';
+import { Observable, Subject, takeUntil } from 'rxjs';
 
 /** The pieces of work that enclose the running code, innermost first. */
 export type Context = readonly object[];
@@ -34,8 +34,10 @@ export function runInContext<T>(context: Context, run: () => T): T {
 export function keepContext<T>(source$: Observable<T>): Observable<T> {
   return new Observable((subscriber) => {
     const context = currentContext();
-    // `takeWhile` stops a synchronous source, whose subscription is not returned yet.
-    return source$.pipe(takeWhile(() => !subscriber.closed)).subscribe({
+    // Also stops a synchronous source, whose subscription is not returned yet.
+    const closed$ = new Subject<void>();
+    subscriber.add(() => closed$.next());
+    source$.pipe(takeUntil(closed$)).subscribe({
       next: (value) => runInContext(context, () => subscriber.next(value)),
       error: (error: unknown) => runInContext(context, () => subscriber.error(error)),
       complete: () => runInContext(context, () => subscriber.complete()),

@@ -197,7 +197,7 @@ export function lock(
   options: LockOptions = {},
 ): Observable<number> {
   const request = requestOf(r, name, options);
-  return defer(() => holdWithin(currentContext(), request)).pipe(takeUntil(endOf(r)), keepContext);
+  return defer(() => holdWithin(currentContext(), request)).pipe(keepContext, takeUntil(endOf(r)));
 }
 
 function requestOf(

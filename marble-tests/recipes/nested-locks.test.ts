@@ -12,7 +12,7 @@ const tokenOf = ({ token }: LockLease) => of(token);
 
 function start({ locks, whileLocked } = recipes, hasRealTimers = false) {
   if (!hasRealTimers) vi.useFakeTimers();
-  const cluster = new ReplicaCluster(locks, hasRealTimers ? { ids: ['a'] } : {});
+  const cluster = new ReplicaCluster({ ...locks, ...(hasRealTimers && { ids: ['a'] }) });
   onTestFinished(async () => {
     await (hasRealTimers ? cluster.stop() : settled(cluster.stop()));
     vi.useRealTimers();
