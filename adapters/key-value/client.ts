@@ -9,6 +9,7 @@ import { askStore, settleWith } from './ask.js';
 import type { KeyValueStore } from './client-types.js';
 import type { Transport } from './methods.js';
 import { storeMethods } from './methods.js';
+import type { Request } from './protocol.js';
 import type { KeyValueCodecs } from './transactions/typed.js';
 import { watchThroughReconnects } from './watch-client.js';
 
@@ -72,6 +73,11 @@ export function keyValueClient(
   return storeMethods(connected(urls, { ...options, dialer: webDialer(urls, options) }), options);
 }
 
+/** A read may wait, and a codec may return bytes that the caller changes meanwhile. */
+function withOwnKey(request: Request): Request {
+  return request.type === 'get' ? { ...request, key: new Uint8Array(request.key) } : request;
+}
+
 function connected(urls: readonly string[], options: ClientSettings): Transport {
   const { reconnectDelayMs = { minimum: 50, maximum: 1000 }, random = Math.random } = options;
   const { dialer, connectTimeoutMs } = options;
@@ -79,7 +85,8 @@ function connected(urls: readonly string[], options: ClientSettings): Transport 
   const closed$ = new AsyncSubject<void>();
   return {
     scheduler: currentScheduler(),
-    ask: (request, receiver) => settleWith(askStore(calls, request), receiver),
+    ask: (request, receiver) =>
+      settleWith(askStore(calls, 'keys' in options ? withOwnKey(request) : request), receiver),
     watch$: (request) =>
       watchThroughReconnects({
         ...{ ...request, urls, dialer, connectTimeoutMs, timeoutMs: Infinity },

@@ -20,8 +20,8 @@ type TextStore = Pick<
 const requestsAtOnce = 24;
 
 /**
- * Takes the addresses of the nodes, or a client or node whose keys and values are text. Each
- * namespace needs its own adapter, and adapters can share a client.
+ * Takes the addresses of the nodes, or a client or node whose keys and values are text. Give each
+ * namespace its own adapter: a shared one can't `clear`. Adapters can share a client.
  *
  *     const cache = new Keyv({ store: new KeyvRxraft(['127.0.0.1:7101', '127.0.0.1:7102']) });
  */
@@ -35,7 +35,8 @@ export class KeyvRxraft {
   private ownNamespace: string | undefined;
   /** A Keyv that takes the adapter calls `on`, and then sets the namespace. */
   private isAttaching = false;
-  private keyvCount = 0;
+  private isShared = false;
+  private readonly keyvs: { namespace: string | undefined }[] = [];
 
   constructor(nodes: string | readonly string[] | TextStore, options: KeyvRxraftOptions = {}) {
     const { prefix = 'keyv/', ...rest } = options;
@@ -48,21 +49,24 @@ export class KeyvRxraft {
     else this.store = this.ownClient = keyValueClient(given, { webSocket: WebSocket, ...rest });
   }
 
-  /** Set by Keyv. Throws a TypeError if that would change the namespace of another Keyv. */
+  /** Set by Keyv. Undefined while Keyvs with different namespaces share the adapter. */
   get namespace(): string | undefined {
-    return this.ownNamespace;
+    return this.isShared ? undefined : this.ownNamespace;
   }
 
   set namespace(namespace: string | undefined) {
-    const keyvCount = this.keyvCount + (this.isAttaching ? 1 : 0);
+    const [first, second] = this.keyvs;
+    if (this.isAttaching) {
+      const keyv = { namespace };
+      this.keyvs.push(keyv);
+      this.isShared ||= first !== undefined && namespace !== this.ownNamespace;
+      // Keyv 5 binds the method now. Later it passes the adapter's namespace, not its own.
+      const prototype = Object.getPrototypeOf(this) as KeyvRxraft;
+      this.iterator = () => prototype.iterator.call(this, keyv.namespace);
+    } else if (second === undefined) {
+      if (first !== undefined) first.namespace = namespace;
+    } else if (namespace !== this.ownNamespace) throw sharingError('changes its namespace');
     this.isAttaching = false;
-    if (keyvCount > 1 && namespace !== this.ownNamespace) {
-      throw new TypeError(
-        `another Keyv uses this adapter for the namespace "${this.ownNamespace ?? ''}": give ` +
-          `"${namespace ?? ''}" its own KeyvRxraft. Adapters can share one keyValueClient`,
-      );
-    }
-    this.keyvCount = keyvCount;
     this.ownNamespace = namespace;
   }
 
@@ -79,19 +83,22 @@ export class KeyvRxraft {
   /** `ttl` is in milliseconds. 0: the key does not expire. */
   async set(key: string, value: string, ttl = 0): Promise<boolean> {
     const ttlMs = ttl === 0 || ttl > limits.ttlMs ? undefined : ttl;
-    if (ttl < 0) await this.delete(key);
-    else await this.store.put(this.stored(key), value, { ttlMs });
+    const [place, former] = this.placesOf(key);
+    if (ttl < 0) await this.store.delete(place);
+    else await this.store.put(place, value, { ttlMs });
+    if (former !== undefined) await this.store.delete(former);
     return true;
   }
 
   /** Keyv hides an expired value from `get` only, and the leader deletes it a little later. */
   async has(key: string): Promise<boolean> {
-    const entry = await this.store.getEntry(this.stored(key));
+    const entry = await this.find(key, (place) => this.store.getEntry(place));
     return entry !== undefined && (entry.expiresAt ?? Infinity) > Date.now();
   }
 
   async delete(key: string): Promise<boolean> {
-    return (await this.store.delete(this.stored(key))) === 'done';
+    const deletions = this.placesOf(key).map((place) => this.store.delete(place));
+    return (await Promise.all(deletions)).includes('done');
   }
 
   async getMany<Value = string>(keys: readonly string[]): Promise<(Value | undefined)[]> {
@@ -138,15 +145,23 @@ export class KeyvRxraft {
 
   /** Deletes the keys of this namespace. */
   async clear(): Promise<void> {
-    await this.store.deleteRange({ prefix: this.stored('') });
+    if (this.isShared) throw sharingError('calls clear');
+    await this.store.deleteRange({ prefix: this.prefixOf(this.ownNamespace) });
   }
 
-  async *iterator(): AsyncGenerator<[key: string, value: string], void> {
-    const prefix = this.stored('');
-    for (let cursor: string | null | undefined; cursor !== null;) {
-      const page = await this.store.list({ prefix, cursor });
-      for (const { key, value } of page.entries) yield [key.slice(prefix.length), value];
-      cursor = page.cursor;
+  async *iterator(
+    namespace = this.ownNamespace,
+  ): AsyncGenerator<[key: string, value: string], void> {
+    for (const each of new Set([namespace, this.ownNamespace])) {
+      const prefix = this.prefixOf(each);
+      for (let cursor: string | null | undefined; cursor !== null;) {
+        const page = await this.store.list({ prefix, cursor });
+        for (const entry of page.entries) {
+          const key = entry.key.slice(prefix.length);
+          if (this.namespaceOf(key) === namespace) yield [key, entry.value];
+        }
+        cursor = page.cursor;
+      }
     }
   }
 
@@ -170,13 +185,52 @@ export class KeyvRxraft {
   }
 
   private read<Value>(key: string): Promise<Value | undefined> {
-    return this.store.get(this.stored(key)) as Promise<Value | undefined>;
+    return this.find(key, (place) => this.store.get(place)) as Promise<Value | undefined>;
+  }
+
+  private async find<T>(
+    key: string,
+    read: (place: string) => Promise<T | undefined>,
+  ): Promise<T | undefined> {
+    const [place, former] = this.placesOf(key);
+    if (former === undefined) return read(place);
+    // In this order, a key that `set` moves meanwhile is found.
+    const old = await read(former);
+    return (await read(place)) ?? old;
+  }
+
+  /** A shared adapter of release 0.3 stored all keys under its last namespace. */
+  private placesOf(key: string): [string] | [place: string, former: string] {
+    const namespace = this.namespaceOf(key);
+    const place = this.prefixOf(namespace) + key;
+    return namespace === this.ownNamespace
+      ? [place]
+      : [place, this.prefixOf(this.ownNamespace) + key];
+  }
+
+  /** Keyv 5 begins each key with its namespace. The longest one that fits counts. */
+  private namespaceOf(key: string): string | undefined {
+    if (!this.isShared) return this.ownNamespace;
+    const names = this.keyvs.map(({ namespace = '' }) => namespace);
+    const found = names
+      .filter((name) => key.startsWith(`${name}:`))
+      .sort()
+      .at(-1);
+    if (found === undefined) throw sharingError('owns a key without a prefix');
+    return found;
   }
 
   /** The escaping keeps the namespace `a/b` out of `a`. */
-  private stored(key: string): string {
-    return `${this.prefix}${encodeURIComponent(this.namespace ?? '')}/${key}`;
+  private prefixOf(namespace = ''): string {
+    return `${this.prefix}${encodeURIComponent(namespace)}/`;
   }
+}
+
+function sharingError(action: string): TypeError {
+  return new TypeError(
+    `several Keyvs share this adapter, and it can't tell which one ${action}: give each ` +
+      'namespace its own KeyvRxraft. Adapters can share one keyValueClient',
+  );
 }
 
 async function inGroups<T, R>(items: readonly T[], run: (item: T) => Promise<R>): Promise<R[]> {

@@ -133,8 +133,7 @@ export function toNodeRequest(request: Request): NodeRequest {
         command: encodeCommand(request.command),
       };
     case 'get':
-      // A copy: the request may wait, while the caller changes the bytes of its key.
-      return { type: 'query', query: new Uint8Array(request.key), stale: request.stale };
+      return { type: 'query', query: request.key, stale: request.stale };
     case 'transaction': {
       const bytes = encodeTransaction(request.transaction);
       return isReadOnly(request.transaction)

@@ -4,6 +4,7 @@
  */
 import keyvTestSuite, { keyvIteratorTests } from '@keyv/test-suite';
 import { Keyv } from 'keyv';
+import { from, lastValueFrom, toArray } from 'rxjs';
 import * as vitest from 'vitest';
 import { afterAll, describe, expect, it } from 'vitest';
 import { WebSocket } from 'ws';
@@ -111,7 +112,41 @@ it('lets a Keyv change its namespace, but not that of another Keyv', async () =>
   const keyv = new Keyv(store);
   keyv.namespace = 'sessions';
   await keyv.set('a', 1);
-  expect(() => new Keyv(store, { namespace: 'cache' })).toThrow('give "cache" its own KeyvRxraft');
   expect(await new Keyv(store, { namespace: 'sessions' }).get('a')).toBe(1);
   expect(() => (keyv.namespace = 'cache')).toThrow(TypeError);
+});
+
+describe('an adapter in two namespaces', () => {
+  const entriesOf = (keyv: Keyv): Promise<unknown[]> =>
+    lastValueFrom(from(keyv.iterator?.(undefined) ?? []).pipe(toArray()));
+  const sharing = (prefix: string, useKeyPrefix = true): ((namespace: string) => Keyv) => {
+    const store = new KeyvRxraft(client, { prefix });
+    return (namespace) => new Keyv(store, { namespace, useKeyPrefix, throwOnErrors: true });
+  };
+
+  it('keeps them apart, and refuses to clear', async () => {
+    const open = sharing('apart/');
+    const cache = open('cache');
+    await cache.set('a', 1);
+    const sessions = open('sessions');
+    await sessions.set('a', 2);
+    await expect(cache.clear()).rejects.toThrow('give each namespace its own KeyvRxraft');
+    expect([await cache.get('a'), await sessions.get('a')]).toEqual([1, 2]);
+    expect([await entriesOf(cache), await entriesOf(sessions)]).toEqual([[['a', 1]], [['a', 2]]]);
+  });
+
+  it('refuses keys that do not name their namespace', async () => {
+    const [cache] = ['cache', 'sessions'].map(sharing('bare/', false));
+    await expect(cache?.set('a', 1)).rejects.toThrow('a key without a prefix');
+  });
+
+  it('finds the keys that release 0.3 stored under the last namespace', async () => {
+    for (const key of 'abc') await client.put(`old/sessions/cache:${key}`, '{"value":1}');
+    const open = sharing('old/');
+    const [cache, sessions] = [open('cache'), open('sessions')];
+    await cache.set('a', 2);
+    expect([await cache.delete('b'), await cache.get('c')]).toEqual([true, 1]);
+    expect((await entriesOf(cache)).join(' ')).toBe('a,2 c,1');
+    expect(await entriesOf(sessions)).toEqual([]);
+  });
 });
