@@ -45,7 +45,11 @@ function headingsOf(page: string): string[] {
 }
 
 it('README.md fits on one page', () => {
-  expect(read('README.md').split('\n').length).toBeLessThan(200);
+  expect(read('README.md').split('\n').length).toBeLessThan(135);
+});
+
+it('docs/BROWSERS.md quotes the relay as it is', () => {
+  expect(read('docs/BROWSERS.md')).toContain(read('examples/tabs/relay.mjs'));
 });
 
 it('README.md links to each page of the manual', () => {

@@ -1,9 +1,22 @@
 /** The example `tabs` in real tabs, which are closed, reloaded and suspended. */
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
-import { context } from 'esbuild';
+import { build, context } from 'esbuild';
 import type { Browser, BrowserContext, Page } from 'playwright';
 import { chromium as engine } from 'playwright';
-import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import {
+  afterAll,
+  afterEach,
+  beforeAll,
+  beforeEach,
+  describe,
+  expect,
+  it,
+  onTestFinished,
+} from 'vitest';
+import { freeAddresses } from '../free-addresses.js';
+import { Snippets } from '../snippets.js';
 import { chromium } from './chromium.js';
 
 const folder = fileURLToPath(new URL('../../examples/tabs', import.meta.url));
@@ -157,5 +170,81 @@ describe('three tabs', () => {
     await session.send('Debugger.disable');
     expect(await leaderOf(pages)).toBe(second);
     await expect.poll(() => sums(pages)).toEqual([after, after, after]);
+  });
+});
+
+describe('pages that share no storage', () => {
+  let port = '';
+  beforeEach(async () => {
+    port = (await freeAddresses(1))[0]?.split(':')[1] ?? '';
+  });
+
+  function startRelay() {
+    const relay = spawn(process.execPath, [`${folder}/relay.mjs`, port, new URL(address).origin]);
+    onTestFinished(() => void relay.kill());
+    return relay;
+  }
+
+  async function newPage(): Promise<Page> {
+    const own = await browser.newContext();
+    onTestFinished(() => own.close());
+    return own.newPage();
+  }
+
+  /** A page that runs a program of the documents. Its exports are in `program`. */
+  async function pageWith(contents: string): Promise<Page> {
+    const stdin = { contents, resolveDir: folder, loader: 'ts' } as const;
+    const bundle = await build({ stdin, bundle: true, write: false, globalName: 'program' });
+    const page = await newPage();
+    await page.goto(`${address}?relay`);
+    await page.addScriptTag({ content: bundle.outputFiles[0]?.text ?? '' });
+    return page;
+  }
+
+  it('agree through a relay: after a snapshot, a closed leader and a restart', async () => {
+    const relay = startRelay();
+    const [a, b, c] = [await newPage(), await newPage(), await newPage()];
+    const join = (page: Page, id: string) => page.goto(`${address}?relay=${port}&node=${id}`);
+    await Promise.all([join(a, 'a'), join(b, 'b')]);
+    let sum = 0;
+    while (sum < 15) sum = await addInEach([a, b]);
+    // A running node keeps recent entries in memory, and would send those.
+    await Promise.all([a.reload(), b.reload()]);
+    let frames = '';
+    c.on('websocket', (socket) =>
+      socket.on('framereceived', ({ payload }) => {
+        frames += Buffer.from(String(payload).split(' ')[6] ?? '', 'base64').toString();
+      }),
+    );
+    await join(c, 'c');
+    await expect.poll(() => sums([a, b, c])).toEqual([sum, sum, sum]);
+    expect(frames).toContain('snapshot');
+
+    const first = await leaderOf([a, b, c]);
+    await first.close();
+    relay.kill('SIGKILL');
+    await once(relay, 'exit');
+    startRelay();
+    const rest = [a, b, c].filter((page) => page !== first);
+    const second = await leaderOf(rest);
+    const after = await addInEach(rest.filter((page) => page !== second));
+    expect(after).toBeGreaterThan(sum);
+    await expect.poll(() => sums(rest)).toEqual([after, after]);
+  });
+
+  it('run the operator of the README', async () => {
+    startRelay();
+    const [program = ''] = new Snippets('README.md', 'readme').programs;
+    const join = async (id: string) => {
+      const page = await pageWith(program);
+      const joined = `program.join('${id}', 'ws://127.0.0.1:${port}')`;
+      await page.evaluate(`${joined}.then((counter) => void (window.counter = counter))`);
+      return page;
+    };
+    const pages = [await join('a'), await join('b')];
+    const dispatch = () => Promise.any(pages.map((page) => page.evaluate('counter.dispatch(7)')));
+    await expect.poll(dispatch).toBeGreaterThanOrEqual(7);
+    const late = await join('c');
+    await expect.poll(() => late.evaluate('counter.state')).toBeGreaterThanOrEqual(7);
   });
 });

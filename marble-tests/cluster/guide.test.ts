@@ -19,7 +19,7 @@ const pages = [
   'CLIENTS',
   'KEY-VALUE',
   'BROWSERS',
-  'ADAPTERS',
+  'OPERATOR',
 ];
 const guide = new Snippets(
   pages.map((page) => `docs/${page}.md`),
@@ -44,8 +44,8 @@ afterAll(async () => {
   await cleanUp();
 });
 
-it('has twelve programs that compile', () => {
-  expect(guide.programs).toHaveLength(12);
+it('has eighteen programs that compile', () => {
+  expect(guide.programs).toHaveLength(18);
   expect(guide.compileErrors()).toEqual([]);
 });
 

@@ -1,0 +1,97 @@
+/** Runs docs/OPERATOR.md. `cluster/guide.test.ts` compiles it, and runs its last program. */
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { firstValueFrom, interval, map, Subject, timer, toArray, zip, type Observable } from 'rxjs';
+import { afterAll, describe, expect, it } from 'vitest';
+import { clock } from '../../adapters/clock/clock.js';
+import { textCodec } from '../../adapters/codec/index.js';
+import type { PeerChannel } from '../../adapters/network/channel/channel-network.js';
+import { channelNetwork } from '../../adapters/network/channel/channel-network.js';
+import { memoryNetwork } from '../../adapters/network/memory-network.js';
+import { stateMachine } from '../../adapters/state-machine/state-machine.js';
+import type { Store } from '../../adapters/storage/index.js';
+import { memoryStore } from '../../adapters/storage/memory-store.js';
+import { networkAcceptance, storageAcceptance } from '../../adapters/testing/index.js';
+import type { Adapters } from '../../lib/index.js';
+import { Snippets } from '../snippets.js';
+
+const page = new Snippets('docs/OPERATOR.md', 'operator');
+const [bare = '', compose = '', diagram = '', store = '', network = ''] = page.programs;
+
+afterAll(() => page.remove());
+
+it('replicates a command without streams', async () => {
+  const { applied } = await page.start<{ applied: string[] }>(bare, 'bare');
+  expect(applied).toEqual(['a: hello', 'b: hello', 'c: hello']);
+});
+
+it('composes a node that stops with an observable', async () => {
+  type Program = { run: (adapters: Adapters, stop$: Observable<unknown>) => Observable<string> };
+  const { run } = await page.start<Program>(compose, 'compose');
+  const adapters = {
+    clock: clock(),
+    storage: memoryStore().storage,
+    network: memoryNetwork().node('a'),
+    stateMachine: stateMachine({ reducer: () => ({ state: 0, result: 0 }), initialState: 0 })
+      .adapter,
+  };
+  const role$ = run(adapters as Adapters, timer(1)).pipe(toArray());
+  expect(await firstValueFrom(role$)).toEqual(['follower']);
+});
+
+it('draws an election, and fails for another diagram', async () => {
+  type Program = { election: () => void };
+  const { election } = await page.start<Program>(diagram, 'diagram');
+  expect(election).not.toThrow();
+  const wrong = diagram.replace("'f--c---l-'", "'f--c-l---'");
+  expect((await page.start<Program>(wrong, 'wrong-diagram')).election).toThrow(/l/);
+});
+
+describe('the store', () => {
+  storageAcceptance(it, async () => {
+    type Program = { fileStore: (path: string) => Promise<Store<Uint8Array, Uint8Array>> };
+    const { fileStore } = await page.start<Program>(store, 'store');
+    const folder = mkdtempSync(join(tmpdir(), 'rxraft-'));
+    return {
+      open: () => fileStore(join(folder, 'log')),
+      remove: () => rmSync(folder, { recursive: true }),
+    };
+  });
+});
+
+describe('the network', () => {
+  networkAcceptance(it, async () => {
+    type Program = { busNetwork: (id: string, bus$: unknown) => Adapters['network'] };
+    const { busNetwork } = await page.start<Program>(network, 'network');
+    const bus$ = new Subject();
+    return {
+      adapter: (id) => busNetwork(id, bus$),
+      command: (number): unknown => ({ number }),
+      data: (number): unknown => [number],
+      held: () => Number(bus$.observed),
+    };
+  });
+});
+
+it('the WebRTC channel of docs/BROWSERS.md carries messages once it is open', async () => {
+  type Program = { rtcChannel: (peer: string, channel: unknown) => Observable<PeerChannel> };
+  const text = new Snippets('docs/BROWSERS.md', 'operator').programs.at(-1) ?? '';
+  const { rtcChannel } = await page.start<Program>(text, 'rtc');
+  const ends = { a: new EventTarget(), b: new EventTarget() };
+  let tries = 0;
+  const received = (id: 'a' | 'b', to: 'a' | 'b') => {
+    const send = (data: string) => {
+      if ((tries += 1) < 4) throw new Error('still connecting');
+      ends[to].dispatchEvent(new MessageEvent('message', { data }));
+    };
+    const channels = rtcChannel(to, Object.assign(ends[id], { send }));
+    const message = { type: 'timeoutNow', from: id, term: 1 } as const;
+    return interval(10).pipe(
+      map(() => ({ type: 'sendMessage', to, message }) as const),
+      channelNetwork({ cluster: 'ours', id, channels, commands: textCodec, snapshots: textCodec }),
+    );
+  };
+  const inputs = await firstValueFrom(zip(received('a', 'b'), received('b', 'a')));
+  expect(inputs).toMatchObject([{ message: { from: 'b' } }, { message: { from: 'a' } }]);
+});
