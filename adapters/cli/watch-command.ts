@@ -1,9 +1,10 @@
 /** The command `watch`: prints a line for each change. */
 import type { LogIndex } from '../../lib/position.js';
-import type { KeyChange, WatchAnswer } from '../key-value/protocol.js';
+import type { KeyChange, NamedAnswer, WatchRequest } from '../key-value/protocol.js';
 import { nodeDialer, nodeTimeouts } from '../rpc/node-connection.js';
 import type { Lost } from '../key-value/watch-client.js';
 import { watchThroughReconnects } from '../key-value/watch-client.js';
+import { watchRequest } from '../key-value/watch-request.js';
 import type { ClientFlags } from './client-commands.js';
 import { client, tlsOf } from './client-commands.js';
 import { InputError, UsageError, keyOf } from './input.js';
@@ -17,6 +18,7 @@ import { finalize, fromEvent, lastValueFrom, merge, takeUntil, tap } from 'rxjs'
 interface WatchFlags extends ClientFlags {
   readonly prefix?: string;
   readonly from?: LogIndex;
+  readonly history?: string;
   readonly hex?: true;
   readonly json?: true;
 }
@@ -35,18 +37,26 @@ export function addWatchCommand(program: Command): void {
     .argument('[key]', 'watch only this key (default: all keys)')
     .option('--prefix <text>', 'watch all keys with this prefix')
     .option('--from <index>', 'start at this log index (default: now)', parseIndex)
+    .option('--history <id>', 'the history of --from; give "" to have it printed')
     .option('--hex', 'the key or the prefix is given in hexadecimal')
     .option('--json', 'print each change as a line of JSON')
     .action(async (key: string | undefined, flags: WatchFlags) => {
       if (key !== undefined && flags.prefix !== undefined) {
         throw new UsageError('a key and --prefix exclude each other: use one of them');
       }
-      await watch(keyOf(key ?? flags.prefix ?? '', flags.hex === true), key === undefined, flags);
+      const { prefix = '', from, history, hex = false } = flags;
+      const watched = key === undefined ? { prefix } : { key };
+      const options = { history, ...(from !== undefined && { from }) };
+      await watch(
+        watchRequest(watched, options, (text) => keyOf(text, hex)),
+        flags,
+      );
     });
 }
 
-async function watch(key: Uint8Array, isPrefix: boolean, flags: WatchFlags): Promise<void> {
-  const { nodes, timeout, from = null, json } = flags;
+async function watch(request: WatchRequest, flags: WatchFlags): Promise<void> {
+  const { nodes, timeout, json } = flags;
+  let { history } = flags;
   const stop$ = merge(
     ...['SIGINT', 'SIGTERM'].map((signal) => fromEvent(process, signal)),
     fromEvent(process.stdout, 'error'),
@@ -55,7 +65,7 @@ async function watch(key: Uint8Array, isPrefix: boolean, flags: WatchFlags): Pro
   let isFirst = true;
   /** The errors printed since the last answer. Each is printed only once. */
   const causes = new Set<string>();
-  const print = (answer: WatchAnswer | Lost): void => {
+  const print = (answer: NamedAnswer | Lost): void => {
     if (answer.type === 'lost') {
       isFirst = true;
       if (causes.has(answer.cause)) return;
@@ -65,6 +75,10 @@ async function watch(key: Uint8Array, isPrefix: boolean, flags: WatchFlags): Pro
       return;
     }
     causes.clear();
+    if (answer.history && answer.history !== history) {
+      history = answer.history;
+      process.stderr.write(`The history is ${stripControlChars(history)}.\n`);
+    }
     const lines = linesOf(answer, json === true, isFirst);
     isFirst = answer.type !== 'current' || answer.isLast;
     if (lines.length === 0) return;
@@ -77,10 +91,8 @@ async function watch(key: Uint8Array, isPrefix: boolean, flags: WatchFlags): Pro
   const timeoutMs = timeout * 1000;
   const tls = tlsOf(flags);
   const followed$ = watchThroughReconnects({
+    ...request,
     urls: nodes,
-    key,
-    isPrefix,
-    from,
     timeoutMs,
     dialer: nodeDialer({ tls }),
     connectTimeoutMs: nodeTimeouts.connectTimeoutMs,
@@ -101,21 +113,21 @@ async function watch(key: Uint8Array, isPrefix: boolean, flags: WatchFlags): Pro
  * marks the first of them. In JSON they stand between `compacted` and `complete`; if `complete` is
  * missing, the connection was lost before all values had come.
  */
-export function linesOf(answer: WatchAnswer, isJson: boolean, isFirst: boolean): string[] {
-  const { index } = answer;
+export function linesOf(answer: NamedAnswer, isJson: boolean, isFirst: boolean): string[] {
+  const { index, history } = answer;
   if (answer.type === 'watching') return [];
   if (answer.type === 'changes') {
     return answer.changes.map((change) => {
       const name = change.value === null ? 'delete' : 'put';
-      return isJson ? jsonLine(index, name, change) : textLine(index, name, change);
+      return isJson ? jsonLine(answer, name, change) : textLine(index, name, change);
     });
   }
   const values = answer.values.map((change) =>
-    isJson ? jsonLine(index, 'current', change) : textLine(index, 'is', change),
+    isJson ? jsonLine(answer, 'current', change) : textLine(index, 'is', change),
   );
   const text = `${index} older changes were compacted; these are the current values:`;
-  const first = isJson ? JSON.stringify({ index, type: 'compacted' }) : text;
-  const last = JSON.stringify({ index, type: 'complete' });
+  const first = isJson ? toJson({ index, history, type: 'compacted' }) : text;
+  const last = toJson({ index, history, type: 'complete' });
   return [...(isFirst ? [first] : []), ...values, ...(isJson && answer.isLast ? [last] : [])];
 }
 
@@ -125,7 +137,11 @@ function textLine(index: number, name: string, { key, value }: KeyChange): strin
   return parts.join(' ');
 }
 
-function jsonLine(index: number, type: string, { key, value }: KeyChange): string {
-  const change = { index, type, key: jsonBytes.decode(key) };
+function jsonLine(
+  { index, history }: NamedAnswer,
+  type: string,
+  { key, value }: KeyChange,
+): string {
+  const change = { index, history, type, key: jsonBytes.decode(key) };
   return toJson(value === null ? change : { ...change, value: jsonBytes.decode(value) });
 }

@@ -31,6 +31,7 @@ export type {
   ListOptions,
   Page,
   PutOptions,
+  RangeToDelete,
   TransactionCheck,
   TransactionOperation,
   TransactionRequest,
@@ -85,6 +86,7 @@ function connected(urls: readonly string[], options: ClientSettings): Transport 
   const closed$ = new AsyncSubject<void>();
   return {
     scheduler: currentScheduler(),
+    history: () => calls.currentHistory,
     ask: (request, receiver) =>
       settleWith(askStore(calls, 'keys' in options ? withOwnKey(request) : request), receiver),
     watch$: (request) =>

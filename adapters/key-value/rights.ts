@@ -9,7 +9,7 @@ import { allKeys, onlyKey, toBytes, toKey, withPrefix } from './engine/keys.js';
 import type { Request } from './protocol.js';
 import { toStoreAnswer, toStoreRequest } from './protocol.js';
 import type { Check, Operation } from './transactions/transaction.js';
-import { rangesOf } from './transactions/transaction.js';
+import { rangesOf, stepName } from './transactions/transaction.js';
 import { watchedRange } from './watch.js';
 
 /**
@@ -20,10 +20,20 @@ export function refuseKeys({ name, prefixes }: Identity, request: NodeRequest): 
   // An index shows nothing that the status does not.
   if (prefixes.length === 0 || request.type === 'readIndex') return null;
   const allowed = prefixes.map((prefix) => withPrefix(toKey(textCodec.encode(prefix))));
-  const isAllowed = usedRanges(toStoreRequest(request)).every((used) =>
-    allowed.some(({ start, end }) => start <= used.start && used.end <= end),
-  );
-  return isAllowed ? null : `${name} may use only keys that begin with ${prefixes.join(' or ')}`;
+  const isAllowed = (used: Range): boolean =>
+    allowed.some(({ start, end }) => start <= used.start && used.end <= end);
+  const asked = toStoreRequest(request);
+  if (usedRanges(asked).every(isAllowed)) return null;
+  const rule = `${name} may use only keys that begin with ${prefixes.join(' or ')}`;
+  if (asked.type !== 'transaction') return rule;
+  for (const list of ['checks', 'operations'] as const) {
+    const steps = asked.transaction[list];
+    const at = steps.findIndex(
+      (step) => !rangesOf({ checks: [], operations: [], [list]: [step] }).every(isAllowed),
+    );
+    if (at >= 0 && steps.length > 1) return `${stepName(list, at)}: ${rule}`;
+  }
+  return rule;
 }
 
 function usedRanges(request: Request): Range[] {

@@ -44,6 +44,10 @@ export class ClusterClient {
     this.queue = new RequestQueue({ maxPending, maxPendingBytes, timeoutMs, scheduler });
   }
 
+  get currentHistory(): string | null {
+    return this.main.currentHistory;
+  }
+
   /** Never rejects. */
   ask(
     request: NodeRequest,

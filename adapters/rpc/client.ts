@@ -119,6 +119,10 @@ export class RpcClient<Request, Answer extends Typed> {
     return this.calls.size === 0;
   }
 
+  get currentHistory(): string | null {
+    return this.history.current;
+  }
+
   /** Shares the history of another client, and dials its node first. */
   follow(other: RpcClient<Request, Answer>): this {
     this.history = other.history;

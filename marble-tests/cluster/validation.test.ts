@@ -8,6 +8,8 @@ import type { Page } from '../../adapters/key-value/client.js';
 import { keyValueClient } from '../../adapters/key-value/client.js';
 import { answerPage } from '../../adapters/key-value/dashboard.js';
 import { keyValueNode } from '../../adapters/key-value/embedded.js';
+import { toNodeRequest } from '../../adapters/key-value/protocol.js';
+import { refuseKeys } from '../../adapters/key-value/rights.js';
 import { errorMessage } from '../../adapters/errors.js';
 import { anonymous } from '../../adapters/rpc/identity.js';
 import { readSecretText } from '../../adapters/server/security/secret-text.js';
@@ -113,6 +115,12 @@ it('watches, leases and the dashboard have the rules of the client', async () =>
   const request = { type: 'put', key: '\ud800', value: '' } as const;
   const { text } = await answerPage(request, async () => ({ type: 'done' }), anonymous());
   expect(text).toBe(await client.put(request.key, '').catch(errorMessage));
+});
+
+it('a missing right names its operation', () => {
+  const operations = ['a', 'b'].map((key) => ({ type: 'delete', key }) as const);
+  const request = toNodeRequest({ type: 'transaction', transaction: { checks: [], operations } });
+  expect(refuseKeys({ ...anonymous(), prefixes: ['a'] }, request)).toMatch(/^operations\[1\]: /);
 });
 
 it('a long file is not read as tokens or certificates', () => {
