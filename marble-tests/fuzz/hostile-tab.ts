@@ -22,7 +22,7 @@ const codec = messageCodec(codecs.commands);
 /** Members trust each other, so a valid message in the name of a member is left out. */
 function isInvalid(data: unknown): boolean {
   const frame = frameOf(data);
-  if (typeof frame === 'string' || !('bytes' in frame)) return true;
+  if (typeof frame === 'string' || !('bytes' in frame && frame.bytes !== null)) return true;
   try {
     if (frame.type === 'message') return codec.decode(frame.bytes).from !== frame.from;
     unpackSnapshot(frame.bytes, codecs.snapshots);

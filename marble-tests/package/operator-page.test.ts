@@ -82,7 +82,8 @@ it('the WebRTC channel of docs/BROWSERS.md carries messages once it is open', as
   let tries = 0;
   const received = (id: 'a' | 'b', to: 'a' | 'b') => {
     const send = (data: string) => {
-      if ((tries += 1) < 4) throw new Error('still connecting');
+      tries += 1;
+      if (tries < 4) throw new Error('still connecting');
       ends[to].dispatchEvent(new MessageEvent('message', { data }));
     };
     const channels = rtcChannel(to, Object.assign(ends[id], { send }));

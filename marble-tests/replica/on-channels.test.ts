@@ -47,9 +47,11 @@ function clusterOn(relay: VirtualRelay, options: Partial<Options> = {}) {
   const settled = async <T>(promise: Promise<T>): Promise<T> => {
     let isPending = true;
     void Promise.allSettled([promise]).then(() => (isPending = false));
-    for (let ms = 0; isPending && ms < 300_000; ms += 50) await relay.wait(50);
-    if (isPending) throw new Error('the promise does not settle');
-    return promise;
+    for (let ms = 0; ms < 300_000; ms += 50) {
+      await relay.wait(50);
+      if (!isPending) return promise;
+    }
+    throw new Error('the promise does not settle');
   };
   return { start, settled, warnings };
 }

@@ -13,7 +13,7 @@ const none = {
 const after = (index: number, commands: string) =>
   entriesOf(
     { ...origin, index },
-    [...commands].map((command) => ({ type: 'command', command }) as const),
+    Array.from(commands, (command) => ({ type: 'command', command }) as const),
   );
 const snapshot = { position: { term: 0, index: 1 }, config: clusterOf(['a']), data: 'a' };
 const hardState = { currentTerm: 2, votedFor: 'b' };
