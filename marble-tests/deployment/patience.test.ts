@@ -97,7 +97,7 @@ it.each([true, false])(
   'a busy client ends its lease at close; unsubscribed: %s',
   async (isOver) => {
     const count = await run('client', 'follower', async (store, other) => {
-      const held$ = new ReplaySubject<void>();
+      const held$ = new ReplaySubject<void>(1);
       const holding = store
         .lease$({ ttlMs: 600_000 })
         .pipe(switchMap((lease) => store.put('held', 'v', { lease })))

@@ -225,7 +225,7 @@ describe('dispatch', () => {
       const both = [node.dispatch({ add: 'x' }), node.dispatch({ add: 'y' })];
       const [first, second] = await Promise.all(both.map((each) => settled(each)));
       expect(first).toHaveProperty('place');
-      expect(second).toEqual({ place: Number((first as Verdict).place) + 1 });
+      expect(second).toEqual({ place: (first as Verdict).place + 1 });
     }
   });
 

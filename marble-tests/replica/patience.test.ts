@@ -106,7 +106,7 @@ describe('a client', () => {
       const send = socket.send.bind(socket);
       let frames = 0;
       socket.send = (frame) =>
-        void setTimeout(send, url === 'b' && (frames += 1) === 1 ? 900 : 0, frame);
+        void setTimeout(send, url === 'b' && ++frames === 1 ? 900 : 0, frame);
       return socket;
     };
     const client = new RpcClient(
@@ -128,7 +128,7 @@ describe('a client', () => {
 
   it('sends a renewal past a connection that is full', async () => {
     let connections = 0;
-    const client = connect(() => ((connections += 1) === 1 ? () => [] : () => [done]));
+    const client = connect(() => (++connections === 1 ? () => [] : () => [done]));
     for (let number = 0; number < 20; number += 1) void client.ask(write(number));
     expect(await settled(client.ask(write(0), { purpose: 'renewal' }))).toEqual(done);
     await client.close();

@@ -27,7 +27,7 @@ function run(requests: readonly Asked[]): { events: string; failures: string[] }
       since: 0,
       start: (onEnd) => {
         events.push(event());
-        scheduler.schedule(() => onEnd((attempts += 1) <= refusals ? overload : null), takesMs);
+        scheduler.schedule(() => onEnd(++attempts <= refusals ? overload : null), takesMs);
       },
       refuse: ({ text }) => {
         events.push(`!${event()}`);
