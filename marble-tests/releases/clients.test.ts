@@ -60,7 +60,7 @@ it('certificates of release 0.2 connect nodes and clients of both versions', asy
   const peers = ['--peers', addresses.map((address, at) => `n${at}=${address}`).join()];
   const certs = temporaryFolder();
   await second.rxraft('certs', certs, ...peers);
-  const nodes = [current, releases, second].map((version, at) => {
+  const nodes = [current, second].map((version, at) => {
     const place = ['--id', `n${at}`, '--data', temporaryFolder(), '--listen', addresses[at] ?? ''];
     return version.start(['node', ...place, ...peers, '--certs', join(certs, `n${at}`)]);
   });

@@ -11,6 +11,8 @@ const original = `
   export type Action<C> = { type: 'send'; command: C } | { type: 'stop' };
   export declare class Node { private secret; leader: string; next: Node }
   export declare function start(options: Options): Promise<Node>;
+  interface Named<T> extends IteratorYieldResult<T> { name: string }
+  export declare function nodes(): IteratorYieldResult<Node>;
   export declare function stop(node: Node, force?: boolean): void;`;
 
 /** A text, its replacement, and the break. Null: programs keep working. */
@@ -21,6 +23,8 @@ const edits = [
   ["'stop' }", "'stop' } | { type: 'more' }", null],
   ['term: number', 'term: number, more: 1', null],
   ['boolean): void', 'boolean, more?: 1): number', null],
+  ['IteratorYieldResult<Node>', 'Named<Node>', null],
+  ['IteratorYieldResult<Node>', 'Named<string>', 'nodes().value was Node'],
   ['function stop', 'function end', 'stop is removed'],
   ['limit?: number;', '', 'start(options).limit is removed'],
   ['limit?: number', 'limit: number', 'start(options).limit is now required'],

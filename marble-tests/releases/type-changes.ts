@@ -70,7 +70,9 @@ export class TypeChanges {
           .getTypeArguments(a)
           .flatMap((each, at) => this.compare(each, next[at] ?? each, maker));
       }
-      if (!a && !b)
+      // The library may return an interface that extends the old type.
+      const isExtended = a && !b && maker === 'library' && this.basesOf(now).includes(a.target);
+      if ((!a && !b) || isExtended)
         return [...this.compareProperties(old, now, maker), ...this.compareCalls(old, now, maker)];
     }
     const [given, taken] = maker === 'program' ? [old, now] : [now, old];
@@ -85,6 +87,12 @@ export class TypeChanges {
     const reference = type as ts.TypeReference;
     const isForeign = type.getSymbol()?.declarations?.some(isOwn) !== true;
     return isForeign && reference.objectFlags & ObjectFlags.Reference ? reference : null;
+  }
+
+  /** The foreign generics that an interface extends. */
+  private basesOf(type: ts.Type): ts.Type[] {
+    const bases = ((type as Partial<ts.TypeReference>).target ?? type).getBaseTypes() ?? [];
+    return bases.flatMap((base) => this.foreignGeneric(base)?.target ?? []);
   }
 
   /** Each variant stays. A union of the library may get more of the same sort, but not `null`. */
