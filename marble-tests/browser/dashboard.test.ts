@@ -117,6 +117,18 @@ describe('the dashboard', () => {
     await waitForText(answers.first(), /key not found/);
   });
 
+  it('stores a long value whole, or refuses it', async () => {
+    const page = await open();
+    await leaderOf(page);
+    await page.getByRole('textbox', { name: 'Key' }).fill('long');
+    await page.getByRole('textbox', { name: 'Value' }).fill('v'.repeat(5000));
+    await putDone(page);
+    await page.getByRole('textbox', { name: 'Value' }).fill('v'.repeat(70_000));
+    await page.getByRole('button', { name: 'Put', exact: true }).click();
+    await waitForText(page.locator('.answers li').first(), /not done.*at most 65536 bytes/);
+    expect((await cluster.client(['get', 'long'])).stdout).toHaveLength(5000);
+  });
+
   it('kills the leader, shows the election, and starts the node again', async () => {
     const page = await open();
     const first = await leaderOf(page);

@@ -40,9 +40,7 @@ export class DataPanel {
     return html`<section class="data" aria-label="Data">
       <div class="search">
         <h2>Data</h2>
-        <label
-          >Prefix <input type="search" maxlength="1000" spellcheck="false" @input=${onInput}
-        /></label>
+        <label>Prefix <input type="search" spellcheck="false" @input=${onInput} /></label>
       </div>
       ${text === '' ? nothing : html`<p>${text}</p>`} ${tables.map(tableView)}
     </section>`;

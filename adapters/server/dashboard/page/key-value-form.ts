@@ -40,10 +40,8 @@ export class KeyValueForm {
     return html`<section class="keys" aria-label="Read and write">
       <h2>Read and write</h2>
       <form @submit=${(event: SubmitEvent) => this.submit(event)}>
-        <label
-          >Key <input name="key" value="color" autocomplete="off" maxlength="200" required
-        /></label>
-        <label>Value <input name="value" value="blue" autocomplete="off" maxlength="2000" /></label>
+        <label>Key <input name="key" value="color" autocomplete="off" required /></label>
+        <label>Value <input name="value" value="blue" autocomplete="off" /></label>
         <span class="actions">
           <button type="submit" value="put" class="strong">Put</button>
           <button type="submit" value="get">Get</button>
@@ -80,7 +78,8 @@ export class KeyValueForm {
     const form = new FormData(event.target as HTMLFormElement);
     const [key, value] = [form.get('key') as string, form.get('value') as string];
     const isPut = (event.submitter as HTMLButtonElement | null)?.value !== 'get';
-    const entry: Entry = { request: isPut ? `put ${key} ${value}` : `get ${key}`, outcome: null };
+    const request = isPut ? `put ${key} ${value}` : `get ${key}`;
+    const entry: Entry = { request: request.replace(/^(.{200}).+/su, '$1…'), outcome: null };
     this.entries = [entry, ...this.entries].slice(0, maxEntries);
     this.requests
       .request(isPut ? { type: 'put', key, value } : { type: 'get', key })
