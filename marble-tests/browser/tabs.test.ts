@@ -2,7 +2,7 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
-import { build, context } from 'esbuild';
+import { build } from 'esbuild';
 import type { Browser, BrowserContext, Page } from 'playwright';
 import { chromium as engine } from 'playwright';
 import {
@@ -14,6 +14,7 @@ import {
   expect,
   it,
   onTestFinished,
+  vi,
 } from 'vitest';
 import { freeAddresses } from '../free-addresses.js';
 import { Snippets } from '../snippets.js';
@@ -23,24 +24,22 @@ const folder = fileURLToPath(new URL('../../examples/tabs', import.meta.url));
 
 let browser: Browser;
 let address = '';
-let stop: () => Promise<void>;
+let stop: () => void;
 
 beforeAll(async () => {
-  const bundle = await context({
-    entryPoints: [`${folder}/tab.ts`],
-    bundle: true,
-    outdir: folder,
-    write: false,
-  });
-  const { port } = await bundle.serve({ servedir: folder, host: '127.0.0.1', port: 0 });
-  address = `http://127.0.0.1:${port}/`;
-  stop = () => bundle.dispose();
+  const [host] = await freeAddresses(1);
+  const command = ['run', 'example:tabs', '--', `--serve=${host}`];
+  const server = spawn('npm', command, { stdio: ['pipe', 'ignore', 'ignore'] });
+  address = `http://${host}/`;
+  // esbuild serves until its input ends.
+  stop = () => server.stdin.end();
+  await vi.waitFor(() => fetch(address), 30_000);
   browser = await engine.launch(chromium);
 });
 
 afterAll(async () => {
   await browser.close();
-  await stop();
+  stop();
 });
 
 /** The tabs of one test: they share storage and locks with each other, not with other tests. */
