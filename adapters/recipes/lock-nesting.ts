@@ -1,5 +1,6 @@
 /** Lets work under a lock take that lock again. */
 import {
+  AsyncSubject,
   concatWith,
   dematerialize,
   filter,
@@ -7,9 +8,11 @@ import {
   materialize,
   NEVER,
   Observable,
+  of,
   race,
   shareReplay,
   switchMap,
+  tap,
   timer,
 } from 'rxjs';
 import type { Context } from '../clock/async-context.js';
@@ -31,8 +34,24 @@ export interface LockRequest {
   readonly held$: Observable<number>;
 }
 
+interface RunningWork extends LockRequest {
+  /** Emits when the work has ended, or counts as waiting for its nested calls. */
+  readonly decided$: AsyncSubject<null>;
+}
+
 /** The work that runs now, with the hold that its nested calls share. */
-const running = new WeakMap<object, LockRequest>();
+const running = new WeakMap<object, RunningWork>();
+
+/**
+ * A context also reaches listeners and shared queues, for which the work does not wait. So a call
+ * first waits this long for the work to end. Otherwise both would run under the lock together.
+ */
+const graceMs = 1000;
+
+function decide(decided$: AsyncSubject<null> | undefined): void {
+  decided$?.next(null);
+  decided$?.complete();
+}
 
 /** Holds the lock together with the work that encloses the caller, or else independently. */
 export function holdWithin(context: Context, request: LockRequest): Observable<number> {
@@ -43,8 +62,11 @@ export function holdWithin(context: Context, request: LockRequest): Observable<n
     return other?.key === key && other.node.status$ === node.status$;
   });
   if (outer === undefined) return hasAsyncContext ? held$ : race(held$, failIfStuck(request));
-  // The timer keeps the stack small when many calls wait. The outer work may have ended by then.
-  const shared$ = timer(0, node.scheduler).pipe(
+  const decided$ = running.get(outer)?.decided$;
+  const shared$ = race(decided$ ?? of(null), timer(graceMs, node.scheduler)).pipe(
+    tap(() => decide(decided$)),
+    // The timer keeps the stack small when many calls wait. The outer work may have ended by then.
+    switchMap(() => timer(0, node.scheduler)),
     switchMap(() => running.get(outer)?.held$ ?? holdWithin(context, request)),
   );
   return lockHolders(outer, key).inTurn(shared$);
@@ -67,11 +89,13 @@ export function workWithin<T>(
     new Observable((subscriber) => {
       const work = {};
       const { works } = lockHolders(request.node.status$, request.key);
-      running.set(work, { ...request, held$ });
+      const decided$ = new AsyncSubject<null>();
+      running.set(work, { ...request, held$, decided$ });
       works.add(work);
       subscriber.add(() => {
         running.delete(work);
         works.delete(work);
+        decide(decided$);
       });
       const inner = [work, ...context.filter((each) => running.has(each))];
       runInContext(inner, () => start(token).subscribe(subscriber));
@@ -88,8 +112,8 @@ function failIfStuck({ node, name, key, forMs }: LockRequest): Observable<never>
     map(() => {
       throw new NotApplied(
         `the lock ${name} has been held by the same work on this node for ${forMs} ms. This call ` +
-          'may be nested in it, which a runtime without an async context cannot tell. Give nested ' +
-          'calls the same owner, and independent ones different owners or a longer leaseMs',
+          'may be nested in it, which a runtime without an async context cannot tell. Give ' +
+          'nested calls the same owner, and independent ones different owners or a longer leaseMs',
       );
     }),
     concatWith(NEVER),

@@ -147,9 +147,10 @@ export interface LockLease {
  * an Observable is unsubscribed, and the `signal` of an async function is aborted. It starts again
  * as soon as this node has the lock again.
  *
- * The work may take the same lock again: that call gets its token. Browsers recognize such a call
- * only before the first `await`. There, a call without an `owner` errors with a NotApplied if the
- * work that ran on this node at its start still runs after `leaseMs`.
+ * The work may take the same lock again: that call gets its token, unless the work ends within a
+ * second. Browsers recognize such a call only before the first `await`. There, a call without an
+ * `owner` errors with a NotApplied if the work that ran on this node at its start still runs
+ * after `leaseMs`.
  *
  * A process can be suspended, and act for a moment after another one has got the lock. Pass the
  * token to what the lock protects, and refuse a token there that is lower than one seen before.

@@ -6,12 +6,13 @@ import type { NetworkInput } from '../../lib/input.js';
 import { hasInputShape } from '../../lib/shapes.js';
 import { inBackground } from '../clock/diagram-end.js';
 import type { ChannelNetwork } from '../network/channel/channel-network.js';
+import type { OnAnswer } from '../rpc/forwarding.js';
 import { connectToPeer, servePeer } from '../rpc/peer-connection.js';
-import type { CustomReplica, NodeOptions } from './options.js';
+import type { NodeOptions } from './options.js';
+import type { NodeAnswer, NodeRequest } from './protocol.js';
 import { nodeProtocol } from './protocol.js';
 
 type Bytes = Uint8Array;
-type Requests = CustomReplica<unknown, never, unknown>['requests'];
 
 interface CustomNetworkOptions extends Pick<NodeOptions, 'id' | 'connect' | 'timeoutMs'> {
   readonly network: ChannelNetwork<Bytes, Bytes>;
@@ -20,7 +21,7 @@ interface CustomNetworkOptions extends Pick<NodeOptions, 'id' | 'connect' | 'tim
 
 export interface CustomNetwork extends Pick<NodeOptions, 'network' | 'connect'> {
   /** Answers the requests that other nodes forward, until it is unsubscribed. */
-  serve(requests: Requests): Subscription;
+  serve(answer: (request: NodeRequest, onAnswer: OnAnswer<NodeAnswer>) => void): Subscription;
 }
 
 /** Drops changed messages. On channels, also carries the requests between nodes. */
@@ -45,11 +46,9 @@ export function customNetwork(
         return action$.pipe(network, dropChanged(warnOfChange));
       }),
     connect: streams ? (to) => connectToPeer(streams, to, peers) : options.connect,
-    serve: (requests) => {
+    serve: (answer) => {
       if (streams === undefined) return Subscription.EMPTY;
-      const served = streams.accepted$.subscribe((stream) =>
-        servePeer(stream, (request) => requests.answer(request, true), peers),
-      );
+      const served = streams.accepted$.subscribe((stream) => servePeer(stream, answer, peers));
       served.add(untilStart);
       // The start rules ask other nodes before the core runs. Its messages are lost until then.
       if (options.startRules) {

@@ -101,7 +101,11 @@ export function customReplica<
     : null;
   const node = guarded?.node ?? new ReplicaNode(nodeOptions, [warnOfFaults]);
   const requests = guarded?.requests ?? node;
-  const served = peers.serve(requests);
+  const served = peers.serve((request, onAnswer) => {
+    if (request.type === 'start') void requests.answer(request, true).then(onAnswer);
+    // Without a promise, a refusal is known before the next command of its batch.
+    else node.requests.answer(request, true, onAnswer);
+  });
   node.tracker.phase$.subscribe((phase) => phase === 'ended' && served.unsubscribe());
   // A spread would read `state` once, instead of copying its getter.
   return Object.assign(replicaOn(node, application, codecs), { requests });

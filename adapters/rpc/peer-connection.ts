@@ -3,14 +3,16 @@
  * `protocol.ts`. An empty frame is a ping, which the other side returns.
  */
 import type { SchedulerLike } from 'rxjs';
-import { from, interval, take } from 'rxjs';
+import { interval, take } from 'rxjs';
 import type { NodeId } from '../../lib/position.js';
 import { observablePromise, promiseOf } from '../clock/virtual-time.js';
 import { ConnectionLost, errorMessage } from '../errors.js';
 import type { PeerStream, PeerStreams } from '../network/channel/streams.js';
+import type { OnAnswer } from './forwarding.js';
 import type { Connection } from './node-connection.js';
 import type { Failure, Protocol, Typed } from './protocol.js';
-import { batchesOf, decodeRequests, encodeAnswer, encodeBatch } from './protocol.js';
+import { batchesOf, decodeRequests, encodeAnswer, encodeBatch, overloadIn } from './protocol.js';
+import { RefusalOrder } from './refusal-order.js';
 import { RequestManager } from './request-manager.js';
 
 export interface PeerOptions<Request, Answer extends Typed> {
@@ -82,10 +84,16 @@ export function connectToPeer<Request, Answer extends Typed>(
   });
 }
 
-/** Answers each request once, until the stream ends. `answer` never rejects. */
+const behindRefused: Failure = {
+  type: 'refused',
+  reason: 'overloaded',
+  text: 'limit reached: no room for an earlier command of this node',
+};
+
+/** Answers each request once, until the stream ends. */
 export function servePeer<Request, Answer extends Typed>(
   stream: PeerStream,
-  answer: (request: Request) => Promise<Answer | Failure>,
+  answer: (request: Request, onAnswer: OnAnswer<Answer>) => void,
   { protocol, scheduler }: PeerOptions<Request, Answer>,
 ): void {
   const unsent: Uint8Array[] = [];
@@ -97,11 +105,17 @@ export function servePeer<Request, Answer extends Typed>(
   const reply = (id: number, outcome: Answer | Failure): void => {
     if (unsent.push(encodeAnswer(protocol, id, outcome)) === 1) scheduler.schedule(flush);
   };
+  const order = new RefusalOrder();
   const onRequest = (id: number, request: Request): void => {
     const text = protocol.validate(request);
-    if (text !== null) reply(id, { type: 'refused', reason: 'tooLarge', text });
-    // `then` would not run in a marble diagram: see `promiseOf`.
-    else from(answer(request)).subscribe((outcome) => reply(id, outcome));
+    const sequence = protocol.sequenceOf?.(request);
+    const onOutcome = (outcome: Answer | Failure): void => {
+      if (sequence && overloadIn(outcome) !== null) order.onRefused('', sequence);
+      reply(id, outcome);
+    };
+    if (text !== null) onOutcome({ type: 'refused', reason: 'tooLarge', text });
+    else if (sequence && !order.allows('', sequence)) onOutcome(behindRefused);
+    else answer(request, onOutcome);
   };
   stream.received$.subscribe((frame) => {
     if (frame.length === 0) return stream.send(ping);

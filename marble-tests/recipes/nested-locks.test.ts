@@ -1,6 +1,17 @@
 /** Work under a lock that asks for the same lock. */
 import type { ObservableInput } from 'rxjs';
-import { first, lastValueFrom, merge, mergeMap, NEVER, of, repeat, timer, toArray } from 'rxjs';
+import {
+  first,
+  lastValueFrom,
+  merge,
+  mergeMap,
+  NEVER,
+  of,
+  repeat,
+  Subject,
+  timer,
+  toArray,
+} from 'rxjs';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { LockLease, LockOptions } from '../../adapters/recipes/index.js';
 import * as recipes from '../../adapters/recipes/index.js';
@@ -65,7 +76,7 @@ describe('a nested call', () => {
     const { cluster, locked } = start();
     const order: string[] = [];
     const inner = () => sleep(2000).then(() => order.push('inner'));
-    await settled(locked(() => Promise.race([locked(inner), sleep(50)])));
+    await settled(locked(() => Promise.race([locked(inner), sleep(1050)])));
     const other = () => of(order.push('other'));
     const remote = lastValueFrom(recipes.whileLocked(cluster.node('b'), 'l', other));
     await settled(Promise.all([locked(other), remote]));
@@ -119,6 +130,21 @@ describe('a call is not nested if it follows', () => {
       toArray(),
     );
     expect(new Set(await settled(lastValueFrom(tokens$))).size).toBe(6);
+  });
+
+  it('an event of work that ends without waiting for it', async () => {
+    const { locked } = start();
+    const event$ = new Subject<void>();
+    let balance = 0;
+    const payIn = () =>
+      locked(async () => {
+        const read = balance;
+        event$.next();
+        await sleep(900);
+        balance = read + 1;
+      });
+    await settled(Promise.all([lastValueFrom(event$.pipe(first(), mergeMap(payIn))), payIn()]));
+    expect(balance).toBe(2);
   });
 
   // Only real timers pass on a context.

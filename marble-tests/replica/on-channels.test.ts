@@ -75,6 +75,17 @@ describe('a follower', () => {
     expect(await settled(c.read((all) => all))).toEqual(texts(1500));
   });
 
+  it('waits for room at the leader, and keeps its order', async () => {
+    const limits = { maxPendingBytes: 3000 };
+    const { a, b, c, settled } = await threeOn(new VirtualRelay(), { limits, timeoutMs: 60_000 });
+    const commands = texts(60).map((text, at) => text.padEnd(at % 3 === 0 ? 900 : 0));
+    const all = [a, b, c].flatMap((node) => commands.map((text) => node.dispatch(node.id + text)));
+    await settled(Promise.all(all));
+    expect(b.state.filter((text) => text.startsWith('b'))).toEqual(
+      commands.map((text) => `b${text}`),
+    );
+  });
+
   it.each([
     ['request', 'b'],
     ['answer', 'a'],
