@@ -30,7 +30,7 @@ export function runInContext<T>(context: Context, run: () => T): T {
   }
 }
 
-/** Notifies each subscriber in the context of its subscription, not in that of the event's cause. */
+/** Notifies each subscriber in the context of its subscription, not in that of the cause. */
 export function keepContext<T>(source$: Observable<T>): Observable<T> {
   return new Observable((subscriber) => {
     const context = currentContext();

@@ -1,7 +1,7 @@
 /**
  * Makes a deadline final before the leader has worked through all that are due. If a request meets
- * an overdue key or lease, the leader logs its removal first. Removals are ordinary transactions, so
- * every release applies them alike, and a later leader with a slower clock can't undo them.
+ * an overdue key or lease, the leader logs its removal first. Removals are ordinary transactions,
+ * so every release applies them alike, and a later leader with a slower clock can't undo them.
  */
 import type { Observable } from 'rxjs';
 import { defer, finalize, ignoreElements, tap } from 'rxjs';
@@ -145,7 +145,7 @@ export class OverdueGate<S> implements RequestGate {
     );
   }
 
-  /** Removes all overdue keys and leases that the request would see. Null: that is too much work. */
+  /** Removes all overdue keys and leases that the request would see. Null: too much work. */
   private removalsFor({ transaction, at }: Request): Transaction[] | null {
     if (!this.isDue(at)) return [];
     const { keys } = this.application.store;

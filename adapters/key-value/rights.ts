@@ -71,5 +71,6 @@ function describeStep(step: Check | Operation): string {
   if (!('range' in step)) return type;
   const { start, end } = step.range;
   const upTo = end === allKeys.end ? '' : ` to before ${printableWord(toBytes(end))}`;
-  return `${type === 'deleteSome' ? 'deleteRange' : type} from ${printableWord(toBytes(start))}${upTo}`;
+  const verb = type === 'deleteSome' ? 'deleteRange' : type;
+  return `${verb} from ${printableWord(toBytes(start))}${upTo}`;
 }

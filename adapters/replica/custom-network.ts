@@ -32,7 +32,9 @@ export function customNetwork(
 ): CustomNetwork {
   const { id, network, timeoutMs = 5000 } = options;
   const streams = options.connect === undefined ? network.streams : undefined;
-  const peers = { protocol: nodeProtocol(), scheduler: inBackground(time), silenceMs: timeoutMs };
+  // With short batches, the first commands of a burst end early on a slow link.
+  const protocol = { ...nodeProtocol(), maxFrameBytes: 64 << 10 };
+  const peers = { protocol, scheduler: inBackground(time), silenceMs: timeoutMs };
   const untilStart = new Subscription();
   const warnOfChange = (): void =>
     warn(

@@ -3,7 +3,7 @@
  * `protocol.ts`. An empty frame is a ping, which the other side returns.
  */
 import type { SchedulerLike } from 'rxjs';
-import { interval, take } from 'rxjs';
+import { filter, interval, take } from 'rxjs';
 import type { NodeId } from '../../lib/position.js';
 import { observablePromise, promiseOf } from '../clock/virtual-time.js';
 import { ConnectionLost, errorMessage } from '../errors.js';
@@ -49,8 +49,10 @@ export function connectToPeer<Request, Answer extends Typed>(
     const pings = interval(pingMs, scheduler).subscribe(() => {
       silentMs = requests.isIdle && !isOpening ? 0 : silentMs + pingMs;
       if (silentMs > Math.max(openMs, isOpening ? 0 : silenceMs)) close('no answer in time');
-      else if (silentMs > pingMs) stream.send(ping);
+      else if (silentMs > 0) stream.send(ping);
     });
+    // A slow link is no fault.
+    pings.add(stream.progress$.pipe(filter(() => !isOpening)).subscribe(() => (silentMs = 0)));
     const close = (cause = 'closed'): void => {
       if (pings.closed) return;
       pings.unsubscribe();

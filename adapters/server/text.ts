@@ -26,7 +26,7 @@ const controls = /[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu;
 /** The joiners that Persian and Indic words and many emoji need. Elsewhere they are invisible. */
 const joiners = [
   /(?<=[\u0600-\u0dff])[\u200c\u200d](?=[\u0600-\u0dff])/u,
-  /(?<=\p{Extended_Pictographic}(?:\p{Emoji_Modifier}|\ufe0f)?)\u200d(?=\p{Extended_Pictographic})/u,
+  /(?<=\p{Extended_Pictographic}(?:\p{EMod}|\ufe0f)?)\u200d(?=\p{Extended_Pictographic})/u,
 ].map(({ source }) => source);
 const unprintable = new RegExp(`(?!${joiners.join('|')})${controls.source}|\\p{Cs}`, 'gu');
 

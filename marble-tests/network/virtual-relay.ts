@@ -11,7 +11,7 @@ export class VirtualRelay {
 
   constructor(
     private readonly latencyMs = 5,
-    private readonly bytesPerMs = Infinity,
+    public bytesPerMs = Infinity,
   ) {}
 
   /** Like a WebSocketSubject, it connects when it is subscribed. */

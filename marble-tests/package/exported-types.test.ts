@@ -25,14 +25,18 @@ export const lease = recipes.rateLease(part, { key: 'k', limit: 1, windowMs: 1 }
 `;
 
 /** It imports no other entry point, through which the compiler could find a name. */
+const functions =
+  'effects liveSettings lock rateLease removeJob runOnce slice slices ' +
+  'whileLeader whileLocked withEffects';
 const reducers = `
 import * as recipes from 'rxraft/recipes';
 const { jobs, locks, rates, settings, slices, withEffects } = recipes;
-export const whole = { ...slices({ jobs, locks, settings, rates: withEffects(rates, () => true) }) };
+const parts = { jobs, locks, settings, rates: withEffects(rates, () => true) };
+export const whole = { ...slices(parts) };
 const wrap = <A extends unknown[], R>(call: (...input: A) => R) => (...input: A) => call(...input);
 export const reducer = wrap(whole.reducer);
 export const methods = (part: recipes.ReplicaPart<recipes.Rates, never, null>) => ({ ...part });
-${'effects liveSettings lock rateLease removeJob runOnce slice slices whileLeader whileLocked withEffects'
+${functions
   .split(' ')
   .map((name) => `export const ${name}Wrapped = wrap(recipes.${name});`)
   .join('\n')}

@@ -158,12 +158,23 @@ describe('on links of 2 Mbit/s with 50 ms of latency', () => {
     expect(relay.sent).toBeLessThan(4_000_000);
   });
 
+  it('a leader stays if its link was much faster before', async () => {
+    const relay = new VirtualRelay(50);
+    const { a, settled } = await threeOn(relay);
+    const { term } = await firstValueFrom(a.status$);
+    await settled(a.dispatch('x'.repeat(1_000_000)));
+    await relay.wait(2000);
+    relay.bytesPerMs = 250;
+    expect(await settled(a.dispatch('y'.repeat(200_000)))).toBe(2);
+    expect(await firstValueFrom(a.status$)).toMatchObject({ term });
+  });
+
   it.each([
     ['one command of 1 MB', texts(1, 1_000_000)],
     ['commands faster than the link', texts(40, 30_000)],
   ])('a follower sends %s, without an election', async (_, commands) => {
     const relay = new VirtualRelay(50, 250);
-    const { b, c, settled } = await threeOn(relay, { timeoutMs: 60_000 });
+    const { b, c, settled } = await threeOn(relay);
     await settled(c.stop());
     const { term } = await firstValueFrom(b.status$);
     const results = [];

@@ -131,7 +131,8 @@ export function validateLength(steps: number): string | null {
 export function stepName(list: string, at: number, verb?: string, key?: unknown): string {
   if (verb === undefined) return `${list}[${at}]`;
   if (typeof key !== 'string') return `${list}[${at}] (${verb})`;
-  return `${list}[${at}] (${verb} ${JSON.stringify(key.length > 60 ? `${key.slice(0, 60)}…` : key)})`;
+  const shown = key.length > 60 ? `${key.slice(0, 60)}…` : key;
+  return `${list}[${at}] (${verb} ${JSON.stringify(shown)})`;
 }
 
 function validateSteps(list: string, steps: readonly (Check | Operation)[]): string | null {

@@ -34,7 +34,10 @@ export function listen<C, S>(
       } else if (type === 'stream') {
         streams.onFrame(from, frame);
       } else if (frame.ask !== null) {
-        if (type === 'part') for (const each of readPart(frame)) onFrame(channel, each, peer);
+        if (type === 'part') {
+          sender.progress$.next(from);
+          for (const each of readPart(frame)) onFrame(channel, each, peer);
+        }
         sender.post(channel, [from], { type: 'answer', ask: frame.ask });
       }
     };

@@ -22,6 +22,8 @@ import { frameVersion } from './frames.js';
 import type { Channel, ChannelSettings, PeerChannel } from './options.js';
 
 export class ChannelSender {
+  /** Emits the peer whenever a part from it or to it has arrived. */
+  readonly progress$ = new Subject<NodeId>();
   /** The channel to all nodes. */
   private shared: PeerChannel | null = null;
   private readonly channels = new Map<NodeId, PeerChannel>();

@@ -40,7 +40,9 @@ export class PacedSender<C> extends ChannelSender {
   sendInOrder(to: NodeId, content: Extract<Content, { readonly type: 'stream' }>): boolean {
     const queue = this.queueTo(to);
     const size = (content.bytes?.length ?? 0) + envelopeBytes;
-    if (queue === null || queue.letsPass(size)) return this.postTo(to, content);
+    // The ping that opens a stream overtakes nothing of it.
+    const isOpening = content.sequence === 0 && size === envelopeBytes;
+    if (queue === null || isOpening || queue.letsPass(size)) return this.postTo(to, content);
     return queue.add({ content, size });
   }
 

@@ -12,20 +12,25 @@ import type { ChannelSender } from './outgoing.js';
 
 type Part = Extract<Content, { readonly type: 'part' }>;
 
-export const partBytes = { minimum: 4 << 10, maximum: 1 << 20 } as const;
+export const partBytes = { minimum: 4 << 10, unmeasured: 16 << 10, maximum: 256 << 10 } as const;
 export const maxFramesPerTransfer = 1024;
 
 /** Parts grow until they take this much longer than the fastest one: far below an election. */
 export const targetDelayMs = 100;
 const growth = 1.5;
 
+/** The speed of a link can change, so a measurement counts only this long. */
+const measuredMs = 1000;
+
 /** When to send a part, in milliseconds, until it is answered. */
 const triesMs = [0, 1000, 3000, 7000, 15_000];
 
 /** Sends to one peer. */
 export class PartWriter {
-  /** The length of the next part. */
-  length: number = partBytes.minimum;
+  private measured: { readonly length: number; readonly at: number } = {
+    length: partBytes.minimum,
+    at: 0,
+  };
   private fastestMs = Infinity;
 
   constructor(
@@ -36,6 +41,13 @@ export class PartWriter {
       readonly stallTimeoutMs: number;
     },
   ) {}
+
+  /** The length of the next part. */
+  get length(): number {
+    const { length, at } = this.measured;
+    const isRecent = this.settings.scheduler.now() - at < measuredMs;
+    return isRecent ? length : Math.min(length, partBytes.unmeasured);
+  }
 
   /** Completes when the peer has answered the last part. Errors if it does not answer. */
   transfer(lane: Part['lane'], frames: readonly Content[]): Observable<never> {
@@ -59,7 +71,9 @@ export class PartWriter {
     this.fastestMs = this.length === minimum ? ms : Math.min(this.fastestMs, ms);
     const isFast = ms - this.fastestMs < targetDelayMs;
     const next = isFast ? Math.max(this.length, sent * growth) : this.length / growth;
-    this.length = Math.max(minimum, Math.min(maximum, Math.floor(next)));
+    const length = Math.max(minimum, Math.min(maximum, Math.floor(next)));
+    this.measured = { length, at: this.settings.scheduler.now() };
+    this.sender.progress$.next(this.to);
   }
 }
 

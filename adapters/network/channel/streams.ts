@@ -3,7 +3,7 @@
  * them. Frames are numbered, so a stream delivers all of them in order, or ends.
  */
 import type { Observable } from 'rxjs';
-import { Subject } from 'rxjs';
+import { filter, Subject } from 'rxjs';
 import type { NodeId } from '../../../lib/position.js';
 import type { Content } from './frames.js';
 import type { PacedSender } from './pacing.js';
@@ -11,6 +11,8 @@ import type { PacedSender } from './pacing.js';
 export interface PeerStream {
   /** Completes when either side closes the stream, or when a later frame shows a loss. */
   readonly received$: Observable<Uint8Array>;
+  /** Emits while long frames pass to or from the peer. Those of this stream may wait for them. */
+  readonly progress$: Observable<unknown>;
   send(bytes: Uint8Array): void;
   close(): void;
 }
@@ -22,7 +24,7 @@ export interface PeerStreams {
   open(to: NodeId): PeerStream | null;
 }
 
-type Sender = Pick<PacedSender<unknown>, 'hasRoomFor' | 'nextAsk' | 'sendInOrder'>;
+type Sender = Pick<PacedSender<unknown>, 'hasRoomFor' | 'nextAsk' | 'progress$' | 'sendInOrder'>;
 type StreamFrame = Extract<Content, { readonly type: 'stream' }>;
 
 /** A peer that crashes does not close its streams. Beyond this number, the oldest is closed. */
@@ -59,7 +61,8 @@ export class ChannelStreams implements PeerStreams {
 
   private create(sender: Sender, peer: NodeId, id: number, isOpener: boolean): Stream {
     const key = keyOf(peer, id, isOpener);
-    const stream = new Stream((sequence, bytes) =>
+    const progress$ = sender.progress$.pipe(filter((each) => each === peer));
+    const stream = new Stream(progress$, (sequence, bytes) =>
       sender.sendInOrder(peer, { type: 'stream', id, isOpener, sequence, bytes }),
     );
     stream.received$.subscribe({ complete: () => this.streams.delete(key) });
@@ -80,7 +83,10 @@ class Stream implements PeerStream {
   private received = 0;
   private isOpen = true;
 
-  constructor(private readonly post: (sequence: number, bytes: Uint8Array | null) => boolean) {}
+  constructor(
+    readonly progress$: Observable<unknown>,
+    private readonly post: (sequence: number, bytes: Uint8Array | null) => boolean,
+  ) {}
 
   send(bytes: Uint8Array): void {
     // The copy leaves out the rest of a shared buffer, which `postMessage` would clone.

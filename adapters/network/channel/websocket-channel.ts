@@ -1,9 +1,10 @@
 /** A channel through a relay: a WebSocket server that passes each frame on to its other clients. */
 import type { Observable } from 'rxjs';
+import { defer, finalize } from 'rxjs';
 import type { WebSocketSubjectConfig } from 'rxjs/webSocket';
 import { webSocket } from 'rxjs/webSocket';
 import type { PeerChannel } from './options.js';
-import type { SubjectChannelOptions } from './subject-channel.js';
+import type { SubjectChannelOptions, TextSubject } from './subject-channel.js';
 import { subjectChannel } from './subject-channel.js';
 
 export interface WebSocketChannelOptions extends Omit<SubjectChannelOptions, 'peer'> {
@@ -39,5 +40,16 @@ export function webSocketChannel(
     // The default would end the connection at a frame that is not JSON.
     deserializer: ({ data }): unknown => data,
   };
-  return subjectChannel(() => webSocket(config), options);
+  return subjectChannel(() => connect(config), options);
+}
+
+function connect(config: WebSocketSubjectConfig<unknown>): TextSubject {
+  let socket: (EventTarget & { terminate?(): void }) | null = null;
+  const socket$ = webSocket({
+    ...config,
+    openObserver: { next: ({ target }) => (socket = target) },
+  });
+  // `ws` would wait 30 seconds for a frozen relay to answer the close frame.
+  const data$ = defer(() => socket$).pipe(finalize(() => socket?.terminate?.()));
+  return Object.assign(data$, { next: (text: string) => socket$.next(text) });
 }
