@@ -117,14 +117,20 @@ const slowFiles = [
   'server/{backup,deploy,heap,histories,http,recovery,replica}',
   ...['server/security/certificates', 'server/monitoring/faults', 'rpc/server'],
   'storage/disk/{damage,folder,log-reader,power-loss,snapshot-files,systems,writes}',
-  ...['replica/{custom-replica,observe,sessions}', 'key-value/{engine,model,embedded}'],
+  ...['replica/{custom-replica,observe,on-channels,sessions}', 'key-value/{engine,model,embedded}'],
   ...[
     'testing/{document,long-diagrams,simulate-app,simulate-command,simulation}',
     'linearizability/checker',
   ],
   ...['trace/{recorder,simulated,tampered,trace,volume}', 'lab/{incident,recording,rules}'],
   'app/{attach,commands,migrations,operating,tables,timers}',
-  ...['recipes/lock-turns', 'cli/certs-command', 'bundles', 'formats/formats'],
+  ...[
+    'recipes/lock-turns',
+    'cli/certs-command',
+    'bundles',
+    'network/remote-channels',
+    'formats/formats',
+  ],
 ].map((name) => `marble-tests/${name}.test.ts`);
 
 function suiteOf(mode: string) {

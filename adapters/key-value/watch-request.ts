@@ -24,7 +24,10 @@ export function watchRequest<Key>(
   const { key, prefix } = Object(watched) as { readonly key?: Key; readonly prefix?: Key };
   const isPrefix = prefix !== undefined;
   if (isPrefix === (key !== undefined)) refuse('watch either { key } or { prefix }');
-  optionsOf(watched, 'what is watched', isPrefix ? ['prefix', 'start', 'end'] : ['key']);
+  // An entry or a change names its key, and has no options.
+  if (!('value' in watched)) {
+    optionsOf(watched, 'what is watched', isPrefix ? ['prefix', 'start', 'end'] : ['key']);
+  }
   const request = {
     type: 'watch',
     key: encode(isPrefix ? prefix : (key as Key)),

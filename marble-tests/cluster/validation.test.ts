@@ -62,7 +62,6 @@ it.each<[string, object]>([
   ['kkk…"): the key has 65537', second({ get: 'k'.repeat(65_537) })],
   ['operations[1] (list): the page has 10001', second({ list: { limit: 10_001 } })],
   ['operations[1] (count): consistency must be', second({ count: { consistency: 'weak' } })],
-  ['operations[1] (count): it can be stale only', second({ count: { consistency: 'stale' } })],
   ['operations[1] (deleteRange): give the prefix', second({ deleteRange: {} })],
   [
     'checks[0] (key "k"): the revision must',

@@ -109,6 +109,15 @@ it('a watch keeps to its range', async () => {
   expect(pairs).toEqual(times(2, { key: 'b', value: '' }));
 });
 
+it('takes an entry for what is watched, and one stale step among others', async () => {
+  const { watch$, transaction } = alone();
+  const entry = { key: 'k', value: 'v', revision: 1 };
+  const range = { prefix: 'k', consistency: 'stale' };
+  const done = transaction({ operations: [{ put: 'k', value: 'v' }, { count: range }] });
+  expect(await settled(done)).toMatchObject({ results: { 1: 1 } });
+  expect(await settled(firstValueFrom(watch$(entry)))).toMatchObject({ type: 'watching' });
+});
+
 it('methods work as callbacks of map', async () => {
   const store = alone();
   const asked = [store.get, store.delete].flatMap((method) =>

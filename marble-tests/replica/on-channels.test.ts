@@ -6,6 +6,7 @@ import { byteCodec } from '../../adapters/codec/values.js';
 import { channelNetwork, subjectChannel } from '../../adapters/network/channel/channel-network.js';
 import type { CustomReplicaOptions } from '../../adapters/replica/custom-replica.js';
 import { customReplica } from '../../adapters/replica/custom-replica.js';
+import { withPurpose } from '../../adapters/replica/requests/purpose.js';
 import { memoryStore } from '../../adapters/storage/memory-store.js';
 import { Random } from '../../adapters/testing/index.js';
 import { VirtualRelay } from '../network/virtual-relay.js';
@@ -73,6 +74,26 @@ describe('a follower', () => {
     const results = await settled(Promise.all(texts(1500).map((text) => b.dispatch(text))));
     expect(results).toEqual(texts(1500).map((_, at) => at + 1));
     expect(await settled(c.read((all) => all))).toEqual(texts(1500));
+  });
+
+  it('sends a renewal before most of its own burst', async () => {
+    const reducer = (state: string[], _: string, at: { index: number }) => ({
+      state,
+      result: at.index,
+    });
+    const { b, settled } = await threeOn(new VirtualRelay(), { reducer });
+    const burst = Promise.all(texts(5000).map((text) => b.dispatch(text)));
+    const renewal = await settled(b.dispatch('renew', withPurpose('renewal')));
+    expect((await settled(burst)).filter((index) => index > renewal).length).toBeGreaterThan(2500);
+  });
+
+  it('refuses a whole burst soon without a leader', async () => {
+    const relay = new VirtualRelay();
+    const b = clusterOn(relay).start('b');
+    let refused = 0;
+    for (const text of texts(7000)) b.dispatch(text).catch(() => (refused += 1));
+    await relay.wait(10_100);
+    expect(refused).toBe(7000);
   });
 
   it('waits for room at the leader, and keeps its order', async () => {

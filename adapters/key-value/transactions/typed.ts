@@ -124,12 +124,8 @@ export class TypedTransactions<Key, Value> {
     const wishes = eachStep('operations', given.operations, (step) =>
       'list' in step ? isStale(step.list) : 'count' in step && isStale(step.count),
     );
-    const at = wishes.indexOf(true);
-    if (at >= 0 && (wishes.includes(false) || transaction.checks.length > 0)) {
-      const name = stepName('operations', at, transaction.operations[at]?.type);
-      refuse(`${name}: it can be stale only if all operations are, and there is no check`);
-    }
-    return { type: 'transaction', transaction, stale: at >= 0 };
+    const stale = wishes.length > 0 && !wishes.includes(false) && transaction.checks.length === 0;
+    return { type: 'transaction', transaction, stale };
   }
 
   transaction(request: TransactionRequest<Key, Value>): Transaction {

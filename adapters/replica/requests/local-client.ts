@@ -31,6 +31,7 @@ import type { Admission } from '../../rpc/admission.js';
 import { LocalRequest } from './local-request.js';
 import type { Purpose } from './purpose.js';
 import { releaseTimeoutMs } from './purpose.js';
+import { WriteWindow } from './write-window.js';
 
 type Bytes = Uint8Array;
 
@@ -47,10 +48,12 @@ export class LocalClient {
   private readonly pendingReleases$ = new BehaviorSubject(0);
   private readonly ownWrites: OwnWrites;
   private readonly queue: RequestQueue;
+  private readonly window: WriteWindow;
 
   constructor(private readonly node: LocalNode) {
     const { admission, timeoutMs, scheduler, tracker } = node;
     this.queue = new RequestQueue({ ...admission.limits, timeoutMs, scheduler });
+    this.window = new WriteWindow(scheduler);
     tracker.phase$
       .pipe(filter((phase) => phase !== 'open'))
       .subscribe(() => this.queue.refuseAll(unreachable(this.endedError().message)));
@@ -167,7 +170,9 @@ export class LocalClient {
   ): LocalRequest<NodeAnswer> {
     const bytes = request.type === 'dispatch' ? sizeOfItem(request) : 0;
     const queued = new LocalRequest(this.node, kind, bytes, receiver, (pending) =>
-      this.attempt(request, pending),
+      kind === 'write'
+        ? this.window.add(pending, () => this.attempt(request, pending))
+        : this.attempt(request, pending),
     );
     queued.onAnswer = this.node.options.onRequest?.(request);
     return queued;
@@ -177,6 +182,9 @@ export class LocalClient {
     const { tracker } = this.node;
     const { role, term } = tracker.current;
     this.node.requests.answer(request, false, (answer, givenId) => {
+      // A write keeps its room until it is applied here: a renewal waits for that, too.
+      if (pending.kind === 'write')
+        pending.onAttemptEnd = () => this.window.onAnswer(pending, answer);
       const overload = overloadIn(answer);
       if (overload !== null && tracker.phase === 'open') return pending.endAttempt(overload);
       pending.onAnswer?.(answer);

@@ -13,6 +13,7 @@ export class LocalRequest<T> implements QueuedRequest, Receiver<T> {
   isRelease = false;
   /** Reports the outcome to the metrics. */
   onAnswer: ((answer: NodeAnswer | Failure) => void) | undefined | null;
+  onAttemptEnd: (() => void) | null = null;
   private onEnd: ((overload: Failure | null) => void) | undefined;
 
   constructor(
@@ -34,6 +35,8 @@ export class LocalRequest<T> implements QueuedRequest, Receiver<T> {
 
   endAttempt(overload: Failure | null): void {
     this.node.admission.release(ownProgram, this.bytes);
+    this.onAttemptEnd?.();
+    this.onAttemptEnd = null;
     this.onEnd?.(overload);
   }
 
