@@ -142,7 +142,7 @@ export function withEmptySlots<C>(entries: LogEntries<C>): LogEntries<C> {
   if (commands === null || terms.length + configs.length === 0) return entries;
   const changed = [...terms, ...configs]
     .map(({ index }) => index - prevPosition.index - 1)
-    .filter((at) => commands[at] !== undefined);
+    .filter((at) => commands[at] !== undefined && !commands[at]);
   if (changed.length === 0) return entries;
   const restored = [...commands];
   for (const at of changed) restored[at] = undefined;

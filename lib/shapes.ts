@@ -59,7 +59,8 @@ function hasEntriesShape(entries: LogEntries): boolean {
   if (terms.length === 0 && configs.length === 0) return true;
   return (
     [prevPosition, ...terms, ...configs].every((each) => typeof each?.index === 'number') &&
-    configs.every(({ config }) => isConfig(config))
+    configs.every(({ config }) => isConfig(config)) &&
+    [...terms, ...configs].every(({ index }) => !commands?.[index - prevPosition.index - 1])
   );
 }
 

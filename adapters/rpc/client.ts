@@ -340,7 +340,9 @@ export class RpcClient<Request, Answer extends Typed> {
       this.protocol,
       dialer,
       {
-        ...{ connectTimeoutMs, pingMs, scheduler: this.scheduler },
+        connectTimeoutMs,
+        pingMs,
+        scheduler: this.scheduler,
         // A search for the leader must not change the history of the connection in use.
         history: this.history.check(url, () => this.current === connection),
         isPatient: () =>

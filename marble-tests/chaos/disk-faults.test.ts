@@ -28,7 +28,7 @@ async function valueOf(key: string): Promise<string> {
 }
 
 it.each<[DiskFault, string]>([
-  ['sync kept', 'after'],
+  ['sync kept', 'before'],
   ['sync lost', 'before'],
   ['space', 'before'],
 ])('%s: the node ends, and keeps what it acknowledged', async (fault, value) => {

@@ -54,6 +54,7 @@ describe('a changed message', () => {
     ['no position', { ...head, type: 'requestVoteCall' }],
     ['a list left out', withEntries({ configs: undefined })],
     ['a list as an object', withEntries({ commands: { 1: 'x', length: 3 } })],
+    ['a command at a no-op entry', withEntries({ commands: ['x', null, null] })],
     ['no voters', withEntries({ configs: [{ index: 4, config: clusterOf([]) }] })],
   ])('is dropped, without another effect: %s', (_, message) => {
     expect(actionsAfter(received(message))).toEqual(dropped);

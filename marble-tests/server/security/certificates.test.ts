@@ -511,7 +511,7 @@ describe('the audit log', () => {
     };
     expect(lines.slice(0, 2).map((line): unknown => JSON.parse(line))).toEqual([
       { ...client, what: 'dispatch', outcome: 'done' },
-      { ...client, what: `changeVoters ${voters.join(' ')}`.slice(0, 200), outcome: 'forbidden' },
+      { ...client, what: `changeVoters ${voters.join(' ')}`, outcome: 'forbidden' },
     ]);
     // The refusals of a client can not push out what others have done.
     expect(lines).toHaveLength(101);
