@@ -18,6 +18,8 @@ export const codes = {
   internal: 'rxraft/internal',
   limit: 'rxraft/limit',
   full: 'rxraft/full',
+  /** The code ran beyond its time limit, or its leader was lost twice while it ran. */
+  aborted: 'rxraft/aborted',
   /** There is no leader or no connection, or a table is being migrated. Try again. */
   unavailable: 'rxraft/unavailable',
   unauthenticated: 'rxraft/unauthenticated',
@@ -51,7 +53,8 @@ export class Refused extends AppError {
 
 export function errorOf({ code, message, outcome }: ErrorFields): AppError {
   const isOwn = Object.values<string>(codes).includes(code);
-  return isOwn ? new AppError(code, message, outcome) : new Refused(code, message);
+  if (isOwn || outcome === 'unknown') return new AppError(code, message, outcome);
+  return new Refused(code, message);
 }
 
 export function isUnavailable(error: unknown): error is AppError {

@@ -54,12 +54,16 @@ export function asyncError(name: string): TypeError {
   );
 }
 
-/** The field `value` of a frame, with its comma. Throws a TypeError where JSON would lose data. */
-export function valueField(value: unknown): string {
-  if (value === undefined) return '';
+/** Undefined: there is no value. Throws a TypeError where JSON would lose data. */
+export function jsonOf(value: unknown): string | undefined {
+  if (value === undefined) return undefined;
   const fault = validateValue(value, 64) && validateValue(inThisRealm(value, 64), 64);
-  if (fault === null) return `"value":${JSON.stringify(value)},`;
+  if (fault === null) return JSON.stringify(value);
   throw new TypeError(
     `the result is not JSON: ${fault}. Spread a Map or Set; read a selection with entries()`,
   );
+}
+
+export function valueField(value: unknown): string {
+  return value === undefined ? '' : `"value":${jsonOf(value)},`;
 }
