@@ -1,5 +1,5 @@
 /** What a node replicates: a deterministic state machine, whose commands and results are bytes. */
-import type { LogIndex, NodeId } from '../../lib/position.js';
+import type { LogIndex, NodeId, Term } from '../../lib/position.js';
 import type { Receiver } from '../clock/virtual-time.js';
 import type { Codec } from '../codec/values.js';
 import { crc32 } from '../codec/checksum.js';
@@ -115,6 +115,11 @@ export interface Application {
   checksums?(): Iterable<number | null>;
   /** Begins the fingerprint of the state as it is at the call. Null: it has none. */
   fingerprint?(): Fingerprint | null;
+  /**
+   * How long followers wait for the silent leader of this term, because the applied state says that
+   * it has announced long work. Also called while a snapshot is loaded. Default 0.
+   */
+  patienceMs?(term: Term): number;
   /** Tells the developer of a mistake in the application. */
   warn?(text: string): void;
   /** The versions of the reducer. Default: there is only version 1. */

@@ -12,6 +12,7 @@ import { startPriority } from './duties/loading-priority.js';
 import { MembershipChanger } from './duties/membership.js';
 import type { Core } from './operators/core.js';
 import { coreOf } from './operators/core.js';
+import type { Patience } from './operators/patience.js';
 import type { Batch } from './operators/unloading.js';
 import type { ReplicaStore } from './options.js';
 import type { Connect } from './peers.js';
@@ -27,6 +28,7 @@ export type StopMode = 'handOver' | 'halt';
 export interface NodeParts<S> extends StateParts<S> {
   readonly addresses: AddressBook;
   readonly connect: Connect;
+  readonly patience: Patience;
   readonly history$: BehaviorSubject<string | null>;
   /** Emits while a state check of the log is applied. */
   readonly check$: Observable<LogIndex>;

@@ -40,7 +40,7 @@ const ownDuties = [
 export function runNode<S>(parts: NodeParts<S>, duties: readonly Duty<S>[]): Promise<void> {
   return withStore(parts, (store) => {
     const node = nodeView(parts, store);
-    const { core, state, options, scheduler } = node;
+    const { core, state, options, scheduler, patience } = node;
     const consensus: Consensus<S> = pipe(
       mergeWith(node.priority$),
       takeUntil(afterHandOver(node)),
@@ -50,7 +50,7 @@ export function runNode<S>(parts: NodeParts<S>, duties: readonly Duty<S>[]): Pro
     const action$ = loop(consensus, {
       // A node that still loads its state must not lead: commands and reads would wait for it.
       clock: pipe(
-        node.clock,
+        patience.around(node.clock),
         delayWhen(() => state.saved.ready$),
       ),
       storage: holdCommandsDuring(state.storage, node),
@@ -61,6 +61,7 @@ export function runNode<S>(parts: NodeParts<S>, duties: readonly Duty<S>[]): Pro
       ),
       stateMachine: state.adapter,
     });
-    return action$.pipe(alongside(node, [...ownDuties, ...duties]));
+    const endPatience: Duty<S> = ({ input$ }) => patience.endAtCampaign(input$);
+    return action$.pipe(alongside(node, [...ownDuties, endPatience, ...duties]));
   });
 }

@@ -230,6 +230,8 @@ export interface NodeOptions<S = Bytes> {
    * activated only in a cluster of one node.
    */
   readonly connect?: ((leader: NodeId) => Promise<Connection<NodeRequest, NodeAnswer>>) | undefined;
+  /** Ends the `patienceMs` for a leader. Default: whether the connection to it has closed. */
+  readonly isDown?: (id: NodeId) => boolean;
   /** Added to the status of this node. */
   readonly identity?: () => NodeIdentity;
   /** Where the node finds the addresses of other nodes. */

@@ -33,6 +33,7 @@ import { NotLeader } from '../errors.js';
 import type { Duty } from './duties/duty.js';
 import type { NodeParts, NodeView, StopMode } from './node-view.js';
 import { runNode } from './node.js';
+import { Patience } from './operators/patience.js';
 import { noAnswer } from './peers.js';
 import { validateStateOptions } from './state/node-state.js';
 import type { StatusReport } from './status-report.js';
@@ -46,6 +47,7 @@ export class ReplicaNode<S = Bytes> {
   readonly recent = new RecentCommands();
   readonly addresses: AddressBook;
   readonly scheduler: SchedulerLike;
+  readonly patience: Patience;
   readonly admission: Admission;
   readonly client: LocalClient;
   readonly requests: NodeRequests<S>;
@@ -90,9 +92,11 @@ export class ReplicaNode<S = Bytes> {
       ...{ id, connect, timeoutMs, tracker, application, status: () => this.status() },
       scheduler: inBackground(scheduler, timeoutMs),
     }));
+    this.patience = new Patience(options, tracker, scheduler);
     this.parts = {
       ...{ scheduler, tracker, recent, replicated, addresses, connect, history$, check$, stop$ },
       options: { ...options, scheduler: turns },
+      patience: this.patience,
       commitAwaited$: requests.commitAwaited$,
     };
     const admission = (this.admission = new Admission(options.limits));

@@ -36,6 +36,7 @@ export function pulse(
   socket: WebSocket,
   wire: Socket | undefined,
   { pingMs, scheduler }: { readonly pingMs: number; readonly scheduler: SchedulerLike },
+  isPatient = (): boolean => false,
 ): Observable<never> {
   return defer(() => {
     let frames = 0;
@@ -47,7 +48,7 @@ export function pulse(
       observeOn(currentScheduler()),
       tap(() => {
         const now = (wire?.bytesRead ?? 0) + frames;
-        if (now === before) throw new Error('silent');
+        if (now === before && !isPatient()) throw new Error('silent');
         before = now;
         socket.ping();
       }),

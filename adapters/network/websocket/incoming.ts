@@ -171,7 +171,8 @@ function inputsOf<C, S>(
     socket.on('message', (data, isBinary) => {
       if (!subscriber.closed) onFrame([data as Buffer, isBinary]);
     });
-    subscriber.add(pulse(socket, request.socket, settings).subscribe({ error: complete }));
+    const pulse$ = pulse(socket, request.socket, settings, () => settings.isPatient(from));
+    subscriber.add(pulse$.subscribe({ error: complete }));
     socket.send(encodeWelcome(cluster, id));
     report({ type: 'accepted', from, address: announcedAddress(request.url) });
   });

@@ -103,6 +103,8 @@ export interface WebsocketNetworkOptions<C, S> {
    * after a ping is closed, so a half-open one is detected within two intervals. Default 2,000.
    */
   readonly pingMs?: number;
+  /** While true, the silence of this peer closes no connection. Default: always false. */
+  readonly isPatient?: (peer: NodeId) => boolean;
   /** The limit for dialling and the handshake together, in milliseconds. Default 3,000. */
   readonly handshakeTimeoutMs?: number;
   /** How long the transfer of a snapshot may make no progress, in milliseconds. Default 30,000. */
@@ -157,6 +159,7 @@ export function settingsOf<C, S>(options: WebsocketNetworkOptions<C, S>): Defaul
     maxSnapshotBytesPerSecond: options.maxSnapshotBytesPerSecond ?? 64 << 20,
     maxPendingHandshakes: options.maxPendingHandshakes ?? 64,
     pingMs: options.pingMs ?? 2000,
+    isPatient: options.isPatient ?? (() => false),
     handshakeTimeoutMs: options.handshakeTimeoutMs ?? 3000,
     stallTimeoutMs: options.stallTimeoutMs ?? 30_000,
     reconnectDelayMs: options.reconnectDelayMs ?? { minimum: 50, maximum: 2000 },

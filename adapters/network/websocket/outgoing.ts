@@ -66,7 +66,12 @@ export function dial(
       scheduler,
       with: () => throwError(() => new Error('no answer to the handshake in time')),
     }),
-    switchMap(([socket, wire]) => merge(of(socket), pulse(socket, wire, settings))),
+    switchMap(([socket, wire]) =>
+      merge(
+        of(socket),
+        pulse(socket, wire, settings, () => settings.isPatient(to)),
+      ),
+    ),
   );
 }
 

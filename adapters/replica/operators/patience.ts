@@ -1,0 +1,66 @@
+/**
+ * Lets a follower wait for a leader that has announced long work. Raft's safety does not depend on
+ * timing (§5.6). The leader needs no such rule: it counts heartbeats, and a pause counts as one.
+ */
+import type { Observable, SchedulerLike } from 'rxjs';
+import { defer, filter, merge, Subject, tap } from 'rxjs';
+import type { ClockAction } from '../../../lib/action.js';
+import type { Input } from '../../../lib/input.js';
+import type { Adapters } from '../../../lib/loop.js';
+import type { NodeId } from '../../../lib/position.js';
+import { onEach } from '../duties/duty.js';
+import type { NodeOptions } from '../options.js';
+import type { StatusTracker } from '../status.js';
+
+export class Patience {
+  /** When the timer first ran out after the last message of the leader. */
+  private silentSince: number | null = null;
+
+  constructor(
+    private readonly options: Pick<NodeOptions, 'application' | 'isDown'>,
+    private readonly tracker: StatusTracker,
+    private readonly scheduler: SchedulerLike,
+  ) {}
+
+  /** How much longer this node tolerates the silence of a peer, beyond its usual timeouts. */
+  remainingMs(peer: NodeId | null): number {
+    const { options, tracker, silentSince } = this;
+    const { role, term, leaderId } = tracker.current;
+    if (role !== 'follower' || peer === null || peer !== leaderId) return 0;
+    const limitMs = options.application.patienceMs?.(term) ?? 0;
+    if (limitMs === 0 || (options.isDown?.(peer) ?? tracker.health.unreachable.includes(peer))) {
+      return 0;
+    }
+    return Math.max(limitMs - (silentSince === null ? 0 : this.scheduler.now() - silentSince), 0);
+  }
+
+  /**
+   * Sets the timer again instead of passing on its input. So the followers still time out at random
+   * moments when the wait ends.
+   */
+  around(clock: Adapters['clock']): Adapters['clock'] {
+    return (action$) =>
+      defer(() => {
+        const again$ = new Subject<ClockAction>();
+        return action$.pipe(
+          tap({ next: () => (this.silentSince = null), complete: () => again$.complete() }),
+          (own$) => merge(again$, own$),
+          clock,
+          filter(() => {
+            this.silentSince ??= this.scheduler.now();
+            if (this.remainingMs(this.tracker.current.leaderId) === 0) return true;
+            again$.next({ type: 'setElectionTimeout', role: 'follower' });
+            return false;
+          }),
+        );
+      });
+  }
+
+  /** A leader that asks for votes has restarted or stepped down. */
+  endAtCampaign(input$: Observable<Input<unknown, unknown>>): Observable<never> {
+    return onEach(input$, (input) => {
+      if (input.type !== 'received' || input.message.type !== 'preVoteCall') return;
+      if (input.message.from === this.tracker.current.leaderId) this.silentSince = -Infinity;
+    });
+  }
+}
