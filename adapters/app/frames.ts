@@ -15,7 +15,19 @@ export interface CommandFrame extends Named {
   readonly requestId?: string | undefined;
   /** Reuses the `requestId` of a finished command, with a higher number. Default 0. */
   readonly sequence?: number | undefined;
+  /**
+   * The id of the oldest command that has no outcome. After an answer without a revision, the node
+   * refuses frames with this field until the oldest comes. The client repeats what is `unavailable`.
+   */
+  readonly oldest?: FrameId | undefined;
+  /** The last revision that the client has received. It dates the sending. */
+  readonly seen?: number | undefined;
+  /** An earlier sending has got no answer. */
+  readonly again?: boolean | undefined;
 }
+
+/** A command that does nothing. Its `sequence` keeps earlier ones of its request id from running. */
+export const cancelCall = '$cancel';
 
 /** The first value has all that was committed before, so it meets any `minRevision`. */
 export interface SubscribeFrame extends Named {
@@ -38,8 +50,15 @@ export type ServerFrame = {
   | { readonly type: 'result' | 'next'; readonly value?: unknown }
   | { readonly type: 'error'; readonly error: ErrorFields }
   /** `user`: a checksum of the user's id. */
-  | { readonly type: 'pong'; readonly user: number; readonly frameBytes: number }
+  | {
+      readonly type: 'pong';
+      readonly user: number;
+      readonly frameBytes: number;
+      readonly pendingCommands?: number;
+    }
 );
+
+export type Pong = Extract<ServerFrame, { type: 'pong' }>;
 
 /** A node keeps the input of each subscription. */
 export const maxSubscribeBytes = 16 << 10;

@@ -23,6 +23,7 @@ import { localApp, localCalls } from './local.js';
 import type { RuntimeOptions } from './runtime.js';
 import { runtimeOf } from './runtime.js';
 import { serverFor } from './users.js';
+import { watchdogOf } from './watchdog.js';
 
 export { ConfigError } from '../../lib/config.js';
 export { ListenError } from '../server/listen.js';
@@ -61,7 +62,7 @@ export function startApp<A extends App>(app: A, options: AppOptions = {}): AppNo
   }
   const { id = 'a', cluster = 'app', folder = `./data/${id}` } = options;
   const { nodes = { [id]: options.listen ?? defaultAddress(folder) } } = options;
-  const settings = { ...storeSettingsOf(options), now: () => Date.now() };
+  const settings = { ...storeSettingsOf(options), now: () => Date.now(), watchdog: watchdogOf() };
   const runtime = runtimeOf(app, options, settings);
   const named = { ...options, id, cluster, folder, nodes };
   // A call names its user, so only nodes may send one.

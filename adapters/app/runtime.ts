@@ -15,18 +15,35 @@ export interface RuntimeOptions {
   readonly userLimits?: Partial<UserLimits>;
 }
 
+/** The longest run of the app's code. */
+export const maxRunMs = 10_000;
+
+/** A run of this length gets a warning. A few times as long, it would start an election. */
+export const slowMs = 100;
+
+const warningMs = 60_000;
+
+/** Runs the work. False: it was stopped at the limit, and no `finally` in it has run. */
+export type Watchdog = (work: () => void, limitMs?: number) => boolean;
+
 export interface Runtime {
   readonly app: App;
   readonly state: AppState;
   readonly limits: UserLimits;
   /** Never throws. */
   readonly report: OnError;
+  readonly warn: (text: string) => void;
+  readonly watchdog: Watchdog;
+  /** Warns of a slow run, once a minute for each name. `name`: such as `command hold`. */
+  readonly timed: (name: string, ms: number) => void;
 }
 
 interface StoreSettings {
   readonly maxStateBytes: number;
   readonly warn: (text: string) => void;
   readonly now: () => number;
+  /** Default: work is never stopped. */
+  readonly watchdog?: Watchdog;
 }
 
 /** Throws a ConfigError. */
@@ -34,7 +51,7 @@ export function runtimeOf(app: App, options: RuntimeOptions, settings: StoreSett
   if (typeof app?.procedures !== 'object') {
     throw new ConfigError('app', 'give what app({ … }) of defineApp returns');
   }
-  const { maxStateBytes, warn, now } = settings;
+  const { maxStateBytes, warn, now, watchdog = runToEnd } = settings;
   const { onError = (error, source) => warn(`${source} has failed: ${describe(error)}`) } = options;
   const report: OnError = (error, source) => {
     try {
@@ -43,13 +60,31 @@ export function runtimeOf(app: App, options: RuntimeOptions, settings: StoreSett
       console.error(failure);
     }
   };
+  const warnedAt = new Map<string, number>();
+  const timed = (name: string, ms: number): void => {
+    if (ms < slowMs || Math.abs(now() - (warnedAt.get(name) ?? -Infinity)) < warningMs) return;
+    warnedAt.set(name, now());
+    const advice = `split it, or compute in a worker thread. It fails after ${maxRunMs} ms`;
+    warn(`${name} is slow, and has blocked its node for ${Math.round(ms)} ms: ${advice}`);
+  };
   const state = new AppState(app, maxStateBytes, warn, now);
-  return { app, state, limits: userLimitsOf(options.userLimits), report };
+  return { app, state, limits: userLimitsOf(options.userLimits), report, warn, watchdog, timed };
+}
+
+function runToEnd(work: () => void): boolean {
+  work();
+  return true;
+}
+
+/** `name`: such as `command hold`. */
+export function tooLongError(name: string): AppError {
+  const advice = 'look for an endless loop, or split the work';
+  return new AppError(codes.aborted, `${name} ran for more than ${maxRunMs} ms: ${advice}`);
 }
 
 /** Whether the developer has to act, and not the caller. */
 export function isFault(error: unknown): boolean {
-  return !(error instanceof AppError) || error.code === codes.limit;
+  return !(error instanceof AppError) || error.code === codes.limit || error.code === codes.aborted;
 }
 
 /** The message may have text of a user, which must neither control a terminal nor forge a line. */

@@ -44,13 +44,13 @@ export function storeSettingsOf(options: {
 }
 
 /**
- * Starts the node. `routes` and `duties` add to those of the store; `onPageRequest` and
+ * Starts the node. `routes` add to those of the store; `duties`, `onPageRequest` and
  * `authorize` replace its own. Throws a ConfigError.
  */
 export function hostStore(
   options: HostOptions,
   application: KeyValueApplication,
-  duties: readonly Duty<SnapshotFile>[] = [],
+  duties: readonly Duty<SnapshotFile>[] = [expireKeys(application)],
 ): HostedNode {
   const { upgrade } = application;
   const askAs =
@@ -87,7 +87,7 @@ export function hostStore(
         ((request, node, who) => answerPage(request, askAs(who, node), who)),
     },
     application,
-    [expireKeys(application), ...duties],
+    duties,
   );
   return host;
 }

@@ -62,9 +62,15 @@ export type OnAnswer<Answer> = (answer: Answer | Failure) => void;
 export interface Forwarding<Request, Answer extends Typed> {
   /**
    * `forwarded`: the request comes from another node, not from a client. `who`: the client, which
-   * the leader checks as well.
+   * the leader checks as well. `timeoutMs`: replaces that option.
    */
-  answer(request: Request, forwarded: boolean, onAnswer: OnAnswer<Answer>, who?: Identity): void;
+  answer(
+    request: Request,
+    forwarded: boolean,
+    onAnswer: OnAnswer<Answer>,
+    who?: Identity,
+    timeoutMs?: number,
+  ): void;
   close(): void;
 }
 
@@ -133,7 +139,13 @@ class Forwarder<Request, Answer extends Typed> implements Forwarding<Request, An
     });
   }
 
-  answer(request: Request, forwarded: boolean, onAnswer: OnAnswer<Answer>, who?: Identity): void {
+  answer(
+    request: Request,
+    forwarded: boolean,
+    onAnswer: OnAnswer<Answer>,
+    who?: Identity,
+    timeoutMs: number = this.timeoutMs,
+  ): void {
     let answer: Answer | Failure | Promise<Answer | Failure> | null;
     try {
       answer = this.options.answerLocally(request);
@@ -141,7 +153,7 @@ class Forwarder<Request, Answer extends Typed> implements Forwarding<Request, An
       answer = { type: 'refused', reason: 'failed', text: errorMessage(error) };
     }
     if (answer === null) {
-      const deadline = this.scheduler.now() + this.timeoutMs;
+      const deadline = this.scheduler.now() + timeoutMs;
       this.attempt(new WaitingRequest(this, request, forwarded, onAnswer, who, deadline));
     } else if (answer instanceof Promise) void answer.then(onAnswer);
     else onAnswer(answer);

@@ -19,7 +19,6 @@ import type { Caller } from '../app/users.js';
 import { callerOf, serverFor } from '../app/users.js';
 import { extendDiagramTo, inBackground } from '../clock/diagram-end.js';
 import { wallClockOf } from '../clock/turn-scheduler.js';
-import { expireKeys } from '../key-value/deadlines.js';
 import type { Member, MemoryClusterOptions } from './memory-cluster.js';
 import { MemoryCluster } from './memory-cluster.js';
 
@@ -54,7 +53,6 @@ export class AppCluster<A extends App> extends MemoryCluster<LocalApp<A> & Membe
     const settings = { maxStateBytes, warn: console.warn, now };
     const runtime = runtimeOf(app ?? this.app, options, settings);
     const node = this.startNode(id, options, runtime.state, [
-      expireKeys(runtime.state),
       leadApp(runtime, (user, name, input) =>
         localCalls(sessions, serverFor(user)).command(name, input),
       ),

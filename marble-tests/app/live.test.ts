@@ -147,7 +147,7 @@ describe('the limits of a user', () => {
     expect(values).toMatchObject([[0], [atLimit], [0], [0]]);
   });
 
-  it('count the pending commands of a closed page', () => {
+  it('let a command wait for those of a closed page', () => {
     const writeMs = { a: 20, b: 20, c: 20 };
     const { connect, pass } = started({ userLimits: { pendingCommands: 1 }, writeMs });
     const old = connect(ann);
@@ -158,7 +158,7 @@ describe('the limits of a user', () => {
       seen(connect(ann).command.add(), outcomes);
       pass();
     }
-    expect(outcomes).toMatchObject([{ outcome: 'unknown' }, atLimit, 2]);
+    expect(outcomes).toMatchObject([{ outcome: 'unknown' }, 2, 3]);
   });
 
   it('end the query that reads too much, and not the next one', () => {
@@ -212,13 +212,16 @@ describe('a client', () => {
     seen(client.command('add', null));
     for (const user of [1, nextUser]) {
       sockets.at(-1)?.onOpen();
-      sockets.at(-1)?.onText(JSON.stringify({ id: 0, type: 'pong', revision: 1, user }));
+      sockets
+        .at(-1)
+        ?.onText(JSON.stringify({ id: 0, type: 'pong', revision: 1, user, frameBytes: 999 }));
       scheduler.pass(7000);
       expect(client.status$.value).toMatchObject({ reason: 'the server does not answer' });
     }
     client.close();
     scheduler.pass();
-    expect(sent.filter((text) => text.includes('add'))).toEqual(Array(sendings).fill(sent[1]));
+    const frames = [sent[1], sent[1]?.replace(/}$/, ',"again":true}')];
+    expect(sent.filter((text) => text.includes('add'))).toEqual(frames.slice(0, sendings));
     expect(scheduler.actions.filter(({ closed }) => !closed)).toEqual([]);
   });
 });

@@ -137,6 +137,6 @@ it('does not blame a refusal on an index whose name has "migration"', async () =
   const { command } = await cluster.deploy(version({ indexes: { emigration: byN } }));
   await cluster.settle(command.others());
   await cluster.pass(1000);
-  const calls = cluster.ids.map((id) => cluster.node(id).command.others());
+  const calls = [command.others(), command.others()];
   await expect(cluster.settle(Promise.all(calls))).rejects.toThrow('pending requests');
 });

@@ -1,5 +1,5 @@
 /** Fixed values in the formats that nodes store or exchange, as base64. */
-import { encodeCall, encodeOutcome } from '../../adapters/app/leader/calls.js';
+import { encodeBatch, encodeOutcomes } from '../../adapters/app/leader/calls.js';
 import { valueCodec } from '../../adapters/codec/values.js';
 import { packBatch } from '../../adapters/replica/requests/command-log.js';
 import { ReplicatedState } from '../../adapters/replica/state/replicated-state.js';
@@ -18,7 +18,7 @@ export async function encodings(): Promise<Record<string, string>> {
   ]);
   const record = new RecordBuilder();
   record.add([value]);
-  const caller = { user: value, isTrusted: false, owner: 'ann', requestId: 'r', sequence: 2 };
+  const call = { name: 'order', input: value, owner: 'ann', requestId: 'r', sequence: 2 };
   const all = {
     value,
     batch,
@@ -27,8 +27,15 @@ export async function encodings(): Promise<Record<string, string>> {
     'transaction that writes': transactions.write,
     'transaction that removes': transactions.remove,
     'snapshot of a store': await inlined(new ReplicatedState(upgradedStore()).snapshot()),
-    'call of an app': encodeCall({ name: 'order', input: value, ...caller }),
-    'outcome of a call': encodeOutcome({ fields: '"type":"result",', revision: 4096 }),
+    'call of an app': encodeBatch({
+      user: value,
+      isTrusted: false,
+      seen: null,
+      calls: [{ ...call, isRepeated: null }],
+    }),
+    'outcome of a call': encodeOutcomes([
+      { answer: { type: 'result', json: undefined }, revision: 4096 },
+    ]),
   };
   return Object.fromEntries(
     Object.entries(all).map(([name, bytes]) => [name, Buffer.from(bytes).toString('base64')]),

@@ -17,6 +17,11 @@ export const ownKeys = {
   chain: '$chain',
   /** The user whose connections were ended last. */
   disconnect: '$disconnect',
+  /** The term of the leader, while it has announced work. */
+  announced: '$announced',
+  attempts: '$attempts/',
+  /** The revisions by which outcomes expire. */
+  ages: '$ages',
   requests: '$requests/',
   migrations: '$migrations/',
 };

@@ -35,6 +35,7 @@ export class Reader implements Reads {
       throw this.fault ?? error;
     } finally {
       this.maxCost = Infinity;
+      this.fault = null;
     }
   }
 

@@ -1,58 +1,96 @@
-/** A command on its way from any node to the leader, and its outcome. Neither is logged. */
-import { DecodeError, packTemporary, unpack } from '../../codec/message-pack.js';
+/**
+ * The commands of one client on their way to the leader, and their outcomes. Neither is logged.
+ *
+ * The leader answers the first calls of a batch, at least one. A batch begins like the single call
+ * of 0.3, so a leader of that release answers exactly one.
+ */
+import { DecodeError, packTemporary, unpack, unpackList } from '../../codec/message-pack.js';
 import { isCount } from '../../replica/requests/command-log.js';
+import type { Answer } from '../answer.js';
+import { decodeAnswer, encodeAnswer } from '../answer.js';
 
 export interface Call {
   readonly name: string;
   readonly input: Uint8Array;
-  readonly user: Uint8Array;
-  readonly isTrusted: boolean;
   /** The id of the user that has chosen `requestId`. Empty: the node has. */
   readonly owner: string;
   readonly requestId: string;
   /** A client reuses a request id with a higher number, so that few are stored. */
   readonly sequence: number;
+  /** Another leader may have run it. Null: its client does not say. */
+  readonly isRepeated: boolean | null;
+}
+
+export interface Batch {
+  readonly user: Uint8Array;
+  readonly isTrusted: boolean;
+  /** The revision that the page knew when it sent them, or 0. Null: from a node of 0.3. */
+  readonly seen: number | null;
+  readonly calls: readonly Call[];
 }
 
 export interface CallOutcome {
-  /** The fields `type`, and `value` or `error`, of a frame. Each has a comma after it. */
-  readonly fields: string;
+  readonly answer: Answer;
+  /** 0: the answer is not stored, and so says nothing about other sendings. */
   readonly revision: number;
 }
 
 /** The name of the call that ends the connections of a user. */
 export const disconnectCall = '$disconnect';
 
+export const maxCalls = 256;
+
+const listLimits = { depth: 1, maxValues: 2048 };
+
 /** Commands of the store begin with a low byte, and this is a MessagePack list. */
 export function isCall([first = 0]: Uint8Array): boolean {
   return first >= 0x90;
 }
 
-export function encodeCall(call: Call): Uint8Array {
-  const { name, input, user, isTrusted, owner, requestId, sequence } = call;
-  return encodeList([name, input, user, isTrusted, owner, requestId, sequence]);
+export function encodeBatch({ user, isTrusted, seen, calls }: Batch): Uint8Array {
+  const fields: unknown[] = [];
+  for (const { name, input, owner, requestId, sequence, isRepeated } of calls) {
+    fields.push(name, input, owner, requestId, sequence, isRepeated);
+  }
+  fields.splice(2, 0, user, isTrusted);
+  return encodeList(seen === null ? fields.slice(0, 7) : [...fields, seen]);
 }
 
-/** Throws a DecodeError. */
-export function decodeCall(bytes: Uint8Array): Call {
-  const [name, input, user, isTrusted, owner, requestId, sequence] = decodeList(bytes);
+/** Throws a DecodeError. The batch aliases the bytes. */
+export function decodeBatch(bytes: Uint8Array): Batch {
+  const fields = [...unpackList(bytes, listLimits)];
+  const [user, isTrusted] = fields.splice(2, 2);
+  const seen = fields.length > 5 ? fields.pop() : null;
+  if (!(user instanceof Uint8Array) || !(seen === null || isCount(seen))) throw invalid('call');
+  const calls: Call[] = [];
+  for (let at = 0; at < fields.length; at += 6) calls.push(callOf(fields.slice(at, at + 6)));
+  return { user, isTrusted: isTrusted === true, seen, calls };
+}
+
+function callOf([name, input, owner, requestId, sequence, flag]: readonly unknown[]): Call {
   const hasTexts =
     typeof name === 'string' && typeof owner === 'string' && typeof requestId === 'string';
-  if (hasTexts && input instanceof Uint8Array && user instanceof Uint8Array && isCount(sequence)) {
-    return { name, input, user, isTrusted: isTrusted === true, owner, requestId, sequence };
-  }
-  throw new DecodeError('the call of a command has invalid fields');
+  if (!hasTexts || !(input instanceof Uint8Array) || !isCount(sequence)) throw invalid('call');
+  const isRepeated = typeof flag === 'boolean' ? flag : null;
+  return { name, input, owner, requestId, sequence, isRepeated };
 }
 
-export function encodeOutcome({ fields, revision }: CallOutcome): Uint8Array {
-  return encodeList([fields, revision]);
+export function encodeOutcomes(outcomes: readonly CallOutcome[]): Uint8Array {
+  const fields: unknown[] = [];
+  for (const { answer, revision } of outcomes) fields.push(encodeAnswer(answer), revision);
+  return encodeList(fields);
 }
 
 /** Throws a DecodeError. */
-export function decodeOutcome(bytes: Uint8Array): CallOutcome {
-  const [fields, revision] = decodeList(bytes);
-  if (typeof fields === 'string' && isCount(revision)) return { fields, revision };
-  throw new DecodeError('the outcome of a command has invalid fields');
+export function decodeOutcomes(bytes: Uint8Array): CallOutcome[] {
+  const fields = decodeList(bytes);
+  const outcomes: CallOutcome[] = [];
+  for (let at = 0; at === 0 || at < fields.length; at += 2) {
+    const [text, revision] = [fields[at], fields[at + 1]];
+    if (typeof text !== 'string' || !isCount(revision)) throw invalid('outcome');
+    outcomes.push({ answer: decodeAnswer(text), revision });
+  }
+  return outcomes;
 }
 
 export function encodeList(fields: readonly unknown[]): Uint8Array {
@@ -61,10 +99,10 @@ export function encodeList(fields: readonly unknown[]): Uint8Array {
 
 /** For a few bytes, a copy is faster than the views of `unpackList`. */
 export function decodeList(bytes: Uint8Array): readonly unknown[] {
-  const list = unpack(bytes, { depth: 1, maxValues: 2048 });
+  const list = unpack(bytes, listLimits);
   return Array.isArray(list) ? list : [];
 }
 
-export function errorFields(error: Error): string {
-  return `"type":"error","error":${JSON.stringify(error)},`;
+function invalid(what: string): DecodeError {
+  return new DecodeError(`the ${what} of a command has invalid fields`);
 }

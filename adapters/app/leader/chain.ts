@@ -1,47 +1,78 @@
 /**
- * Makes commands strictly serializable, although none waits for the commit of another.
+ * Runs the jobs of the leader in slices, and logs the writes of a slice as one transaction, up to a
+ * size. A job runs again if its transaction does not follow the applied one.
  *
- * Work runs on the applied state plus the proposed writes, and becomes a transaction of the store.
- * That sets the key `$chain` to a new id, and checks that it has the id of the transaction after
- * which the work ran. So it is applied only to the very state that the work saw. Otherwise it
- * changes nothing, nor do its successors, and the work runs again.
- *
- * Work without writes, such as a refusal, is logged too. So no answer comes from writes that were
- * not committed, or from a deposed leader. Only the expiry of old request ids bypasses the chain.
+ * A job without writes, such as a refusal, is logged too. So no answer comes from writes that were
+ * not committed, or from a deposed leader.
  */
 import type { SchedulerLike } from 'rxjs';
 import type { Receiver } from '../../clock/virtual-time.js';
-import { numberBytes, writeNumber } from '../../key-value/engine/keys.js';
-import { valueOf } from '../../key-value/engine/records.js';
-import { newTree } from '../../key-value/engine/tree.js';
-import { answerOf, encodeTransaction } from '../../key-value/transactions/encoding.js';
-import { randomInteger } from '../../replica/requests/command-log.js';
-import type { AppState } from '../data/app-state.js';
-import { ownKeys } from '../data/layout.js';
-import { Slices } from '../slices.js';
+import { NotLeader, OutcomeUnknown } from '../../errors.js';
+import { answerOf } from '../../key-value/transactions/encoding.js';
+import type { Runtime } from '../runtime.js';
+import { slowMs } from '../runtime.js';
+import type { Work } from './announcements.js';
+import { Announcements } from './announcements.js';
+import { Attempts } from './attempts.js';
+import { Branch } from './branch.js';
 import { decodeList } from './calls.js';
-import type { PendingWrites } from './draft.js';
-import { Draft } from './draft.js';
+import type { Draft } from './draft.js';
 
-/** Transactions that follow each other, and are not applied yet. */
-interface Branch {
-  readonly writes: PendingWrites;
-  last: Uint8Array | null;
-  bytes: number;
+/** What the jobs need of their node. */
+export interface Leader {
+  readonly scheduler: SchedulerLike;
+  /** Null: this node does not lead. */
+  term(): number | null;
+  log(transaction: Uint8Array, receiver: Receiver<Uint8Array>): void;
+  /** Resolves when a majority has answered a heartbeat, which has the commit index. */
+  confirm(receiver: Receiver<unknown>): void;
 }
 
+interface Job {
+  readonly work: (draft: Draft) => unknown;
+  readonly receiver: Receiver<unknown>;
+  wasSlow: boolean;
+}
+
+interface Done {
+  readonly job: Job;
+  readonly draft: Draft;
+  readonly result: unknown;
+}
+
+interface Slice {
+  readonly begin: number;
+  readonly done: Done[];
+  readonly failed: [job: Job, error: unknown][];
+}
+
+/** Ends a job whose first work must be announced. */
+class Unannounced extends Error {
+  constructor(readonly works: readonly Work[]) {
+    super('the work is not announced yet');
+  }
+}
+
+const sliceMs = 10;
+
+/** Jobs share a transaction up to this size. */
+const maxShared = { writes: 1000, bytes: 256 << 10 };
+
 export class Chain {
+  private jobs: Job[] = [];
   private branch: Branch | null = null;
-  private readonly process = randomInteger();
-  private number = 0;
-  private readonly slices: Slices;
+  private draft: Draft | null = null;
+  /** A slice is scheduled or running, or a slow one waits for its commit. */
+  private isBusy = false;
+  private readonly announcements: Announcements;
+  private readonly attempts: Attempts;
 
   constructor(
-    private readonly state: AppState,
-    private readonly log: (transaction: Uint8Array, receiver: Receiver<Uint8Array>) => void,
-    scheduler: SchedulerLike,
+    private readonly runtime: Runtime,
+    private readonly leader: Leader,
   ) {
-    this.slices = new Slices(scheduler);
+    this.announcements = new Announcements(this, leader);
+    this.attempts = new Attempts(runtime, this.announcements, leader.scheduler);
   }
 
   /**
@@ -49,61 +80,149 @@ export class Chain {
    * the exception of the work.
    */
   run<T>(work: (draft: Draft) => T, receiver: Receiver<T>): void {
-    this.slices.run(() => {
-      let draft: Draft | undefined;
-      let branch: Branch, result: T;
+    this.enqueue({ work, receiver, wasSlow: false });
+  }
+
+  /**
+   * For a job: the first of these works, as many as fit into a slice and a transaction. The job
+   * must not catch what this throws: it runs again when its first work is announced.
+   */
+  *admit<W extends Work>(draft: Draft, works: readonly W[]): Generator<W, void> {
+    const { attempts, announcements, leader } = this;
+    const end = leader.scheduler.now() + sliceMs;
+    for (const work of works) {
+      if (attempts.isSuspect(work) && announcements.lostAttempts(work) === undefined) {
+        if (work !== works[0]) return;
+        throw new Unannounced(works.filter((each) => attempts.isSuspect(each)));
+      }
+      yield work;
+      if (draft.isLarge || leader.scheduler.now() > end) return;
+    }
+  }
+
+  /** Runs the code of admitted work. Throws its exception, or an AppError `aborted`. */
+  attempt<T>(work: Work, code: () => T): T {
+    const kept = this.draft?.writes.length;
+    try {
+      return this.attempts.run(work, code);
+    } catch (error) {
+      this.draft?.undo(kept);
+      throw error;
+    }
+  }
+
+  private enqueue(job: Job): void {
+    this.jobs.push(job);
+    if (!this.isBusy) this.resume();
+  }
+
+  private resume(): void {
+    this.isBusy = this.jobs.length > 0;
+    if (this.isBusy) this.leader.scheduler.schedule(() => this.runSlice());
+  }
+
+  private runSlice(): void {
+    const { leader } = this;
+    if (leader.term() === null) {
+      for (const job of this.jobs.splice(0)) this.fail(job, new NotLeader(null));
+      return this.resume();
+    }
+    if (this.branch?.isEmpty) this.branch = null;
+    const slice: Slice = { begin: leader.scheduler.now(), done: [], failed: [] };
+    const hasEnded = this.runtime.watchdog(() => this.runJobs(slice));
+    const isSlow = leader.scheduler.now() - slice.begin >= slowMs;
+    const { done, failed } = slice;
+    const { branch } = this;
+    this.jobs = this.jobs.slice(done.length + failed.length);
+    if (!hasEnded) this.onStopped();
+    const groups = grouped(done);
+    // Slow slices in a row would leave no time for heartbeats.
+    const awaited = isSlow ? groups.at(-1) : undefined;
+    for (const { job } of done) job.wasSlow ||= isSlow;
+    for (const group of groups) this.propose(branch as Branch, group, group === awaited);
+    for (const [job, error] of failed) this.fail(job, error);
+    if (awaited === undefined) this.resume();
+  }
+
+  /** The watchdog may stop this anywhere, so it calls neither the log nor a receiver. */
+  private runJobs({ begin, done, failed }: Slice): void {
+    for (const job of this.jobs) {
       try {
-        const { state } = this;
-        branch = this.branch ?? this.newBranch();
-        const freeBytes = state.maxBytes - state.bytes - branch.bytes;
-        result = work((draft = new Draft(state, branch.writes, state.now(), freeBytes)));
+        const branch = (this.branch ??= new Branch(this.runtime.state));
+        const draft = (this.draft = branch.newDraft());
+        done.push({ job, draft, result: job.work(draft) });
+        branch.keep(draft);
       } catch (error) {
-        draft?.undo();
-        return receiver.reject(error);
-      } finally {
-        if (draft !== undefined) draft.isClosed = true;
+        this.draft?.undo();
+        failed.push([job, error]);
       }
-      this.propose(draft, branch, {
-        resolve: (isApplied) => (isApplied ? receiver.resolve(result) : this.run(work, receiver)),
-        reject: (error) => receiver.reject(error),
-      });
-    });
+      this.closeDraft();
+      if (this.leader.scheduler.now() - begin > sliceMs) return;
+    }
   }
 
-  private newBranch(): Branch {
-    const record = this.state.store.keys.get(ownKeys.chain);
-    return { writes: newTree(), last: record && valueOf(record).slice(), bytes: 0 };
+  /** The stopped job is the first to run again. It may have left the pending writes torn. */
+  private onStopped(): void {
+    this.closeDraft();
+    this.branch = null;
+    this.attempts.onStopped();
+    if (this.jobs[0] !== undefined) this.jobs[0].wasSlow = true;
   }
 
-  private propose(draft: Draft, branch: Branch, receiver: Receiver<boolean>): void {
-    const id = new Uint8Array(2 * numberBytes);
-    writeNumber(id, 0, this.process);
-    writeNumber(id, numberBytes, (this.number += 1));
-    const checks = [{ key: ownKeys.chain, expected: branch.last }];
-    const operations = draft.finish();
-    operations.push({ type: 'put', key: ownKeys.chain, value: id, ttlMs: 0, lease: 0 });
-    const { writes, bytes } = draft;
-    this.branch = branch;
-    branch.last = id;
-    branch.bytes += bytes;
+  private closeDraft(): void {
+    if (this.draft !== null) this.draft.isClosed = true;
+    this.draft = null;
+  }
+
+  private propose(branch: Branch, group: readonly Done[], isAwaited: boolean): void {
+    const drafts = group.map(({ draft }) => draft);
     const onEnd = (isApplied: boolean): void => {
-      if (this.branch !== branch) return;
-      if (!isApplied || branch.last === id) return void (this.branch = null);
-      branch.bytes -= bytes;
-      for (const write of writes) {
-        if (branch.writes.get(write.key) === write) branch.writes.delete(write.key);
-      }
+      if (this.branch === branch && isApplied) branch.onApplied(drafts);
+      else if (this.branch === branch) this.branch = null;
+      if (isAwaited) this.resume();
     };
-    this.log(encodeTransaction({ checks, operations }, draft.now), {
-      resolve: (result) => {
-        const isApplied = answerOf(decodeList(result))?.type === 'committed';
+    this.leader.log(branch.link(drafts), {
+      resolve: (answer) => {
+        const isApplied = answerOf(decodeList(answer).slice(0, 2))?.type === 'committed';
         onEnd(isApplied);
-        receiver.resolve(isApplied);
+        for (const { job, result } of group) {
+          if (isApplied) job.receiver.resolve(result);
+          else this.enqueue(job);
+        }
       },
       reject: (error) => {
         onEnd(false);
-        receiver.reject(error);
+        for (const { job } of group) this.fail(job, error);
       },
     });
   }
+
+  private fail(job: Job, error: unknown): void {
+    if (error instanceof Unannounced) {
+      return this.announcements.request(error.works, {
+        resolve: () => this.enqueue(job),
+        reject: (cause) => this.fail(job, cause),
+      });
+    }
+    // After an unknown outcome, the sender marks its repetition, and the next leader announces it.
+    const isDeposed = job.wasSlow && this.leader.term() === null;
+    job.receiver.reject(isDeposed ? new OutcomeUnknown('slow code has deposed the leader') : error);
+  }
+}
+
+/** One group for each transaction. */
+function grouped(all: readonly Done[]): Done[][] {
+  const groups: Done[][] = [];
+  let [writes, bytes] = [Infinity, Infinity];
+  for (const done of all) {
+    const { draft } = done;
+    writes += draft.writes.length;
+    bytes += draft.loggedBytes;
+    if (writes > maxShared.writes || bytes > maxShared.bytes) {
+      groups.push([]);
+      [writes, bytes] = [draft.writes.length, draft.loggedBytes];
+    }
+    groups.at(-1)?.push(done);
+  }
+  return groups;
 }

@@ -1,114 +1,146 @@
-/**
- * Answers the calls of commands on the leader. The transaction of a call also stores its outcome
- * under its request id, so a repetition gets that instead of a second run (thesis §6.3).
- */
+/** Runs the batch of a client on the leader: its first calls, in order, in one transaction. */
+import type { SchedulerLike } from 'rxjs';
 import type { Receiver } from '../../clock/virtual-time.js';
-import { converting } from '../../clock/virtual-time.js';
 import { textCodec } from '../../codec/values.js';
-import { withPrefix } from '../../key-value/engine/keys.js';
-import { digestOf } from '../../replica/state/sessions.js';
-import { decodeRecord } from '../data/app-state.js';
-import { keyOfText, ownKeys } from '../data/layout.js';
+import type { Answer } from '../answer.js';
+import { failure } from '../answer.js';
+import { ownKeys } from '../data/layout.js';
+import { procedureOf } from '../define.js';
 import { AppError, codes, isUnavailable, publicError } from '../errors.js';
+import { cancelCall } from '../frames.js';
 import type { Runtime } from '../runtime.js';
 import { isFault } from '../runtime.js';
-import { valueField } from '../schema.js';
-import { limitError, plainValues, reachable } from '../users.js';
-import type { Call } from './calls.js';
-import { decodeCall, disconnectCall, encodeList, encodeOutcome, errorFields } from './calls.js';
+import { jsonOf } from '../schema.js';
+import { plainValues, reachable } from '../users.js';
+import type { Work } from './announcements.js';
+import type { Batch, Call } from './calls.js';
+import { decodeBatch, disconnectCall, encodeOutcomes } from './calls.js';
 import type { Chain } from './chain.js';
 import { runCommand } from './context.js';
 import type { Draft } from './draft.js';
-import { storeIsFull } from './draft.js';
+import { isOutdated } from './expiry.js';
+import type { Outcome } from './outcomes.js';
+import { hasOutcome, runOnce } from './outcomes.js';
 
-const hourMs = 3_600_000;
-const lengthPerId = 512;
 const maxResultLength = 64 << 10;
-/** Outcomes may exceed the budget by this part of it, so that a full store still overwrites. */
-const reserve = 1 / 8;
-const shortOutcomeLength = 256;
+const maxAnswersLength = 256 << 10;
 
-type Stored = readonly [sequence: number, name: string, digest: number, fields: string];
+/** Clients that do not mark their repetitions send them to a new leader within this time. */
+const repetitionMs = 10_000;
+
+const done: Answer = { type: 'result', json: undefined };
+
+interface Command extends Work {
+  readonly call: Call;
+}
 
 interface Ran {
-  readonly fields: string;
-  readonly error?: unknown;
+  readonly outcomes: Outcome[];
+  /** They are reported after the commit, because the batch may run again. */
+  readonly faults: [error: unknown, source: string][];
 }
 
-export function answerCall(
-  runtime: Runtime,
-  chain: Chain,
-  bytes: Uint8Array,
-  receiver: Receiver<Uint8Array>,
-): void {
-  const call = decodeCall(bytes);
-  const committed = (ran: Ran): Uint8Array => {
-    if ('error' in ran && isFault(ran.error)) runtime.report(ran.error, `command ${call.name}`);
-    return encodeOutcome({ fields: ran.fields, revision: runtime.state.revision });
-  };
-  chain.run((draft) => runOnce(runtime, draft, call), converting(receiver, committed));
-}
+export class Commands {
+  private failoverAt = -Infinity;
 
-function runOnce(runtime: Runtime, draft: Draft, call: Call): Ran {
-  const { name, owner, sequence } = call;
-  // JSON has no line break.
-  const prefix = `${ownKeys.requests}${keyOfText(owner)}\n`;
-  const key = prefix + keyOfText(call.requestId);
-  const digest = digestOf(call.input);
-  const stored = decodeRecord(draft.get(key)) as Stored | undefined;
-  if (stored !== undefined && stored[0] >= sequence) return repeated(stored, call, digest);
-  const { limits } = runtime;
-  const isOverLimit = (weight: number): boolean =>
-    owner !== '' && weight > 0 && weight * draft.count(withPrefix(prefix)) >= limits.requestIds;
-  const refusal = (): Ran => ({ fields: errorFields(limitError(limits, 'requestIds')) });
-  if (stored === undefined && isOverLimit(1)) return refusal();
-  let ran = attempt(runtime, draft, call);
-  // The longer an outcome, the fewer ids its user may have. That limits their bytes.
-  if (isOverLimit(Math.floor(ran.fields.length / lengthPerId))) {
-    draft.undo();
-    ran = refusal();
+  constructor(
+    private readonly runtime: Runtime,
+    private readonly chain: Chain,
+    private readonly scheduler: SchedulerLike,
+  ) {}
+
+  onElected(term: number): void {
+    if (term > 1) this.failoverAt = this.scheduler.now();
   }
-  const needsRoom =
-    stored === undefined || ran.fields.length > Math.max(stored[3].length, shortOutcomeLength);
-  if (needsRoom && draft.freeBytes <= 0 && name !== disconnectCall) {
-    // Calls without an effect must not fill a full store further.
-    if (draft.writes.length === 0) return ran;
-    if (-draft.freeBytes > reserve * runtime.state.maxBytes && draft.growth() >= 0) {
-      draft.undo();
-      return { fields: errorFields(new AppError(codes.full, storeIsFull)) };
+
+  /** Throws a DecodeError. */
+  answer(bytes: Uint8Array, receiver: Receiver<Uint8Array>): void {
+    const { state, report } = this.runtime;
+    const batch = decodeBatch(bytes);
+    const resolve = ({ outcomes, faults }: Ran): void => {
+      const all = outcomes.map(({ answer, isStored }) => ({
+        answer,
+        revision: isStored ? state.revision : 0,
+      }));
+      for (const [error, source] of faults) report(error, source);
+      receiver.resolve(encodeOutcomes(all));
+    };
+    const reject = (error: unknown): void => {
+      // A node of 0.3 would not repeat the call. After a rejection, the forwarding does.
+      if (!isUnavailable(error) || batch.seen === null) return receiver.reject(error);
+      const obstacles = batch.isTrusted ? state.obstacles().join('; ') : '';
+      const cause = obstacles ? new AppError(error.code, `the leader ${obstacles}`) : error;
+      receiver.resolve(encodeOutcomes([{ answer: failure(cause), revision: 0 }]));
+    };
+    this.chain.run((draft) => this.runBatch(draft, batch), { resolve, reject });
+  }
+
+  /** Throws if the first call has to be sent again. */
+  private runBatch(draft: Draft, batch: Batch): Ran {
+    if (batch.seen && isOutdated(draft, batch.seen)) {
+      throw new AppError(codes.unavailable, 'the command was under way for too long');
+    }
+    const isNewLeader = this.scheduler.now() - this.failoverAt < repetitionMs;
+    const commands = batch.calls.map((call): Command => {
+      const { name, owner, requestId, sequence } = call;
+      const isRepeated =
+        (call.isRepeated ?? isNewLeader) &&
+        procedureOf(this.runtime.app, name) !== undefined &&
+        !hasOutcome(draft, call);
+      return {
+        id: `${owner}\n${requestId}\n${sequence}`,
+        name: `command ${name}`,
+        isRepeated,
+        call,
+      };
+    });
+    const ran: Ran = { outcomes: [], faults: [] };
+    let length = 0;
+    try {
+      for (const command of this.chain.admit(draft, commands)) {
+        const run = (): Answer => this.runOne(draft, batch, command, ran);
+        const outcome = runOnce(draft, this.runtime.limits, command.call, run);
+        ran.outcomes.push(outcome);
+        length += lengthOf(outcome.answer);
+        // If an answer that is not stored gets lost, its call runs again, but not after the next.
+        if (!outcome.isStored || length > maxAnswersLength) break;
+      }
+    } catch (error) {
+      if (!isUnavailable(error) || ran.outcomes.length === 0) throw error;
+    }
+    return ran;
+  }
+
+  /** Throws if a migration holds it up. */
+  private runOne(draft: Draft, batch: Batch, work: Command, { faults }: Ran): Answer {
+    const { app, limits } = this.runtime;
+    const { isTrusted } = batch;
+    const { name } = work.call;
+    if (name === cancelCall) return done;
+    try {
+      const [user, input] = [plainValues.decode(batch.user), plainValues.decode(work.call.input)];
+      if (name === disconnectCall && isTrusted) {
+        draft.put(ownKeys.disconnect, textCodec.encode(input as string));
+        return done;
+      }
+      const command = reachable(app, 'command', name, { user, isTrusted });
+      const run = (): Answer => resultOf(runCommand(app, draft, command, { user, input }));
+      return this.chain.attempt(work, () => draft.run('a command', limits.recordsRead, run));
+    } catch (error) {
+      if (isUnavailable(error)) throw error;
+      if (isFault(error)) faults.push([error, work.name]);
+      return failure(publicError(error));
     }
   }
-  // With whole hours, most commands leave the deadline as it is.
-  const expiry = (Math.floor(draft.now / hourMs) + 2) * hourMs;
-  draft.put(key, encodeList([sequence, name, digest, ran.fields] satisfies Stored), expiry);
-  return ran;
 }
 
-function repeated([sequence, name, digest, fields]: Stored, call: Call, ownDigest: number): Ran {
-  if (sequence === call.sequence && name === call.name && digest === ownDigest) return { fields };
-  const outcome = sequence === call.sequence ? 'notApplied' : 'unknown';
-  const text = 'the requestId belongs to another command: give each command its own';
-  return { fields: errorFields(new AppError(codes.invalid, text, outcome)) };
+function resultOf(value: unknown): Answer {
+  const json = jsonOf(value);
+  if ((json?.length ?? 0) <= maxResultLength) return { type: 'result', json };
+  const rule = `the result of a command has at most ${maxResultLength} characters`;
+  throw new AppError(codes.limit, `${rule}: use a query`);
 }
 
-/** Throws if the node should try again. */
-function attempt({ app, limits }: Runtime, draft: Draft, call: Call): Ran {
-  const { name, isTrusted } = call;
-  const [user, input] = [plainValues.decode(call.user), plainValues.decode(call.input)];
-  if (name === disconnectCall && isTrusted) {
-    draft.put(ownKeys.disconnect, textCodec.encode(input as string));
-    return { fields: '"type":"result",' };
-  }
-  try {
-    return draft.run('a command', limits.recordsRead, () => {
-      const command = reachable(app, 'command', name, { user, isTrusted });
-      const value = valueField(runCommand(app, draft, command, { user, input }));
-      if (value.length <= maxResultLength) return { fields: `"type":"result",${value}` };
-      const rule = `the result of a command has at most ${maxResultLength} characters`;
-      throw new AppError(codes.limit, `${rule}: use a query`);
-    });
-  } catch (error) {
-    if (isUnavailable(error)) throw error;
-    return { fields: errorFields(publicError(error)), error };
-  }
+function lengthOf(answer: Answer): number {
+  return (answer.type === 'error' ? JSON.stringify(answer.error) : answer.json)?.length ?? 0;
 }

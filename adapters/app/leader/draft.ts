@@ -1,4 +1,4 @@
-/** One run of a command, on the applied state plus the writes that the leader has proposed. */
+/** One job of the leader, on the applied state plus the writes that the leader has proposed. */
 import type { Key, Range } from '../../key-value/engine/keys.js';
 import { bytesPerKey } from '../../key-value/engine/ordered-map.js';
 import { scanWith } from '../../key-value/engine/overlay.js';
@@ -9,10 +9,12 @@ import type { Operation } from '../../key-value/transactions/transaction.js';
 import type { AppState } from '../data/app-state.js';
 import { isIndexKey } from '../data/layout.js';
 import { Reader } from '../data/reader.js';
-import { codes } from '../errors.js';
+import { AppError, codes } from '../errors.js';
 
 /** A write that is not applied yet. */
 export class Write {
+  /** The same run has written its key again, so it is not logged. */
+  isReplaced = false;
   private encoded: StoredRecord | undefined;
 
   constructor(
@@ -22,6 +24,10 @@ export class Write {
     public hidden: Write | undefined,
   ) {}
 
+  get size(): number {
+    return this.key.length + (this.fields?.value ?? noValue).length;
+  }
+
   get record(): StoredRecord | null {
     return this.fields && (this.encoded ??= toRecord(this.fields));
   }
@@ -29,8 +35,23 @@ export class Write {
 
 export type PendingWrites = Tree<{ readonly record: StoredRecord | null }>;
 
+/** The records of one run of the app's code. */
+interface Written {
+  readonly last: Map<Key, Write>;
+  bytes: number;
+  /** The bytes of the replaced writes. */
+  again: number;
+}
+
+/** A job begins no further run beyond this. With the largest run, it still fits a transaction. */
+const large = { writes: 300, bytes: 128 << 10 };
+
 /** They leave room in a transaction of the store for the records of rxraft. */
 const maxWritten = { records: 1000, bytes: 1536 << 10 };
+
+/** A replaced write stays in memory until the commit, and counts `rewriteBytes` beyond its size. */
+const maxRewrittenBytes = 64 << 20;
+const rewriteBytes = 1 << 10;
 
 export const storeIsFull = 'the store is full: delete records, or raise maxStateBytes';
 
@@ -39,7 +60,9 @@ export class Draft extends Reader {
   readonly writes: Write[] = [];
   /** What the writes add to the state at most. */
   bytes = 0;
-  private written: { records: number; bytes: number } | null = null;
+  /** What they add to the log at most. */
+  loggedBytes = 0;
+  private written: Written | null = null;
 
   /** `freeBytes`: of the budget. */
   constructor(
@@ -51,15 +74,24 @@ export class Draft extends Reader {
     super(state);
   }
 
+  /** What is left of the budget at least. */
+  get room(): number {
+    return this.freeBytes - this.bytes;
+  }
+
+  get isLarge(): boolean {
+    return this.writes.length >= large.writes || this.loggedBytes >= large.bytes;
+  }
+
   /** Undoes the writes of the work if it throws, or if they do not fit. */
   override run<T>(name: string, maxCost: number, work: () => T): T {
     const { length } = this.writes;
-    this.written = { records: 0, bytes: 0 };
+    const { bytes, room } = this;
+    this.written = { last: new Map(), bytes: 0, again: 0 };
     try {
       const result = super.run(name, maxCost, work);
-      if (this.bytes <= this.freeBytes || this.growth() <= Math.max(this.freeBytes, 0))
-        return result;
-      return this.fail(codes.full, storeIsFull);
+      if (this.bytes - bytes <= room || this.growth(length) <= Math.max(room, 0)) return result;
+      throw new AppError(codes.full, storeIsFull);
     } catch (error) {
       this.undo(length);
       throw error;
@@ -79,32 +111,24 @@ export class Draft extends Reader {
 
   override write(key: Key, fields: Fields | null): void {
     const { written, pending } = this;
-    const size = key.length + (fields?.value ?? noValue).length;
-    this.charge(0);
-    if (written !== null && !isIndexKey(key)) {
-      const { records, bytes } = maxWritten;
-      written.records += 1;
-      written.bytes += size;
-      if (written.records > records || written.bytes > bytes) {
-        const rule = `a command writes at most ${records} records and ${bytes} bytes`;
-        this.fail(codes.limit, `${rule}: schedule another one for the rest`);
-      }
-    }
     const write = new Write(key, fields, pending.get(key) as Write | undefined);
+    this.charge(0);
+    if (written !== null && !isIndexKey(key)) this.countWrite(written, write);
     this.writes.push(write);
     pending.set(key, write);
-    if (fields !== null) this.bytes += bytesPerKey + size;
+    this.loggedBytes += write.size;
+    if (fields !== null) this.bytes += bytesPerKey + write.size;
   }
 
-  /** `expiry`: a time of day, or 0. */
-  put(key: Key, value: Uint8Array, expiry = 0): void {
-    this.write(key, { key, value, revision: 0, expiry });
+  put(key: Key, value: Uint8Array): void {
+    this.write(key, { key, value, revision: 0, expiry: 0 });
   }
 
   /** Undoes all but this many writes. */
   undo(kept = 0): void {
-    for (const { key, fields, hidden } of this.writes.splice(kept).reverse()) {
-      if (fields !== null) this.bytes -= bytesPerKey + key.length + fields.value.length;
+    for (const { key, fields, hidden, size } of this.writes.splice(kept).reverse()) {
+      this.loggedBytes -= size;
+      if (fields !== null) this.bytes -= bytesPerKey + size;
       if (hidden === undefined) this.pending.delete(key);
       else this.pending.set(key, hidden);
     }
@@ -116,11 +140,10 @@ export class Draft extends Reader {
     for (const write of this.writes) {
       const { key, fields } = write;
       write.hidden = undefined;
-      if (isIndexKey(key)) continue;
-      const ttlMs = fields?.expiry ? fields.expiry - this.now : 0;
+      if (write.isReplaced || isIndexKey(key)) continue;
       operations.push(
         fields
-          ? { type: 'put', key, value: fields.value, ttlMs, lease: 0 }
+          ? { type: 'put', key, value: fields.value, ttlMs: 0, lease: 0 }
           : { type: 'delete', key },
       );
     }
@@ -136,14 +159,35 @@ export class Draft extends Reader {
     return scanWith(this.pending, this.state.mapOf(range.start), range, isReversed);
   }
 
-  /** What the writes add to the state, less what they replace. */
-  growth(): number {
+  /** What the writes after this many add to the state, less what they replace. */
+  growth(kept = 0): number {
     const sizeOf = (record: StoredRecord | null): number =>
       record === null ? 0 : record.length - headBytes + bytesPerKey;
     let growth = 0;
-    for (const { key, record, hidden } of this.writes) {
+    for (const { key, record, hidden } of this.writes.slice(kept)) {
       growth += sizeOf(record) - sizeOf(hidden ? hidden.record : super.find(key));
     }
     return growth;
+  }
+
+  private countWrite(written: Written, write: Write): void {
+    const { records, bytes } = maxWritten;
+    const replaced = written.last.get(write.key);
+    written.last.set(write.key, write);
+    written.bytes += write.size - (replaced?.size ?? 0);
+    if (replaced !== undefined) {
+      replaced.isReplaced = true;
+      written.again += rewriteBytes + replaced.size;
+    }
+    if (written.last.size > records || written.bytes > bytes) {
+      const rule = `a command writes at most ${records} records and ${bytes} bytes`;
+      this.fail(codes.limit, `${rule}: schedule another one for the rest`);
+    }
+    if (written.again > maxRewrittenBytes) {
+      this.fail(
+        codes.limit,
+        'a command sets the same records too often: set each once, at its end',
+      );
+    }
   }
 }

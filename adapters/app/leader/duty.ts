@@ -1,27 +1,39 @@
 /** The background work of an app, most of it on the leader. */
-import { auditTime, filter, merge, take } from 'rxjs';
+import { auditTime, filter, merge, of, take } from 'rxjs';
 import { onEach } from '../../replica/duties/duty.js';
 import { revisionAt } from '../../key-value/transactions/transaction.js';
 import { lastDataIndex } from '../../replica/duties/loading.js';
 import type { Duty } from '../../replica/duties/duty.js';
 import type { Runtime } from '../runtime.js';
+import { maxRunMs } from '../runtime.js';
+import { isAnnounced } from './announcements.js';
 import { Chain } from './chain.js';
-import { answerCall } from './commands.js';
+import { Commands } from './commands.js';
+import { expireOutcomes } from './expiry.js';
 import { migrateTables } from './migrations.js';
 import type { CallAs } from './timers.js';
 import { Timers } from './timers.js';
 
+const patienceMs = maxRunMs + 2000;
+
 export function leadApp<S>(runtime: Runtime, callAs: CallAs): Duty<S> {
   return (node) => {
     const { requests } = node.state.machine;
-    const chain = new Chain(
-      runtime.state,
-      (command, receiver) => requests.dispatch({ requestId: null, command }, receiver),
-      node.scheduler,
-    );
+    const { tracker, scheduler, options } = node;
+    const chain = new Chain(runtime, {
+      scheduler,
+      term: () =>
+        tracker.leader$.value === options.id && tracker.phase !== 'ended'
+          ? tracker.current.term
+          : null,
+      log: (command, receiver) => requests.dispatch({ requestId: null, command }, receiver),
+      confirm: (receiver) => requests.read(receiver),
+    });
+    const commands = new Commands(runtime, chain, scheduler);
     runtime.state.storedRevision = revisionAt(lastDataIndex(node.store.recovered));
-    runtime.state.onCall = (call, receiver) => answerCall(runtime, chain, call, receiver);
+    runtime.state.onCall = (call, receiver) => commands.answer(call, receiver);
     const { state } = runtime;
+    options.application.patienceMs = (term) => (isAnnounced(state, term) ? patienceMs : 0);
     const mismatch$ = node.tracker.applied$.pipe(
       auditTime(1000, node.scheduler),
       filter(() => state.isAtOddsWithData),
@@ -29,6 +41,10 @@ export function leadApp<S>(runtime: Runtime, callAs: CallAs): Duty<S> {
     );
     return merge(
       onEach(mismatch$, () => state.warn(`${node.options.id} ${state.notice ?? ''}`)),
+      onEach(tracker.whileLeader(of(0)), () =>
+        commands.onElected(node.core.node.log.lastPosition.term),
+      ),
+      expireOutcomes(state, node, chain),
       migrateTables(runtime, node, chain),
       new Timers(runtime, node, chain, callAs).run(),
     );

@@ -1,9 +1,10 @@
 /** The way of all sessions of a node to the leader. */
 import type { SchedulerLike } from 'rxjs';
-import { defer, Subject, takeUntil, timeout } from 'rxjs';
+import { defer, distinctUntilChanged, merge, Subject, takeUntil, timeout } from 'rxjs';
 import { inBackground } from '../../clock/diagram-end.js';
 import { promiseOf } from '../../clock/virtual-time.js';
 import { errorMessage, Overloaded } from '../../errors.js';
+import { toKey } from '../../key-value/engine/keys.js';
 import { revisionAt } from '../../key-value/transactions/transaction.js';
 import type { NodeAnswer } from '../../replica/protocol.js';
 import type { ReplicaNode } from '../../replica/replica-node.js';
@@ -13,21 +14,27 @@ import type { AppState } from '../data/app-state.js';
 import { AppError, codes } from '../errors.js';
 import type { CommandFrame } from '../frames.js';
 import { Lanes } from '../frames.js';
-import type { CallOutcome } from '../leader/calls.js';
-import { decodeOutcome, encodeCall, errorFields } from '../leader/calls.js';
+import { isAnnounced } from '../leader/announcements.js';
+import type { Batch, CallOutcome } from '../leader/calls.js';
+import { decodeOutcomes, encodeBatch } from '../leader/calls.js';
 import { invalidInput } from '../schema.js';
 import type { Caller } from '../users.js';
 import { plainValues } from '../users.js';
+import type { StreamHost } from './command-stream.js';
+import { CommandStream } from './command-stream.js';
 
 /** Pages outlast an election of this length on their node. */
 export const stallMs = 2000;
 const retryMs = 100;
 
-export class Gateway<S> {
+export class Gateway<S> implements StreamHost {
   readonly scheduler: SchedulerLike;
   /** Emits when this node could not confirm that it is up to date. */
   readonly stalled$ = new Subject<void>();
-  private readonly lanes = new Lanes();
+  readonly lanes = new Lanes();
+  readonly timeoutMs: number;
+  /** Those that have commands. */
+  private readonly streams = new Map<unknown, CommandStream>();
   private readonly waiting = new Set<() => void>();
   private isConfirming = false;
 
@@ -36,6 +43,19 @@ export class Gateway<S> {
     private readonly state: AppState,
   ) {
     this.scheduler = inBackground(node.scheduler);
+    this.timeoutMs = node.options.timeoutMs ?? 5000;
+    const { leader$, phase$ } = node.tracker;
+    merge(leader$.pipe(distinctUntilChanged()), phase$).subscribe(() => {
+      for (const stream of this.streams.values()) stream.onLeaderChanged();
+    });
+  }
+
+  get hasLeader(): boolean {
+    return this.node.tracker.leader$.value !== null;
+  }
+
+  get hasEnded(): boolean {
+    return this.node.tracker.phase === 'ended';
   }
 
   get revision(): number {
@@ -49,53 +69,61 @@ export class Gateway<S> {
     return () => void this.waiting.delete(onConfirmed);
   }
 
-  /** Throws an AppError. */
-  call(caller: Caller, frame: CommandFrame, onOutcome: (outcome: CallOutcome) => void): void {
-    const { node, lanes } = this;
+  /**
+   * Appends a command to the stream of its connection. On the server, a user has one stream. Returns
+   * an error if the node has no room now. Throws an AppError for an input that it never takes.
+   */
+  call(
+    connection: object,
+    caller: Caller,
+    frame: CommandFrame,
+    onOutcome: (outcome: CallOutcome) => void,
+  ): AppError | null {
+    const { admission, options } = this.node;
     const input = encodeInput(frame.input);
     const client = caller.isTrusted ? ownProgram : `user ${caller.id}`;
-    const refusal = node.admission.validate(input) ?? node.admission.take(client, input.length);
-    if (refusal !== null) throw new AppError(codes.limit, `limit reached: ${refusal}`);
-    const lane = frame.requestId === undefined ? lanes.take() : null;
-    const { requestId = '', sequence = 0 } = lane ?? frame;
-    const { encodedUser: user, isTrusted } = caller;
-    const owner = lane === null ? caller.id : '';
-    const command = encodeCall({
-      name: frame.name,
+    const tooLong = admission.validate(input);
+    if (tooLong !== null) throw new AppError(codes.limit, `limit reached: ${tooLong}`);
+    const shortage = admission.take(client, input.length);
+    if (shortage !== null) return new AppError(codes.limit, `limit reached: ${shortage}`);
+    const measure = options.onRequest?.({ type: 'dispatch', requestId: null, command: input });
+    this.streamOf(caller.isTrusted ? toKey(caller.encodedUser) : connection, caller).push({
+      frame,
       input,
-      user,
-      isTrusted,
-      owner,
-      requestId,
-      sequence,
+      onOutcome: (outcome) => {
+        measure?.(measured(outcome));
+        onOutcome(outcome);
+      },
+      release: () => admission.release(client, input.length),
     });
-    const request = { type: 'dispatch', requestId: null, command } as const;
-    const measure = node.options.onRequest?.(request);
-    node.requests.answer(request, false, (answer) => {
-      measure?.(answer);
-      node.admission.release(client, input.length);
-      if (lane !== null) lanes.release(lane);
-      onOutcome(
-        answer.type === 'result' ? decodeOutcome(answer.result) : this.failed(answer, caller),
-      );
-    });
+    return null;
   }
 
-  private failed(answer: NodeAnswer | Failure, { isTrusted }: Caller): CallOutcome {
+  send(batch: Batch, onEnd: (result: readonly CallOutcome[] | AppError) => void): void {
+    this.node.requests.dispatchOnce(encodeBatch(batch), (answer) =>
+      onEnd(answer.type === 'result' ? decodeOutcomes(answer.result) : this.failed(answer, batch)),
+    );
+  }
+
+  private streamOf(key: unknown, caller: Caller): CommandStream {
+    const { streams } = this;
+    const stream = streams.get(key) ?? new CommandStream(this, caller, () => streams.delete(key));
+    streams.set(key, stream);
+    return stream;
+  }
+
+  private failed(answer: NodeAnswer | Failure, { isTrusted }: Batch): AppError {
     const isRefused = answer.type === 'refused';
     const code = isRefused && answer.reason === 'tooLarge' ? codes.limit : codes.unavailable;
     const { id } = this.node.options;
-    // A leader that migrates a table makes the forwarding wait, as if there were none.
+    // A leader of 0.3 that migrates a table makes the forwarding wait, as if there were none.
     const isHeldUp = isRefused && answer.reason === 'noLeader' && this.node.hasLeader;
     const obstacles = isHeldUp ? this.state.obstacles() : [];
     const cause =
       obstacles.length > 0 ? `${id} ${obstacles.join('; ')}` : 'text' in answer && answer.text;
     // The details name nodes and their addresses.
     const text = (isTrusted && cause) || "the server can't take this command now";
-    return {
-      fields: errorFields(new AppError(code, text, isRefused ? 'notApplied' : 'unknown')),
-      revision: 0,
-    };
+    return new AppError(code, text, isRefused ? 'notApplied' : 'unknown');
   }
 
   /** One read confirms all that waited at its start. */
@@ -117,13 +145,26 @@ export class Gateway<S> {
             next(0);
           },
           error: (error: unknown) => {
+            const isBusy = this.hasLeader && isAnnounced(this.state, node.tracker.current.term);
             // Pages that reconnect would add to the load.
-            if (!(error instanceof Overloaded)) this.stalled$.next();
+            if (!isBusy && !(error instanceof Overloaded)) this.stalled$.next();
             next(retryMs);
           },
         });
     }, delayMs);
   }
+}
+
+const answered: NodeAnswer = { type: 'result', result: new Uint8Array() };
+
+/** An outcome, as the metrics of requests count it. */
+function measured({ answer, revision }: CallOutcome): NodeAnswer | Failure {
+  if (revision > 0 || answer.type !== 'error') return answered;
+  const { code, outcome, message: text } = answer.error;
+  if (code !== codes.unavailable) return answered;
+  return outcome === 'unknown'
+    ? { type: outcome, text }
+    : { type: 'refused', reason: 'noLeader', text };
 }
 
 /** Throws an AppError. */

@@ -1,14 +1,15 @@
 /** Runs queries on the applied state, and tells each one when something that it read changes. */
 import type { SchedulerLike } from 'rxjs';
+import type { Answer } from '../answer.js';
+import { failure } from '../answer.js';
 import { databaseOf } from '../data/database.js';
 import { ownKeys } from '../data/layout.js';
 import type { Reads } from '../data/reader.js';
 import { Reader } from '../data/reader.js';
 import { isUnavailable, publicError } from '../errors.js';
-import { errorFields } from '../leader/calls.js';
 import type { Runtime } from '../runtime.js';
 import { isFault } from '../runtime.js';
-import { parseInput, valueField } from '../schema.js';
+import { jsonOf, parseInput } from '../schema.js';
 import type { Caller } from '../users.js';
 import { reachable } from '../users.js';
 import { Dependencies } from './dependencies.js';
@@ -24,8 +25,7 @@ export interface LiveQuery {
 }
 
 export interface QueryResult {
-  /** Of its frame. */
-  readonly fields: string;
+  readonly answer: Answer;
   /** Null: it has failed. */
   readonly reads: Reads | null;
   readonly cost: number;
@@ -96,8 +96,8 @@ export class Queries {
       const value = reader.run('a query', maxCost, () =>
         query.run(context, parseInput(query.input, input())),
       );
-      const result = {
-        fields: `"type":"next",${valueField(value)}`,
+      const result: QueryResult = {
+        answer: { type: 'next', json: jsonOf(value) },
         reads: reader,
         cost: reader.cost,
       };
@@ -106,7 +106,7 @@ export class Queries {
     } catch (error) {
       if (isUnavailable(error)) return null;
       if (isFault(error)) report(error, `query ${name}`);
-      return { fields: errorFields(publicError(error)), reads: null, cost: reader.cost };
+      return { answer: failure(publicError(error)), reads: null, cost: reader.cost };
     } finally {
       reader.isClosed = true;
     }

@@ -6,16 +6,17 @@ import type { SchedulerLike } from 'rxjs';
 import { textCodec } from '../../codec/values.js';
 import { toKey } from '../../key-value/engine/keys.js';
 import { digestOf } from '../../replica/state/sessions.js';
-import type { AppError } from '../errors.js';
-import { publicError } from '../errors.js';
-import type { ClientFrame, CommandFrame, FrameId, SubscribeFrame } from '../frames.js';
+import type { Answer } from '../answer.js';
+import { encodeAnswer, failure } from '../answer.js';
+import { AppError, codes, publicError } from '../errors.js';
+import type { ClientFrame, CommandFrame, FrameId, Pong, SubscribeFrame } from '../frames.js';
 import { closeCodes } from '../frames.js';
 import type { CallOutcome } from '../leader/calls.js';
-import { errorFields } from '../leader/calls.js';
 import type { Runtime } from '../runtime.js';
 import type { Slices } from '../slices.js';
 import type { Caller, UserLimits } from '../users.js';
 import { limitError, plainValues } from '../users.js';
+import { afterRefusal, unstored } from './command-stream.js';
 import type { Gateway } from './gateway.js';
 import { encodeInput, stallMs } from './gateway.js';
 import type { LiveQuery, Queries } from './queries.js';
@@ -44,11 +45,13 @@ interface Subscribed extends LiveQuery {
   readonly id: FrameId;
   readonly cancel: () => void;
   cost: number;
-  sent: string | null;
+  sent: string | undefined | null;
 }
 
-interface Answer extends CallOutcome {
+interface Reply {
   readonly id: FrameId | null;
+  readonly answer: Answer | Omit<Pong, 'id' | 'revision'>;
+  readonly revision: number;
 }
 
 const recheckMs = 500;
@@ -57,11 +60,13 @@ export class Session {
   private readonly subscriptions = new Map<FrameId, Subscribed>();
   private readonly stale = new Set<Subscribed>();
   /** Each counts as a pending command until it is sent. */
-  private results: (Answer & { readonly since: number })[] = [];
-  private pong: Answer | null = null;
+  private results: (Reply & { readonly since: number })[] = [];
+  private pong: Reply | null = null;
   private greeting: 'none' | 'done' | (() => void) = 'none';
   private blockedSince: number | null = null;
   private isRecheckDue = false;
+  /** A command has got an answer that is not stored, and so may come again. */
+  private isInterrupted = false;
   private isClosed = false;
 
   /** `usage`: shared by all sessions of the user. */
@@ -85,7 +90,7 @@ export class Session {
   }
 
   refuse(id: FrameId | null, error: AppError): void {
-    this.send([{ id, fields: errorFields(error), revision: 0 }]);
+    this.send([{ id, answer: failure(error), revision: 0 }]);
   }
 
   wake(): void {
@@ -101,14 +106,25 @@ export class Session {
   }
 
   private command(frame: CommandFrame): void {
-    const { gateway, scheduler } = this.host;
-    this.requireRoom('pendingCommands');
-    gateway.call(this.caller, frame, ({ fields, revision }) => {
+    const { gateway, scheduler, runtime } = this.host;
+    const { limits } = runtime;
+    const { id, oldest = id } = frame;
+    const onOutcome = ({ answer, revision }: CallOutcome): void => {
       if (this.isClosed) return void (this.usage.pendingCommands -= 1);
-      this.results.push({ id: frame.id, fields, revision, since: scheduler.now() });
+      if (revision === 0) this.isInterrupted = true;
+      this.results.push({ id, answer, revision, since: scheduler.now() });
       this.wake();
-    });
-    this.usage.pendingCommands += 1;
+    };
+    const isFull = !this.caller.isTrusted && this.usage.pendingCommands >= limits.pendingCommands;
+    if (oldest === id) this.isInterrupted = false;
+    let shortage: AppError | null;
+    if (this.isInterrupted) shortage = afterRefusal;
+    else if (isFull) shortage = limitError(limits, 'pendingCommands');
+    else shortage = gateway.call(this, this.caller, frame, onOutcome);
+    if (shortage === null) return void (this.usage.pendingCommands += 1);
+    this.isInterrupted = true;
+    const code = frame.oldest === undefined ? shortage.code : codes.unavailable;
+    this.send([{ id, ...unstored(frame, failure(new AppError(code, shortage.message))) }]);
   }
 
   private subscribe({ id, name, input }: SubscribeFrame): void {
@@ -146,9 +162,13 @@ export class Session {
     const answer = (): void => {
       const user = digestOf(textCodec.encode(this.caller.id));
       const frameBytes = Math.min(runtime.limits.frameBytes, 2 ** 30);
-      const fields = `"type":"pong","user":${user},"frameBytes":${frameBytes},`;
+      const pendingCommands = Math.min(runtime.limits.pendingCommands, 2 ** 30);
       this.greeting = 'done';
-      this.pong = { id, fields, revision: gateway.revision };
+      this.pong = {
+        id,
+        answer: { type: 'pong', user, frameBytes, pendingCommands },
+        revision: gateway.revision,
+      };
       this.wake();
     };
     if (this.greeting === 'done') answer();
@@ -173,7 +193,7 @@ export class Session {
     const due = this.results.filter(isDue);
     this.results = this.results.filter((each) => !isDue(each));
     this.usage.pendingCommands -= due.length;
-    const answers: Answer[] = [...(values ?? []), ...due];
+    const answers: Reply[] = [...(values ?? []), ...due];
     if (values !== null && this.pong !== null) {
       answers.push(this.pong);
       this.pong = null;
@@ -198,7 +218,7 @@ export class Session {
   }
 
   /** Null: one of them can't run now, so all stay stale. */
-  private runQueries(): Answer[] | null {
+  private runQueries(): Reply[] | null {
     const { usage, stale, host } = this;
     const { state, limits } = host.runtime;
     if (stale.size > 0 && state.loaded === null) return null;
@@ -219,15 +239,18 @@ export class Session {
       ran.push({ query, result });
     }
     stale.clear();
-    return ran.flatMap(({ query, result: { fields, reads } }) => {
-      if (reads === null) this.unsubscribe(query.id);
-      if (fields === query.sent) return [];
-      return { id: query.id, fields: (query.sent = fields), revision: host.gateway.revision };
+    return ran.flatMap(({ query, result: { answer } }) => {
+      if (answer.type === 'error') this.unsubscribe(query.id);
+      else if (answer.json === query.sent) return [];
+      else query.sent = answer.json;
+      return { id: query.id, answer, revision: host.gateway.revision };
     });
   }
 
-  private send(answers: readonly Answer[]): void {
-    const frames = answers.map(({ id, fields, revision }, at) => {
+  private send(answers: readonly Reply[]): void {
+    const frames = answers.map(({ id, answer, revision }, at) => {
+      const fields =
+        answer.type === 'pong' ? `${JSON.stringify(answer).slice(1, -1)},` : encodeAnswer(answer);
       const more = at < answers.length - 1 ? ',"more":true' : '';
       return `{"id":${JSON.stringify(id)},${fields}"revision":${revision}${more}}`;
     });

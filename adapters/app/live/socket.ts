@@ -12,13 +12,17 @@ import type { Opened, Sessions } from './sessions.js';
 import { burstMs } from './sessions.js';
 
 const id = v.union([v.pipe(v.number(), v.finite()), v.pipe(v.string(), v.maxLength(128))]);
+const count = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
 const named = { id, name: v.pipe(v.string(), v.maxLength(64)), input: v.optional(v.unknown()) };
 
 const frameSchema = v.variant('type', [
   v.object({
     ...{ ...named, type: v.literal('command') },
     requestId: v.optional(v.custom<string>((text) => validateRequestId(text) === null)),
-    sequence: v.optional(v.pipe(v.number(), v.safeInteger(), v.minValue(0))),
+    sequence: v.optional(count),
+    oldest: v.optional(id),
+    seen: v.optional(count),
+    again: v.optional(v.boolean()),
   }),
   v.object({ ...named, type: v.literal('subscribe') }),
   v.object({ id, type: v.literal('unsubscribe') }),

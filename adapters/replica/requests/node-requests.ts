@@ -77,6 +77,12 @@ export class NodeRequests<S> {
     this.forwarding.answer({ type, requestId, command }, false, onEnd, who);
   }
 
+  /** One attempt with the known leader, for a caller that repeats its commands by itself. */
+  dispatchOnce(command: Uint8Array, onAnswer: OnAnswer<NodeAnswer>): void {
+    const request = { type: 'dispatch', requestId: null, command } as const;
+    this.forwarding.answer(request, false, onAnswer, undefined, 0);
+  }
+
   /** What any node answers by itself; null: only the leader can. */
   private answerLocally(
     request: NodeRequest,

@@ -1,0 +1,196 @@
+/**
+ * The commands of a page, in their order. After a lost connection or a passing refusal, it sends
+ * them again from the oldest. A command that is given up with an unknown outcome leaves a
+ * cancellation in its place, so that it can't be applied after a later one.
+ */
+import { Subscription } from 'rxjs';
+import type { Receiver } from '../../clock/virtual-time.js';
+import { AppError, codes, errorOf } from '../errors.js';
+import type { Lane, Pong, ServerFrame } from '../frames.js';
+import { cancelCall, Lanes } from '../frames.js';
+import type { ClientSettings } from './client.js';
+import type { Connection } from './connection.js';
+import { lengthError, textOf } from './frame-text.js';
+
+interface Command {
+  readonly id: number;
+  readonly timer: Subscription;
+  readonly deadline: number;
+  /** Its frame, without the fields of a sending. */
+  text: string;
+  lane: Lane | null;
+  /** Null: it is a cancellation. */
+  receiver: Receiver<unknown> | null;
+  /** The sendings that may have been applied. */
+  unanswered: number;
+  isCancelSent?: boolean;
+}
+
+const maxPending = 10_000;
+/** Nodes of 0.3 do not name their limit. */
+const defaultWindow = 256;
+const pauseMs = { minimum: 25, maximum: 500 };
+
+export class Commands {
+  /** The revision of the last frame that had one. */
+  seen = 0;
+  private readonly pending = new Map<unknown, Command>();
+  private unsent = new Set<Command>();
+  /** On this connection, and without an answer. */
+  private readonly sent = new Set<Command>();
+  private readonly lanes = new Lanes();
+  /** Null while the page is not live. */
+  private server: Pong | null = null;
+  /** It begins at 1 after a refusal, and grows with each outcome. */
+  private window = Infinity;
+  private isPaused = false;
+  private pause = Subscription.EMPTY;
+  private refusals = 0;
+  /** Why the commands wait. */
+  private cause = '';
+
+  constructor(
+    private readonly settings: ClientSettings,
+    private readonly connection: Pick<Connection, 'send' | 'reconnect'>,
+  ) {}
+
+  add(id: number, name: string, input: unknown, receiver: Receiver<unknown>): void {
+    const { scheduler, timeoutMs, now } = this.settings;
+    if (this.pending.size >= maxPending) {
+      return receiver.reject(new AppError(codes.limit, `${maxPending} commands are pending`));
+    }
+    const text = textOf({ id, type: 'command', name, input });
+    if (text instanceof AppError) return receiver.reject(text);
+    const timer = scheduler.schedule(() => this.giveUp(command, this.timeoutError()), timeoutMs);
+    const command: Command = {
+      id,
+      lane: null,
+      timer,
+      deadline: now() + timeoutMs,
+      text,
+      receiver,
+      unanswered: 0,
+    };
+    this.pending.set(id, command);
+    this.unsent.add(command);
+    this.sendMore();
+  }
+
+  onLive(server: Pong): void {
+    this.server = server;
+    this.seen = server.revision;
+    this.cause = '';
+    this.sendAgain(Infinity);
+  }
+
+  onLost(reason: string): void {
+    this.server = null;
+    this.cause = reason;
+    this.sent.clear();
+    this.pause.unsubscribe();
+  }
+
+  onAnswer(frame: Exclude<ServerFrame, Pong>): void {
+    const command = this.pending.get(frame.id);
+    if (command === undefined) return;
+    this.sent.delete(command);
+    const error = frame.type === 'error' ? errorOf(frame.error) : null;
+    if (error?.outcome !== 'unknown') command.unanswered -= 1;
+    // An answer with a revision is stored, and so covers all sendings.
+    if (frame.revision === 0 && error?.code === codes.unavailable) {
+      if (!this.isPaused) this.cause = error.message;
+      this.isPaused = true;
+      // A node of 0.3 would run the later commands.
+      if (this.server && !this.server.pendingCommands) this.connection.reconnect(error.message);
+    } else if (frame.revision === 0 && command.unanswered > 0 && !command.isCancelSent) {
+      this.giveUp(command, error ?? new AppError(codes.full, 'the store is full'));
+      this.isPaused = true;
+    } else {
+      this.remove(command);
+      this.window += 1;
+      this.refusals = 0;
+      if (!this.isPaused) this.cause = '';
+      if (frame.type === 'error') command.receiver?.reject(error);
+      else command.receiver?.resolve(frame.value);
+    }
+    if (!this.isPaused) this.sendMore();
+    else if (this.sent.size === 0 && this.server !== null) this.sendAgainLater();
+  }
+
+  /** `keepsUnsent`: those that no node may have applied go on. */
+  failAll(error: AppError, keepsUnsent = false): void {
+    this.onLost('');
+    for (const command of this.pending.values()) {
+      if (keepsUnsent && command.unanswered === 0) continue;
+      this.giveUp(command, error);
+      this.remove(command);
+    }
+  }
+
+  private sendAgainLater(): void {
+    const { minimum, maximum } = pauseMs;
+    const delayMs = Math.min(minimum * (2 ** this.refusals++ - 1), maximum);
+    // The pong renews `seen`.
+    if (delayMs > 0) this.connection.send('{"id":0,"type":"ping"}');
+    this.pause = this.settings.scheduler.schedule(() => this.sendAgain(1), delayMs);
+  }
+
+  private sendAgain(window: number): void {
+    this.isPaused = false;
+    this.window = window;
+    this.unsent = new Set(this.pending.values());
+    this.sendMore();
+  }
+
+  private sendMore(): void {
+    const { server, sent, unsent } = this;
+    if (server === null || this.isPaused || unsent.size === 0) return;
+    const room = Math.min(this.window, server.pendingCommands ?? defaultWindow);
+    for (const command of unsent) {
+      if (sent.size >= room) return;
+      // Timers stand still while the device sleeps.
+      if (this.settings.now() > command.deadline) this.giveUp(command, this.timeoutError());
+      if (unsent.delete(command)) this.send(command, server);
+    }
+  }
+
+  private send(command: Command, server: Pong): void {
+    const { requestId, sequence } = (command.lane ??= this.lanes.take());
+    const [oldest = command] = this.sent;
+    const again = command.unanswered > 0 ? ',"again":true' : '';
+    const text =
+      `${command.text.slice(0, -1)},"requestId":"${requestId}","sequence":${sequence},` +
+      `"oldest":${oldest.id},"seen":${this.seen}${again}}`;
+    const tooLong = command.receiver && lengthError(text, server.frameBytes);
+    if (tooLong !== null) {
+      this.giveUp(command, tooLong);
+      return command.unanswered > 0 ? this.send(command, server) : undefined;
+    }
+    command.unanswered += 1;
+    command.isCancelSent = command.receiver === null;
+    this.sent.add(command);
+    this.connection.send(text);
+  }
+
+  private giveUp(command: Command, { code, message }: AppError): void {
+    const { id, lane, receiver, unanswered } = command;
+    if (receiver === null) return;
+    command.receiver = null;
+    command.text = JSON.stringify({ id, type: 'command', name: cancelCall });
+    if (lane !== null && unanswered > 0) lane.sequence += 1;
+    else this.remove(command);
+    receiver.reject(new AppError(code, message, unanswered > 0 ? 'unknown' : 'notApplied'));
+  }
+
+  private remove(command: Command): void {
+    if (!this.pending.delete(command.id)) return;
+    this.unsent.delete(command);
+    command.timer.unsubscribe();
+    if (command.lane !== null) this.lanes.release(command.lane);
+  }
+
+  private timeoutError(): AppError {
+    const text = `no answer within ${this.settings.timeoutMs} ms`;
+    return new AppError(codes.unavailable, this.cause ? `${text}: ${this.cause}` : text);
+  }
+}

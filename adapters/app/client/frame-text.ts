@@ -1,0 +1,17 @@
+/** The text of the frames that a page sends. */
+import { errorMessage } from '../../errors.js';
+import { AppError, codes } from '../errors.js';
+import type { ClientFrame } from '../frames.js';
+
+export function textOf(frame: ClientFrame): string | AppError {
+  try {
+    return JSON.stringify(frame);
+  } catch (error) {
+    return new AppError(codes.invalid, `the input is not JSON: ${errorMessage(error)}`);
+  }
+}
+
+export function lengthError(text: string, maxBytes: number): AppError | null {
+  if (3 * text.length <= maxBytes || new TextEncoder().encode(text).length <= maxBytes) return null;
+  return new AppError(codes.limit, `the input is too long: its frame may have ${maxBytes} bytes`);
+}

@@ -1,0 +1,74 @@
+/**
+ * Makes commands strictly serializable, although none waits for the commit of another.
+ *
+ * Work runs on the applied state plus the proposed writes, and becomes a transaction of the store.
+ * That sets the key `$chain` to a new id, and checks that it has the id of the transaction after
+ * which the work ran. So it is applied only to the very state that the work saw. Otherwise it
+ * changes nothing, nor do its successors.
+ */
+import { numberBytes, writeNumber } from '../../key-value/engine/keys.js';
+import { valueOf } from '../../key-value/engine/records.js';
+import { newTree } from '../../key-value/engine/tree.js';
+import { encodeTransaction } from '../../key-value/transactions/encoding.js';
+import type { Operation } from '../../key-value/transactions/transaction.js';
+import { randomInteger } from '../../replica/requests/command-log.js';
+import type { AppState } from '../data/app-state.js';
+import { ownKeys } from '../data/layout.js';
+import type { PendingWrites } from './draft.js';
+import { Draft } from './draft.js';
+
+/** Drafts that follow each other, and are not applied yet. */
+export class Branch {
+  private readonly writes: PendingWrites = newTree();
+  private readonly id = randomInteger();
+  private links = 0;
+  private last: Uint8Array | null;
+  private drafts = 0;
+  private bytes = 0;
+
+  /** Throws a NotApplied while a snapshot is being loaded. */
+  constructor(private readonly state: AppState) {
+    const record = state.store.keys.get(ownKeys.chain);
+    this.last = record && valueOf(record).slice();
+  }
+
+  get isEmpty(): boolean {
+    return this.drafts === 0;
+  }
+
+  /** Keep or undo it before the next one. */
+  newDraft(): Draft {
+    const { state } = this;
+    return new Draft(state, this.writes, state.now(), state.maxBytes - state.bytes - this.bytes);
+  }
+
+  keep(draft: Draft): void {
+    this.drafts += 1;
+    this.bytes += draft.bytes;
+  }
+
+  /** The next transaction, for the oldest drafts that have none. */
+  link(drafts: readonly Draft[]): Uint8Array {
+    const id = new Uint8Array(2 * numberBytes);
+    writeNumber(id, 0, this.id);
+    writeNumber(id, numberBytes, (this.links += 1));
+    const checks = [{ key: ownKeys.chain, expected: this.last }];
+    const operations: Operation[] = [];
+    for (const draft of drafts) operations.push(...draft.finish());
+    operations.push({ type: 'put', key: ownKeys.chain, value: id, ttlMs: 0, lease: 0 });
+    this.last = id;
+    return encodeTransaction({ checks, operations }, this.state.now());
+  }
+
+  onApplied(drafts: readonly Draft[]): void {
+    this.drafts -= drafts.length;
+    // An empty branch is not used again.
+    if (this.isEmpty) return;
+    for (const { writes, bytes } of drafts) {
+      this.bytes -= bytes;
+      for (const write of writes) {
+        if (this.writes.get(write.key) === write) this.writes.delete(write.key);
+      }
+    }
+  }
+}

@@ -1,0 +1,77 @@
+/**
+ * Deletes old outcomes. After each ten minutes in which a node leads, it logs the current revision.
+ * These marks give each record a least age, whatever the time of day is on any node.
+ */
+import type { Observable } from 'rxjs';
+import { catchError, concat, defer, EMPTY, exhaustMap, expand, filter } from 'rxjs';
+import { ignoreElements, interval } from 'rxjs';
+import { promiseOf } from '../../clock/virtual-time.js';
+import type { Range } from '../../key-value/engine/keys.js';
+import { keyAfter, withPrefix } from '../../key-value/engine/keys.js';
+import { keyOf, revisionOf, valueOf } from '../../key-value/engine/records.js';
+import { revisionAt } from '../../key-value/transactions/transaction.js';
+import type { NodeView } from '../../replica/node-view.js';
+import type { AppState } from '../data/app-state.js';
+import { ownKeys } from '../data/layout.js';
+import { decodeList, encodeList } from './calls.js';
+import type { Chain } from './chain.js';
+import type { Draft } from './draft.js';
+
+const markMs = 600_000;
+
+/**
+ * In marks. A page repeats a command for half an hour at most, so each of its sendings is outdated
+ * before the outcome is deleted.
+ */
+const maxAge = { outcome: 6, sending: 2 };
+
+const recordsPerStep = 1000;
+const ranges = [ownKeys.requests, ownKeys.attempts].map((prefix) => withPrefix(prefix));
+
+export function expireOutcomes<S>(
+  state: AppState,
+  node: NodeView<S>,
+  chain: Chain,
+): Observable<never> {
+  const { tracker, scheduler } = node;
+  const step$ = <T>(work: (draft: Draft) => T): Observable<T> =>
+    defer(() => promiseOf<T>((receiver) => chain.run(work, receiver), scheduler));
+  const mark$ = step$((draft) => {
+    const earlier = marksOf(draft).slice(0, maxAge.outcome);
+    draft.put(ownKeys.ages, encodeList([revisionAt(node.state.machine.appliedIndex), ...earlier]));
+  });
+  const delete$ = (range: Range | null): Observable<Range | null> =>
+    range === null ? EMPTY : step$((draft) => deleteSome(draft, range));
+  const all$ = concat(mark$, ...ranges.map((range) => delete$(range).pipe(expand(delete$))));
+  return tracker.whileLeader(interval(markMs, scheduler)).pipe(
+    filter(() => ranges.some((range) => state.loaded?.keys.count(range))),
+    // The next round deletes the rest.
+    exhaustMap(() => all$.pipe(catchError(() => EMPTY))),
+    ignoreElements(),
+  );
+}
+
+/** Whether a call from a page that knew this revision may have had an outcome that is deleted. */
+export function isOutdated(draft: Draft, seen: number): boolean {
+  return seen < (marksOf(draft)[maxAge.sending] ?? 0);
+}
+
+/** The newest is first. */
+function marksOf(draft: Draft): readonly number[] {
+  const record = draft.get(ownKeys.ages);
+  return record === null ? [] : (decodeList(valueOf(record)) as number[]);
+}
+
+/** Returns the rest of the range, or null. */
+function deleteSome(draft: Draft, range: Range): Range | null {
+  const mark = marksOf(draft)[maxAge.outcome];
+  if (mark === undefined) return null;
+  let last = null;
+  for (const record of draft.list(range, false, recordsPerStep)) {
+    last = record;
+    // A record that is not applied yet has the revision 0.
+    if (revisionOf(record) > 0 && revisionOf(record) <= mark) draft.write(keyOf(record), null);
+    if (draft.isLarge) break;
+  }
+  return last && { ...range, start: keyAfter(keyOf(last)) };
+}

@@ -1,0 +1,95 @@
+/**
+ * Runs a call once. Its transaction also stores its outcome under its request id, so a repetition
+ * gets that instead of a second run (thesis §6.3).
+ */
+import type { Key } from '../../key-value/engine/keys.js';
+import { withPrefix } from '../../key-value/engine/keys.js';
+import { valueOf } from '../../key-value/engine/records.js';
+import { digestOf } from '../../replica/state/sessions.js';
+import type { Answer } from '../answer.js';
+import { decodeAnswer, encodeAnswer, failure } from '../answer.js';
+import { keyOfText, ownKeys } from '../data/layout.js';
+import { AppError, codes } from '../errors.js';
+import { cancelCall } from '../frames.js';
+import type { UserLimits } from '../users.js';
+import { limitError } from '../users.js';
+import type { Call } from './calls.js';
+import { decodeList, disconnectCall, encodeList, maxCalls } from './calls.js';
+import type { Draft } from './draft.js';
+import { storeIsFull } from './draft.js';
+
+const lengthPerId = 512;
+const shortOutcomeLength = 256;
+
+/** The parts of the budget by which outcomes may exceed it, so that a full store still answers. */
+const reserves = { withoutWrites: 1 / 16, overwrite: 1 / 8, cancel: 1 / 4 };
+
+type Stored = readonly [sequence: number, name: string, digest: number, answer: string];
+
+export interface Outcome {
+  readonly answer: Answer;
+  /** False: there was no room, and another sending of the call may still run. */
+  readonly isStored: boolean;
+}
+
+export function runOnce(draft: Draft, limits: UserLimits, call: Call, run: () => Answer): Outcome {
+  const { name, owner, sequence } = call;
+  const prefix = prefixOf(call);
+  const key = prefix + keyOfText(call.requestId);
+  const digest = digestOf(call.input);
+  const stored = storedAt(draft, key);
+  if (stored !== null && stored[0] >= sequence) {
+    return { answer: repeated(stored, call, digest), isStored: true };
+  }
+  const { length: kept } = draft.writes;
+  const { room } = draft;
+  const refuse = (error: AppError): Outcome => {
+    draft.undo(kept);
+    return { answer: failure(error), isStored: false };
+  };
+  const maxIds = limits.requestIds + (name === cancelCall ? maxCalls : 0);
+  const isOverLimit = (weight: number): boolean =>
+    owner !== '' && weight > 0 && weight * draft.count(withPrefix(prefix)) >= maxIds;
+  if (stored === null && isOverLimit(1)) return refuse(limitError(limits, 'requestIds'));
+  let answer = run();
+  let text = encodeAnswer(answer);
+  // The longer an outcome, the fewer ids its user may have. That limits their bytes.
+  if (isOverLimit(Math.floor(text.length / lengthPerId))) {
+    answer = refuse(limitError(limits, 'requestIds')).answer;
+    text = encodeAnswer(answer);
+  }
+  const grows = stored === null || text.length > Math.max(stored[3].length, shortOutcomeLength);
+  if (grows && room <= 0 && name !== disconnectCall) {
+    const excess = (text.length - room) / draft.state.maxBytes;
+    if (draft.writes.length === kept) {
+      const reserve = name === cancelCall ? reserves.cancel : reserves.withoutWrites;
+      if (excess > reserve) return { answer, isStored: false };
+    } else if (excess > reserves.overwrite && draft.growth(kept) >= 0) {
+      return refuse(new AppError(codes.full, storeIsFull));
+    }
+  }
+  draft.put(key, encodeList([sequence, name, digest, text] satisfies Stored));
+  return { answer, isStored: true };
+}
+
+export function hasOutcome(draft: Draft, call: Call): boolean {
+  return (storedAt(draft, prefixOf(call) + keyOfText(call.requestId))?.[0] ?? -1) >= call.sequence;
+}
+
+/** The owner is JSON, which has no line break. */
+function prefixOf({ owner }: Call): Key {
+  return `${ownKeys.requests}${keyOfText(owner)}\n`;
+}
+
+function storedAt(draft: Draft, key: Key): Stored | null {
+  const record = draft.get(key);
+  return record && (decodeList(valueOf(record)) as Stored);
+}
+
+function repeated([sequence, name, digest, text]: Stored, call: Call, ownDigest: number): Answer {
+  const isSame = sequence === call.sequence && name === call.name && digest === ownDigest;
+  if (isSame) return decodeAnswer(text);
+  const outcome = sequence === call.sequence ? 'notApplied' : 'unknown';
+  const reason = 'the requestId belongs to another command: give each command its own';
+  return failure(new AppError(codes.invalid, reason, outcome));
+}

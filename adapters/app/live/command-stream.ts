@@ -1,0 +1,225 @@
+/**
+ * Brings the commands of one client to the leader, in order.
+ *
+ * One batch is under way at a time, and it begins with the oldest command that has no outcome. So a
+ * batch that arrives late, or through another node, has only stored outcomes before its next run. A
+ * command that is given up with an unknown outcome leaves a cancellation in its place.
+ */
+import type { SchedulerLike } from 'rxjs';
+import { Subscription } from 'rxjs';
+import type { Answer } from '../answer.js';
+import { failure } from '../answer.js';
+import { AppError, codes } from '../errors.js';
+import type { CommandFrame, Lane, Lanes } from '../frames.js';
+import { cancelCall } from '../frames.js';
+import type { Batch, Call, CallOutcome } from '../leader/calls.js';
+import { maxCalls } from '../leader/calls.js';
+import type { Caller } from '../users.js';
+
+export interface StreamHost {
+  readonly scheduler: SchedulerLike;
+  readonly timeoutMs: number;
+  readonly lanes: Lanes;
+  readonly hasLeader: boolean;
+  readonly hasEnded: boolean;
+  /** One attempt. */
+  send(batch: Batch, onEnd: (result: readonly CallOutcome[] | AppError) => void): void;
+}
+
+export interface StreamedCommand {
+  readonly frame: CommandFrame;
+  readonly input: Uint8Array;
+  readonly onOutcome: (outcome: CallOutcome) => void;
+  /** Called when it leaves the stream, which may be after its outcome. */
+  readonly release: () => void;
+}
+
+interface Entry {
+  readonly command: StreamedCommand;
+  readonly since: number;
+  /** Of this node, for a frame without a request id. */
+  lane: Lane | null;
+  /** The attempts that may have been applied. */
+  lost: number;
+  isCancelled: boolean;
+}
+
+const maxBatchBytes = 256 << 10;
+const retryMs = 50;
+/** How long a deposed leader may still answer. */
+const lastAnswersMs = 200;
+
+/** A lost attempt may have been slow code, so the timeout begins anew, within these limits. */
+const renewals = { count: 3, attemptMs: 60_000 };
+
+const noInput = Uint8Array.of(0xc0);
+
+export const afterRefusal = new AppError(codes.unavailable, 'an earlier command must come first');
+
+export class CommandStream {
+  private entries: Entry[] = [];
+  private sent: { readonly entries: readonly Entry[]; readonly at: number } | null = null;
+  private timer = Subscription.EMPTY;
+  private batchSize = maxCalls;
+  /** The time behind earlier commands does not count towards the timeout. */
+  private progressAt = -Infinity;
+
+  /** `onIdle`: it has no commands left, and is not used again. */
+  constructor(
+    private readonly host: StreamHost,
+    private readonly caller: Caller,
+    private readonly onIdle: () => void,
+  ) {}
+
+  push(command: StreamedCommand): void {
+    const since = this.host.scheduler.now();
+    const entry = { command, since, lane: null, lost: 0, isCancelled: false };
+    if (this.entries.push(entry) === 1) this.after(0, () => this.send());
+  }
+
+  onLeaderChanged(): void {
+    if (this.sent === null) return this.after(0, () => this.send());
+    const lost = new AppError(codes.unavailable, 'the leader was lost', 'unknown');
+    this.after(this.host.hasEnded ? 0 : lastAnswersMs, () => this.onEnd(lost));
+  }
+
+  private after(delayMs: number, work: () => void): void {
+    this.timer.unsubscribe();
+    this.timer = this.host.scheduler.schedule(work, delayMs);
+  }
+
+  private send(): void {
+    const { encodedUser: user, isTrusted } = this.caller;
+    const entries: Entry[] = [];
+    let bytes = 0;
+    for (const entry of this.entries) {
+      bytes += entry.command.input.length + this.caller.id.length;
+      if (entries.length === this.batchSize || (entries.length > 0 && bytes > maxBatchBytes)) break;
+      entries.push(entry);
+    }
+    const sent = (this.sent = { entries, at: this.host.scheduler.now() });
+    const calls = entries.map((entry) => this.callOf(entry));
+    const seen = entries[0]?.command.frame.seen ?? 0;
+    this.host.send({ user, isTrusted, seen, calls }, (result) => {
+      if (this.sent === sent) this.onEnd(result);
+    });
+  }
+
+  private callOf(entry: Entry): Call {
+    const { frame, input } = entry.command;
+    if (frame.requestId !== undefined) {
+      const { name, requestId, sequence = 0, oldest, again = false } = frame;
+      const isRepeated = entry.lost > 0 || (oldest === undefined ? null : again);
+      return { name, input, owner: this.caller.id, requestId, sequence, isRepeated };
+    }
+    const { requestId, sequence } = (entry.lane ??= this.host.lanes.take());
+    const call = {
+      name: frame.name,
+      input,
+      owner: '',
+      requestId,
+      sequence,
+      isRepeated: entry.lost > 0,
+    };
+    return entry.isCancelled ? { ...call, name: cancelCall, input: noInput } : call;
+  }
+
+  private onEnd(result: readonly CallOutcome[] | AppError): void {
+    const { entries = [], at = 0 } = this.sent ?? {};
+    this.sent = null;
+    this.timer.unsubscribe();
+    const delayMs =
+      result instanceof AppError ? this.onFailure(entries, at, result) : this.onOutcomes(result);
+    if (this.entries.length === 0) this.onIdle();
+    else this.after(delayMs, () => this.send());
+  }
+
+  /** Returns the time until the next batch. */
+  private onOutcomes(outcomes: readonly CallOutcome[]): number {
+    const { answer, revision } = outcomes.at(-1) as CallOutcome;
+    const stored = this.entries.splice(0, outcomes.length - Number(revision === 0));
+    // What the leader does not run is sent in vain.
+    this.batchSize = Math.min(Math.max(2 * outcomes.length, this.batchSize >> 1), maxCalls);
+    if (stored.some((entry) => !entry.isCancelled)) this.progressAt = this.host.scheduler.now();
+    stored.forEach((entry, at) => {
+      this.release(entry);
+      if (!entry.isCancelled) entry.command.onOutcome(outcomes[at] as CallOutcome);
+    });
+    if (revision > 0) return 0;
+    const isHeldUp = answer.type === 'error' && answer.error.code === codes.unavailable;
+    const isRepeatedByPage = this.entries[0]?.command.frame.oldest !== undefined;
+    return isHeldUp && !isRepeatedByPage ? this.holdUp(answer) : this.endFirst(answer);
+  }
+
+  private onFailure(sent: readonly Entry[], sentAt: number, error: AppError): number {
+    const { scheduler, hasLeader, hasEnded, timeoutMs } = this.host;
+    const now = scheduler.now();
+    if (error.code !== codes.unavailable) {
+      // Find the command that is too large for the log.
+      this.batchSize = 1;
+      return sent.length > 1 ? 0 : this.endFirst(failure(error));
+    }
+    if (error.outcome === 'unknown') {
+      for (const entry of sent) entry.lost += 1;
+      const isRenewed = (sent[0]?.lost ?? 0) <= renewals.count && now - sentAt < renewals.attemptMs;
+      if (isRenewed) this.progressAt = now;
+    }
+    const answer = failure(new AppError(error.code, error.message));
+    this.giveUp(answer, (entry) => hasEnded || (!entry.isCancelled && this.timeLeft(entry) <= 0));
+    const next = this.entries.find((entry) => !entry.isCancelled);
+    if (hasLeader) return retryMs;
+    return next === undefined ? Math.max(timeoutMs, retryMs) : this.timeLeft(next);
+  }
+
+  /** A migration holds up the first command. The next may use other tables, so it gets its try. */
+  private holdUp(answer: Answer): number {
+    const [first] = this.entries;
+    return first && this.timeLeft(first) > 0 ? retryMs : this.endFirst(answer);
+  }
+
+  private endFirst(answer: Answer): number {
+    const [first] = this.entries;
+    this.giveUp(answer, (entry) => entry === first);
+    return 0;
+  }
+
+  private timeLeft({ since }: Entry): number {
+    return Math.max(since, this.progressAt) + this.host.timeoutMs - this.host.scheduler.now();
+  }
+
+  /** Ends commands with an answer that is not stored. */
+  private giveUp(answer: Answer, isOver: (entry: Entry) => boolean): void {
+    let isInterrupted = false;
+    this.entries = this.entries.filter((entry) => {
+      if (!isInterrupted && !isOver(entry)) return true;
+      const { command, lane, lost, isCancelled } = entry;
+      const own = isInterrupted ? failure(afterRefusal) : answer;
+      if (!isCancelled) command.onOutcome(unstored(command.frame, own, lost > 0));
+      // `connect` may send this command again, so the later ones must not run.
+      isInterrupted ||= command.frame.sequence !== undefined;
+      entry.isCancelled = lane !== null && lost > 0 && !isCancelled && !this.host.hasEnded;
+      if (lane !== null && entry.isCancelled) lane.sequence += 1;
+      else this.release(entry);
+      return entry.isCancelled;
+    });
+  }
+
+  private release({ lane, command }: Entry): void {
+    if (lane !== null) this.host.lanes.release(lane);
+    command.release();
+  }
+}
+
+/**
+ * Such an answer covers only one sending. `connect` counts its sendings, but other clients that
+ * choose a request id may have sent the command before. `wasLost`: this node has.
+ */
+export function unstored(frame: CommandFrame, answer: Answer, wasLost = false): CallOutcome {
+  if (answer.type !== 'error') {
+    const error = wasLost && new AppError(codes.full, 'the store is full', 'unknown');
+    return { answer: error ? failure(error) : answer, revision: 0 };
+  }
+  const isUnknown = wasLost || (frame.requestId !== undefined && frame.sequence === undefined);
+  const outcome = isUnknown ? 'unknown' : answer.error.outcome;
+  return { answer: { type: 'error', error: { ...answer.error, outcome } }, revision: 0 };
+}
