@@ -1,6 +1,22 @@
 /** The changes of a table, for the server. */
 import type { Observable } from 'rxjs';
-import { buffer, defer, filter, finalize, map, merge, mergeAll, observeOn, takeUntil } from 'rxjs';
+import {
+  buffer,
+  concatWith,
+  defer,
+  EMPTY,
+  filter,
+  finalize,
+  map,
+  merge,
+  mergeAll,
+  observeOn,
+  takeUntil,
+} from 'rxjs';
+import { errorMessage } from '../../errors.js';
+import { revisionAt } from '../../key-value/transactions/transaction.js';
+import { storedCommitIndex } from '../../replica/duties/loading-priority.js';
+import type { ReplicaNode } from '../../replica/replica-node.js';
 import { decodeRecord } from '../data/app-state.js';
 import { textOfKey } from '../data/layout.js';
 import { AppError, codes } from '../errors.js';
@@ -12,6 +28,7 @@ export interface Change<Row> {
   readonly key: string;
   readonly before: Row | undefined;
   readonly after: Row | undefined;
+  /** Several changes may have the same. */
   readonly revision: number;
 }
 
@@ -19,35 +36,54 @@ export function changesOf<S>(sessions: Sessions<S>, name: string): Observable<Ch
   const {
     runtime: { state },
     node,
-    gateway,
     scheduler,
     ended$,
   } = sessions;
   return defer(() => {
     const prefix = state.tables.get(name)?.prefix;
     if (prefix === undefined) throw new AppError(codes.notFound, `there is no table ${name}`);
-    let hasBegun = false;
-    const cancel = gateway.confirm(() => (hasBegun = true));
     const changes$ = state.change$.pipe(
-      filter(({ key }) => key.startsWith(prefix) && state.revision > state.storedRevision),
+      filter(
+        ({ key }) => key.startsWith(prefix) && state.revision > revisionAt(replayedIndex(node)),
+      ),
       map(({ key, old, value }) => ({
         key: textOfKey(key.slice(prefix.length)),
         before: decodeRecord(old),
         after: value === null ? undefined : plainValues.decode(value),
         revision: state.revision,
       })),
+      takeUntil(ended$),
       buffer(node.tracker.applied$),
       filter(({ length }) => length > 0),
     );
-    const gap$ = state.dropped$.pipe(
-      filter(() => hasBegun),
-      map((): never => {
-        const text =
-          'this node fell behind, and skips changes: read the table, and subscribe again';
-        throw new AppError(codes.unavailable, text);
-      }),
-    );
-    const batches$ = merge(changes$, gap$).pipe(takeUntil(ended$));
-    return batches$.pipe(observeOn(scheduler), mergeAll(), finalize(cancel));
+    const fault$ = defer(() => {
+      const { fault } = node.tracker;
+      if (fault === null) return EMPTY;
+      throw new AppError(codes.unavailable, `the node has stopped: ${errorMessage(fault)}`);
+    });
+    const batches$ = merge(changes$, failAtGap(sessions)).pipe(concatWith(fault$));
+    return batches$.pipe(observeOn(scheduler), mergeAll());
   });
+}
+
+/** The node had applied this index before it started. The rest of its log may commit much later. */
+function replayedIndex<S>({ requests: { served } }: ReplicaNode<S>): number {
+  return served ? storedCommitIndex(served.node.store.recovered) : Infinity;
+}
+
+/** Errors at each snapshot, except for those with which the node starts. */
+function failAtGap<S>({ runtime, node, gateway, ended$ }: Sessions<S>): Observable<never> {
+  let isStarting = true;
+  // The start ends when the node is up to date, or has looked for a leader in vain.
+  const watching = gateway.stalled$.subscribe(() => (isStarting &&= node.hasLeader));
+  watching.add(gateway.confirm(() => (isStarting = false)));
+  return runtime.state.dropped$.pipe(
+    filter(() => node.appliedIndex >= replayedIndex(node) + (isStarting ? 1 : 0)),
+    map((): never => {
+      const text = 'this node fell behind, and skips changes: read the table, and subscribe again';
+      throw new AppError(codes.unavailable, text);
+    }),
+    takeUntil(ended$),
+    finalize(() => watching.unsubscribe()),
+  );
 }
