@@ -2,6 +2,7 @@
 import type { ObservableInput } from 'rxjs';
 import { ConfigError } from '../../lib/config.js';
 import { maxDelayMs } from '../clock/turn-scheduler.js';
+import { isAlwaysAsync, isAsyncFunction } from './async-schemas.js';
 import type { InputOf, OutputOf, Schema } from './schema.js';
 import { asyncError, isSchema } from './schema.js';
 import type { Database, ReadOnlyDatabase, TableDefinitions } from './table.js';
@@ -159,7 +160,7 @@ function validate(name: string, procedures: Procedures): void {
     throw new ConfigError(name, 'make it with command, query or task: (schema, function)');
   }
   if (input !== null) requireSchema(name, input);
-  if (kind !== 'task' && run.constructor.name === 'AsyncFunction') {
+  if (kind !== 'task' && isAsyncFunction(run)) {
     throw new ConfigError(name, asyncError(`a ${kind ?? ''}`).message);
   }
   const { onFailed, ...numbers } = options ?? {};
@@ -186,6 +187,9 @@ export function requireName(name: string): void {
 
 export function requireSchema(name: string, schema: unknown): void {
   if (!isSchema(schema)) throw new ConfigError(name, 'give a schema of zod, valibot or the like');
+  if (!isAlwaysAsync(schema)) return;
+  const remedy = 'use a synchronous one, as of zod or valibot, and do async checks in a task';
+  throw new ConfigError(name, `a schema must not be async: ${remedy}`);
 }
 
 export function procedureOf({ procedures }: App, name: string): Procedure | undefined {

@@ -1,8 +1,24 @@
 /** The errors of commands and queries, as their callers get them. */
 import type { Outcome } from '../errors.js';
-import { RequestError } from '../errors.js';
+import { errorMessage, RequestError } from '../errors.js';
+import { strictJson } from './json.js';
 
-export interface ErrorFields {
+/** A bad field of an input. */
+export interface InputIssue {
+  /** Such as `['tags', 0]`. Empty: the input as a whole. */
+  readonly path: readonly (string | number)[];
+  readonly message: string;
+}
+
+export interface ErrorDetails {
+  readonly issues?: readonly InputIssue[] | undefined;
+  readonly data?: unknown;
+}
+
+/** Of `issues` or `data`, as JSON. The outcome of a command stores them. */
+export const maxDetailLength = 16 << 10;
+
+export interface ErrorFields extends ErrorDetails {
   readonly code: string;
   readonly message: string;
   readonly outcome: Outcome;
@@ -28,33 +44,58 @@ export const codes = {
 /** A command or query has no result. Only with the outcome `unknown` may it have had an effect. */
 export class AppError extends RequestError {
   override readonly name: string = 'AppError';
+  /** The fields that the schema of the input has refused, up to 100. */
+  declare readonly issues?: readonly InputIssue[];
+  /** What the `Refused` was given. */
+  declare readonly data?: unknown;
+  /** As JSON. Fields that a program sets on the error later stay on the server. */
+  readonly #details: string;
 
+  /** Throws a TypeError for details that are too long, or not JSON. */
   constructor(
     readonly code: string,
     message: string,
     readonly outcome: Outcome = 'notApplied',
+    { issues, data }: ErrorDetails = {},
   ) {
     super(message);
+    this.#details = `{${[...fieldOf('issues', issues), ...fieldOf('data', data)].join()}}`;
+    Object.assign(this, JSON.parse(this.#details));
   }
 
   toJSON(): ErrorFields {
-    return { code: this.code, message: this.message.slice(0, 1000), outcome: this.outcome };
+    return {
+      // A program in JavaScript may use numbers as codes.
+      code: Number.isFinite(this.code) ? this.code : errorMessage(this.code).slice(0, 1000),
+      message: errorMessage(this).slice(0, 1000),
+      outcome:
+        this.outcome === 'notApplied' || this.outcome === 'failed' ? this.outcome : 'unknown',
+      ...(JSON.parse(this.#details) as ErrorDetails),
+    };
   }
+}
+
+function fieldOf(name: string, value: unknown): string[] {
+  const json = strictJson(value, `the ${name} of an error`);
+  if (json === undefined) return [];
+  if (json.length <= maxDetailLength) return [`"${name}":${json}`];
+  throw new TypeError(`the ${name} of an error may have at most ${maxDetailLength} characters`);
 }
 
 /** Throw it in a command or query. Nothing is written, and the caller gets its code and message. */
 export class Refused extends AppError {
   override readonly name = 'Refused';
 
-  constructor(code: string, message: string = code) {
-    super(code, message);
+  /** `data` reaches the caller, too: JSON of up to 16,384 characters. Throws a TypeError. */
+  constructor(code: string, message: string = code, data?: unknown) {
+    super(code, message, 'notApplied', { data });
   }
 }
 
-export function errorOf({ code, message, outcome }: ErrorFields): AppError {
+export function errorOf({ code, message, outcome, ...details }: ErrorFields): AppError {
   const isOwn = Object.values<string>(codes).includes(code);
-  if (isOwn || outcome === 'unknown') return new AppError(code, message, outcome);
-  return new Refused(code, message);
+  if (isOwn || outcome === 'unknown') return new AppError(code, message, outcome, details);
+  return new Refused(code, message, details.data);
 }
 
 export function isUnavailable(error: unknown): error is AppError {

@@ -20,6 +20,7 @@ export type {
   When,
 } from './define.js';
 export { AppError, Refused } from './errors.js';
+export type { InputIssue } from './errors.js';
 export type { AsJson } from './schema.js';
 export { table } from './table.js';
 export type {

@@ -1,8 +1,10 @@
 /** Checks values with any Standard Schema, and turns results into JSON. */
 import type { StandardSchemaV1 } from '@standard-schema/spec';
-import { inThisRealm } from '../codec/realms.js';
-import { validateValue } from '../codec/values.js';
-import { AppError, codes } from './errors.js';
+import { errorMessage } from '../errors.js';
+import { isPromise } from './async-schemas.js';
+import type { InputIssue } from './errors.js';
+import { AppError, codes, maxDetailLength } from './errors.js';
+import { strictJson, textOfPath } from './json.js';
 
 export type Schema<Input = unknown, Output = Input> = StandardSchemaV1<Input, Output>;
 export type InputOf<S extends Schema> = StandardSchemaV1.InferInput<S>;
@@ -15,34 +17,85 @@ export type AsJson<T> = T extends Date
   ? string
   : T extends Json
     ? T
-    : T extends object
-      ? { [Field in keyof T]: AsJson<T[Field]> }
-      : T;
+    : T extends { toJSON(): infer Converted }
+      ? Converted
+      : T extends readonly unknown[]
+        ? { [At in keyof T]: AsItem<T[At]> }
+        : T extends object
+          ? { [Field in keyof T]: AsJson<T[Field]> }
+          : T;
+
+type AsItem<T> = T extends undefined ? null : AsJson<T>;
+
+const maxIssues = 100;
 
 export function isSchema(value: unknown): value is Schema {
   return typeof (value as Partial<Schema> | null)?.['~standard']?.validate === 'function';
 }
 
-/** Returns the output of the schema. Throws what `toError` makes of its first issue. */
-export function parse(schema: Schema, value: unknown, toError: (issue: string) => Error): unknown {
-  const result = synchronous(schema['~standard'].validate(value), 'a schema');
+/** Returns the output of the schema. Throws its exception, or what `toError` makes of its issues. */
+export function parse(
+  schema: Schema,
+  value: unknown,
+  toError: (text: string, issues: readonly InputIssue[]) => Error,
+): unknown {
+  const result = schema['~standard'].validate(value);
+  if (isPromise(result)) throw causeOfPromise(schema, value, result);
   if (result.issues === undefined) return result.value;
-  const { path = [], message = '' } = result.issues[0] ?? {};
-  const fields = Array.from(path, (each) => String(typeof each === 'object' ? each.key : each));
-  throw toError(fields.length === 0 ? message : `${fields.join('.')}: ${message}`);
+  const issues = firstIssues(result.issues);
+  const texts = issues.map(({ path, message }) =>
+    path.length === 0 ? message : `${textOfPath(path)}: ${message}`,
+  );
+  if (result.issues.length > issues.length)
+    texts.push(`and ${result.issues.length - issues.length} more`);
+  throw toError(texts.join('; '), issues);
+}
+
+function firstIssues(all: readonly StandardSchemaV1.Issue[]): InputIssue[] {
+  const issues: InputIssue[] = [];
+  let length = 1;
+  for (const { path = [], message } of all) {
+    const keys = Array.from(path, (each) => {
+      const key = typeof each === 'object' ? each?.key : each;
+      return Number.isFinite(key) ? Number(key) : errorMessage(key).slice(0, 1000);
+    });
+    const issue = { path: keys, message: errorMessage(message).slice(0, 1000) };
+    length += JSON.stringify(issue).length + 1;
+    if (length > maxDetailLength || issues.push(issue) === maxIssues) break;
+  }
+  return issues;
+}
+
+/** zod turns an exception of a refinement into a rejected promise. Its `parse` throws it at once. */
+function causeOfPromise(
+  schema: Schema & { parse?(value: unknown): unknown },
+  value: unknown,
+  promise: Promise<unknown>,
+): unknown {
+  const error = asyncError('a schema');
+  Promise.resolve(promise).catch((cause: unknown) => {
+    error.cause = cause;
+    error.stack += `\nCaused by: ${errorMessage(cause)}`;
+  });
+  try {
+    if (schema['~standard'].vendor === 'zod') schema.parse?.(value);
+  } catch (cause) {
+    if (!errorMessage(cause).includes('during synchronous parse')) return cause;
+  }
+  return error;
 }
 
 export function parseInput(schema: Schema | null, input: unknown): unknown {
   return schema === null ? undefined : parse(schema, input, invalidInput);
 }
 
-export function invalidInput(issue: string): AppError {
-  return new AppError(codes.invalid, `the input is invalid: ${issue}`);
+export function invalidInput(text: string, issues?: readonly InputIssue[]): AppError {
+  return new AppError(codes.invalid, `the input is invalid: ${text}`, 'notApplied', { issues });
 }
 
 /** Throws a TypeError for a promise. */
 export function synchronous<T>(result: T | Promise<T>, name: string): T {
-  if (typeof (result as Partial<Promise<T>> | null)?.then !== 'function') return result as T;
+  if (!isPromise(result)) return result;
   Promise.resolve(result).catch(() => undefined);
   throw asyncError(name);
 }
@@ -56,12 +109,7 @@ export function asyncError(name: string): TypeError {
 
 /** Undefined: there is no value. Throws a TypeError where JSON would lose data. */
 export function jsonOf(value: unknown): string | undefined {
-  if (value === undefined) return undefined;
-  const fault = validateValue(value, 64) && validateValue(inThisRealm(value, 64), 64);
-  if (fault === null) return JSON.stringify(value);
-  throw new TypeError(
-    `the result is not JSON: ${fault}. Spread a Map or Set; read a selection with entries()`,
-  );
+  return strictJson(value, 'the result');
 }
 
 export function valueField(value: unknown): string {

@@ -1,0 +1,97 @@
+/** Writes JSON, and refuses the values that `JSON.stringify` would change or drop. */
+
+/** `JSON.stringify` overflows the stack at a few thousand levels. */
+const maxDepth = 1000;
+
+type Path = readonly (string | number)[];
+
+/**
+ * Throws a TypeError with the path of the fault. As usual in JSON, `toJSON` is called, and
+ * `undefined` is left out of an object and is null in a list. `name`: such as `the result`.
+ */
+export function strictJson(value: unknown, name: string): string | undefined {
+  return JSON.stringify(isPlain(value, maxDepth) ? value : plainCopy(value, name, false));
+}
+
+/** Like `strictJson`, for the frame of a page. Of an instance, it writes the data fields. */
+export function frameJson(frame: object): string {
+  return JSON.stringify(isPlain(frame, maxDepth) ? frame : plainCopy(frame, 'the input', true));
+}
+
+/** Short, and on one line: users choose keys. */
+export function textOfPath(path: Path): string {
+  return JSON.stringify(path.join('.').slice(0, 200)).slice(1, -1);
+}
+
+/** The fast path. False: `plainCopy` decides. */
+function isPlain(value: unknown, depth: number): boolean {
+  if (typeof value === 'string' || typeof value === 'boolean') return true;
+  if (value === null || value === undefined) return true;
+  if (typeof value !== 'object') return Number.isFinite(value);
+  if (depth === 0) return false;
+  const prototype: unknown = Object.getPrototypeOf(value);
+  if (prototype === Date.prototype) return Number.isFinite((value as Date).getTime());
+  if (prototype === Array.prototype) {
+    for (const item of value as unknown[]) if (!isPlain(item, depth - 1)) return false;
+    return true;
+  }
+  if (prototype !== Object.prototype && prototype !== null) return false;
+  for (const key in value) if (!isPlain(value[key as never], depth - 1)) return false;
+  return true;
+}
+
+function plainCopy(root: unknown, name: string, isInput: boolean): unknown {
+  const path: (string | number)[] = [];
+  const refuse = (fault: string): never => {
+    throw new TypeError(`${name} is not JSON: ${textOfPath(path) || 'it'} is ${fault}`);
+  };
+  const copy = (given: unknown): unknown => {
+    const value = hasToJson(given) ? given.toJSON(String(path.at(-1) ?? '')) : given;
+    const fault = faultOf(value, isInput);
+    if (fault !== null) refuse(fault);
+    if (typeof value !== 'object' || value === null) return value;
+    if (path.length === maxDepth) refuse(`circular, or nested more than ${maxDepth} deep`);
+    const isList = Array.isArray(value);
+    const result = (isList ? [] : Object.create(null)) as Record<string, unknown>;
+    for (const [key, item] of isList ? value.entries() : Object.entries(value)) {
+      if (isInput && !isList && typeof item === 'function') continue;
+      path.push(key);
+      result[key] = copy(item);
+      path.pop();
+    }
+    return result;
+  };
+  return copy(root);
+}
+
+/** False for a Buffer and an invalid date, whose `toJSON` hides the loss. */
+function hasToJson(value: unknown): value is { toJSON(key: string): unknown } {
+  if (typeof (value as { toJSON?: unknown } | null)?.toJSON !== 'function') return false;
+  if (tagOf(value) === 'Date') return !Number.isNaN(Number(value));
+  return !ArrayBuffer.isView(value) && tagOf(Object.getPrototypeOf(value)) !== 'Date';
+}
+
+function faultOf(value: unknown, isInput: boolean): string | null {
+  if (isPlain(value, 0) || Array.isArray(value)) return null;
+  if (typeof value === 'number') return `${value}. Use a finite number, or null`;
+  if (typeof value !== 'object') return `a ${typeof value}. Convert it, or leave it out`;
+  if (ArrayBuffer.isView(value)) return 'bytes. Use base64, or a list';
+  const [tag, object] = [tagOf(value), value as object];
+  if (tag === 'Date') return 'an invalid date. Use null';
+  if (tag === 'Object' && (isInput || !isInstance(object))) return null;
+  // A command without an input may be the listener of a button.
+  if (isInput && tag.endsWith('Event')) return null;
+  const kind = tag === 'Object' ? object.constructor.name : tag;
+  return `of the class ${kind}. Spread a Map, Set or instance; read a selection with entries()`;
+}
+
+/** False for plain objects of any realm, also after `byName['__proto__'] = record`. */
+function isInstance(value: object): boolean {
+  const prototype = Object.getPrototypeOf(value) as Partial<{ constructor: unknown }> | null;
+  const type = prototype?.constructor;
+  return typeof type === 'function' && type.prototype === prototype && type.name !== 'Object';
+}
+
+function tagOf(value: unknown): string {
+  return Object.prototype.toString.call(value).slice(8, -1);
+}

@@ -1,0 +1,106 @@
+/** Results and inputs on their way through JSON. */
+import { runInNewContext } from 'node:vm';
+import fc from 'fast-check';
+import { firstValueFrom } from 'rxjs';
+import { expect, expectTypeOf, it } from 'vitest';
+import { z } from 'zod';
+import type { AsJson } from '../../adapters/app/index.js';
+import { defineApp, table } from '../../adapters/app/index.js';
+import { jsonOf } from '../../adapters/app/schema.js';
+import { SteppedCluster, upTo } from './stepped-cluster.js';
+
+const nested = (depth: number): unknown => upTo(depth).reduce<unknown>((inner) => [inner], 1);
+const keys = ['__proto__', 'constructor', 'toJSON', 'then', 'length', '\ud83c'];
+const circle: unknown[] = [];
+circle.push(circle, circle);
+
+class Point {
+  x = 1;
+}
+
+it.each<[string, unknown]>([
+  ['half an emoji', '🎉'.slice(0, 1)],
+  ['any key', Object.fromEntries(keys.map((key) => [key, { key }]))],
+  ['999 levels', nested(999)],
+  ['dates and missing values', { at: new Date(0), none: undefined, list: [undefined, -0] }],
+  ['an object without a prototype', Object.assign(Object.create(null), { a: 1 })],
+  ['values of another realm', runInNewContext('({ list: [new Date(0)] })')],
+  ['a value with toJSON', new URL('https://shop.example')],
+])('writes %s as JSON.stringify does', (_, value) => {
+  // The URL takes the result off the fast path.
+  for (const result of [value, [value, new URL('a:b')]]) {
+    expect(jsonOf(result)).toBe(JSON.stringify(result));
+  }
+});
+
+it('writes any JSON value unchanged', () => {
+  for (const value of fc.sample(fc.jsonValue(), { seed: 1, numRuns: 500 })) {
+    expect(jsonOf({ toJSON: () => value })).toBe(JSON.stringify(value));
+  }
+});
+
+it.each([[[1]], [{ constructor: 1 }], [new Date(0)], [null]])(
+  'writes the other fields after a query has assigned %j to the name __proto__',
+  (value) => {
+    const byName: Record<string, unknown> = {};
+    for (const name of ['ann', '__proto__']) byName[name] = value;
+    expect(jsonOf(byName)).toBe(JSON.stringify({ ann: value }));
+  },
+);
+
+const lossy: [string, unknown][] = [
+  ['NaN', NaN],
+  ['-Infinity', -Infinity],
+  ['a bigint', 1n],
+  ['a symbol', Symbol()],
+  ['a function', () => 1],
+  ['an invalid date', new Date(NaN)],
+  ['bytes', new Uint8Array(1)],
+  ['bytes', Buffer.from('a')],
+  ['of the class Map', new Map()],
+  ['of the class Set', new Set()],
+  ['of the class Error', new Error()],
+  ['of the class Promise', Promise.resolve()],
+  ['of the class Array Iterator', [].values()],
+  ['NaN', { toJSON: () => NaN }],
+];
+
+it.each([...lossy, ['of the class Point', new Point()]])('refuses what is %s', (kind, value) => {
+  expect(() => jsonOf({ rows: [0, value] })).toThrow(`the result is not JSON: rows.1 is ${kind}.`);
+});
+
+it('refuses circles and more than 1,000 levels, with a short path on one line', () => {
+  for (const value of [circle, nested(1000), nested(50_000)]) {
+    expect(() => jsonOf({ 'a\nb': value })).toThrow(/^.{1,300} is circular, or nested/);
+  }
+});
+
+it('has the types that arrive', () => {
+  const json = jsonOf([undefined, new URL('a:b')]) ?? '';
+  expect(JSON.parse(json)).toEqual([null, 'a:b']);
+  expectTypeOf<AsJson<(URL | undefined)[]>>().toEqualTypeOf<(string | null)[]>();
+  expectTypeOf<AsJson<[string, Date][]>>().toEqualTypeOf<[string, string][]>();
+});
+
+const { command, query, app } = defineApp({
+  user: z.string(),
+  tables: { posts: table(z.unknown()) },
+});
+const board = app({
+  post: command(z.unknown(), ({ db, user }, post) => db.posts.set(user, post)),
+  all: query(({ db }) => ({ byUser: Object.fromEntries(db.posts.entries()) })),
+  initials: query(({ db }) => db.posts.keys().map((key) => key[0])),
+});
+
+it('keeps a query alive, whatever other users store', async () => {
+  const cluster = new SteppedCluster(board);
+  const posts: [string, unknown][] = [
+    ['__proto__', { constructor: 1, toJSON: 2, hasOwnProperty: 3 }],
+    ['toJSON', nested(64)],
+    ['🎉', 1],
+  ];
+  for (const [user, post] of posts) await cluster.settle(cluster.connect(user).command.post(post));
+  const { all, initials } = cluster.connect('ann').query;
+  expect(Object.entries((await cluster.settle(firstValueFrom(all()))).byUser)).toEqual(posts);
+  expect(await cluster.settle(firstValueFrom(initials()))).toEqual(['_', 't', '\ud83c']);
+});
