@@ -2,15 +2,14 @@
 import { Observable } from 'rxjs';
 import type { Observer } from 'rxjs';
 import { extendDiagramTo } from '../clock/diagram-end.js';
-import { converting, observablePromise, promiseOf } from '../clock/virtual-time.js';
+import { observablePromise } from '../clock/virtual-time.js';
 import type { NodeHandle } from '../replica/handle.js';
 import { handleOf } from '../replica/handle.js';
 import type { ReadOptions } from '../replica/options.js';
 import type { Api, Calls } from './client/api.js';
 import { apiOf } from './client/api.js';
 import type { AppState } from './data/app-state.js';
-import { databaseOf } from './data/database.js';
-import { Reader } from './data/reader.js';
+import { readTables } from './data/read.js';
 import type { App } from './define.js';
 import { AppError, codes, errorOf } from './errors.js';
 import type { ServerFrame } from './frames.js';
@@ -25,13 +24,15 @@ import type { Caller } from './users.js';
 import { callerOf, serverFor } from './users.js';
 import { errorMessage } from '../errors.js';
 
+export { readOnce } from './data/read.js';
+
 export type UserOf<A extends App> = InputOf<A['user']>;
 
 /** Its own `command` and `query` have the internal ones, which get null as their user. */
 export interface LocalApp<A extends App> extends NodeHandle, Api<A, false> {
   /** All commands and queries, for a user. It needs no closing. Throws a TypeError. */
   readonly as: (user: UserOf<A>) => Api<A, boolean>;
-  /** Reads the tables once. Rejects with a RequestError. */
+  /** Reads once. Waits up to `timeoutMs` for a migration. Rejects with a RequestError. */
   readonly read: <Part>(
     selector: (db: ReadOnlyDatabase<A['tables']>) => Part,
     options?: ReadOptions,
@@ -61,12 +62,7 @@ export function localApp<A extends App, S>(
     ...handleOf(node, ended),
     ...apiOf<A, false>(own),
     as: (user) => apiOf(localCalls(sessions, callerOf(app, user, true))),
-    read: (selector, how) =>
-      promiseOf((receiver) => {
-        const selecting = converting(receiver, () => readOnce(state, selector));
-        if (how?.consistency === 'stale') node.client.readStale(selecting);
-        else node.client.read(selecting);
-      }, node.scheduler),
+    read: (selector, how) => readTables(node, state, selector, how),
     changes$: (table) =>
       changesOf(sessions, table).pipe(extendDiagramTo(() => nextTimer(state), node.scheduler)),
     disconnect: (user) => {
@@ -74,15 +70,6 @@ export function localApp<A extends App, S>(
       return own.command(disconnectCall, id) as Promise<void>;
     },
   };
-}
-
-export function readOnce<Part>(state: AppState, selector: (db: never) => Part): Part {
-  const reader = new Reader(state);
-  try {
-    return reader.run('a read', Infinity, () => selector(databaseOf(reader) as never));
-  } finally {
-    reader.isClosed = true;
-  }
 }
 
 export function nextTimer(state: AppState): number {

@@ -4,9 +4,22 @@ import type { InputOf, OutputOf, Schema } from './schema.js';
 /** In this order. Texts are ordered by their code points. */
 export type IndexValue = null | undefined | boolean | number | Date | string;
 
-type FieldOf<Row> = {
-  [Field in keyof Row & string]: Row[Field] extends IndexValue ? Field : never;
-}[keyof Row & string];
+/** Goes field by field: for a loose schema, `keyof Row` alone is just `string`. */
+type FieldOf<Row> = string &
+  keyof { [Field in keyof Row as Row[Field] extends IndexValue ? Field : never]: unknown };
+
+type DeclaredOf<Row> = {
+  [Field in keyof Row as string extends Field ? never : Field]: Row[Field];
+};
+
+type DefaultsOf<S extends Schema, Fields extends PropertyKey> = {
+  readonly [Field in Fields]: Exclude<OutputOf<S>[Field & keyof OutputOf<S>], undefined>;
+};
+
+/** A field that has a default is never missing. */
+type WithDefaults<Row, Fields> = [Fields] extends [never]
+  ? Row
+  : Row & { [Field in Fields & keyof Row]: Exclude<Row[Field], undefined> };
 
 /** In a unique index, records that lack one of its fields do not collide. */
 export type IndexDefinition<Field extends string = string> =
@@ -18,9 +31,12 @@ export type Migration = (old: never, key: string) => unknown;
 export interface TableDefinition<
   S extends Schema = Schema,
   Indexes = Readonly<Record<string, IndexDefinition>>,
+  Defaults = object,
 > {
   readonly schema: S;
   readonly indexes: Indexes;
+  /** Reads and indexes see these values for records that lack the field. */
+  readonly defaults?: Defaults;
   /** Each runs once for all records, in this order. Add new ones at the end, and keep all names. */
   readonly migrations: Readonly<Record<string, Migration>>;
 }
@@ -35,10 +51,11 @@ export type TableDefinitions = Readonly<Record<string, TableDefinition<Schema, o
 export function table<
   S extends Schema,
   const Indexes extends { [Name in keyof Indexes]: IndexDefinition<FieldOf<OutputOf<S>>> } = object,
+  Defaulted extends keyof DeclaredOf<OutputOf<S>> = never,
 >(
   schema: S,
-  options: Partial<Omit<TableDefinition<S, Indexes>, 'schema'>> = {},
-): TableDefinition<S, Indexes> {
+  options: Partial<Omit<TableDefinition<S, Indexes, DefaultsOf<S, Defaulted>>, 'schema'>> = {},
+): TableDefinition<S, Indexes, DefaultsOf<S, Defaulted>> {
   return { indexes: {} as Indexes, migrations: {}, ...options, schema };
 }
 
@@ -88,7 +105,10 @@ export interface TableWriter<Row> {
   delete(key: string): boolean;
 }
 
-export type RowOf<Table extends TableDefinitions[string]> = OutputOf<Table['schema']>;
+export type RowOf<Table extends TableDefinitions[string]> = WithDefaults<
+  OutputOf<Table['schema']>,
+  keyof NonNullable<Table['defaults']>
+>;
 
 export type ReadOnlyDatabase<Tables extends TableDefinitions> = {
   readonly [Name in keyof Tables]: TableReader<RowOf<Tables[Name]>, Tables[Name]['indexes']>;

@@ -7,8 +7,11 @@ import type { Readable } from 'node:stream';
 import type { Command } from 'commander';
 import { InvalidArgumentError } from 'commander';
 import { uniqueNodes, validateNodeId } from '../../lib/cluster-config.js';
+import { positionedEntries } from '../../lib/entries.js';
 import type { LogIndex, NodeId } from '../../lib/position.js';
+import { isCommandOfApp, isSnapshotOfApp } from '../key-value/app-data.js';
 import { maxNameLength } from '../network/network.js';
+import { unpackBatch } from '../replica/requests/command-log.js';
 import type { BackupHead } from '../server/backup.js';
 import { BackupError, receiveBackup, verifyBackup, withBackup } from '../server/backup.js';
 import type { StoppedNode } from '../server/new-cluster.js';
@@ -117,6 +120,8 @@ async function restore(path: string, id: NodeId, flags: NewClusterFlags): Promis
   }
   // A damaged backup must be reported as that, before its first piece is decoded.
   await verifyBackup(path);
+  const isApp = await withBackup(path, ({ pieces }) => isSnapshotOfApp(pieces));
+  const nextSteps = isApp ? stepsOfApp : stepsOfStore;
   await withBackup(path, async ({ head, pieces }) => {
     const cluster = nameOf(flags, head.cluster);
     const options = { folder, cluster, id, source: head, afterIndex: flags.afterIndex };
@@ -148,10 +153,19 @@ async function recover(
       throw new InputError('nothing was changed');
     }
     const { id } = node;
+    const nextSteps = (await hasRunApp(node)) ? stepsOfApp : stepsOfStore;
     const copy = await planRecovery(folder, { cluster, afterIndex: flags.afterIndex });
     const kept = `The old files are in ${copy}: delete them when the new cluster works.`;
     process.stdout.write(`${kept}\n${nextSteps(folder, cluster, id)}`);
   });
+}
+
+async function hasRunApp({ state }: StoppedNode): Promise<boolean> {
+  for (const { entry } of positionedEntries(state.entries)) {
+    const items = entry.type === 'command' ? unpackBatch(entry.command) : [];
+    if (items.some((item) => 'command' in item && isCommandOfApp(item.command))) return true;
+  }
+  return isSnapshotOfApp(state.pieces);
 }
 
 /** Throws a UsageError. */
@@ -198,7 +212,22 @@ export async function isYes(
   return false;
 }
 
-function nextSteps(folder: string, cluster: string, id: NodeId): string {
+function stepsOfApp(folder: string, cluster: string, id: NodeId): string {
+  const [path, name, own] = [folder, cluster, id].map((text) => JSON.stringify(text));
+  return `
+This is a new cluster of one node, with the name ${cluster}. It has the data of an app.
+Start your program with these options:
+
+  startApp(app, { id: ${own}, cluster: ${name}, folder: ${path} })
+
+For more nodes, give each one the same cluster, and all addresses as nodes. Start the
+others on empty folders, with initialVoters: [], and add each:
+
+  rxraft add ID HOST:PORT
+`;
+}
+
+function stepsOfStore(folder: string, cluster: string, id: NodeId): string {
   const place = `--id ${quoted(id)} --data ${quoted(folder)}`;
   return `
 This is a new cluster of one node, with the name ${cluster}. Start it:

@@ -7,7 +7,7 @@
 import type { LogIndex } from '../../lib/position.js';
 import type { Receiver } from '../clock/virtual-time.js';
 import { DecodeError } from '../codec/values.js';
-import { NotApplied } from '../errors.js';
+import { CommandFailed, NotApplied } from '../errors.js';
 import type {
   Application,
   ApplicationUpgrade,
@@ -21,6 +21,7 @@ import { budgetNotice, fits, fullError } from '../replica/state/budget.js';
 import { textOrBase64 } from '../server/text.js';
 import type { CommandPosition } from '../state-machine/options.js';
 import { PendingRequest } from '../state-machine/pending.js';
+import { appDataError, isCommandOfApp, isStoreOfApp, isWriteOfApp } from './app-data.js';
 import type { Command } from './commands.js';
 import { decodeCommand, validateEncoded } from './commands.js';
 import { toBytes, toKey } from './engine/keys.js';
@@ -56,6 +57,7 @@ export class KeyValueApplication implements Application {
   loaded: Store | null = new Store();
   /** Set by the duty `expireKeys`. */
   gate?: RequestGate;
+  protected readonly isApp: boolean = false;
   /** The budget and the status use these numbers while a snapshot is being loaded. */
   private dropped = { keys: 0, bytes: 0 };
   /** What the writes may add that this node has logged, and not yet applied. */
@@ -95,6 +97,11 @@ export class KeyValueApplication implements Application {
   admit<T>(bytes: Uint8Array, receiver: Receiver<T>): Receiver<T> | null {
     if (isTransaction(bytes)) setTime(bytes, this.now());
     const write = isTransaction(bytes) ? decodeTransaction(bytes) : decodeCommand(bytes);
+    if (!this.isApp && isWriteOfApp(write)) {
+      const text = 'this value of $chain marks the data of an app: leave out that key';
+      receiver.reject(new CommandFailed(text));
+      return null;
+    }
     const size = 'key' in write ? growthOfOne(write) : growthOf(write);
     if (size === 0) return receiver;
     // An overwrite reserves its size, too: a pending write may delete the key first.
@@ -108,11 +115,13 @@ export class KeyValueApplication implements Application {
   }
 
   apply(bytes: Uint8Array, { index, offset }: CommandPosition): Applied {
+    if (!this.upgrade.isDone && isCommandOfApp(bytes)) throw appDataError();
     // Older nodes refuse a transaction in the same way, and their snapshots have no revisions.
     if (!this.upgrade.isDone) return applied[this.change(decodeCommand(bytes))];
     const revision = revisionAt(index, offset);
     if (!isTransaction(bytes)) return applied[this.change(decodeCommand(bytes), revision)];
     const transaction = decodeTransaction(bytes);
+    if (!this.isApp && isWriteOfApp(transaction)) throw appDataError();
     const execution = new Execution(this.store, transaction, revision, timeOf(bytes));
     const result = encodeAnswer(execution.run());
     const { changes } = execution;
@@ -198,6 +207,7 @@ export class KeyValueApplication implements Application {
     const store = this.emptyStore();
     let isUpgraded = this.upgrade.isDone;
     for await (const piece of pieces) isUpgraded = readPiece(store, piece);
+    if (!this.isApp && isStoreOfApp(store)) throw appDataError();
     return () => {
       this.loaded = store;
       this.upgrade.isDone = isUpgraded;

@@ -1,4 +1,5 @@
 /** What a node replicates: a deterministic state machine, whose commands and results are bytes. */
+import type { Observable } from 'rxjs';
 import type { LogIndex, NodeId, Term } from '../../lib/position.js';
 import type { Receiver } from '../clock/virtual-time.js';
 import type { Codec } from '../codec/values.js';
@@ -58,6 +59,9 @@ export interface RequestGate {
   /** Resolves `receiver` when the query may be answered. */
   read(query: Uint8Array, isStructured: boolean, receiver: Receiver<unknown>): void;
 }
+
+/** Whether a node should lead before or after the others, whatever their priorities. */
+export type Rank = 'first' | 'usual' | 'last';
 
 /** What an application sees of its node. */
 export interface NodeView {
@@ -138,6 +142,10 @@ export interface Application {
   readonly budget?: Budget | undefined;
   /** Says that the state is nearly full: see `NodeStatus`. */
   readonly notice?: string | undefined;
+  /** Why the node can't serve all of its data now. It follows the id of the node. */
+  readonly unreadiness?: string | undefined;
+  /** Replays its last value. Default `usual`. */
+  readonly rank$?: Observable<Rank>;
 }
 
 /** Longer commands are recorded by size only. */

@@ -87,6 +87,8 @@ export interface HttpOptions extends AccessRules {
   readonly metrics: () => Promise<string>;
   /** The reason if clients should use another node, otherwise null. */
   readonly unreadiness: () => Promise<string | null>;
+  /** The same for the tables of an app. `?exclude=migrations` skips it. */
+  readonly migrations?: () => string | null;
   readonly routes?: readonly Route[] | undefined;
   /** Handles all other paths. The dashboard is then at `/dashboard/` only. */
   readonly onRequest?: OnRequest | undefined;
@@ -326,9 +328,12 @@ class HttpHandler {
       const asked = { who, method, rest: path.slice(route.path.length), query, headers, body };
       return this.handle(route, asked, clientOf(who, request.socket), reserve);
     }
-    if (query.size > 0) return malformed(`${path} supports no query`);
+    const isExcluded = query.get('exclude') === 'migrations';
+    if (query.size > Number(isExcluded)) {
+      return malformed(`${path} supports no query but exclude=migrations`);
+    }
     this.unreadiness ??= options.unreadiness().finally(() => (this.unreadiness = null));
-    const reason = await this.unreadiness;
+    const reason = (await this.unreadiness) ?? (isExcluded ? null : options.migrations?.()) ?? null;
     return reason === null ? jsonReply(200, { ready: true }) : notReady('notReady', reason);
   }
 

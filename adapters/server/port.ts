@@ -74,6 +74,10 @@ export function servePort(server: Server, host: Host, options: HostOptions): () 
       isKnown: ({ socket }) => handshakes.isKnown(socket),
       verdict: () => others.verdict(),
       metrics: () => metrics.text(),
+      migrations: () => {
+        const { unreadiness } = node.options.application;
+        return unreadiness === undefined ? null : `${id} ${unreadiness}`;
+      },
       unreadiness: () =>
         unreadinessOf({
           ...{ id, leader: () => tracker.leader$.value, applied: () => node.appliedIndex },

@@ -1,16 +1,16 @@
 /** The store of an app, with what each node derives from it. No code of the user runs here. */
-import { Subject } from 'rxjs';
+import { BehaviorSubject, Subject } from 'rxjs';
 import type { Receiver } from '../../clock/virtual-time.js';
 import { CommandFailed, NotApplied } from '../../errors.js';
 import { KeyValueApplication } from '../../key-value/application.js';
 import type { Key, Range } from '../../key-value/engine/keys.js';
-import { withPrefix } from '../../key-value/engine/keys.js';
+import { allKeys, keyAfter, withPrefix } from '../../key-value/engine/keys.js';
 import { OrderedMap } from '../../key-value/engine/ordered-map.js';
 import type { StoredRecord } from '../../key-value/engine/records.js';
-import { valueOf } from '../../key-value/engine/records.js';
+import { keyOf, valueOf } from '../../key-value/engine/records.js';
 import { Store } from '../../key-value/engine/store.js';
 import { revisionAt } from '../../key-value/transactions/transaction.js';
-import type { Applied } from '../../replica/application.js';
+import type { Applied, Rank } from '../../replica/application.js';
 import type { CommandPosition } from '../../state-machine/options.js';
 import type { App } from '../define.js';
 import { isCall } from '../leader/calls.js';
@@ -20,11 +20,13 @@ import {
   collisionsOf,
   indexChanges,
   isIndexKey,
+  keyOfText,
   keyOfValue,
   layoutOf,
   ownKeys,
   timersTable,
 } from './layout.js';
+import { decodeRow } from './rows.js';
 
 export interface MigrationProgress {
   /** Those that have begun. */
@@ -43,6 +45,8 @@ export interface KeyEvent {
 /** A failed timer is due for its removal after this time. */
 export const keepFailedMs = 7 * 86_400_000;
 
+const maxNamedTables = 5;
+
 const notMigrated: MigrationProgress = { names: [], next: null };
 
 /** Any other write would bypass the schemas, the unique indexes and the chain of transactions. */
@@ -54,6 +58,7 @@ export class AppState extends KeyValueApplication {
   readonly change$ = new Subject<KeyEvent>();
   /** Emits when a snapshot begins to replace the state. */
   readonly dropped$ = new Subject<void>();
+  readonly rank$ = new BehaviorSubject<Rank>('usual');
   /** Of the transaction that is being applied, or was applied last. */
   revision = 0;
   /** The end of the log when the node started. */
@@ -61,6 +66,7 @@ export class AppState extends KeyValueApplication {
   /** Set when the node has its store. */
   onCall: (call: Uint8Array, receiver: Receiver<Uint8Array>) => void = (_, receiver) =>
     receiver.reject(new NotApplied('the node is still starting'));
+  protected override readonly isApp = true;
   private indexes = new OrderedMap();
   /** Of unique indexes: records that a program without the index has written. */
   private readonly duplicates = new Map<IndexLayout, number>();
@@ -83,7 +89,13 @@ export class AppState extends KeyValueApplication {
     const { start, end } = withPrefix(byTime.prefix + keyOfValue('failed'));
     const anHourAgo = keyOfValue(this.now() - 3_600_000 + keepFailedMs);
     const failed = this.indexes.count({ start: start + anHourAgo, end });
-    const notices = this.obstacles();
+    const notices = this.migrationNotices();
+    const unknown = this.unknownTables().join(', ');
+    if (unknown !== '') {
+      notices.push(
+        `has records of tables that its program lacks (${unknown}): define or drop them`,
+      );
+    }
     if (failed > 0)
       notices.push(`has ${failed} failed among its timers and tasks in the last hour`);
     for (const { name, indexes } of this.tables.values()) {
@@ -97,10 +109,16 @@ export class AppState extends KeyValueApplication {
     return [super.notice, ...notices].filter(Boolean).join('; ') || undefined;
   }
 
-  /** The program lacks a migration of the data, or has a unique index that the data breaks. */
+  get unreadiness(): string | undefined {
+    return this.migrationNotices().join('; ') || undefined;
+  }
+
+  /** The program lacks a migration or a table of the data, or the data breaks a unique index. */
   get isAtOddsWithData(): boolean {
     const lacksOne = [...this.tables.values()].some((table) => this.missingMigration(table));
-    return lacksOne || [...this.duplicates.values()].some(Boolean);
+    return (
+      lacksOne || this.unknownTables().length > 0 || [...this.duplicates.values()].some(Boolean)
+    );
   }
 
   override validate(bytes: Uint8Array): string | null {
@@ -131,14 +149,27 @@ export class AppState extends KeyValueApplication {
     return this.progressOf(table).names.find((name, at) => table.migrations[at]?.[0] !== name);
   }
 
+  /** The first migration of this program that is not complete. */
+  openMigration(table: TableLayout): string | undefined {
+    const { names, next } = this.progressOf(table);
+    return next === null ? table.migrations[names.length]?.[0] : names.at(-1);
+  }
+
+  /** How many records the open migration has passed. */
+  migratedOf(table: TableLayout): { done: number; total: number } {
+    const all = withPrefix(table.prefix);
+    const end = table.prefix + keyOfText(this.progressOf(table).next ?? '');
+    const keys = this.loaded?.keys;
+    return { done: keys?.count({ ...all, end }) ?? 0, total: keys?.count(all) ?? 0 };
+  }
+
   /** Why the records of a table may have another shape than this program expects, or null. */
   obstacleOf(table: TableLayout): string | null {
     const missing = this.missingMigration(table);
     if (missing !== undefined) {
       return `lacks the migration ${missing} of ${table.name}: run the program that has it`;
     }
-    const { names, next } = this.progressOf(table);
-    const open = next === null ? table.migrations[names.length]?.[0] : names.at(-1);
+    const open = this.openMigration(table);
     return open === undefined ? null : `waits for the migration ${open} of ${table.name}`;
   }
 
@@ -158,6 +189,31 @@ export class AppState extends KeyValueApplication {
     return store;
   }
 
+  /** They name no key, because `/readyz` needs no certificate. */
+  private migrationNotices(): string[] {
+    return [...this.tables.values()].flatMap((table) => {
+      const obstacle = this.obstacleOf(table);
+      if (obstacle === null || this.missingMigration(table)) return obstacle ?? [];
+      const { done, total } = this.migratedOf(table);
+      const rest = done === 0 ? ', and it begins when a node with this program leads' : '';
+      return `${obstacle}: ${done} of ${total} records are done${rest}`;
+    });
+  }
+
+  /** Reads one key of each table. */
+  private unknownTables(): string[] {
+    const found: string[] = [];
+    for (let start = withPrefix('$').end; found.length < maxNamedTables;) {
+      const record = this.loaded?.keys.scan({ ...allKeys, start }).next().value;
+      if (record === undefined) break;
+      const key = keyOf(record);
+      const [name = ''] = key.split('/', 1);
+      if (!this.tables.has(name)) found.push(name.slice(0, 64).replace(/\W/g, '?'));
+      start = name === key ? keyAfter(key) : withPrefix(`${name}/`).end;
+    }
+    return found;
+  }
+
   private onChange(event: KeyEvent): void {
     const { key, old, value } = event;
     if (key === ownKeys.chain || key.startsWith(ownKeys.requests)) return;
@@ -169,8 +225,8 @@ export class AppState extends KeyValueApplication {
     const table = this.tables.get(key.slice(0, key.indexOf('/')));
     if (table === undefined || table.indexes.length === 0) return;
     const id = key.slice(table.prefix.length);
-    const after = value === null ? undefined : plainValues.decode(value);
-    const before = decodeRecord(old);
+    const after = decodeRow(table, value);
+    const before = decodeRow(table, old && valueOf(old));
     for (const { index, removed, added } of indexChanges(table, id, before, after)) {
       if (removed !== null) this.indexes.delete(removed.key);
       this.countDuplicate(index, removed && collisionsOf(index, removed, before), -1);

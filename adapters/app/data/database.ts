@@ -3,26 +3,30 @@ import { maxValueBytes } from '../../key-value/commands.js';
 import type { Key, Range } from '../../key-value/engine/keys.js';
 import { allKeys, intersect, keyAfter, onlyKey, withPrefix } from '../../key-value/engine/keys.js';
 import type { StoredRecord } from '../../key-value/engine/records.js';
-import { keyOf, revisionOf } from '../../key-value/engine/records.js';
+import { keyOf, revisionOf, valueOf } from '../../key-value/engine/records.js';
 import { AppError, codes, Refused } from '../errors.js';
 import { parse } from '../schema.js';
 import type { Bounds, Selection, TableWriter } from '../table.js';
 import { plainValues } from '../users.js';
-import { decodeRecord } from './app-state.js';
 import type { IndexChange, IndexLayout, TableLayout } from './layout.js';
 import {
   collisionsOf,
   indexChanges,
   keyOfText,
   keyOfValue,
+  loneSurrogate,
   missingValue,
   startOfText,
   textOfKey,
   timersTable,
 } from './layout.js';
 import type { Reader } from './reader.js';
+import { copyOf, decodeRow, withDefaults } from './rows.js';
+import { InvalidRecord, UnknownFields } from './unknown-fields.js';
 
 const maxKeyBytes = 2048;
+/** A `set` after a `get` of such a record does not find and decode it again. */
+const remembered = { records: 8, bytes: 1024 };
 
 /** Throws an AppError for a table that is being migrated, when that is used. */
 export function databaseOf(reader: Reader): object {
@@ -45,6 +49,8 @@ interface Source {
   readonly prefix: Key;
   /** A field follows the prefix, and not yet the key of the record. */
   readonly hasField: boolean;
+  /** The records that this run has read from the table. */
+  readonly read: StoredRecord[];
 }
 
 interface Window {
@@ -80,7 +86,8 @@ class Selected implements Selection<unknown, unknown> {
     const { index, prefix, hasField } = this.#source;
     if (index === null || !hasField) return this.#with({ after: prefix + keyOfText(key) });
     if (record === undefined) throw new TypeError(`after(key, record): ${index.name} needs both`);
-    const values = index.fields.map((field): unknown => Reflect.get(record, field));
+    const row = withDefaults(this.#source.table, record) as object;
+    const values = index.fields.map((field): unknown => Reflect.get(row, field));
     return this.#with({
       after: withValues(this.#source.reader, index.prefix, values) + keyOfText(key),
     });
@@ -136,11 +143,20 @@ class Selected implements Selection<unknown, unknown> {
 
   #recordOf(found: StoredRecord): unknown {
     const { index, table, reader } = this.#source;
-    if (index === null) return decodeRecord(found);
+    if (index === null) return readRow(this.#source, found);
     // The entry and its record count as one.
     reader.cost -= 1;
-    return decodeRecord(reader.get(table.prefix + this.#idOf(found)));
+    return readRow(this.#source, reader.get(table.prefix + this.#idOf(found)));
   }
+}
+
+function readRow({ table, read }: Source, record: StoredRecord | null): unknown {
+  if (record !== null) read.push(record);
+  return rowOf(table, record);
+}
+
+function rowOf(table: TableLayout, record: StoredRecord | null): unknown {
+  return decodeRow(table, record && valueOf(record));
 }
 
 const dateInJson = /^\d{4}-\d\d-\d\dT[\d:]{8}\.\d{3}Z$/;
@@ -148,7 +164,8 @@ const dateInJson = /^\d{4}-\d\d-\d\dT[\d:]{8}\.\d{3}Z$/;
 /** A page returns a date as text. Where the index has dates, such a text stands for its date. */
 function withValues(reader: Reader, start: Key, values: readonly unknown[]): Key {
   return values.reduce((prefix: Key, value) => {
-    if (typeof value !== 'string' || !dateInJson.test(value)) return prefix + keyOfArgument(value);
+    const isDate = typeof value === 'string' && dateInJson.test(value);
+    if (!isDate || Number.isNaN(Date.parse(value))) return prefix + keyOfArgument(value);
     const dates = { start: prefix + keyOfValue(-Infinity), end: prefix + keyOfValue(Infinity) };
     return (
       prefix + keyOfArgument(reader.list(dates, false, 1).length > 0 ? new Date(value) : value)
@@ -187,9 +204,15 @@ function rangeOf({ reader, prefix, hasField }: Source, bound: string, value: unk
 export class Table extends Selected implements TableWriter<unknown> {
   readonly #reader: Reader;
   readonly #layout: TableLayout;
+  readonly #source: Source;
+  /** Copies, because the code of the app may change what it has read. */
+  readonly #rows = new Map<Key, unknown>();
+  #unknownFields: UnknownFields | undefined;
 
   constructor(reader: Reader, table: TableLayout) {
-    super({ reader, table, index: null, prefix: table.prefix, hasField: false });
+    const source = { reader, table, index: null, prefix: table.prefix, hasField: false, read: [] };
+    super(source);
+    this.#source = source;
     this.#reader = reader;
     this.#layout = table;
     for (const index of table.indexes) {
@@ -199,40 +222,62 @@ export class Table extends Selected implements TableWriter<unknown> {
         }
         const prefix = withValues(reader, index.prefix, values);
         const hasField = values.length < index.fields.length;
-        return new Selected({ reader, table, index, prefix, hasField });
+        return new Selected({ ...source, index, prefix, hasField });
       });
     }
   }
 
   get(key: string): unknown {
-    return decodeRecord(this.#reader.get(this.#layout.prefix + keyOfText(key)));
+    const id = keyOfText(key);
+    const record = this.#reader.get(this.#layout.prefix + id);
+    const row = readRow(this.#source, record);
+    const fits = this.#rows.size < remembered.records && (record?.length ?? 0) <= remembered.bytes;
+    // A run may have several instances for the timers, which have no schema.
+    if (fits && this.#layout.schema !== null) this.#rows.set(id, copyOf(row));
+    return row;
   }
 
   set(key: string, given: unknown): void {
-    const { schema, name } = this.#layout;
+    const table = this.#layout;
+    const { schema, name, isMigrating } = table;
     const invalid = (issue: string): Error =>
-      new TypeError(`a record of ${name} is invalid: ${issue}`);
-    const record = schema === null ? given : parse(schema, given, invalid);
+      new InvalidRecord(`a record of ${name} is invalid: ${issue}`);
+    const id = keyOfText(key);
+    if (id !== key && loneSurrogate.test(key)) throw invalid('its key has a lone surrogate');
+    const before = this.#storedRow(id);
+    let record = given;
+    if (schema !== null && isMigrating) record = parse(schema, withDefaults(table, given), invalid);
+    else if (schema !== null) {
+      const { read } = this.#source;
+      this.#unknownFields ??= new UnknownFields(schema, () => rowOf(table, read.pop() ?? null));
+      record = this.#unknownFields.parse(given, before, invalid);
+    }
     if (record === undefined) throw invalid('it is undefined');
-    const [id, value] = [keyOfText(key), plainValues.encode(record)];
+    const value = plainValues.encode(record);
     if (id.length > maxKeyBytes || value.length > maxValueBytes) {
       const text = `a key has at most ${maxKeyBytes} bytes, and a record ${maxValueBytes}`;
       throw new AppError(codes.limit, text);
     }
-    this.#write(id, record, value);
+    this.#write(id, before, withDefaults(table, record), value);
   }
 
   delete(key: string): boolean {
     const id = keyOfText(key);
     const exists = this.#reader.get(this.#layout.prefix + id) !== null;
-    if (exists) this.#write(id, undefined, null);
+    const before = exists && this.#layout.indexes.length > 0 ? this.#storedRow(id) : undefined;
+    if (exists) this.#write(id, before, undefined, null);
     return exists;
   }
 
-  #write(id: Key, record: unknown, value: Uint8Array | null): void {
+  #storedRow(id: Key): unknown {
+    if (this.#rows.has(id)) return this.#rows.get(id);
+    return rowOf(this.#layout, this.#reader.peek(this.#layout.prefix + id));
+  }
+
+  #write(id: Key, before: unknown, record: unknown, value: Uint8Array | null): void {
     const [reader, table] = [this.#reader, this.#layout];
     const key = table.prefix + id;
-    const before = table.indexes.length === 0 ? undefined : decodeRecord(reader.get(key));
+    this.#rows.delete(id);
     const changes = indexChanges(table, id, before, record);
     // Check first: the command may catch the refusal.
     const checked = table.isMigrating ? indexChanges(table, id, undefined, record) : changes;

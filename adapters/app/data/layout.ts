@@ -4,6 +4,7 @@
  */
 import { ConfigError } from '../../../lib/config.js';
 import { textCodec } from '../../codec/values.js';
+import { errorMessage } from '../../errors.js';
 import type { Key, Range } from '../../key-value/engine/keys.js';
 import { numberKey, toBytes, toKey, withPrefix } from '../../key-value/engine/keys.js';
 import type { Fields } from '../../key-value/engine/records.js';
@@ -11,6 +12,8 @@ import { noValue } from '../../key-value/engine/records.js';
 import { requireName, requireSchema } from '../define.js';
 import type { Schema } from '../schema.js';
 import type { IndexDefinition, Migration, TableDefinitions } from '../table.js';
+import { plainValues } from '../users.js';
+import { hasFields } from './rows.js';
 
 export const ownKeys = {
   /** The id of the last transaction. */
@@ -40,6 +43,7 @@ export interface TableLayout {
   readonly prefix: Key;
   readonly schema: Schema | null;
   readonly indexes: readonly IndexLayout[];
+  readonly defaults: readonly (readonly [field: string, value: unknown])[];
   readonly migrations: readonly (readonly [name: string, migrate: Migration])[];
   /** The records after the one that is written still have their old values. */
   readonly isMigrating?: boolean;
@@ -67,8 +71,9 @@ export function layoutOf(tables: TableDefinitions): ReadonlyMap<string, TableLay
     requireSchema(`table(${name})`, schema);
     // A name that is a number would not keep its place in the object.
     for (const each of [name, ...Object.keys({ ...migrations, ...indexes })]) requireName(each);
-    const [other] = Object.keys(rest);
-    if (other !== undefined) throw new ConfigError(other, 'a table has indexes and migrations');
+    const other = Object.keys(rest).find((option) => option !== 'defaults');
+    if (other !== undefined)
+      throw new ConfigError(other, 'a table has indexes, defaults and migrations');
   }
   const timers = { schema: null, indexes: { byTime: ['queue', 'at', 'order'] }, migrations: {} };
   const all = [...Object.entries(tables), [timersTable, timers] as const];
@@ -78,9 +83,20 @@ export function layoutOf(tables: TableDefinitions): ReadonlyMap<string, TableLay
       {
         ...{ name, schema, prefix: `${name}/`, migrations: Object.entries<Migration>(migrations) },
         indexes: Object.entries(indexes).map(indexOf),
+        defaults: defaultsOf(name, tables[name]?.defaults),
       },
     ]),
   );
+}
+
+function defaultsOf(table: string, given: unknown = {}): TableLayout['defaults'] {
+  try {
+    const copy = plainValues.decode(plainValues.encode(given));
+    if (hasFields(copy)) return Object.entries(copy);
+  } catch (error) {
+    throw new ConfigError(`defaults of ${table}`, `${errorMessage(error)}. Give plain values`);
+  }
+  throw new ConfigError(`defaults of ${table}`, 'give an object, such as { cents: 2500 }');
 }
 
 export function isIndexKey(key: Key): boolean {
@@ -88,11 +104,18 @@ export function isIndexKey(key: Key): boolean {
 }
 
 const ascii = /^[ -~]*$/;
+export const loneSurrogate = /(\p{Surrogate})/u;
 
-/** Throws a TypeError. */
+/** UTF-8, in which a lone surrogate has the place of its code point. Throws a TypeError. */
 export function keyOfText(text: unknown): Key {
   if (typeof text !== 'string') throw new TypeError(`a key must be a string, not ${typeof text}`);
-  return ascii.test(text) ? text : toKey(textCodec.encode(text));
+  if (ascii.test(text)) return text;
+  const parts = text.split(loneSurrogate).map((part, at) => {
+    if (at % 2 === 0) return toKey(textCodec.encode(part));
+    const unit = part.charCodeAt(0);
+    return String.fromCharCode(0xed, 0x80 | ((unit >> 6) & 0x3f), 0x80 | (unit & 0x3f));
+  });
+  return parts.join('');
 }
 
 export function textOfKey(key: Key): string {

@@ -19,6 +19,8 @@ export class Reader implements Reads {
   /** What counts towards `recordsRead`. */
   cost = 0;
   isClosed = false;
+  /** The table whose migration has ended the run. */
+  awaited: TableLayout | null = null;
   private maxCost = Infinity;
   private fault: AppError | null = null;
 
@@ -41,6 +43,7 @@ export class Reader implements Reads {
 
   requireUsable(table: TableLayout): void {
     if (this.state.obstacleOf(table) === null) return;
+    this.awaited = table;
     this.fail(codes.unavailable, 'the data is being migrated: try again later');
   }
 
@@ -49,6 +52,11 @@ export class Reader implements Reads {
     this.charge(1 + ((record?.length ?? 0) >> 10));
     this.keys.push(key);
     return record;
+  }
+
+  /** For a write, which has limits of its own. */
+  peek(key: Key): StoredRecord | null {
+    return this.find(key);
   }
 
   list(range: Range, isReversed: boolean, limit: number): StoredRecord[] {

@@ -1,9 +1,22 @@
 /** The duties of a node that loads its state. */
 import type { Observable } from 'rxjs';
-import { EMPTY, filter, merge, startWith, take, takeUntil } from 'rxjs';
-import type { Recovered } from '../../../lib/config.js';
+import {
+  BehaviorSubject,
+  combineLatest,
+  distinctUntilChanged,
+  filter,
+  map,
+  merge,
+  of,
+  skip,
+  startWith,
+  take,
+  takeUntil,
+} from 'rxjs';
+import type { Priority, Recovered } from '../../../lib/config.js';
 import { entryAt, lastIndex } from '../../../lib/entries.js';
 import type { LogIndex } from '../../../lib/position.js';
+import type { Rank } from '../application.js';
 import type { NodeView } from '../node-view.js';
 import { onEach } from './duty.js';
 import { LoadingPriority, storedCommitIndex } from './loading-priority.js';
@@ -39,14 +52,33 @@ export function lastDataIndex({ entries, snapshot }: Recovered): LogIndex {
   return snapshot?.position.index ?? 0;
 }
 
+/** Also applies the rank that the application asks for. */
 export function lowerPriorityWhileLoading<S>(node: NodeView<S>): Observable<never> {
   const { tracker, store, action$, priority$, stop$ } = node;
-  if (store.reader === undefined) return EMPTY;
-  const loading = new LoadingPriority(tracker.current.priority, store.recovered, (priority) =>
-    priority$.next({ type: 'priorityChanged', priority }),
+  const own$ = new BehaviorSubject(tracker.current.priority);
+  const changed$ = combineLatest([own$, node.options.application.rank$ ?? of<Rank>('usual')]).pipe(
+    map(([priority, rank]) => ranked(priority, rank)),
+    distinctUntilChanged(),
+    skip(1),
   );
-  return merge(
-    onEach(action$, (action) => loading.onAction(action)),
-    onEach(tracker.applied$, (index) => loading.onApplied(index)),
-  ).pipe(takeUntil(stop$));
+  const duties = [
+    onEach(changed$, (priority) => priority$.next({ type: 'priorityChanged', priority })),
+  ];
+  if (store.reader !== undefined) {
+    const loading = new LoadingPriority(own$.value, store.recovered, (next) => own$.next(next));
+    own$.next(loading.current);
+    duties.push(
+      onEach(action$, (action) => loading.onAction(action)),
+      onEach(tracker.applied$, (index) => loading.onApplied(index)),
+    );
+  }
+  return merge(...duties).pipe(takeUntil(stop$));
+}
+
+/** The same for all nodes of the first rank, so that they do not hand over to each other. */
+const firstPriority = 2 ** 30;
+
+function ranked(priority: Priority, rank: Rank): Priority {
+  if (rank === 'usual' || priority === 0 || priority === 'never') return priority;
+  return rank === 'first' ? Math.max(priority, firstPriority) : 0;
 }

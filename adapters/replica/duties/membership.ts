@@ -219,7 +219,8 @@ export class MembershipChanger {
   ): Promise<NodeStatus> {
     const status = await this.options.askStatus(address);
     if (status === null) {
-      const hint = `start it with: rxraft node --id ${id} --listen ${address} --join …`;
+      const command = `rxraft node --id ${id} --listen ${address} --join …`;
+      const hint = `start it with: ${command}, or in your own program with initialVoters: []`;
       throw new ChangeRefused(
         'unreachable',
         `no node of this cluster answers at ${address}: ${hint}`,

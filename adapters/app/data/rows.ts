@@ -1,0 +1,44 @@
+/** Records as the code of an app gets them. */
+import { isRecord } from '../../codec/realms.js';
+import { plainValues } from '../users.js';
+import type { TableLayout } from './layout.js';
+
+export type Fields = Record<string, unknown>;
+
+export function hasFields(value: unknown): value is Fields {
+  return typeof value === 'object' && value !== null && isRecord(value);
+}
+
+/** With the defaults of the table. Undefined: there is no record. */
+export function decodeRow(table: TableLayout, value: Uint8Array | null): unknown {
+  return value === null ? undefined : withDefaults(table, plainValues.decode(value));
+}
+
+/** Does not change the record. */
+export function withDefaults({ defaults }: TableLayout, record: unknown): unknown {
+  if (defaults.length === 0 || !hasFields(record)) return record;
+  let row = record;
+  for (const [field, value] of defaults) {
+    if (fieldOf(row, field) === undefined) row = { ...row, [field]: copyOf(value) };
+  }
+  return row;
+}
+
+/** Ignores inherited fields, such as `constructor`. */
+export function fieldOf(value: unknown, field: string): unknown {
+  const isOwn = typeof value === 'object' && value !== null && Object.hasOwn(value, field);
+  return isOwn ? (value as Fields)[field] : undefined;
+}
+
+/** A deep copy of a decoded value. */
+export function copyOf(value: unknown): unknown {
+  if (typeof value !== 'object' || value === null) return value;
+  if (Array.isArray(value)) return value.map(copyOf);
+  if (value instanceof Date) return new Date(value);
+  if (value instanceof Uint8Array) return new Uint8Array(value);
+  const copy: Fields = { ...value };
+  for (const field in copy) {
+    if (typeof copy[field] === 'object') copy[field] = copyOf(copy[field]);
+  }
+  return copy;
+}
