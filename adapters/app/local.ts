@@ -64,7 +64,9 @@ export function localApp<A extends App, S>(
     as: (user) => apiOf(localCalls(sessions, callerOf(app, user, true))),
     read: (selector, how) => readTables(node, state, selector, how),
     changes$: (table) =>
-      changesOf(sessions, table).pipe(extendDiagramTo(() => nextTimer(state), node.scheduler)),
+      (changesOf(sessions, table) as Observable<Change<never>>).pipe(
+        extendDiagramTo(() => nextTimer(state), node.scheduler),
+      ),
     disconnect: (user) => {
       const { id } = callerOf(app, user, true);
       return own.command(disconnectCall, id) as Promise<void>;

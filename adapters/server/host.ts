@@ -304,6 +304,7 @@ export class HostedNode {
       commands: batchCodec,
       snapshots: checkedSnapshots(snapshots, ({ notes }) => guard.log.onSnapshot(notes)),
       lineage: guard,
+      isPatient: (peer) => this.node.patience.remainingMs(peer) > 0,
       onEvent: (event) => {
         this.node.addresses.onEvent(event);
         health.onNetworkEvent(event);

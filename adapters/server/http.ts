@@ -328,7 +328,7 @@ class HttpHandler {
       const asked = { who, method, rest: path.slice(route.path.length), query, headers, body };
       return this.handle(route, asked, clientOf(who, request.socket), reserve);
     }
-    const isExcluded = query.get('exclude') === 'migrations';
+    const isExcluded = Buffer.from(query.get('exclude') ?? []).toString() === 'migrations';
     if (query.size > Number(isExcluded)) {
       return malformed(`${path} supports no query but exclude=migrations`);
     }

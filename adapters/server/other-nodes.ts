@@ -4,7 +4,7 @@ import type { NodeId } from '../../lib/position.js';
 import type { ReplicaNode } from '../replica/replica-node.js';
 import type { NodeAnswer, NodeRequest, NodeStatus } from '../replica/protocol.js';
 import { nodeProtocol } from '../replica/protocol.js';
-import { connect, isAccessFault } from '../rpc/node-connection.js';
+import { connect, isAccessFault, nodeTimeouts } from '../rpc/node-connection.js';
 import type { Failure } from '../rpc/protocol.js';
 import type { SnapshotFile } from '../storage/disk/disk-store.js';
 import { askNode, askStatus } from './ask-node.js';
@@ -83,8 +83,14 @@ export class OtherNodes {
 
   /** Opens a connection for forwarded requests. */
   connect(id: NodeId): Promise<Connection<NodeRequest, NodeAnswer>> {
-    const options = { cluster: this.cluster, forwarded: true, tls: this.tls?.dial(id) };
-    return connect(this.addressOf(id) ?? '', nodeProtocol(), options);
+    const { patience } = this.host.node;
+    return connect(this.addressOf(id) ?? '', nodeProtocol(), {
+      cluster: this.cluster,
+      forwarded: true,
+      tls: this.tls?.dial(id),
+      connectTimeoutMs: nodeTimeouts.connectTimeoutMs + patience.remainingMs(id),
+      isPatient: () => patience.remainingMs(id) > 0,
+    });
   }
 
   /**

@@ -3,11 +3,13 @@
  * leaves a lagging follower without entries.
  */
 import type { SchedulerLike } from 'rxjs';
-import { interval, take } from 'rxjs';
+import { bufferCount, interval, take } from 'rxjs';
 import type { SnapshotStore } from '../codec/snapshot-store.js';
 import type { CommandReader } from '../storage/store.js';
 
 const slowMs = 3000;
+/** Time is counted in ticks, so a blocked event loop counts only once. */
+const ticks = 6;
 const maxReports = 10;
 
 export class SlowReads {
@@ -50,8 +52,8 @@ export class SlowReads {
   }
 
   private begin(): () => void {
-    const reports = interval(slowMs, this.scheduler)
-      .pipe(take(maxReports))
+    const reports = interval(slowMs / ticks, this.scheduler)
+      .pipe(bufferCount(ticks), take(maxReports))
       .subscribe(() => this.onSlow());
     return () => reports.unsubscribe();
   }
