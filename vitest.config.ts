@@ -123,7 +123,7 @@ const slowFiles = [
     'linearizability/checker',
   ],
   ...['trace/{recorder,simulated,tampered,trace,volume}', 'lab/{incident,recording,rules}'],
-  'app/{attach,commands,migrations,operating,tables,timers}',
+  'app/{attach,commands,migrations,operating,tables,timer-order,timers}',
   ...[
     'recipes/lock-turns',
     'cli/certs-command',

@@ -1,0 +1,118 @@
+/** Reads the timers of a queue in their order, and records their failures. */
+import type { Observable, SchedulerLike } from 'rxjs';
+import { defer, filter, map } from 'rxjs';
+import { promiseOf } from '../../clock/virtual-time.js';
+import { errorMessage } from '../../errors.js';
+import type { AppState } from '../data/app-state.js';
+import { keepFailedMs } from '../data/app-state.js';
+import { textOfKey, timersTable } from '../data/layout.js';
+import type { Reader } from '../data/reader.js';
+import type { App, TaskOptions } from '../define.js';
+import { procedureOf } from '../define.js';
+import { AppError, codes, Refused } from '../errors.js';
+import type { Selection } from '../table.js';
+import { plainValues } from '../users.js';
+import type { Chain } from './chain.js';
+import type { Timer } from './context.js';
+import { setTimer, timersOf } from './context.js';
+import type { Draft } from './draft.js';
+
+export type Entry = readonly [key: string, timer: Timer];
+
+/** A queue continues after this entry. Null: at its start. */
+export type Cursor = Entry | null;
+
+/** For `onError`, after the commit. */
+export type Failure = readonly [error: unknown, source: string];
+
+const defaults = { attempts: 20, backoffMs: 1000, timeoutMs: 30_000 };
+const maxBackoffMs = 3_600_000;
+/** A page ends at the first of them. A record costs one for each KiB. */
+const page = { timers: 128, cost: 2000, step: 16 };
+
+export function optionsOf(app: App, { name }: Timer): typeof defaults & TaskOptions {
+  return { ...defaults, ...procedureOf(app, name)?.options };
+}
+
+export function queueOf(
+  reader: Reader,
+  queue: Timer['queue'],
+  cursor: Cursor = null,
+): Selection<Timer, number> {
+  const all = timersOf(reader).byTime(queue);
+  return cursor === null ? all : all.after(...cursor);
+}
+
+/** The first timers of a selection of this reader. */
+export function pageOf(reader: Reader, timers: Selection<Timer, number>): Entry[] {
+  const entries: Entry[] = [];
+  const maxCost = reader.cost + page.cost;
+  while (entries.length < page.timers && reader.cost < maxCost) {
+    const last = entries.at(-1);
+    const found = (last ? timers.after(...last) : timers).take(page.step).entries();
+    entries.push(...found);
+    if (found.length < page.step) break;
+  }
+  return entries;
+}
+
+/** Whether the timer's place is not after that of the cursor. */
+export function isPassed({ at, order }: Timer, cursor: Cursor): boolean {
+  return cursor !== null && (at - cursor[1].at || order - cursor[1].order) <= 0;
+}
+
+export function cursorBefore(timer: Timer): Entry {
+  return ['', timer];
+}
+
+/** Emits just before a timer is set or, with null, deleted. */
+export function timerChanges(state: AppState): Observable<[key: string, timer: Timer | null]> {
+  return state.change$.pipe(
+    filter(({ key }) => key.startsWith(timersTable)),
+    map(({ key, value }) => [
+      textOfKey(key.slice(timersTable.length + 1)),
+      value && (plainValues.decode(value) as Timer),
+    ]),
+  );
+}
+
+/** False: the timer was cancelled, replaced or handled since it was seen. */
+export function isCurrent(reader: Reader, [key, seen]: Entry): boolean {
+  const timer = timersOf(reader).get(key);
+  return timer?.id === seen.id && timer.at === seen.at && timer.attempts === seen.attempts;
+}
+
+/** Emits the result of the job when its writes are applied. */
+export function commit<T>(
+  chain: Chain,
+  scheduler: SchedulerLike,
+  job: (draft: Draft) => T,
+): Observable<T> {
+  return defer(() => promiseOf<T>((receiver) => chain.run(job, receiver), scheduler));
+}
+
+/** Sets the next attempt. A refusal and `codes.aborted` end the timer at once. */
+export function recordFailure(app: App, draft: Draft, entry: Entry, error: unknown): Failure {
+  const [key, timer] = entry;
+  const { id, name, input, user, order, attempts, queue } = timer;
+  const { attempts: allowed, backoffMs, onFailed } = optionsOf(app, timer);
+  const isAborted = error instanceof AppError && error.code === codes.aborted;
+  const isLast = attempts >= allowed || error instanceof Refused || isAborted;
+  const pauseMs = Math.min(backoffMs * 2 ** (attempts - 1), Math.max(backoffMs, maxBackoffMs));
+  timersOf(draft).set(key, {
+    id,
+    name,
+    input,
+    user,
+    order,
+    attempts,
+    queue: isLast ? 'failed' : queue,
+    at: draft.now + (isLast ? keepFailedMs : pauseMs),
+    error: errorMessage(error)
+      .slice(0, 200)
+      .replace(/\p{Surrogate}/gu, ''),
+  });
+  if (isLast && onFailed) setTimer(draft, {}, { name: onFailed, input, user, queue: 'command' });
+  const which = isLast ? 'last attempt' : `attempt ${attempts} of ${allowed}`;
+  return [error, `${queue} ${name} (${which})`];
+}

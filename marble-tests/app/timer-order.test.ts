@@ -1,0 +1,166 @@
+/** Timers keep their order, and tasks share their places and survive lost leaders. */
+import { NEVER } from 'rxjs';
+import { expect, it } from 'vitest';
+import { z } from 'zod';
+import type { TaskOptions } from '../../adapters/app/index.js';
+import { defineApp, table } from '../../adapters/app/index.js';
+import { TaskPlaces } from '../../adapters/app/leader/task-places.js';
+import type { AppClusterOptions } from '../../adapters/testing/app-cluster.js';
+import { SteppedCluster, upTo } from './stepped-cluster.js';
+
+const Plan = z.tuple([z.string(), z.number(), z.number()]);
+/** The name, the input, and the time. */
+type Plan = z.infer<typeof Plan>;
+
+function setUp(options: AppClusterOptions = {}, taskOptions: TaskOptions = {}) {
+  const runs: string[] = [];
+  const programOf = (migrations = {}) => {
+    const { command, task, app } = defineApp({
+      user: z.string(),
+      tables: { bids: table(z.number(), { migrations }), notes: table(z.number()) },
+    });
+    const append = (name: 'bids' | 'notes') =>
+      command.internal(z.number(), ({ db }, value) => {
+        runs.push(name);
+        db[name].set(`${10_000 + db[name].count()}`, value);
+      });
+    const hang = (name: string) =>
+      task(
+        z.number(),
+        ({ user }) => {
+          runs.push(`${user ?? ''} ${name}`);
+          return NEVER;
+        },
+        taskOptions,
+      );
+    return app({
+      plan: command(z.array(Plan), ({ schedule }, plans) => {
+        for (const [name, input, at] of plans) schedule({ at, key: `${input}` }, name, input);
+      }),
+      bid: append('bids'),
+      note: append('notes'),
+      insert: command.internal(z.number(), ({ schedule }, at) => schedule({ at }, 'note', at)),
+      drop: command.internal(z.number(), ({ cancel }, key) => cancel('note', `${key}`)),
+      hook: hang('hook'),
+      ping: hang('ping'),
+      mail: hang('mail'),
+    });
+  };
+  const cluster = new SteppedCluster(programOf(), { writeMs: { a: 5, b: 5, c: 5 }, ...options });
+  const plan = (plans: Plan[], user = 'ann') =>
+    cluster.settle(cluster.node('b').as(user).command.plan(plans));
+  const after = async (ms: number, name: 'bids' | 'notes'): Promise<number[]> => {
+    await cluster.pass(ms);
+    return cluster.select((db) => db[name].values());
+  };
+  return { cluster, programOf, runs, plan, after };
+}
+
+const many = (name: string, count: number, at: number, first = 0): Plan[] =>
+  upTo(count).map((each) => [name, first + each, at]);
+
+it.each([
+  ['a failover', {}, ['a']],
+  ['an overloaded log', { maxPending: 2 }, []],
+])('keeps the order of timers through %s', async (_, limits, cut) => {
+  const { cluster, runs, plan, after } = setUp({ limits, writeMs: { a: 30, b: 30, c: 30 } });
+  await plan([...many('note', 700, 2000), ...many('hook', 30, 2000)]);
+  await cluster.until(() => runs.length > 0);
+  cluster.cut$.next(cut);
+  expect(await after(8000, 'notes')).toEqual(upTo(700));
+});
+
+it('lets an overdue timer cancel the next one, or set one before it', async () => {
+  const { plan, after } = setUp();
+  await plan([
+    ['drop', 2, 1],
+    ['note', 2, 2],
+    ['insert', 4, 3],
+    ['note', 5, 5],
+  ]);
+  expect(await after(1000, 'notes')).toEqual([4, 5]);
+});
+
+it('keeps the places of 2,000 timers during a migration, and runs those behind them', async () => {
+  const { cluster, programOf, runs, plan, after } = setUp();
+  await plan([['bid', 0, 0]]);
+  await plan(many('bid', 1000, 5000, 1));
+  await plan(many('bid', 1000, 5500, 1001));
+  await plan([['note', 1, 6000]]);
+  let isBroken = true;
+  await cluster.deploy(programOf({ touch: (bid: number) => (isBroken ? 'invalid' : bid) }));
+  expect(await after(8000, 'notes')).toEqual([1]);
+  expect(runs).toHaveLength(2002);
+  await plan([
+    ['note', 2, 5200],
+    ['bid', 2001, 7000],
+  ]);
+  expect(await after(500, 'notes')).toEqual([1, 2]);
+  isBroken = false;
+  expect(await after(12_000, 'bids')).toEqual(upTo(2002));
+});
+
+it.each([
+  ['one user', ['ann hook', 'ann ping', 'ann mail'], 'bob mail'],
+  ['one name', ['ann hook', 'bob hook', 'cy hook', 'di hook'], 'ann mail'],
+  ['one user and name', ['ann hook'], 'bob hook'],
+])('leaves places beside the hanging tasks of %s', async (_, hanging, other) => {
+  const { cluster, runs, plan } = setUp();
+  for (const [at, lane] of [...hanging, other].entries()) {
+    const [user, name = ''] = lane.split(' ');
+    await plan(many(name, 300, 0, at * 300), user);
+    await cluster.pass(200);
+  }
+  expect(runs).toContain(other);
+});
+
+it('gives a free place to the next user, whatever the backlog of the others', () => {
+  const places = new TaskPlaces();
+  for (const at of upTo(10_000)) places.add(`${at}`, { name: 'hook', user: `${at % 2}` });
+  const taken = upTo(64).map(() => places.take());
+  places.add('late', { name: 'hook', user: 'cy' });
+  expect(places.take()).toBeUndefined();
+  taken[0]?.release();
+  expect(places.take()?.key).toBe('late');
+});
+
+it('runs a task with one attempt whose leader was lost before it began', async () => {
+  const writeMs = { a: 100, b: 100, c: 100 };
+  const { cluster, runs, plan } = setUp({ writeMs }, { attempts: 1, timeoutMs: 1000 });
+  await plan([['mail', 0, 3000]]);
+  await cluster.until(() => cluster.virtual.now() > 3000);
+  cluster.cut$.next(['a']);
+  await cluster.pass(500);
+  expect(runs).toEqual([]);
+  await cluster.pass(8000);
+  expect(runs).toEqual(['ann mail']);
+});
+
+it.each([
+  [1, 3],
+  [20, 5],
+])('gives up a task with %i attempts after %i lost leaders', async (attempts, lost) => {
+  const { cluster, programOf, runs, plan } = setUp({}, { attempts, timeoutMs: 3000 });
+  await plan([['mail', 0, 0]]);
+  for (const count of upTo(lost)) {
+    await cluster.until(() => runs.length > count);
+    await cluster.deploy(programOf());
+  }
+  await cluster.pass(10_000);
+  expect(runs).toHaveLength(lost);
+  expect(cluster.reported).toEqual([expect.stringMatching(/^task mail \(last.*leader was lost/)]);
+});
+
+it('runs a task that was set after the clock went back, and not early', async () => {
+  let now = 100_000;
+  const { cluster, runs, plan } = setUp({ now: () => now });
+  await plan([['mail', 0, now]]);
+  await cluster.pass(100);
+  now = 0;
+  await plan([['hook', 0, 5000]]);
+  await cluster.pass(2000);
+  expect(runs).toEqual(['ann mail']);
+  now = 5000;
+  await cluster.pass(2000);
+  expect(runs).toEqual(['ann mail', 'ann hook']);
+});

@@ -1,0 +1,96 @@
+/** Code that is slow, loops or kills its process, on nodes that a supervisor restarts. */
+import { fileURLToPath } from 'node:url';
+import { afterAll, it, vi } from 'vitest';
+import { WebSocket } from 'ws';
+import { connect } from '../../adapters/app/client/connect.js';
+import type { AppError } from '../../adapters/app/index.js';
+import { cleanUp, freePorts, Run, temporaryFolder, until } from './cluster.js';
+
+const program = fileURLToPath(new URL('slow-app.mjs', import.meta.url));
+const timeoutMs = 100_000;
+
+type Fault = 'slow' | 'looping' | 'crashing';
+type Kind = 'command' | 'timer' | 'migration' | 'task' | 'task after an await';
+type Commands = Record<
+  'fill' | 'note' | 'plan' | 'work' | 'count',
+  (input?: unknown) => Promise<unknown>
+>;
+
+vi.setConfig({ testTimeout: 240_000 });
+afterAll(cleanUp);
+
+async function supervise(size: number, fault: Fault) {
+  const [ports, base] = [await freePorts(2 * size), temporaryFolder()];
+  const ids = ['a', 'b', 'c', 'd', 'e'].slice(0, size);
+  const nodes = Object.fromEntries(ids.map((id, at) => [id, `127.0.0.1:${ports[size + at]}`]));
+  const runs: Run[] = [];
+  let migrates = false;
+  let isStopped = false;
+  const start = (id: string, at: number): void => {
+    const options = { id, nodes, folder: `${base}/${id}`, port: ports[at], fault, migrates };
+    const run = new Run([JSON.stringify(options)], { program });
+    runs.push(run);
+    void run.ended.then(() => isStopped || start(id, at));
+  };
+  const killAll = (): void => runs.forEach((run) => run.kill('SIGKILL'));
+  ids.forEach(start);
+  const urls = ports.slice(0, size).map((port) => `ws://127.0.0.1:${port}/live`);
+  const page = connect(urls, { webSocket: WebSocket, timeoutMs });
+  return {
+    command: page.command as unknown as Commands,
+    output: () => runs.map(({ output }) => output).join(''),
+    deployMigration: () => {
+      migrates = true;
+      killAll();
+    },
+    stop: () => {
+      isStopped = true;
+      page.close();
+      killAll();
+    },
+  };
+}
+
+it.concurrent.for<[Fault, Kind, number]>([
+  ['looping', 'command', 3],
+  ['looping', 'timer', 5],
+  ['looping', 'task', 3],
+  ['looping', 'migration', 1],
+  ['slow', 'task after an await', 3],
+  ['slow', 'command', 5],
+  ['slow', 'timer', 3],
+  ['slow', 'migration', 3],
+  ['crashing', 'command', 1],
+  ['crashing', 'timer', 3],
+  ['crashing', 'migration', 3],
+  ['crashing', 'task', 1],
+])('survives a %s %s on %i nodes', async ([fault, kind, size], context) => {
+  const { command, output, deployMigration, stop } = await supervise(size, fault);
+  const { expect } = context;
+  context.onTestFinished(stop);
+  context.onTestFailed(() => console.log(output()));
+  await command.fill();
+  if (kind === 'migration') deployMigration();
+  else if (kind === 'command') {
+    const code = await command.work(0).then(
+      () => 'done',
+      (error: unknown) => (error as AppError).code,
+    );
+    expect(code).toBe(fault === 'slow' ? 'done' : 'rxraft/aborted');
+  } else {
+    await command.plan(
+      { timer: 'work', task: 'workNow', 'task after an await': 'workLater' }[kind],
+    );
+  }
+  if (fault === 'slow') {
+    await until('its effect', async () => (await command.count()) !== 0, timeoutMs);
+    expect(await command.count()).toBe(1);
+    expect(output()).not.toContain('ERROR');
+  } else {
+    await until('a report', async () => output().includes('ERROR'), timeoutMs);
+    expect(output()).toMatch(/ERROR rxraft\/aborted .*work/);
+    if (kind !== 'migration') expect(await command.count()).toBe(0);
+  }
+  await command.note();
+  expect(output().match(/RUN/g)?.length).toBeLessThanOrEqual(fault === 'slow' ? 2 : 3);
+});
