@@ -21,6 +21,7 @@ import { snapshotsPart } from './size/snapshots-part.js';
 import { startPart } from './start/part.js';
 import { storePart } from './store/part.js';
 import { table } from './table.js';
+import { transfersPart } from './transfers/part.js';
 
 interface Options {
   readonly quick: boolean;
@@ -34,7 +35,7 @@ interface Options {
 export const parts: readonly Part[] = [
   ...[corePart, operatorPart, clusterPart, readsPart, valuesPart, nodesPart],
   ...[dispatchPart, selectPart, recordPart, growthPart, startPart],
-  ...[storePart, appPart, sizePart, snapshotsPart, floodPart],
+  ...[storePart, appPart, transfersPart, sizePart, snapshotsPart, floodPart],
 ];
 
 /** Throws an Error for an unknown name. */

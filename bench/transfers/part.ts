@@ -1,0 +1,78 @@
+/** Measures transfers in an app, beside `replica()`, Postgres and SQLite. */
+import { isBuiltin } from 'node:module';
+import type { Measured } from '../cluster/load.js';
+import { inFolder } from '../cluster/part.js';
+import type { Context, Part } from '../part.js';
+import { alternate } from '../rounds.js';
+import type { Row } from '../row.js';
+import { rowOf } from '../row.js';
+import { median } from '../statistics.js';
+import { randomTransfers } from './bank.js';
+import { Contender } from './contender.js';
+
+const cases = [
+  { name: 'uniform', skew: 0, clients: 256, seconds: 3 },
+  { name: 'skewed', skew: 1.5, clients: 256, seconds: 2.5 },
+  { name: 'one client', skew: 0, clients: 1, seconds: 1 },
+];
+
+export const transfersPart: Part = {
+  name: 'transfers',
+  about: 'an app on three nodes moves money between 100,000 accounts, beside Postgres and SQLite',
+  run: (context) =>
+    inFolder(async (folder) => {
+      const all = contenders(context);
+      try {
+        for (const each of all) await each.start(folder);
+        const rows: Row[] = [];
+        for (const each of cases) rows.push(...(await measure(all, each, context)));
+        for (const each of all) await each.audit();
+        return rows;
+      } finally {
+        await Promise.all(all.map((each) => each.stop()));
+      }
+    }),
+};
+
+function contenders({ note }: Context): Contender[] {
+  const all = [
+    new Contender('app, three nodes', 'app', 3),
+    new Contender('app, one node', 'app'),
+    new Contender('by hand, three nodes', 'byHand', 3),
+  ];
+  if (process.env['RXRAFT_BENCH_POSTGRES']) all.push(new Contender('Postgres', 'postgres'));
+  else note('Postgres is left out: set RXRAFT_BENCH_POSTGRES to the URL of a database.');
+  if (isBuiltin('node:sqlite')) {
+    all.push(new Contender('SQLite, a commit a command', 'sqlite'));
+    all.push(new Contender('SQLite, a commit a turn', 'sqlitePerTurn'));
+  } else note('SQLite is left out: it needs Node 22.13.');
+  return all;
+}
+
+/** Compares the first contender with each of the others. */
+async function measure(
+  all: readonly Contender[],
+  { name, skew, clients, seconds }: (typeof cases)[number],
+  { effort: { rounds, share }, progress }: Context,
+): Promise<Row[]> {
+  const next = randomTransfers(skew);
+  const measured = all.map((): Measured[] => []);
+  const [own = [], ...others] = await alternate(
+    all.map((each, at) => async () => {
+      const round = await each.load(next, clients, seconds * share);
+      measured[at]?.push(round);
+      return round.perSecond;
+    }),
+    { rounds, warmUp: 1 },
+    (round) => progress(`${name}, round ${round} of ${rounds}`),
+  );
+  const [p99Ms = NaN, ...otherP99Ms] = measured.map((each) =>
+    median(each.slice(-rounds).map((round) => round.p99Ms)),
+  );
+  return all.slice(1).map((other, at) => {
+    const more = { p99Ms, baselineP99Ms: otherP99Ms[at] ?? NaN };
+    const aim = other.kind === 'byHand' && { aim: { of: 'ratio', least: 0.5 } as const };
+    const baseline = { name: other.name, values: others[at] ?? [] };
+    return rowOf({ part: 'transfers', case: name, unit: 'perSecond', more, ...aim }, own, baseline);
+  });
+}

@@ -1,0 +1,28 @@
+/** One process of a contender. Its argument is a `Server` as JSON. It listens when it is filled. */
+import { serveApp } from './app.js';
+import type { ServerOptions } from './bank.js';
+import { bankByHand } from './by-hand.js';
+import { serveBank } from './plain-socket.js';
+import { postgresBank } from './postgres.js';
+import { sqliteBank } from './sqlite.js';
+
+export interface Server extends ServerOptions {
+  readonly kind: 'app' | 'byHand' | 'postgres' | 'sqlite' | 'sqlitePerTurn';
+  /** For pages. Null on a follower. */
+  readonly port: number | null;
+}
+
+const { kind, port, ...options } = JSON.parse(process.argv[2] ?? '') as Server;
+const banks = {
+  byHand: () => bankByHand(options),
+  postgres: () => postgresBank(process.env['RXRAFT_BENCH_POSTGRES'] as string),
+  sqlite: () => sqliteBank(options.folder, 'command'),
+  sqlitePerTurn: () => sqliteBank(options.folder, 'turn'),
+};
+
+if (kind === 'app') {
+  await serveApp(options, port);
+} else {
+  const bank = await banks[kind]();
+  if (port !== null) serveBank(bank, port);
+}
