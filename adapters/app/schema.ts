@@ -111,7 +111,3 @@ export function asyncError(name: string): TypeError {
 export function jsonOf(value: unknown): string | undefined {
   return strictJson(value, 'the result');
 }
-
-export function valueField(value: unknown): string {
-  return value === undefined ? '' : `"value":${jsonOf(value)},`;
-}

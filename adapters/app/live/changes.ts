@@ -14,13 +14,13 @@ import {
   takeUntil,
 } from 'rxjs';
 import { errorMessage } from '../../errors.js';
+import { valueOf } from '../../key-value/engine/records.js';
 import { revisionAt } from '../../key-value/transactions/transaction.js';
 import { storedCommitIndex } from '../../replica/duties/loading-priority.js';
 import type { ReplicaNode } from '../../replica/replica-node.js';
-import { decodeRecord } from '../data/app-state.js';
 import { textOfKey } from '../data/layout.js';
+import { decodeRow } from '../data/rows.js';
 import { AppError, codes } from '../errors.js';
-import { plainValues } from '../users.js';
 import type { Sessions } from './sessions.js';
 
 /** Undefined: there was no record, or there is none any more. */
@@ -40,16 +40,17 @@ export function changesOf<S>(sessions: Sessions<S>, name: string): Observable<Ch
     ended$,
   } = sessions;
   return defer(() => {
-    const prefix = state.tables.get(name)?.prefix;
-    if (prefix === undefined) throw new AppError(codes.notFound, `there is no table ${name}`);
+    const table = state.tables.get(name);
+    if (table === undefined) throw new AppError(codes.notFound, `there is no table ${name}`);
+    const { prefix } = table;
     const changes$ = state.change$.pipe(
       filter(
         ({ key }) => key.startsWith(prefix) && state.revision > revisionAt(replayedIndex(node)),
       ),
       map(({ key, old, value }) => ({
         key: textOfKey(key.slice(prefix.length)),
-        before: decodeRecord(old),
-        after: value === null ? undefined : plainValues.decode(value),
+        before: decodeRow(table, old && valueOf(old)),
+        after: decodeRow(table, value),
         revision: state.revision,
       })),
       takeUntil(ended$),
