@@ -6,6 +6,7 @@
  * `RXRAFT_SEED`: the order of the faults, but not their exact times.
  */
 import { expect, it } from 'vitest';
+import { appWorkload } from './app/workload.js';
 import { campaign } from './campaign.js';
 import { keyValueWorkload } from './key-value-workload.js';
 import { replicaWorkload } from './replicas/workload.js';
@@ -19,8 +20,9 @@ const kinds = [
 ];
 
 const rounds = [
-  ...roundsOf(kinds, 3 / 4).map((round) => ({ ...round, workload: keyValueWorkload })),
-  ...roundsOf(kinds.slice(0, 2), 1 / 4).map((round) => ({ ...round, workload: replicaWorkload })),
+  ...roundsOf(kinds, 3 / 5).map((round) => ({ ...round, workload: keyValueWorkload })),
+  ...roundsOf(kinds.slice(0, 2), 1 / 5).map((round) => ({ ...round, workload: replicaWorkload })),
+  ...roundsOf(kinds.slice(0, 1), 1 / 5).map((round) => ({ ...round, workload: appWorkload })),
 ];
 
 it.each(rounds)(

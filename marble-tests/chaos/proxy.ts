@@ -32,15 +32,21 @@ export class LinkProxy {
     private readonly server: Server,
     private readonly port: number,
     private readonly random: Random,
+    private readonly target: string,
   ) {
     server.on('connection', (near) => this.onConnection(near));
   }
 
-  /** Listens on a loopback address, and forwards to the same port of 127.0.0.1. */
-  static async open(host: string, port: number, random: Random): Promise<LinkProxy> {
+  /** Listens on a loopback address, and forwards to the same port of `target`. */
+  static async open(
+    host: string,
+    port: number,
+    random: Random,
+    target = '127.0.0.1',
+  ): Promise<LinkProxy> {
     const server = createServer();
     await new Promise<void>((resolve) => server.listen(port, host, resolve));
-    return new LinkProxy(server, port, random);
+    return new LinkProxy(server, port, random, target);
   }
 
   set(state: LinkState): void {
@@ -64,7 +70,7 @@ export class LinkProxy {
       near.resetAndDestroy();
       return;
     }
-    const far = connect(this.port, '127.0.0.1');
+    const far = connect(this.port, this.target);
     const connection = new Connection(near, far, this.random, () =>
       this.connections.delete(connection),
     );

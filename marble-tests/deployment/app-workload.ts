@@ -2,34 +2,71 @@
 import { createServer } from 'node:http';
 import { isDeepStrictEqual } from 'node:util';
 import type { Observable } from 'rxjs';
-import { defer, EMPTY, ignoreElements, merge, repeat, tap, timer } from 'rxjs';
+import {
+  defer,
+  EMPTY,
+  ignoreElements,
+  merge,
+  pairwise,
+  repeat,
+  retry,
+  tap,
+  throwError,
+  timer,
+} from 'rxjs';
 import { WebSocket } from 'ws';
 import type { Api, ClientFrame, ServerFrame } from '../../adapters/app/client/connect.js';
 import { connect } from '../../adapters/app/client/connect.js';
 import { AppState } from '../../adapters/app/data/app-state.js';
-import { isUnavailable, Refused } from '../../adapters/app/errors.js';
+import { AppError, codes, isUnavailable, Refused } from '../../adapters/app/errors.js';
 import { readOnce } from '../../adapters/app/local.js';
+import type { AppNode } from '../../adapters/app/node.js';
 import { startApp } from '../../adapters/app/node.js';
-import type { Seats, Tables } from './app-model.js';
-import { Model, seatsApp, viewOf } from './app-model.js';
+import { callIds } from './app-ledger.js';
+import { Model, viewOf } from './app-model.js';
+import type { Behavior, Receipt, Seats, Tables } from './app-program.js';
+import { seatsApp } from './app-program.js';
 import type { Cluster, StartOptions } from './cluster.js';
 import type { Process } from './system.js';
 import type { User, Workload } from './workload.js';
-import { simulateWorkload } from './workload.js';
 
 const queries = ['progress', 'mine', 'front', 'first'] as const;
-const pagePort = 2;
+const pagePort = 80;
 const hostOf = (address: string): string => address.replace(/:.*/, '');
 
-export function simulateSeats(seed: number, run = 0): Promise<string> {
-  return simulateWorkload((cluster) => new AppWorkload(cluster), seed, run);
+/** No fault lasts this long, so a page with this timeout gets each answer. */
+const patienceMs = 300_000;
+
+/** A page, or the program of a node. */
+export interface Caller {
+  readonly api: Api<Seats>;
+  readonly process: Process;
+  readonly nextId: () => string;
+  readonly isPatient: boolean;
 }
 
-class AppWorkload implements Workload {
+export class AppWorkload implements Workload {
   writes = 0;
+  /** Commands that their callers gave up, with the outcome `unknown`. */
+  givenUp = 0;
+  /** Lost connections of all pages. */
+  reconnects = 0;
+  authenticateMs = 0;
+  /** Of the nodes that start from now on. */
+  migrations: Readonly<Record<string, Behavior>> = {};
+  /** The pages with a long timeout. */
+  pages: readonly Caller[] = [];
+  readonly nodes = new Map<Process, AppNode<Seats>>();
+  /** The terms that had a leader. */
+  readonly terms = new Set<number>();
+  /** The id of each run of slow, looping or crashing code. */
+  readonly runs: string[] = [];
+  /** What `onError` and `onWarning` got. */
+  readonly errors: string[] = [];
+  readonly warnings: string[] = [];
+  readonly model;
   private isOpen = true;
   private readonly hold;
-  private readonly model;
   private readonly processes = new Set<Process>();
   /** The checks that wait for the first transaction, which shows what a backup had. */
   private early: (() => void)[] | null = [];
@@ -65,29 +102,48 @@ class AppWorkload implements Workload {
   }
 
   startNode(options: StartOptions): ReturnType<Workload['startNode']> {
-    this.processes.add(this.cluster.system.current);
-    const node = startApp(seatsApp(this.sendMail), {
+    const { system, random, members } = this.cluster;
+    const { current } = system;
+    const { sendMail, behave, migrations } = this;
+    const isNew = members.some(({ process, version }) => process === current && version > 1);
+    this.processes.add(current);
+    const node = startApp(seatsApp({ sendMail, behave, migrations, isNew }), {
       ...options,
-      onError: (error, source) =>
-        this.hold(/mail is down|timeoutMs/.test(String(error)), `${source}: ${String(error)}`),
+      ...(random.chance(0.3) && { timeoutMs: random.between(300, 1500) }),
+      onError: (error, source) => current.isAlive && this.onError(`${source}: ${String(error)}`),
+      onWarning: (text) => {
+        this.warnings.push(text);
+        options.onWarning?.(text);
+      },
     });
+    this.nodes.set(current, node);
     const server = createServer();
     server.listen(pagePort, hostOf(node.address), () => undefined);
-    node.attach(server, { authenticate: ({ url = '' }) => url.split('?')[1] });
-    return { node, ...this.userOf(node.as(node.id), node.id, false) };
+    node.attach(server, {
+      authenticate: ({ url = '' }) =>
+        system.delay(this.authenticateMs).then(() => url.split('?')[1]),
+    });
+    const user = this.userOf(this.callerOf(node.as(node.id), node.id, false), node.id, false);
+    return { ...user, node, load$: merge(user.load$, this.watch(node)) };
   }
 
-  /** Two of the pages have the same user. */
+  /** Two of the pages have the same user. The last one gives its commands up early. */
   connect(addresses: readonly string[]): User {
+    this.pages = [];
     const pages = ['ann', 'ann', 'bob'].map((user, first) => {
       const urls = [...addresses.slice(first), ...addresses.slice(0, first)].map(
         (address) => `ws://${hostOf(address)}:${pagePort}/live?${user}`,
       );
-      return this.userOf(
-        connect<Seats>(urls, { webSocket: this.checkingSocket(user) }),
-        user,
-        true,
-      );
+      const isPatient = first < 2;
+      const timeoutMs = isPatient ? patienceMs : this.cluster.random.oneOf(30, 200, 800);
+      const api = connect<Seats>(urls, { timeoutMs, webSocket: this.checkingSocket(user) });
+      const caller = this.callerOf(api, user, isPatient);
+      if (isPatient) this.pages = [...this.pages, caller];
+      api.status$.subscribe((status) => {
+        if (status.type === 'reconnecting') this.reconnects += 1;
+        this.cluster.note(`page ${first} ${JSON.stringify(status)}`);
+      });
+      return this.userOf(caller, user, true);
     });
     return {
       load$: merge(...pages.map(({ load$ }) => load$)),
@@ -103,6 +159,68 @@ class AppWorkload implements Workload {
   branch(): Workload {
     return new AppWorkload(this.cluster, this.mails, this.model.newest);
   }
+
+  /** Sends a command at once, and checks its outcome against the journal. */
+  async send(
+    caller: Caller,
+    command: (id: string) => Promise<Receipt>,
+  ): Promise<Receipt | AppError> {
+    const { model, hold } = this;
+    const id = caller.nextId();
+    try {
+      const receipt = await command(id);
+      const entry = model.states[receipt.place]?.entry;
+      const isCommitted = entry?.id === id && entry.ticket === receipt.ticket;
+      hold(isCommitted, `the result of ${id} is not committed`);
+      this.writes += 1;
+      return receipt;
+    } catch (error) {
+      if (!(error instanceof AppError)) throw error;
+      if (error.outcome === 'unknown') this.givenUp += 1;
+      else model.ledger.onNotApplied(id);
+      return error;
+    }
+  }
+
+  private callerOf(api: Api<Seats>, user: string, isPatient: boolean): Caller {
+    return { api, isPatient, process: this.cluster.system.current, nextId: callIds(user) };
+  }
+
+  private onError(text: string): void {
+    if (/mail is down|timeoutMs/.test(text)) return;
+    this.errors.push(text);
+    this.cluster.note(`onError: ${text}`);
+    this.hold(/looping|crashing/.test(text), text);
+  }
+
+  private watch(node: AppNode<Seats>): Observable<never> {
+    const terms$ = node.status$.pipe(
+      tap(({ role, term }) => role === 'leader' && this.terms.add(term)),
+    );
+    const changes$ = node.changes$('journal').pipe(
+      pairwise(),
+      tap(([{ key: last }, { key }]) =>
+        this.hold(Number(key) === Number(last) + 1, `changes$ emits ${key} after ${last}`),
+      ),
+      retry({
+        delay: (error: unknown) => (isUnavailable(error) ? timer(10) : throwError(() => error)),
+      }),
+    );
+    return merge(terms$, changes$).pipe(ignoreElements());
+  }
+
+  /** After a crash, the rest of the event still runs, but reaches neither disk nor network. */
+  private readonly behave = (id: string, behavior: Behavior): void => {
+    const { cluster } = this;
+    const { system, random } = cluster;
+    const member = cluster.members.find(({ process }) => process === system.current);
+    if (behavior === 0 || member?.process.isAlive !== true) return;
+    this.runs.push(id);
+    cluster.note(`${member.id} runs ${id}: ${behavior}`);
+    if (behavior !== 'crash') return system.compute(behavior);
+    cluster.end(member, 'kill');
+    system.after(system.operator, random.between(100, 2000), () => cluster.start(member));
+  };
 
   private check(check: () => void): void {
     if (this.early === null) check();
@@ -120,7 +238,7 @@ class AppWorkload implements Workload {
     mail.isSent = true;
   };
 
-  private userOf(api: Api<Seats>, user: string, isPage: boolean): User {
+  private userOf(caller: Caller, user: string, isPage: boolean): User {
     const { model, hold, mails } = this;
     const { random } = this.cluster;
     const view: Record<string, unknown> = {};
@@ -132,15 +250,16 @@ class AppWorkload implements Workload {
       shown = value;
     };
     const values = queries.map((name) =>
-      (api.query[name]() as Observable<unknown>).pipe(tap((value) => onValue(name, value))),
+      (caller.api.query[name]() as Observable<unknown>).pipe(tap((value) => onValue(name, value))),
     );
     const call = async (): Promise<void> => {
-      const place = await this.call(api);
+      const place = await this.call(caller);
       // A node that is behind gives its own program a result without the queries.
       hold(!isPage || shown >= place, `the queries of ${user} lack its finished command`);
     };
-    const calls$ = defer(() => (this.isOpen ? call() : EMPTY)).pipe(
-      repeat({ delay: () => timer(random.below(random.oneOf(5, 800))) }),
+    const burst = () => Promise.all(Array.from({ length: random.oneOf(1, 1, 1, 2, 6) }, call));
+    const calls$ = defer(() => (this.isOpen && this.cluster.hasClients ? burst() : EMPTY)).pipe(
+      repeat({ delay: () => timer(random.below(random.oneOf(5, 1600))) }),
     );
     return {
       load$: merge(...values, calls$, isPage ? calls$ : EMPTY).pipe(ignoreElements()),
@@ -154,28 +273,23 @@ class AppWorkload implements Workload {
   }
 
   /** Resolves with the place of the command in the journal, or 0. */
-  private async call(api: Api<Seats>): Promise<number> {
+  private async call(caller: Caller): Promise<number> {
     const { model, hold } = this;
     const { random } = this.cluster;
-    const [id, seat, begin] = [crypto.randomUUID(), `${random.below(10)}`, model.newest.place];
-    try {
-      const command = random.chance(0.8) ? api.command.hold : api.command.free;
-      const { place, ticket } = await command({ id, seat, afterMs: random.below(1500) });
-      const entry = model.states[place]?.entry;
-      hold(entry?.id === id && entry.ticket === ticket, `the result of ${id} is not committed`);
-      this.writes += 1;
-      return place;
-    } catch (error) {
-      if (!isUnavailable(error) && !(error instanceof Refused)) throw error;
-      const { code, outcome } = error;
-      if (outcome !== 'unknown') model.decide(id, 'reported as not applied');
+    const [seat, afterMs, begin] = [`${random.below(10)}`, random.below(1500), model.newest.place];
+    const command = caller.api.command[random.chance(0.8) ? 'hold' : 'free'];
+    const outcome = await this.send(caller, (id) => command({ id, seat, afterMs }));
+    if (!(outcome instanceof AppError)) return outcome.place;
+    const { code, message } = outcome;
+    if (outcome instanceof Refused) {
       const held = model.states.slice(begin).flatMap(({ seats }) => seats);
-      hold(
-        isUnavailable(error) || held.some((each) => each.seat === seat && each.ticket === code),
-        `no committed state during the call ${id} explains its refusal`,
-      );
-      return 0;
+      const isExplained = held.some((each) => each.seat === seat && each.ticket === code);
+      hold(isExplained, `no committed state during a call explains its refusal ${code}`);
+    } else {
+      const isTimeout = code === codes.unavailable && !caller.isPatient;
+      hold(isTimeout, `a sound command of ${caller.process.id} fails with ${code}: ${message}`);
     }
+    return 0;
   }
 
   /** After each step, all queries of a page must have the values of its revision. */
@@ -199,7 +313,7 @@ class AppWorkload implements Workload {
         const revisions = new Set<number>();
         this.on('message', (data: Buffer) => {
           const frame = JSON.parse(data.toString()) as ServerFrame;
-          if (frame.type === 'next') {
+          if (frame.type === 'next' && this.names.get(frame.id) !== 'files') {
             values[this.names.get(frame.id) ?? ''] = frame.value;
             revisions.add(frame.revision);
           }

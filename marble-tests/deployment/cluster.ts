@@ -253,9 +253,10 @@ export class Cluster {
     this.cut(linksOf(this.members, this.members).filter(() => this.random.chance(0.3)));
   }
 
-  /** Ends partitions, freezes, and the delays of disks and lookups. */
+  /** Ends partitions, freezes, and the delays of disks, links and lookups. */
   heal(): void {
     this.cut([]);
+    this.sockets.bytesPerMs = () => Infinity;
     this.files.hanging.clear();
     this.sockets.names.slowMs.clear();
     for (const { process } of this.members) this.system.thaw(process);

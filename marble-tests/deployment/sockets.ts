@@ -8,10 +8,15 @@ import type { Process, System } from './system.js';
 
 /** TCP repeats lost packets. */
 const retransmitMs = 200;
+const packetBytes = 1400;
+/** A write ends when the system has no more than this left to send. */
+const sendBufferBytes = 64 << 10;
 
 export class Sockets {
   /** Whether packets in this direction are lost. */
   isCut: (from: Process, to: Process) => boolean = () => false;
+  /** The speed of each connection in this direction. */
+  bytesPerMs: (from: Process, to: Process) => number = () => Infinity;
   readonly names: Names;
   /** Called before bytes arrive at a node. It may change them, or end the connection. */
   onBytes: (to: Socket, bytes: Buffer) => void = () => undefined;
@@ -99,6 +104,8 @@ class Socket extends Duplex {
   parser: { remove(): void; close(): void } | null = null;
   bytesRead = 0;
   private lost = 0;
+  /** When a slow link has sent all that was written. */
+  private idleAt = 0;
   /** The packets on their way to the peer. */
   private readonly packets: (() => void)[] = [];
 
@@ -122,12 +129,21 @@ class Socket extends Duplex {
     const { network, peer } = this;
     if (peer === null) return void this.once('routed', () => this._writev(chunks, done));
     const bytes = Buffer.concat(chunks.map(({ chunk }) => chunk));
-    this.send(() => {
-      network.onBytes(peer, bytes);
-      peer.bytesRead += bytes.length;
-      if (network.open.has(peer)) peer.push(bytes);
-    });
-    done();
+    const { system } = network;
+    const speed = network.bytesPerMs(this.process, peer.process);
+    const size = speed === Infinity ? bytes.length : packetBytes;
+    for (let at = 0; at < bytes.length; at += size) {
+      const packet = bytes.subarray(at, at + size);
+      this.idleAt = Math.max(this.idleAt, system.now) + packet.length / speed;
+      this.send(() => {
+        network.onBytes(peer, packet);
+        peer.bytesRead += packet.length;
+        if (network.open.has(peer)) peer.push(packet);
+      });
+    }
+    const blockedMs = this.idleAt - system.now - sendBufferBytes / speed;
+    if (blockedMs > 0) system.after(this.process, blockedMs, done);
+    else done();
   }
 
   override _final(done: () => void): void {
@@ -164,6 +180,7 @@ class Socket extends Duplex {
       else for (; this.lost > 0; this.lost -= 1) system.after(peer.process, 0, arrive);
     };
     packets.push(packet);
-    system.after(peer.process, system.random.next() * maxLatencyMs, arrive);
+    const queuedMs = Math.max(0, this.idleAt - system.now);
+    system.after(peer.process, queuedMs + system.random.next() * maxLatencyMs, arrive);
   }
 }

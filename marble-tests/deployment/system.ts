@@ -11,6 +11,10 @@ import { VirtualTime } from '../../adapters/testing/simulation/node-time.js';
 import { Folder } from './disk.js';
 
 const epochMs = Date.UTC(2026);
+/** After a stall, Node runs the timers that are due, then input and output, then immediates. */
+const phaseMs = { timers: 0, input: 0.001, immediates: 0.002 };
+type Phase = keyof typeof phaseMs;
+
 export const realTurn = timers.setImmediate;
 
 export class Process {
@@ -21,6 +25,8 @@ export class Process {
   /** Time stands still while it has no event to wait for, because `import()` takes real time. */
   loadsModules = false;
   pendingEvents = 0;
+  /** Its code computes until this time, and its events wait. */
+  busyUntil = 0;
 
   constructor(
     readonly id: string,
@@ -38,24 +44,27 @@ export class System {
   readonly operator = new Process('operator', 'operator', new Folder());
   /** The process whose event is running. */
   current = this.operator;
+  /** The error of the time of day. */
+  clockOffsetMs: (process: Process) => number = () => 0;
   private readonly undo: (() => void)[] = [];
 
   constructor(seed: number) {
-    const { time } = this;
     const random = (this.random = Random.of(seed, 1));
     const clear = (timer?: { readonly cancel?: () => void }) => timer?.cancel?.();
     this.replace(globalThis, {
       setTimeout: (work: () => void, ms = 0) => this.timer(work, Math.max(ms, 1), false),
       setInterval: (work: () => void, ms = 0) => this.timer(work, Math.max(ms, 1), true),
-      setImmediate: (work: () => void) => this.timer(work, 0.01, false),
+      setImmediate: (work: () => void) => this.timer(work, 0.01, false, 'immediates'),
       ...{ clearTimeout: clear, clearInterval: clear, clearImmediate: clear },
     });
     this.replace(timers, {
       setTimeout: (ms: number) => this.delay(ms),
       setImmediate: () => this.delay(0),
     });
-    this.replace(performance, { now: () => time.now });
-    this.replace(Date, { now: () => epochMs + Math.floor(time.now) });
+    this.replace(performance, { now: () => this.now });
+    this.replace(Date, {
+      now: () => epochMs + Math.floor(this.now + this.clockOffsetMs(this.current)),
+    });
     const construct = (real: DateConstructor, values: unknown[]): Date =>
       Reflect.construct(real, values.length > 0 ? values : [Date.now()]) as Date;
     this.replace(globalThis, { Date: new Proxy(Date, { construct }) });
@@ -71,6 +80,16 @@ export class System {
       end === undefined ? random.below(first) : random.between(first, end - 1);
     this.replace(crypto, { getRandomValues, randomUUID });
     this.replace(nodeCrypto, { randomBytes, randomUUID, randomInt });
+  }
+
+  /** The time of the current process. It is ahead of the others after `compute`. */
+  get now(): number {
+    return Math.max(this.time.now, this.current.busyUntil);
+  }
+
+  /** Stands for synchronous code that takes this long. */
+  compute(ms: number): void {
+    this.current.busyUntil = Math.ceil(this.now + ms);
   }
 
   /** Replaces properties until `restore`, or until the returned function is called. */
@@ -98,12 +117,13 @@ export class System {
   }
 
   /** Runs work in a process, unless that has ended by then. */
-  after(process: Process, ms: number, work: () => void) {
+  after(process: Process, ms: number, work: () => void, phase: Phase = 'input') {
     process.pendingEvents += 1;
-    return this.time.after(ms, () => {
+    return this.time.after(this.now - this.time.now + ms, () => {
       process.pendingEvents -= 1;
       this.current = process;
-      if (process.backlog !== null) process.backlog.push(work);
+      if (process.busyUntil > this.time.now) this.after(process, phaseMs[phase], work, phase);
+      else if (process.backlog !== null) process.backlog.push(work);
       else if (process.isAlive) work();
     });
   }
@@ -128,15 +148,15 @@ export class System {
     this.current = this.operator;
   }
 
-  private timer(work: () => void, ms: number, repeats: boolean) {
+  private timer(work: () => void, ms: number, repeats: boolean, phase: Phase = 'timers') {
     const process = this.current;
     let isCancelled = false;
     const fire = (): void => {
       if (isCancelled) return;
-      if (repeats) job = this.after(process, ms, fire);
+      if (repeats) job = this.after(process, ms, fire, phase);
       work();
     };
-    let job = this.after(process, ms, fire);
+    let job = this.after(process, ms, fire, phase);
     const cancel = (): void => {
       // The job may be in the backlog of a frozen process already.
       isCancelled = true;

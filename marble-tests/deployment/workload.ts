@@ -29,13 +29,13 @@ export interface Workload {
   branch(): Workload;
 }
 
-class WorkloadCluster extends Cluster {
-  workload: Workload;
+export class WorkloadCluster<W extends Workload = Workload> extends Cluster {
+  workload: W;
+  client: Process | null = null;
   private readonly users = new Map<Process, User>();
-  private client: Process | null = null;
 
-  constructor(system: System, workloadOf: (cluster: Cluster) => Workload) {
-    super(system, system.random.oneOf(3, 3, 5));
+  constructor(system: System, workloadOf: (cluster: Cluster) => W, size?: number) {
+    super(system, size ?? system.random.oneOf(3, 3, 5));
     this.workload = workloadOf(this);
   }
 
@@ -137,7 +137,7 @@ async function restoreBackup(cluster: WorkloadCluster): Promise<void> {
   await regrow(cluster, others);
 }
 
-const workloadFaults = {
+export const workloadFaults = {
   'overlapping faults': overlap,
   'a lost disk': loseDisk,
   'a power loss everywhere': losePower,
@@ -145,14 +145,21 @@ const workloadFaults = {
   'a change of members': (cluster) => resize(cluster, 4),
 } satisfies Record<string, (cluster: WorkloadCluster) => Promise<void>>;
 
+export interface Plan<W extends Workload> {
+  readonly faults: Readonly<Record<string, (cluster: WorkloadCluster<W>) => Promise<void>>>;
+  /** Default: three or five. */
+  readonly nodes?: number;
+}
+
 /** Injects each fault once, in an order that `seed` and `run` determine. */
-export function simulateWorkload(
-  workloadOf: (cluster: Cluster) => Workload,
+export function simulateWorkload<W extends Workload>(
+  workloadOf: (cluster: Cluster) => W,
   seed: number,
   run = 0,
+  plan: Plan<W> = { faults: workloadFaults },
 ): Promise<string> {
-  const cluster = new WorkloadCluster(new System(seed + run * 1e6), workloadOf);
-  const faults = Object.entries(workloadFaults)
+  const cluster = new WorkloadCluster(new System(seed + run * 1e6), workloadOf, plan.nodes);
+  const faults = Object.entries(plan.faults)
     .map(([name, fault]) => ({ name, fault, rank: cluster.random.next() }))
     .sort((a, b) => a.rank - b.rank);
   return simulate(cluster, seed, async () => {

@@ -4,7 +4,7 @@
  */
 import { simulate } from '../../adapters/testing/simulation/simulate.js';
 import { Violation } from '../../adapters/testing/simulation/violation.js';
-import type { Scenario } from '../deployment/scenarios.js';
+import type { Mutant } from './mutant.js';
 
 /** How the simulator found a planted bug. */
 export interface Catch {
@@ -25,15 +25,16 @@ const sizes = [3, 5, 7];
 
 const send = (message: HuntMessage): void => void process.send?.(message);
 
-const scenario = JSON.parse(process.argv[3] ?? 'null') as Scenario | 'an app' | null;
+const scenario = JSON.parse(process.argv[3] ?? 'null') as Required<Mutant>['scenario'] | null;
+const isApp = scenario !== null && typeof scenario === 'object' && 'app' in scenario;
 const deployment = scenario && (await import('../deployment/scenarios.js'));
-const app = scenario === 'an app' ? await import('../deployment/app-workload.js') : null;
+const app = isApp ? await import('../deployment/app-scenarios.js') : null;
 
 async function hunt(seeds: number): Promise<Catch | null> {
   for (let seed = 1; seed <= seeds; seed += 1) {
     send({ type: 'seed', seed });
     try {
-      if (scenario === 'an app') await app?.simulateSeats(seed);
+      if (isApp) await app?.simulateSeats(scenario.app, seed);
       else if (scenario !== null) await deployment?.simulateDeployment(scenario, seed);
       else await simulate({ seed, nodes: sizes[seed % sizes.length] ?? 3, shrinkRuns: 0 });
     } catch (error) {

@@ -1,4 +1,5 @@
 /** A planted bug: a small change of the source, and how it must be found. */
+import type { AppScenario } from '../deployment/app-scenarios.js';
 import type { Scenario } from '../deployment/scenarios.js';
 
 /** A test, by its file under `marble-tests` and its title. */
@@ -18,7 +19,7 @@ export interface Mutant {
   readonly before: string;
   readonly after: string;
   /** The simulated deployment that finds it. Default: `simulate` runs. */
-  readonly scenario?: Scenario | 'an app';
+  readonly scenario?: Scenario | { readonly app: AppScenario };
   /** The test that finds it. Default: the simulator must find it. */
   readonly test?: NamedTest;
   /** Why the simulator does not find it. */

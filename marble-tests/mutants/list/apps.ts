@@ -8,7 +8,7 @@ export const apps: readonly Mutant[] = [
     file: 'adapters/app/leader/chain.ts',
     before: '[{ key: ownKeys.chain, expected: branch.last }]',
     after: '[]',
-    scenario: 'an app',
+    scenario: { app: 'faults of machines' },
   },
   {
     name: 'a repeated command of an app does not get its stored outcome',
@@ -16,7 +16,7 @@ export const apps: readonly Mutant[] = [
     file: 'adapters/app/leader/commands.ts',
     before: 'stored[0] >= sequence',
     after: 'false',
-    scenario: 'an app',
+    scenario: { app: 'faults of machines' },
   },
   {
     name: 'a live query of an app misses a change in a range',
@@ -24,6 +24,6 @@ export const apps: readonly Mutant[] = [
     file: 'adapters/app/live/dependencies.ts',
     before: 'contains(range, key)',
     after: "contains(range, key) && !key.endsWith('/2')",
-    scenario: 'an app',
+    scenario: { app: 'faults of machines' },
   },
 ];
