@@ -122,7 +122,7 @@ class Progress {
     const context = [...nemesis.counts.values()].reduce((sum, count) => sum + count, 0);
     return [
       `${seconds} of ${options.seconds} s, ${options.nodes} nodes`,
-      `${history.operations.length} operations (${formatCounts(Object.entries(history.outcomes))})`,
+      `operations (${formatCounts(Object.entries(history.outcomes))})`,
       `${context} faults${[...nemesis.current].map((name) => `, now ${name}`).join('')}`,
       `${cluster.leader} leads in term ${cluster.term}, after ${cluster.leaders.size} elections`,
     ].join('; ');

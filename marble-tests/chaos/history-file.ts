@@ -19,13 +19,17 @@ export class HistoryFile {
 
   add(operation: Operation): void {
     this.operations.push(operation);
-    this.outcomes[operation.outcome] += 1;
-    if (operation.outcome === 'ok' && operation.op !== 'get') {
-      this.longestMs = this.longestWithoutWriteMs;
-      this.writtenAt = performance.now();
-    }
+    this.count(operation.outcome, operation.op !== 'get');
     this.unwritten.push(JSON.stringify(operation));
     if (this.unwritten.length >= flushLines) this.flush();
+  }
+
+  /** For the summary only. */
+  count(outcome: Operation['outcome'], isWrite: boolean): void {
+    this.outcomes[outcome] += 1;
+    if (outcome !== 'ok' || !isWrite) return;
+    this.longestMs = this.longestWithoutWriteMs;
+    this.writtenAt = performance.now();
   }
 
   addStale(read: Operation): void {

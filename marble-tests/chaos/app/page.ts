@@ -4,6 +4,7 @@ import { WebSocket } from 'ws';
 import { AppError, connect } from '../../../adapters/app/client/connect.js';
 import { codes } from '../../../adapters/app/errors.js';
 import { callIds } from '../../deployment/app-ledger.js';
+import type { HistoryFile } from '../history-file.js';
 import type { Entry } from './journal.js';
 
 /** See `program.mjs`. */
@@ -39,6 +40,7 @@ export class Page {
     addresses: readonly string[],
     user: string,
     private readonly timeoutMs: number,
+    private readonly history: HistoryFile,
     private readonly report: (violation: string) => void,
   ) {
     this.nextId = callIds(user);
@@ -60,10 +62,12 @@ export class Page {
       const place = await this.client.command[name](id);
       if (this.shown < place) this.report(`a query lacks the finished command ${id}`);
       this.outcomes.set(id, String(place));
+      this.history.count('ok', true);
       return true;
     } catch (error) {
       if (this.isExpected(error)) this.outcomes.set(id, error.outcome);
       else this.report(`${id} fails with ${String(error)}`);
+      this.history.count(this.outcomes.get(id) === 'notApplied' ? 'fail' : 'unknown', true);
       return false;
     } finally {
       this.pending -= 1;

@@ -6,6 +6,7 @@ import { firstValueFrom, timeout } from 'rxjs';
 import { Random } from '../../../adapters/testing/simulation/faults.js';
 import type { ChaosCluster } from '../chaos-cluster.js';
 import { shuffled } from '../fault.js';
+import type { HistoryFile } from '../history-file.js';
 import { keyValueWorkload } from '../key-value-workload.js';
 import { LinkProxy } from '../proxy.js';
 import { leaderMs } from '../wait-for-leader.js';
@@ -27,13 +28,18 @@ export const appWorkload: Workload = {
   start,
 };
 
-async function start(cluster: ChaosCluster, seed: number): Promise<RunningWorkload> {
+async function start(
+  cluster: ChaosCluster,
+  seed: number,
+  history: HistoryFile,
+): Promise<RunningWorkload> {
   const random = new Random(seed + 1000);
   const addresses = await addLinks(cluster);
   // Closing the pages of a broken cluster fails all their commands.
   const report = (text: string): void => void (cluster.isBroken || cluster.reportViolation(text));
   const pages = timeoutsMs.map(
-    (timeoutMs, at) => new Page(shuffled(addresses, random), `user${at % 2}`, timeoutMs, report),
+    (timeoutMs, at) =>
+      new Page(shuffled(addresses, random), `user${at % 2}`, timeoutMs, history, report),
   );
   const [first] = pages as [Page];
   let slow: Promise<unknown> | null = null;
