@@ -75,6 +75,7 @@ export class MemoryCluster<Node extends Member> {
   /** Called when a follower sends a request of its clients to the leader. */
   onForwarded: () => void = () => undefined;
   private readonly network;
+  private readonly started = new Map<NodeId, ReplicaNode>();
 
   constructor(options: MemoryClusterOptions) {
     const { ids = ['a', 'b', 'c'], link = () => identity } = options;
@@ -132,9 +133,11 @@ export class MemoryCluster<Node extends Member> {
           stopAfterDiagram(devices.scheduler, () => node.stop$.next('halt')),
         ),
         store: () => ({ ...devices.store, snapshots: inlineSnapshots }),
+        isDown: (peer) => this.started.get(peer)?.tracker.phase === 'ended',
       },
       duties,
     );
+    this.started.set(id, node);
     return node;
   }
 

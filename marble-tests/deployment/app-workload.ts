@@ -195,7 +195,11 @@ export class AppWorkload implements Workload {
 
   private watch(node: AppNode<Seats>): Observable<never> {
     const terms$ = node.status$.pipe(
-      tap(({ role, term }) => role === 'leader' && this.terms.add(term)),
+      tap(({ role, term }) => {
+        if (role !== 'leader' || this.terms.has(term)) return;
+        this.terms.add(term);
+        this.cluster.note(`${node.id} leads in term ${term}`);
+      }),
     );
     const changes$ = node.changes$('journal').pipe(
       pairwise(),
@@ -311,13 +315,17 @@ export class AppWorkload implements Workload {
         super(url);
         const values: Record<string, unknown> = {};
         const revisions = new Set<number>();
+        const parts: string[] = [];
         this.on('message', (data: Buffer) => {
-          const frame = JSON.parse(data.toString()) as ServerFrame;
+          const text = data.toString();
+          parts.push(text.replace(/^[+=]/, ''));
+          if (text.startsWith('+')) return;
+          const frame = JSON.parse(parts.splice(0).join('')) as ServerFrame;
           if (frame.type === 'next' && this.names.get(frame.id) !== 'files') {
             values[this.names.get(frame.id) ?? ''] = frame.value;
             revisions.add(frame.revision);
           }
-          if (frame.more || this.readyState !== WebSocket.OPEN) return;
+          if (frame.more || frame.id === null || this.readyState !== WebSocket.OPEN) return;
           for (const revision of revisions) onStep({ ...values }, revision);
           revisions.clear();
         });

@@ -5,6 +5,7 @@
 import nodeCrypto from 'node:crypto';
 import { syncBuiltinESMExports } from 'node:module';
 import timers from 'node:timers/promises';
+import { Script } from 'node:vm';
 import { Random } from '../../adapters/testing/simulation/faults.js';
 import { Digest } from '../../adapters/testing/simulation/history.js';
 import { VirtualTime } from '../../adapters/testing/simulation/node-time.js';
@@ -80,6 +81,13 @@ export class System {
       end === undefined ? random.below(first) : random.between(first, end - 1);
     this.replace(crypto, { getRandomValues, randomUUID });
     this.replace(nodeCrypto, { randomBytes, randomUUID, randomInt });
+    // The timeout of a script is in real time, so it would depend on the load of the machine.
+    const runInContext = Reflect.get(Script.prototype, 'runInContext');
+    this.replace(Script.prototype, {
+      runInContext(this: Script, context: object): unknown {
+        return runInContext.call(this, context);
+      },
+    });
   }
 
   /** The time of the current process. It is ahead of the others after `compute`. */
