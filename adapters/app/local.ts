@@ -60,6 +60,10 @@ export function localApp<A extends App, S>(
   const own = localCalls(sessions, serverFor(null));
   return {
     ...handleOf(node, ended),
+    stop: () => {
+      sessions.gateway.close(() => void node.stop());
+      return ended ?? node.ended;
+    },
     ...apiOf<A, false>(own),
     as: (user) => apiOf(localCalls(sessions, callerOf(app, user, true))),
     read: (selector, how) => readTables(node, state, selector, how),

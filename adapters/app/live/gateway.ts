@@ -1,6 +1,17 @@
 /** The way of all sessions of a node to the leader. */
 import type { SchedulerLike } from 'rxjs';
-import { defer, distinctUntilChanged, merge, Subject, takeUntil, timeout } from 'rxjs';
+import {
+  BehaviorSubject,
+  defer,
+  distinctUntilChanged,
+  first,
+  merge,
+  race,
+  Subject,
+  takeUntil,
+  timeout,
+  timer,
+} from 'rxjs';
 import { inBackground } from '../../clock/diagram-end.js';
 import { promiseOf } from '../../clock/virtual-time.js';
 import { errorMessage, Overloaded } from '../../errors.js';
@@ -26,6 +37,7 @@ import { CommandStream } from './command-stream.js';
 /** Pages outlast an election of this length on their node. */
 export const stallMs = 2000;
 const retryMs = 100;
+const closeMs = 1000;
 
 export class Gateway<S> implements StreamHost {
   readonly scheduler: SchedulerLike;
@@ -36,6 +48,9 @@ export class Gateway<S> implements StreamHost {
   /** Those that have commands. */
   private readonly streams = new Map<unknown, CommandStream>();
   private readonly waiting = new Set<() => void>();
+  /** The commands of the server that have no outcome yet. */
+  private readonly ownPending$ = new BehaviorSubject(0);
+  private isClosing = false;
   private isConfirming = false;
 
   constructor(
@@ -80,6 +95,8 @@ export class Gateway<S> implements StreamHost {
     onOutcome: (outcome: CallOutcome) => void,
   ): AppError | null {
     const { admission, options } = this.node;
+    if (this.isClosing && caller.isTrusted)
+      throw new AppError(codes.unavailable, 'the node has stopped');
     const input = encodeInput(frame.input);
     const client = caller.isTrusted ? ownProgram : `user ${caller.id}`;
     const tooLong = admission.validate(input);
@@ -87,16 +104,29 @@ export class Gateway<S> implements StreamHost {
     const shortage = admission.take(client, input.length);
     if (shortage !== null) return new AppError(codes.limit, `limit reached: ${shortage}`);
     const measure = options.onRequest?.({ type: 'dispatch', requestId: null, command: input });
+    const { ownPending$ } = this;
+    if (caller.isTrusted) ownPending$.next(ownPending$.value + 1);
     this.streamOf(caller.isTrusted ? toKey(caller.encodedUser) : connection, caller).push({
       frame,
       input,
       onOutcome: (outcome) => {
         measure?.(measured(outcome));
         onOutcome(outcome);
+        if (caller.isTrusted) ownPending$.next(ownPending$.value - 1);
       },
       release: () => admission.release(client, input.length),
     });
     return null;
+  }
+
+  /** Calls back when the commands of the server have ended. Pages repeat theirs on other nodes. */
+  close(onClosed: () => void): void {
+    const { ownPending$, scheduler } = this;
+    this.isClosing = true;
+    if (ownPending$.value === 0 || !this.hasLeader) return onClosed();
+    race(ownPending$.pipe(first((count) => count === 0)), timer(closeMs, scheduler))
+      // The last outcome arrives while the node applies an entry.
+      .subscribe(() => scheduler.schedule(onClosed));
   }
 
   send(batch: Batch, onEnd: (result: readonly CallOutcome[] | AppError) => void): void {
