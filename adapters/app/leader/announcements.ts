@@ -130,9 +130,9 @@ export class Announcements {
       for (const id of round.lostAttempts.keys()) draft.write(keyOfWork(id), null);
     };
     this.chain.run(work, {
-      resolve: () => leader.scheduler.schedule(() => this.begin(), this.restMs),
+      resolve: () => leader.wait(this.restMs, () => this.begin()),
       reject: () => {
-        if (leader.term() === round.term) leader.scheduler.schedule(() => this.end(round), retryMs);
+        if (leader.term() === round.term) leader.wait(retryMs, () => this.end(round));
         else this.begin();
       },
     });

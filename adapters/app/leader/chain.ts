@@ -23,6 +23,8 @@ export interface Leader {
   readonly scheduler: SchedulerLike;
   /** Null: this node does not lead. */
   term(): number | null;
+  /** Calls the work earlier if the node no longer leads. */
+  wait(ms: number, work: () => void): void;
   log(transaction: Uint8Array, receiver: Receiver<Uint8Array>): void;
   /** Resolves when a majority has answered a heartbeat, which has the commit index. */
   confirm(receiver: Receiver<unknown>): void;

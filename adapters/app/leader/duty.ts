@@ -1,8 +1,6 @@
 /** The background work of an app, most of it on the leader. */
-import { auditTime, filter, merge, of, take } from 'rxjs';
+import { auditTime, filter, merge, of, take, takeUntil, timer } from 'rxjs';
 import { onEach } from '../../replica/duties/duty.js';
-import { revisionAt } from '../../key-value/transactions/transaction.js';
-import { lastDataIndex } from '../../replica/duties/loading.js';
 import type { Duty } from '../../replica/duties/duty.js';
 import type { Runtime } from '../runtime.js';
 import { maxRunMs } from '../runtime.js';
@@ -20,17 +18,22 @@ export function leadApp<S>(runtime: Runtime, callAs: CallAs): Duty<S> {
   return (node) => {
     const { requests } = node.state.machine;
     const { tracker, scheduler, options } = node;
+    const lost$ = merge(
+      tracker.leader$.pipe(filter((id) => id !== options.id)),
+      tracker.phase$.pipe(filter((phase) => phase === 'ended')),
+    );
     const chain = new Chain(runtime, {
       scheduler,
       term: () =>
         tracker.leader$.value === options.id && tracker.phase !== 'ended'
           ? tracker.current.term
           : null,
+      wait: (ms, work) =>
+        void timer(ms, scheduler).pipe(takeUntil(lost$)).subscribe({ complete: work }),
       log: (command, receiver) => requests.dispatch({ requestId: null, command }, receiver),
       confirm: (receiver) => requests.read(receiver),
     });
     const commands = new Commands(runtime, chain, scheduler);
-    runtime.state.storedRevision = revisionAt(lastDataIndex(node.store.recovered));
     runtime.state.onCall = (call, receiver) => commands.answer(call, receiver);
     const { state } = runtime;
     options.application.patienceMs = (term) => (isAnnounced(state, term) ? patienceMs : 0);
