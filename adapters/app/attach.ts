@@ -9,21 +9,26 @@ import {
   fromEvent,
   map,
   merge,
+  noop,
   of,
   Subject,
   Subscription,
   tap,
   switchMap,
   takeUntil,
+  throwError,
   timeout,
+  timer,
 } from 'rxjs';
 import { WebSocketServer } from 'ws';
 import { ConfigError } from '../../lib/config.js';
 import { claimPath, reject } from '../network/websocket/upgrade.js';
 import { validateAllowedOrigin } from '../server/access.js';
+import { toJson } from '../server/text.js';
 import { closeCodes } from './frames.js';
 import type { Sessions } from './live/sessions.js';
 import { SocketPeer } from './live/socket.js';
+import { rarely } from './live/warnings.js';
 import type { Caller } from './users.js';
 import { callerOf } from './users.js';
 
@@ -40,6 +45,9 @@ export interface AttachOptions<User> {
 
 const authenticationMs = 10_000;
 
+/** A page can't tell a slow handshake from a dead node, so its socket opens after this time. */
+const handshakeMs = 2000;
+
 /** Throws a ConfigError. */
 export function attach<S>(
   sessions: Sessions<S>,
@@ -48,29 +56,38 @@ export function attach<S>(
 ): Subscription {
   validate(server, options);
   const { path = '/live', origins = [] } = options;
-  const { limits, report } = sessions.runtime;
+  const { scheduler, runtime } = sessions;
+  const { limits, report } = runtime;
+  const warn = rarely(runtime.warn, scheduler);
   const maxPayload = Math.min(limits.frameBytes, 2 ** 30);
   const sockets = new WebSocketServer({ noServer: true, clientTracking: false, maxPayload });
   const closing$ = new Subject<void>();
   const onUpgrade = (request: IncomingMessage, stream: Duplex, head: Buffer): void => {
     if (!isAllowedOrigin(request, origins)) {
+      warn(String(request.headers.origin), () => originWarning(request));
       return reject(stream, '403 Forbidden: a page of another origin needs the option origins');
     }
+    let accepted: SocketPeer<S> | undefined;
     // A page can read the code of a closed socket, but not the status of a refused one.
-    const accept = (use: (peer: SocketPeer<S>) => void): void =>
+    const accept = (use: (peer: SocketPeer<S>) => void): void => {
+      if (accepted) return use(accepted);
       sockets.handleUpgrade(request, stream, head, (socket) => {
-        const peer = new SocketPeer(socket, stream, sessions);
+        const peer = (accepted = new SocketPeer(socket, stream, sessions));
         closing$
           .pipe(takeUntil(fromEvent(stream, 'close')))
           .subscribe(() => peer.close(closeCodes.tryAgain, 'this node stops'));
         use(peer);
       });
+    };
     const refused$ = closing$.pipe(
-      tap(() => reject(stream, '503 Service Unavailable: this node stops')),
+      tap(() => accepted ?? reject(stream, '503 Service Unavailable: this node stops')),
     );
+    const early = timer(handshakeMs, scheduler).subscribe(() => accept(noop));
+    const late$ = throwError(() => new Error(`it took more than ${authenticationMs} ms`));
     authenticated(sessions, request, options)
       .pipe(
-        timeout({ first: authenticationMs, scheduler: sessions.scheduler }),
+        timeout({ first: authenticationMs, with: () => late$, scheduler }),
+        finalize(() => early.unsubscribe()),
         takeUntil(merge(refused$, fromEvent(stream, 'error'), fromEvent(stream, 'close'))),
       )
       .subscribe({
@@ -138,6 +155,16 @@ function isAllowedOrigin(
   return hosts
     .flatMap((each) => [`https://${each}`, ...(isSecure ? [] : [`http://${each}`])])
     .some((own) => URL.canParse(own) && new URL(own).origin === origin);
+}
+
+function originWarning({ headers }: IncomingMessage): string {
+  const [origin, host] = [headers.origin, headers['x-forwarded-host'] ?? headers.host].map((text) =>
+    toJson(String(text).slice(0, 100)),
+  );
+  return (
+    `refused a page of the origin ${origin} on the host ${host}. If the page is yours, add its ` +
+    'origin to the option origins of attach, or let your proxy pass the Host with its port'
+  );
 }
 
 function validate(server: unknown, options: Partial<AttachOptions<unknown>> = {}): void {

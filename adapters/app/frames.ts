@@ -34,7 +34,26 @@ export interface SubscribeFrame extends Named {
   readonly type: 'subscribe';
 }
 
+/**
+ * The first frame of `connect`. It ends the earlier connections of its page on this node, and asks
+ * for `alive` frames, and for long frames in parts. A node of 0.3 answers with an error.
+ */
+export interface HelloFrame {
+  readonly id: FrameId;
+  readonly type: 'hello';
+  readonly page: string;
+  /** It grows with each connection. */
+  readonly attempt: number;
+}
+
+/** A sign of life. `busyMs`: the node may now be silent for this time. */
+export interface AliveFrame {
+  readonly type: 'alive';
+  readonly busyMs?: number;
+}
+
 export type ClientFrame =
+  | HelloFrame
   | CommandFrame
   | SubscribeFrame
   | { readonly id: FrameId; readonly type: 'unsubscribe' }
@@ -48,13 +67,16 @@ export type ServerFrame = {
   readonly more?: true;
 } & (
   | { readonly type: 'result' | 'next'; readonly value?: unknown }
-  | { readonly type: 'error'; readonly error: ErrorFields }
+  /** `retry`: other queries of the user take the room that this one needs. */
+  | { readonly type: 'error'; readonly error: ErrorFields; readonly retry?: true }
   /** `user`: a checksum of the user's id. */
   | {
       readonly type: 'pong';
       readonly user: number;
       readonly frameBytes: number;
       readonly pendingCommands?: number;
+      /** It changes with each restore. A new cluster has none for a moment. */
+      readonly history?: string;
     }
 );
 

@@ -1,5 +1,5 @@
 /** The commands and queries of a page, across its connections. */
-import type { SchedulerLike, Subscriber } from 'rxjs';
+import type { SchedulerLike, Subscriber, Subscription } from 'rxjs';
 import { BehaviorSubject, Observable } from 'rxjs';
 import { promiseOf } from '../../clock/virtual-time.js';
 import type { App } from '../define.js';
@@ -13,7 +13,9 @@ import { Connection } from './connection.js';
 import { lengthError, textOf } from './frame-text.js';
 
 export type ConnectionStatus =
-  | { readonly type: 'connecting' | 'live' | 'closed' }
+  | { readonly type: 'connecting' | 'closed' }
+  /** `isRestored`: the data was replaced since the last connection, so it may lack earlier writes. */
+  | { readonly type: 'live'; readonly isRestored?: true }
   /** `reconnecting`: queries keep their last values. `refused` is final: log in, and connect. */
   | { readonly type: 'reconnecting' | 'refused'; readonly reason: string };
 
@@ -37,7 +39,13 @@ interface Query {
   readonly text: string;
   readonly subscriber: Subscriber<unknown>;
   last: { readonly value: unknown } | null;
+  /** The refusals for lack of room since its last value. */
+  shortages: number;
+  retry?: Subscription;
 }
+
+/** Two minutes in all. A node drops a dead connection within one. */
+const retries = { count: 32, minimumMs: 250, maximumMs: 4000 };
 
 export class Client implements Calls, ConnectionEvents {
   readonly status$ = new BehaviorSubject<ConnectionStatus>({ type: 'connecting' });
@@ -47,6 +55,7 @@ export class Client implements Calls, ConnectionEvents {
   private lastId = 0;
   /** From the first pong of the last connection. */
   private server: Pong | null = null;
+  private history: string | undefined;
   private ended: AppError | null = null;
 
   constructor(private readonly settings: ClientSettings) {
@@ -68,7 +77,7 @@ export class Client implements Calls, ConnectionEvents {
       if (text instanceof AppError) return subscriber.error(text);
       const tooLong = lengthError(text, maxSubscribeBytes);
       if (tooLong !== null) return subscriber.error(tooLong);
-      this.queries.set(id, { text, subscriber, last: null });
+      this.queries.set(id, { text, subscriber, last: null, shortages: 0 });
       this.connection.send(text);
       subscriber.add(() => {
         this.queries.delete(id);
@@ -83,6 +92,7 @@ export class Client implements Calls, ConnectionEvents {
   }
 
   greeting(): string[] {
+    for (const { retry } of this.queries.values()) retry?.unsubscribe();
     return Array.from(this.queries.values(), ({ text }) => text);
   }
 
@@ -95,6 +105,7 @@ export class Client implements Calls, ConnectionEvents {
       if (this.queries.has(frame.id)) this.onValue(frame, isFirst);
       else if (frame.type !== 'pong') this.commands.onAnswer(frame);
       else if (isFirst && this.ended === null) this.onLive(frame);
+      else this.onHistory(frame);
     }
   }
 
@@ -109,16 +120,42 @@ export class Client implements Calls, ConnectionEvents {
     this.server = server;
     if (isOtherUser)
       this.commands.failAll(new AppError(codes.unauthenticated, 'the user has changed'));
+    const isRestored = this.isRestored(server);
+    // Their outcomes may be lost, while their effects outside of the data are not.
+    if (isRestored) {
+      this.commands.failAll(new AppError(codes.unavailable, 'the data was restored'), true);
+    }
+    this.history = server.history ?? this.history;
     this.commands.onLive(server);
-    this.status$.next({ type: 'live' });
+    this.status$.next({ type: 'live', ...(isRestored && { isRestored }) });
+  }
+
+  /** A new cluster may name its history after the first pong. */
+  private onHistory(server: Pong): void {
+    if (!this.isRestored(server)) this.history ??= server.history;
+    else if (this.ended === null) this.connection.reconnect('the data was replaced');
+  }
+
+  private isRestored({ history = this.history }: Pong): boolean {
+    return history !== (this.history ?? history);
   }
 
   private onValue(frame: ServerFrame, mayRepeat: boolean): void {
     const query = this.queries.get(frame.id) as Query;
+    const { shortages } = query;
+    if (frame.type === 'error' && frame.retry && shortages < retries.count) {
+      query.retry?.unsubscribe();
+      query.retry = this.settings.scheduler.schedule(
+        () => this.connection.send(query.text),
+        Math.min(retries.minimumMs * 2 ** query.shortages++, retries.maximumMs),
+      );
+      return query.subscriber.add(query.retry);
+    }
+    query.shortages = 0;
     if (frame.type === 'error') return query.subscriber.error(errorOf(frame.error));
     if (frame.type !== 'next') return;
     const last = { value: frame.value };
-    if (mayRepeat && JSON.stringify(query.last) === JSON.stringify(last)) return;
+    if ((mayRepeat || shortages > 0) && JSON.stringify(query.last) === JSON.stringify(last)) return;
     query.last = last;
     query.subscriber.next(frame.value);
   }

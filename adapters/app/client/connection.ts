@@ -1,8 +1,8 @@
 /** Keeps a client connected to one of the nodes, and leaves a node that is silent. */
 import type { SchedulerLike } from 'rxjs';
 import { interval, Subscription } from 'rxjs';
-import type { ServerFrame } from '../frames.js';
-import { closeCodes } from '../frames.js';
+import type { AliveFrame, ServerFrame } from '../frames.js';
+import { closeCodes, randomId } from '../frames.js';
 
 export interface SocketEvents {
   onOpen(): void;
@@ -28,15 +28,20 @@ export interface ConnectionEvents {
 
 const ping = '{"id":0,"type":"ping"}';
 const checkMs = 2000;
+const maxPatience = 16;
+const longText = 8192;
 const delayMs = { minimum: 50, maximum: 3000 };
 
 export class Connection {
+  private readonly page = randomId();
   private open: Socket | null = null;
   private current = Subscription.EMPTY;
   private attempts = 0;
   private failures = 0;
   /** The checks that may find nothing new. It grows, because a slow link looks silent. */
   private patience = 1;
+  /** A node of 0.3, or a proxy that buffers messages, is silent during an upload. */
+  private mayUpload = false;
 
   constructor(
     private readonly dial: Dial,
@@ -49,6 +54,7 @@ export class Connection {
 
   /** Does nothing without an open socket. */
   send(text: string): void {
+    this.mayUpload ||= text.length > longText;
     this.open?.send(text);
   }
 
@@ -76,18 +82,33 @@ export class Connection {
     const step: ServerFrame[] = [];
     let isLive = false;
     let silentChecks = 0;
-    const socket = this.dial(this.attempts++, {
+    let askedAt: number | null = null;
+    let roundTripMs = 0;
+    let parts = '';
+    const attempt = this.attempts++;
+    const socket = this.dial(attempt, {
       onOpen: () => {
         if (own.closed) return;
         this.open = socket;
         silentChecks = -1;
+        askedAt = this.scheduler.now();
+        socket.send(JSON.stringify({ id: 0, type: 'hello', page: this.page, attempt }));
         for (const text of [...this.events.greeting(), ping]) socket.send(text);
       },
       onText: (text) => {
         if (own.closed) return;
-        const frame = parseFrame(text);
+        silentChecks = Math.min(silentChecks, -1);
+        if (askedAt !== null) roundTripMs = this.scheduler.now() - askedAt;
+        askedAt = null;
+        if (text[0] === '+') return void (parts += text.slice(1));
+        const frame = parseFrame(text[0] === '=' ? parts + text.slice(1) : text);
+        parts = '';
         if (frame === null) return this.reconnect('the server is no app of rxraft: check the path');
-        silentChecks = -1;
+        if (frame.type === 'alive') {
+          silentChecks = Math.min(silentChecks, -1 - Math.ceil((frame.busyMs ?? 0) / checkMs));
+          return;
+        }
+        if (frame.type === 'pong') this.mayUpload = false;
         step.push(frame);
         isLive ||= frame.type === 'pong';
         if (isLive && frame.more !== true) this.events.onStep(step.splice(0));
@@ -98,10 +119,17 @@ export class Connection {
     });
     const check = (): void => {
       silentChecks += 1;
-      if (silentChecks === 0 && isLive) [this.failures, this.patience] = [0, 1];
-      if (silentChecks === 1) this.send(ping);
+      if (silentChecks === 0 && isLive) {
+        const needed = Math.min(1 + Math.floor((2 * roundTripMs) / checkMs), maxPatience);
+        this.patience = this.mayUpload ? Math.max(this.patience, needed) : needed;
+        this.failures = 0;
+      }
+      if (silentChecks === 1) {
+        askedAt ??= this.scheduler.now();
+        this.send(ping);
+      }
       if (silentChecks <= this.patience) return;
-      this.patience = Math.min(2 * this.patience, 16);
+      this.patience = Math.min(2 * this.patience, maxPatience);
       this.reconnect('the server does not answer');
     };
     own.add(() => socket.close());
@@ -109,7 +137,7 @@ export class Connection {
   }
 }
 
-function parseFrame(text: string): ServerFrame | null {
+function parseFrame(text: string): ServerFrame | AliveFrame | null {
   try {
     const frame = JSON.parse(text) as ServerFrame;
     return typeof frame.revision === 'number' ? frame : null;

@@ -2,24 +2,34 @@
  * The commands and queries of one client on a node. It answers in steps: each step runs all stale
  * queries at one revision, and then has the results of the commands up to that revision.
  */
-import type { SchedulerLike } from 'rxjs';
+import type { BehaviorSubject, SchedulerLike, Subscription } from 'rxjs';
 import { textCodec } from '../../codec/values.js';
-import { toKey } from '../../key-value/engine/keys.js';
 import { digestOf } from '../../replica/state/sessions.js';
 import type { Answer } from '../answer.js';
 import { encodeAnswer, failure } from '../answer.js';
 import { AppError, codes, publicError } from '../errors.js';
-import type { ClientFrame, CommandFrame, FrameId, Pong, SubscribeFrame } from '../frames.js';
+import type {
+  ClientFrame,
+  CommandFrame,
+  FrameId,
+  HelloFrame,
+  Pong,
+  SubscribeFrame,
+} from '../frames.js';
 import { closeCodes } from '../frames.js';
 import type { CallOutcome } from '../leader/calls.js';
 import type { Runtime } from '../runtime.js';
 import type { Slices } from '../slices.js';
-import type { Caller, UserLimits } from '../users.js';
-import { limitError, plainValues } from '../users.js';
+import type { Caller } from '../users.js';
+import { limitError } from '../users.js';
 import { afterRefusal, unstored } from './command-stream.js';
 import type { Gateway } from './gateway.js';
-import { encodeInput, stallMs } from './gateway.js';
-import type { LiveQuery, Queries } from './queries.js';
+import { stallMs } from './gateway.js';
+import type { Moves } from './moves.js';
+import { partsOf } from './parts.js';
+import type { Queries } from './queries.js';
+import { Subscriptions } from './subscriptions.js';
+import type { RareWarning } from './warnings.js';
 
 /** The other end of a session. */
 export interface Peer {
@@ -29,41 +39,51 @@ export interface Peer {
   close(code: number, reason: string): void;
 }
 
-export type Usage = Record<'subscriptions' | 'pendingCommands' | 'recordsRead', number>;
+export interface Usage extends Record<'subscriptions' | 'pendingCommands' | 'recordsRead', number> {
+  readonly sessions: Set<Session>;
+}
 
 export interface SessionHost {
   readonly runtime: Runtime;
   readonly gateway: Pick<Gateway<unknown>, 'call' | 'confirm' | 'revision'>;
   readonly scheduler: SchedulerLike;
   readonly queries: Queries;
+  readonly node: { readonly history$: BehaviorSubject<string | null> };
+  readonly moves: Pick<Moves<unknown>, 'take'>;
+  readonly warn: RareWarning;
   readonly slices: Slices;
   /** The sessions to wake when more is applied. */
   readonly behind: Set<Session>;
 }
 
-interface Subscribed extends LiveQuery {
-  readonly id: FrameId;
-  readonly cancel: () => void;
-  cost: number;
-  sent: string | undefined | null;
-}
-
-interface Reply {
+export interface Reply {
   readonly id: FrameId | null;
   readonly answer: Answer | Omit<Pong, 'id' | 'revision'>;
   readonly revision: number;
+  readonly isShortage?: true;
 }
 
 const recheckMs = 500;
 
+/** A page whose bytes have got no answer for this time gets a sign of life. */
+const aliveMs = 500;
+
+/** A connection beyond the limit has this time to name the one that it replaces. */
+const helloMs = 5000;
+
+export function aliveText(busyMs?: number): string {
+  return JSON.stringify({ id: null, type: 'alive', busyMs, revision: 0 });
+}
+
 export class Session {
-  private readonly subscriptions = new Map<FrameId, Subscribed>();
-  private readonly stale = new Set<Subscribed>();
+  readonly subscriptions: Subscriptions;
+  hello: HelloFrame | null = null;
   /** Each counts as a pending command until it is sent. */
   private results: (Reply & { readonly since: number })[] = [];
   private pong: Reply | null = null;
   private greeting: 'none' | 'done' | (() => void) = 'none';
-  private blockedSince: number | null = null;
+  private unansweredSince: number | null = null;
+  private awaitingRoom: Subscription | null = null;
   private isRecheckDue = false;
   /** A command has got an answer that is not stored, and so may come again. */
   private isInterrupted = false;
@@ -75,15 +95,19 @@ export class Session {
     private readonly caller: Caller,
     readonly peer: Peer,
     private readonly usage: Usage,
-  ) {}
+  ) {
+    this.subscriptions = new Subscriptions(host, this, caller, usage);
+  }
 
   receive(frame: ClientFrame): void {
+    if (frame.type === 'hello' && !this.isClosed) this.onHello(frame);
+    if (this.awaitingRoom !== null) this.requireRoom();
     if (this.isClosed) return;
     try {
       if (frame.type === 'command') this.command(frame);
       else if (frame.type === 'subscribe') this.subscribe(frame);
-      else if (frame.type === 'unsubscribe') this.unsubscribe(frame.id);
-      else this.ping(frame.id);
+      else if (frame.type === 'unsubscribe') this.subscriptions.remove(frame.id);
+      else if (frame.type === 'ping') this.ping(frame.id);
     } catch (error) {
       this.refuse(frame.id, publicError(error));
     }
@@ -97,10 +121,31 @@ export class Session {
     this.host.slices.runLater(this.step);
   }
 
+  /** Bytes of the page have arrived, or wait for their rate. Its ping may be behind them. */
+  onProgress(): void {
+    const now = this.host.scheduler.now();
+    if (now - (this.unansweredSince ??= now) >= aliveMs && !this.peer.isBusy) this.sendAlive();
+  }
+
+  sendAlive(busyMs?: number): void {
+    this.unansweredSince = null;
+    if (this.hello !== null && !this.isClosed) this.peer.send([aliveText(busyMs)]);
+  }
+
+  onHistory(): void {
+    if (this.hello !== null && this.greeting === 'done') this.ping(this.hello.id);
+  }
+
+  /** For a connection beyond the limit. Its first frame must replace another one. */
+  awaitRoom(): void {
+    this.awaitingRoom = this.host.scheduler.schedule(() => this.requireRoom(), helloMs);
+  }
+
   close(): void {
     this.isClosed = true;
     if (typeof this.greeting === 'function') this.greeting();
-    for (const id of this.subscriptions.keys()) this.unsubscribe(id);
+    this.awaitingRoom?.unsubscribe();
+    this.subscriptions.close();
     this.usage.pendingCommands -= this.results.splice(0).length;
     this.host.behind.delete(this);
   }
@@ -127,86 +172,88 @@ export class Session {
     this.send([{ id, ...unstored(frame, failure(new AppError(code, shortage.message))) }]);
   }
 
-  private subscribe({ id, name, input }: SubscribeFrame): void {
-    const { caller } = this;
-    this.unsubscribe(id);
-    this.requireRoom('subscriptions');
-    const encoded = encodeInput(input);
-    const onStale = (): void => {
-      this.stale.add(query);
-      this.wake();
-    };
-    const query: Subscribed = {
-      ...{ id, name, caller, onStale, cost: 0, sent: null },
-      call: caller.isTrusted ? '' : JSON.stringify(name) + toKey(encoded),
-      input: () => plainValues.decode(encoded),
-      cancel: this.host.gateway.confirm(onStale),
-    };
-    this.subscriptions.set(id, query);
-    this.usage.subscriptions += 1;
+  private subscribe(frame: SubscribeFrame): void {
+    const refusal = this.subscriptions.add(frame, this.greeting === 'none');
+    if (refusal !== null) this.send([refusal]);
   }
 
-  private unsubscribe(id: FrameId): void {
-    const query = this.subscriptions.get(id);
-    if (query === undefined) return;
-    query.cancel();
-    this.host.queries.forget(query);
-    this.subscriptions.delete(id);
-    this.stale.delete(query);
-    this.usage.subscriptions -= 1;
-    this.usage.recordsRead -= query.cost;
+  private onHello(hello: HelloFrame): void {
+    if (this.hello !== null) return;
+    for (const other of this.usage.sessions) {
+      if (other.hello?.page !== hello.page) continue;
+      const older = other.hello.attempt < hello.attempt ? other : this;
+      older.peer.close(closeCodes.tryAgain, 'the page has a newer connection');
+    }
+    this.hello = hello;
+    this.sendAlive();
   }
 
   private ping(id: FrameId): void {
-    const { gateway, runtime } = this.host;
+    const { gateway, runtime, node } = this.host;
     const answer = (): void => {
       const user = digestOf(textCodec.encode(this.caller.id));
       const frameBytes = Math.min(runtime.limits.frameBytes, 2 ** 30);
       const pendingCommands = Math.min(runtime.limits.pendingCommands, 2 ** 30);
+      const history = node.history$.value;
       this.greeting = 'done';
       this.pong = {
         id,
-        answer: { type: 'pong', user, frameBytes, pendingCommands },
+        answer: { type: 'pong', user, frameBytes, pendingCommands, ...(history && { history }) },
         revision: gateway.revision,
       };
       this.wake();
     };
+    if (this.greeting === 'done' && this.subscriptions.awaited.size > 0) this.sendAlive();
     if (this.greeting === 'done') answer();
     else if (this.greeting === 'none') this.greeting = gateway.confirm(answer);
   }
 
-  private requireRoom(name: keyof Usage & keyof UserLimits): void {
+  private requireRoom(): void {
     const { limits } = this.host.runtime;
-    if (!this.caller.isTrusted && this.usage[name] >= limits[name]) throw limitError(limits, name);
+    this.awaitingRoom?.unsubscribe();
+    this.awaitingRoom = null;
+    const admitted = [...this.usage.sessions].filter((each) => each.awaitingRoom === null);
+    if (admitted.length <= limits.connections) return;
+    this.peer.close(closeCodes.tryAgain, limitError(limits, 'connections').message);
   }
 
   private readonly step = (): void => {
     if (this.isClosed || this.peer.isBusy) return;
-    const { gateway, scheduler, behind } = this.host;
-    const now = scheduler.now();
-    const values = this.runQueries();
-    this.blockedSince = values === null ? (this.blockedSince ?? now) : null;
-    const revision = values === null ? 0 : gateway.revision;
+    const now = this.host.scheduler.now();
+    const { replies, revision } = this.subscriptions.take();
     // The server can't move to another node, so it gets a result without its queries.
     const isDue = (each: (typeof this.results)[number]): boolean =>
       each.revision <= revision || (this.caller.isTrusted && now - each.since >= stallMs);
     const due = this.results.filter(isDue);
     this.results = this.results.filter((each) => !isDue(each));
     this.usage.pendingCommands -= due.length;
-    const answers: Reply[] = [...(values ?? []), ...due];
-    if (values !== null && this.pong !== null) {
+    const answers: Reply[] = [...replies, ...due];
+    if (this.pong !== null && this.subscriptions.awaited.size === 0) {
       answers.push(this.pong);
       this.pong = null;
     }
     if (answers.length > 0) this.send(answers);
-    const waitingSince = this.blockedSince ?? this.results[0]?.since;
-    if (waitingSince === undefined) return void behind.delete(this);
-    if (now - waitingSince >= stallMs && !this.caller.isTrusted) {
-      return this.peer.close(closeCodes.tryAgain, 'this node is behind, or migrates its data');
-    }
-    behind.add(this);
-    this.recheckLater();
+    if (!this.isClosed) this.waitOrMove(now);
   };
+
+  /** Sends a page to another node if that may serve it sooner. */
+  private waitOrMove(now: number): void {
+    const { gateway, behind, runtime, moves, queries } = this.host;
+    const { isTrusted, id } = this.caller;
+    const { held, stale } = this.subscriptions;
+    const [heldSince] = isTrusted ? [] : held.values();
+    const ahead = this.results.find(({ revision }) => revision > gateway.revision);
+    if (ahead && !isTrusted && now - Math.max(ahead.since, queries.blockedUntil) >= stallMs) {
+      return this.peer.close(closeCodes.tryAgain, 'this node is behind');
+    }
+    if (heldSince !== undefined && moves.take(id + (this.hello?.page ?? ''), now - heldSince)) {
+      return this.peer.close(closeCodes.tryAgain, 'this node has other migrations than the data');
+    }
+    const isBehind = this.results.length > 0 || (stale.size > 0 && runtime.state.loaded === null);
+    if (isBehind) behind.add(this);
+    else behind.delete(this);
+    if (isBehind || heldSince !== undefined) this.recheckLater();
+  }
 
   private recheckLater(): void {
     if (this.isRecheckDue) return;
@@ -217,43 +264,15 @@ export class Session {
     }, recheckMs);
   }
 
-  /** Null: one of them can't run now, so all stay stale. */
-  private runQueries(): Reply[] | null {
-    const { usage, stale, host } = this;
-    const { state, limits } = host.runtime;
-    if (stale.size > 0 && state.loaded === null) return null;
-    const ran = [];
-    for (const query of stale) {
-      usage.recordsRead -= query.cost;
-      query.cost = 0;
-    }
-    // Queries that fail get the limit once more, which bounds the work of a step.
-    let spare = limits.recordsRead;
-    for (const query of stale) {
-      const used = this.caller.isTrusted ? 0 : usage.recordsRead - Math.min(spare, 0);
-      const room = Math.max(limits.recordsRead - used, 0);
-      const result = host.queries.run(query, room);
-      if (result === null) return null;
-      if (result.reads === null) spare -= Math.min(result.cost, room);
-      else usage.recordsRead += query.cost = result.cost;
-      ran.push({ query, result });
-    }
-    stale.clear();
-    return ran.flatMap(({ query, result: { answer } }) => {
-      if (answer.type === 'error') this.unsubscribe(query.id);
-      else if (answer.json === query.sent) return [];
-      else query.sent = answer.json;
-      return { id: query.id, answer, revision: host.gateway.revision };
-    });
-  }
-
   private send(answers: readonly Reply[]): void {
-    const frames = answers.map(({ id, answer, revision }, at) => {
+    const frames = answers.map(({ id, answer, revision, isShortage }, at) => {
       const fields =
         answer.type === 'pong' ? `${JSON.stringify(answer).slice(1, -1)},` : encodeAnswer(answer);
+      const retry = isShortage ? ',"retry":true' : '';
       const more = at < answers.length - 1 ? ',"more":true' : '';
-      return `{"id":${JSON.stringify(id)},${fields}"revision":${revision}${more}}`;
+      return `{"id":${JSON.stringify(id)},${fields}"revision":${revision}${retry}${more}}`;
     });
-    this.peer.send(frames);
+    this.unansweredSince = null;
+    this.peer.send(this.hello === null ? frames : frames.flatMap(partsOf));
   }
 }

@@ -9,13 +9,15 @@ import type { Runtime } from '../runtime.js';
 import { Slices } from '../slices.js';
 import type { Caller } from '../users.js';
 import { limitError } from '../users.js';
-import { Gateway } from './gateway.js';
+import { Gateway, stallMs } from './gateway.js';
+import { Moves } from './moves.js';
 import { Queries } from './queries.js';
 import type { Peer, SessionHost, Usage } from './session.js';
 import { Session } from './session.js';
+import type { RareWarning } from './warnings.js';
+import { rarely } from './warnings.js';
 
 export interface UserSessions extends Usage {
-  readonly sessions: Set<Session>;
   /** The time up to which the frames of the user have used their rate. */
   framesUntil: number;
 }
@@ -37,6 +39,8 @@ export class Sessions<S> implements SessionHost {
   readonly gateway: Gateway<S>;
   readonly scheduler: SchedulerLike;
   readonly queries: Queries;
+  readonly moves: Moves<S>;
+  readonly warn: RareWarning;
   readonly slices: Slices;
   readonly behind = new Set<Session>();
   /** The id of each user whose connections must end. */
@@ -53,7 +57,9 @@ export class Sessions<S> implements SessionHost {
     const { state } = runtime;
     const gateway = (this.gateway = new Gateway(node, state));
     const scheduler = (this.scheduler = gateway.scheduler);
-    this.queries = new Queries(runtime, scheduler);
+    this.queries = new Queries(runtime, scheduler, () => gateway.revision);
+    this.moves = new Moves(node, state);
+    this.warn = rarely(runtime.warn, scheduler);
     this.slices = new Slices(scheduler);
     const nothing = (): void => undefined;
     this.confirming$ = interval(confirmMs, scheduler).pipe(
@@ -68,8 +74,15 @@ export class Sessions<S> implements SessionHost {
         this.ended$.complete();
       },
     });
+    // A page must not carry a query that has blocked this node to the next one.
+    const stalled$ = gateway.stalled$.pipe(
+      filter(() => scheduler.now() >= this.queries.blockedUntil + stallMs),
+    );
+    node.history$.subscribe(() => {
+      for (const { sessions } of this.users.values()) sessions.forEach((each) => each.onHistory());
+    });
     // A snapshot may skip a `disconnect`.
-    merge(gateway.stalled$, state.dropped$, this.ended$).subscribe(() => {
+    merge(stalled$, state.dropped$, this.ended$).subscribe(() => {
       for (const id of this.users.keys()) {
         this.end(id, closeCodes.tryAgain, 'this node has stopped, is behind, or reaches no leader');
       }
@@ -83,8 +96,11 @@ export class Sessions<S> implements SessionHost {
   /** Null: the peer was closed instead. */
   open(caller: Caller, peer: Peer): Opened | null {
     const { limits } = this.runtime;
-    const user = this.users.get(caller.id) ?? { ...unused(), sessions: new Set(), framesUntil: 0 };
-    if (user.sessions.size >= limits.connections || this.node.tracker.phase === 'ended') {
+    const user = this.users.get(caller.id) ?? { ...unused(), framesUntil: 0 };
+    const extra = user.sessions.size - limits.connections;
+    // Each page may have a dead connection, which its new one replaces.
+    const isRefused = extra >= 0 && extra >= [...user.sessions].filter(({ hello }) => hello).length;
+    if (isRefused || this.node.tracker.phase === 'ended') {
       const isFull = user.sessions.size > 0;
       peer.close(
         closeCodes.tryAgain,
@@ -96,6 +112,7 @@ export class Sessions<S> implements SessionHost {
     const confirming = this.confirming$.subscribe();
     this.users.set(caller.id, user);
     user.sessions.add(session);
+    if (extra >= 0) session.awaitRoom();
     const close = (): void => {
       session.close();
       confirming.unsubscribe();
@@ -134,5 +151,5 @@ export class Sessions<S> implements SessionHost {
 }
 
 function unused(): Usage {
-  return { subscriptions: 0, pendingCommands: 0, recordsRead: 0 };
+  return { sessions: new Set(), subscriptions: 0, pendingCommands: 0, recordsRead: 0 };
 }

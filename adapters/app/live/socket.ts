@@ -7,6 +7,8 @@ import { validateRequestId } from '../../replica/requests/command-log.js';
 import { AppError, codes } from '../errors.js';
 import { closeCodes, maxSubscribeBytes } from '../frames.js';
 import type { Caller } from '../users.js';
+import { piecesOf } from './parts.js';
+import { aliveText } from './session.js';
 import type { Peer, Session } from './session.js';
 import type { Opened, Sessions } from './sessions.js';
 import { burstMs } from './sessions.js';
@@ -27,6 +29,12 @@ const frameSchema = v.variant('type', [
   v.object({ ...named, type: v.literal('subscribe') }),
   v.object({ id, type: v.literal('unsubscribe') }),
   v.object({ id, type: v.literal('ping') }),
+  v.object({
+    id,
+    type: v.literal('hello'),
+    page: v.pipe(v.string(), v.maxLength(64)),
+    attempt: count,
+  }),
 ]);
 
 /**
@@ -38,21 +46,30 @@ const windowLength = 32 << 10;
 /** Refusals are sent to a busy page, too. */
 const maxUnreadRefusals = 20_000;
 
-/** A page that answers no ping within one to two times this is gone. */
+/** A page that sends no byte within one to two times this is gone. */
 const pingMs = 30_000;
 const closeTimeoutMs = 1000;
 
+/** Until `authenticate` returns, the socket stops reading after this many bytes. */
+const maxAnonymousBytes = 1024;
+
+/** While its frames wait, a page gets a sign of life this often. */
+const waitingMs = 500;
+
 interface Received {
   readonly bytes: number;
-  readonly handle: () => void;
+  readonly handle: (session: Session) => void;
 }
 
 export class SocketPeer<S> implements Peer {
   private readonly open = new Subscription();
   /** A paused socket still delivers the rest of its last chunk. */
   private readonly waiting: Received[] = [];
-  private lengthSincePing = 0;
-  private awaitsPong = false;
+  private opened: Opened | null = null;
+  /** Lengths of text. A ping carries `sent`, and its pong returns it. */
+  private readonly lengths = { sent: 0, pinged: 0, read: 0 };
+  private isSilent = false;
+  private reassuring = Subscription.EMPTY;
   private unreadRefusals = 0;
 
   constructor(
@@ -62,38 +79,48 @@ export class SocketPeer<S> implements Peer {
   ) {
     socket.on('error', () => this.close(closeCodes.tryAgain, 'the connection has failed'));
     socket.on('close', () => this.open.unsubscribe());
+    let anonymousBytes = 0;
+    stream.on('data', ({ length }: Buffer) => {
+      this.isSilent = false;
+      if (this.opened !== null) this.opened.session.onProgress();
+      else if ((anonymousBytes += length) > maxAnonymousBytes && !this.open.closed) socket.pause();
+    });
+    stream.on('drain', () => this.opened?.session.wake());
+    // `ws` answers a ping by itself. That counts like a refusal.
+    const onControl = (data: Buffer): void => this.enqueue(data, () => this.send([]));
+    socket.on('ping', onControl);
+    socket.on('pong', (data) => {
+      const { lengths } = this;
+      const read = Math.min(Math.floor(Number(String(data))) || Infinity, lengths.pinged);
+      if (read <= lengths.read) return onControl(data);
+      lengths.read = read;
+      this.opened?.session.wake();
+    });
+    socket.on('message', (data: Buffer) => this.enqueue(data, (session) => receive(session, data)));
+    socket.once('message', (data: Buffer) => {
+      if (this.opened === null && data.includes('"type":"hello","page"')) {
+        this.reassure(() => socket.send(aliveText()));
+      }
+    });
   }
 
   get isBusy(): boolean {
-    return this.lengthSincePing > windowLength || this.stream.writableNeedDrain;
+    const { sent, read } = this.lengths;
+    return sent - read > 2 * windowLength || this.stream.writableNeedDrain;
   }
 
   serve(caller: Caller): void {
     const { socket, sessions, open } = this;
-    const opened = sessions.open(caller, this);
+    const opened = (this.opened = open.closed ? null : sessions.open(caller, this));
     if (opened === null) return;
-    let wasAwaited = false;
     const check = (): void => {
-      if (wasAwaited) return socket.terminate();
-      wasAwaited = true;
+      if (this.isSilent) return socket.terminate();
+      this.isSilent = !socket.isPaused;
       this.ping();
     };
     open.add(opened.close);
     open.add(interval(pingMs, sessions.scheduler).subscribe(check));
-    this.stream.on('drain', () => opened.session.wake());
-    const enqueue = ({ length: bytes }: Buffer, handle: () => void): void => {
-      if (!open.closed && this.waiting.push({ bytes, handle }) === 1) this.pace(opened);
-    };
-    // `ws` answers a ping by itself. That counts like a refusal.
-    const onControl = (data: Buffer): void => enqueue(data, () => this.send([]));
-    socket.on('ping', onControl);
-    socket.on('pong', (data) => {
-      if (!this.awaitsPong) return onControl(data);
-      wasAwaited = this.awaitsPong = false;
-      if (this.lengthSincePing > windowLength) this.ping();
-      opened.session.wake();
-    });
-    socket.on('message', (data: Buffer) => enqueue(data, () => receive(opened.session, data)));
+    this.pace(opened);
   }
 
   send(frames: readonly string[]): void {
@@ -101,11 +128,15 @@ export class SocketPeer<S> implements Peer {
     if (this.unreadRefusals > maxUnreadRefusals)
       return this.close(closeCodes.tryAgain, 'too many unread answers');
     this.stream.cork();
+    const { lengths } = this;
     for (const frame of frames) {
-      this.socket.send(frame);
-      this.lengthSincePing += frame.length;
+      // The pongs between the fragments of a long frame show that its page is still there.
+      piecesOf(frame, windowLength).forEach((piece, at, { length }) => {
+        this.socket.send(piece, { fin: at === length - 1 });
+        lengths.sent += piece.length;
+        if (lengths.sent - lengths.pinged >= windowLength) this.ping();
+      });
     }
-    if (this.lengthSincePing > windowLength) this.ping();
     this.stream.uncork();
   }
 
@@ -118,17 +149,27 @@ export class SocketPeer<S> implements Peer {
   }
 
   private ping(): void {
-    if (this.awaitsPong) return;
-    this.awaitsPong = true;
-    this.lengthSincePing = 0;
-    this.socket.ping();
+    this.lengths.pinged = this.lengths.sent;
+    this.socket.ping(String(this.lengths.sent));
+  }
+
+  private enqueue({ length: bytes }: Buffer, handle: Received['handle']): void {
+    if (this.open.closed) return;
+    if (this.waiting.push({ bytes, handle }) === 1 && this.opened !== null) this.pace(this.opened);
+  }
+
+  /** Repeats `signal` until no frame waits. */
+  private reassure(signal: () => void): void {
+    if (!this.reassuring.closed) return;
+    this.reassuring = timer(0, waitingMs, this.sessions.scheduler).subscribe(signal);
+    this.open.add(this.reassuring);
   }
 
   /** Stops reading while the user is more than a second ahead of the rate. */
   private pace(opened: Opened): void {
     const { waiting, socket, open } = this;
     const { scheduler, runtime } = this.sessions;
-    const { user } = opened;
+    const { user, session } = opened;
     while (waiting[0] !== undefined && !open.closed) {
       const now = scheduler.now();
       const turn = Math.max(user.framesUntil, now - burstMs);
@@ -136,14 +177,16 @@ export class SocketPeer<S> implements Peer {
       user.framesUntil = turn + (1000 * frames) / runtime.limits.framesPerSecond;
       if (turn > now) {
         const onTurn = (): void => {
-          waiting.shift()?.handle();
+          waiting.shift()?.handle(session);
           this.pace(opened);
         };
         socket.pause();
+        this.reassure(() => session.onProgress());
         return open.add(timer(turn - now, scheduler).subscribe(onTurn));
       }
-      waiting.shift()?.handle();
+      waiting.shift()?.handle(session);
     }
+    this.reassuring.unsubscribe();
     if (socket.isPaused) socket.resume();
   }
 }
