@@ -123,6 +123,7 @@ const slowFiles = [
     'linearizability/checker',
   ],
   ...['trace/{recorder,simulated,tampered,trace,volume}', 'lab/{incident,recording,rules}'],
+  'app/{hindered-queries,networks}',
   'app/{attach,commands,migrations,operating,tables,timer-order,timers}',
   ...[
     'recipes/lock-turns',

@@ -160,13 +160,18 @@ it('a looping query fails by name on one node, and then costs little', async () 
     }
   });
   const api = cluster.page({ authenticate: () => 'ann' });
-  for (const expected of [[1000, 10_000], [200]]) {
+  const other = cluster.page({ authenticate: () => 'bob' });
+  for (const expected of [
+    [1000, 10_000, 200],
+    [200, 200],
+  ]) {
     const values = [0, -1, 1].map((ms) => seen(api.query('count', ms)));
+    values.push(seen(other.query('count', -2)));
     await cluster.pass(15_000);
-    expect(values).toEqual([[0], ['rxraft/aborted'], [0]]);
+    expect(values).toEqual([[0], ['rxraft/aborted'], [0], ['rxraft/aborted']]);
     expect(limits.splice(0)).toEqual(expected);
   }
-  expect(cluster.connections).toBe(1);
+  expect(cluster.connections).toBe(2);
   expect(cluster.reported[0]).toMatch(/^query count: .*endless loop/);
 });
 
@@ -178,7 +183,7 @@ it('a page learns that the data was restored, and goes on with it', async () => 
   const [counts, statuses] = [seen(api.query.count('left')), seen(api.status$)];
   await api.command.add();
   const [file, folder, program] = [join(newFolder(), 'backup'), newFolder(), new Command()];
-  const log = vi.spyOn(console, 'log').mockReturnValue();
+  const log = vi.spyOn(process.stdout, 'write').mockReturnValue(true);
   onTestFinished(() => log.mockRestore());
   addBackupCommands(program);
   const run = (...words: string[]) => program.parseAsync(words, { from: 'user' });

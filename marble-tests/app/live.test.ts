@@ -140,7 +140,7 @@ describe('the limits of a user', () => {
     const { connect, pass } = started({ userLimits: { subscriptions: 1 } });
     const pages = [connect(ann), connect(ann), connect(bob)] as const;
     const values = pages.map(({ query }) => seen(query.count('left')));
-    pass();
+    pass(130_000);
     pages[0].close();
     values.push(seen(pages[1].query.count('left')));
     pass();
@@ -220,7 +220,7 @@ describe('a client', () => {
     }
     client.close();
     scheduler.pass();
-    const frames = [sent[1], sent[1]?.replace(/}$/, ',"again":true}')];
+    const frames = [sent[2], sent[2]?.replace(/}$/, ',"again":true}')];
     expect(sent.filter((text) => text.includes('add'))).toEqual(frames.slice(0, sendings));
     expect(scheduler.actions.filter(({ closed }) => !closed)).toEqual([]);
   });

@@ -128,13 +128,13 @@ export class Queries {
   }
 
   /** The queries without a result. Give each one its result before taking the next. */
-  private *pending(): Generator<readonly [LiveQuery, Run, Batch], void> {
+  private *pending(): Generator<readonly [LiveQuery, Run], void> {
     for (const [batch, begun] of this.batches) {
       const revision = this.revision();
       const run = begun ?? { queries: [...batch.stale], results: [], revision, cost: 0 };
       this.batches.set(batch, run);
       for (let query; (query = run.queries[run.results.length]);) {
-        if (batch.stale.has(query)) yield [query, run, batch];
+        if (batch.stale.has(query)) yield [query, run];
         else run.results.push(null);
       }
     }
@@ -146,7 +146,7 @@ export class Queries {
     if (first === undefined) return;
     const limitMs = times.limitMsOf(first[0]);
     const isSlow = limitMs === queryLimitsMs.slow;
-    if (isSlow) first[2].onSlow(limitMs);
+    if (isSlow) this.announce(first[0], limitMs);
     const begin = scheduler.now();
     const hasEnded = runtime.watchdog(() => {
       let cost = 0;
@@ -165,6 +165,13 @@ export class Queries {
     const [stopped] = hasEnded ? [] : this.pending();
     const fault = stopped && times.onStopped(stopped[0], limitMs);
     if (fault) stopped[1].results.push({ answer: failure(fault), reads: null, cost: 0, fault });
+  }
+
+  /** Pages without this query may leave for another node. */
+  private announce({ name }: LiveQuery, ms: number): void {
+    for (const batch of this.batches.keys()) {
+      if ([...batch.stale].some((query) => query.name === name)) batch.onSlow(ms);
+    }
   }
 
   private resultOf(query: LiveQuery, { earlier, cost }: Run): QueryResult | null {
