@@ -88,6 +88,8 @@ function fieldsOf(frame: object): string[] {
   return Object.entries(frame).flatMap(([name, value]: [string, unknown]) => {
     // Whether a value and a result share a step depends on timing.
     if (name === 'more') return [];
+    // A new cluster names its history at random, and after its start.
+    if (name === 'history') return [];
     if (name === 'error') return fieldsOf(value as object).map((field) => `error.${field}`);
     const varies = name === 'revision' || name === 'message';
     return `${name} ${varies ? typeof value : JSON.stringify(value)}`;

@@ -7,6 +7,7 @@ import { Client } from './client.js';
 import type { Dial } from './connection.js';
 
 export { AppError, Refused } from '../errors.js';
+export type { InputIssue } from '../errors.js';
 export type { ClientFrame, ServerFrame } from '../frames.js';
 export type { Api } from './api.js';
 export type { AppClient, ConnectionStatus } from './client.js';

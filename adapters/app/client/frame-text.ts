@@ -2,12 +2,13 @@
 import { errorMessage } from '../../errors.js';
 import { AppError, codes } from '../errors.js';
 import type { ClientFrame } from '../frames.js';
+import { frameJson } from '../json.js';
 
 export function textOf(frame: ClientFrame): string | AppError {
   try {
-    return JSON.stringify(frame);
+    return frameJson(frame);
   } catch (error) {
-    return new AppError(codes.invalid, `the input is not JSON: ${errorMessage(error)}`);
+    return new AppError(codes.invalid, errorMessage(error));
   }
 }
 

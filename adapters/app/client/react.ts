@@ -24,6 +24,12 @@ function loading<Value>(): QueryState<Value> {
   return { value: undefined, error: undefined, isLoading: true };
 }
 
+/** JSON throws for a bigint, and writes NaN as null. The query itself refuses both. */
+function withAnyNumber(_: string, value: unknown): unknown {
+  const isOdd = typeof value === 'bigint' || (typeof value === 'number' && !Number.isFinite(value));
+  return isOdd ? `${typeof value} ${String(value)}` : value;
+}
+
 /** Of the query or its input, without a subscription between them. React itself stops at 25. */
 const maxChanges = 20;
 
@@ -37,7 +43,7 @@ export function useQuery<Args extends unknown[], Value>(
   query: (...input: Args) => Observable<Value>,
   ...input: NoInfer<Args>
 ): QueryState<Value> {
-  const key = JSON.stringify(input);
+  const key = JSON.stringify(input, withAnyNumber);
   const [last, setLast] = useState({ query, key, state: loading<Value>(), changes: 0 });
   if (typeof query !== 'function' || last.changes > maxChanges) {
     throw new TypeError(
