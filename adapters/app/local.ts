@@ -38,9 +38,8 @@ export interface LocalApp<A extends App> extends NodeHandle, Api<A, false> {
     options?: ReadOptions,
   ) => Promise<Part>;
   /**
-   * The committed changes that reach this node from now on; a restart does not repeat them. Errors
-   * if the node falls so far behind that it gets a snapshot. For effects that must happen, use a
-   * task.
+   * The committed changes that this node applies from now on, in order. Errors if the node fails,
+   * or falls so far behind that it gets a snapshot. For effects that must happen, use a task.
    */
   readonly changes$: <Name extends keyof A['tables'] & string>(
     table: Name,

@@ -33,7 +33,23 @@ export interface MigrationProgress {
   readonly names: readonly string[];
   /** The last of them continues at this key. Null: it is complete. */
   readonly next: string | null;
+  /** Of the last batch. */
+  readonly failure?: MigrationFailure;
 }
+
+export interface MigrationFailure {
+  readonly kind: 'error' | 'crash' | 'full';
+  readonly key: string;
+  /** The digest of the source text of the migration, and how often that has failed in a row. */
+  readonly code: number;
+  readonly count: number;
+}
+
+const failureTexts: Record<MigrationFailure['kind'], string> = {
+  error: 'it has failed: see onError of the leader',
+  crash: 'it has crashed its leaders: see onError of the leader',
+  full: 'the store has no room for it: raise maxStateBytes, or delete other records',
+};
 
 /** Its bytes are valid only during the emission. */
 export interface KeyEvent {
@@ -156,7 +172,7 @@ export class AppState extends KeyValueApplication {
   }
 
   /** How many records the open migration has passed. */
-  migratedOf(table: TableLayout): { done: number; total: number } {
+  private migratedOf(table: TableLayout): { done: number; total: number } {
     const all = withPrefix(table.prefix);
     const end = table.prefix + keyOfText(this.progressOf(table).next ?? '');
     const keys = this.loaded?.keys;
@@ -195,8 +211,10 @@ export class AppState extends KeyValueApplication {
       const obstacle = this.obstacleOf(table);
       if (obstacle === null || this.missingMigration(table)) return obstacle ?? [];
       const { done, total } = this.migratedOf(table);
-      const rest = done === 0 ? ', and it begins when a node with this program leads' : '';
-      return `${obstacle}: ${done} of ${total} records are done${rest}`;
+      const { next, failure } = this.progressOf(table);
+      const text = `${obstacle}: ${done} of ${total} records are done`;
+      if (failure !== undefined) return `${text}, and ${failureTexts[failure.kind]}`;
+      return next === null ? `${text}, and it begins when a node with this program leads` : text;
     });
   }
 

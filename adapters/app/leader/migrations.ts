@@ -1,91 +1,111 @@
-/**
- * Migrates records in batches. Each batch stores its progress in its own transaction, so each
- * record is migrated once. Meanwhile no command or query uses the table.
- */
+/** Runs the open migrations, batch by batch. Meanwhile no command or query uses their table. */
 import type { Observable } from 'rxjs';
-import { defer, EMPTY, merge, switchMap, timer } from 'rxjs';
+import { defer, EMPTY, filter, from, merge, startWith, switchMap, take, tap, timer } from 'rxjs';
 import { promiseOf } from '../../clock/virtual-time.js';
-import { errorMessage } from '../../errors.js';
 import { atDeadlines } from '../../key-value/deadlines.js';
 import type { NodeView } from '../../replica/node-view.js';
-import type { MigrationProgress } from '../data/app-state.js';
-import { decodeRecord } from '../data/app-state.js';
-import { Table } from '../data/database.js';
+import type { MigrationFailure } from '../data/app-state.js';
 import type { TableLayout } from '../data/layout.js';
-import { ownKeys } from '../data/layout.js';
+import { Reader } from '../data/reader.js';
 import type { Runtime } from '../runtime.js';
-import { synchronous } from '../schema.js';
-import { plainValues } from '../users.js';
+import { slowMs } from '../runtime.js';
 import type { Chain } from './chain.js';
 import type { Draft } from './draft.js';
+import type { BatchResult } from './migration-batch.js';
+import { announcedBytes, migrateBatch, recordsPerBatch } from './migration-batch.js';
+import { rankByMigrations } from './rank.js';
 
-/** A batch ends at the first of them. */
-const batch = { records: 500, bytes: 256 << 10, cost: 5000 };
-const retryMs = 10_000;
+/** The pause doubles with each failure. */
+const pauseMs = { shortest: 1000, first: 60_000, longest: 3_600_000 };
+/** In a full store, it also ends when this part of the budget has become free. */
+const freedShare = 0.01;
+const progressMs = 10_000;
 
 export function migrateTables<S>(
-  { state, report }: Runtime,
+  runtime: Runtime,
   node: NodeView<S>,
   chain: Chain,
 ): Observable<never> {
-  const tables = [...state.tables.values()].filter(({ migrations }) => migrations.length > 0);
-  const pause = (error: Error | null): Observable<0> => {
-    if (error === null) return EMPTY;
-    report(error, 'a migration');
-    return timer(retryMs, node.scheduler);
-  };
-  const migrate = (table: TableLayout): Observable<never> => {
-    const isOpen = (): boolean =>
-      state.obstacleOf(table) !== null && !state.missingMigration(table);
-    const work = (draft: Draft): Error | null => (isOpen() ? migrateBatch(draft, table) : null);
-    const step$ = defer(() =>
-      promiseOf<Error | null>((receiver) => chain.run(work, receiver), node.scheduler),
-    );
-    return atDeadlines(node, {
-      next: () => (isOpen() ? 0 : Infinity),
-      now: state.now,
-      onDue: () => step$.pipe(switchMap(pause)),
-    });
-  };
-  return merge(...tables.map(migrate));
+  const { state } = runtime;
+  const runs = [...state.tables.values()]
+    .filter(({ migrations }) => migrations.length > 0)
+    .map((table) => defer(() => new Migrator(runtime, node, chain, table).run()));
+  return merge(rankByMigrations(state, node), node.tracker.whileLeader(merge(...runs)));
 }
 
-/** Returns the failure, if there is one: it counts only if the state was the committed one. */
-function migrateBatch(draft: Draft, layout: TableLayout): Error | null {
-  const progressKey = ownKeys.migrations + layout.name;
-  const stored = decodeRecord(draft.get(progressKey)) as MigrationProgress | undefined;
-  const { names, next } = stored ?? { names: [], next: null };
-  const place = names.length - Number(next !== null);
-  const [name, migrate] = layout.migrations[place] ?? [];
-  if (name === undefined || migrate === undefined) return null;
-  // Only the last migration leads to the shape of the schema.
-  const isLast = place === layout.migrations.length - 1;
-  const indexes = layout.indexes.map((index) => ({ ...index, isUnique: false }));
-  const table = new Table(
-    draft,
-    isLast ? { ...layout, isMigrating: true } : { ...layout, schema: null, indexes },
-  );
-  const keys = table
-    .range({ gte: next ?? '' })
-    .take(batch.records + 1)
-    .keys();
-  const maxCost = draft.cost + batch.cost;
-  let done = 0;
-  try {
-    draft.run('a migration', Infinity, () => {
-      for (const key of keys.slice(0, batch.records)) {
-        const record = synchronous(migrate(table.get(key) as never, key), 'a migration');
-        if (record === null) table.delete(key);
-        else table.set(key, record);
-        done += 1;
-        if (draft.bytes > batch.bytes || draft.cost > maxCost) break;
-      }
-    });
-  } catch (cause) {
-    const where = `${name} of ${layout.name}, at the key ${JSON.stringify(keys[done] ?? '')}`;
-    return new Error(`${where}: ${errorMessage(cause)}. Correct it, and restart`, { cause });
+/** For one table, while this node leads. */
+class Migrator<S> {
+  /** The records that are still to be announced. The last leader may have been lost at any. */
+  private suspects = recordsPerBatch;
+  /** Follows the last batch, so that few records are listed and announced in vain. */
+  private maxRecords = recordsPerBatch;
+  private hasPaused = false;
+  private loggedAt: number;
+
+  constructor(
+    private readonly runtime: Runtime,
+    private readonly node: NodeView<S>,
+    private readonly chain: Chain,
+    private readonly table: TableLayout,
+  ) {
+    this.loggedAt = node.scheduler.now();
   }
-  const progress = { names: [...names.slice(0, place), name], next: keys[done] ?? null };
-  draft.put(progressKey, plainValues.encode(progress satisfies MigrationProgress));
-  return null;
+
+  run(): Observable<never> {
+    const { node, chain } = this;
+    const step = (): Promise<BatchResult> =>
+      promiseOf((receiver) => chain.run((draft) => this.migrate(draft), receiver), node.scheduler);
+    return atDeadlines(node, {
+      next: () => (this.isOpen() ? 0 : Infinity),
+      now: this.runtime.state.now,
+      onDue: () => from(step()).pipe(switchMap((result) => this.onResult(result))),
+    });
+  }
+
+  private isOpen(): boolean {
+    const { state } = this.runtime;
+    return state.openMigration(this.table) !== undefined && !state.missingMigration(this.table);
+  }
+
+  private migrate(draft: Draft): BatchResult {
+    if (!this.isOpen()) return { records: 0 };
+    const { scheduler } = this.node;
+    const begin = scheduler.now();
+    const { maxRecords, hasPaused } = this;
+    const options = { maxRecords, hasPaused, isAnnounced: this.suspects > 0 };
+    const result = migrateBatch(this.chain, draft, this.table, options);
+    // Each further slow record would depose a leader.
+    if (scheduler.now() - begin >= slowMs) this.suspects = Infinity;
+    return result;
+  }
+
+  private onResult(result: BatchResult): Observable<unknown> {
+    if ('failure' in result) {
+      this.runtime.report(result.error, 'a migration');
+      return this.pause(result.failure).pipe(tap(() => (this.hasPaused = true)));
+    }
+    const { state, warn } = this.runtime;
+    const now = this.node.scheduler.now();
+    this.suspects -= result.records;
+    const isNew = state.progressOf(this.table).next === null;
+    this.maxRecords = isNew ? recordsPerBatch : Math.min(4 * result.records + 1, recordsPerBatch);
+    if (now - this.loggedAt >= progressMs && this.isOpen()) {
+      this.loggedAt = now;
+      warn(`${this.node.options.id} ${state.unreadiness}`);
+    }
+    return EMPTY;
+  }
+
+  private pause({ kind, count }: MigrationFailure): Observable<unknown> {
+    const { state } = this.runtime;
+    const { scheduler, tracker } = this.node;
+    const end$ = timer(Math.min(pauseMs.first * 2 ** (count - 1), pauseMs.longest), scheduler);
+    if (kind !== 'full') return end$;
+    const bytes = state.bytes - announcedBytes(new Reader(state));
+    const freed$ = timer(pauseMs.shortest, scheduler).pipe(
+      switchMap(() => tracker.applied$.pipe(startWith(0))),
+      filter(() => state.bytes < bytes - freedShare * state.maxBytes),
+    );
+    return merge(end$, freed$).pipe(take(1));
+  }
 }

@@ -4,28 +4,43 @@
  */
 import type { Observable } from 'rxjs';
 import { distinctUntilChanged, map, switchMap, timer } from 'rxjs';
+import { revisionOf } from '../../key-value/engine/records.js';
 import type { Rank } from '../../replica/application.js';
 import { onEach } from '../../replica/duties/duty.js';
 import type { NodeView } from '../../replica/node-view.js';
 import type { AppState } from '../data/app-state.js';
+import type { TableLayout } from '../data/layout.js';
+import { ownKeys } from '../data/layout.js';
+import { codeOf } from './migration-batch.js';
 
 /** A leader rises first and falls last, so it does not hand over to a node with its program. */
-const delaysMs = { leader: { rise: 500, fall: 2000 }, other: { rise: 1000, fall: 0 } };
+const delaysMs = { leader: { rise: 0, fall: 2000 }, other: { rise: 1000, fall: 0 } };
 
 export function rankByMigrations<S>(state: AppState, node: NodeView<S>): Observable<never> {
   const { tracker, scheduler } = node;
   const tables = [...state.tables.values()];
   const rankNow = (): Rank => {
     if (tables.some((table) => state.missingMigration(table))) return 'last';
-    return tables.some((table) => state.openMigration(table)) ? 'first' : 'usual';
+    const open = tables.filter((table) => state.openMigration(table));
+    if (open.length === 0) return 'usual';
+    return open.every((table) => couldNotBegin(state, table)) ? 'last' : 'first';
   };
   const rank$ = tracker.applied$.pipe(
-    map(rankNow),
-    distinctUntilChanged(),
-    switchMap((rank) => {
-      const { rise, fall } = tracker.current.role === 'leader' ? delaysMs.leader : delaysMs.other;
+    map(() => ({ rank: rankNow(), leads: tracker.current.role === 'leader' })),
+    distinctUntilChanged((a, b) => a.rank === b.rank && a.leads === b.leads),
+    switchMap(({ rank, leads }) => {
+      const { rise, fall } = leads ? delaysMs.leader : delaysMs.other;
       return timer(rank === 'first' ? rise : fall, scheduler).pipe(map(() => rank));
     }),
   );
   return onEach(rank$, (rank) => state.rank$.next(rank));
+}
+
+/** Then the old program can still serve the table. A restart may have corrected the migration. */
+function couldNotBegin(state: AppState, table: TableLayout): boolean {
+  const { names, next, failure } = state.progressOf(table);
+  if (next !== null || failure === undefined || failure.code !== codeOf(table, names.length))
+    return false;
+  const record = state.loaded?.keys.get(ownKeys.migrations + table.name) ?? null;
+  return record !== null && revisionOf(record) > state.storedRevision;
 }
