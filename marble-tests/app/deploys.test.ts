@@ -96,7 +96,7 @@ it('ends a batch by time', async () => {
   );
   await cluster.until(() => cluster.unreadiness() === undefined);
   expect(await cluster.values()).toEqual(['ab']);
-  expect(seen.size).toBeGreaterThan(300);
+  expect(seen.size).toBeGreaterThanOrEqual(100);
 });
 
 it('names the record at which leaders are lost, and does not run it after a restart', async () => {

@@ -77,8 +77,6 @@ export class AppState extends KeyValueApplication {
   readonly rank$ = new BehaviorSubject<Rank>('usual');
   /** Of the transaction that is being applied, or was applied last. */
   revision = 0;
-  /** The end of the log when the node started. */
-  storedRevision = 0;
   /** Set when the node has its store. */
   onCall: (call: Uint8Array, receiver: Receiver<Uint8Array>) => void = (_, receiver) =>
     receiver.reject(new NotApplied('the node is still starting'));

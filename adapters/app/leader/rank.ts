@@ -5,8 +5,10 @@
 import type { Observable } from 'rxjs';
 import { distinctUntilChanged, map, switchMap, timer } from 'rxjs';
 import { revisionOf } from '../../key-value/engine/records.js';
+import { revisionAt } from '../../key-value/transactions/transaction.js';
 import type { Rank } from '../../replica/application.js';
 import { onEach } from '../../replica/duties/duty.js';
+import { lastDataIndex } from '../../replica/duties/loading.js';
 import type { NodeView } from '../../replica/node-view.js';
 import type { AppState } from '../data/app-state.js';
 import type { TableLayout } from '../data/layout.js';
@@ -19,11 +21,12 @@ const delaysMs = { leader: { rise: 0, fall: 2000 }, other: { rise: 1000, fall: 0
 export function rankByMigrations<S>(state: AppState, node: NodeView<S>): Observable<never> {
   const { tracker, scheduler } = node;
   const tables = [...state.tables.values()];
+  const startRevision = revisionAt(lastDataIndex(node.store.recovered));
   const rankNow = (): Rank => {
     if (tables.some((table) => state.missingMigration(table))) return 'last';
     const open = tables.filter((table) => state.openMigration(table));
     if (open.length === 0) return 'usual';
-    return open.every((table) => couldNotBegin(state, table)) ? 'last' : 'first';
+    return open.every((table) => couldNotBegin(state, table, startRevision)) ? 'last' : 'first';
   };
   const rank$ = tracker.applied$.pipe(
     map(() => ({ rank: rankNow(), leads: tracker.current.role === 'leader' })),
@@ -37,10 +40,10 @@ export function rankByMigrations<S>(state: AppState, node: NodeView<S>): Observa
 }
 
 /** Then the old program can still serve the table. A restart may have corrected the migration. */
-function couldNotBegin(state: AppState, table: TableLayout): boolean {
+function couldNotBegin(state: AppState, table: TableLayout, startRevision: number): boolean {
   const { names, next, failure } = state.progressOf(table);
   if (next !== null || failure === undefined || failure.code !== codeOf(table, names.length))
     return false;
   const record = state.loaded?.keys.get(ownKeys.migrations + table.name) ?? null;
-  return record !== null && revisionOf(record) > state.storedRevision;
+  return record !== null && revisionOf(record) > startRevision;
 }
