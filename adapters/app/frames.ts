@@ -17,7 +17,8 @@ export interface CommandFrame extends Named {
   readonly sequence?: number | undefined;
   /**
    * The id of the oldest command that has no outcome. After an answer without a revision, the node
-   * refuses frames with this field until the oldest comes. The client repeats what is `unavailable`.
+   * refuses frames with this field until the oldest comes. The client repeats what is
+   * `unavailable`.
    */
   readonly oldest?: FrameId | undefined;
   /** The last revision that the client has received. It dates the sending. */
@@ -26,7 +27,10 @@ export interface CommandFrame extends Named {
   readonly again?: boolean | undefined;
 }
 
-/** A command that does nothing. Its `sequence` keeps earlier ones of its request id from running. */
+/**
+ * A command that does nothing. Its `sequence` keeps earlier ones of its request id from
+ * running.
+ */
 export const cancelCall = '$cancel';
 
 /** The first value has all that was committed before, so it meets any `minRevision`. */

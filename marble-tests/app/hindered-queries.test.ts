@@ -113,7 +113,7 @@ describe('slow queries', () => {
   });
 
   it('read an earlier state as it was', () => {
-    const key = fc.constantFrom(...'abcdefg');
+    const key = fc.constantFrom(...Array.from('abcdefg'));
     const writes = fc.array(fc.tuple(key, fc.option(fc.nat(9), { freq: 2 })));
     const property = fc.property(writes, writes, key, key, (before, after, start, end) => {
       const state = new AppState(version(), Infinity, noop, () => 0);

@@ -42,7 +42,7 @@ export class LinkedCluster<A extends App> extends SteppedCluster<A> {
       const carry = (packet: Buffer | null): void => {
         freeAt =
           Math.max(freeAt, virtual.now(), this.silentUntil) + (1000 * (packet?.length ?? 0)) / rate;
-        const arrive = (): void => void (own > this.silenced && other().push(packet));
+        const arrive = (): boolean => own > this.silenced && other().push(packet);
         virtual.schedule(arrive, Math.ceil(freeAt) - virtual.now() + (link.delayMs ?? 0));
       };
       const write = (data: Buffer, _: unknown, done: () => void): void => {

@@ -133,7 +133,8 @@ export class Queries {
       const revision = this.revision();
       const run = begun ?? { queries: [...batch.stale], results: [], revision, cost: 0 };
       this.batches.set(batch, run);
-      for (let query; (query = run.queries[run.results.length]);) {
+      while (run.results.length < run.queries.length) {
+        const query = run.queries[run.results.length] as LiveQuery;
         if (batch.stale.has(query)) yield [query, run];
         else run.results.push(null);
       }

@@ -124,7 +124,8 @@ export class Session {
   /** Bytes of the page have arrived, or wait for their rate. Its ping may be behind them. */
   onProgress(): void {
     const now = this.host.scheduler.now();
-    if (now - (this.unansweredSince ??= now) >= aliveMs && !this.peer.isBusy) this.sendAlive();
+    this.unansweredSince ??= now;
+    if (now - this.unansweredSince >= aliveMs && !this.peer.isBusy) this.sendAlive();
   }
 
   sendAlive(busyMs?: number): void {

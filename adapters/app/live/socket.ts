@@ -79,11 +79,12 @@ export class SocketPeer<S> implements Peer {
   ) {
     socket.on('error', () => this.close(closeCodes.tryAgain, 'the connection has failed'));
     socket.on('close', () => this.open.unsubscribe());
-    let anonymousBytes = 0;
+    let bytes = 0;
     stream.on('data', ({ length }: Buffer) => {
+      bytes += length;
       this.isSilent = false;
       if (this.opened !== null) this.opened.session.onProgress();
-      else if ((anonymousBytes += length) > maxAnonymousBytes && !this.open.closed) socket.pause();
+      else if (bytes > maxAnonymousBytes && !this.open.closed) socket.pause();
     });
     stream.on('drain', () => this.opened?.session.wake());
     // `ws` answers a ping by itself. That counts like a refusal.
