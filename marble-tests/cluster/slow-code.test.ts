@@ -86,6 +86,7 @@ it.concurrent.for<[Fault, Kind, number]>([
     await until('its effect', async () => (await command.count()) !== 0, timeoutMs);
     expect(await command.count()).toBe(1);
     expect(output()).not.toContain('ERROR');
+    expect(output()).toMatch(/work.* is slow/);
   } else {
     await until('a report', async () => output().includes('ERROR'), timeoutMs);
     expect(output()).toMatch(/ERROR rxraft\/aborted .*work/);

@@ -3,10 +3,11 @@
  * announcement lasts for the whole attempt.
  */
 import type { MonoTypeOperatorFunction, SchedulerLike } from 'rxjs';
-import { defer, finalize, interval } from 'rxjs';
+import { interval, Observable } from 'rxjs';
 import type { Term } from '../../../lib/position.js';
 import type { AppState } from '../data/app-state.js';
 import { decodeRecord } from '../data/app-state.js';
+import type { Runtime } from '../runtime.js';
 import { plainValues } from '../users.js';
 import type { Timer } from './context.js';
 import type { Draft } from './draft.js';
@@ -40,6 +41,7 @@ export class SlowTasks {
   constructor(
     private readonly term: () => Term,
     private readonly scheduler: SchedulerLike,
+    private readonly timed: Runtime['timed'],
   ) {}
 
   /** Returns whether the task needs an announcement, and writes that. */
@@ -60,22 +62,25 @@ export class SlowTasks {
   watch<T>({ name }: Timer): MonoTypeOperatorFunction<T> {
     const { names, scheduler } = this;
     return (attempt$) =>
-      defer(() => {
+      new Observable((subscriber) => {
         let last = scheduler.now();
-        const tick = (): void => {
-          if (scheduler.now() - last > blockedMs) names.set(name, quickRuns + 1);
-          last = scheduler.now();
+        const tick = (warns: boolean): void => {
+          const ms = scheduler.now() - last;
+          last += ms;
+          if (ms <= blockedMs) return;
+          names.set(name, quickRuns + 1);
+          if (warns) this.timed(`task ${name}, or other code during it,`, ms);
         };
-        const ticks = interval(tickMs, scheduler).subscribe(tick);
-        return attempt$.pipe(
-          finalize(() => {
-            ticks.unsubscribe();
-            tick();
-            const left = (names.get(name) ?? 0) - 1;
-            if (left > 0) names.set(name, left);
-            else names.delete(name);
-          }),
-        );
+        attempt$.subscribe(subscriber);
+        // The start of the attempt has its own warning.
+        tick(false);
+        subscriber.add(interval(tickMs, scheduler).subscribe(() => tick(true)));
+        return () => {
+          tick(true);
+          const left = (names.get(name) ?? 0) - 1;
+          if (left > 0) names.set(name, left);
+          else names.delete(name);
+        };
       });
   }
 

@@ -20,12 +20,13 @@ import {
   timer as wait,
 } from 'rxjs';
 import { atDeadlines } from '../../key-value/deadlines.js';
+import { toKey } from '../../key-value/engine/keys.js';
 import { onEach } from '../../replica/duties/duty.js';
 import type { NodeView } from '../../replica/node-view.js';
 import { Reader } from '../data/reader.js';
 import { AppError, codes } from '../errors.js';
 import type { Runtime } from '../runtime.js';
-import { toKey } from '../../key-value/engine/keys.js';
+import { maxRunMs } from '../runtime.js';
 import { plainValues } from '../users.js';
 import type { Chain } from './chain.js';
 import type { Timer } from './context.js';
@@ -55,9 +56,11 @@ import {
  */
 const lostLimits = { alone: 2, extra: 3, all: 5 };
 const logRetryMs = 100;
-/** Time for a heartbeat: after an announcement, and at most after a slice of tasks. */
-const pauseMs = 100;
+/** Time for the followers to apply an announcement. */
+const announceMs = 100;
 const sliceMs = 50;
+/** After a slice of tasks, other work has the leader for this part of its time. */
+const restShare = 1 / 4;
 
 interface Outcome {
   readonly claimed?: Timer;
@@ -83,7 +86,7 @@ export class Tasks<S> {
     private readonly chain: Chain,
     private readonly callAs: CallAs,
   ) {
-    this.slow = new SlowTasks(() => node.tracker.current.term, node.scheduler);
+    this.slow = new SlowTasks(() => node.tracker.current.term, node.scheduler, runtime.timed);
   }
 
   run(): Observable<never> {
@@ -153,7 +156,7 @@ export class Tasks<S> {
       this.running.add(timer.id);
       yield this.change([key, timer], (draft) => this.claim(draft, key, timer)).pipe(
         switchMap(({ claimed, isAnnounced }) =>
-          claimed ? this.attempt([key, claimed], isAnnounced ? pauseMs : 0) : EMPTY,
+          claimed ? this.attempt([key, claimed], isAnnounced ? announceMs : 0) : EMPTY,
         ),
         tap({ complete }),
       );
@@ -213,7 +216,7 @@ export class Tasks<S> {
         subscriber.add(attempt$.subscribe(subscriber));
         this.computedMs += scheduler.now() - begin;
         if (this.computedMs < sliceMs) return;
-        this.pausedUntil = scheduler.now() + Math.min(this.computedMs / 10, pauseMs);
+        this.pausedUntil = scheduler.now() + restShare * Math.min(this.computedMs, maxRunMs);
         this.computedMs = 0;
       };
       return scheduler.schedule(start, delayMs);
