@@ -27,7 +27,13 @@ const refusals: Record<Foreign, string> = {
   ...{ auditName: ofReducer, shrinksState: ofReducer },
   ...{ contacts: internal, describe: internal, routes: internal, onPageRequest: internal },
   ...{ application: internal, store: internal, network: internal, clock: internal },
-  ...{ scheduler: internal, connect: internal, identity: internal, addresses: internal },
+  ...{
+    scheduler: internal,
+    connect: internal,
+    identity: internal,
+    isDown: internal,
+    addresses: internal,
+  },
   followAfterHandOverMs: internal,
 };
 

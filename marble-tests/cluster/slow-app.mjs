@@ -15,7 +15,7 @@ function misbehave() {
   if (fault === 'crashing') process.kill(process.pid, 'SIGKILL');
   // Longer than the connections between nodes may usually be silent.
   block(5000);
-  while (fault === 'looping') block(100);
+  if (fault === 'looping') for (;;) block(100);
 }
 
 function work(count) {

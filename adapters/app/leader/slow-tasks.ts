@@ -64,23 +64,26 @@ export class SlowTasks {
     return (attempt$) =>
       new Observable((subscriber) => {
         let last = scheduler.now();
-        const tick = (warns: boolean): void => {
+        // The start of the attempt has its own warning.
+        let hasStarted = false;
+        const tick = (): void => {
           const ms = scheduler.now() - last;
           last += ms;
           if (ms <= blockedMs) return;
           names.set(name, quickRuns + 1);
-          if (warns) this.timed(`task ${name}, or other code during it,`, ms);
+          if (hasStarted) this.timed(`task ${name}, or other code during it,`, ms);
         };
-        attempt$.subscribe(subscriber);
-        // The start of the attempt has its own warning.
-        tick(false);
-        subscriber.add(interval(tickMs, scheduler).subscribe(() => tick(true)));
-        return () => {
-          tick(true);
+        // First, because the watchdog may stop the start.
+        subscriber.add(() => {
+          tick();
           const left = (names.get(name) ?? 0) - 1;
           if (left > 0) names.set(name, left);
           else names.delete(name);
-        };
+        });
+        attempt$.subscribe(subscriber);
+        tick();
+        hasStarted = true;
+        return interval(tickMs, scheduler).subscribe(tick);
       });
   }
 

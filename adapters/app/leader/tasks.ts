@@ -3,6 +3,7 @@
  * it has a place, a transaction claims it: that counts the attempt, and postpones the task until
  * after its timeout. So the next leader repeats an attempt that has no outcome.
  */
+import type { Observable } from 'rxjs';
 import {
   auditTime,
   catchError,
@@ -11,7 +12,6 @@ import {
   ignoreElements,
   merge,
   mergeMap,
-  Observable,
   of,
   retry,
   Subject,
@@ -26,7 +26,6 @@ import type { NodeView } from '../../replica/node-view.js';
 import { Reader } from '../data/reader.js';
 import { AppError, codes } from '../errors.js';
 import type { Runtime } from '../runtime.js';
-import { maxRunMs } from '../runtime.js';
 import { plainValues } from '../users.js';
 import type { Chain } from './chain.js';
 import type { Timer } from './context.js';
@@ -34,7 +33,7 @@ import { timersOf } from './context.js';
 import type { Draft } from './draft.js';
 import { lostAttempts, SlowTasks } from './slow-tasks.js';
 import type { CallAs } from './task-attempt.js';
-import { attemptTask } from './task-attempt.js';
+import { attemptTask, TaskStarter } from './task-attempt.js';
 import type { Lane } from './task-places.js';
 import { singleLane, TaskPlaces } from './task-places.js';
 import type { Cursor, Entry, Failure } from './timer-queue.js';
@@ -58,9 +57,6 @@ const lostLimits = { alone: 2, extra: 3, all: 5 };
 const logRetryMs = 100;
 /** Time for the followers to apply an announcement. */
 const announceMs = 100;
-const sliceMs = 50;
-/** After a slice of tasks, other work has the leader for this part of its time. */
-const restShare = 1 / 4;
 
 interface Outcome {
   readonly claimed?: Timer;
@@ -71,14 +67,13 @@ interface Outcome {
 export class Tasks<S> {
   private readonly places = new TaskPlaces();
   private readonly slow: SlowTasks;
+  private readonly starter: TaskStarter;
   private readonly wake$ = new Subject<void>();
   /** The ids of the tasks that have a place. */
   private readonly running = new Set<string>();
   /** The tasks up to here are in `places`, or run. */
   private cursor: Cursor = null;
   private next: number | null = null;
-  private computedMs = 0;
-  private pausedUntil = -Infinity;
 
   constructor(
     private readonly runtime: Runtime,
@@ -86,6 +81,7 @@ export class Tasks<S> {
     private readonly chain: Chain,
     private readonly callAs: CallAs,
   ) {
+    this.starter = new TaskStarter(runtime, node.scheduler);
     this.slow = new SlowTasks(() => node.tracker.current.term, node.scheduler, runtime.timed);
   }
 
@@ -156,7 +152,7 @@ export class Tasks<S> {
       this.running.add(timer.id);
       yield this.change([key, timer], (draft) => this.claim(draft, key, timer)).pipe(
         switchMap(({ claimed, isAnnounced }) =>
-          claimed ? this.attempt([key, claimed], isAnnounced ? announceMs : 0) : EMPTY,
+          claimed ? this.attempt([key, claimed], isAnnounced) : EMPTY,
         ),
         tap({ complete }),
       );
@@ -183,7 +179,7 @@ export class Tasks<S> {
     return { claimed, isAnnounced };
   }
 
-  private attempt(entry: Entry, delayMs: number): Observable<unknown> {
+  private attempt(entry: Entry, isAnnounced = false): Observable<unknown> {
     const { runtime, callAs, node } = this;
     const [key, timer] = entry;
     const remove = (draft: Draft): Outcome => {
@@ -196,31 +192,15 @@ export class Tasks<S> {
       (draft: Draft): Outcome => ({
         failure: recordFailure(runtime.app, draft, [key, timersOf(draft).get(key) as Timer], error),
       });
-    const attempt$ = attemptTask(runtime, timer, callAs, node.scheduler);
-    return this.paced(attempt$.pipe(this.slow.watch(timer)), delayMs).pipe(
+    const attempt$ = attemptTask(runtime, timer, callAs, node.scheduler).pipe(
+      this.slow.watch(timer),
+    );
+    return (isAnnounced ? wait(announceMs, node.scheduler) : of(0)).pipe(
+      switchMap(() => this.starter.start(`task ${timer.name}`, attempt$)),
       endWith(remove),
       catchError((error: unknown) => of(failWith(error))),
       switchMap((step) => this.change(entry, step)),
     );
-  }
-
-  /** Tasks that compute must not begin back to back: their times would add up to one silence. */
-  private paced(attempt$: Observable<never>, delayMs: number): Observable<never> {
-    const { scheduler } = this.node;
-    return new Observable((subscriber) => {
-      const start = (): void => {
-        const begin = scheduler.now();
-        if (begin < this.pausedUntil) {
-          return subscriber.add(scheduler.schedule(start, this.pausedUntil - begin));
-        }
-        subscriber.add(attempt$.subscribe(subscriber));
-        this.computedMs += scheduler.now() - begin;
-        if (this.computedMs < sliceMs) return;
-        this.pausedUntil = scheduler.now() + restShare * Math.min(this.computedMs, maxRunMs);
-        this.computedMs = 0;
-      };
-      return scheduler.schedule(start, delayMs);
-    });
   }
 
   private change(seen: Entry, step: (draft: Draft) => Outcome): Observable<Outcome> {

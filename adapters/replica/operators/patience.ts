@@ -57,7 +57,7 @@ export class Patience {
   }
 
   /** A leader that asks for votes has restarted or stepped down. */
-  endAtCampaign(input$: Observable<Input<unknown, unknown>>): Observable<never> {
+  endAtCampaign(input$: Observable<Input>): Observable<never> {
     return onEach(input$, (input) => {
       if (input.type !== 'received' || input.message.type !== 'preVoteCall') return;
       if (input.message.from === this.tracker.current.leaderId) this.silentSince = -Infinity;
