@@ -114,6 +114,7 @@ const ofRuntime = [
  * them, and `--mode quick` the others. Without a mode, any unit test can be run by its name.
  */
 const slowFiles = [
+  'app/{deploys,folders,records}',
   'server/{backup,deploy,heap,histories,http,recovery,replica}',
   ...['server/security/certificates', 'server/monitoring/faults', 'rpc/server'],
   'storage/disk/{damage,folder,log-reader,power-loss,snapshot-files,systems,writes}',

@@ -44,7 +44,9 @@ export class UnknownFields {
       const declared = withoutUndeclared(schema, given, (...field) => this.isStored(...field));
       output = parse(schema, declared, toError);
     }
-    return this.restore({ input: given, output }, old ?? this.inspect(before));
+    old ??= this.inspect(before);
+    if (this.seen.size === 0 && !mayHaveMore(given, output)) return output;
+    return this.restore({ input: given, output }, old);
   }
 
   private restore(next: Parsed, old: Parsed): unknown {
