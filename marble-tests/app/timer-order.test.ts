@@ -2,7 +2,7 @@
 import { NEVER } from 'rxjs';
 import { expect, it } from 'vitest';
 import { z } from 'zod';
-import type { TaskOptions } from '../../adapters/app/index.js';
+import type { App, TaskOptions } from '../../adapters/app/index.js';
 import { defineApp, table } from '../../adapters/app/index.js';
 import { TaskPlaces } from '../../adapters/app/leader/task-places.js';
 import type { AppClusterOptions } from '../../adapters/testing/app-cluster.js';
@@ -97,7 +97,7 @@ it('keeps the places of 2,000 timers during a migration, and runs those behind t
   ]);
   expect(await after(500, 'notes')).toEqual([1, 2]);
   isBroken = false;
-  expect(await after(12_000, 'bids')).toEqual(upTo(2002));
+  expect(await after(62_000, 'bids')).toEqual(upTo(2002));
 });
 
 it.each([
@@ -163,4 +163,34 @@ it('runs a task that was set after the clock went back, and not early', async ()
   now = 5000;
   await cluster.pass(2000);
   expect(runs).toEqual(['ann mail', 'ann hook']);
+});
+
+it.each([
+  [3, [1], 'attempt 1 of 20'],
+  [Infinity, [], 'last attempt'],
+])('repeats a timer after pauses if %d of its runs lose the leader', async (lost, notes, end) => {
+  let [time, runs] = [0, 0];
+  const { command, app } = defineApp({ user: z.string(), tables: { notes: table(z.number()) } });
+  const program = app({
+    plan: command(({ schedule }) => schedule({ afterMs: 500 }, 'note')),
+    note: command.internal(({ db }) => {
+      runs += 1;
+      if (runs <= lost) cluster.cut$.next([leader]);
+      db.notes.set('n', 1);
+    }),
+  });
+  const now = (): number => time;
+  const cluster: SteppedCluster<App> = new SteppedCluster<App>(program, { now });
+  let leader = '';
+  for (const id of cluster.ids) {
+    cluster.node(id).isLeader$.subscribe((leads) => {
+      if (!leads) return;
+      leader = id;
+      cluster.cut$.next([]);
+    });
+  }
+  await cluster.request('ann', 'plan', 'plan');
+  for (time of [1000, 100_000, 1_000_000]) await cluster.pass(35_000);
+  expect(await cluster.select((db) => db['notes']?.values())).toEqual(notes);
+  expect(cluster.reported.at(-1)).toContain(`command note (${end})`);
 });

@@ -26,6 +26,8 @@ export interface Timer {
   readonly attempts: number;
   /** Of the last attempt. */
   readonly error?: string;
+  /** The attempts that have ended with `codes.aborted`. Default 0. */
+  readonly aborts?: number;
   /** Of a task that runs, valid while `until` is `at`. `lost`: attempts in a row without an end. */
   readonly claim?: { readonly until: number; readonly lost: number };
 }

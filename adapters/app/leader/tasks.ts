@@ -169,7 +169,7 @@ export class Tasks<S> {
       const text =
         'its leader was lost during the last attempt: check if it blocks or ends its process';
       return {
-        failure: recordFailure(app, draft, [key, timer], new AppError(codes.aborted, text)),
+        failure: recordFailure(app, draft, [key, timer], new AppError(codes.aborted, text), true),
       };
     }
     const isAnnounced = this.slow.announce(draft, timer);

@@ -10,6 +10,7 @@ import type { Reader } from '../data/reader.js';
 import type { App, TaskOptions } from '../define.js';
 import { procedureOf } from '../define.js';
 import { AppError, codes, Refused } from '../errors.js';
+import { tooLongError } from '../runtime.js';
 import type { Selection } from '../table.js';
 import { plainValues } from '../users.js';
 import type { Chain } from './chain.js';
@@ -27,6 +28,8 @@ export type Failure = readonly [error: unknown, source: string];
 
 const defaults = { attempts: 20, backoffMs: 1000, timeoutMs: 30_000 };
 const maxBackoffMs = 3_600_000;
+/** Leaders are also lost to the network, which must not cost a sound timer. */
+const abortPausesMs = [60_000, 600_000];
 /** A page ends at the first of them. A record costs one for each KiB. */
 const page = { timers: 128, cost: 2000, step: 16 };
 
@@ -91,14 +94,24 @@ export function commit<T>(
   return defer(() => promiseOf<T>((receiver) => chain.run(job, receiver), scheduler));
 }
 
-/** Sets the next attempt. A refusal and `codes.aborted` end the timer at once. */
-export function recordFailure(app: App, draft: Draft, entry: Entry, error: unknown): Failure {
+/** Sets the next attempt. A refusal and a run beyond the time limit end the timer at once. */
+export function recordFailure(
+  app: App,
+  draft: Draft,
+  entry: Entry,
+  error: unknown,
+  isFinal = error instanceof Refused,
+): Failure {
   const [key, timer] = entry;
   const { id, name, input, user, order, attempts, queue } = timer;
   const { attempts: allowed, backoffMs, onFailed } = optionsOf(app, timer);
   const isAborted = error instanceof AppError && error.code === codes.aborted;
-  const isLast = attempts >= allowed || error instanceof Refused || isAborted;
-  const pauseMs = Math.min(backoffMs * 2 ** (attempts - 1), Math.max(backoffMs, maxBackoffMs));
+  const aborts = (timer.aborts ?? 0) + Number(isAborted);
+  const pauseMs = isAborted
+    ? abortPausesMs[aborts - 1]
+    : Math.min(backoffMs * 2 ** (attempts - 1), Math.max(backoffMs, maxBackoffMs));
+  const isTooLong = isAborted && error.message === tooLongError(`${queue} ${name}`).message;
+  const isLast = isFinal || isTooLong || attempts >= allowed || pauseMs === undefined;
   timersOf(draft).set(key, {
     id,
     name,
@@ -106,6 +119,7 @@ export function recordFailure(app: App, draft: Draft, entry: Entry, error: unkno
     user,
     order,
     attempts,
+    aborts,
     queue: isLast ? 'failed' : queue,
     at: draft.now + (isLast ? keepFailedMs : pauseMs),
     error: errorMessage(error)
