@@ -72,14 +72,14 @@ it('returns the leadership to the old program if a migration fails at once', asy
   expect(await cluster.values('c')).toEqual(['ab']);
 });
 
-it('shows where a migration has failed, reads other tables, and retries rarely', async () => {
+it('shows where a migration has failed, reads other tables, and doubles its pauses', async () => {
   const cluster = await Deployed.filled();
   await cluster.deploy(version(failingAt('1700')));
   await expect(cluster.values()).rejects.toThrow('500 of 1000 records are done, and it has failed');
   expect(await cluster.select((db) => db.files.count())).toBe(0);
   await cluster.pass(100_000);
   expect(cluster.reported).toEqual(
-    Array(2).fill(expect.stringContaining('change of rows, at the key "1700": no')),
+    Array(4).fill(expect.stringContaining('change of rows, at the key "1700": no')),
   );
 });
 

@@ -38,7 +38,7 @@ export interface MigrationProgress {
 }
 
 export interface MigrationFailure {
-  readonly kind: 'error' | 'crash' | 'full';
+  readonly kind: 'error' | 'loop' | 'crash' | 'full';
   readonly key: string;
   /** The digest of the source text of the migration, and how often that has failed in a row. */
   readonly code: number;
@@ -47,6 +47,7 @@ export interface MigrationFailure {
 
 const failureTexts: Record<MigrationFailure['kind'], string> = {
   error: 'it has failed: see onError of the leader',
+  loop: 'it has run for too long: see onError of the leader',
   crash: 'it has crashed its leaders: see onError of the leader',
   full: 'the store has no room for it: raise maxStateBytes, or delete other records',
 };

@@ -90,7 +90,7 @@ export function migrateBatch(
         else table.set(key, record);
       });
     } catch (cause) {
-      return fail(isCrash(cause, name) ? 'crash' : 'error', key, cause);
+      return fail(kindOf(cause, name), key, cause);
     }
     records += 1;
   }
@@ -146,9 +146,9 @@ function digestOfText(text: string): number {
   return digestOf(toBytes(keyOfText(text)));
 }
 
-function isCrash(error: unknown, name: string): boolean {
-  if (!(error instanceof AppError) || error.code !== codes.aborted) return false;
-  return error.message !== tooLongError(name).message;
+function kindOf(error: unknown, name: string): MigrationFailure['kind'] {
+  if (!(error instanceof AppError) || error.code !== codes.aborted) return 'error';
+  return error.message === tooLongError(name).message ? 'loop' : 'crash';
 }
 
 /** They are free again after the batch. */

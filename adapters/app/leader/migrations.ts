@@ -16,7 +16,7 @@ import { announcedBytes, migrateBatch, recordsPerBatch } from './migration-batch
 import { rankByMigrations } from './rank.js';
 
 /** The pause doubles with each failure. */
-const pauseMs = { shortest: 1000, first: 60_000, longest: 3_600_000 };
+const pauseMs = { shortest: 1000, afterError: 10_000, first: 60_000, longest: 3_600_000 };
 /** In a full store, it also ends when this part of the budget has become free. */
 const freedShare = 0.01;
 const batchMs = 40;
@@ -101,7 +101,8 @@ class Migrator<S> {
   private pause({ kind, count }: MigrationFailure): Observable<unknown> {
     const { state } = this.runtime;
     const { scheduler, tracker } = this.node;
-    const end$ = timer(Math.min(pauseMs.first * 2 ** (count - 1), pauseMs.longest), scheduler);
+    const firstMs = kind === 'error' ? pauseMs.afterError : pauseMs.first;
+    const end$ = timer(Math.min(firstMs * 2 ** (count - 1), pauseMs.longest), scheduler);
     if (kind !== 'full') return end$;
     const bytes = state.bytes - announcedBytes(new Reader(state));
     const freed$ = timer(pauseMs.shortest, scheduler).pipe(
