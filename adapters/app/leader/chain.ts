@@ -7,7 +7,7 @@
  */
 import type { SchedulerLike } from 'rxjs';
 import type { Receiver } from '../../clock/virtual-time.js';
-import { NotLeader, OutcomeUnknown } from '../../errors.js';
+import { CommandTooLarge, NotLeader, OutcomeUnknown } from '../../errors.js';
 import { answerOf } from '../../key-value/transactions/encoding.js';
 import type { Runtime } from '../runtime.js';
 import { slowMs } from '../runtime.js';
@@ -126,7 +126,7 @@ export class Chain {
   private runSlice(): void {
     const { leader } = this;
     if (leader.term() === null) {
-      for (const job of this.jobs.splice(0)) this.fail(job, new NotLeader(null));
+      for (const job of this.jobs.splice(0)) this.lose(job, new NotLeader(null));
       return this.resume();
     }
     if (this.branch?.isEmpty) this.branch = null;
@@ -194,7 +194,7 @@ export class Chain {
       },
       reject: (error) => {
         onEnd(false);
-        for (const { job } of group) this.fail(job, error);
+        for (const { job } of group) this.lose(job, error);
       },
     });
   }
@@ -203,12 +203,16 @@ export class Chain {
     if (error instanceof Unannounced) {
       return this.announcements.request(error.works, {
         resolve: () => this.enqueue(job),
-        reject: (cause) => this.fail(job, cause),
+        reject: (cause) => this.lose(job, cause),
       });
     }
-    // After an unknown outcome, the sender marks its repetition, and the next leader announces it.
-    const isDeposed = job.wasSlow && this.leader.term() === null;
-    job.receiver.reject(isDeposed ? new OutcomeUnknown('slow code has deposed the leader') : error);
+    job.receiver.reject(error);
+  }
+
+  /** After an unknown outcome, the sender marks its repetition, so the next leader announces it. */
+  private lose({ receiver, wasSlow }: Job, error: unknown): void {
+    const isDeposed = wasSlow && !(error instanceof CommandTooLarge);
+    receiver.reject(isDeposed ? new OutcomeUnknown('slow code has deposed the leader') : error);
   }
 }
 
