@@ -86,12 +86,12 @@ export class Chain {
   }
 
   /**
-   * For a job: the first of these works, as many as fit into a slice and a transaction. The job
+   * For a job: the first of these works, as many as fit into the time and a transaction. The job
    * must not catch what this throws: it runs again when its first work is announced.
    */
-  *admit<W extends Work>(draft: Draft, works: readonly W[]): Generator<W, void> {
+  *admit<W extends Work>(draft: Draft, works: readonly W[], ms = sliceMs): Generator<W, void> {
     const { attempts, announcements, leader } = this;
-    const end = leader.scheduler.now() + sliceMs;
+    const end = leader.scheduler.now() + ms;
     for (const work of works) {
       if (attempts.isSuspect(work) && announcements.lostAttempts(work) === undefined) {
         if (work !== works[0]) return;

@@ -17,19 +17,20 @@ import { AppError, codes } from '../errors.js';
 import { tooLongError } from '../runtime.js';
 import { synchronous } from '../schema.js';
 import { plainValues } from '../users.js';
-import type { Work } from './announcements.js';
 import type { Chain } from './chain.js';
 import type { Draft } from './draft.js';
 
 /** `chain.admit` also ends a batch by its size and time. */
 export const recordsPerBatch = 250;
 
+/** With less, a slow migration would spend most of its time on commits. */
+const batchMs = 40;
+
 /** Fewer records say too little about the growth of their table. */
 const minSample = 50;
 
 export interface BatchOptions {
   readonly maxRecords: number;
-  readonly isLate: () => boolean;
   readonly isAnnounced: boolean;
   /** This leader has paused since the last failure. */
   readonly hasPaused: boolean;
@@ -43,7 +44,7 @@ export function migrateBatch(
   chain: Chain,
   draft: Draft,
   layout: TableLayout,
-  { maxRecords, isLate, isAnnounced, hasPaused }: BatchOptions,
+  { maxRecords, isAnnounced, hasPaused }: BatchOptions,
 ): BatchResult {
   const progressKey = ownKeys.migrations + layout.name;
   const store = (progress: MigrationProgress): void =>
@@ -80,7 +81,7 @@ export function migrateBatch(
     return { id, name, isRepeated: isAnnounced, key };
   });
   let records = 0;
-  for (const work of admitted(chain, draft, works, isLate)) {
+  for (const work of chain.admit(draft, works, batchMs)) {
     const { key } = work;
     try {
       chain.attempt(work, () => {
@@ -108,26 +109,6 @@ export function migrateBatch(
   }
   store({ names: [...names.slice(0, place), own], next: keys[records] ?? null });
   return { records };
-}
-
-/** Several slices, or a slow migration would spend most of its time on commits. */
-function* admitted<W extends Work>(
-  chain: Chain,
-  draft: Draft,
-  works: readonly W[],
-  isLate: () => boolean,
-): Generator<W, void> {
-  let done = 0;
-  for (let before = -1; done > before;) {
-    before = done;
-    // Begin with work that was admitted, because `admit` ends the job if it refuses the first.
-    for (const work of chain.admit(draft, works.slice(Math.max(done - 1, 0)))) {
-      if (work !== works[done]) continue;
-      yield work;
-      done += 1;
-      if (isLate()) return;
-    }
-  }
 }
 
 /** Only the last migration leads to the shape of the schema. */

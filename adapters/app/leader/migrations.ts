@@ -19,7 +19,6 @@ import { rankByMigrations } from './rank.js';
 const pauseMs = { shortest: 1000, afterError: 10_000, first: 60_000, longest: 3_600_000 };
 /** In a full store, it also ends when this part of the budget has become free. */
 const freedShare = 0.01;
-const batchMs = 40;
 const progressMs = 10_000;
 
 export function migrateTables<S>(
@@ -73,8 +72,7 @@ class Migrator<S> {
     const { scheduler } = this.node;
     const begin = scheduler.now();
     const { maxRecords, hasPaused } = this;
-    const isLate = (): boolean => scheduler.now() - begin >= batchMs;
-    const options = { maxRecords, isLate, hasPaused, isAnnounced: this.suspects > 0 };
+    const options = { maxRecords, hasPaused, isAnnounced: this.suspects > 0 };
     const result = migrateBatch(this.chain, draft, this.table, options);
     // Each further slow record would depose a leader.
     if (scheduler.now() - begin >= slowMs) this.suspects = Infinity;
