@@ -89,6 +89,7 @@ const { command, query, app } = defineApp({
 const board = app({
   post: command(z.unknown(), ({ db, user }, post) => db.posts.set(user, post)),
   all: query(({ db }) => ({ byUser: Object.fromEntries(db.posts.entries()) })),
+  echo: query(z.unknown(), (_, input) => input),
   initials: query(({ db }) => db.posts.keys().map((key) => key[0])),
 });
 
@@ -103,4 +104,26 @@ it('keeps a query alive, whatever other users store', async () => {
   const { all, initials } = cluster.connect('ann').query;
   expect(Object.entries((await cluster.settle(firstValueFrom(all()))).byUser)).toEqual(posts);
   expect(await cluster.settle(firstValueFrom(initials()))).toEqual(['_', 't', '\ud83c']);
+});
+
+it("refuses a page's input that JSON would change, with its path", async () => {
+  const cluster = new SteppedCluster(board);
+  const page = cluster.connect('ann');
+  for (const [kind, value] of lossy) {
+    for (const ask of [
+      page.command.post,
+      (input: unknown) => firstValueFrom(page.query.echo(input)),
+    ]) {
+      const asked = cluster.settle<unknown>(ask([value]));
+      await expect(asked).rejects.toMatchObject({ code: 'rxraft/invalid', outcome: 'notApplied' });
+      await expect(asked).rejects.toThrow(`the input is not JSON: input.0 is ${kind}.`);
+    }
+  }
+});
+
+it('takes instances, methods and events from a page', async () => {
+  const cluster = new SteppedCluster(board);
+  const input = [new Point(), { y: 2, save: () => null }, new URL('a:b'), new Event('click')];
+  const echo = firstValueFrom(cluster.connect('ann').query.echo(input));
+  expect(await cluster.settle(echo)).toEqual(JSON.parse(JSON.stringify(input)));
 });

@@ -10,6 +10,7 @@ import { indexedDbTarget } from './indexed-db.js';
 import { largeTarget } from './large.js';
 import { messagesTarget } from './messages.js';
 import { numbersTarget } from './numbers.js';
+import { pagesTarget } from './pages.js';
 import { snapshotsTarget, statesTarget, transfersTarget } from './snapshots.js';
 import { storeTarget } from './store.js';
 
@@ -18,5 +19,5 @@ export const targets = [
   ...[messagesTarget, handshakeTarget, snapshotsTarget, statesTarget],
   ...[requestsTarget, answersTarget, batchesTarget, largeTarget],
   ...[numbersTarget, transfersTarget, storeTarget, indexedDbTarget, backupsTarget],
-  ...[commandLineTarget, urlsTarget, httpTarget, channelTarget],
+  ...[commandLineTarget, urlsTarget, httpTarget, channelTarget, pagesTarget],
 ] as unknown as readonly FuzzTarget<unknown>[];

@@ -1,0 +1,215 @@
+/** The frames of a page, on a new node for each input, while another user has a live query. */
+import { z } from 'zod';
+import type { ClientFrame, ServerFrame } from '../../../adapters/app/frames.js';
+import { defineApp, Refused, table } from '../../../adapters/app/index.js';
+import type { Random } from '../../../adapters/testing/simulation/faults.js';
+import { AttachedApp } from '../attached-app.js';
+import { texts } from '../dictionary.js';
+import { mutateBytes, mutateValue } from '../mutate.js';
+import type { FuzzTarget, Outcome } from '../target.js';
+import { Violation } from '../target.js';
+
+const Post = z.object({ key: z.string().max(300), body: z.json() });
+const { command, query, app } = defineApp({
+  user: z.string(),
+  tables: { posts: table(Post, { indexes: { byKey: ['key'] } }), counts: table(z.number()) },
+});
+const board = app({
+  add: command(({ db }) => {
+    db.counts.set('all', (db.counts.get('all') ?? 0) + 1);
+    return db.counts.get('all');
+  }),
+  post: command(Post, ({ db }, post) => db.posts.set(post.key, post)),
+  refuse: command(z.string().max(300), (_, text) => {
+    throw new Refused('no', text[0], { [text]: text[0] });
+  }),
+  hidden: command.internal(unreachable),
+  secrets: query.internal(unreachable),
+  search: query(z.string(), ({ db }, prefix) => db.posts.byKey().range({ prefix }).keys()),
+  all: query(({ db }) => ({
+    count: db.counts.get('all'),
+    posts: Object.fromEntries(db.posts.entries()),
+    initials: db.posts.keys().map((key) => [key[0], db.posts.get(key.slice(0, 1))?.key]),
+  })),
+});
+
+function unreachable(): never {
+  throw new Violation('a page has reached an internal procedure');
+}
+
+const userLimits = {
+  connections: 2,
+  frameBytes: 32 << 10,
+  framesPerSecond: 10,
+  subscriptions: 3,
+  pendingCommands: 4,
+};
+
+/** `Required` makes the compiler ask for each new field of a frame. */
+function validFrame(random: Random, id: number): Required<ClientFrame> {
+  const text = random.pick(texts);
+  const body = random.chance(0.1) ? '🎉'.repeat(random.below(9000)) : { [`${text}`]: [1, text] };
+  const other = random.below(id + 1);
+  switch (random.below(10)) {
+    case 0:
+      return { id, type: 'hello', page: 'page', attempt: other };
+    case 1:
+      return { id, type: 'ping' };
+    case 2:
+      return { id: other, type: 'unsubscribe' };
+    case 3:
+    case 4:
+      return { id, type: 'subscribe', name: random.pick(queries) ?? '', input: text };
+    default: {
+      const name = random.pick(commands) ?? '';
+      const input = name === 'post' ? { key: random.pick(texts), body } : text;
+      const lane = { requestId: `lane-${other}`, sequence: random.below(3) };
+      const order = { oldest: other, seen: random.below(50_000), again: random.chance(0.3) };
+      return { id, type: 'command', name, input, ...lane, ...order };
+    }
+  }
+}
+
+const queries = ['all', 'all', 'search', 'secrets'];
+const commands = ['add', 'add', 'post', 'post', 'refuse', 'hidden', '$cancel', '$disconnect'];
+const optionalFields = ['requestId', 'sequence', 'oldest', 'seen', 'again'];
+const kinds = ['binary', 'ping', 'pong', 'raw', 'wait', 'connect'] as const;
+
+interface Step {
+  /** `raw`: bytes below the WebSocket protocol. `connect`: the user opens another connection. */
+  readonly kind: 'text' | (typeof kinds)[number];
+  readonly bytes: Buffer;
+}
+
+function stepOf(random: Random, id: number): Step {
+  const kind = random.chance(0.85) ? 'text' : (random.pick(kinds) ?? 'text');
+  const fields = Object.entries(validFrame(random, id)).filter(
+    ([field]) => !optionalFields.includes(field) || random.chance(0.7),
+  );
+  const valid = kind === 'pong' ? id << 12 : Object.fromEntries(fields);
+  const frame = random.chance(0.4) ? mutateValue(random, valid) : valid;
+  // A bigint marks the place for JSON that `stringify` can't write.
+  const depth = random.pick([62, 63, 64, 65, 8000]) ?? 0;
+  const text = JSON.stringify(frame ?? null, (_, each: unknown) =>
+    typeof each === 'bigint' || each === Infinity ? '?' : each,
+  ).replace('"?"', random.chance(0.5) ? '1e400' : '['.repeat(depth) + ']'.repeat(depth));
+  const bytes = Buffer.from(text);
+  const isMutated = kind !== 'text' || random.chance(0.05);
+  return {
+    kind,
+    bytes: isMutated && kind !== 'pong' ? Buffer.from(mutateBytes(random, bytes)) : bytes,
+  };
+}
+
+const Command = z.object({ type: z.literal('command'), id: z.number().or(z.string().max(128)) });
+
+/** The id of a frame that must get an answer. */
+function commandIdOf(bytes: Buffer): unknown {
+  try {
+    return Command.parse(JSON.parse(String(bytes))).id;
+  } catch {
+    return undefined;
+  }
+}
+
+type Node = AttachedApp<typeof board>;
+
+/** A connection that expects an answer to each command, unless it ends or is garbled. */
+class Page {
+  private readonly messages: string[] = [];
+  private readonly commandIds: unknown[] = [];
+  private isGarbled = false;
+
+  constructor(readonly link: Awaited<ReturnType<Node['open']>>) {
+    const parts: string[] = [];
+    link.socket.on('message', (data: Buffer) => {
+      const text = String(data);
+      parts.push(text.replace(/^[+=]/, ''));
+      if (!text.startsWith('+')) this.messages.push(parts.splice(0).join(''));
+    });
+  }
+
+  /** Throws if the node has sent anything but JSON. */
+  get frames(): ServerFrame[] {
+    return this.messages.map((text) => JSON.parse(text) as ServerFrame);
+  }
+
+  get isIntact(): boolean {
+    return !this.isGarbled && this.link.socket.readyState === this.link.socket.OPEN;
+  }
+
+  get isAnswered(): boolean {
+    const ids = this.frames
+      .filter(({ type }) => type === 'result' || type === 'error')
+      .map(({ id }) => id);
+    const count = (all: unknown[], id: unknown): number => all.filter((each) => each === id).length;
+    return this.commandIds.every(
+      (id) => id === undefined || count(ids, id) >= count(this.commandIds, id),
+    );
+  }
+
+  send({ kind, bytes }: Step): void {
+    const { socket, stream } = this.link;
+    if (socket.readyState !== socket.OPEN) return;
+    if (kind === 'ping' || kind === 'pong') return socket[kind](bytes.subarray(0, 125));
+    this.isGarbled ||= kind === 'raw';
+    this.commandIds.push(commandIdOf(bytes));
+    if (kind === 'raw') stream.write(bytes);
+    else socket.send(bytes, { binary: kind === 'binary' });
+  }
+}
+
+async function play(node: Node, steps: readonly Step[], faults: unknown[]): Promise<Outcome> {
+  const witness = node.connect('bob');
+  let shown: number | undefined;
+  witness.query.all().subscribe({
+    next: ({ count }) => (shown = count),
+    error: (error: unknown) => faults.push(error),
+  });
+  const pages = [new Page(await node.open('ann'))];
+  for (const step of steps) {
+    if (step.kind === 'wait') await node.step();
+    else if (step.kind === 'connect') pages.push(new Page(await node.open('ann')));
+    else pages.at(-1)?.send(step);
+  }
+  await node.step();
+  await node.until('an answer', () => pages.every((page) => !page.isIntact || page.isAnswered));
+  const isIntact = pages.every((page) => page.isIntact);
+  const frames = pages.flatMap((page) => page.frames);
+  const count = (await node.settle('the result of another user', witness.command.add())) ?? 0;
+  for (const { link } of pages) link.socket.terminate();
+  await node.settle('the result on a new page', node.connect('ann').command.add());
+  if (faults.length > 0) throw faults[0];
+  if ((shown ?? 0) < count) throw new Violation('the query of another user is stale');
+  const added = new Set(frames.flatMap((each) => (each.type === 'result' && each.value) || []));
+  if (isIntact ? count - 1 !== added.size : count <= added.size) {
+    throw new Violation(`${count - 1} commands were applied, and ${added.size} acknowledged`);
+  }
+  const codes = frames.flatMap((frame) => (frame.type === 'error' ? frame.error.code : []));
+  if (codes.includes('rxraft/internal')) throw new Violation('the node has thrown');
+  if (Object.keys(Object.prototype).length > 0) throw new Violation('a prototype is polluted');
+  return frames.some(({ type }) => type === 'result') ? 'accepted' : 'refused';
+}
+
+export const pagesTarget: FuzzTarget<readonly Step[]> = {
+  name: 'frames of pages',
+  weight: 1,
+  generate(random) {
+    const steps = Array.from({ length: random.between(1, 24) }, (_, id) => stepOf(random, id));
+    return [...steps, ...steps.filter(() => random.chance(0.15))];
+  },
+  async run(steps) {
+    const faults: unknown[] = [];
+    const node = new AttachedApp(board, { userLimits, onError: (error) => faults.push(error) });
+    try {
+      return await play(node, steps, faults);
+    } finally {
+      await node.settle('the end of the node', node.stop());
+    }
+  },
+  smaller: (steps) => steps.map((_, left) => steps.filter((__, at) => at !== left)),
+  show: (steps) =>
+    steps
+      .map(({ kind, bytes }) => `${kind} ${JSON.stringify(String(bytes).slice(0, 300))}`)
+      .join('\n'),
+};
