@@ -33,7 +33,7 @@ export function isSchema(value: unknown): value is Schema {
   return typeof (value as Partial<Schema> | null)?.['~standard']?.validate === 'function';
 }
 
-/** Returns the output of the schema. Throws its exception, or what `toError` makes of its issues. */
+/** Returns the schema's output. Throws its exception, or what `toError` makes of its issues. */
 export function parse(
   schema: Schema,
   value: unknown,
@@ -66,7 +66,7 @@ function firstIssues(all: readonly StandardSchemaV1.Issue[]): InputIssue[] {
   return issues;
 }
 
-/** zod turns an exception of a refinement into a rejected promise. Its `parse` throws it at once. */
+/** zod turns an exception of a refinement into a rejected promise. Its `parse` throws it. */
 function causeOfPromise(
   schema: Schema & { parse?(value: unknown): unknown },
   value: unknown,
@@ -75,7 +75,7 @@ function causeOfPromise(
   const error = asyncError('a schema');
   Promise.resolve(promise).catch((cause: unknown) => {
     error.cause = cause;
-    error.stack += `\nCaused by: ${errorMessage(cause)}`;
+    error.stack = `${error.stack ?? ''}\nCaused by: ${errorMessage(cause)}`;
   });
   try {
     if (schema['~standard'].vendor === 'zod') schema.parse?.(value);

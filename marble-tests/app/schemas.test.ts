@@ -72,7 +72,7 @@ describe('an error', () => {
     expect(error.toJSON()).toStrictEqual({ code: 'a', message: 'a', outcome: 'notApplied' });
   });
 
-  it.each([1n, Object.create(null), 'x'.repeat(9000)])(
+  it.each<unknown>([1n, Object.create(null), 'x'.repeat(9000)])(
     'is short JSON with odd fields, %#',
     (odd) => {
       const error = Object.assign(new AppError('', ''), { code: odd, message: odd, outcome: odd });

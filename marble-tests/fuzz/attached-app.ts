@@ -1,7 +1,6 @@
 /** One node of an app behind `attach` and `ws`, on streams in memory and in virtual time. */
 import { once } from 'node:events';
 import { createServer } from 'node:http';
-import type { Socket } from 'node:net';
 import { Duplex } from 'node:stream';
 import { setImmediate } from 'node:timers/promises';
 import { VirtualTimeScheduler } from 'rxjs';
@@ -33,7 +32,7 @@ export class AttachedApp<A extends App> extends AppCluster<A> {
     const accepted: Duplex = writingTo(() => stream);
     this.server.emit('connection', accepted);
     const socket = new WebSocket(`ws://memory.invalid/live?${user}`, {
-      createConnection: () => stream as Socket,
+      createConnection: () => stream as never,
       // A random mask would make a run after raw bytes depend on more than its seed.
       generateMask: (mask) => void mask.fill(0),
     });

@@ -53,9 +53,9 @@ export function changesOf<S>(sessions: Sessions<S>, name: string): Observable<Ch
         after: decodeRow(table, value),
         revision: state.revision,
       })),
-      takeUntil(ended$),
       buffer(node.tracker.applied$),
       filter(({ length }) => length > 0),
+      takeUntil(ended$),
     );
     const fault$ = defer(() => {
       const { fault } = node.tracker;
