@@ -1,4 +1,5 @@
 /** The frames of a page, on a new node for each input, while another user has a live query. */
+import { vi } from 'vitest';
 import { z } from 'zod';
 import type { ClientFrame, ServerFrame } from '../../../adapters/app/frames.js';
 import { defineApp, Refused, table } from '../../../adapters/app/index.js';
@@ -200,10 +201,12 @@ export const pagesTarget: FuzzTarget<readonly Step[]> = {
   },
   async run(steps) {
     const faults: unknown[] = [];
+    const warn = vi.spyOn(console, 'warn').mockReturnValue();
     const node = new AttachedApp(board, { userLimits, onError: (error) => faults.push(error) });
     try {
       return await play(node, steps, faults);
     } finally {
+      warn.mockRestore();
       await node.settle('the end of the node', node.stop());
     }
   },
