@@ -43,7 +43,7 @@ const userLimits = {
   frameBytes: 32 << 10,
   framesPerSecond: 10,
   subscriptions: 3,
-  pendingCommands: 4,
+  pendingCommands: 8,
 };
 
 /** `Required` makes the compiler ask for each new field of a frame. */
@@ -102,15 +102,26 @@ function stepOf(random: Random, id: number): Step {
   };
 }
 
-const Command = z.object({ type: z.literal('command'), id: z.number().or(z.string().max(128)) });
+const Command = z.looseObject({
+  type: z.literal('command'),
+  id: z.number().or(z.string().max(128)),
+});
 
-/** The id of a frame that must get an answer. */
-function commandIdOf(bytes: Buffer): unknown {
+/** A frame that must get an answer, or none. */
+function commandsIn(bytes: Buffer): z.infer<typeof Command>[] {
   try {
-    return Command.parse(JSON.parse(String(bytes))).id;
+    return [Command.parse(JSON.parse(String(bytes)))];
   } catch {
-    return undefined;
+    return [];
   }
+}
+
+function withId<T extends { id: unknown }>(frames: readonly T[], id: unknown): T[] {
+  return frames.filter((frame) => frame.id === id);
+}
+
+function resultsIn(frames: readonly ServerFrame[]): Set<unknown> {
+  return new Set(frames.flatMap((frame) => (frame.type === 'result' && frame.value) || []));
 }
 
 type Node = AttachedApp<typeof board>;
@@ -118,7 +129,7 @@ type Node = AttachedApp<typeof board>;
 /** A connection that expects an answer to each command, unless it ends or is garbled. */
 class Page {
   private readonly messages: string[] = [];
-  private readonly commandIds: unknown[] = [];
+  private readonly commands: z.infer<typeof Command>[] = [];
   private isGarbled = false;
 
   constructor(readonly link: Awaited<ReturnType<Node['open']>>) {
@@ -140,13 +151,23 @@ class Page {
   }
 
   get isAnswered(): boolean {
-    const ids = this.frames
-      .filter(({ type }) => type === 'result' || type === 'error')
-      .map(({ id }) => id);
-    const count = (all: unknown[], id: unknown): number => all.filter((each) => each === id).length;
-    return this.commandIds.every(
-      (id) => id === undefined || count(ids, id) >= count(this.commandIds, id),
+    const answers = this.frames.filter(({ type }) => type === 'result' || type === 'error');
+    return this.commands.every(
+      ({ id }) => withId(answers, id).length >= withId(this.commands, id).length,
     );
+  }
+
+  /** Each run of `add` has another result, and no other command has one. */
+  get hasRunTwice(): boolean {
+    const { frames, commands } = this;
+    return commands.some(({ id }) => {
+      const requests = withId(commands, id).map(({ requestId, sequence }, at) =>
+        typeof requestId === 'string' && typeof sequence === 'number'
+          ? `${sequence} ${requestId}`
+          : at,
+      );
+      return resultsIn(withId(frames, id)).size > new Set(requests).size;
+    });
   }
 
   send({ kind, bytes }: Step): void {
@@ -154,7 +175,7 @@ class Page {
     if (socket.readyState !== socket.OPEN) return;
     if (kind === 'ping' || kind === 'pong') return socket[kind](bytes.subarray(0, 125));
     this.isGarbled ||= kind === 'raw';
-    this.commandIds.push(commandIdOf(bytes));
+    this.commands.push(...commandsIn(bytes));
     if (kind === 'raw') stream.write(bytes);
     else socket.send(bytes, { binary: kind === 'binary' });
   }
@@ -182,10 +203,11 @@ async function play(node: Node, steps: readonly Step[], faults: unknown[]): Prom
   await node.settle('the result on a new page', node.connect('ann').command.add());
   if (faults.length > 0) throw faults[0];
   if ((shown ?? 0) < count) throw new Violation('the query of another user is stale');
-  const added = new Set(frames.flatMap((each) => (each.type === 'result' && each.value) || []));
+  const added = resultsIn(frames);
   if (isIntact ? count - 1 !== added.size : count <= added.size) {
     throw new Violation(`${count - 1} commands were applied, and ${added.size} acknowledged`);
   }
+  if (pages.some((page) => page.hasRunTwice)) throw new Violation('a repetition has run again');
   const codes = frames.flatMap((frame) => (frame.type === 'error' ? frame.error.code : []));
   if (codes.includes('rxraft/internal')) throw new Violation('the node has thrown');
   if (Object.keys(Object.prototype).length > 0) throw new Violation('a prototype is polluted');
@@ -197,17 +219,19 @@ export const pagesTarget: FuzzTarget<readonly Step[]> = {
   weight: 1,
   generate(random) {
     const steps = Array.from({ length: random.between(1, 24) }, (_, id) => stepOf(random, id));
-    return [...steps, ...steps.filter(() => random.chance(0.15))];
+    return [...steps, ...steps.filter(() => random.chance(0.3))];
   },
   async run(steps) {
     const faults: unknown[] = [];
+    // The timeouts of closing sockets would keep the nodes of many inputs in memory.
+    vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
     const warn = vi.spyOn(console, 'warn').mockReturnValue();
     const node = new AttachedApp(board, { userLimits, onError: (error) => faults.push(error) });
     try {
       return await play(node, steps, faults);
     } finally {
       warn.mockRestore();
-      await node.settle('the end of the node', node.stop());
+      await node.settle('the end of the node', node.stop()).finally(() => vi.useRealTimers());
     }
   },
   smaller: (steps) => steps.map((_, left) => steps.filter((__, at) => at !== left)),
