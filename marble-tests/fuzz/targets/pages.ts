@@ -225,12 +225,13 @@ export const pagesTarget: FuzzTarget<readonly Step[]> = {
     const faults: unknown[] = [];
     // The timeouts of closing sockets would keep the nodes of many inputs in memory.
     vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
-    const warn = vi.spyOn(console, 'warn').mockReturnValue();
+    const { warn } = console;
+    console.warn = () => undefined;
     const node = new AttachedApp(board, { userLimits, onError: (error) => faults.push(error) });
     try {
       return await play(node, steps, faults);
     } finally {
-      warn.mockRestore();
+      console.warn = warn;
       await node.settle('the end of the node', node.stop()).finally(() => vi.useRealTimers());
     }
   },
