@@ -25,6 +25,7 @@ async function contained(
 ): Promise<void> {
   const { terms, runs, warnings, errors } = cluster.workload;
   const before = { leaders: terms.size, runs: runs.length };
+  cluster.workload.hasOnlyBadCode = true;
   await inject();
   const reports = kind === 'slow' ? warnings : errors;
   await cluster.until(`a report names ${name}`, () => reports.some((text) => text.includes(name)));

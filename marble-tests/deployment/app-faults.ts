@@ -32,6 +32,7 @@ export async function succeeds(
   let pending = count;
   const call = async (): Promise<void> => {
     const outcome = await cluster.workload.send(page, (id) => send(page.api.command, id));
+    if (outcome instanceof AppError && cluster.workload.isExcused(outcome.message)) return call();
     cluster.hold(!(outcome instanceof AppError), `a command fails: ${JSON.stringify(outcome)}`);
     pending -= 1;
   };
@@ -99,9 +100,9 @@ async function slowNode(cluster: AppCluster): Promise<void> {
   sockets.bytesPerMs = (from, to) => {
     if ((isUp ? from : to) !== member.process) return Infinity;
     writes += 1;
-    return 2;
+    return 5;
   };
-  await cluster.wait(5000);
+  await cluster.wait(3000);
   await cluster.applied(10, cluster.others(member));
   cluster.hold(writes > 0, 'no link is slow');
 }
@@ -109,10 +110,11 @@ async function slowNode(cluster: AppCluster): Promise<void> {
 /** More commands wait than a node takes at once, and the next login is slow. */
 async function goOffline(cluster: AppCluster): Promise<void> {
   const { sockets, client, workload, random } = cluster;
-  const { reconnects } = workload;
   sockets.isCut = (from, to) => from === client || to === client;
   await succeeds(cluster, transfer(0, 0), 300, async () => {
-    await cluster.until('a page leaves its node', () => workload.reconnects > reconnects);
+    await cluster.until('the pages leave their nodes', () =>
+      workload.pages.every((page) => workload.offline.has(page)),
+    );
     workload.authenticateMs = random.oneOf(0, 6000);
     cluster.heal();
   });
@@ -123,15 +125,29 @@ async function goOffline(cluster: AppCluster): Promise<void> {
 async function delayCommands(cluster: AppCluster): Promise<void> {
   const { sockets, client, workload, random } = cluster;
   const { givenUp } = workload;
-  for (const member of [...cluster.shuffled(), ...cluster.shuffled()]) {
+  for (let round = 0; round < 4 || workload.givenUp === givenUp; round += 1) {
+    const member = cluster.any();
+    cluster.hold(round < 100, 'no command is given up');
+    await cluster.until('the pages are live', () => workload.offline.size === 0);
     sockets.isCut = (from, to) => from === member.process && to !== client;
     await cluster.wait(random.between(300, 1200));
     if (client) sockets.reset(client);
     await cluster.wait(random.between(300, 1200));
     await cluster.recover();
   }
-  sockets.isCut = (_, to) => to === client;
-  await cluster.until('a command is given up', () => workload.givenUp > givenUp);
+}
+
+/** Each leader is cut off while it announces or runs the work that the last one has left. */
+async function flap(cluster: AppCluster): Promise<void> {
+  const { random, sockets, files } = cluster;
+  for (let count = 0; count < 5; count += 1) {
+    const leader = await cluster.elected();
+    cluster.heal();
+    await cluster.wait(random.next() * 6 * (sockets.maxLatencyMs + files.maxCallMs));
+    cluster.partition([leader], cluster.others(leader));
+    sockets.reset(leader.process);
+    await cluster.until('another node leads', () => (cluster.leader ?? leader) !== leader);
+  }
 }
 
 /** The old and the new program lead in turn. The cluster stays mixed. */
@@ -168,6 +184,7 @@ export const networkFaults = {
   'a slow link to the pages': (cluster: AppCluster) => slowPages(cluster, 'down'),
   'a slow link of a node': slowNode,
   'pages that are offline': goOffline,
+  'short terms': flap,
   'delayed commands': delayCommands,
 };
 

@@ -1,5 +1,8 @@
 /** The rules for commands and timers, which the simulator and the chaos test check alike. */
 
+/** A timer loses its place, and waits at least this long, if two leaders are lost during it. */
+const postponedMs = 60_000;
+
 /** Returns the ids for the calls of a new client, in the order in which it sends them. */
 export function callIds(name: string): () => string {
   const client = `${name}-${crypto.randomUUID().slice(0, 8)}`;
@@ -11,6 +14,8 @@ export function callIds(name: string): () => string {
 export class Ledger {
   /** When each pending timer is due, in the order in which they were scheduled. */
   readonly timers = new Map<string, number>();
+  /** For each timer: a later one that has fired before it. */
+  private readonly overtakers = new Map<string, string>();
   private readonly fates = new Map<string, string>();
   /** The number of the last applied call of each client. */
   private readonly numbers = new Map<string, number>();
@@ -38,9 +43,14 @@ export class Ledger {
   onFired(id: string, now: number): void {
     const at = this.timers.get(id);
     if (at === undefined) return this.hold(false, `the timer ${id} fires, but is not pending`);
-    const [first] = [...this.timers].reduce((a, b) => (b[1] < a[1] ? b : a));
+    const overtaker = now < at + postponedMs ? this.overtakers.get(id) : undefined;
     this.hold(now >= at, `the timer ${id} fires early`);
-    this.hold(first === id, `the timer ${id} fires before ${first}`);
+    this.hold(overtaker === undefined, `the timer ${overtaker} fires before ${id}`);
+    let isOlder = true;
+    for (const [other, otherAt] of this.timers) {
+      isOlder &&= other !== id;
+      if (otherAt < at || (otherAt === at && isOlder)) this.overtakers.set(other, id);
+    }
     this.timers.delete(id);
   }
 

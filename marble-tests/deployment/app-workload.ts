@@ -49,14 +49,15 @@ export class AppWorkload implements Workload {
   writes = 0;
   /** Commands that their callers gave up, with the outcome `unknown`. */
   givenUp = 0;
-  /** Lost connections of all pages. */
-  reconnects = 0;
+  /** The pages that are not live. */
+  readonly offline = new Set<Caller>();
+  /** False: other faults may take two leaders while sound code is announced. */
+  hasOnlyBadCode = false;
   authenticateMs = 0;
   /** Of the nodes that start from now on. */
   migrations: Readonly<Record<string, Behavior>> = {};
   /** The pages with a long timeout. */
   pages: readonly Caller[] = [];
-  readonly nodes = new Map<Process, AppNode<Seats>>();
   /** The terms that had a leader. */
   readonly terms = new Set<number>();
   /** The id of each run of slow, looping or crashing code. */
@@ -116,7 +117,6 @@ export class AppWorkload implements Workload {
         options.onWarning?.(text);
       },
     });
-    this.nodes.set(current, node);
     const server = createServer();
     server.listen(pagePort, hostOf(node.address), () => undefined);
     node.attach(server, {
@@ -130,6 +130,7 @@ export class AppWorkload implements Workload {
   /** Two of the pages have the same user. The last one gives its commands up early. */
   connect(addresses: readonly string[]): User {
     this.pages = [];
+    this.offline.clear();
     const pages = ['ann', 'ann', 'bob'].map((user, first) => {
       const urls = [...addresses.slice(first), ...addresses.slice(0, first)].map(
         (address) => `ws://${hostOf(address)}:${pagePort}/live?${user}`,
@@ -140,7 +141,8 @@ export class AppWorkload implements Workload {
       const caller = this.callerOf(api, user, isPatient);
       if (isPatient) this.pages = [...this.pages, caller];
       api.status$.subscribe((status) => {
-        if (status.type === 'reconnecting') this.reconnects += 1;
+        if (status.type === 'live') this.offline.delete(caller);
+        else this.offline.add(caller);
         this.cluster.note(`page ${first} ${JSON.stringify(status)}`);
       });
       return this.userOf(caller, user, true);
@@ -153,7 +155,13 @@ export class AppWorkload implements Workload {
   }
 
   quiesce(): void {
+    const { system } = this.cluster;
+    const { clockOffsetMs, now: begin } = system;
     this.isOpen = false;
+    // The clocks of the nodes run fast, for timers that were postponed after lost leaders.
+    system.clockOffsetMs = (process) =>
+      clockOffsetMs(process) +
+      (this.processes.has(process) ? 1000 * Math.max(0, system.now - begin - 5000) : 0);
   }
 
   branch(): Workload {
@@ -182,6 +190,11 @@ export class AppWorkload implements Workload {
     }
   }
 
+  /** Whether sound code may fail with this message. */
+  isExcused(message: string): boolean {
+    return !this.hasOnlyBadCode && message.includes('leaders were lost');
+  }
+
   private callerOf(api: Api<Seats>, user: string, isPatient: boolean): Caller {
     return { api, isPatient, process: this.cluster.system.current, nextId: callIds(user) };
   }
@@ -190,7 +203,7 @@ export class AppWorkload implements Workload {
     if (/mail is down|timeoutMs/.test(text)) return;
     this.errors.push(text);
     this.cluster.note(`onError: ${text}`);
-    this.hold(/looping|crashing/.test(text), text);
+    this.hold(/looping|crashing/.test(text) || this.isExcused(text), text);
   }
 
   private watch(node: AppNode<Seats>): Observable<never> {
@@ -263,7 +276,7 @@ export class AppWorkload implements Workload {
     };
     const burst = () => Promise.all(Array.from({ length: random.oneOf(1, 1, 1, 2, 6) }, call));
     const calls$ = defer(() => (this.isOpen && this.cluster.hasClients ? burst() : EMPTY)).pipe(
-      repeat({ delay: () => timer(random.below(random.oneOf(5, 1600))) }),
+      repeat({ delay: () => timer(random.below(random.oneOf(5, isPage ? 1600 : 3200))) }),
     );
     return {
       load$: merge(...values, calls$, isPage ? calls$ : EMPTY).pipe(ignoreElements()),
@@ -290,8 +303,8 @@ export class AppWorkload implements Workload {
       const isExplained = held.some((each) => each.seat === seat && each.ticket === code);
       hold(isExplained, `no committed state during a call explains its refusal ${code}`);
     } else {
-      const isTimeout = code === codes.unavailable && !caller.isPatient;
-      hold(isTimeout, `a sound command of ${caller.process.id} fails with ${code}: ${message}`);
+      const isExpected = code === codes.unavailable ? !caller.isPatient : this.isExcused(message);
+      hold(isExpected, `a sound command of ${caller.process.id} fails with ${code}: ${message}`);
     }
     return 0;
   }

@@ -53,7 +53,7 @@ export class Files {
   private readonly shared = new Folder();
   private readonly descriptors = new Map<number, Descriptor>();
   private nextDescriptor = firstDescriptor;
-  private readonly maxCallMs: number;
+  readonly maxCallMs: number;
 
   /** The synchronous functions of `node:fs`, without `Sync` in their names. */
   readonly calls = {
