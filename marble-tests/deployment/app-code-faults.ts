@@ -48,14 +48,16 @@ function inCommand(cluster: AppCluster, kind: Kind): Promise<void> {
   });
 }
 
-function inTimer(cluster: AppCluster, kind: Kind): Promise<void> {
+async function inTimer(cluster: AppCluster, kind: Kind): Promise<void> {
   const [name, behavior] = [`${kind}Timer`, behaviorOf(cluster, kind)];
   const { ledger } = cluster.workload.model;
   if (kind !== 'slow') ledger.onNotApplied(name);
-  return contained(cluster, kind, name, async () => {
+  await contained(cluster, kind, name, async () => {
     await succeeds(cluster, (command, id) => command.later({ id, name, behavior }));
     if (kind === 'slow') await cluster.until('the timer fires', () => ledger.isApplied(name));
   });
+  // It would run again after a minute, during another fault.
+  if (kind === 'crashing') await succeeds(cluster, (command, id) => command.cancelCrash(id));
 }
 
 /** A slow migration is slow in sum. The others are corrected after their report. */

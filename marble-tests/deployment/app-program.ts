@@ -56,7 +56,8 @@ function tablesOf({ isNew, migrations, behave }: Program) {
       behave(name, behavior);
       return [...names, name];
     };
-    return [name, migrate] as const;
+    // A correction changes the text of the function, which ends the pause after a crash.
+    return [name, behavior === 0 ? (names: string[]) => [...names, name] : migrate] as const;
   });
   return {
     seats: table(Entry, { indexes: { byOwner: ['owner'] } }),
@@ -124,7 +125,14 @@ export function seatsApp(program: Program) {
     crashingTimer: work,
     later: command(Work.extend({ name: z.string() }), ({ db, now, schedule }, input) => {
       const { id, name, behavior } = input;
-      schedule({ at: (Math.ceil(now / gridMs) + 2) * gridMs }, name, { id: name, behavior });
+      schedule({ at: (Math.ceil(now / gridMs) + 2) * gridMs, key: name }, name, {
+        id: name,
+        behavior,
+      });
+      return note(db, id);
+    }),
+    cancelCrash: command(z.string(), ({ db, cancel }, id) => {
+      cancel('crashingTimer', 'crashingTimer');
       return note(db, id);
     }),
     transfer: command(Transfer, ({ db }, { id, resultLength }) => ({

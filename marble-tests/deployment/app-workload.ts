@@ -158,10 +158,10 @@ export class AppWorkload implements Workload {
     const { system } = this.cluster;
     const { clockOffsetMs, now: begin } = system;
     this.isOpen = false;
-    // The clocks of the nodes run fast, for timers that were postponed after lost leaders.
+    // The clocks of the nodes jump every 5 s, for timers that were postponed after lost leaders.
     system.clockOffsetMs = (process) =>
       clockOffsetMs(process) +
-      (this.processes.has(process) ? 1000 * Math.max(0, system.now - begin - 5000) : 0);
+      (this.processes.has(process) ? 600_000 * Math.floor((system.now - begin) / 5000) : 0);
   }
 
   branch(): Workload {
@@ -231,7 +231,7 @@ export class AppWorkload implements Workload {
     const { cluster } = this;
     const { system, random } = cluster;
     const member = cluster.members.find(({ process }) => process === system.current);
-    if (behavior === 0 || member?.process.isAlive !== true) return;
+    if (member?.process.isAlive !== true) return;
     this.runs.push(id);
     cluster.note(`${member.id} runs ${id}: ${behavior}`);
     if (behavior !== 'crash') return system.compute(behavior);

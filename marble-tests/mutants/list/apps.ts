@@ -1,19 +1,19 @@
-/** Bugs in the commands and live queries of an app. */
+/** Bugs in the commands, timers and live queries of an app. */
 import type { Mutant } from '../mutant.js';
 
 export const apps: readonly Mutant[] = [
   {
     name: 'a transaction of an app is applied to a state that its command did not see',
     failure: 'E1',
-    file: 'adapters/app/leader/chain.ts',
-    before: '[{ key: ownKeys.chain, expected: branch.last }]',
+    file: 'adapters/app/leader/branch.ts',
+    before: '[{ key: ownKeys.chain, expected: this.last }]',
     after: '[]',
     scenario: { app: 'faults of machines' },
   },
   {
     name: 'a repeated command of an app does not get its stored outcome',
     failure: 'E12',
-    file: 'adapters/app/leader/commands.ts',
+    file: 'adapters/app/leader/outcomes.ts',
     before: 'stored[0] >= sequence',
     after: 'false',
     scenario: { app: 'faults of machines' },
@@ -25,5 +25,53 @@ export const apps: readonly Mutant[] = [
     before: 'contains(range, key)',
     after: "contains(range, key) && !key.endsWith('/2')",
     scenario: { app: 'faults of machines' },
+  },
+  {
+    name: 'a page repeats its commands in another order',
+    failure: 'I8',
+    file: 'adapters/app/client/commands.ts',
+    before: 'new Set(this.pending.values())',
+    after: 'new Set([...this.pending.values()].reverse())',
+    scenario: { app: 'bad clocks and networks' },
+  },
+  {
+    name: 'a page gives a command up without a cancellation',
+    failure: 'I8',
+    file: 'adapters/app/client/commands.ts',
+    before: 'lane !== null && unanswered > 0',
+    after: 'false',
+    scenario: { app: 'bad clocks and networks' },
+  },
+  {
+    name: 'a page reports a command that it has sent as not applied',
+    failure: 'E11',
+    file: 'adapters/app/client/commands.ts',
+    before: "unanswered > 0 ? 'unknown' : 'notApplied'",
+    after: "'notApplied'",
+    scenario: { app: 'bad clocks and networks' },
+  },
+  {
+    name: 'timers with the same time fire in any order',
+    failure: 'I8',
+    file: 'adapters/app/leader/context.ts',
+    before: 'id, at, order, attempts: 0',
+    after: 'id, at, order: 0, attempts: 0',
+    scenario: { app: 'faults of machines' },
+  },
+  {
+    name: 'an announcement does not count its attempt',
+    failure: 'E17',
+    file: 'adapters/app/leader/announcements.ts',
+    before: 'encode(lost + 1)',
+    after: 'encode(lost)',
+    scenario: { app: 'bad code on three nodes' },
+  },
+  {
+    name: 'followers do not wait for announced work',
+    failure: 'I1',
+    file: 'adapters/replica/operators/patience.ts',
+    before: 'options.application.patienceMs?.(term) ?? 0',
+    after: '0',
+    scenario: { app: 'bad code on three nodes' },
   },
 ];
