@@ -98,7 +98,7 @@ export class Chain {
         throw new Unannounced(works.filter((each) => attempts.isSuspect(each)));
       }
       yield work;
-      if (draft.isLarge || leader.scheduler.now() > end) return;
+      if (draft.isLarge || leader.scheduler.now() >= end) return;
     }
   }
 
