@@ -137,9 +137,9 @@ it('runs a task with one attempt whose leader was lost before it began', async (
 });
 
 it.each([
-  [1, 3],
-  [20, 5],
-])('gives up a task with %i attempts after %i lost leaders', async (attempts, lost) => {
+  [1, 3, 0],
+  [20, 5, 1],
+])('aborts a task with %i attempts after %i lost leaders', async (attempts, lost, later) => {
   const { cluster, programOf, runs, plan } = setUp({}, { attempts, timeoutMs: 3000 });
   await plan([['mail', 0, 0]]);
   for (const count of upTo(lost)) {
@@ -148,7 +148,9 @@ it.each([
   }
   await cluster.pass(10_000);
   expect(runs).toHaveLength(lost);
-  expect(cluster.reported).toEqual([expect.stringMatching(/^task mail \(last.*leader was lost/)]);
+  expect(cluster.reported).toEqual([expect.stringMatching(/^task mail .*leader was lost/)]);
+  await cluster.pass(55_000);
+  expect(runs).toHaveLength(lost + later);
 });
 
 it('runs a task that was set after the clock went back, and not early', async () => {

@@ -169,7 +169,7 @@ export class Tasks<S> {
       const text =
         'its leader was lost during the last attempt: check if it blocks or ends its process';
       return {
-        failure: recordFailure(app, draft, [key, timer], new AppError(codes.aborted, text), true),
+        failure: recordFailure(app, draft, [key, timer], new AppError(codes.aborted, text)),
       };
     }
     const isAnnounced = this.slow.announce(draft, timer);

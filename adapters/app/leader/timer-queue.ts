@@ -95,13 +95,7 @@ export function commit<T>(
 }
 
 /** Sets the next attempt. A refusal and a run beyond the time limit end the timer at once. */
-export function recordFailure(
-  app: App,
-  draft: Draft,
-  entry: Entry,
-  error: unknown,
-  isFinal = error instanceof Refused,
-): Failure {
+export function recordFailure(app: App, draft: Draft, entry: Entry, error: unknown): Failure {
   const [key, timer] = entry;
   const { id, name, input, user, order, attempts, queue } = timer;
   const { attempts: allowed, backoffMs, onFailed } = optionsOf(app, timer);
@@ -111,7 +105,8 @@ export function recordFailure(
     ? abortPausesMs[aborts - 1]
     : Math.min(backoffMs * 2 ** (attempts - 1), Math.max(backoffMs, maxBackoffMs));
   const isTooLong = isAborted && error.message === tooLongError(`${queue} ${name}`).message;
-  const isLast = isFinal || isTooLong || attempts >= allowed || pauseMs === undefined;
+  const isLast =
+    error instanceof Refused || isTooLong || attempts >= allowed || pauseMs === undefined;
   timersOf(draft).set(key, {
     id,
     name,
