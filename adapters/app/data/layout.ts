@@ -22,6 +22,8 @@ export const ownKeys = {
   disconnect: '$disconnect',
   /** The term of the leader, while it has announced work. */
   announced: '$announced',
+  /** The same, while it runs announced tasks. */
+  tasks: '$tasks',
   attempts: '$attempts/',
   /** The revisions by which outcomes expire. */
   ages: '$ages',

@@ -44,7 +44,8 @@ const restShare = 1 / 4;
 
 /** Whether the leader of this term has asked for time. */
 export function isAnnounced({ loaded }: AppState, term: number): boolean {
-  return decodeRecord(loaded?.keys.get(ownKeys.announced) ?? null) === term;
+  const hasTerm = (key: Key): boolean => decodeRecord(loaded?.keys.get(key) ?? null) === term;
+  return hasTerm(ownKeys.announced) || hasTerm(ownKeys.tasks);
 }
 
 export class Announcements {

@@ -5,25 +5,18 @@
 import type { MonoTypeOperatorFunction, SchedulerLike } from 'rxjs';
 import { interval, Observable } from 'rxjs';
 import type { Term } from '../../../lib/position.js';
-import type { AppState } from '../data/app-state.js';
-import { decodeRecord } from '../data/app-state.js';
+import { ownKeys } from '../data/layout.js';
 import type { Runtime } from '../runtime.js';
 import { plainValues } from '../users.js';
 import type { Timer } from './context.js';
 import type { Draft } from './draft.js';
 import { pageOf, queueOf } from './timer-queue.js';
 
-/** Has the term of the leader while it runs such tasks. */
-const announcedKey = '$tasks';
 const tickMs = 100;
 /** A longer time between two ticks is a blocked event loop. */
 const blockedMs = 300;
 /** A name is announced until it has run this often without one. */
 const quickRuns = 20;
-
-export function hasAnnouncedTasks(state: AppState, term: Term): boolean {
-  return decodeRecord(state.loaded?.keys.get(announcedKey) ?? null) === term;
-}
 
 /** How many attempts in a row have had no outcome. Release 0.3 stores no `claim`. */
 export function lostAttempts({ claim, at, attempts, error }: Timer): number {
@@ -49,13 +42,13 @@ export class SlowTasks {
     if (this.isFirst) this.suspectInterrupted(draft);
     if (lostAttempts(timer) === 0 && !this.names.has(timer.name)) return false;
     this.announced.add(timer.id);
-    draft.put(announcedKey, plainValues.encode(this.term()));
+    draft.put(ownKeys.tasks, plainValues.encode(this.term()));
     return true;
   }
 
   withdraw(draft: Draft, { id }: Timer): void {
     this.announced.delete(id);
-    if (this.announced.size === 0 && draft.get(announcedKey)) draft.write(announcedKey, null);
+    if (this.announced.size === 0 && draft.get(ownKeys.tasks)) draft.write(ownKeys.tasks, null);
   }
 
   /** Notes whether the event loop was blocked during an attempt, by whatever code. */

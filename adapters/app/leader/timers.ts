@@ -8,13 +8,11 @@ import type { AppState } from '../data/app-state.js';
 import { Reader } from '../data/reader.js';
 import { isUnavailable, Refused } from '../errors.js';
 import type { Runtime } from '../runtime.js';
-import { maxRunMs } from '../runtime.js';
 import { reachable } from '../users.js';
 import type { Chain } from './chain.js';
 import type { Timer } from './context.js';
 import { runCommand, timersOf } from './context.js';
 import type { Draft } from './draft.js';
-import { hasAnnouncedTasks } from './slow-tasks.js';
 import type { CallAs } from './task-attempt.js';
 import { Tasks } from './tasks.js';
 import type { Cursor, Failure } from './timer-queue.js';
@@ -46,10 +44,6 @@ export class Timers<S> {
 
   run(): Observable<never> {
     const { runtime, node, chain, callAs } = this;
-    const { application } = node.options;
-    const forCommands = application.patienceMs?.bind(application);
-    application.patienceMs = (term) =>
-      hasAnnouncedTasks(runtime.state, term) ? maxRunMs + 2000 : (forCommands?.(term) ?? 0);
     const serve = (): Observable<never> =>
       merge(
         new DueCommands(runtime, node, chain).run(),
