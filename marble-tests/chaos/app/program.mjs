@@ -11,7 +11,7 @@ import { createServer } from 'node:http';
 import process from 'node:process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
-import { distinctUntilChanged, filter, map } from 'rxjs';
+import { distinctUntilChanged, filter, interval, map, switchMap } from 'rxjs';
 import { defineApp, Refused, table } from 'rxraft/app';
 import { startApp } from 'rxraft/app/node';
 import { traceFile } from 'rxraft/trace/file';
@@ -58,6 +58,7 @@ const journal = app({
   }),
   fire: command.internal(z.string(), ({ db, now }, id) => append(db, { id, firedAt: now })),
   close: command(({ db }) => db.flags.set('closed', true)),
+  isClosed: query(({ db }) => db.flags.get('closed') ?? false),
   length: query(({ db }) => db.heads.get('head')?.length ?? 0),
   after: query(z.number(), ({ db }, place) =>
     db.journal
@@ -96,6 +97,22 @@ node.status$
     filter((term) => term !== null),
   )
   .subscribe({ next: (term) => say(`leads in term ${term}`), error: end, complete: end });
+
+// At the end the clock jumps ahead, for timers that were postponed after lost leaders.
+node
+  .as(id)
+  .query.isClosed()
+  .pipe(
+    filter(Boolean),
+    switchMap(() => interval(2000)),
+  )
+  .subscribe({
+    next: () => {
+      const { now } = Date;
+      Date.now = () => now() + 600_000;
+    },
+    error: end,
+  });
 
 function end(error) {
   if (error) say(`has ended: ${error.stack}`);

@@ -16,7 +16,7 @@ export const apps: readonly Mutant[] = [
     file: 'adapters/app/leader/outcomes.ts',
     before: 'stored[0] >= sequence',
     after: 'false',
-    scenario: { app: 'faults of machines' },
+    scenario: { app: 'bad clocks and networks' },
   },
   {
     name: 'a live query of an app misses a change in a range',
