@@ -17,9 +17,9 @@ type DefaultsOf<S extends Schema, Fields extends PropertyKey> = {
 };
 
 /** A field that has a default is never missing. */
-type WithDefaults<Row, Fields> = [Fields] extends [never]
-  ? Row
-  : Row & { [Field in Fields & keyof Row]: Exclude<Row[Field], undefined> };
+type WithDefaults<Row, Fields> = Row & {
+  [Field in Fields & keyof Row]: Exclude<Row[Field], undefined>;
+};
 
 /** In a unique index, records that lack one of its fields do not collide. */
 export type IndexDefinition<Field extends string = string> =
@@ -41,6 +41,10 @@ export interface TableDefinition<
   readonly migrations: Readonly<Record<string, Migration>>;
 }
 
+type TableOptions<S extends Schema, Indexes, Defaults = never> = Partial<
+  Omit<TableDefinition<S, Indexes, Defaults>, 'schema'>
+>;
+
 export type TableDefinitions = Readonly<Record<string, TableDefinition<Schema, object>>>;
 
 /**
@@ -51,12 +55,17 @@ export type TableDefinitions = Readonly<Record<string, TableDefinition<Schema, o
 export function table<
   S extends Schema,
   const Indexes extends { [Name in keyof Indexes]: IndexDefinition<FieldOf<OutputOf<S>>> } = object,
+>(schema: S, options?: TableOptions<S, Indexes>): TableDefinition<S, Indexes>;
+export function table<
+  S extends Schema,
+  const Indexes extends { [Name in keyof Indexes]: IndexDefinition<FieldOf<OutputOf<S>>> } = object,
   Defaulted extends keyof DeclaredOf<OutputOf<S>> = never,
 >(
   schema: S,
-  options: Partial<Omit<TableDefinition<S, Indexes, DefaultsOf<S, Defaulted>>, 'schema'>> = {},
-): TableDefinition<S, Indexes, DefaultsOf<S, Defaulted>> {
-  return { indexes: {} as Indexes, migrations: {}, ...options, schema };
+  options: TableOptions<S, Indexes, DefaultsOf<S, Defaulted>>,
+): TableDefinition<Schema<InputOf<S>, WithDefaults<OutputOf<S>, Defaulted>>, Indexes>;
+export function table(schema: Schema, options: object = {}): TableDefinition {
+  return { indexes: {}, migrations: {}, ...options, schema };
 }
 
 export interface Bounds<Value> {
@@ -105,10 +114,7 @@ export interface TableWriter<Row> {
   delete(key: string): boolean;
 }
 
-export type RowOf<Table extends TableDefinitions[string]> = WithDefaults<
-  OutputOf<Table['schema']>,
-  keyof NonNullable<Table['defaults']>
->;
+export type RowOf<Table extends TableDefinitions[string]> = OutputOf<Table['schema']>;
 
 export type ReadOnlyDatabase<Tables extends TableDefinitions> = {
   readonly [Name in keyof Tables]: TableReader<RowOf<Tables[Name]>, Tables[Name]['indexes']>;

@@ -25,7 +25,9 @@ it.each(releases)('no change of a type breaks programs of $number', (release) =>
     file,
     current.entryPoints.get(path),
   ]);
-  const changes = new TypeChanges(compile(files.map(sourceOf)), ['Replica', 'ReplicaStatus']);
+  const handles = ['Replica', 'ReplicaStatus', 'NodeView'];
+  // Only a protected member of `AppCluster` leads to this file.
+  const changes = new TypeChanges(compile(files.map(sourceOf)), handles, ['app/live/sessions.ts']);
   const breaks = [...release.entryPoints].flatMap(([path, file]) =>
     changes
       .breaks(sourceOf(file), sourceOf(current.entryPoints.get(path)))

@@ -24,10 +24,14 @@ export class TypeChanges {
   private readonly checker: ts.TypeChecker;
   private readonly results = new Map<ts.Type, Map<ts.Type, Partial<Record<Maker, string[]>>>>();
 
-  /** `handles`: interfaces that programs only get and pass back. Like classes, they may grow. */
+  /**
+   * `handles`: interfaces that programs only get and pass back. Like classes, they may grow.
+   * `internals`: files that no entry point exports, and whose types may change.
+   */
   constructor(
     private readonly program: ts.Program,
     private readonly handles: readonly string[] = [],
+    private readonly internals: readonly string[] = [],
   ) {
     this.checker = program.getTypeChecker();
   }
@@ -135,6 +139,8 @@ export class TypeChanges {
   private compareProperties(old: ts.Type, now: ts.Type, usualMaker: Maker): string[] {
     const { checker } = this;
     const symbol = old.aliasSymbol ?? old.getSymbol();
+    const file = symbol?.declarations?.[0]?.getSourceFile().fileName;
+    if (this.internals.some((each) => file?.endsWith(each))) return [];
     const isHandle =
       symbol && (symbol.flags & SymbolFlags.Class || this.handles.includes(symbol.name));
     const maker = isHandle ? 'library' : usualMaker;

@@ -13,9 +13,8 @@ import { Connection } from './connection.js';
 import { lengthError, textOf } from './frame-text.js';
 
 export type ConnectionStatus =
-  | { readonly type: 'connecting' | 'closed' }
   /** `isRestored`: the data was replaced since the last connection, so it may lack writes. */
-  | { readonly type: 'live'; readonly isRestored?: true }
+  | { readonly type: 'connecting' | 'live' | 'closed'; readonly isRestored?: true }
   /** `reconnecting`: queries keep their last values. `refused` is final: log in, and connect. */
   | { readonly type: 'reconnecting' | 'refused'; readonly reason: string };
 

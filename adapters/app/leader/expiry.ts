@@ -3,8 +3,17 @@
  * These marks give each record a least age, whatever the time of day is on any node.
  */
 import type { Observable } from 'rxjs';
-import { catchError, concat, defer, EMPTY, exhaustMap, expand, filter } from 'rxjs';
-import { ignoreElements, interval } from 'rxjs';
+import {
+  catchError,
+  concat,
+  defer,
+  EMPTY,
+  exhaustMap,
+  expand,
+  filter,
+  ignoreElements,
+  interval,
+} from 'rxjs';
 import { promiseOf } from '../../clock/virtual-time.js';
 import type { Range } from '../../key-value/engine/keys.js';
 import { keyAfter, withPrefix } from '../../key-value/engine/keys.js';
