@@ -236,7 +236,10 @@ export class AppWorkload implements Workload {
     cluster.note(`${member.id} runs ${id}: ${behavior}`);
     if (behavior !== 'crash') return system.compute(behavior);
     cluster.end(member, 'kill');
-    system.after(system.operator, random.between(100, 2000), () => cluster.start(member));
+    const crashed = member.process;
+    system.after(system.operator, random.between(100, 2000), () => {
+      if (member.process === crashed) cluster.start(member);
+    });
   };
 
   private check(check: () => void): void {
