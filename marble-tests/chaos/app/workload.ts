@@ -36,7 +36,9 @@ async function start(
   const random = new Random(seed + 1000);
   const addresses = await addLinks(cluster);
   // Closing the pages of a broken cluster fails all their commands.
-  const report = (text: string): void => void (cluster.isBroken || cluster.reportViolation(text));
+  const report = (text: string): void => {
+    if (!cluster.isBroken) cluster.reportViolation(text);
+  };
   const pages = timeoutsMs.map(
     (timeoutMs, at) =>
       new Page(shuffled(addresses, random), `user${at % 2}`, timeoutMs, history, report),
