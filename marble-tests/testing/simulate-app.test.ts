@@ -2,6 +2,7 @@
 import { firstValueFrom } from 'rxjs';
 import { expect, it } from 'vitest';
 import { z } from 'zod';
+import { AppError, codes } from '../../adapters/app/errors.js';
 import { defineApp, Refused, table } from '../../adapters/app/index.js';
 import type { AppSimulationOptions } from '../../adapters/testing/simulation/simulate-app.js';
 import { simulateApp } from '../../adapters/testing/simulation/simulate-app.js';
@@ -56,6 +57,11 @@ it('a seed gives one run, also with clocks and random numbers in commands', asyn
     expect([first.events, other.events].join()).toContain(fault);
   }
   expect(globals()).toEqual(before);
+});
+
+it('takes an abort after lost leaders for a result of its own faults', async () => {
+  const lost = new AppError(codes.aborted, 'two leaders were lost during command buy');
+  await expect(run({ durationMs: 100, act: () => Promise.reject(lost) })).resolves.toBeDefined();
 });
 
 it.each<[string, Options, RegExp]>([

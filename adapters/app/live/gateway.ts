@@ -85,8 +85,8 @@ export class Gateway<S> implements StreamHost {
   }
 
   /**
-   * Appends a command to the stream of its connection. On the server, a user has one stream. Returns
-   * an error if the node has no room now. Throws an AppError for an input that it never takes.
+   * Appends a command to the stream of its connection. On the server, a user has one stream.
+   * Returns an error if the node has no room now. Throws an AppError for an input it never takes.
    */
   call(
     connection: object,

@@ -129,7 +129,7 @@ class AppRun<A extends App> implements AppWorld {
 
   readonly onError: OnError = (error, source) => {
     const text = errorMessage(error);
-    const isNoBug = isOrdinary(error) || text.startsWith('its leader was lost');
+    const isNoBug = isOrdinary(error) || /^(its leader was|two leaders were) lost/.test(text);
     if (isNoBug || this.options.isExpected?.(error, source)) this.note(`${source}: ${text}`);
     else this.fail(error, source);
   };
