@@ -15,10 +15,15 @@ it('imports only statistics from node:v8', () => {
   for (const line of lines) expect(line).toMatch(/^import \{( getHeap\w*Statistics,?)+ \}/);
 });
 
+it('imports from node:vm only what the watchdog needs for a timeout', () => {
+  const lines = sources.flatMap(({ text }) => text.match(/^.*'(node:)?vm'.*$/gm) ?? []);
+  expect(lines).toEqual(["import { createContext, Script } from 'node:vm';"]);
+});
+
 it.each([
   ['sets a flag', /setFlagsFromString|expose[-_]gc/],
   ['calls the collector', /\bgc(\?\.)?\(|\.gc\b|\{ gc \}/],
-  ['imports a module that can reach the collector', /'node:(vm|inspector)/],
+  ['imports a module that can reach the collector', /'node:inspector/],
   ['provokes a collection with an unused buffer', /^\s*Buffer\.alloc\w*\([^()]*\);/m],
 ])('no file %s', (_, pattern) => {
   expect(sources.filter(({ text }) => pattern.test(text)).map(({ path }) => path)).toEqual([]);

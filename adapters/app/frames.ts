@@ -23,6 +23,8 @@ export interface CommandFrame extends Named {
   readonly oldest?: FrameId | undefined;
   /** The last revision that the client has received. It dates the sending. */
   readonly seen?: number | undefined;
+  /** The client gives up after this time, so the node need not begin it later. */
+  readonly withinMs?: number | undefined;
   /** An earlier sending has got no answer. */
   readonly again?: boolean | undefined;
 }
@@ -36,6 +38,8 @@ export const cancelCall = '$cancel';
 /** The first value has all that was committed before, so it meets any `minRevision`. */
 export interface SubscribeFrame extends Named {
   readonly type: 'subscribe';
+  /** Two connections have closed while it was `running`. The node reports and refuses it. */
+  readonly isFatal?: boolean | undefined;
 }
 
 /**
@@ -54,6 +58,8 @@ export interface HelloFrame {
 export interface AliveFrame {
   readonly type: 'alive';
   readonly busyMs?: number;
+  /** The node runs queries of this name until its next frame. Only after a reconnect. */
+  readonly running?: string;
 }
 
 export type ClientFrame =

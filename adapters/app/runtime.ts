@@ -36,6 +36,8 @@ export interface Runtime {
   readonly watchdog: Watchdog;
   /** Warns of a slow run, once a minute for each name. `name`: such as `command hold`. */
   readonly timed: (name: string, ms: number) => void;
+  /** Each command gets its own transaction, so that a simulation sees the state after it. */
+  commitsEach?: boolean;
 }
 
 interface StoreSettings {

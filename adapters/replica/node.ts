@@ -3,7 +3,7 @@ import { delayWhen, mergeWith, pipe, takeUntil, tap } from 'rxjs';
 import { loop } from '../../lib/loop.js';
 import { logAddresses, trackStatus } from './duties/bookkeeping.js';
 import type { Duty } from './duties/duty.js';
-import { alongside } from './duties/duty.js';
+import { alongside, onEach } from './duties/duty.js';
 import { nameHistory } from './duties/history-naming.js';
 import { awaitStoredState, lowerPriorityWhileLoading } from './duties/loading.js';
 import { checkMembership } from './duties/membership-check.js';
@@ -61,7 +61,7 @@ export function runNode<S>(parts: NodeParts<S>, duties: readonly Duty<S>[]): Pro
       ),
       stateMachine: state.adapter,
     });
-    const endPatience: Duty<S> = ({ input$ }) => patience.endAtCampaign(input$);
+    const endPatience: Duty<S> = ({ input$ }) => onEach(input$, (input) => patience.onInput(input));
     return action$.pipe(alongside(node, [...ownDuties, endPatience, ...duties]));
   });
 }

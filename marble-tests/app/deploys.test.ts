@@ -119,7 +119,7 @@ it('names the record at which leaders are lost, and does not run it after a rest
   expect(cluster.reported[0]).toContain('change of rows, at the key "1510": two leaders were lost');
   await cluster.deploy(crashing);
   await cluster.pass(30_000);
-  expect(crashes).toBe(3);
+  expect(crashes).toBe(4);
   await cluster.deploy(version(append));
   expect(await cluster.values()).toEqual(['ab']);
 });

@@ -206,7 +206,7 @@ describe('a client', () => {
       ...{ scheduler, now: () => scheduler.now(), random: () => 1, timeoutMs: 30_000 },
       dial: (attempt, events) => {
         sockets[attempt] = events;
-        return { send: (text) => sent.push(text), close: noop };
+        return { send: (text) => sent.push(text.replace(/,"withinMs":\d+/, '')), close: noop };
       },
     });
     seen(client.command('add', null));

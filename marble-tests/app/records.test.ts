@@ -230,3 +230,30 @@ it.each([
   ]);
   expect(await cluster.settle(found)).toEqual([...Array<undefined>(4), ['😀']]);
 });
+
+it.each([
+  [
+    'that the schema changes',
+    'a',
+    (item: object) => ({ ...item, text: 'b ' }),
+    (item: object) => item,
+  ],
+  ['that are equal', 'b', () => ({ text: 'b' }), () => ({ text: 'b' })],
+])('keeps the unknown fields of items %s in their places', async (_, text, first, second) => {
+  const schema = z.object({ items: z.array(z.object({ text: z.string().trim() })) });
+  const stored = {
+    items: [
+      { text, x: 1 },
+      { text: 'b', x: 2 },
+    ],
+  };
+  const record = await after(schema, stored, (rows, { items }) =>
+    rows.set('k', { items: items.map((item, at) => (at === 0 ? first : second)(item)) }),
+  );
+  expect(record).toEqual({
+    items: [
+      { text: 'b', x: 1 },
+      { text: 'b', x: 2 },
+    ],
+  });
+});

@@ -23,7 +23,7 @@ function work(count) {
   return count + 1;
 }
 
-const { command, task, app } = defineApp({
+const { command, query, task, app } = defineApp({
   user: z.string(),
   tables: {
     counts: table(z.number(), { migrations: migrates ? { work } : {} }),
@@ -37,6 +37,7 @@ const program = app({
   note: command(({ db, now }) => db.notes.set('n', now)),
   plan: command(z.string(), ({ schedule }, name) => schedule({ afterMs: 500 }, name, 0)),
   work: command(z.unknown(), ({ db }) => db.counts.set('n', work(db.counts.get('n')))),
+  workView: query(() => work(0)),
   finish: command(({ db }) => db.counts.set('n', 1)),
   workNow: task(
     z.number(),

@@ -1,5 +1,7 @@
 /** Code that is slow, loops or kills its process, on nodes that a supervisor restarts. */
 import { fileURLToPath } from 'node:url';
+import type { Observable } from 'rxjs';
+import { firstValueFrom } from 'rxjs';
 import { afterAll, it, vi } from 'vitest';
 import { WebSocket } from 'ws';
 import { connect } from '../../adapters/app/client/connect.js';
@@ -10,7 +12,7 @@ const program = fileURLToPath(new URL('slow-app.mjs', import.meta.url));
 const timeoutMs = 100_000;
 
 type Fault = 'slow' | 'looping' | 'crashing';
-type Kind = 'command' | 'timer' | 'migration' | 'task' | 'task after an await';
+type Kind = 'query' | 'command' | 'timer' | 'migration' | 'task' | 'task after an await';
 type Commands = Record<
   'fill' | 'note' | 'plan' | 'work' | 'count',
   (input?: unknown) => Promise<unknown>
@@ -38,6 +40,7 @@ async function supervise(size: number, fault: Fault) {
   const page = connect(urls, { webSocket: WebSocket, timeoutMs });
   return {
     command: page.command as unknown as Commands,
+    query: page.query as unknown as { workView: () => Observable<unknown> },
     output: () => runs.map(({ output }) => output).join(''),
     deployMigration: () => {
       migrates = true;
@@ -64,15 +67,16 @@ it.concurrent.for<[Fault, Kind, number]>([
   ['crashing', 'timer', 3],
   ['crashing', 'migration', 3],
   ['crashing', 'task', 1],
+  ['crashing', 'query', 3],
 ])('survives a %s %s on %i nodes', async ([fault, kind, size], context) => {
-  const { command, output, deployMigration, stop } = await supervise(size, fault);
+  const { command, query, output, deployMigration, stop } = await supervise(size, fault);
   const { expect } = context;
   context.onTestFinished(stop);
   context.onTestFailed(() => console.log(output()));
   await command.fill();
   if (kind === 'migration') deployMigration();
-  else if (kind === 'command') {
-    const code = await command.work(0).then(
+  else if (kind === 'command' || kind === 'query') {
+    const code = await (kind === 'query' ? firstValueFrom(query.workView()) : command.work(0)).then(
       () => 'done',
       (error: unknown) => (error as AppError).code,
     );

@@ -9,7 +9,8 @@ import { fileCount } from './app-program.js';
 type Kind = 'slow' | 'looping' | 'crashing';
 
 /** One run without an announcement, and two with one. */
-const maxRuns = 3;
+/** One unannounced, one behind other work in a batch, and two of its own. */
+const maxRuns = 4;
 
 /** A loop is a run that ends just beyond the limit, where the watchdog stops a real one. */
 function behaviorOf({ random }: AppCluster, kind: Kind): Behavior {

@@ -35,16 +35,21 @@ export interface ClientSettings {
 }
 
 interface Query {
+  readonly name: string;
   readonly text: string;
   readonly subscriber: Subscriber<unknown>;
   last: { readonly value: unknown } | null;
   /** The refusals for lack of room since its last value. */
   shortages: number;
+  /** The nodes that may have crashed in it since its last value. */
+  crashes: number;
   retry?: Subscription;
 }
 
 /** Two minutes in all. A node drops a dead connection within one. */
 const retries = { count: 32, minimumMs: 250, maximumMs: 4000 };
+
+const maxCrashes = 2;
 
 export class Client implements Calls, ConnectionEvents {
   readonly status$ = new BehaviorSubject<ConnectionStatus>({ type: 'connecting' });
@@ -76,7 +81,7 @@ export class Client implements Calls, ConnectionEvents {
       if (text instanceof AppError) return subscriber.error(text);
       const tooLong = lengthError(text, maxSubscribeBytes);
       if (tooLong !== null) return subscriber.error(tooLong);
-      this.queries.set(id, { text, subscriber, last: null, shortages: 0 });
+      this.queries.set(id, { name, text, subscriber, last: null, shortages: 0, crashes: 0 });
       this.connection.send(text);
       subscriber.add(() => {
         this.queries.delete(id);
@@ -92,7 +97,13 @@ export class Client implements Calls, ConnectionEvents {
 
   greeting(): string[] {
     for (const { retry } of this.queries.values()) retry?.unsubscribe();
-    return Array.from(this.queries.values(), ({ text }) => text);
+    return Array.from(this.queries.values(), ({ text, crashes }) =>
+      crashes < maxCrashes ? text : `${text.slice(0, -1)},"isFatal":true}`,
+    );
+  }
+
+  onCrash(name: string): void {
+    for (const query of this.queries.values()) if (query.name === name) query.crashes += 1;
   }
 
   onStep(frames: readonly ServerFrame[]): void {
@@ -150,7 +161,7 @@ export class Client implements Calls, ConnectionEvents {
       );
       return query.subscriber.add(query.retry);
     }
-    query.shortages = 0;
+    query.shortages = query.crashes = 0;
     if (frame.type === 'error') return query.subscriber.error(errorOf(frame.error));
     if (frame.type !== 'next') return;
     const last = { value: frame.value };

@@ -98,7 +98,7 @@ export class Commands {
     if (error?.outcome !== 'unknown') command.unanswered -= 1;
     // An answer with a revision is stored, and so covers all sendings.
     if (frame.revision === 0 && error?.code === codes.unavailable) {
-      if (!this.isPaused) this.cause = error.message;
+      if (!this.isPaused) this.onHeldUp(command, error);
       this.isPaused = true;
       // A node of 0.3 would run the later commands.
       if (this.server && !this.server.pendingCommands) this.connection.reconnect(error.message);
@@ -127,9 +127,22 @@ export class Commands {
     }
   }
 
+  /** Gives it up a little early, so that the commands behind it still have time. */
+  private onHeldUp(command: Command, { message }: AppError): void {
+    this.cause = message;
+    const isLate = command.deadline - this.settings.now() < 4 * this.longestPauseMs;
+    if (isLate && this.pending.size > 1 && this.window === 1) {
+      this.giveUp(command, this.timeoutError());
+      if (!this.pending.has(command.id)) this.refusals = 0;
+    }
+  }
+
+  private get longestPauseMs(): number {
+    return Math.min(pauseMs.maximum, this.settings.timeoutMs / 16);
+  }
+
   private sendAgainLater(): void {
-    const { minimum, maximum } = pauseMs;
-    const delayMs = Math.min(minimum * (2 ** this.refusals++ - 1), maximum);
+    const delayMs = Math.min(pauseMs.minimum * (2 ** this.refusals++ - 1), this.longestPauseMs);
     // The pong renews `seen`.
     if (delayMs > 0) this.connection.send('{"id":0,"type":"ping"}');
     this.pause = this.settings.scheduler.schedule(() => this.sendAgain(1), delayMs);
@@ -158,9 +171,11 @@ export class Commands {
     const { requestId, sequence } = (command.lane ??= this.lanes.take());
     const [oldest = command] = this.sent;
     const again = command.unanswered > 0 ? ',"again":true' : '';
+    const leftMs = Math.max(Math.ceil(command.deadline - this.settings.now()), 0);
+    const within = command.receiver ? `,"withinMs":${leftMs}` : '';
     const text =
       `${command.text.slice(0, -1)},"requestId":"${requestId}","sequence":${sequence},` +
-      `"oldest":${oldest.id},"seen":${this.seen}${again}}`;
+      `"oldest":${oldest.id},"seen":${this.seen}${within}${again}}`;
     const tooLong = command.receiver && lengthError(text, server.frameBytes);
     if (tooLong !== null) {
       this.giveUp(command, tooLong);

@@ -23,6 +23,8 @@ export interface ConnectionEvents {
   greeting(): readonly string[];
   /** Frames that belong together. The first ones of a socket end with a pong. */
   onStep(frames: readonly ServerFrame[]): void;
+  /** The connection has closed while its node ran a query of this name. */
+  onCrash(name: string): void;
   onLost(reason: string, isFinal: boolean): void;
 }
 
@@ -85,6 +87,7 @@ export class Connection {
     let askedAt: number | null = null;
     let roundTripMs = 0;
     let parts = '';
+    let running: string | undefined;
     const attempt = this.attempts++;
     const socket = this.dial(attempt, {
       onOpen: () => {
@@ -105,6 +108,7 @@ export class Connection {
         parts = '';
         if (frame === null) return this.reconnect('the server is no app of rxraft: check the path');
         if (frame.type === 'alive') {
+          running = frame.running;
           silentChecks = Math.min(silentChecks, -1 - Math.ceil((frame.busyMs ?? 0) / checkMs));
           return;
         }
@@ -114,7 +118,9 @@ export class Connection {
         if (isLive && frame.more !== true) this.events.onStep(step.splice(0));
       },
       onClose: (code, reason) => {
-        if (!own.closed) this.reconnect(reason || 'no connection to the server', code);
+        if (own.closed) return;
+        if (running !== undefined) this.events.onCrash(running);
+        this.reconnect(reason || 'no connection to the server', code);
       },
     });
     const check = (): void => {

@@ -72,7 +72,16 @@ export class UnknownFields {
       const identity = identityOf(item);
       byIdentity.set(identity, identity === null || byIdentity.has(identity) ? nothing : item);
     }
-    return items.map((item) => this.restore(item, byIdentity.get(identityOf(item)) ?? nothing));
+    const isInPlace =
+      items.length === oldItems.length &&
+      items.every(
+        (item, at) =>
+          identityOf(item) === identityOf(oldItems[at] as Parsed) &&
+          !mayHaveMore(item.input, item.output),
+      );
+    return items.map((item, at) =>
+      this.restore(item, (isInPlace ? oldItems[at] : byIdentity.get(identityOf(item))) ?? nothing),
+    );
   }
 
   private isStored(field: string, value: unknown): boolean {
@@ -152,7 +161,9 @@ function itemsOf({ input, output }: Parsed): Parsed[] {
     const isSource = (each: unknown): boolean => each !== undefined && agrees(each, item);
     if (!isContainer(item) || isSource(inputs[at])) return { input: inputs[at], output: item };
     const inPlace = inputs.length === output.length ? inputs[at] : undefined;
-    return { input: inputs.find(isSource) ?? inPlace, output: item };
+    const isMoved = (each: unknown, from: number): boolean =>
+      isSource(each) && !(from < output.length && agrees(each, output[from]));
+    return { input: inputs.find(isMoved) ?? inPlace ?? inputs.find(isSource), output: item };
   });
 }
 

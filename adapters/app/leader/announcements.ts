@@ -100,9 +100,12 @@ export class Announcements {
       for (const { id } of request.works) {
         const lost = lostAttempts.get(id) ?? Number(decodeRecord(draft.get(keyOfWork(id))) ?? 0);
         if (lost > 0 && requests.length > 0) return round;
-        if (requests.at(-1) !== request) requests.push(request);
+        const isFirst = requests.at(-1) !== request;
+        if (isFirst) requests.push(request);
         lostAttempts.set(id, lost);
-        draft.put(keyOfWork(id), plainValues.encode(lost + 1));
+        // A job may not get to its later works, so they keep both attempts of their own.
+        const attempt = isFirst ? 1 : 0.5;
+        draft.put(keyOfWork(id), plainValues.encode(lost + attempt));
         if (lost > 0 || draft.isLarge) return round;
       }
     }

@@ -38,6 +38,8 @@ export interface CallOutcome {
 /** The name of the call that ends the connections of a user. */
 export const disconnectCall = '$disconnect';
 
+export const encodedNull: Uint8Array = Uint8Array.of(0xc0);
+
 export const maxCalls = 256;
 
 const listLimits = { depth: 1, maxValues: 2048 };
@@ -45,6 +47,14 @@ const listLimits = { depth: 1, maxValues: 2048 };
 /** Commands of the store begin with a low byte, and this is a MessagePack list. */
 export function isCall([first = 0]: Uint8Array): boolean {
   return first >= 0x90;
+}
+
+/**
+ * Calls without a user come from all over the program, and not from one client. So those on other
+ * tables may pass the ones that a migration holds up.
+ */
+export function isOfProgram({ user, isTrusted }: Pick<Batch, 'user' | 'isTrusted'>): boolean {
+  return isTrusted && user[0] === encodedNull[0];
 }
 
 export function encodeBatch({ user, isTrusted, seen, calls }: Batch): Uint8Array {

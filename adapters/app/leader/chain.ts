@@ -98,7 +98,7 @@ export class Chain {
         throw new Unannounced(works.filter((each) => attempts.isSuspect(each)));
       }
       yield work;
-      if (draft.isLarge || leader.scheduler.now() >= end) return;
+      if (draft.isLarge || this.runtime.commitsEach || leader.scheduler.now() >= end) return;
     }
   }
 
@@ -137,7 +137,7 @@ export class Chain {
     const { branch } = this;
     this.jobs = this.jobs.slice(done.length + failed.length);
     if (!hasEnded) this.onStopped();
-    const groups = grouped(done);
+    const groups = this.runtime.commitsEach ? done.map((each) => [each]) : grouped(done);
     // Slow slices in a row would leave no time for heartbeats.
     const awaited = isSlow ? groups.at(-1) : undefined;
     for (const { job } of done) job.wasSlow ||= isSlow;

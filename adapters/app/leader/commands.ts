@@ -14,7 +14,7 @@ import { jsonOf } from '../schema.js';
 import { plainValues, reachable } from '../users.js';
 import type { Work } from './announcements.js';
 import type { Batch, Call } from './calls.js';
-import { decodeBatch, disconnectCall, encodeOutcomes } from './calls.js';
+import { decodeBatch, disconnectCall, encodeOutcomes, isOfProgram } from './calls.js';
 import type { Chain } from './chain.js';
 import { runCommand } from './context.js';
 import type { Draft } from './draft.js';
@@ -68,11 +68,14 @@ export class Commands {
     const reject = (error: unknown): void => {
       // A node of 0.3 would not repeat the call. After a rejection, the forwarding does.
       if (!isUnavailable(error) || batch.seen === null) return receiver.reject(error);
-      const obstacles = batch.isTrusted ? state.obstacles().join('; ') : '';
-      const cause = obstacles ? new AppError(error.code, `the leader ${obstacles}`) : error;
-      receiver.resolve(encodeOutcomes([{ answer: failure(cause), revision: 0 }]));
+      receiver.resolve(encodeOutcomes([{ answer: this.heldAnswer(batch, error), revision: 0 }]));
     };
     this.chain.run((draft) => this.runBatch(draft, batch), { resolve, reject });
+  }
+
+  private heldAnswer({ isTrusted }: Batch, error: AppError): Answer {
+    const obstacles = isTrusted ? this.runtime.state.obstacles().join('; ') : '';
+    return failure(obstacles ? new AppError(error.code, `the leader ${obstacles}`) : error);
   }
 
   /** Throws if the first call has to be sent again. */
@@ -96,17 +99,21 @@ export class Commands {
     });
     const ran: Ran = { outcomes: [], faults: [] };
     let length = 0;
-    try {
-      for (const command of this.chain.admit(draft, commands)) {
+    let held: Outcome | undefined;
+    for (const command of this.chain.admit(draft, commands)) {
+      try {
         const run = (): Answer => this.runOne(draft, batch, command, ran);
         const outcome = runOnce(draft, this.runtime.limits, command.call, run);
         ran.outcomes.push(outcome);
         length += lengthOf(outcome.answer);
         // If an answer that is not stored gets lost, its call runs again, but not after the next.
         if (!outcome.isStored || length > maxAnswersLength) break;
+      } catch (error) {
+        const mayPass = isOfProgram(batch) && commands.length > 1;
+        if (!isUnavailable(error) || (ran.outcomes.length === 0 && !mayPass)) throw error;
+        if (!mayPass) break;
+        ran.outcomes.push((held ??= { answer: this.heldAnswer(batch, error), isStored: false }));
       }
-    } catch (error) {
-      if (!isUnavailable(error) || ran.outcomes.length === 0) throw error;
     }
     return ran;
   }

@@ -94,7 +94,7 @@ export function commit<T>(
   return defer(() => promiseOf<T>((receiver) => chain.run(job, receiver), scheduler));
 }
 
-/** Sets the next attempt. A refusal and a run beyond the time limit end the timer at once. */
+/** Sets the next attempt. A refusal and a loop end the timer. */
 export function recordFailure(app: App, draft: Draft, entry: Entry, error: unknown): Failure {
   const [key, timer] = entry;
   const { id, name, input, user, order, attempts, queue } = timer;
@@ -105,8 +105,9 @@ export function recordFailure(app: App, draft: Draft, entry: Entry, error: unkno
     ? abortPausesMs[aborts - 1]
     : Math.min(backoffMs * 2 ** (attempts - 1), Math.max(backoffMs, maxBackoffMs));
   const isTooLong = isAborted && error.message === tooLongError(`${queue} ${name}`).message;
-  const isLast =
-    error instanceof Refused || isTooLong || attempts >= allowed || pauseMs === undefined;
+  // A pause of the process looks the same, and must not cost a timer its only run.
+  const isLoop = isTooLong && (queue === 'task' || aborts > 1);
+  const isLast = error instanceof Refused || isLoop || attempts >= allowed || pauseMs === undefined;
   timersOf(draft).set(key, {
     id,
     name,

@@ -132,8 +132,13 @@ class DueCommands<S> {
     const batch: Batch = { held: this.cursor(), blocked: blockedTables(state), failures: [] };
     const due = pageOf(draft, queueOf(draft, 'command', batch.held).range({ lte: draft.now }));
     const works = due.map((entry) => {
-      const [, { id, name, at }] = entry;
-      return { id, name: `command ${name}`, isRepeated: at <= this.began, entry };
+      const [, { id, name, at, attempts, aborts = 0 }] = entry;
+      return {
+        id: `${id} ${attempts}`,
+        name: `command ${name}`,
+        isRepeated: at <= this.began || aborts > 0,
+        entry,
+      };
     });
     const timers = timersOf(draft);
     for (const work of this.chain.admit(draft, works)) {

@@ -13,7 +13,7 @@ import { AppError, codes } from '../errors.js';
 import type { CommandFrame, Lane, Lanes } from '../frames.js';
 import { cancelCall } from '../frames.js';
 import type { Batch, Call, CallOutcome } from '../leader/calls.js';
-import { maxCalls } from '../leader/calls.js';
+import { encodedNull, maxCalls } from '../leader/calls.js';
 import type { Caller } from '../users.js';
 
 export interface StreamHost {
@@ -52,7 +52,7 @@ const lastAnswersMs = 200;
 /** A lost attempt may have been slow code, so the timeout begins anew, within these limits. */
 const renewals = { count: 3, attemptMs: 60_000 };
 
-const noInput = Uint8Array.of(0xc0);
+const tooLate = new AppError(codes.unavailable, 'the command has waited beyond its timeout');
 
 export const afterRefusal = new AppError(codes.unavailable, 'an earlier command must come first');
 
@@ -61,8 +61,9 @@ export class CommandStream {
   private sent: { readonly entries: readonly Entry[]; readonly at: number } | null = null;
   private timer = Subscription.EMPTY;
   private batchSize = maxCalls;
-  /** The time behind earlier commands does not count towards the timeout. */
-  private progressAt = -Infinity;
+  /** The time behind other commands does not count towards the timeout. */
+  private failingSince = -Infinity;
+  private isFailing = false;
 
   /** `onIdle`: it has no commands left, and is not used again. */
   constructor(
@@ -89,6 +90,11 @@ export class CommandStream {
   }
 
   private send(): void {
+    const [{ command, since }] = this.entries as [Entry];
+    if (this.host.scheduler.now() - since > (command.frame.withinMs ?? Infinity)) {
+      this.endFirst(failure(tooLate));
+      if (this.entries.length === 0) return this.onIdle();
+    }
     const { encodedUser: user, isTrusted } = this.caller;
     const entries: Entry[] = [];
     let bytes = 0;
@@ -121,7 +127,7 @@ export class CommandStream {
       sequence,
       isRepeated: entry.lost > 0,
     };
-    return entry.isCancelled ? { ...call, name: cancelCall, input: noInput } : call;
+    return entry.isCancelled ? { ...call, name: cancelCall, input: encodedNull } : call;
   }
 
   private onEnd(result: readonly CallOutcome[] | AppError): void {
@@ -136,19 +142,28 @@ export class CommandStream {
 
   /** Returns the time until the next batch. */
   private onOutcomes(outcomes: readonly CallOutcome[]): number {
-    const { answer, revision } = outcomes.at(-1) as CallOutcome;
-    const stored = this.entries.splice(0, outcomes.length - Number(revision === 0));
+    const { scheduler, timeoutMs } = this.host;
+    const now = scheduler.now();
+    const open = new Map<Entry, Answer>();
     // What the leader does not run is sent in vain.
     this.batchSize = Math.min(Math.max(2 * outcomes.length, this.batchSize >> 1), maxCalls);
-    if (stored.some((entry) => !entry.isCancelled)) this.progressAt = this.host.scheduler.now();
-    stored.forEach((entry, at) => {
+    this.isFailing = false;
+    this.entries.splice(0, outcomes.length).forEach((entry, at) => {
+      const outcome = outcomes[at] as CallOutcome;
+      if (outcome.revision === 0) return void open.set(entry, outcome.answer);
       this.release(entry);
-      if (!entry.isCancelled) entry.command.onOutcome(outcomes[at] as CallOutcome);
+      if (!entry.isCancelled) entry.command.onOutcome(outcome);
     });
-    if (revision > 0) return 0;
-    const isHeldUp = answer.type === 'error' && answer.error.code === codes.unavailable;
-    const isRepeatedByPage = this.entries[0]?.command.frame.oldest !== undefined;
-    return isHeldUp && !isRepeatedByPage ? this.holdUp(answer) : this.endFirst(answer);
+    this.entries.unshift(...open.keys());
+    let delayMs = open.size > 0 ? retryMs : 0;
+    for (const [entry, answer] of open) {
+      const isHeldUp = answer.type === 'error' && answer.error.code === codes.unavailable;
+      const isRepeatedByPage = entry.command.frame.oldest !== undefined;
+      if (isHeldUp && !isRepeatedByPage && now < entry.since + timeoutMs) continue;
+      this.giveUp(answer, (each) => each === entry);
+      delayMs = 0;
+    }
+    return delayMs;
   }
 
   private onFailure(sent: readonly Entry[], sentAt: number, error: AppError): number {
@@ -159,22 +174,16 @@ export class CommandStream {
       this.batchSize = 1;
       return sent.length > 1 ? 0 : this.endFirst(failure(error));
     }
-    if (error.outcome === 'unknown') {
-      for (const entry of sent) entry.lost += 1;
-      const isRenewed = (sent[0]?.lost ?? 0) <= renewals.count && now - sentAt < renewals.attemptMs;
-      if (isRenewed) this.progressAt = now;
-    }
+    const isLost = error.outcome === 'unknown';
+    if (isLost) for (const entry of sent) entry.lost += 1;
+    const isRenewed = !this.isFailing || (isLost && (sent[0]?.lost ?? 0) <= renewals.count);
+    if (isRenewed && now - sentAt < renewals.attemptMs) this.failingSince = now;
+    this.isFailing = true;
     const answer = failure(new AppError(error.code, error.message));
     this.giveUp(answer, (entry) => hasEnded || (!entry.isCancelled && this.timeLeft(entry) <= 0));
     const next = this.entries.find((entry) => !entry.isCancelled);
     if (hasLeader) return retryMs;
     return next === undefined ? Math.max(timeoutMs, retryMs) : this.timeLeft(next);
-  }
-
-  /** A migration holds up the first command. The next may use other tables, so it gets its try. */
-  private holdUp(answer: Answer): number {
-    const [first] = this.entries;
-    return first && this.timeLeft(first) > 0 ? retryMs : this.endFirst(answer);
   }
 
   private endFirst(answer: Answer): number {
@@ -184,7 +193,7 @@ export class CommandStream {
   }
 
   private timeLeft({ since }: Entry): number {
-    return Math.max(since, this.progressAt) + this.host.timeoutMs - this.host.scheduler.now();
+    return Math.max(since, this.failingSince) + this.host.timeoutMs - this.host.scheduler.now();
   }
 
   /** Ends commands with an answer that is not stored. */

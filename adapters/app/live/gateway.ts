@@ -25,6 +25,7 @@ import type { AppState } from '../data/app-state.js';
 import { AppError, codes } from '../errors.js';
 import type { CommandFrame } from '../frames.js';
 import { Lanes } from '../frames.js';
+import { strictJson } from '../json.js';
 import { isAnnounced } from '../leader/announcements.js';
 import type { Batch, CallOutcome } from '../leader/calls.js';
 import { decodeOutcomes, encodeBatch } from '../leader/calls.js';
@@ -85,8 +86,9 @@ export class Gateway<S> implements StreamHost {
   }
 
   /**
-   * Appends a command to the stream of its connection. On the server, a user has one stream.
-   * Returns an error if the node has no room now. Throws an AppError for an input it never takes.
+   * Appends a command to the stream of its connection. On the server, a user has one stream, and
+   * one for tasks. Returns an error if the node has no room now. Throws an AppError for an input
+   * that it never takes.
    */
   call(
     connection: object,
@@ -97,7 +99,7 @@ export class Gateway<S> implements StreamHost {
     const { admission, options } = this.node;
     if (this.isClosing && caller.isTrusted)
       throw new AppError(codes.unavailable, 'the node has stopped');
-    const input = encodeInput(frame.input);
+    const input = encodeInput(frame.input, !caller.isTrusted);
     const client = caller.isTrusted ? ownProgram : `user ${caller.id}`;
     const tooLong = admission.validate(input);
     if (tooLong !== null) throw new AppError(codes.limit, `limit reached: ${tooLong}`);
@@ -106,7 +108,10 @@ export class Gateway<S> implements StreamHost {
     const measure = options.onRequest?.({ type: 'dispatch', requestId: null, command: input });
     const { ownPending$ } = this;
     if (caller.isTrusted) ownPending$.next(ownPending$.value + 1);
-    this.streamOf(caller.isTrusted ? toKey(caller.encodedUser) : connection, caller).push({
+    this.streamOf(
+      caller.isTrusted ? caller.id + toKey(caller.encodedUser) : connection,
+      caller,
+    ).push({
       frame,
       input,
       onOutcome: (outcome) => {
@@ -198,8 +203,10 @@ function measured({ answer, revision }: CallOutcome): NodeAnswer | Failure {
 }
 
 /** Throws an AppError. */
-export function encodeInput(input: unknown): Uint8Array {
+export function encodeInput(input: unknown, isJson = false): Uint8Array {
   try {
+    // JSON.parse reads 1e999 as Infinity, which no query could return.
+    if (isJson) strictJson(input, 'it');
     return plainValues.encode(input);
   } catch (error) {
     throw invalidInput(errorMessage(error));

@@ -29,6 +29,8 @@ export interface Batch {
   readonly stale: Set<LiveQuery>;
   /** The node is about to be silent for up to this time. */
   onSlow(ms: number): void;
+  /** Just before a query runs. Null: other work follows. */
+  onRun(query: LiveQuery | null): void;
   onDone(results: QueryResults, revision: number): void;
 }
 
@@ -128,14 +130,14 @@ export class Queries {
   }
 
   /** The queries without a result. Give each one its result before taking the next. */
-  private *pending(): Generator<readonly [LiveQuery, Run], void> {
+  private *pending(): Generator<readonly [LiveQuery, Run, Batch], void> {
     for (const [batch, begun] of this.batches) {
       const revision = this.revision();
       const run = begun ?? { queries: [...batch.stale], results: [], revision, cost: 0 };
       this.batches.set(batch, run);
       while (run.results.length < run.queries.length) {
         const query = run.queries[run.results.length] as LiveQuery;
-        if (batch.stale.has(query)) yield [query, run];
+        if (batch.stale.has(query)) yield [query, run, batch];
         else run.results.push(null);
       }
     }
@@ -149,10 +151,13 @@ export class Queries {
     const isSlow = limitMs === queryLimitsMs.slow;
     if (isSlow) this.announce(first[0], limitMs);
     const begin = scheduler.now();
+    let [, , current] = first;
     const hasEnded = runtime.watchdog(() => {
       let cost = 0;
-      for (const [query, run] of this.pending()) {
+      for (const [query, run, batch] of this.pending()) {
         if (times.limitMsOf(query) !== limitMs) return;
+        if (batch !== current) current.onRun(null);
+        (current = batch).onRun(query);
         const start = scheduler.now();
         const result = this.resultOf(query, run);
         run.results.push(result);
@@ -162,6 +167,7 @@ export class Queries {
         if (isSlow || cost > slice.cost || start + query.tookMs - begin > slice.ms) return;
       }
     }, limitMs);
+    current.onRun(null);
     if (scheduler.now() - begin >= queryLimitsMs.usual) this.blockedUntil = scheduler.now();
     const [stopped] = hasEnded ? [] : this.pending();
     const fault = stopped && times.onStopped(stopped[0], limitMs);

@@ -71,8 +71,8 @@ const aliveMs = 500;
 /** A connection beyond the limit has this time to name the one that it replaces. */
 const helloMs = 5000;
 
-export function aliveText(busyMs?: number): string {
-  return JSON.stringify({ id: null, type: 'alive', busyMs, revision: 0 });
+export function aliveText(busyMs?: number, running?: string): string {
+  return JSON.stringify({ id: null, type: 'alive', busyMs, running, revision: 0 });
 }
 
 export class Session {
@@ -128,9 +128,9 @@ export class Session {
     if (now - this.unansweredSince >= aliveMs && !this.peer.isBusy) this.sendAlive();
   }
 
-  sendAlive(busyMs?: number): void {
+  sendAlive(busyMs?: number, running?: string): void {
     this.unansweredSince = null;
-    if (this.hello !== null && !this.isClosed) this.peer.send([aliveText(busyMs)]);
+    if (this.hello !== null && !this.isClosed) this.peer.send([aliveText(busyMs, running)]);
   }
 
   onHistory(): void {

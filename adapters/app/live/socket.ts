@@ -23,10 +23,11 @@ const frameSchema = v.variant('type', [
     requestId: v.optional(v.custom<string>((text) => validateRequestId(text) === null)),
     sequence: v.optional(count),
     oldest: v.optional(id),
+    withinMs: v.optional(count),
     seen: v.optional(count),
     again: v.optional(v.boolean()),
   }),
-  v.object({ ...named, type: v.literal('subscribe') }),
+  v.object({ ...named, type: v.literal('subscribe'), isFatal: v.optional(v.boolean()) }),
   v.object({ id, type: v.literal('unsubscribe') }),
   v.object({ id, type: v.literal('ping') }),
   v.object({

@@ -2,9 +2,10 @@
 import { toKey } from '../../key-value/engine/keys.js';
 import type { Answer } from '../answer.js';
 import { failure } from '../answer.js';
+import { AppError, codes } from '../errors.js';
 import type { FrameId, SubscribeFrame } from '../frames.js';
 import type { Caller } from '../users.js';
-import { limitError, plainValues } from '../users.js';
+import { limitError, plainValues, reachable } from '../users.js';
 import type { QueryResult } from './evaluation.js';
 import { encodeInput } from './gateway.js';
 import type { Batch, LiveQuery, QueryResults } from './queries.js';
@@ -30,6 +31,7 @@ export class Subscriptions implements Batch {
   /** Those that the first pong waits for. */
   readonly awaited = new Set<Subscribed>();
   private readonly all = new Map<FrameId, Subscribed>();
+  private running: string | undefined;
   private done: { readonly results: QueryResults; readonly revision: number } | null = null;
 
   constructor(
@@ -40,9 +42,19 @@ export class Subscriptions implements Batch {
   ) {}
 
   /** Returns the refusal at the limit. Throws an AppError. */
-  add({ id, name, input }: SubscribeFrame, isAwaited: boolean): Reply | null {
+  add({ id, name, input, isFatal }: SubscribeFrame, isAwaited: boolean): Reply | null {
     const { caller, host, usage } = this;
     this.remove(id);
+    if (isFatal === true) {
+      reachable(host.runtime.app, 'query', name, caller);
+      const advice = 'check whether it ends its process, or runs out of memory';
+      const error = new AppError(
+        codes.aborted,
+        `a page has lost two nodes during the query ${name}: ${advice}`,
+      );
+      host.runtime.report(error, `query ${name}`);
+      throw error;
+    }
     if (!caller.isTrusted && usage.subscriptions >= host.runtime.limits.subscriptions) {
       return this.shortage(id, 'subscriptions', 0);
     }
@@ -106,6 +118,13 @@ export class Subscriptions implements Batch {
     }
     const replies = ran.flatMap((query) => this.replyTo(query, results.get(query), revision) ?? []);
     return { replies, revision };
+  }
+
+  /** Only its page can tell that a query ends the process of one node after the other. */
+  onRun(query: LiveQuery | null): void {
+    const isSuspect = !!this.session.hello?.attempt && this.awaited.has(query as Subscribed);
+    const name = isSuspect ? query?.name : undefined;
+    if (name !== this.running) this.session.sendAlive(undefined, (this.running = name));
   }
 
   onSlow(ms: number): void {

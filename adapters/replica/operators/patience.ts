@@ -2,13 +2,12 @@
  * Lets a follower wait for a leader that has announced long work. Raft's safety does not depend on
  * timing (§5.6). The leader needs no such rule: it counts heartbeats, and a pause counts as one.
  */
-import type { Observable, SchedulerLike } from 'rxjs';
+import type { SchedulerLike } from 'rxjs';
 import { defer, filter, merge, Subject, tap } from 'rxjs';
 import type { ClockAction } from '../../../lib/action.js';
 import type { Input } from '../../../lib/input.js';
 import type { Adapters } from '../../../lib/loop.js';
 import type { NodeId } from '../../../lib/position.js';
-import { onEach } from '../duties/duty.js';
 import type { NodeOptions } from '../options.js';
 import type { StatusTracker } from '../status.js';
 
@@ -57,10 +56,8 @@ export class Patience {
   }
 
   /** A leader that asks for votes has restarted or stepped down. */
-  endAtCampaign(input$: Observable<Input>): Observable<never> {
-    return onEach(input$, (input) => {
-      if (input.type !== 'received' || input.message.type !== 'preVoteCall') return;
-      if (input.message.from === this.tracker.current.leaderId) this.silentSince = -Infinity;
-    });
+  onInput(input: Input): void {
+    if (input.type !== 'received' || input.message.type !== 'preVoteCall') return;
+    if (input.message.from === this.tracker.current.leaderId) this.silentSince = -Infinity;
   }
 }

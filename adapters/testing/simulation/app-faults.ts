@@ -89,7 +89,9 @@ export class FaultyAppCluster<A extends App> extends AppCluster<A> {
 
   private watch(id: NodeId): void {
     const { note, onApplied, onError } = this.world;
-    const { state } = this.partsOf(id).runtime;
+    const { runtime } = this.partsOf(id);
+    const { state } = runtime;
+    runtime.commitsEach = true;
     const apply = state.apply.bind(state);
     // The streams of a node show only the last state of a batch.
     state.apply = (...args) => {

@@ -62,7 +62,7 @@ export const apps: readonly Mutant[] = [
     name: 'an announcement does not count its attempt',
     failure: 'E17',
     file: 'adapters/app/leader/announcements.ts',
-    before: 'encode(lost + 1)',
+    before: 'encode(lost + attempt)',
     after: 'encode(lost)',
     scenario: { app: 'bad code on three nodes' },
   },
