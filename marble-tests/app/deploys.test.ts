@@ -109,7 +109,7 @@ it('names the record at which leaders are lost, and does not run it after a rest
     throw new Error('this leader logs nothing more');
   });
   await cluster.deploy(crashing);
-  for (const count of [1, 2, 3]) {
+  for (const count of [1, 2, 3, 4]) {
     await cluster.until(() => crashes === count);
     const lost = cluster.leading;
     await cluster.until(() => ![lost, ''].includes(cluster.leading));

@@ -8,7 +8,6 @@ import { fileCount } from './app-program.js';
 
 type Kind = 'slow' | 'looping' | 'crashing';
 
-/** One run without an announcement, and two with one. */
 /** One unannounced, one behind other work in a batch, and two of its own. */
 const maxRuns = 4;
 
@@ -58,7 +57,7 @@ async function inTimer(cluster: AppCluster, kind: Kind): Promise<void> {
     if (kind === 'slow') await cluster.until('the timer fires', () => ledger.isApplied(name));
   });
   // It would run again after a minute, during another fault.
-  if (kind === 'crashing') await succeeds(cluster, (command, id) => command.cancelCrash(id));
+  if (kind !== 'slow') await succeeds(cluster, (command, id) => command.cancelBad(id));
 }
 
 /** A slow migration is slow in sum. The others are corrected after their report. */

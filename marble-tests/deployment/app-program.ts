@@ -131,8 +131,8 @@ export function seatsApp(program: Program) {
       });
       return note(db, id);
     }),
-    cancelCrash: command(z.string(), ({ db, cancel }, id) => {
-      cancel('crashingTimer', 'crashingTimer');
+    cancelBad: command(z.string(), ({ db, cancel }, id) => {
+      for (const name of ['loopingTimer', 'crashingTimer']) cancel(name, name);
       return note(db, id);
     }),
     transfer: command(Transfer, ({ db }, { id, resultLength }) => ({
