@@ -38,8 +38,8 @@ export const cancelCall = '$cancel';
 /** The first value has all that was committed before, so it meets any `minRevision`. */
 export interface SubscribeFrame extends Named {
   readonly type: 'subscribe';
-  /** Two connections have closed while it was `running`. The node reports and refuses it. */
-  readonly isFatal?: boolean | undefined;
+  /** The connections that have closed while it was `running`. At two, the node refuses it. */
+  readonly crashes?: number | undefined;
 }
 
 /**

@@ -59,7 +59,7 @@ it.each([
   for (const at of upTo(6)) {
     set([at % 2 ? 'free' : 'held', at]).then(
       () => outcomes.push(at),
-      (error: { outcome: string }) => outcomes.push(error.outcome),
+      (error: unknown) => outcomes.push((error as { outcome: string }).outcome),
     );
   }
   await cluster.pass(ms);

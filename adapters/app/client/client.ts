@@ -49,8 +49,6 @@ interface Query {
 /** Two minutes in all. A node drops a dead connection within one. */
 const retries = { count: 32, minimumMs: 250, maximumMs: 4000 };
 
-const maxCrashes = 2;
-
 export class Client implements Calls, ConnectionEvents {
   readonly status$ = new BehaviorSubject<ConnectionStatus>({ type: 'connecting' });
   private readonly queries = new Map<unknown, Query>();
@@ -98,7 +96,7 @@ export class Client implements Calls, ConnectionEvents {
   greeting(): string[] {
     for (const { retry } of this.queries.values()) retry?.unsubscribe();
     return Array.from(this.queries.values(), ({ text, crashes }) =>
-      crashes < maxCrashes ? text : `${text.slice(0, -1)},"isFatal":true}`,
+      crashes === 0 ? text : `${text.slice(0, -1)},"crashes":${crashes}}`,
     );
   }
 

@@ -5,6 +5,7 @@ import { ownKeys } from '../data/layout.js';
 import type { Reads } from '../data/reader.js';
 import { Reader } from '../data/reader.js';
 import { procedureOf } from '../define.js';
+import { AppError, codes } from '../errors.js';
 import type { Runtime } from '../runtime.js';
 import { Dependencies } from './dependencies.js';
 import { EarlierReader, EarlierState } from './earlier-state.js';
@@ -48,6 +49,7 @@ const slice = { ms: 10, cost: 20_000 };
 
 /** The longest time for which a result is kept for other users. */
 const sharedMs = 100;
+const reportMs = 60_000;
 
 export class Queries {
   /** The end of the last slice that took a second or more. */
@@ -59,6 +61,7 @@ export class Queries {
   /** Between slices, only the first one may have begun. */
   private readonly batches = new Map<Batch, Run | null>();
   private readonly times: QueryTimes;
+  private readonly crashReportedAt = new Map<string, number>();
   private isSliceDue = false;
   private isClearingDue = false;
 
@@ -90,6 +93,18 @@ export class Queries {
   request(batch: Batch): void {
     if (!this.batches.has(batch)) this.batches.set(batch, null);
     this.sliceLater();
+  }
+
+  /** Any page can claim this, so a name is reported only once a minute. */
+  onCrashed(name: string): AppError {
+    const advice = 'check whether it ends its process, or runs out of memory';
+    const text = `a page has lost two nodes during the query ${name}: ${advice}`;
+    const error = new AppError(codes.aborted, text);
+    const now = this.scheduler.now();
+    if (now - (this.crashReportedAt.get(name) ?? -Infinity) < reportMs) return error;
+    this.crashReportedAt.set(name, now);
+    this.runtime.report(error, `query ${name}`);
+    return error;
   }
 
   forget(query: LiveQuery): void {

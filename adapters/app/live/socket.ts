@@ -27,7 +27,7 @@ const frameSchema = v.variant('type', [
     seen: v.optional(count),
     again: v.optional(v.boolean()),
   }),
-  v.object({ ...named, type: v.literal('subscribe'), isFatal: v.optional(v.boolean()) }),
+  v.object({ ...named, type: v.literal('subscribe'), crashes: v.optional(count) }),
   v.object({ id, type: v.literal('unsubscribe') }),
   v.object({ id, type: v.literal('ping') }),
   v.object({

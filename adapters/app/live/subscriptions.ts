@@ -1,8 +1,8 @@
 /** The live queries of one session, within the limits of its user. */
+import { Subscription } from 'rxjs';
 import { toKey } from '../../key-value/engine/keys.js';
 import type { Answer } from '../answer.js';
 import { failure } from '../answer.js';
-import { AppError, codes } from '../errors.js';
 import type { FrameId, SubscribeFrame } from '../frames.js';
 import type { Caller } from '../users.js';
 import { limitError, plainValues, reachable } from '../users.js';
@@ -24,6 +24,11 @@ interface Values {
   readonly revision: number;
 }
 
+const maxCrashes = 2;
+
+/** Other work may have ended the process, and is repeated at the same moment as the query. */
+const suspectDelayMs = 1000;
+
 export class Subscriptions implements Batch {
   readonly stale = new Set<Subscribed>();
   /** Those that wait for a table, and since when. */
@@ -42,18 +47,12 @@ export class Subscriptions implements Batch {
   ) {}
 
   /** Returns the refusal at the limit. Throws an AppError. */
-  add({ id, name, input, isFatal }: SubscribeFrame, isAwaited: boolean): Reply | null {
+  add({ id, name, input, crashes = 0 }: SubscribeFrame, isAwaited: boolean): Reply | null {
     const { caller, host, usage } = this;
     this.remove(id);
-    if (isFatal === true) {
+    if (crashes >= maxCrashes) {
       reachable(host.runtime.app, 'query', name, caller);
-      const advice = 'check whether it ends its process, or runs out of memory';
-      const error = new AppError(
-        codes.aborted,
-        `a page has lost two nodes during the query ${name}: ${advice}`,
-      );
-      host.runtime.report(error, `query ${name}`);
-      throw error;
+      throw host.queries.onCrashed(name);
     }
     if (!caller.isTrusted && usage.subscriptions >= host.runtime.limits.subscriptions) {
       return this.shortage(id, 'subscriptions', 0);
@@ -63,6 +62,9 @@ export class Subscriptions implements Batch {
       this.stale.add(query);
       this.session.wake();
     };
+    const start = new Subscription();
+    const startLater = (): void => start.add(host.scheduler.schedule(onStale, suspectDelayMs));
+    start.add(host.gateway.confirm(crashes > 0 ? startLater : onStale));
     const query: Subscribed = {
       id,
       name,
@@ -73,7 +75,7 @@ export class Subscriptions implements Batch {
       sent: null,
       call: caller.isTrusted ? '' : JSON.stringify(name) + toKey(encoded),
       input: () => plainValues.decode(encoded),
-      cancel: host.gateway.confirm(onStale),
+      cancel: () => start.unsubscribe(),
     };
     this.all.set(id, query);
     if (isAwaited) this.awaited.add(query);

@@ -60,20 +60,34 @@ function validFrame(random: Random, id: number): Required<ClientFrame> {
       return { id: other, type: 'unsubscribe' };
     case 3:
     case 4:
-      return { id, type: 'subscribe', name: random.pick(queries) ?? '', input: text };
+      return {
+        id,
+        type: 'subscribe',
+        name: random.pick(queries) ?? '',
+        input: text,
+        crashes: random.below(3),
+      };
     default: {
       const name = random.pick(commands) ?? '';
       const input = name === 'post' ? { key: random.pick(texts), body } : text;
       const lane = { requestId: `lane-${other}`, sequence: random.below(3) };
       const order = { oldest: other, seen: random.below(50_000), again: random.chance(0.3) };
-      return { id, type: 'command', name, input, ...lane, ...order };
+      return {
+        id,
+        type: 'command',
+        name,
+        input,
+        ...lane,
+        ...order,
+        withinMs: random.below(3) * 50,
+      };
     }
   }
 }
 
 const queries = ['all', 'all', 'search', 'secrets'];
 const commands = ['add', 'add', 'post', 'post', 'refuse', 'hidden', '$cancel', '$disconnect'];
-const optionalFields = ['requestId', 'sequence', 'oldest', 'seen', 'again'];
+const optionalFields = ['requestId', 'sequence', 'oldest', 'seen', 'again', 'withinMs', 'crashes'];
 const kinds = ['binary', 'ping', 'pong', 'raw', 'wait', 'connect'] as const;
 
 interface Step {
@@ -227,7 +241,10 @@ export const pagesTarget: FuzzTarget<readonly Step[]> = {
     vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
     const { warn } = console;
     console.warn = () => undefined;
-    const node = new AttachedApp(board, { userLimits, onError: (error) => faults.push(error) });
+    // The node reports what the field `crashes` claims.
+    const onError = (error: unknown): unknown =>
+      String(error).includes('a page has lost two nodes') || faults.push(error);
+    const node = new AttachedApp(board, { userLimits, onError });
     try {
       return await play(node, steps, faults);
     } finally {
