@@ -33,7 +33,9 @@ export async function runTarget<Input>(
   let violation: string | null = null;
   let before = 0;
   let number = 0;
-  for (; number < inputs && violation === null; number += 1) {
+  // Few inputs are valid, so a short run may have none by chance.
+  const wanted = (): number => (outcomes.accepted > 0 ? inputs : 10 * inputs);
+  for (; number < wanted() && violation === null; number += 1) {
     if (number === warm) before = await memoryInUse();
     const input = target.generate(Random.of(seed, number));
     try {

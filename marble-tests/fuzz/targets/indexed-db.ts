@@ -81,7 +81,7 @@ async function open(): Promise<Awaited<ReturnType<typeof indexedDbStore>>['recov
 
 export const indexedDbTarget: FuzzTarget<readonly Row[]> = {
   name: 'databases of pages',
-  weight: 2,
+  weight: 0.5,
   generate(random) {
     // The fake IndexedDB treats an empty key as a detached buffer.
     const pairs = forRecords.generate(random).filter(([key]) => key.length > 0);
