@@ -10,6 +10,9 @@ import { byteCodec } from '../../adapters/codec/values.js';
 import type { Answer } from '../../adapters/key-value/protocol.js';
 import { keyValueProtocol } from '../store-protocol.js';
 import { messageCodec } from '../../adapters/codec/messages.js';
+import { decodeTransaction, isTransaction } from '../../adapters/key-value/transactions/encoding.js';
+import { nodeProtocol } from '../../adapters/replica/protocol.js';
+import { decodeRequests } from '../../adapters/rpc/protocol.js';
 import { askStatus } from '../../adapters/server/ask-node.js';
 import { Random } from '../../adapters/testing/simulation/faults.js';
 import { cleanUp, freePorts, Run, temporaryFolder, until } from '../cluster/cluster.js';
@@ -88,6 +91,26 @@ function isInvalid(frame: Uint8Array): boolean {
   }
 }
 
+/** A valid request may delete the keys of the correct client. That is no fault of the node. */
+function sparesHonestKeys(frame: Uint8Array): boolean {
+  try {
+    return !decodeRequests(nodeProtocol(), frame).some(
+      ({ asked: { request } }) => request.type === 'dispatch' && deletesRange(request.command),
+    );
+  } catch {
+    return true;
+  }
+}
+
+function deletesRange(command: Uint8Array): boolean {
+  try {
+    const operations = isTransaction(command) ? decodeTransaction(command).operations : [];
+    return operations.some(({ type }) => type === 'deleteRange');
+  } catch {
+    return false;
+  }
+}
+
 /** Starts three members, and kills the third one, which is hostile from then on. */
 async function openNodes(): Promise<{ nodes: readonly Run[]; ports: readonly number[] }> {
   const ports = await freePorts(3);
@@ -131,7 +154,7 @@ async function round(number: number, port: number, to: string): Promise<void> {
   const [first = ''] = requests;
   const [client, peer] = ['client', 'peer'].map((path) => `ws://127.0.0.1:${port}/${path}`);
   await Promise.all([
-    sendFrames(client, keyValueProtocol.name, some(requestsTarget)),
+    sendFrames(client, keyValueProtocol.name, some(requestsTarget).filter(sparesHonestKeys)),
     sendFrames(client, keyValueProtocol.name, some(answersTarget)),
     sendFrames(peer, undefined, [hello(to, 'messages'), ...some(messagesTarget).filter(isInvalid)]),
     sendFrames(peer, undefined, [hello(to, 'snapshot'), ...some(snapshotsTarget)]),

@@ -197,7 +197,8 @@ it.each([
   'the command line turns to a restore only if nothing was done: %j',
   async (failure, type, value) => {
     startStore(first);
-    await storeAt(first).get('k');
+    // A read can end before the identity is applied, and the backup needs that.
+    await storeAt(first).put('other', '');
     startStore(second, await restoredFrom(first), 'new');
     await storeAt(second).get('k');
     const { history: original = '' } = (await askStatus(first, 10_000)) as NodeStatus;
