@@ -9,10 +9,11 @@ const sources = ['lib', 'adapters']
   .filter((path) => path.endsWith('.ts'))
   .map((path) => ({ path, text: readFileSync(path, 'utf8') }));
 
-it('imports only statistics from node:v8', () => {
+it('imports only statistics and promise hooks from node:v8', () => {
   const lines = sources.flatMap(({ text }) => text.match(/^.*'(node:)?v8'.*$/gm) ?? []);
   expect(lines).not.toEqual([]);
-  for (const line of lines) expect(line).toMatch(/^import \{( getHeap\w*Statistics,?)+ \}/);
+  for (const line of lines)
+    expect(line).toMatch(/^import \{( getHeap\w*Statistics,?| promiseHooks)+ \}/);
 });
 
 it('imports from node:vm only what the watchdog needs for a timeout', () => {
@@ -20,10 +21,18 @@ it('imports from node:vm only what the watchdog needs for a timeout', () => {
   expect(lines).toEqual(["import { createContext, Script } from 'node:vm';"]);
 });
 
+it('uses the inspector, which could reach the collector, only to stop a task', () => {
+  const users = sources.filter(({ text }) => text.includes("'node:inspector"));
+  expect(users.map(({ path }) => path)).toEqual(['adapters/app/task-watchdog.ts']);
+  expect(users[0]?.text.match(/\.(post|open)\([^,)]*/g)).toEqual([
+    ".post('Runtime.evaluate'",
+    ".post('Runtime.terminateExecution'",
+  ]);
+});
+
 it.each([
   ['sets a flag', /setFlagsFromString|expose[-_]gc/],
   ['calls the collector', /\bgc(\?\.)?\(|\.gc\b|\{ gc \}/],
-  ['imports a module that can reach the collector', /'node:inspector/],
   ['provokes a collection with an unused buffer', /^\s*Buffer\.alloc\w*\([^()]*\);/m],
 ])('no file %s', (_, pattern) => {
   expect(sources.filter(({ text }) => pattern.test(text)).map(({ path }) => path)).toEqual([]);

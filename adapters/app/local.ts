@@ -65,7 +65,7 @@ export function localApp<A extends App, S>(
     },
     ...apiOf<A, false>(own),
     as: (user) => apiOf(localCalls(sessions, callerOf(app, user, true))),
-    read: (selector, how) => readTables(node, state, selector, how),
+    read: (selector, how) => inOwnTurn(sessions, readTables(node, state, selector, how)),
     changes$: (table) =>
       (changesOf(sessions, table) as Observable<Change<never>>).pipe(
         extendDiagramTo(() => nextTimer(state), node.scheduler),
@@ -124,10 +124,17 @@ export function localCalls<S>(sessions: Sessions<S>, caller: Caller): Calls {
       );
     });
   return {
-    command: (name, input) => observablePromise(ask('command', name, input), scheduler),
+    command: (name, input) =>
+      inOwnTurn(sessions, observablePromise(ask('command', name, input), scheduler)),
     query: (name, input) =>
       ask('subscribe', name, input).pipe(
         extendDiagramTo(() => nextTimer(runtime.state), scheduler),
       ),
   };
+}
+
+/** A task may await this and loop. Stopping it drops all microtasks of that turn. */
+function inOwnTurn<T, S>({ runtime, node }: Sessions<S>, promise: Promise<T>): Promise<T> {
+  if (runtime.taskWatcher === undefined) return promise;
+  return promise.finally(() => new Promise((resolve) => node.scheduler.schedule(resolve)));
 }

@@ -22,6 +22,7 @@ import type { LocalApp, UserOf } from './local.js';
 import { localApp, localCalls } from './local.js';
 import type { RuntimeOptions } from './runtime.js';
 import { runtimeOf } from './runtime.js';
+import { TaskWatchdog } from './task-watchdog.js';
 import { serverFor } from './users.js';
 import { watchdogOf } from './watchdog.js';
 
@@ -63,7 +64,10 @@ export function startApp<A extends App>(app: A, options: AppOptions = {}): AppNo
   const { id = 'a', cluster = 'app', folder = `./data/${id}` } = options;
   const { nodes = { [id]: options.listen ?? defaultAddress(folder) } } = options;
   const settings = { ...storeSettingsOf(options), now: () => Date.now(), watchdog: watchdogOf() };
-  const runtime = runtimeOf(app, options, settings);
+  const common = runtimeOf(app, options, settings);
+  const hasTasks = Object.values(app.procedures).some(({ kind }) => kind === 'task');
+  const taskWatcher = hasTasks ? new TaskWatchdog(settings.warn) : undefined;
+  const runtime = { ...common, taskWatcher };
   const named = { ...options, id, cluster, folder, nodes };
   // A call names its user, so only nodes may send one.
   const authorize: Authorize = (who, request) =>
@@ -85,6 +89,7 @@ export function startApp<A extends App>(app: A, options: AppOptions = {}): AppNo
     ],
   );
   const sessions: Sessions<SnapshotFile> = new Sessions(runtime, host.node);
+  sessions.ended$.subscribe(() => taskWatcher?.close());
   return {
     ...localApp<A, SnapshotFile>(sessions, host.end()),
     address: nodes[id] as string,

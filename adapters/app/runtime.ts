@@ -26,6 +26,20 @@ const warningMs = 60_000;
 /** Runs the work. False: it was stopped at the limit, and no `finally` in it has run. */
 export type Watchdog = (work: () => void, limitMs?: number) => boolean;
 
+export interface WatchedTask {
+  /** Such as `task welcome`. */
+  readonly name: string;
+  readonly signal: AbortSignal;
+  /** Set when the task is stopped. `onStopped` follows in a later turn. */
+  fault: Error | null;
+  readonly onStopped: () => void;
+}
+
+export interface TaskWatcher {
+  /** Settles as the result does, and never if the task is stopped. */
+  watch(result: PromiseLike<unknown>, task: WatchedTask): Promise<void>;
+}
+
 export interface Runtime {
   readonly app: App;
   readonly state: AppState;
@@ -34,6 +48,8 @@ export interface Runtime {
   readonly report: OnError;
   readonly warn: (text: string) => void;
   readonly watchdog: Watchdog;
+  /** Undefined: the app has no tasks, or they are never stopped. */
+  readonly taskWatcher?: TaskWatcher | undefined;
   /** Warns of a slow run, once a minute for each name. `name`: such as `command hold`. */
   readonly timed: (name: string, ms: number) => void;
   /** Each command gets its own transaction, so that a simulation sees the state after it. */

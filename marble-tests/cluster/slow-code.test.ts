@@ -58,6 +58,7 @@ it.concurrent.for<[Fault, Kind, number]>([
   ['looping', 'command', 3],
   ['looping', 'timer', 5],
   ['looping', 'task', 3],
+  ['looping', 'task after an await', 3],
   ['looping', 'migration', 1],
   ['slow', 'task after an await', 3],
   ['slow', 'command', 5],

@@ -1,9 +1,20 @@
 /** Runs the code of a task once. */
-import type { ObservableInput, SchedulerLike, Subscriber, Subscription } from 'rxjs';
-import { EMPTY, ignoreElements, Observable, observeOn, throwError, timeout } from 'rxjs';
+import type { ObservableInput, SchedulerLike, Subscriber } from 'rxjs';
+import {
+  EMPTY,
+  ignoreElements,
+  Observable,
+  observeOn,
+  Subject,
+  Subscription,
+  takeUntil,
+  throwError,
+  timeout,
+} from 'rxjs';
 import { cancellable } from '../../recipes/while-leader.js';
+import { isPromise } from '../async-schemas.js';
 import type { TaskContext } from '../define.js';
-import type { Runtime } from '../runtime.js';
+import type { Runtime, WatchedTask } from '../runtime.js';
 import { maxRunMs, slowMs, tooLongError } from '../runtime.js';
 import { parseInput } from '../schema.js';
 import { reachable } from '../users.js';
@@ -21,20 +32,30 @@ export function attemptTask(
 ): Observable<never> {
   const { id: idempotencyKey, name, user, attempts: attempt } = timer;
   const { timeoutMs } = optionsOf(runtime.app, timer);
+  const stopped$ = new Subject<never>();
+  let watched: WatchedTask | undefined;
   const work = (signal: AbortSignal): ObservableInput<unknown> => {
     const task = reachable(runtime.app, 'task', name, { user, isTrusted: true });
     const run: TaskContext<unknown>['run'] = (command, input) => callAs(user, command, input);
     const context: TaskContext<unknown> = { user, idempotencyKey, attempt, signal, run };
     const result = task.run(context, parseInput(task.input, timer.input));
+    if (runtime.taskWatcher && isPromise(result)) {
+      const onStopped = (): void => stopped$.error(watched?.fault);
+      watched = { name: `task ${name}`, signal, fault: null, onStopped };
+      return runtime.taskWatcher.watch(result, watched);
+    }
     const isAsync =
       'then' in Object(result) ||
       'subscribe' in Object(result) ||
       Symbol.asyncIterator in Object(result);
     return isAsync ? (result as ObservableInput<unknown>) : EMPTY;
   };
-  const late$ = throwError(() => new Error(`it took longer than its timeoutMs of ${timeoutMs}`));
+  const late$ = throwError(
+    () => watched?.fault ?? new Error(`it took longer than its timeoutMs of ${timeoutMs}`),
+  );
   return cancellable(work).pipe(
     ignoreElements(),
+    takeUntil(stopped$),
     timeout({ first: timeoutMs, with: () => late$, scheduler }),
   );
 }
@@ -78,22 +99,30 @@ export class TaskStarter {
     this.next = waiting.size === 0 ? null : scheduler.schedule(() => this.runSlice(), delayMs);
   }
 
+  /** Each start has its own turn: stopping a task drops all microtasks of its turn. */
   private runSlice(): void {
-    const { runtime, scheduler, waiting } = this;
+    const { scheduler, waiting } = this;
+    const turns = (this.next = new Subscription());
+    let end: number | undefined;
+    for (const start of waiting) {
+      const turn = (): void => {
+        end ??= scheduler.now() + sliceMs;
+        if (scheduler.now() <= end) this.run(start);
+      };
+      turns.add(scheduler.schedule(turn));
+    }
+    turns.add(scheduler.schedule(() => this.schedule()));
+  }
+
+  private run(start: Start): void {
+    const { runtime, scheduler } = this;
+    const { name, attempt$, subscriber } = start;
     const begin = scheduler.now();
-    let last: Start | undefined;
-    const hasEnded = runtime.watchdog(() => {
-      for (last of waiting) {
-        const startedAt = scheduler.now();
-        waiting.delete(last);
-        last.attempt$.subscribe(last.subscriber);
-        runtime.timed(last.name, scheduler.now() - startedAt);
-        if (scheduler.now() - begin > sliceMs) return;
-      }
-    });
+    this.waiting.delete(start);
+    const hasEnded = runtime.watchdog(() => void attempt$.subscribe(subscriber));
     const ms = scheduler.now() - begin;
     if (ms >= slowMs) this.restsUntil = begin + ms + restShare * Math.min(ms, maxRunMs);
-    if (!hasEnded) last?.subscriber.error(tooLongError(last.name));
-    this.schedule();
+    if (hasEnded) runtime.timed(name, ms);
+    else subscriber.error(tooLongError(name));
   }
 }
