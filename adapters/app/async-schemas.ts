@@ -3,12 +3,27 @@ import type { StandardSchemaV1 } from '@standard-schema/spec';
 
 interface ZodPart {
   readonly _zod?: {
+    readonly check?: (payload: object) => unknown;
     readonly def: {
+      readonly check?: string;
       readonly fn?: unknown;
       readonly transform?: unknown;
       readonly checks?: readonly ZodPart[];
       readonly in?: ZodPart;
       readonly out?: ZodPart;
+    };
+  };
+}
+
+interface Zod3Part {
+  readonly _def?: {
+    readonly schema?: Zod3Part;
+    readonly in?: Zod3Part;
+    readonly out?: Zod3Part;
+    readonly shape?: () => object;
+    readonly effect?: {
+      readonly transform?: unknown;
+      readonly refinement?: (value: unknown, context: object) => unknown;
     };
   };
 }
@@ -19,12 +34,12 @@ export function isAlwaysAsync(schema: StandardSchemaV1): boolean {
   try {
     if (standard.vendor === 'valibot') return 'async' in schema && schema.async === true;
     // A trial proves nothing: zod also returns a promise when a refinement throws.
-    if (standard.vendor === 'zod') return hasAsyncStep(schema as ZodPart);
-    return [undefined, '', 0, {}, []].every((value) => {
-      const result = standard.validate(value);
-      Promise.resolve(result).catch(() => undefined);
-      return isPromise(result);
-    });
+    if (standard.vendor === 'zod') {
+      return '_zod' in schema
+        ? hasAsyncStep(schema as ZodPart)
+        : hasAsyncEffect(schema as Zod3Part);
+    }
+    return returnsPromises((value) => standard.validate(value), [undefined, '', 0, {}, []]);
   } catch {
     return false;
   }
@@ -42,14 +57,48 @@ export function isAsyncFunction(value: unknown): boolean {
 function hasAsyncStep(part: ZodPart | undefined): boolean {
   const def = part?._zod?.def;
   if (def === undefined) return false;
+  const check = def.check === 'custom' && def.fn === undefined ? part?._zod?.check : undefined;
+  if (check && wrapsAsync((value) => check({ value, issues: [] }))) return true;
   const parts = [def.in, def.out, ...(def.checks ?? []), ...fieldsOf(def)];
   return isAsyncFunction(def.fn ?? def.transform) || parts.some(hasAsyncStep);
+}
+
+function hasAsyncEffect(part: Zod3Part | undefined): boolean {
+  const def = part?._def;
+  if (def === undefined) return false;
+  const { transform, refinement } = def.effect ?? {};
+  if (refinement && wrapsAsync((value) => refinement(value, {}))) return true;
+  const parts = [def.schema, def.in, def.out, ...valuesOf<Zod3Part>(def.shape?.())];
+  return isAsyncFunction(transform) || parts.some(hasAsyncEffect);
+}
+
+/** zod hides some refinements in a closure. A synchronous one ends where it uses the dummy. */
+function wrapsAsync(refine: (value: unknown) => unknown): boolean {
+  const { proxy, revoke } = Proxy.revocable({}, {});
+  revoke();
+  return returnsPromises(refine, [proxy, '']);
+}
+
+function returnsPromises(run: (value: unknown) => unknown, values: readonly unknown[]): boolean {
+  try {
+    return values.every((value) => {
+      const result = run(value);
+      Promise.resolve(result).catch(() => undefined);
+      return isPromise(result);
+    });
+  } catch {
+    return false;
+  }
 }
 
 /** Runs no getter: zod would keep its result, and it may name a schema that is defined later. */
 function fieldsOf(def: object): (ZodPart | undefined)[] {
   const shape: { get?: object & { raw?: object }; value?: object } | undefined =
     Object.getOwnPropertyDescriptor(def, 'shape');
-  const fields = Object.getOwnPropertyDescriptors(shape?.value ?? shape?.get?.raw ?? {});
-  return Object.values<{ value?: ZodPart }>(fields).map(({ value }) => value);
+  return valuesOf(shape?.value ?? shape?.get?.raw);
+}
+
+function valuesOf<Part>(shape: object = {}): (Part | undefined)[] {
+  const fields = Object.getOwnPropertyDescriptors(shape);
+  return Object.values<{ value?: Part }>(fields).map(({ value }) => value);
 }

@@ -27,7 +27,7 @@ export type AsJson<T> = T extends Date
 
 type AsItem<T> = T extends undefined ? null : AsJson<T>;
 
-const maxIssues = 100;
+export const maxIssues = 100;
 
 export function isSchema(value: unknown): value is Schema {
   return typeof (value as Partial<Schema> | null)?.['~standard']?.validate === 'function';
@@ -42,13 +42,18 @@ export function parse(
   const result = schema['~standard'].validate(value);
   if (isPromise(result)) throw causeOfPromise(schema, value, result);
   if (result.issues === undefined) return result.value;
-  const issues = firstIssues(result.issues);
+  throw toError(...summaryOf(result.issues));
+}
+
+export function summaryOf(
+  all: readonly StandardSchemaV1.Issue[],
+): [text: string, issues: InputIssue[]] {
+  const issues = firstIssues(all);
   const texts = issues.map(({ path, message }) =>
     path.length === 0 ? message : `${textOfPath(path)}: ${message}`,
   );
-  if (result.issues.length > issues.length)
-    texts.push(`and ${result.issues.length - issues.length} more`);
-  throw toError(texts.join('; '), issues);
+  if (all.length > issues.length) texts.push(`and ${all.length - issues.length} more`);
+  return [texts.join('; '), issues];
 }
 
 function firstIssues(all: readonly StandardSchemaV1.Issue[]): InputIssue[] {

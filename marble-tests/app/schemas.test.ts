@@ -3,6 +3,7 @@ import { firstValueFrom } from 'rxjs';
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
+import { z as z3 } from 'zod/v3';
 import { AppError, ConfigError, defineApp, Refused, table } from '../../adapters/app/index.js';
 import type { Schema } from '../../adapters/app/schema.js';
 import { parseInput } from '../../adapters/app/schema.js';
@@ -43,6 +44,11 @@ describe.each(['page', 'server'])('a %s', (caller) => {
 
   it.each([
     ['all bad fields', { tags: ['', 1] }, { code: 'rxraft/invalid', message, issues }],
+    [
+      'the fields that no table can store',
+      JSON.parse('{ "name": "\\ud83c", "tags": ["", { "__proto__": 1 }] }'),
+      { code: 'rxraft/invalid', issues: [{ path: ['name'] }, { path: ['tags', 1, '__proto__'] }] },
+    ],
     ['the data of a Refused', { name: '', tags: [] }, { name: 'Refused', code: 'taken', data }],
   ])('gets %s from commands and queries', async (_, input, error) => {
     const cluster = new SteppedCluster(forms);
@@ -108,6 +114,9 @@ describe('the start', () => {
     ['valibot', v.objectAsync({})],
     ['a refinement of zod', z.object({ name: checked })],
     ['a transform of zod', z.string().transform(async (text) => text)],
+    ['superRefine', z.string().superRefine(async () => undefined)],
+    ['a refinement of zod 3', z3.object({ name: z3.string().refine(async () => true) })],
+    ['a transform of zod 3', z3.string().transform(async (text) => text)],
   ])('refuses a schema that is always async: %s', (_, schema) => {
     const tables = { rows: table(schema) };
     for (const start of [
@@ -127,6 +136,9 @@ describe('the start', () => {
     ['rejects for other types', custom(trimmed['~standard'].validate)],
     ['throws for most values', custom(refuse)],
     ['is async only for an optional field', z.object({ name: checked.optional() })],
+    ['has a superRefine', z.string().superRefine((_, context) => context.addIssue('no'))],
+    ['throws in zod 3', z3.string().refine(refuse)],
+    ['is optional in zod 3', z3.optional(z3.string().refine(async () => true))],
     ['is recursive', z.json()],
   ])('accepts a schema that %s', (_, schema) => {
     expect(() => app({ run: command(schema, () => null) })).not.toThrow();

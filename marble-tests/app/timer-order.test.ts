@@ -137,9 +137,9 @@ it('runs a task with one attempt whose leader was lost before it began', async (
 });
 
 it.each([
-  [1, 3, 0],
-  [20, 5, 1],
-])('aborts a task with %i attempts after %i lost leaders', async (attempts, lost, later) => {
+  [1, 3],
+  [20, 5],
+])('pauses a task with %i attempts after %i lost leaders', async (attempts, lost) => {
   const { cluster, programOf, runs, plan } = setUp({}, { attempts, timeoutMs: 3000 });
   await plan([['mail', 0, 0]]);
   for (const count of upTo(lost)) {
@@ -150,7 +150,24 @@ it.each([
   expect(runs).toHaveLength(lost);
   expect(cluster.reported).toEqual([expect.stringMatching(/^task mail .*leader was lost/)]);
   await cluster.pass(55_000);
-  expect(runs).toHaveLength(lost + later);
+  expect(runs).toHaveLength(lost + 1);
+});
+
+it('fails a task with one attempt after five lost leaders', async () => {
+  let time = 0;
+  const { cluster, programOf, runs, plan } = setUp({ now: () => time }, { attempts: 1 });
+  await plan([['mail', 0, 0]]);
+  for (const hours of upTo(10)) {
+    time = hours * 3_600_000;
+    await cluster.pass(3000);
+    await cluster.deploy(programOf());
+  }
+  expect(runs).toHaveLength(5);
+  expect(cluster.reported.map((text) => text.includes('last attempt)'))).toEqual([
+    false,
+    false,
+    true,
+  ]);
 });
 
 it('runs a task that was set after the clock went back, and not early', async () => {

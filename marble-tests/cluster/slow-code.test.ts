@@ -1,4 +1,5 @@
 /** Code that is slow, loops or kills its process, on nodes that a supervisor restarts. */
+import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import type { Observable } from 'rxjs';
 import { firstValueFrom } from 'rxjs';
@@ -41,6 +42,7 @@ async function supervise(size: number, fault: Fault) {
   return {
     command: page.command as unknown as Commands,
     query: page.query as unknown as { workView: () => Observable<unknown> },
+    urls,
     output: () => runs.map(({ output }) => output).join(''),
     deployMigration: () => {
       migrates = true;
@@ -53,6 +55,30 @@ async function supervise(size: number, fault: Fault) {
     },
   };
 }
+
+it.concurrent(
+  'aborts a crashing plain frame that is repeated long after each restart',
+  async (context) => {
+    const { command, urls, stop } = await supervise(1, 'crashing');
+    context.onTestFinished(stop);
+    const send = (): Promise<string> =>
+      new Promise((resolve) => {
+        const socket = new WebSocket(urls[0] ?? '');
+        socket.on('open', () =>
+          socket.send('{"id":1,"type":"command","name":"work","requestId":"r"}'),
+        );
+        socket.on('message', (text: Buffer) => resolve(String(text)));
+        socket.on('error', () => undefined).on('close', () => resolve('closed'));
+      });
+    const answers: string[] = [];
+    for (const pauseMs of [0, 11_000, 11_000, 11_000]) {
+      await command.fill();
+      await sleep(pauseMs);
+      answers.push(await send());
+    }
+    context.expect(answers.join()).toMatch(/^closed,.*rxraft\/aborted/);
+  },
+);
 
 it.concurrent.for<[Fault, Kind, number]>([
   ['looping', 'command', 3],

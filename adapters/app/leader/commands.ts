@@ -25,8 +25,12 @@ import { hasOutcome, runOnce } from './outcomes.js';
 const maxResultLength = 64 << 10;
 const maxAnswersLength = 256 << 10;
 
-/** Clients that do not mark their repetitions send them to a new leader within this time. */
+/**
+ * Some clients do not mark their repetitions. Each of their calls counts as one for this time after
+ * a failover, and until that user has run that command on the new leader.
+ */
 const repetitionMs = 10_000;
+const maxProven = 10_000;
 
 const done: Answer = { type: 'result', json: undefined };
 
@@ -41,7 +45,9 @@ interface Ran {
 }
 
 export class Commands {
-  private failoverAt = -Infinity;
+  private failoverAt: number | null = null;
+  /** The users and names of the unmarked calls that have run since then. */
+  private readonly proven = new Set<string>();
 
   constructor(
     private readonly runtime: Runtime,
@@ -51,6 +57,7 @@ export class Commands {
 
   onElected(term: number): void {
     if (term > 1) this.failoverAt = this.scheduler.now();
+    this.proven.clear();
   }
 
   /** Throws a DecodeError. */
@@ -83,11 +90,10 @@ export class Commands {
     if (batch.seen && isOutdated(draft, batch.seen)) {
       throw new AppError(codes.unavailable, 'the command was under way for too long');
     }
-    const isNewLeader = this.scheduler.now() - this.failoverAt < repetitionMs;
     const commands = batch.calls.map((call): Command => {
       const { name, owner, requestId, sequence } = call;
       const isRepeated =
-        (call.isRepeated ?? isNewLeader) &&
+        (call.isRepeated ?? this.mayBeRepeated(call)) &&
         procedureOf(this.runtime.app, name) !== undefined &&
         !hasOutcome(draft, call);
       return {
@@ -118,6 +124,17 @@ export class Commands {
     return ran;
   }
 
+  private mayBeRepeated({ owner, name }: Call): boolean {
+    const { failoverAt, proven, scheduler } = this;
+    if (failoverAt === null) return false;
+    return scheduler.now() - failoverAt < repetitionMs || !proven.has(`${owner}\n${name}`);
+  }
+
+  private prove({ owner, name }: Call): void {
+    const [oldest] = this.proven.add(`${owner}\n${name}`);
+    if (this.proven.size > maxProven) this.proven.delete(oldest as string);
+  }
+
   /** Throws if a migration holds it up. */
   private runOne(draft: Draft, batch: Batch, work: Command, { faults }: Ran): Answer {
     const { app, limits } = this.runtime;
@@ -131,6 +148,7 @@ export class Commands {
         return done;
       }
       const command = reachable(app, 'command', name, { user, isTrusted });
+      if (work.call.isRepeated === null) this.prove(work.call);
       const run = (): Answer => resultOf(runCommand(app, draft, command, { user, input }));
       return this.chain.attempt(work, () => draft.run('a command', limits.recordsRead, run));
     } catch (error) {

@@ -42,6 +42,8 @@ import {
   cursorBefore,
   isCurrent,
   isPassed,
+  leaderWasLost,
+  mayBeUnrun,
   optionsOf,
   pageOf,
   queueOf,
@@ -163,14 +165,11 @@ export class Tasks<S> {
     const { app } = this.runtime;
     const { attempts, timeoutMs, backoffMs } = optionsOf(app, timer);
     const lost = lostAttempts(timer);
-    // A lost attempt may not have begun. Only an error shows that the task has run.
-    const extra = timer.error === undefined ? lostLimits.extra : 0;
+    const afterPause = Number(mayBeUnrun(timer));
+    const extra = timer.error === undefined ? lostLimits.extra : afterPause;
     if (lost >= (timer.attempts < attempts ? lostLimits.all : extra)) {
-      const text =
-        'its leader was lost during the last attempt: check if it blocks or ends its process';
-      return {
-        failure: recordFailure(app, draft, [key, timer], new AppError(codes.aborted, text)),
-      };
+      const error = new AppError(codes.aborted, leaderWasLost);
+      return { failure: recordFailure(app, draft, [key, timer], error) };
     }
     const isAnnounced = this.slow.announce(draft, timer);
     const at = draft.now + timeoutMs + Math.min(backoffMs, 1000);

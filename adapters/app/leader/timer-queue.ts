@@ -33,6 +33,14 @@ const abortPausesMs = [60_000, 600_000];
 /** A page ends at the first of them. A record costs one for each KiB. */
 const page = { timers: 128, cost: 2000, step: 16 };
 
+export const leaderWasLost =
+  'its leader was lost during the last attempt: check if it blocks or ends its process';
+
+/** A lost attempt may not have begun. Only another error shows that a task has run. */
+export function mayBeUnrun({ error = leaderWasLost }: Timer): boolean {
+  return error === leaderWasLost;
+}
+
 export function optionsOf(app: App, { name }: Timer): typeof defaults & TaskOptions {
   return { ...defaults, ...procedureOf(app, name)?.options };
 }
@@ -107,7 +115,9 @@ export function recordFailure(app: App, draft: Draft, entry: Entry, error: unkno
   const isTooLong = isAborted && error.message === tooLongError(`${queue} ${name}`).message;
   // A pause of the process looks the same, and must not cost a timer its only run.
   const isLoop = isTooLong && (queue === 'task' || aborts > 1);
-  const isLast = error instanceof Refused || isLoop || attempts >= allowed || pauseMs === undefined;
+  const isOwed = isAborted && error.message === leaderWasLost && mayBeUnrun(timer);
+  const isUsedUp = attempts >= allowed && !isOwed;
+  const isLast = error instanceof Refused || isLoop || isUsedUp || pauseMs === undefined;
   timersOf(draft).set(key, {
     id,
     name,
@@ -123,6 +133,7 @@ export function recordFailure(app: App, draft: Draft, entry: Entry, error: unkno
       .replace(/\p{Surrogate}/gu, ''),
   });
   if (isLast && onFailed) setTimer(draft, {}, { name: onFailed, input, user, queue: 'command' });
-  const which = isLast ? 'last attempt' : `attempt ${attempts} of ${allowed}`;
+  const total = attempts < allowed ? ` of ${allowed}` : '';
+  const which = isLast ? 'last attempt' : `attempt ${attempts}${total}`;
   return [error, `${queue} ${name} (${which})`];
 }

@@ -14,7 +14,7 @@ import {
 } from 'rxjs';
 import { inBackground } from '../../clock/diagram-end.js';
 import { promiseOf } from '../../clock/virtual-time.js';
-import { errorMessage, Overloaded } from '../../errors.js';
+import { Overloaded } from '../../errors.js';
 import { toKey } from '../../key-value/engine/keys.js';
 import { revisionAt } from '../../key-value/transactions/transaction.js';
 import type { NodeAnswer } from '../../replica/protocol.js';
@@ -25,15 +25,13 @@ import type { AppState } from '../data/app-state.js';
 import { AppError, codes } from '../errors.js';
 import type { CommandFrame } from '../frames.js';
 import { Lanes } from '../frames.js';
-import { strictJson } from '../json.js';
 import { isAnnounced } from '../leader/announcements.js';
 import type { Batch, CallOutcome } from '../leader/calls.js';
 import { decodeOutcomes, encodeBatch } from '../leader/calls.js';
-import { invalidInput } from '../schema.js';
 import type { Caller } from '../users.js';
-import { plainValues } from '../users.js';
 import type { StreamHost } from './command-stream.js';
 import { CommandStream } from './command-stream.js';
+import { encodeInput } from './input.js';
 
 /** Pages outlast an election of this length on their node. */
 export const stallMs = 2000;
@@ -200,15 +198,4 @@ function measured({ answer, revision }: CallOutcome): NodeAnswer | Failure {
   return outcome === 'unknown'
     ? { type: outcome, text }
     : { type: 'refused', reason: 'noLeader', text };
-}
-
-/** Throws an AppError. */
-export function encodeInput(input: unknown, isJson = false): Uint8Array {
-  try {
-    // JSON.parse reads 1e999 as Infinity, which no query could return.
-    if (isJson) strictJson(input, 'it');
-    return plainValues.encode(input);
-  } catch (error) {
-    throw invalidInput(errorMessage(error));
-  }
 }

@@ -7,7 +7,7 @@ import type { FrameId, SubscribeFrame } from '../frames.js';
 import type { Caller } from '../users.js';
 import { limitError, plainValues, reachable } from '../users.js';
 import type { QueryResult } from './evaluation.js';
-import { encodeInput } from './gateway.js';
+import { encodeInput } from './input.js';
 import type { Batch, LiveQuery, QueryResults } from './queries.js';
 import type { Reply, Session, SessionHost, Usage } from './session.js';
 
