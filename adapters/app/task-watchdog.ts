@@ -152,8 +152,8 @@ export class TaskWatchdog implements TaskWatcher {
   private printOnce(frames: readonly NodeJS.CallSite[]): void {
     if (this.hasPrinted) return;
     this.hasPrinted = true;
-    const names = new Set(Array.from(this.tasks.values(), ({ name }) => name));
-    const head = `rxraft: code that no task awaits blocks the node. Running: ${[...names].join(', ')}`;
+    const names = [...new Set(Array.from(this.tasks.values(), ({ name }) => name))];
+    const head = `rxraft: code that no task awaits blocks the node. Running: ${names.join(', ')}`;
     writeSync(2, `${[head, ...frames.slice(0, 10).map(String)].join('\n    at ')}\n`);
   }
 }

@@ -70,7 +70,8 @@ const node = startApp(program, {
   },
 });
 await node.command.plan();
-while (ends <= count) await node.command.note().then(() => sleep(20));
+const isRunning = () => ends <= count;
+while (isRunning()) await node.command.note().then(() => sleep(20));
 await sleep(2000);
 await node.command.note();
 await node.stop();

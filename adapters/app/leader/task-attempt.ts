@@ -55,8 +55,8 @@ export function attemptTask(
   );
   return cancellable(work).pipe(
     ignoreElements(),
-    takeUntil(stopped$),
     timeout({ first: timeoutMs, with: () => late$, scheduler }),
+    takeUntil(stopped$),
   );
 }
 
