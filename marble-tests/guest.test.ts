@@ -13,7 +13,7 @@ it('imports only statistics and promise hooks from node:v8', () => {
   const lines = sources.flatMap(({ text }) => text.match(/^.*'(node:)?v8'.*$/gm) ?? []);
   expect(lines).not.toEqual([]);
   for (const line of lines)
-    expect(line).toMatch(/^import \{( getHeap\w*Statistics,?| promiseHooks)+ \}/);
+    expect(line).toMatch(/^import \{( getHeap\w*Statistics,?)+ \}|const \{ promiseHooks \} =/);
 });
 
 it('imports from node:vm only what the watchdog needs for a timeout', () => {
@@ -23,7 +23,7 @@ it('imports from node:vm only what the watchdog needs for a timeout', () => {
 
 it('uses the inspector, which could reach the collector, only to stop a task', () => {
   const users = sources.filter(({ text }) => text.includes("'node:inspector"));
-  expect(users.map(({ path }) => path)).toEqual(['adapters/app/task-watchdog.ts']);
+  expect(users.map(({ path }) => path)).toEqual(['adapters/app/block-monitor.ts']);
   expect(users[0]?.text.match(/\.(post|open)\([^,)]*/g)).toEqual([
     ".post('Runtime.evaluate'",
     ".post('Runtime.terminateExecution'",

@@ -28,6 +28,8 @@ interface Zod3Part {
   };
 }
 
+const trials = [undefined, '', 0, {}, []];
+
 /** Whether no value can pass without a promise. False in doubt. */
 export function isAlwaysAsync(schema: StandardSchemaV1): boolean {
   const standard = schema['~standard'];
@@ -39,7 +41,7 @@ export function isAlwaysAsync(schema: StandardSchemaV1): boolean {
         ? hasAsyncStep(schema as ZodPart)
         : hasAsyncEffect(schema as Zod3Part);
     }
-    return returnsPromises((value) => standard.validate(value), [undefined, '', 0, {}, []]);
+    return returnsPromises((value) => standard.validate(value), trials);
   } catch {
     return false;
   }
@@ -76,7 +78,7 @@ function hasAsyncEffect(part: Zod3Part | undefined): boolean {
 function wrapsAsync(refine: (value: unknown) => unknown): boolean {
   const { proxy, revoke } = Proxy.revocable({}, {});
   revoke();
-  return returnsPromises(refine, [proxy, '']);
+  return returnsPromises(refine, [proxy, ...trials]);
 }
 
 function returnsPromises(run: (value: unknown) => unknown, values: readonly unknown[]): boolean {

@@ -3,7 +3,25 @@
 /** `JSON.stringify` overflows the stack at a few thousand levels. */
 const maxDepth = 1000;
 
+const maxFaults = 100;
+
 type Path = readonly (string | number)[];
+
+interface Fault {
+  readonly path: Path;
+  readonly message: string;
+}
+
+/** Its message names the first fault. */
+export class NotJson extends TypeError {
+  constructor(
+    name: string,
+    readonly faults: readonly Fault[],
+  ) {
+    const [{ path, message }] = faults as [Fault];
+    super(`${name} is not JSON: ${textOfPath(path) || 'it'} ${message}`);
+  }
+}
 
 /**
  * Throws a TypeError with the path of the fault. As usual in JSON, `toJSON` is called, and
@@ -42,13 +60,15 @@ function isPlain(value: unknown, depth: number): boolean {
 
 function plainCopy(root: unknown, name: string, isInput: boolean): unknown {
   const path: (string | number)[] = [];
-  const refuse = (fault: string): never => {
-    throw new TypeError(`${name} is not JSON: ${textOfPath(path) || 'it'} is ${fault}`);
+  const faults: Fault[] = [];
+  const refuse = (fault: string): void => {
+    faults.push({ path: [...path], message: `is ${fault}` });
+    if (faults.length === maxFaults || path.length === maxDepth) throw new NotJson(name, faults);
   };
   const copy = (given: unknown): unknown => {
     const value = hasToJson(given) ? given.toJSON(String(path.at(-1) ?? '')) : given;
     const fault = faultOf(value, isInput);
-    if (fault !== null) refuse(fault);
+    if (fault !== null) return refuse(fault);
     if (typeof value !== 'object' || value === null) return value;
     if (path.length === maxDepth) refuse(`circular, or nested more than ${maxDepth} deep`);
     const isList = Array.isArray(value);
@@ -61,7 +81,9 @@ function plainCopy(root: unknown, name: string, isInput: boolean): unknown {
     }
     return result;
   };
-  return copy(root);
+  const whole = copy(root);
+  if (faults.length > 0) throw new NotJson(name, faults);
+  return whole;
 }
 
 /** False for a Buffer and an invalid date, whose `toJSON` hides the loss. */

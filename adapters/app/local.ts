@@ -26,6 +26,8 @@ import { errorMessage } from '../errors.js';
 
 export { readOnce } from './data/read.js';
 
+type Frame = Exclude<ServerFrame, { type: 'pong' }>;
+
 export type UserOf<A extends App> = InputOf<A['user']>;
 
 /** Its own `command` and `query` have the internal ones, which get null as their user. */
@@ -54,7 +56,7 @@ export function localApp<A extends App, S>(
 ): LocalApp<A> {
   const {
     node,
-    runtime: { app, state },
+    runtime: { app, state, taskWatcher },
   } = sessions;
   const own = localCalls(sessions, serverFor(null));
   return {
@@ -65,7 +67,12 @@ export function localApp<A extends App, S>(
     },
     ...apiOf<A, false>(own),
     as: (user) => apiOf(localCalls(sessions, callerOf(app, user, true))),
-    read: (selector, how) => inOwnTurn(sessions, readTables(node, state, selector, how)),
+    read: (selector, how) => {
+      const part = readTables(node, state, selector, how);
+      // See `turnsOf`.
+      const turn = (): Promise<void> => new Promise((resolve) => node.scheduler.schedule(resolve));
+      return taskWatcher === undefined ? part : part.finally(turn);
+    },
     changes$: (table) =>
       (changesOf(sessions, table) as Observable<Change<never>>).pipe(
         extendDiagramTo(() => nextTimer(state), node.scheduler),
@@ -90,8 +97,7 @@ export function localCalls<S>(sessions: Sessions<S>, caller: Caller): Calls {
   } = sessions;
   const observers = new Map<unknown, Observer<unknown>>();
   let lastId = 0;
-  const onText = (text: string): void => {
-    const frame = JSON.parse(text) as Exclude<ServerFrame, { type: 'pong' }>;
+  const onFrame = (frame: Frame): void => {
     const observer = observers.get(frame.id);
     if (frame.type === 'error') return observer?.error(errorOf(frame.error));
     observer?.next(frame.value);
@@ -99,7 +105,11 @@ export function localCalls<S>(sessions: Sessions<S>, caller: Caller): Calls {
   };
   const session = sessions.openTrusted(caller, {
     isBusy: false,
-    send: (frames) => frames.forEach(onText),
+    send: (texts) => {
+      const frames = texts.map((text) => JSON.parse(text) as Frame);
+      if (runtime.taskWatcher === undefined) return frames.forEach(onFrame);
+      for (const turn of turnsOf(frames)) scheduler.schedule(() => turn.forEach(onFrame));
+    },
     close: () => undefined,
   });
   const endedError = (): AppError => {
@@ -124,8 +134,7 @@ export function localCalls<S>(sessions: Sessions<S>, caller: Caller): Calls {
       );
     });
   return {
-    command: (name, input) =>
-      inOwnTurn(sessions, observablePromise(ask('command', name, input), scheduler)),
+    command: (name, input) => observablePromise(ask('command', name, input), scheduler),
     query: (name, input) =>
       ask('subscribe', name, input).pipe(
         extendDiagramTo(() => nextTimer(runtime.state), scheduler),
@@ -133,8 +142,16 @@ export function localCalls<S>(sessions: Sessions<S>, caller: Caller): Calls {
   };
 }
 
-/** A task may await this and loop. Stopping it drops all microtasks of that turn. */
-function inOwnTurn<T, S>({ runtime, node }: Sessions<S>, promise: Promise<T>): Promise<T> {
-  if (runtime.taskWatcher === undefined) return promise;
-  return promise.finally(() => new Promise((resolve) => node.scheduler.schedule(resolve)));
+/**
+ * A task may await an answer and loop, and its stop drops all microtasks of that turn. So only the
+ * values of queries, which move together, share one.
+ */
+function turnsOf(frames: readonly Frame[]): Frame[][] {
+  const turns: Frame[][] = [];
+  for (const frame of frames) {
+    const last = turns.at(-1);
+    if (frame.type === 'value' && last?.[0]?.type === 'value') last.push(frame);
+    else turns.push([frame]);
+  }
+  return turns;
 }

@@ -1,4 +1,5 @@
 /** What the parts of an app share on one node. */
+import type { Observable } from 'rxjs';
 import { AppState } from './data/app-state.js';
 import type { App } from './define.js';
 import type { OnError } from './errors.js';
@@ -29,15 +30,21 @@ export type Watchdog = (work: () => void, limitMs?: number) => boolean;
 export interface WatchedTask {
   /** Such as `task welcome`. */
   readonly name: string;
-  readonly signal: AbortSignal;
-  /** Set when the task is stopped. `onStopped` follows in a later turn. */
+  /** It has the place of the tasks that run one at a time. */
+  readonly isAlone: boolean;
+  /** Set when the task is stopped. The error of the attempt follows in a later turn. */
   fault: Error | null;
-  readonly onStopped: () => void;
 }
 
 export interface TaskWatcher {
-  /** Settles as the result does, and never if the task is stopped. */
-  watch(result: PromiseLike<unknown>, task: WatchedTask): Promise<void>;
+  watch(task: WatchedTask, attempt$: Observable<never>): Observable<never>;
+}
+
+/** With the full time for each, a burst of looping tasks would block the node for many minutes. */
+export class CutShort extends Error {
+  constructor() {
+    super('it blocked its node soon after a loop of that name, and will run again, alone');
+  }
 }
 
 export interface Runtime {

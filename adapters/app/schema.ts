@@ -56,7 +56,7 @@ export function summaryOf(
   return [texts.join('; '), issues];
 }
 
-function firstIssues(all: readonly StandardSchemaV1.Issue[]): InputIssue[] {
+export function firstIssues(all: readonly StandardSchemaV1.Issue[]): InputIssue[] {
   const issues: InputIssue[] = [];
   let length = 1;
   for (const { path = [], message } of all) {

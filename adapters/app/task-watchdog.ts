@@ -1,163 +1,147 @@
 /**
  * Stops a task that loops after an `await`, where the timeout of a script does not reach.
  *
- * While the event loop is blocked, a thread interrupts it through the inspector, which opens no
- * port. The async stack shows whether a task awaits the running code. No other code is stopped.
- * V8 drops the waiting microtasks with it, so a task starts and resumes in a turn of its own.
+ * A promise belongs to the task whose code has created it, and no other code is stopped. Unlike
+ * `AsyncLocalStorage`, promise hooks let the process survive the stop. They slow down all promises,
+ * so they are set only while tasks run.
  */
 import { executionAsyncResource } from 'node:async_hooks';
 import { writeSync } from 'node:fs';
-import { promiseHooks } from 'node:v8';
-import { isMainThread, Worker } from 'node:worker_threads';
+import { isMainThread } from 'node:worker_threads';
+import { Observable, tap } from 'rxjs';
 import { errorMessage } from '../errors.js';
-import { randomId } from './frames.js';
+import type { BlockListener } from './block-monitor.js';
+import { BlockMonitor, stopMicrotasks } from './block-monitor.js';
 import type { TaskWatcher, WatchedTask } from './runtime.js';
-import { maxRunMs, tooLongError } from './runtime.js';
-import { stackReader } from './watchdog.js';
+import { CutShort, maxRunMs, tooLongError } from './runtime.js';
 
-/** The thread counts ticks, so a pause of the whole process does not count. */
-const tickMs = 250;
+/** An aborted task may ignore its signal, so it stays watched for this time. */
+const afterAbortMs = 600_000;
+/** For this time after a loop, a task of its name may block the node only if it runs alone. */
+const afterLoopMs = 60_000;
 
-/** The places in the shared memory. */
-const [blockedTicks, unsettled, isInterrupting] = [0, 1, 2];
+interface Run {
+  readonly task: WatchedTask;
+  readonly fail: () => void;
+  watchedUntil: number;
+}
 
-/** Text, so that it survives a bundler. */
-const threadSource = `
-  const { parentPort, workerData: { shared, expression } } = require('node:worker_threads');
-  setInterval(() => {
-    if (Atomics.load(shared, ${unsettled}) === 0) return;
-    if (Atomics.add(shared, ${blockedTicks}, 1) === 0) return parentPort.postMessage(null);
-    if (Atomics.exchange(shared, ${isInterrupting}, 1) === 1) return;
-    const session = new (require('node:inspector').Session)();
-    session.connectToMainThread();
-    session.post('Runtime.evaluate', { expression });
-    session.disconnect();
-  }, ${tickMs});`;
-
-export class TaskWatchdog implements TaskWatcher {
-  private readonly id = `rxraft-${randomId()}`;
-  private readonly shared = new Int32Array(new SharedArrayBuffer(12));
-  private readonly readStack = stackReader();
-  /** By their labels, which are `ID/NUMBER/NAME`. */
-  private readonly tasks = new Map<string, WatchedTask>();
-  /** Since the event loop was blocked: when each label was first on the stack. */
-  private readonly seenAtMs = new Map<string, number>();
-  private readonly stopped: string[] = [];
+export class TaskWatchdog implements TaskWatcher, BlockListener {
+  private readonly owners = new WeakMap<object, Run>();
+  private readonly runs = new Set<Run>();
+  /** The first sight of each run since the event loop was blocked. */
+  private readonly seenAtMs = new Map<Run, number>();
+  private readonly loopedAt = new Map<string, number>();
+  private readonly stopped: Run[] = [];
+  /** Its code runs now, before its first `await`. */
+  private starting: Run | undefined;
+  /** Its code runs now, in a microtask. */
+  private resumed: Run | undefined;
+  private monitor: BlockMonitor | null = null;
+  private removeHooks: (() => void) | null = null;
+  private activeUntil = 0;
   private hasPrinted = false;
-  private thread: Worker | null = null;
-  private count = 0;
+  private isClosed = !isMainThread;
 
   constructor(private readonly warn: (text: string) => void) {}
 
-  watch(result: PromiseLike<unknown>, task: WatchedTask): Promise<void> {
-    if (this.count === 0 && isMainThread) this.start();
-    const label = `${this.id}/${(this.count += 1)}/${task.name}`;
-    this.tasks.set(label, task);
-    // An aborted task may never settle. Its label is enough to stop it.
-    task.signal.addEventListener('abort', () => this.tasks.delete(label));
-    Atomics.add(this.shared, unsettled, 1);
-    const { [label]: labelled } = {
-      [label]: async (): Promise<void> => {
-        try {
-          await result;
-        } finally {
-          this.tasks.delete(label);
-          Atomics.sub(this.shared, unsettled, 1);
-        }
-      },
-    };
-    return (labelled as () => Promise<void>)();
+  watch(task: WatchedTask, attempt$: Observable<never>): Observable<never> {
+    return new Observable((subscriber) => {
+      const run = { task, fail: () => subscriber.error(task.fault), watchedUntil: Infinity };
+      const onEnd = (): void => void (run.watchedUntil = 0);
+      // First, because the start may be stopped.
+      subscriber.add(() => {
+        if (this.starting === run) this.starting = undefined;
+        this.runs.delete(run);
+        run.watchedUntil = Math.min(run.watchedUntil, performance.now() + afterAbortMs);
+        this.activeUntil = Math.max(this.activeUntil, run.watchedUntil);
+      });
+      this.activate();
+      this.runs.add(run);
+      this.starting = run;
+      attempt$.pipe(tap({ error: onEnd, complete: onEnd })).subscribe(subscriber);
+      this.starting = undefined;
+    });
   }
 
   close(): void {
-    void this.thread?.terminate();
-    Reflect.deleteProperty(globalThis, Symbol.for(this.id));
+    this.isClosed = true;
+    this.deactivate();
+    this.monitor?.close();
   }
 
-  private start(): void {
-    const expression = `globalThis[Symbol.for('${this.id}')]?.()`;
-    const workerData = { shared: this.shared, expression };
-    const onError = (error: unknown): void =>
-      this.warn(`a task that loops after an await can't be stopped here: ${errorMessage(error)}`);
-    Reflect.set(globalThis, Symbol.for(this.id), () => this.onInterrupt());
-    try {
-      this.thread = new Worker(threadSource, { eval: true, workerData, execArgv: [], env: {} });
-      this.thread.on('message', () => this.onUnblocked()).on('error', onError);
-      this.thread.unref();
-    } catch (error) {
-      onError(error);
-    }
+  onError(error: unknown): void {
+    this.close();
+    this.warn(`a task that loops after an await can't be stopped here: ${errorMessage(error)}`);
   }
 
-  private onUnblocked(): void {
-    Atomics.store(this.shared, blockedTicks, 0);
-    Atomics.store(this.shared, isInterrupting, 0);
+  onResponsive(): void {
     this.seenAtMs.clear();
     this.hasPrinted = false;
-    for (const label of this.stopped.splice(0)) {
-      Atomics.sub(this.shared, unsettled, 1);
-      this.tasks.get(label)?.onStopped();
-      this.warn(`${nameOf(label)} was stopped, because it blocked its node: look for a loop`);
+    for (const { task, fail } of this.stopped.splice(0)) {
+      fail();
+      this.warn(`${task.name} was stopped: ${errorMessage(task.fault)}`);
     }
+    if (this.runs.size === 0 && performance.now() > this.activeUntil) this.deactivate();
   }
 
-  /** Runs in the middle of other code, so it calls nothing of the node or the app. */
-  private onInterrupt(): void {
-    const stack = this.readStack();
-    // The frames before it are those of the interrupt.
-    const expression = stack.findIndex((frame) => frame.getFunctionName() === 'onInterrupt') + 2;
-    const frames = stack.slice(expression + 1);
-    if (frames.some((frame) => !frame.getFileName()?.startsWith('node:'))) {
-      return this.inspect(frames);
+  onBlocked(blockedMs: number): void {
+    const run = this.resumed;
+    if (run === undefined || performance.now() > run.watchedUntil) {
+      return blockedMs > 2 * maxRunMs ? this.printOnce() : undefined;
     }
-    // A loop with an `await` in it is interrupted between two microtasks, where it has no stack.
-    const removeHook = promiseHooks.onInit(() => {
-      removeHook();
-      this.inspect(this.readStack());
-    }) as () => void;
-  }
-
-  private inspect(frames: readonly NodeJS.CallSite[]): void {
-    Atomics.store(this.shared, isInterrupting, 0);
-    const blockedMs = tickMs * Atomics.load(this.shared, blockedTicks);
-    const inspector = process.getBuiltinModule('node:inspector');
-    // A breakpoint looks like a loop.
-    if (inspector.url() !== undefined) return;
-    const label = frames
-      .map((frame) => frame.getFunctionName())
-      .find((name) => name?.startsWith(this.id));
-    if (!label) return blockedMs > 2 * maxRunMs ? this.printOnce(frames) : undefined;
-    const error = this.faultOf(label, blockedMs);
-    if (error === null) return;
-    const task = this.tasks.get(label);
-    if (task) task.fault = error;
-    this.stopped.push(label);
+    const since = this.seenAtMs.get(run) ?? blockedMs;
+    this.seenAtMs.set(run, since);
+    const fault = this.faultOf(run.task, blockedMs - since);
+    if (fault === null) return;
+    run.task.fault ??= fault;
+    this.stopped.push(run);
+    this.resumed = undefined;
     // With async hooks, Node ends the process when a microtask does not return.
-    if (executionAsyncResource() instanceof Promise) writeSync(2, `rxraft: ${error.message}\n`);
-    const session = new inspector.Session();
-    session.connect();
-    session.post('Runtime.terminateExecution');
+    if (executionAsyncResource() instanceof Promise) writeSync(2, `rxraft: ${fault.message}\n`);
+    stopMicrotasks();
   }
 
-  private faultOf(label: string, blockedMs: number): Error | null {
-    const name = nameOf(label);
-    const since = this.seenAtMs.get(label) ?? blockedMs;
-    this.seenAtMs.set(label, since);
-    if (blockedMs - since >= maxRunMs) return tooLongError(name);
-    // With the full time for each, a burst of loops would block the node for many minutes.
-    const followsLoop = blockedMs > since && this.stopped.some((each) => nameOf(each) === name);
-    return followsLoop ? new Error(`${name} has blocked its node just after a loop`) : null;
+  private faultOf({ name, isAlone, fault }: WatchedTask, ms: number): Error | null {
+    if (ms >= maxRunMs) {
+      this.loopedAt.set(name, performance.now());
+      return tooLongError(name);
+    }
+    if (ms === 0) return null;
+    const followsLoop = performance.now() - (this.loopedAt.get(name) ?? -Infinity) < afterLoopMs;
+    return fault ?? (followsLoop && !isAlone ? new CutShort() : null);
   }
 
-  private printOnce(frames: readonly NodeJS.CallSite[]): void {
-    if (this.hasPrinted) return;
+  private activate(): void {
+    if (this.isClosed || this.removeHooks !== null) return;
+    try {
+      // Not imported: other runtimes lack it.
+      const { promiseHooks } = process.getBuiltinModule('node:v8');
+      this.removeHooks = promiseHooks.createHook({
+        init: (promise) => {
+          const run = this.starting ?? this.resumed;
+          if (run !== undefined) this.owners.set(promise, run);
+        },
+        before: (promise) => void (this.resumed = this.owners.get(promise)),
+        after: () => void (this.resumed = undefined),
+      }) as () => void;
+      (this.monitor ??= new BlockMonitor(this)).setActive(true);
+    } catch (error) {
+      this.onError(error);
+    }
+  }
+
+  private deactivate(): void {
+    this.removeHooks?.();
+    this.removeHooks = null;
+    this.monitor?.setActive(false);
+  }
+
+  private printOnce(): void {
+    if (this.hasPrinted || this.runs.size === 0) return;
     this.hasPrinted = true;
-    const names = [...new Set(Array.from(this.tasks.values(), ({ name }) => name))];
-    const head = `rxraft: code that no task awaits blocks the node. Running: ${names.join(', ')}`;
-    writeSync(2, `${[head, ...frames.slice(0, 10).map(String)].join('\n    at ')}\n`);
+    const names = [...new Set(Array.from(this.runs, ({ task }) => task.name))].join(', ');
+    const { stack = '' } = new Error(`other code blocks the node during ${names}`);
+    writeSync(2, `rxraft: ${stack}\n`);
   }
-}
-
-function nameOf(label: string): string {
-  return label.split('/').slice(2).join('/');
 }

@@ -25,12 +25,3 @@ export function watchdogOf(): Watchdog {
     }
   };
 }
-
-/** Reads the whole stack, with its async frames. Its own context spares the program's `Error`. */
-export function stackReader(): () => NodeJS.CallSite[] {
-  const script = new Script(`
-    Error.stackTraceLimit = Infinity;
-    Error.prepareStackTrace = (_, frames) => frames;
-    () => new Error().stack`);
-  return script.runInContext(createContext()) as () => NodeJS.CallSite[];
-}

@@ -60,6 +60,14 @@ describe.each(['page', 'server'])('a %s', (caller) => {
 });
 
 describe('an error', () => {
+  it('lists all fields that JSON does not carry', async () => {
+    const cluster = new SteppedCluster(forms);
+    const saved = cluster.connect('ann').command.save({ name: NaN, tags: [1n] } as never);
+    await expect(cluster.settle(saved)).rejects.toMatchObject({
+      issues: [{ path: ['name'] }, { path: ['tags', 0] }],
+    });
+  });
+
   it('lists at most 100 issues, and fewer long ones', () => {
     const { issues, message } = faultOf(v.array(v.string('no')), upTo(5000));
     expect(issues).toEqual(upTo(100).map((at) => ({ path: [at], message: 'no' })));

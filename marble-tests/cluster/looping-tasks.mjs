@@ -3,6 +3,7 @@ import { AsyncLocalStorage } from 'node:async_hooks';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { defineApp, table } from 'rxraft/app';
 import { startApp } from 'rxraft/app/node';
+import { firstValueFrom, skip } from 'rxjs';
 import { z } from 'zod';
 
 const { kind, count, ...options } = JSON.parse(process.argv[2]);
@@ -13,10 +14,21 @@ function block(ms) {
 }
 const loopAfter = (promise) => Promise.resolve(promise).then(() => block(Infinity));
 
+const blocks = [Infinity];
 const kinds = {
   'loops after a microtask': () => loopAfter(null),
   'loops after its command': ({ run }) => loopAfter(run('note')),
   'loops after a read': () => loopAfter(node.read(() => 0)),
+  'loops after a query': () => loopAfter(firstValueFrom(node.query.last().pipe(skip(3)))),
+  'loops in a promise that it awaits later': async () => {
+    const work = loopAfter(sleep(1));
+    await sleep(1500);
+    await work;
+  },
+  'loops once, and then computes': async () => {
+    await sleep(500);
+    block(blocks.shift() ?? 1500);
+  },
   'loops after its timeout': () => loopAfter(sleep(3000)),
   'loops with async hooks': () => new AsyncLocalStorage().run(1, () => loopAfter(sleep(1))),
   'loops around an await': async () => {
@@ -29,7 +41,7 @@ const kinds = {
   },
 };
 
-const { command, task, app } = defineApp({
+const { command, query, task, app } = defineApp({
   user: z.string(),
   tables: { notes: table(z.number()) },
 });
@@ -42,13 +54,14 @@ const finishing = (name, work) => async (context) => {
 };
 const program = app({
   note: command.internal(({ db, now }) => db.notes.set('n', now)),
+  last: query.internal(({ db }) => db.notes.get('n')),
   plan: command.internal(({ schedule }) => {
     for (let at = 0; at < count; at += 1) schedule({}, 'work', 0);
     schedule({}, 'sound', 0);
   }),
   work: task(z.number(), finishing('work', kinds[kind]), {
     ...once,
-    ...(kind.startsWith('loops') && { timeoutMs: 2000 }),
+    ...(kind.startsWith('loops after') && { timeoutMs: 2000 }),
   }),
   sound: task(
     z.number(),

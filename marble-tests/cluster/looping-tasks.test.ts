@@ -18,7 +18,7 @@ async function runTasks(kind: string, count: number) {
 }
 
 it.concurrent.for<[string, number, RegExp]>([
-  ['waits while the program computes', 1, /blocks the node\. Running: .*task work[^]*at block/],
+  ['waits while the program computes', 1, /blocks the node during .*task work[^]*at block/],
   ['computes for 4 s', 4, /task work.* is slow/],
 ])('does not stop a task that %s, %i at once', async ([kind, count, warning], { expect }) => {
   const { code, output } = await runTasks(kind, count);
@@ -33,11 +33,20 @@ it.concurrent.for<[string, number, RegExp]>([
   ['loops after a read', 1, aborted],
   ['loops around an await', 1, aborted],
   ['loops after its timeout', 1, /task work was stopped/],
-  ['loops after its command', 8, /ERROR .*just after a loop/],
+  ['loops after a query', 1, aborted],
+  ['loops in a promise that it awaits later', 1, aborted],
 ])('stops only the task that %s, %i at once', async ([kind, count, report], { expect }) => {
   const { code, output } = await runTasks(kind, count);
   expect(output).toMatch(report);
   expect([code, output.match(/DONE.*/g)]).toEqual([0, ['DONE sound']]);
+});
+
+it.concurrent('cuts slow tasks short after a loop, and repeats them alone', async ({ expect }) => {
+  const { code, output } = await runTasks('loops once, and then computes', 4);
+  const counts = [/ERROR/g, /run again, alone/g, /DONE work/g].map(
+    (each) => output.match(each)?.length,
+  );
+  expect([code, ...counts]).toEqual([0, 1, 3, 3]);
 });
 
 it.concurrent('names a loop, also where async hooks make Node end the process', async (context) => {

@@ -2,13 +2,17 @@
 import { errorMessage } from '../../errors.js';
 import { AppError, codes } from '../errors.js';
 import type { ClientFrame } from '../frames.js';
-import { frameJson } from '../json.js';
+import { frameJson, NotJson } from '../json.js';
+import { firstIssues } from '../schema.js';
 
 export function textOf(frame: ClientFrame): string | AppError {
   try {
     return frameJson(frame);
   } catch (error) {
-    return new AppError(codes.invalid, errorMessage(error));
+    const faults = error instanceof NotJson ? error.faults : [];
+    // The paths begin at the frame.
+    const issues = firstIssues(faults.map((fault) => ({ ...fault, path: fault.path.slice(1) })));
+    return new AppError(codes.invalid, errorMessage(error), 'notApplied', { issues });
   }
 }
 

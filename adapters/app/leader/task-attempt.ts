@@ -5,14 +5,11 @@ import {
   ignoreElements,
   Observable,
   observeOn,
-  Subject,
   Subscription,
-  takeUntil,
   throwError,
   timeout,
 } from 'rxjs';
 import { cancellable } from '../../recipes/while-leader.js';
-import { isPromise } from '../async-schemas.js';
 import type { TaskContext } from '../define.js';
 import type { Runtime, WatchedTask } from '../runtime.js';
 import { maxRunMs, slowMs, tooLongError } from '../runtime.js';
@@ -26,24 +23,18 @@ export type CallAs = (user: unknown, name: string, input: unknown) => Promise<un
 /** Completes or errors as the task does. */
 export function attemptTask(
   runtime: Runtime,
-  timer: Timer,
+  { timer, isAlone }: { readonly timer: Timer; readonly isAlone: boolean },
   callAs: CallAs,
   scheduler: SchedulerLike,
 ): Observable<never> {
   const { id: idempotencyKey, name, user, attempts: attempt } = timer;
   const { timeoutMs } = optionsOf(runtime.app, timer);
-  const stopped$ = new Subject<never>();
-  let watched: WatchedTask | undefined;
+  const watched: WatchedTask = { name: `task ${name}`, isAlone, fault: null };
   const work = (signal: AbortSignal): ObservableInput<unknown> => {
     const task = reachable(runtime.app, 'task', name, { user, isTrusted: true });
     const run: TaskContext<unknown>['run'] = (command, input) => callAs(user, command, input);
     const context: TaskContext<unknown> = { user, idempotencyKey, attempt, signal, run };
     const result = task.run(context, parseInput(task.input, timer.input));
-    if (runtime.taskWatcher && isPromise(result)) {
-      const onStopped = (): void => stopped$.error(watched?.fault);
-      watched = { name: `task ${name}`, signal, fault: null, onStopped };
-      return runtime.taskWatcher.watch(result, watched);
-    }
     const isAsync =
       'then' in Object(result) ||
       'subscribe' in Object(result) ||
@@ -51,12 +42,12 @@ export function attemptTask(
     return isAsync ? (result as ObservableInput<unknown>) : EMPTY;
   };
   const late$ = throwError(
-    () => watched?.fault ?? new Error(`it took longer than its timeoutMs of ${timeoutMs}`),
+    () => watched.fault ?? new Error(`it took longer than its timeoutMs of ${timeoutMs}`),
   );
   return cancellable(work).pipe(
     ignoreElements(),
+    (attempt$) => runtime.taskWatcher?.watch(watched, attempt$) ?? attempt$,
     timeout({ first: timeoutMs, with: () => late$, scheduler }),
-    takeUntil(stopped$),
   );
 }
 

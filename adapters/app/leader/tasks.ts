@@ -7,8 +7,8 @@ import type { Observable } from 'rxjs';
 import {
   auditTime,
   catchError,
+  concatWith,
   EMPTY,
-  endWith,
   ignoreElements,
   merge,
   mergeMap,
@@ -26,6 +26,7 @@ import type { NodeView } from '../../replica/node-view.js';
 import { Reader } from '../data/reader.js';
 import { AppError, codes } from '../errors.js';
 import type { Runtime } from '../runtime.js';
+import { CutShort } from '../runtime.js';
 import { plainValues } from '../users.js';
 import type { Chain } from './chain.js';
 import type { Timer } from './context.js';
@@ -56,6 +57,8 @@ import {
  * process does not fail the others. `extra` applies when the option `attempts` is used up.
  */
 const lostLimits = { alone: 2, extra: 3, all: 5 };
+/** After a loop of such a task, the node serves this long before the next one. */
+const restMs = 30_000;
 const logRetryMs = 100;
 /** Time for the followers to apply an announcement. */
 const announceMs = 100;
@@ -181,25 +184,35 @@ export class Tasks<S> {
   private attempt(entry: Entry, isAnnounced = false): Observable<unknown> {
     const { runtime, callAs, node } = this;
     const [key, timer] = entry;
-    const remove = (draft: Draft): Outcome => {
-      timersOf(draft).delete(key);
-      return {};
-    };
-    // Read it again: the task may have changed its input in place.
-    const failWith =
-      (error: unknown) =>
-      (draft: Draft): Outcome => ({
-        failure: recordFailure(runtime.app, draft, [key, timersOf(draft).get(key) as Timer], error),
-      });
-    const attempt$ = attemptTask(runtime, timer, callAs, node.scheduler).pipe(
+    const isAlone = (timer.claim?.lost ?? 0) >= lostLimits.alone;
+    const attempt$ = attemptTask(runtime, { timer, isAlone }, callAs, node.scheduler).pipe(
       this.slow.watch(timer),
     );
+    const remove$ = this.change(entry, (draft) => {
+      timersOf(draft).delete(key);
+      return {};
+    });
     return (isAnnounced ? wait(announceMs, node.scheduler) : of(0)).pipe(
       switchMap(() => this.starter.start(`task ${timer.name}`, attempt$)),
-      endWith(remove),
-      catchError((error: unknown) => of(failWith(error))),
-      switchMap((step) => this.change(entry, step)),
+      concatWith(remove$),
+      catchError((error: unknown) => {
+        const hasLooped = isAlone && error instanceof AppError && error.code === codes.aborted;
+        return this.change(entry, (draft) => this.fail(draft, key, error)).pipe(
+          concatWith(hasLooped ? wait(restMs, node.scheduler) : EMPTY),
+        );
+      }),
     );
+  }
+
+  private fail(draft: Draft, key: string, error: unknown): Outcome {
+    // Read it again: the task may have changed its input in place.
+    const timer = timersOf(draft).get(key) as Timer;
+    if (!(error instanceof CutShort)) {
+      return { failure: recordFailure(this.runtime.app, draft, [key, timer], error) };
+    }
+    const claim = { until: draft.now, lost: lostLimits.alone - 1 };
+    timersOf(draft).set(key, { ...timer, attempts: timer.attempts - 1, at: draft.now, claim });
+    return {};
   }
 
   private change(seen: Entry, step: (draft: Draft) => Outcome): Observable<Outcome> {

@@ -3,7 +3,7 @@ import { isRecord } from '../../codec/realms.js';
 import { validateValue } from '../../codec/values.js';
 import { errorMessage } from '../../errors.js';
 import type { InputIssue } from '../errors.js';
-import { strictJson } from '../json.js';
+import { NotJson, strictJson } from '../json.js';
 import { invalidInput, maxIssues, summaryOf } from '../schema.js';
 import { plainValues } from '../users.js';
 
@@ -17,7 +17,7 @@ export function encodeInput(input: unknown, isJson = false): Uint8Array {
     if (isJson) strictJson(input, 'it');
     return plainValues.encode(input);
   } catch (error) {
-    const issues = issuesOf(input);
+    const issues = [...(error instanceof NotJson ? error.faults : []), ...issuesOf(input)];
     throw issues.length > 0
       ? invalidInput(...summaryOf(issues))
       : invalidInput(errorMessage(error));
