@@ -150,7 +150,7 @@ function turnsOf(frames: readonly Frame[]): Frame[][] {
   const turns: Frame[][] = [];
   for (const frame of frames) {
     const last = turns.at(-1);
-    if (frame.type === 'value' && last?.[0]?.type === 'value') last.push(frame);
+    if (frame.type === 'next' && last?.[0]?.type === 'next') last.push(frame);
     else turns.push([frame]);
   }
   return turns;
