@@ -46,7 +46,7 @@ const inPages = [
   ...['codec/*', 'clock/!(elections|runtime)', 'state-machine/*'],
   ...['storage/{group-commit,indexed-db-store,memory-store}', 'trace/trace-adapter'],
   ...['network/{channel-network,memory-network}', 'rpc/request-manager'],
-  ...['replica/observe-diagrams', 'recipes/locks'],
+  ...['reducer/observe-diagrams', 'recipes/locks'],
 ].map((name) => `marble-tests/${name}.test.ts`);
 
 /** The browser suite: tests on Node that control pages, and unit tests that run within a page. */
@@ -103,9 +103,10 @@ const withoutEffect =
  */
 const ofRuntime = [
   ...['network/{websocket-*,upgrade,message-frames}', 'rpc/{client,node-connection,server}'],
-  ...['server/{http*,replica,backup,heap}', 'server/security/*', 'server/dashboard/server'],
+  ...['server/{http*,backup}', 'server/security/*', 'server/dashboard/server'],
   ...['storage/disk/!(damage|power-loss)', 'formats/*', 'trace/trace-file', 'clock/runtime'],
-  ...['key-value/{client,http*,engine}', 'replica/{client,observe,sessions,unloading}'],
+  ...['key-value/{client,http*}', 'store/engine', 'replica/{sessions,unloading}'],
+  'reducer/{client,heap,observe,replica}',
   ...['cli/{child-process,input,page-server}', 'app/attach'],
 ].map((name) => `marble-tests/${name}.test.ts`);
 
@@ -115,10 +116,11 @@ const ofRuntime = [
  */
 const slowFiles = [
   'app/{deploys,folders,records}',
-  'server/{backup,deploy,heap,histories,http,recovery,replica}',
+  'server/{backup,histories,http,recovery}',
+  'reducer/{custom-replica,deploy,heap,observe,replica}',
   ...['server/security/certificates', 'server/monitoring/faults', 'rpc/server'],
   'storage/disk/{damage,folder,log-reader,power-loss,snapshot-files,systems,writes}',
-  ...['replica/{custom-replica,observe,on-channels,sessions}', 'key-value/{engine,model,embedded}'],
+  ...['replica/{on-channels,sessions}', 'key-value/{model,embedded}', 'store/engine'],
   ...[
     'testing/{document,long-diagrams,simulate-app,simulate-command,simulation}',
     'linearizability/checker',

@@ -9,7 +9,7 @@ import {
   toStoreRequest,
   validateRequest,
 } from '../adapters/key-value/protocol.js';
-import { encodeAnswer } from '../adapters/key-value/transactions/encoding.js';
+import { encodeAnswer } from '../adapters/store/transactions/encoding.js';
 import type { NodeAnswer } from '../adapters/replica/protocol.js';
 import { nodeProtocol } from '../adapters/replica/protocol.js';
 import type { Protocol } from '../adapters/rpc/protocol.js';

@@ -1,10 +1,10 @@
 /** The tables and timers of an app in the dashboard, as this node has them. */
 import { inspect } from 'node:util';
 import { cellOf, listing, maxRows, readableRanges } from '../key-value/dashboard-rows.js';
-import type { Range } from '../key-value/engine/keys.js';
-import { contains, toBytes } from '../key-value/engine/keys.js';
-import type { StoredRecord } from '../key-value/engine/records.js';
-import { keyOf, valueOf } from '../key-value/engine/records.js';
+import type { Range } from '../store/keys.js';
+import { contains, toBytes } from '../store/keys.js';
+import type { StoredRecord } from '../store/record.js';
+import { keyOf, valueOf } from '../store/record.js';
 import type { Identity } from '../rpc/identity.js';
 import type { DataTable } from '../server/dashboard/protocol.js';
 import type { PageAnswer, PageRequest } from '../server/dashboard/requests.js';

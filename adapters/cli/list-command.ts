@@ -1,7 +1,7 @@
 /** The command `list`: prints or counts the keys with a prefix. */
 import type { Command } from 'commander';
 import { Option } from 'commander';
-import type { Entry } from '../key-value/transactions/typed.js';
+import type { Entry } from '../key-value/typed-transactions.js';
 import { keyCommand } from './client-commands.js';
 import type { JsonBytes } from './json.js';
 import { toJson, toText } from './json.js';

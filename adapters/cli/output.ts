@@ -1,6 +1,6 @@
 /** Exit codes and messages of the client commands. */
 import { fstatSync, writeFileSync } from 'node:fs';
-import { maxKeyBytes } from '../key-value/commands.js';
+import { maxKeyBytes } from '../store/commands.js';
 import type { Answer, Request } from '../key-value/protocol.js';
 import { stripControlChars, printable, textOrBase64, toJson, wrapped } from '../server/text.js';
 

@@ -5,7 +5,7 @@ import { inspect } from 'node:util';
 import type { Command } from 'commander';
 import { errorMessage } from '../errors.js';
 import { interruptible } from '../server/interrupt.js';
-import type { Outcome, Rehearsal, RehearsalOptions } from '../server/rehearsal.js';
+import type { Outcome, Rehearsal, RehearsalOptions } from '../reducer/checks/rehearsal.js';
 import { stripControlChars, table } from '../server/text.js';
 import { InputError } from './input.js';
 import { exitCodes } from './output.js';
@@ -23,7 +23,7 @@ export function addRehearseCommand(program: Command): void {
     .requiredOption('--reducer <file>', 'module with reducer, initialState, version and previous')
     .action(async ({ data, reducer }: RehearseFlags) => {
       const { withStoppedNode } = await import('../server/new-cluster.js');
-      const { rehearse } = await import('../server/rehearsal.js');
+      const { rehearse } = await import('../reducer/checks/rehearsal.js');
       const options = await optionsIn(reducer);
       // The reducers run without the lock, so that Ctrl-C can end them at once.
       const state = await interruptible((signal) =>

@@ -4,7 +4,7 @@ import { askStore, settleWith } from '../key-value/ask.js';
 import type { GetOptions, KeyValueStore } from '../key-value/client-types.js';
 import type { Transport } from '../key-value/methods.js';
 import { storeMethods } from '../key-value/methods.js';
-import type { Entry, ListOptions } from '../key-value/transactions/typed.js';
+import type { Entry, ListOptions } from '../key-value/typed-transactions.js';
 import { ClusterClient } from '../replica/cluster-client.js';
 import { nodeDialer, nodeTimeouts } from '../rpc/node-connection.js';
 import type { ClientFlags } from './client-commands.js';

@@ -3,7 +3,7 @@ import type { Command } from 'commander';
 import { errorMessage } from '../errors.js';
 import { TooLarge } from '../key-value/input.js';
 import { maxJsonBytes, parseJson, textOf } from '../key-value/json-text.js';
-import type { TransactionRequest } from '../key-value/transactions/typed.js';
+import type { TransactionRequest } from '../key-value/typed-transactions.js';
 import type { ClientFlags } from './client-commands.js';
 import { keyCommand } from './client-commands.js';
 import { InputError, readAll } from './input.js';

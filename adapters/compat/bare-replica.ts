@@ -1,7 +1,7 @@
 /** `rxraft/adapters/bare-replica` of the first release. */
 import { ConfigError } from '../../lib/config.js';
 import type { NodeId } from '../../lib/position.js';
-import * as current from '../replica/custom-replica.js';
+import * as current from '../reducer/custom-replica.js';
 import { firstCodecs } from './first-codecs.js';
 import { firstReplica, type Replica, replicaNames } from './first-replica.js';
 import {
@@ -12,7 +12,7 @@ import {
 } from './first-requests.js';
 import { type Codecs, currentLimits, type Limits, renamed, withOldNames } from './options.js';
 
-export * from '../replica/custom-replica.js';
+export * from '../reducer/custom-replica.js';
 export {
   /** @deprecated Use `RequestError`. */
   RequestError as MachineError,

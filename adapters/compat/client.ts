@@ -1,9 +1,9 @@
 /** `rxraft/adapters/client` of the first release. */
-import * as current from '../replica/client.js';
+import * as current from '../reducer/client.js';
 import { firstCodecs } from './first-codecs.js';
 import { callerNames, type CallerOptions, type Codecs, renamed } from './options.js';
 
-export * from '../replica/client.js';
+export * from '../reducer/client.js';
 export {
   /** @deprecated Use `RequestError`. */
   RequestError as MachineError,

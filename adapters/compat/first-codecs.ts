@@ -6,10 +6,10 @@ import { Fingerprint } from '../codec/fingerprint.js';
 import { encodePieces } from '../codec/pieces.js';
 import type { Codec } from '../codec/values.js';
 import { OutcomeUnknown } from '../errors.js';
-import { codecsOf, type ReplicaCodecs } from '../replica/application.js';
-import { marker } from '../replica/state/decode-state.js';
+import { codecsOf, type ReplicaCodecs } from '../reducer/machine.js';
+import { marker } from '../reducer/state/decode-state.js';
 import { firstRules, type FirstRules } from '../replica/state/first-rules.js';
-import { piecesOfEncodedState } from '../replica/state/first-snapshot.js';
+import { piecesOfEncodedState } from '../reducer/state/first-snapshot.js';
 
 type Bytes = Uint8Array;
 

@@ -2,7 +2,7 @@
 import { BehaviorSubject, filter, type Observable, tap } from 'rxjs';
 import * as errors from '../errors.js';
 import type * as current from '../replica/options.js';
-import { selectFrom } from '../replica/select.js';
+import { selectFrom } from '../reducer/select.js';
 import type { ReplicaStatus as CurrentStatus } from '../replica/status.js';
 import { limitNames } from './options.js';
 

@@ -1,9 +1,9 @@
 /** `rxraft/adapters/observe` of the first release. */
-import * as current from '../replica/observe.js';
+import * as current from '../reducer/observe.js';
 import { firstCodecs } from './first-codecs.js';
 import { type Codecs, type Reconnecting, renamed } from './options.js';
 
-export * from '../replica/observe.js';
+export * from '../reducer/observe.js';
 
 export interface ObserveOptions<State, Command, Result>
   extends current.ObserveOptions<State, Command, Result>, Reconnecting {

@@ -1,5 +1,5 @@
 /** `rxraft/adapters/replica` of the first release. */
-import * as current from '../server/replica.js';
+import * as current from '../reducer/replica.js';
 import type { NetworkEvent } from '../network/network.js';
 import { type OnRequest, soleHandlers } from '../server/http.js';
 import { hostOptionsOf } from '../server/program-options.js';
@@ -7,7 +7,7 @@ import { firstCodecs } from './first-codecs.js';
 import { firstReplica, replicaNames } from './first-replica.js';
 import { type Codecs, currentLimits, type Limits, renamed, withOldNames } from './options.js';
 
-export * from '../server/replica.js';
+export * from '../reducer/replica.js';
 export {
   /** @deprecated Use `RequestError`. */
   RequestError as MachineError,

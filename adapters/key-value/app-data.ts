@@ -1,15 +1,15 @@
 /** Recognizes the data of an app. A plain store would let any write bypass its schemas. */
 import { DecodeError } from '../codec/values.js';
 import { ReducerVersionError } from '../errors.js';
-import type { Pieces } from '../replica/application.js';
+import type { Pieces } from '../reducer/machine.js';
 import { headOf } from '../replica/state/snapshot-head.js';
-import type { Command } from './commands.js';
-import { numberBytes, readNumber, toKey } from './engine/keys.js';
-import { valueOf } from './engine/records.js';
-import { readPiece } from './engine/snapshot-pieces.js';
-import { Store } from './engine/store.js';
-import { decodeTransaction, isTransaction } from './transactions/encoding.js';
-import type { Transaction } from './transactions/transaction.js';
+import type { Command } from '../store/commands.js';
+import { numberBytes, readNumber, toKey } from '../store/keys.js';
+import { valueOf } from '../store/record.js';
+import { readPiece } from '../store/engine/snapshot-pieces.js';
+import { Store } from '../store/engine/keyspace.js';
+import { decodeTransaction, isTransaction } from '../store/transactions/encoding.js';
+import type { Transaction } from '../store/transactions/transaction.js';
 
 /** Each transaction of an app sets it to a random number and a counter. */
 const chainKey = '$chain';

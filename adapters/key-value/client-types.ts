@@ -12,7 +12,7 @@ import type {
   TransactionOperation,
   TransactionRequest,
   TransactionResult,
-} from './transactions/typed.js';
+} from './typed-transactions.js';
 import type { Lost } from './watch-client.js';
 
 export interface GetOptions {

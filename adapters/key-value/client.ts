@@ -10,7 +10,7 @@ import type { KeyValueStore } from './client-types.js';
 import type { Transport } from './methods.js';
 import { storeMethods } from './methods.js';
 import type { Request } from './protocol.js';
-import type { KeyValueCodecs } from './transactions/typed.js';
+import type { KeyValueCodecs } from './typed-transactions.js';
 import { watchThroughReconnects } from './watch-client.js';
 
 export type {
@@ -36,7 +36,7 @@ export type {
   TransactionOperation,
   TransactionRequest,
   TransactionResult,
-} from './transactions/typed.js';
+} from './typed-transactions.js';
 export { DecodeError } from '../codec/values.js';
 export type { Outcome } from '../errors.js';
 export {

@@ -1,14 +1,14 @@
 /** A node of the key-value store in your own process. */
 import { handleOf } from '../replica/handle.js';
 import { hostOptionsOf } from '../server/program-options.js';
-import { KeyValueApplication } from './application.js';
+import { KeyValueApplication } from '../store/store.js';
 import { hostStore, storeSettingsOf } from './host.js';
 import type { KeyValueNode } from './local.js';
 import { localTransport } from './local.js';
 import { storeMethods } from './methods.js';
 import type { StoreNodeOptions } from './options.js';
 import { refuseForeignOptions } from './options.js';
-import type { KeyValueCodecs } from './transactions/typed.js';
+import type { KeyValueCodecs } from './typed-transactions.js';
 
 export { ConfigError } from '../../lib/config.js';
 export { ListenError } from '../server/listen.js';

@@ -3,7 +3,7 @@ import { WebSocket } from 'ws';
 import type { RpcClientOptions } from '../rpc/client.js';
 import type { KeyValueStore } from './client-types.js';
 import { keyValueClient } from './client.js';
-import { limits } from './transactions/transaction.js';
+import { limits } from '../store/transactions/transaction.js';
 
 /** The options of the client apply only if the adapter is given addresses. */
 export interface KeyvRxraftOptions extends RpcClientOptions {

@@ -17,8 +17,8 @@ import { inBackground } from '../clock/diagram-end.js';
 import { maxDelayMs } from '../clock/turn-scheduler.js';
 import { LeaseEnded, NotApplied } from '../errors.js';
 import { randomInteger } from '../replica/requests/command-log.js';
-import type { Operation } from './transactions/transaction.js';
-import type { Lease } from './transactions/typed.js';
+import type { Operation } from '../store/transactions/transaction.js';
+import type { Lease } from './typed-transactions.js';
 
 const retryMs = 100;
 

@@ -6,14 +6,18 @@ import { converting, observablePromise, promiseOf } from '../clock/virtual-time.
 import { textCodec } from '../codec/values.js';
 import { errorMessage, LeaseEnded, NotApplied, OutcomeUnknown } from '../errors.js';
 import type { GetOptions, KeyValueStore, Pair, WatchEvent } from './client-types.js';
-import type { Condition } from './commands.js';
+import type { Condition } from '../store/commands.js';
 import { bytesOf, isStale, optionsOf, refuse, ttlOf } from './input.js';
 import { holdLease } from './lease.js';
 import type { KeyChange, NamedAnswer, Request, StoreAnswer, WatchRequest } from './protocol.js';
 import { changeRequest } from './protocol.js';
-import type { Operation, OperationResult, TransactionAnswer } from './transactions/transaction.js';
-import type { KeyValueCodecs, PutOptions } from './transactions/typed.js';
-import { expiryIn, TypedTransactions } from './transactions/typed.js';
+import type {
+  Operation,
+  OperationResult,
+  TransactionAnswer,
+} from '../store/transactions/transaction.js';
+import type { KeyValueCodecs, PutOptions } from './typed-transactions.js';
+import { expiryIn, TypedTransactions } from './typed-transactions.js';
 import type { Lost } from './watch-client.js';
 import { rangeFilter, watchRequest } from './watch-request.js';
 

@@ -7,7 +7,7 @@ import type { HostOptions } from '../server/options.js';
 import type { SecurityOptions } from '../server/security/security.js';
 import type { TraceFile, TraceFileOptions } from '../trace/file.js';
 import { traceFile } from '../trace/file.js';
-import { KeyValueApplication } from './application.js';
+import { KeyValueApplication } from '../store/store.js';
 import { hostStore, storeSettingsOf } from './host.js';
 
 export interface KeyValueNodeOptions

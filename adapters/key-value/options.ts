@@ -2,7 +2,7 @@
 import { ConfigError } from '../../lib/config.js';
 import type { NodeOptions } from '../replica/options.js';
 import type { HostOptions } from '../server/options.js';
-import type { ReplicaOptions } from '../server/replica.js';
+import type { ReplicaOptions } from '../reducer/replica.js';
 
 type OfReducer =
   | ('reducer' | 'initialState' | 'version' | 'previous' | 'migrate' | 'allowReplayDifferences')

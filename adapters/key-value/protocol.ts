@@ -9,17 +9,17 @@ import type { RequestId } from '../replica/requests/command-log.js';
 import type { NodeAnswer, NodeRequest, NodeStatus } from '../replica/protocol.js';
 import type { Failure } from '../rpc/protocol.js';
 import { isFailure } from '../rpc/protocol.js';
-import type { Command } from './commands.js';
-import { decodeCommand, encodeCommand, validateCommand, validateKey } from './commands.js';
-import { toKey } from './engine/keys.js';
+import type { Command } from '../store/commands.js';
+import { decodeCommand, encodeCommand, validateCommand, validateKey } from '../store/commands.js';
+import { toKey } from '../store/keys.js';
 import {
   answerOf,
   decodeTransaction,
   encodeTransaction,
   isTransaction,
-} from './transactions/encoding.js';
-import type { Transaction, TransactionAnswer } from './transactions/transaction.js';
-import { isReadOnly, validateTransaction } from './transactions/transaction.js';
+} from '../store/transactions/encoding.js';
+import type { Transaction, TransactionAnswer } from '../store/transactions/transaction.js';
+import { isReadOnly, validateTransaction } from '../store/transactions/transaction.js';
 
 export type { NodeStatus } from '../replica/protocol.js';
 

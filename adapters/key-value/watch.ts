@@ -6,15 +6,15 @@ import { packTemporary, unpackList } from '../codec/message-pack.js';
 import type { ChangeEncoding, ChangeSource } from '../replica/requests/changes.js';
 import { streamChanges } from '../replica/requests/changes.js';
 import type { CommandBatch, RecentCommands } from '../replica/recent-commands.js';
-import { decodeCommand } from './commands.js';
-import { FrozenRange } from './engine/frozen-range.js';
-import type { Key, Range } from './engine/keys.js';
-import { onlyKey, toBytes, toKey, withPrefix } from './engine/keys.js';
-import type { OrderedMap } from './engine/ordered-map.js';
-import { keyBytesOf, valueOf } from './engine/records.js';
+import { decodeCommand } from '../store/commands.js';
+import { FrozenRange } from '../store/frozen-range.js';
+import type { Key, Range } from '../store/keys.js';
+import { onlyKey, toBytes, toKey, withPrefix } from '../store/keys.js';
+import type { OrderedMap } from '../store/engine/ordered-map.js';
+import { keyBytesOf, valueOf } from '../store/record.js';
 import type { KeyChange, WatchAnswer, WatchRequest } from './protocol.js';
 import { changesOf } from './protocol.js';
-import { decodeTransaction, isTransaction } from './transactions/encoding.js';
+import { decodeTransaction, isTransaction } from '../store/transactions/encoding.js';
 
 /** The limit of a `Backlog`. It is low, because each client has its own. */
 const maxBacklogBytes = 256 << 10;

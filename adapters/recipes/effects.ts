@@ -4,8 +4,8 @@
  */
 import type { CommandPosition } from '../state-machine/options.js';
 import { requireOutcome } from '../state-machine/options.js';
-import { noteInnerReducers } from '../state-machine/purity.js';
-import { viewOf, viewOfFields, views } from '../state-machine/views.js';
+import { noteInnerReducers } from '../reducer/checks/purity.js';
+import { viewOf, viewOfFields, views } from '../reducer/state/views.js';
 import type { ReplicaPart, Slice } from './slices.js';
 import type { Leadership } from './while-leader.js';
 import { whileLeader } from './while-leader.js';

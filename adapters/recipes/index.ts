@@ -2,7 +2,7 @@
 export { ConfigError } from '../../lib/config.js';
 export type { Role } from '../../lib/action.js';
 export type { DispatchOptions, ReadOptions } from '../replica/options.js';
-export type { Select } from '../replica/select.js';
+export type { Select } from '../reducer/select.js';
 export type { ReplicaStatus } from '../replica/status.js';
 export type { CommandPosition, Reducer } from '../state-machine/options.js';
 export type { Committed, EffectCommand, WithEffects } from './effects.js';

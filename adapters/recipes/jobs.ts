@@ -17,8 +17,8 @@ import {
   timer,
 } from 'rxjs';
 import { CommandFailed } from '../errors.js';
-import { fieldsOf, oldFormats } from '../state-machine/old-format.js';
-import { claimUpgrade } from '../state-machine/upgrade-gate.js';
+import { fieldsOf, oldFormats } from '../reducer/state/misread.js';
+import { claimUpgrade } from '../reducer/state/active-format.js';
 import { afterUpgrade, entryOf, removedName, requireRoom, without } from './removal.js';
 import { requireNumbers, requireStorableName } from './slices.js';
 import type { ReplicaPart, Slice } from './slices.js';

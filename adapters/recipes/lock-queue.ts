@@ -26,7 +26,7 @@ import {
   timer,
 } from 'rxjs';
 import { inBackground } from '../clock/diagram-end.js';
-import { wholeState } from '../state-machine/views.js';
+import { wholeState } from '../reducer/state/views.js';
 import type { HeldLock, LockCommand, LockResult, Locks } from './locks.js';
 import { entryOf } from './removal.js';
 import type { ReplicaPart } from './slices.js';

@@ -1,6 +1,6 @@
 /** Removes the locks and tickets of crashed owners, whose names may never be requested again. */
 import { catchError, concatMap, defer, EMPTY, from } from 'rxjs';
-import { wholeState } from '../state-machine/views.js';
+import { wholeState } from '../reducer/state/views.js';
 import type { LockCommand, LockResult, Locks } from './locks.js';
 import type { ReplicaPart } from './slices.js';
 import { pathOf } from './slices.js';

@@ -1,6 +1,6 @@
 /** The reducer of rate limits. */
-import { fieldsOf, oldFormats } from '../state-machine/old-format.js';
-import { claimUpgrade } from '../state-machine/upgrade-gate.js';
+import { fieldsOf, oldFormats } from '../reducer/state/misread.js';
+import { claimUpgrade } from '../reducer/state/active-format.js';
 import { entryOf, removedName, requireRoom } from './removal.js';
 import { requireNumbers, requireStorableName } from './slices.js';
 import type { Slice } from './slices.js';

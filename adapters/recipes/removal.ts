@@ -8,7 +8,7 @@ import type { SchedulerLike } from 'rxjs';
 import { defer, retry, switchMap, timer } from 'rxjs';
 import { observablePromise } from '../clock/virtual-time.js';
 import { CommandFailed, NotApplied } from '../errors.js';
-import { claimUpgrade } from '../state-machine/upgrade-gate.js';
+import { claimUpgrade } from '../reducer/state/active-format.js';
 
 /** The entry that protects against late commands for removed names. */
 export const removedName = 'rxraft:removed';

@@ -9,7 +9,7 @@ import {
   startWith,
   takeUntil,
 } from 'rxjs';
-import { claimUpgrade } from '../state-machine/upgrade-gate.js';
+import { claimUpgrade } from '../reducer/state/active-format.js';
 import { afterUpgrade, removedName, requireRoom, without } from './removal.js';
 import { requireStorableName } from './slices.js';
 import type { ReplicaPart, Slice } from './slices.js';

@@ -1,11 +1,11 @@
 /** Several reducers in one replica, each with its own part of the state. */
 import type { Replica } from '../replica/options.js';
-import { selectFrom } from '../replica/select.js';
+import { selectFrom } from '../reducer/select.js';
 import type { CommandPosition, Reducer } from '../state-machine/options.js';
 import { requireOutcome } from '../state-machine/options.js';
-import { fieldsOf, hasOldFormat, oldFormats } from '../state-machine/old-format.js';
-import { noteInnerReducers } from '../state-machine/purity.js';
-import { viewOf, viewOfFields, views } from '../state-machine/views.js';
+import { fieldsOf, hasOldFormat, oldFormats } from '../reducer/state/misread.js';
+import { noteInnerReducers } from '../reducer/checks/purity.js';
+import { viewOf, viewOfFields, views } from '../reducer/state/views.js';
 
 /** A reducer with its initial state: options of `replica`. */
 export interface Slice<State, Command, Result> {

@@ -11,7 +11,7 @@ import { promoteNonVoters } from './duties/rejoin.js';
 import { expireSessions } from './duties/session-expiry.js';
 import { compareStates } from './duties/state-checks.js';
 import { upgradeLog } from './duties/upgrade.js';
-import { switchVersions } from './duties/version-switch.js';
+import { switchVersions } from '../reducer/version-switch.js';
 import type { NodeParts } from './node-view.js';
 import { nodeView } from './node-view.js';
 import type { Consensus } from './operators/core.js';

@@ -8,13 +8,13 @@ import type { SnapshotStore } from '../codec/snapshot-store.js';
 import type { Connection } from '../rpc/node-connection.js';
 import type { Failure } from '../rpc/protocol.js';
 import type { SnapshotPolicy, StateMachineLimits } from '../state-machine/options.js';
-import type { VersionedReducer } from '../state-machine/versions.js';
+import type { VersionedReducer } from '../reducer/state/versions.js';
 import type { CommandReader, Store } from '../storage/store.js';
 import type { AddressBookOptions } from './duties/address-book.js';
-import type { Application, ReplicaCodecs } from './application.js';
+import type { Application, ReplicaCodecs } from '../reducer/machine.js';
 import type { ReplicaStatus } from './status.js';
 import type { NodeAnswer, NodeRequest, NodeStatus } from './protocol.js';
-import type { Select } from './select.js';
+import type { Select } from '../reducer/select.js';
 import type { Batch } from './operators/unloading.js';
 
 type Bytes = Uint8Array;

@@ -7,7 +7,7 @@ import type { LogIndex } from '../../lib/position.js';
 import { currentScheduler } from '../clock/turn-scheduler.js';
 import type { Receiver } from '../clock/virtual-time.js';
 import { promiseOf } from '../clock/virtual-time.js';
-import type { Application, NodeView } from './application.js';
+import type { Application, NodeView } from '../reducer/machine.js';
 import type { LocalClient } from './requests/local-client.js';
 import type {
   EntriesUpdate,

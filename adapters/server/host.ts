@@ -10,7 +10,7 @@ import type { NodeId } from '../../lib/position.js';
 import type { Codec } from '../codec/values.js';
 import { initialVotersOf, maxNameLength } from '../network/network.js';
 import { acceptPeers, websocketNetwork } from '../network/websocket/websocket-network.js';
-import type { Application } from '../replica/application.js';
+import type { Application } from '../reducer/machine.js';
 import { mayHaveAddresses } from '../replica/requests/command-log.js';
 import type { NodeIdentity, ReplicaStore } from '../replica/options.js';
 import { ReplicaNode } from '../replica/replica-node.js';

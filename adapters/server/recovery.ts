@@ -11,7 +11,7 @@ import { asyncScheduler } from 'rxjs';
 import * as v from 'valibot';
 import { positionedEntries } from '../../lib/entries.js';
 import { ReducerVersionError } from '../errors.js';
-import type { Application } from '../replica/application.js';
+import type { Application } from '../reducer/machine.js';
 import { unpackBatch } from '../replica/requests/command-log.js';
 import { ReplicatedState } from '../replica/state/replicated-state.js';
 import { readAcknowledged } from '../storage/disk/acknowledged.js';

@@ -2,12 +2,12 @@
 import { asyncScheduler } from 'rxjs';
 import type { NodeId } from '../../lib/position.js';
 import { wallClockOf } from '../clock/turn-scheduler.js';
-import { KeyValueApplication } from '../key-value/application.js';
-import { expireKeys } from '../key-value/deadlines.js';
+import { KeyValueApplication } from '../store/store.js';
+import { expireKeys } from '../store/expiry/deadlines.js';
 import type { KeyValueNode } from '../key-value/local.js';
 import { localTransport } from '../key-value/local.js';
 import { storeMethods } from '../key-value/methods.js';
-import type { KeyValueCodecs } from '../key-value/transactions/typed.js';
+import type { KeyValueCodecs } from '../key-value/typed-transactions.js';
 import { handleOf } from '../replica/handle.js';
 import type { Member, MemoryClusterOptions } from './memory-cluster.js';
 import { MemoryCluster } from './memory-cluster.js';

@@ -24,7 +24,7 @@ import { inlineSnapshots } from '../codec/snapshot-store.js';
 import { ConnectionLost } from '../errors.js';
 import type { MemoryNetworkOptions } from '../network/memory-network.js';
 import { memoryNetwork, partition } from '../network/memory-network.js';
-import type { Application } from '../replica/application.js';
+import type { Application } from '../reducer/machine.js';
 import type { Duty } from '../replica/duties/duty.js';
 import type { CustomReplica, NodeOptions } from '../replica/options.js';
 import { ReplicaNode } from '../replica/replica-node.js';

@@ -8,7 +8,7 @@ import { startApp } from '../../adapters/app/node.js';
 import { addBackupCommands } from '../../adapters/cli/backup-commands.js';
 import { byteCodec } from '../../adapters/codec/values.js';
 import { keyValueNode } from '../../adapters/key-value/embedded.js';
-import { numberKey, toBytes } from '../../adapters/key-value/engine/keys.js';
+import { numberKey, toBytes } from '../../adapters/store/keys.js';
 import { freeAddresses } from '../free-addresses.js';
 import { ann } from './notes.js';
 import { newFolder, patiently, start } from './served.js';

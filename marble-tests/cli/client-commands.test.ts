@@ -2,7 +2,7 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { request } from '../../adapters/cli/client-commands.js';
 import type { Answer, Request } from '../../adapters/key-value/protocol.js';
-import { maxValueBytes } from '../../adapters/key-value/commands.js';
+import { maxValueBytes } from '../../adapters/store/commands.js';
 import { keyValueProtocol } from '../store-protocol.js';
 import { scriptedSocket } from '../rpc/scripted-socket.js';
 

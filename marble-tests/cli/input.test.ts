@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { maxValueBytes } from '../../adapters/key-value/commands.js';
+import { maxValueBytes } from '../../adapters/store/commands.js';
 import { InputError, keyOf, UsageError, valueOf } from '../../adapters/cli/input.js';
 
 describe('a key', () => {

@@ -1,7 +1,7 @@
 /** Exit codes, messages, and text that is safe for a terminal. */
 import { describe, expect, it, vi } from 'vitest';
 import type { Answer, Request } from '../../adapters/key-value/protocol.js';
-import type { Condition } from '../../adapters/key-value/commands.js';
+import type { Condition } from '../../adapters/store/commands.js';
 import { outcomeOf, announceWait } from '../../adapters/cli/output.js';
 import { paintFor, printable, table } from '../../adapters/server/text.js';
 

@@ -6,7 +6,7 @@ import { createConnection, createServer } from 'node:net';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { connect } from '../store-connection.js';
-import { maxKeyBytes, maxValueBytes } from '../../adapters/key-value/commands.js';
+import { maxKeyBytes, maxValueBytes } from '../../adapters/store/commands.js';
 import type { ProcessResult } from './cluster.js';
 import { cleanUp, Cluster, Run, temporaryFolder } from './cluster.js';
 import { get } from './load.js';

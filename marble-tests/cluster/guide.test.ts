@@ -6,7 +6,7 @@ import { afterAll, expect, it, vi } from 'vitest';
 import { makeCertificates } from '../../adapters/cli/certs-command.js';
 import { nodeProtocol } from '../../adapters/replica/protocol.js';
 import { connect } from '../../adapters/rpc/node-connection.js';
-import { replica } from '../../adapters/server/replica.js';
+import { replica } from '../../adapters/reducer/replica.js';
 import { freeAddresses } from '../free-addresses.js';
 import { Snippets } from '../snippets.js';
 import { cleanUp, Run, temporaryFolder } from './cluster.js';

@@ -1,7 +1,7 @@
 /** Clients that write constantly, and check later that all acknowledged writes are still there. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Answer, Request } from '../../adapters/key-value/protocol.js';
-import type { Condition } from '../../adapters/key-value/commands.js';
+import type { Condition } from '../../adapters/store/commands.js';
 import type { StoreConnection } from '../store-connection.js';
 import { connect } from '../store-connection.js';
 

@@ -7,7 +7,7 @@ import { jobs } from '../../adapters/recipes/jobs.js';
 import { locks } from '../../adapters/recipes/locks.js';
 import { rates } from '../../adapters/recipes/rates.js';
 import { slices } from '../../adapters/recipes/slices.js';
-import { codecsOf, ReducerApplication } from '../../adapters/replica/application.js';
+import { codecsOf, ReducerApplication } from '../../adapters/reducer/machine.js';
 
 const previous = slices({ jobs: oldJobs, locks: oldLocks, rates: oldRates });
 const today = slices({ jobs, locks, rates });

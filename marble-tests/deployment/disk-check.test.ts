@@ -1,7 +1,7 @@
 /** When a node takes part: a new cluster, a lost disk, an older copy, two nodes with one id. */
 import { describe, expect, it, vi } from 'vitest';
 import { DiskCheck } from '../../adapters/replica/start/disk-check.js';
-import type { HostEvent } from '../../adapters/server/replica.js';
+import type { HostEvent } from '../../adapters/reducer/replica.js';
 import { isCopy } from '../../adapters/storage/disk/copy-detection.js';
 import { readLostPosition, writeLostPosition } from '../../adapters/storage/disk/folder.js';
 import type { Recovered } from '../../lib/config.js';

@@ -1,7 +1,7 @@
 /** The program of the simulated nodes, in any version, and its requests. */
 import { crc32 } from '../../adapters/codec/checksum.js';
-import type { Replica, VersionedReducer } from '../../adapters/server/replica.js';
-import { RequestError } from '../../adapters/server/replica.js';
+import type { Replica, VersionedReducer } from '../../adapters/reducer/replica.js';
+import { RequestError } from '../../adapters/reducer/replica.js';
 import type { Random } from '../../adapters/testing/simulation/faults.js';
 import type { TrackedState } from '../../adapters/testing/simulation/invariants/operations.js';
 import { History } from './history.js';

@@ -8,7 +8,7 @@ import { z } from 'zod';
 import { defineApp, table } from '../../adapters/app/index.js';
 import { startApp } from '../../adapters/app/node.js';
 import { keyValueNode } from '../../adapters/key-value/embedded.js';
-import { replica } from '../../adapters/server/replica.js';
+import { replica } from '../../adapters/reducer/replica.js';
 
 export type Sample = (
   folder: string,

@@ -10,10 +10,7 @@ import { byteCodec } from '../../adapters/codec/values.js';
 import type { Answer } from '../../adapters/key-value/protocol.js';
 import { keyValueProtocol } from '../store-protocol.js';
 import { messageCodec } from '../../adapters/codec/messages.js';
-import {
-  decodeTransaction,
-  isTransaction,
-} from '../../adapters/key-value/transactions/encoding.js';
+import { decodeTransaction, isTransaction } from '../../adapters/store/transactions/encoding.js';
 import { nodeProtocol } from '../../adapters/replica/protocol.js';
 import { decodeRequests } from '../../adapters/rpc/protocol.js';
 import { askStatus } from '../../adapters/server/ask-node.js';

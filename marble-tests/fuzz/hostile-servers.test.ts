@@ -16,7 +16,7 @@ import {
 } from 'rxjs';
 import { afterEach, expect, it } from 'vitest';
 import { WebSocket } from 'ws';
-import { client } from '../../adapters/replica/client.js';
+import { client } from '../../adapters/reducer/client.js';
 import { DecodeError } from '../../adapters/codec/values.js';
 import type { WebSocketClass } from '../../adapters/rpc/connection.js';
 import { request } from '../../adapters/cli/client-commands.js';
@@ -27,7 +27,7 @@ import { outcomeOf } from '../../adapters/cli/output.js';
 import { clusterReport, formatReport } from '../../adapters/cli/status.js';
 import { keyValueClient } from '../../adapters/key-value/client.js';
 import { RequestError } from '../../adapters/errors.js';
-import { observe } from '../../adapters/replica/observe.js';
+import { observe } from '../../adapters/reducer/observe.js';
 import { Random } from '../../adapters/testing/simulation/faults.js';
 import { cleanUp, Run, until } from '../cluster/cluster.js';
 import { get, put } from '../cluster/load.js';

@@ -1,7 +1,7 @@
 /** Valid messages, which the fuzzer mutates. */
-import { KeyValueApplication } from '../../adapters/key-value/application.js';
-import { encodeTransaction } from '../../adapters/key-value/transactions/encoding.js';
-import type { Operation } from '../../adapters/key-value/transactions/transaction.js';
+import { KeyValueApplication } from '../../adapters/store/store.js';
+import { encodeTransaction } from '../../adapters/store/transactions/encoding.js';
+import type { Operation } from '../../adapters/store/transactions/transaction.js';
 import { inlineSnapshots, writeSnapshot } from '../../adapters/codec/snapshot-store.js';
 import { ReplicatedState } from '../../adapters/replica/state/replicated-state.js';
 import type { Message } from '../../lib/message.js';

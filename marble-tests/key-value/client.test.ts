@@ -12,8 +12,8 @@ import type { RpcClientOptions } from '../../adapters/rpc/client.js';
 import { keyValueClient, StateFull } from '../../adapters/key-value/client.js';
 import type { Answer, Request, StoreAnswer } from '../../adapters/key-value/protocol.js';
 import { keyValueProtocol as protocol } from '../store-protocol.js';
-import { maxKeyBytes } from '../../adapters/key-value/commands.js';
-import { KeyValueApplication } from '../../adapters/key-value/application.js';
+import { maxKeyBytes } from '../../adapters/store/commands.js';
+import { KeyValueApplication } from '../../adapters/store/store.js';
 import { NotApplied, OutcomeUnknown } from '../../adapters/state-machine/state-machine.js';
 import { freeAddresses } from '../free-addresses.js';
 

@@ -1,7 +1,7 @@
 /** A store under fake timers, whose nodes have their own time of day. */
 import { onTestFinished, vi } from 'vitest';
-import { KeyValueApplication } from '../../adapters/key-value/application.js';
-import { expireKeys } from '../../adapters/key-value/deadlines.js';
+import { KeyValueApplication } from '../../adapters/store/store.js';
+import { expireKeys } from '../../adapters/store/expiry/deadlines.js';
 import type { KeyValueNode } from '../../adapters/key-value/local.js';
 import { localTransport } from '../../adapters/key-value/local.js';
 import { storeMethods } from '../../adapters/key-value/methods.js';

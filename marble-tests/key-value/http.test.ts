@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { Readable } from 'node:stream';
 import { afterAll, afterEach, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
-import { KeyValueApplication } from '../../adapters/key-value/application.js';
+import { KeyValueApplication } from '../../adapters/store/store.js';
 import { askStore } from '../../adapters/key-value/ask.js';
 import { listKeys } from '../../adapters/key-value/dashboard-rows.js';
 import { hostStore } from '../../adapters/key-value/host.js';

@@ -2,7 +2,7 @@
 import { NEVER } from 'rxjs';
 import { expect, it, vi } from 'vitest';
 import { inlineSnapshots, writeSnapshot } from '../../adapters/codec/snapshot-store.js';
-import { KeyValueApplication } from '../../adapters/key-value/application.js';
+import { KeyValueApplication } from '../../adapters/store/store.js';
 import { encodeValue } from '../../adapters/key-value/protocol.js';
 import { ReplicaNode } from '../../adapters/replica/replica-node.js';
 import { ReplicatedState } from '../../adapters/replica/state/replicated-state.js';

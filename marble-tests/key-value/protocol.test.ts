@@ -7,7 +7,7 @@ import type { RpcRequest } from '../../adapters/rpc/protocol.js';
 import * as rpc from '../../adapters/rpc/protocol.js';
 import type { Answer, Request } from '../../adapters/key-value/protocol.js';
 import { keyValueProtocol as protocol } from '../store-protocol.js';
-import { maxKeyBytes, maxValueBytes } from '../../adapters/key-value/commands.js';
+import { maxKeyBytes, maxValueBytes } from '../../adapters/store/commands.js';
 import { messageCodec } from '../../adapters/codec/messages.js';
 import { emptyEntries } from '../../lib/entries.js';
 import type { Message } from '../../lib/message.js';

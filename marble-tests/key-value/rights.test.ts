@@ -4,7 +4,7 @@ import { textCodec } from '../../adapters/codec/values.js';
 import type { TransactionRequest } from '../../adapters/key-value/client.js';
 import { toNodeRequest } from '../../adapters/key-value/protocol.js';
 import { auditLabels, refuseKeys } from '../../adapters/key-value/rights.js';
-import { TypedTransactions } from '../../adapters/key-value/transactions/typed.js';
+import { TypedTransactions } from '../../adapters/key-value/typed-transactions.js';
 
 type Request = TransactionRequest<string, string>;
 

@@ -1,8 +1,8 @@
 /** Watches of keys: the changes from an index on, or the current values if those are gone. */
 import { describe, expect, it } from 'vitest';
-import { encodeCommand } from '../../adapters/key-value/commands.js';
+import { encodeCommand } from '../../adapters/store/commands.js';
 import type { WatchAnswer } from '../../adapters/key-value/protocol.js';
-import { OrderedMap } from '../../adapters/key-value/engine/ordered-map.js';
+import { OrderedMap } from '../../adapters/store/engine/ordered-map.js';
 import { watchKeys } from '../../adapters/key-value/watch.js';
 import { RecentCommands } from '../../adapters/replica/recent-commands.js';
 

@@ -2,7 +2,7 @@
 import { firstValueFrom } from 'rxjs';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { lock, locks, slice, slices, withEffects } from '../../adapters/recipes/index.js';
-import { VersionedState } from '../../adapters/state-machine/versions.js';
+import { VersionedState } from '../../adapters/reducer/state/versions.js';
 import { ReplicaCluster } from '../../adapters/testing/replica-cluster.js';
 import { pass, settled } from '../key-value/clocked-cluster.js';
 

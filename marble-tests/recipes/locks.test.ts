@@ -26,7 +26,7 @@ import { ConfigError } from '../../lib/config.js';
 import type { HeldLock, LockCommand, LockResult, Locks } from '../../adapters/recipes/locks.js';
 import { lock, LockLost, locks, whileLocked } from '../../adapters/recipes/locks.js';
 import type { ReplicaPart } from '../../adapters/recipes/slices.js';
-import { selectFrom } from '../../adapters/replica/select.js';
+import { selectFrom } from '../../adapters/reducer/select.js';
 import { marbles } from '../marbles.js';
 
 const later = (result$: Observable<LockResult>, frames = 1): Observable<LockResult> =>

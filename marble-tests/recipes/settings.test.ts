@@ -6,7 +6,7 @@ import { OutcomeUnknown } from '../../adapters/state-machine/state-machine.js';
 import type { SettingChange, SettingResult, Settings } from '../../adapters/recipes/settings.js';
 import { liveSettings, SettingChanged, settings } from '../../adapters/recipes/settings.js';
 import type { ReplicaPart } from '../../adapters/recipes/slices.js';
-import { selectFrom } from '../../adapters/replica/select.js';
+import { selectFrom } from '../../adapters/reducer/select.js';
 import { marbles } from '../marbles.js';
 import { ReplicaCluster, settled } from '../replica/replica-cluster.js';
 

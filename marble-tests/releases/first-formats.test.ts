@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { DecodeError, pack } from '../../adapters/codec/message-pack.js';
 import { convertBatch, convertSnapshot } from '../../adapters/compat/level/formats.js';
-import { KeyValueApplication } from '../../adapters/key-value/application.js';
+import { KeyValueApplication } from '../../adapters/store/store.js';
 import { unpackBatch } from '../../adapters/replica/requests/command-log.js';
 import { ReplicatedState } from '../../adapters/replica/state/replicated-state.js';
 import { first } from './versions.js';

@@ -1,6 +1,6 @@
 import { firstValueFrom } from 'rxjs';
 import { afterEach, expect, it } from 'vitest';
-import type * as Module from '../../adapters/server/replica.js';
+import type * as Module from '../../adapters/reducer/replica.js';
 import { cleanUp, temporaryFolder } from '../cluster/cluster.js';
 import { freeAddresses } from '../free-addresses.js';
 import type { Version } from './versions.js';

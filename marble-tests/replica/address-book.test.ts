@@ -3,7 +3,7 @@ import { NEVER } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import type { AddressBookOptions } from '../../adapters/replica/duties/address-book.js';
 import { AddressBook } from '../../adapters/replica/duties/address-book.js';
-import { codecsOf, ReducerApplication } from '../../adapters/replica/application.js';
+import { codecsOf, ReducerApplication } from '../../adapters/reducer/machine.js';
 import type { MemberAddress } from '../../adapters/replica/requests/command-log.js';
 import { packBatch } from '../../adapters/replica/requests/command-log.js';
 import { ReplicaNode } from '../../adapters/replica/replica-node.js';

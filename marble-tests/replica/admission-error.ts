@@ -1,6 +1,6 @@
 import { noop } from 'rxjs';
 import { expect } from 'vitest';
-import type { Application } from '../../adapters/replica/application.js';
+import type { Application } from '../../adapters/reducer/machine.js';
 
 /** The name and message of the error that refuses a command. Null: the command is now pending. */
 export function admissionError(application: Application, command: Uint8Array): string | null {

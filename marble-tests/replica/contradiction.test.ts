@@ -1,6 +1,6 @@
 import { Subject } from 'rxjs';
 import { expect, it, vi } from 'vitest';
-import { customReplica } from '../../adapters/replica/custom-replica.js';
+import { customReplica } from '../../adapters/reducer/custom-replica.js';
 import { memoryStore } from '../../adapters/storage/memory-store.js';
 import { emptyEntries } from '../../lib/entries.js';
 import type { NetworkInput } from '../../lib/input.js';

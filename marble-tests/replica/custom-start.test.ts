@@ -1,7 +1,7 @@
 /** The option `startRules` of `customReplica`. */
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { MemoryDisk, memoryStore } from '../../adapters/storage/memory-store.js';
-import { customReplica } from '../../adapters/replica/custom-replica.js';
+import { customReplica } from '../../adapters/reducer/custom-replica.js';
 import { NEVER } from 'rxjs';
 import { ReplicaCluster, settled } from './replica-cluster.js';
 

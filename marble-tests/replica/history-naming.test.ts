@@ -4,7 +4,7 @@ import { expect, it, onTestFinished, vi } from 'vitest';
 import { clusterOf } from '../../lib/cluster-config.js';
 import type { LogEntries } from '../../lib/entries.js';
 import { appendEntries, emptyEntries } from '../../lib/entries.js';
-import { KeyValueApplication } from '../../adapters/key-value/application.js';
+import { KeyValueApplication } from '../../adapters/store/store.js';
 import { StatusTracker } from '../../adapters/replica/status.js';
 import type { NodeStatus } from '../../adapters/replica/protocol.js';
 import { HistoryNaming } from '../../adapters/replica/duties/history-naming.js';

@@ -1,7 +1,7 @@
 /** The status of a node: the leader, the current configuration, and whether it was removed (§6). */
 import { NEVER } from 'rxjs';
 import { describe, expect, it } from 'vitest';
-import { codecsOf, ReducerApplication } from '../../adapters/replica/application.js';
+import { codecsOf, ReducerApplication } from '../../adapters/reducer/machine.js';
 import { ReplicaNode } from '../../adapters/replica/replica-node.js';
 import { StatusTracker } from '../../adapters/replica/status.js';
 import type { Message } from '../../lib/message.js';

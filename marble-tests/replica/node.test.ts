@@ -2,7 +2,7 @@
 import { asyncScheduler, EMPTY, filter, finalize, NEVER, throwError } from 'rxjs';
 import { afterEach, assert, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { inlineSnapshots } from '../../adapters/codec/snapshot-store.js';
-import { customReplica, reducerApplication } from '../../adapters/replica/custom-replica.js';
+import { customReplica, reducerApplication } from '../../adapters/reducer/custom-replica.js';
 import { ReplicaNode } from '../../adapters/replica/replica-node.js';
 import { ReplicatedState } from '../../adapters/replica/state/replicated-state.js';
 import { memoryStore } from '../../adapters/storage/memory-store.js';

@@ -1,7 +1,7 @@
 /** Followers wait for a leader that has announced long work. */
 import { filter, VirtualTimeScheduler } from 'rxjs';
 import { expect, it } from 'vitest';
-import type { Application } from '../../adapters/replica/application.js';
+import type { Application } from '../../adapters/reducer/machine.js';
 import { inlineSnapshots } from '../../adapters/codec/snapshot-store.js';
 import { ReplicaNode } from '../../adapters/replica/replica-node.js';
 import { MemoryCluster } from '../../adapters/testing/memory-cluster.js';

@@ -1,7 +1,7 @@
 /** Three replicas in one process with fake timers. */
 import { vi } from 'vitest';
 import { turnScheduler } from '../../adapters/clock/turn-scheduler.js';
-import type { CustomReplica } from '../../adapters/replica/custom-replica.js';
+import type { CustomReplica } from '../../adapters/reducer/custom-replica.js';
 import type { ReplicaClusterOptions } from '../../adapters/testing/replica-cluster.js';
 import { ReplicaCluster as TestedCluster } from '../../adapters/testing/replica-cluster.js';
 

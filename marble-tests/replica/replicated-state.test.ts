@@ -1,6 +1,6 @@
 /** What a snapshot has beside the state of the application. */
 import { expect, it } from 'vitest';
-import { KeyValueApplication } from '../../adapters/key-value/application.js';
+import { KeyValueApplication } from '../../adapters/store/store.js';
 import { ReplicatedState } from '../../adapters/replica/state/replicated-state.js';
 
 it('a loaded snapshot replaces the addresses of the members', async () => {

@@ -1,7 +1,7 @@
 /** Batches that have left memory are read from the store again. */
 import { EMPTY, map, range, Subject } from 'rxjs';
 import { describe, expect, it, vi } from 'vitest';
-import type { Application } from '../../adapters/replica/application.js';
+import type { Application } from '../../adapters/reducer/machine.js';
 import { coreOf } from '../../adapters/replica/operators/core.js';
 import type { Batch } from '../../adapters/replica/operators/unloading.js';
 import {

@@ -4,7 +4,7 @@ import { lastValueFrom } from 'rxjs';
 import { afterEach, expect, it } from 'vitest';
 import { WebSocket, WebSocketServer } from 'ws';
 import { keyValueClient } from '../../adapters/key-value/client.js';
-import { client } from '../../adapters/replica/client.js';
+import { client } from '../../adapters/reducer/client.js';
 import { valueCodec } from '../../adapters/codec/values.js';
 import type { WebSocketClass } from '../../adapters/rpc/connection.js';
 import type { Failure } from '../../adapters/rpc/protocol.js';

@@ -7,7 +7,7 @@ import { RequestManager } from '../../adapters/rpc/request-manager.js';
 import { decodeRequests, encodeAnswer, maxBatch } from '../../adapters/rpc/protocol.js';
 import type { Request, StoreAnswer } from '../../adapters/key-value/protocol.js';
 import { keyValueProtocol as protocol } from '../store-protocol.js';
-import { maxValueBytes } from '../../adapters/key-value/commands.js';
+import { maxValueBytes } from '../../adapters/store/commands.js';
 
 const status: Request = { type: 'status' };
 const key = Uint8Array.from([1]);

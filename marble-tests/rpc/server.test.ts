@@ -22,7 +22,7 @@ import {
 } from '../../adapters/rpc/protocol.js';
 import type { Answer, Request, StoreAnswer } from '../../adapters/key-value/protocol.js';
 import { keyValueProtocol as protocol } from '../store-protocol.js';
-import { maxKeyBytes } from '../../adapters/key-value/commands.js';
+import { maxKeyBytes } from '../../adapters/store/commands.js';
 import type { StoreConnection } from '../store-connection.js';
 import type { ConnectOptions } from '../../adapters/rpc/node-connection.js';
 import { connect } from '../store-connection.js';

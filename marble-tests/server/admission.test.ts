@@ -4,11 +4,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { WebSocket } from 'ws';
-import { client } from '../../adapters/replica/client.js';
+import { client } from '../../adapters/reducer/client.js';
 import { nodeProtocol } from '../../adapters/replica/protocol.js';
 import { Admission, highestMaxCommandBytes, ownProgram } from '../../adapters/rpc/admission.js';
 import { connect } from '../../adapters/rpc/node-connection.js';
-import { replica } from '../../adapters/server/replica.js';
+import { replica } from '../../adapters/reducer/replica.js';
 import type { StateMachineLimits } from '../../adapters/state-machine/options.js';
 import { freeAddresses } from '../free-addresses.js';
 

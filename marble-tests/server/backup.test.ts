@@ -11,8 +11,8 @@ import {
 } from '../../adapters/server/backup.js';
 import { withStoppedNode, writeNewCluster } from '../../adapters/server/new-cluster.js';
 import { planRecovery } from '../../adapters/server/recovery.js';
-import type { Replica } from '../../adapters/server/replica.js';
-import { replica } from '../../adapters/server/replica.js';
+import type { Replica } from '../../adapters/reducer/replica.js';
+import { replica } from '../../adapters/reducer/replica.js';
 import { freeAddresses } from '../free-addresses.js';
 
 type Positions = Replica<number, number, readonly number[]>;

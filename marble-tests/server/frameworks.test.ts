@@ -12,7 +12,7 @@ import { fingerprintOf } from '../../adapters/codec/fingerprint.js';
 import { freezeState } from '../../adapters/codec/freeze.js';
 import { decodePieces, encodePieces } from '../../adapters/codec/pieces.js';
 import { valueCodec } from '../../adapters/codec/values.js';
-import { fromRedux, replica } from '../../adapters/server/replica.js';
+import { fromRedux, replica } from '../../adapters/reducer/replica.js';
 import { freeAddresses } from '../free-addresses.js';
 
 async function alone() {

@@ -11,14 +11,14 @@ import { keyValueClient } from '../../adapters/key-value/client.js';
 import { runNode } from '../../adapters/key-value/node.js';
 import type { NodeStatus } from '../../adapters/replica/protocol.js';
 import { nodeProtocol } from '../../adapters/replica/protocol.js';
-import { client, observe } from '../../adapters/replica/client.js';
+import { client, observe } from '../../adapters/reducer/client.js';
 import { nodeDialer } from '../../adapters/rpc/node-connection.js';
 import { askStatus } from '../../adapters/server/ask-node.js';
 import { receiveBackup, withBackup } from '../../adapters/server/backup.js';
 import { writeNewCluster } from '../../adapters/server/new-cluster.js';
 import { planRecovery } from '../../adapters/server/recovery.js';
-import type { Replica } from '../../adapters/server/replica.js';
-import { replica } from '../../adapters/server/replica.js';
+import type { Replica } from '../../adapters/reducer/replica.js';
+import { replica } from '../../adapters/reducer/replica.js';
 import { scriptedSocket } from '../rpc/scripted-socket.js';
 import { freeAddresses } from '../free-addresses.js';
 

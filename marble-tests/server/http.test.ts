@@ -6,7 +6,7 @@ import { connect } from 'node:net';
 import type { Subscription } from 'rxjs';
 import { afterEach, describe, expect, it } from 'vitest';
 import type { Answer, NodeStatus, Request } from '../../adapters/key-value/protocol.js';
-import { maxValueBytes } from '../../adapters/key-value/commands.js';
+import { maxValueBytes } from '../../adapters/store/commands.js';
 import { etagOf } from '../../adapters/key-value/http/conditions.js';
 import { storeRoutes } from '../../adapters/key-value/http/routes.js';
 import { Admission } from '../../adapters/rpc/admission.js';

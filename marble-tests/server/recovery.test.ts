@@ -16,7 +16,7 @@ import {
   slices,
   withEffects,
 } from '../../adapters/recipes/index.js';
-import { codecsOf, ReducerApplication } from '../../adapters/replica/application.js';
+import { codecsOf, ReducerApplication } from '../../adapters/reducer/machine.js';
 import { ReplicatedState } from '../../adapters/replica/state/replicated-state.js';
 import { askNode } from '../../adapters/server/ask-node.js';
 import { receiveBackup, withBackup } from '../../adapters/server/backup.js';
@@ -26,7 +26,7 @@ import {
   writeNewCluster,
 } from '../../adapters/server/new-cluster.js';
 import { completeRecovery, planRecovery } from '../../adapters/server/recovery.js';
-import { replica } from '../../adapters/server/replica.js';
+import { replica } from '../../adapters/reducer/replica.js';
 import { diskStore, ownerOf, StoreError } from '../../adapters/storage/disk/disk-store.js';
 import { freeAddresses } from '../free-addresses.js';
 

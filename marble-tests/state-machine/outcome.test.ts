@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import { withEffects } from '../../adapters/recipes/effects.js';
 import { slices } from '../../adapters/recipes/slices.js';
-import { codecsOf, ReducerApplication } from '../../adapters/replica/application.js';
+import { codecsOf, ReducerApplication } from '../../adapters/reducer/machine.js';
 
 const at = { term: 1, index: 1, offset: 0 };
 const codecs = codecsOf();

@@ -4,7 +4,7 @@ import { TestScheduler } from 'rxjs/testing';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { clock } from '../../adapters/clock/clock.js';
 import { memoryNetwork } from '../../adapters/network/memory-network.js';
-import { customReplica } from '../../adapters/replica/custom-replica.js';
+import { customReplica } from '../../adapters/reducer/custom-replica.js';
 import { memoryStore } from '../../adapters/storage/memory-store.js';
 import { compareDiagrams, diagram, record } from '../../adapters/testing/diagrams.js';
 import { ReplicaCluster } from '../../adapters/testing/replica-cluster.js';

@@ -1,9 +1,9 @@
 /** The `db` of commands and queries: tables and indexes as ranges of keys. */
-import { maxValueBytes } from '../../key-value/commands.js';
-import type { Key, Range } from '../../key-value/engine/keys.js';
-import { allKeys, intersect, keyAfter, onlyKey, withPrefix } from '../../key-value/engine/keys.js';
-import type { StoredRecord } from '../../key-value/engine/records.js';
-import { keyOf, revisionOf, valueOf } from '../../key-value/engine/records.js';
+import { maxValueBytes } from '../../store/commands.js';
+import type { Key, Range } from '../../store/keys.js';
+import { allKeys, intersect, keyAfter, onlyKey, withPrefix } from '../../store/keys.js';
+import type { StoredRecord } from '../../store/record.js';
+import { keyOf, revisionOf, valueOf } from '../../store/record.js';
 import { AppError, codes, Refused } from '../errors.js';
 import { parse } from '../schema.js';
 import type { Bounds, Selection, TableWriter } from '../table.js';

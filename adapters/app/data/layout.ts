@@ -5,10 +5,10 @@
 import { ConfigError } from '../../../lib/config.js';
 import { textCodec } from '../../codec/values.js';
 import { errorMessage } from '../../errors.js';
-import type { Key, Range } from '../../key-value/engine/keys.js';
-import { numberKey, toBytes, toKey, withPrefix } from '../../key-value/engine/keys.js';
-import type { Fields } from '../../key-value/engine/records.js';
-import { noValue } from '../../key-value/engine/records.js';
+import type { Key, Range } from '../../store/keys.js';
+import { numberKey, toBytes, toKey, withPrefix } from '../../store/keys.js';
+import type { Fields } from '../../store/record.js';
+import { noValue } from '../../store/record.js';
 import { requireName, requireSchema } from '../define.js';
 import type { Schema } from '../schema.js';
 import type { IndexDefinition, Migration, TableDefinitions } from '../table.js';

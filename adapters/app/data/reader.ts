@@ -1,8 +1,8 @@
 /** One run of a query on the applied state. It notes what was read. */
-import type { Key, Range } from '../../key-value/engine/keys.js';
-import { keyAfter } from '../../key-value/engine/keys.js';
-import type { Fields, StoredRecord } from '../../key-value/engine/records.js';
-import { keyOf } from '../../key-value/engine/records.js';
+import type { Key, Range } from '../../store/keys.js';
+import { keyAfter } from '../../store/keys.js';
+import type { Fields, StoredRecord } from '../../store/record.js';
+import { keyOf } from '../../store/record.js';
 import { AppError, codes } from '../errors.js';
 import { synchronous } from '../schema.js';
 import type { AppState } from './app-state.js';

@@ -7,7 +7,7 @@
  * second one has its own, so that only the work that ends its process fails.
  */
 import type { Receiver } from '../../clock/virtual-time.js';
-import type { Key } from '../../key-value/engine/keys.js';
+import type { Key } from '../../store/keys.js';
 import type { AppState } from '../data/app-state.js';
 import { decodeRecord } from '../data/app-state.js';
 import { keyOfText, ownKeys } from '../data/layout.js';

@@ -6,11 +6,11 @@
  * which the work ran. So it is applied only to the very state that the work saw. Otherwise it
  * changes nothing, nor do its successors.
  */
-import { numberBytes, writeNumber } from '../../key-value/engine/keys.js';
-import { valueOf } from '../../key-value/engine/records.js';
-import { newTree } from '../../key-value/engine/tree.js';
-import { encodeTransaction } from '../../key-value/transactions/encoding.js';
-import type { Operation } from '../../key-value/transactions/transaction.js';
+import { numberBytes, writeNumber } from '../../store/keys.js';
+import { valueOf } from '../../store/record.js';
+import { newTree } from '../../store/engine/tree.js';
+import { encodeTransaction } from '../../store/transactions/encoding.js';
+import type { Operation } from '../../store/transactions/transaction.js';
 import { randomInteger } from '../../replica/requests/command-log.js';
 import type { AppState } from '../data/app-state.js';
 import { ownKeys } from '../data/layout.js';

@@ -8,7 +8,7 @@
 import type { SchedulerLike } from 'rxjs';
 import type { Receiver } from '../../clock/virtual-time.js';
 import { CommandTooLarge, NotLeader, OutcomeUnknown } from '../../errors.js';
-import { answerOf } from '../../key-value/transactions/encoding.js';
+import { answerOf } from '../../store/transactions/encoding.js';
 import type { Runtime } from '../runtime.js';
 import { slowMs } from '../runtime.js';
 import type { Work } from './announcements.js';

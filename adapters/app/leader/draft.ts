@@ -1,11 +1,11 @@
 /** One job of the leader, on the applied state plus the writes that the leader has proposed. */
-import type { Key, Range } from '../../key-value/engine/keys.js';
-import { bytesPerKey } from '../../key-value/engine/ordered-map.js';
-import { scanWith } from '../../key-value/engine/overlay.js';
-import type { Fields, StoredRecord } from '../../key-value/engine/records.js';
-import { headBytes, noValue, toRecord } from '../../key-value/engine/records.js';
-import type { Tree } from '../../key-value/engine/tree.js';
-import type { Operation } from '../../key-value/transactions/transaction.js';
+import type { Key, Range } from '../../store/keys.js';
+import { bytesPerKey } from '../../store/engine/ordered-map.js';
+import { scanWith } from '../../store/overlay.js';
+import type { Fields, StoredRecord } from '../../store/record.js';
+import { headBytes, noValue, toRecord } from '../../store/record.js';
+import type { Tree } from '../../store/engine/tree.js';
+import type { Operation } from '../../store/transactions/transaction.js';
 import type { AppState } from '../data/app-state.js';
 import { isIndexKey } from '../data/layout.js';
 import { Reader } from '../data/reader.js';

@@ -15,10 +15,10 @@ import {
   interval,
 } from 'rxjs';
 import { promiseOf } from '../../clock/virtual-time.js';
-import type { Range } from '../../key-value/engine/keys.js';
-import { keyAfter, withPrefix } from '../../key-value/engine/keys.js';
-import { keyOf, revisionOf, valueOf } from '../../key-value/engine/records.js';
-import { revisionAt } from '../../key-value/transactions/transaction.js';
+import type { Range } from '../../store/keys.js';
+import { keyAfter, withPrefix } from '../../store/keys.js';
+import { keyOf, revisionOf, valueOf } from '../../store/record.js';
+import { revisionAt } from '../../store/transactions/transaction.js';
 import type { NodeView } from '../../replica/node-view.js';
 import type { AppState } from '../data/app-state.js';
 import { ownKeys } from '../data/layout.js';

@@ -3,9 +3,9 @@
  * each record is migrated once. A batch that fails stores only its failure.
  */
 import { errorMessage } from '../../errors.js';
-import { toBytes, withPrefix } from '../../key-value/engine/keys.js';
-import { bytesPerKey } from '../../key-value/engine/ordered-map.js';
-import { headBytes } from '../../key-value/engine/records.js';
+import { toBytes, withPrefix } from '../../store/keys.js';
+import { bytesPerKey } from '../../store/engine/ordered-map.js';
+import { headBytes } from '../../store/record.js';
 import { digestOf } from '../../replica/state/sessions.js';
 import type { MigrationFailure, MigrationProgress } from '../data/app-state.js';
 import { decodeRecord } from '../data/app-state.js';

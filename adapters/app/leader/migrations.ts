@@ -2,7 +2,7 @@
 import type { Observable } from 'rxjs';
 import { defer, EMPTY, filter, from, merge, startWith, switchMap, take, tap, timer } from 'rxjs';
 import { promiseOf } from '../../clock/virtual-time.js';
-import { atDeadlines } from '../../key-value/deadlines.js';
+import { atDeadlines } from '../../store/expiry/deadlines.js';
 import type { NodeView } from '../../replica/node-view.js';
 import type { MigrationFailure } from '../data/app-state.js';
 import type { TableLayout } from '../data/layout.js';

@@ -2,9 +2,9 @@
  * Runs a call once. Its transaction also stores its outcome under its request id, so a repetition
  * gets that instead of a second run (thesis §6.3).
  */
-import type { Key } from '../../key-value/engine/keys.js';
-import { withPrefix } from '../../key-value/engine/keys.js';
-import { valueOf } from '../../key-value/engine/records.js';
+import type { Key } from '../../store/keys.js';
+import { withPrefix } from '../../store/keys.js';
+import { valueOf } from '../../store/record.js';
 import { digestOf } from '../../replica/state/sessions.js';
 import type { Answer } from '../answer.js';
 import { decodeAnswer, encodeAnswer, failure } from '../answer.js';

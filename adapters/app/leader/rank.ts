@@ -4,9 +4,9 @@
  */
 import type { Observable } from 'rxjs';
 import { distinctUntilChanged, map, switchMap, timer } from 'rxjs';
-import { revisionOf } from '../../key-value/engine/records.js';
-import { revisionAt } from '../../key-value/transactions/transaction.js';
-import type { Rank } from '../../replica/application.js';
+import { revisionOf } from '../../store/record.js';
+import { revisionAt } from '../../store/transactions/transaction.js';
+import type { Rank } from '../../reducer/machine.js';
 import { onEach } from '../../replica/duties/duty.js';
 import { lastDataIndex } from '../../replica/duties/loading.js';
 import type { NodeView } from '../../replica/node-view.js';

@@ -19,8 +19,8 @@ import {
   tap,
   timer as wait,
 } from 'rxjs';
-import { atDeadlines } from '../../key-value/deadlines.js';
-import { toKey } from '../../key-value/engine/keys.js';
+import { atDeadlines } from '../../store/expiry/deadlines.js';
+import { toKey } from '../../store/keys.js';
 import { onEach } from '../../replica/duties/duty.js';
 import type { NodeView } from '../../replica/node-view.js';
 import { Reader } from '../data/reader.js';

@@ -1,7 +1,7 @@
 /** Runs the commands that are due in batches, on the leader, and the tasks beside them. */
 import type { Observable } from 'rxjs';
 import { merge, startWith, switchMap, tap } from 'rxjs';
-import { atDeadlines } from '../../key-value/deadlines.js';
+import { atDeadlines } from '../../store/expiry/deadlines.js';
 import { onEach } from '../../replica/duties/duty.js';
 import type { NodeView } from '../../replica/node-view.js';
 import type { AppState } from '../data/app-state.js';

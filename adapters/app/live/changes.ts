@@ -14,8 +14,8 @@ import {
   takeUntil,
 } from 'rxjs';
 import { errorMessage } from '../../errors.js';
-import { valueOf } from '../../key-value/engine/records.js';
-import { revisionAt } from '../../key-value/transactions/transaction.js';
+import { valueOf } from '../../store/record.js';
+import { revisionAt } from '../../store/transactions/transaction.js';
 import { storedCommitIndex } from '../../replica/duties/loading-priority.js';
 import type { ReplicaNode } from '../../replica/replica-node.js';
 import { textOfKey } from '../data/layout.js';

@@ -1,11 +1,11 @@
 /** Lets queries read one revision over several turns, while the node applies later ones. */
 import { Subscription } from 'rxjs';
-import type { Key, Range } from '../../key-value/engine/keys.js';
-import type { Listener } from '../../key-value/engine/ordered-map.js';
-import { bytesPerKey } from '../../key-value/engine/ordered-map.js';
-import type { StoredRecord } from '../../key-value/engine/records.js';
-import { keyOf } from '../../key-value/engine/records.js';
-import { newTree } from '../../key-value/engine/tree.js';
+import type { Key, Range } from '../../store/keys.js';
+import type { Listener } from '../../store/engine/ordered-map.js';
+import { bytesPerKey } from '../../store/engine/ordered-map.js';
+import type { StoredRecord } from '../../store/record.js';
+import { keyOf } from '../../store/record.js';
+import { newTree } from '../../store/engine/tree.js';
 import type { AppState } from '../data/app-state.js';
 import { Reader } from '../data/reader.js';
 

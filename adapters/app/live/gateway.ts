@@ -15,8 +15,8 @@ import {
 import { inBackground } from '../../clock/diagram-end.js';
 import { promiseOf } from '../../clock/virtual-time.js';
 import { Overloaded } from '../../errors.js';
-import { toKey } from '../../key-value/engine/keys.js';
-import { revisionAt } from '../../key-value/transactions/transaction.js';
+import { toKey } from '../../store/keys.js';
+import { revisionAt } from '../../store/transactions/transaction.js';
 import type { NodeAnswer } from '../../replica/protocol.js';
 import type { ReplicaNode } from '../../replica/replica-node.js';
 import { ownProgram } from '../../rpc/admission.js';

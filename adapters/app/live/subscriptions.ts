@@ -1,6 +1,6 @@
 /** The live queries of one session, within the limits of its user. */
 import { Subscription } from 'rxjs';
-import { toKey } from '../../key-value/engine/keys.js';
+import { toKey } from '../../store/keys.js';
 import type { Answer } from '../answer.js';
 import { failure } from '../answer.js';
 import type { FrameId, SubscribeFrame } from '../frames.js';

@@ -4,11 +4,11 @@
  */
 import { createHash } from 'node:crypto';
 import { setImmediate } from 'node:timers/promises';
-import type { Key } from '../engine/keys.js';
-import { allKeys, keyAfter, toBytes, toKey, withPrefix } from '../engine/keys.js';
-import type { OperationResult } from '../transactions/transaction.js';
-import type { ListOptions } from '../transactions/typed.js';
-import { cursorOf, keyOfCursor } from '../transactions/typed.js';
+import type { Key } from '../../store/keys.js';
+import { allKeys, keyAfter, toBytes, toKey, withPrefix } from '../../store/keys.js';
+import type { OperationResult } from '../../store/transactions/transaction.js';
+import type { ListOptions } from '../typed-transactions.js';
+import { cursorOf, keyOfCursor } from '../typed-transactions.js';
 
 type List = ListOptions<Uint8Array>;
 type Read = (list: List) => Promise<OperationResult>;

@@ -1,7 +1,7 @@
 /** Keys and values in JSON. */
 import type { Codec } from '../../codec/values.js';
 import { NotApplied } from '../../errors.js';
-import { TypedTransactions } from '../transactions/typed.js';
+import { TypedTransactions } from '../typed-transactions.js';
 import type { Query } from './input.js';
 import { textIn } from './input.js';
 import { base64, jsonBytes } from '../json-bytes.js';

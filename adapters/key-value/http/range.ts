@@ -3,7 +3,7 @@ import { byteCodec } from '../../codec/values.js';
 import type { RouteRequest } from '../../server/http.js';
 import type { Reply } from '../../server/reply.js';
 import { errorReply, jsonReply, unknownStatus } from '../../server/reply.js';
-import type { KeyRange, ListOptions } from '../transactions/typed.js';
+import type { KeyRange, ListOptions } from '../typed-transactions.js';
 import { refuseConditions } from './conditions.js';
 import { continued, shortCursor } from './cursor.js';
 import type { Query } from './input.js';

@@ -4,7 +4,7 @@ import type { Reply } from '../../server/reply.js';
 import { errorReply, retrySoon, unknownStatus } from '../../server/reply.js';
 import type { Answer, Request, WatchRequest } from '../protocol.js';
 import type { NodeAnswer } from '../../replica/protocol.js';
-import type { Operation, OperationResult } from '../transactions/transaction.js';
+import type { Operation, OperationResult } from '../../store/transactions/transaction.js';
 
 /** The store, with the rights of one client. */
 export interface ClientStore {

@@ -7,7 +7,7 @@ import type { RouteRequest } from '../../server/http.js';
 import type { Reply } from '../../server/reply.js';
 import type { KeyChange, NamedAnswer } from '../protocol.js';
 import { decodeWatchAnswer } from '../protocol.js';
-import { revisionAt } from '../transactions/transaction.js';
+import { revisionAt } from '../../store/transactions/transaction.js';
 import { named, rangeFilter, watchRequest } from '../watch-request.js';
 import { markOf, parseEventId } from './event-id.js';
 import { allowOnly, keyOf, numberIn, textIn } from './input.js';

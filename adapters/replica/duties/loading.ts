@@ -16,7 +16,7 @@ import {
 import type { Priority, Recovered } from '../../../lib/config.js';
 import { entryAt, lastIndex } from '../../../lib/entries.js';
 import type { LogIndex } from '../../../lib/position.js';
-import type { Rank } from '../application.js';
+import type { Rank } from '../../reducer/machine.js';
 import type { NodeView } from '../node-view.js';
 import { onEach } from './duty.js';
 import { LoadingPriority, storedCommitIndex } from './loading-priority.js';

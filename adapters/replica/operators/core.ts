@@ -9,7 +9,7 @@ import { raft } from '../../../lib/raft.js';
 import { turnScheduler } from '../../clock/turn-scheduler.js';
 import { Recorder } from '../../trace/recorder.js';
 import { traced } from '../../trace/trace.js';
-import { describeBatch } from '../application.js';
+import { describeBatch } from '../../reducer/machine.js';
 import { batchCommitNotifications } from './commit-batching.js';
 import type { NodeOptions, ReplicaStore } from '../options.js';
 import type { Batch } from './unloading.js';

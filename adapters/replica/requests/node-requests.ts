@@ -12,7 +12,7 @@ import { nodeProtocol } from '../protocol.js';
 import type { Duty } from '../duties/duty.js';
 import type { NodeView } from '../node-view.js';
 import { LeaderRequests, replyTo } from './leader-requests.js';
-import type { Application } from '../application.js';
+import type { Application } from '../../reducer/machine.js';
 
 export interface NodeRequestsOptions extends Pick<
   ForwardingOptions<NodeRequest, NodeAnswer>,

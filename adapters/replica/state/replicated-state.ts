@@ -6,7 +6,7 @@ import type { LogIndex, NodeId } from '../../../lib/position.js';
 import { DecodeError } from '../../codec/message-pack.js';
 import { errorMessage } from '../../errors.js';
 import type { CommandPosition } from '../../state-machine/options.js';
-import type { Application, ApplicationUpgrade, Applied, Pieces } from '../application.js';
+import type { Application, ApplicationUpgrade, Applied, Pieces } from '../../reducer/machine.js';
 import type { LoggedCommand, LogItem, RequestId } from '../requests/command-log.js';
 import { parseRequestId } from '../requests/command-log.js';
 import { RecentCommands } from '../recent-commands.js';

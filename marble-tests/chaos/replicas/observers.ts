@@ -5,7 +5,7 @@
 import type { Subscription } from 'rxjs';
 import { defer, distinctUntilChanged, interval, map, startWith, switchMap } from 'rxjs';
 import { WebSocket } from 'ws';
-import { observe } from '../../../adapters/replica/observe.js';
+import { observe } from '../../../adapters/reducer/observe.js';
 import type { HeldLock } from '../../../adapters/recipes/locks.js';
 import type { ChaosCluster } from '../chaos-cluster.js';
 import type { StateHistory } from './state-history.js';

@@ -3,8 +3,8 @@
  * history uses the outcomes that its errors report.
  */
 import { WebSocket } from 'ws';
-import type { Client } from '../../../adapters/replica/client.js';
-import { client } from '../../../adapters/replica/client.js';
+import type { Client } from '../../../adapters/reducer/client.js';
+import { client } from '../../../adapters/reducer/client.js';
 import { RequestError } from '../../../adapters/state-machine/state-machine.js';
 import type { SliceCommand } from '../../../adapters/recipes/slices.js';
 import type { ReplicaAnswer, ReplicaCommand } from './requests.js';

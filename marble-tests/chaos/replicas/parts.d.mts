@@ -4,7 +4,7 @@ import type { LockCommand, LockResult, Locks } from '../../../adapters/recipes/l
 import type { RateRequest, RateResult, Rates } from '../../../adapters/recipes/rates.js';
 import type { SettingChange, SettingResult, Settings } from '../../../adapters/recipes/settings.js';
 import type { Slice, SliceCommand, SlicesState } from '../../../adapters/recipes/slices.js';
-import type { VersionedReducer } from '../../../adapters/server/replica.js';
+import type { VersionedReducer } from '../../../adapters/reducer/replica.js';
 import type { ReplicaCommand } from './requests.js';
 import type { Result, State } from './reducer.mjs';
 

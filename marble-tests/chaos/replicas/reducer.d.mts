@@ -1,4 +1,4 @@
-import type { Reducer } from '../../../adapters/server/replica.js';
+import type { Reducer } from '../../../adapters/reducer/replica.js';
 import type { Done, VersionedPosition, ReplicaCommand } from './requests.js';
 
 export interface State extends VersionedPosition {

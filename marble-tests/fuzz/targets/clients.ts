@@ -1,7 +1,7 @@
 /** Requests of clients, answers of nodes, and the batches of commands in the log. */
 import { DecodeError } from '../../../adapters/codec/values.js';
-import { KeyValueApplication } from '../../../adapters/key-value/application.js';
-import { encodeCommand } from '../../../adapters/key-value/commands.js';
+import { KeyValueApplication } from '../../../adapters/store/store.js';
+import { encodeCommand } from '../../../adapters/store/commands.js';
 import { keyValueProtocol } from '../../store-protocol.js';
 import { packBatch, unpackBatch } from '../../../adapters/replica/requests/command-log.js';
 import { nodeProtocol } from '../../../adapters/replica/protocol.js';

@@ -1,7 +1,7 @@
 /** Frames of a megabyte: decoding one must not cost much more than receiving it. */
 import { messageCodec } from '../../../adapters/codec/messages.js';
 import { byteCodec, DecodeError } from '../../../adapters/codec/values.js';
-import { KeyValueApplication } from '../../../adapters/key-value/application.js';
+import { KeyValueApplication } from '../../../adapters/store/store.js';
 import { nodeProtocol } from '../../../adapters/replica/protocol.js';
 import { decodeRequests } from '../../../adapters/rpc/protocol.js';
 import type { FuzzTarget } from '../target.js';

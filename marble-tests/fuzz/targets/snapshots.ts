@@ -1,7 +1,7 @@
 /** Snapshots that a leader sends: their frames, the whole snapshot, and the state in it. */
 import { byteCodec, DecodeError, valueCodec } from '../../../adapters/codec/values.js';
 import { packSnapshot, unpackSnapshot } from '../../../adapters/codec/entries.js';
-import { KeyValueApplication } from '../../../adapters/key-value/application.js';
+import { KeyValueApplication } from '../../../adapters/store/store.js';
 import { ReplicatedState } from '../../../adapters/replica/state/replicated-state.js';
 import {
   SnapshotConnection,

@@ -5,7 +5,7 @@ export const changes: readonly Mutant[] = [
   {
     name: 'a version is activated that only the leader has',
     failure: 'versions',
-    file: 'adapters/replica/duties/version-switch.ts',
+    file: 'adapters/reducer/version-switch.ts',
     before: 'Math.min(versions.newest, ...newest)',
     after: 'versions.newest',
     scenario: 'a rolling upgrade',
@@ -13,7 +13,7 @@ export const changes: readonly Mutant[] = [
   {
     name: 'a version is activated while a member is down',
     failure: 'versions',
-    file: 'adapters/replica/duties/version-switch.ts',
+    file: 'adapters/reducer/version-switch.ts',
     before: 'member === null ? 0',
     after: 'member === null ? Infinity',
     scenario: 'a rolling upgrade',
@@ -21,7 +21,7 @@ export const changes: readonly Mutant[] = [
   {
     name: 'a version is activated although its migrate throws',
     failure: 'versions',
-    file: 'adapters/replica/duties/version-switch.ts',
+    file: 'adapters/reducer/version-switch.ts',
     before: 'versions.migrated();',
     after: '',
     scenario: 'an upgrade of all nodes',
@@ -29,7 +29,7 @@ export const changes: readonly Mutant[] = [
   {
     name: 'the newest reducer applies old entries',
     failure: 'versions',
-    file: 'adapters/state-machine/versions.ts',
+    file: 'adapters/reducer/state/versions.ts',
     before: 'this.get(this.logged || 1)',
     after: 'this.get(this.newest)',
     scenario: 'an upgrade of all nodes',
@@ -37,7 +37,7 @@ export const changes: readonly Mutant[] = [
   {
     name: 'a switch does not migrate the state',
     failure: 'versions',
-    file: 'adapters/state-machine/versions.ts',
+    file: 'adapters/reducer/state/versions.ts',
     before: 'this.state = this.migrate(this.state, this.active, version);',
     after: '',
     scenario: 'a rolling upgrade',
@@ -53,7 +53,7 @@ export const changes: readonly Mutant[] = [
   {
     name: 'a loaded snapshot does not activate its version',
     failure: 'versions',
-    file: 'adapters/state-machine/versions.ts',
+    file: 'adapters/reducer/state/versions.ts',
     before: 'this.logged = version;',
     after: '',
     scenario: 'a rolling upgrade',
@@ -61,7 +61,7 @@ export const changes: readonly Mutant[] = [
   {
     name: 'a node skips a switch to a version that it lacks',
     failure: 'versions',
-    file: 'adapters/state-machine/versions.ts',
+    file: 'adapters/reducer/state/versions.ts',
     before: 'switchTo(version: number): void {',
     after: 'switchTo(version: number): void { if (version > this.newest) return;',
     scenario: 'a rolling upgrade',

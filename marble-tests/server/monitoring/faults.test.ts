@@ -9,8 +9,8 @@ import { inlineSnapshots } from '../../../adapters/codec/snapshot-store.js';
 import { byteCodec } from '../../../adapters/codec/values.js';
 import { websocketNetwork } from '../../../adapters/network/websocket/websocket-network.js';
 import { askNode } from '../../../adapters/server/ask-node.js';
-import type { Replica, ReplicaOptions } from '../../../adapters/server/replica.js';
-import { replica } from '../../../adapters/server/replica.js';
+import type { Replica, ReplicaOptions } from '../../../adapters/reducer/replica.js';
+import { replica } from '../../../adapters/reducer/replica.js';
 import { emptyEntries } from '../../../lib/entries.js';
 import { freeAddresses } from '../../free-addresses.js';
 

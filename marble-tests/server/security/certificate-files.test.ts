@@ -8,7 +8,7 @@ import { afterAll, afterEach, beforeAll, expect, it, onTestFinished, vi } from '
 import { makeCertificates } from '../../../adapters/cli/certs-command.js';
 import { clusterReport } from '../../../adapters/cli/status.js';
 import { Certificates } from '../../../adapters/server/security/certificates.js';
-import { replica } from '../../../adapters/server/replica.js';
+import { replica } from '../../../adapters/reducer/replica.js';
 import { freeAddresses } from '../../free-addresses.js';
 
 const base = mkdtempSync(join(tmpdir(), 'issued-'));

@@ -32,8 +32,8 @@ import { connect } from '../../../adapters/rpc/node-connection.js';
 import type { Failure } from '../../../adapters/rpc/protocol.js';
 import { Certificates } from '../../../adapters/server/security/certificates.js';
 import type { HostEvent } from '../../../adapters/server/events.js';
-import type { Replica, ReplicaOptions } from '../../../adapters/server/replica.js';
-import { replica } from '../../../adapters/server/replica.js';
+import type { Replica, ReplicaOptions } from '../../../adapters/reducer/replica.js';
+import { replica } from '../../../adapters/reducer/replica.js';
 import { freeAddresses } from '../../free-addresses.js';
 
 type Counter = Replica<number, number, number>;

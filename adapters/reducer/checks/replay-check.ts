@@ -1,0 +1,228 @@
+/**
+ * Notices when a restarted node makes something else of its log than it did before, because the
+ * reducer was edited without a new version.
+ *
+ * A running node leaves two marks in its store: a sum over the outcomes of all commands, and a
+ * fingerprint of a recent state. The next run compares each at its index. Until both have passed,
+ * the node shows only the state of its snapshot, takes no new snapshot, and keeps the old marks.
+ *
+ * Marks describe committed entries, so an old mark stays true and needs no sync. A stop marks
+ * everything. After a crash, the entries behind the last saved marks are not compared.
+ */
+import type { Observable, SchedulerLike, Subscription } from 'rxjs';
+import { asyncScheduler, firstValueFrom, ReplaySubject, timer } from 'rxjs';
+import type { LogIndex } from '../../../lib/position.js';
+import { currentScheduler } from '../../clock/turn-scheduler.js';
+import { crc32 } from '../../codec/checksum.js';
+import { Fingerprint, fingerprintOf, mix } from '../../codec/fingerprint.js';
+import { ReplayDiffers } from '../../errors.js';
+import type { ApplyCheck, CommandPosition } from '../../state-machine/options.js';
+import type { VersionedState } from '../state/versions.js';
+import type { Mark, ReplayMarks, ReplayMarkStore } from '../../storage/replay-marks.js';
+
+/** The pause after marking a state keeps that work near a hundredth of a core. */
+const pause = { minimumMs: 100, workPerMs: 50 };
+
+/**
+ * Pauses may be owed up to this time, so that the first commands after a lull are marked at once.
+ */
+const burstMs = 2000;
+
+const maxStarts = 8;
+const origin: Mark = { index: 0, fingerprint: 0 };
+
+export interface ReplayCheckOptions {
+  readonly versions: Pick<VersionedState<unknown, never, unknown>, 'state' | 'hold' | 'release'>;
+  readonly allowsDifferences: boolean;
+  /** The source text of the reducer. */
+  readonly source: string;
+  /** Begins the mark of a state. Null: only outcomes are marked. */
+  readonly fingerprint?: ((state: unknown) => Fingerprint | null) | undefined;
+  readonly isImpure: () => boolean;
+  readonly warn: (text: string) => void;
+}
+
+export class ReplayCheck implements ApplyCheck {
+  isPending = false;
+  private readonly pass$ = new ReplaySubject<void>(1);
+  /** Emits when the replay has passed. Only completes if the node ends before. */
+  readonly passed$: Observable<void> = this.pass$;
+  private store: ReplayMarkStore | undefined;
+  private scheduler: SchedulerLike = asyncScheduler;
+  /** The marks of the last run that the replay has yet to reach. */
+  private expected: { outcomes?: Mark | undefined; state?: Mark | undefined } = {};
+  private sum = 0;
+  private starts: readonly Mark[] = [];
+  private outcomes = origin;
+  private stateMark: Mark | null = null;
+  /** The state at the index of `outcomes`. */
+  private state: unknown;
+  private isStateMarked = true;
+  private dueAt = -Infinity;
+  private waiting: Subscription | undefined;
+  private marking: Promise<void> | undefined;
+  private isClosed = false;
+  private readonly source: number;
+
+  constructor(private readonly options: ReplayCheckOptions) {
+    this.source = crc32(new TextEncoder().encode(options.source));
+  }
+
+  /** Call it before the first entry is applied. Without a store, nothing is compared. */
+  open(store: ReplayMarkStore | undefined, scheduler: SchedulerLike): void {
+    this.store = store;
+    this.scheduler = scheduler;
+    this.isPending = true;
+    this.onRestored(0);
+  }
+
+  /** Marks the last state. Call it before the store closes. */
+  async close(): Promise<void> {
+    this.isClosed = true;
+    this.waiting?.unsubscribe();
+    this.pass$.complete();
+    if (this.marking !== undefined) await this.marking;
+    if (!this.isStateMarked) await this.markState();
+  }
+
+  /** Adds a result to the sum. A command that fails adds nothing, whatever it throws. */
+  onResult({ index, offset }: CommandPosition, result: unknown): void {
+    const fingerprint = isCompared(result, offset) ? fingerprintOf(result) : 0;
+    this.sum = (this.sum + mix(mix(index, offset), fingerprint)) | 0;
+  }
+
+  onSnapshot(index: LogIndex): void {
+    this.starts = [...this.starts.slice(1 - maxStarts), { index, fingerprint: this.sum }];
+  }
+
+  onRestored(index: LogIndex): void {
+    this.onSnapshot(index);
+    this.outcomes = { index, fingerprint: this.sum };
+    this.state = this.options.versions.state;
+    this.isStateMarked = true;
+    if (!this.isPending) return;
+    const saved = this.store?.saved;
+    this.expected = saved ? marksAfter(this.outcomes, saved) : {};
+    this.options.versions.hold();
+    // Without marks ahead of the initial state, there may still be some ahead of the snapshot.
+    if (index > 0 || !saved) this.releaseIfPassed();
+  }
+
+  verify(index: LogIndex): Promise<void> | undefined {
+    const { outcomes } = this.expected;
+    if (outcomes?.index === index) {
+      if (outcomes.fingerprint !== this.sum) this.onDifference(index, 'results');
+      this.expected.outcomes = undefined;
+    }
+    const { state } = this.expected;
+    if (state?.index !== index) return undefined;
+    return inSlices(new Fingerprint(this.options.versions.state), ({ value }) => {
+      if (value === state.fingerprint) this.stateMark = state;
+      else this.onDifference(index, 'state');
+      this.expected.state = undefined;
+    });
+  }
+
+  onApplied(index: LogIndex): void {
+    if (this.isPending) this.releaseIfPassed();
+    if (this.isPending || this.store === undefined) return;
+    const { state } = this.options.versions;
+    // A log without effects is not marked, so a new cluster may still change its initial state.
+    if (state !== this.state || this.sum !== this.outcomes.fingerprint) this.isStateMarked = false;
+    this.state = state;
+    this.outcomes = { index, fingerprint: this.sum };
+    this.save(false);
+    this.markStateSoon();
+  }
+
+  private releaseIfPassed(): void {
+    if (this.expected.outcomes !== undefined || this.expected.state !== undefined) return;
+    this.isPending = false;
+    this.options.versions.release();
+    this.pass$.next();
+  }
+
+  private onDifference(index: LogIndex, part: ReplayDiffers['part']): void {
+    const { allowsDifferences, warn } = this.options;
+    const reason = allowsDifferences
+      ? 'allowReplayDifferences is set'
+      : 'the unchanged reducer has called a clock or a random function';
+    // No program can repeat such a run, so a refusal would lock the data away.
+    const isUnchanged = this.store?.saved?.impureSource === this.source;
+    if (!allowsDifferences && !isUnchanged) throw new ReplayDiffers(index, part);
+    this.expected = {};
+    warn(
+      `the reducer does not repeat the ${part} that it had before the restart, up to log entry ` +
+        `${index}. The node continues with the new state, because ${reason}`,
+    );
+  }
+
+  private markStateSoon(): void {
+    if (this.isStateMarked || this.isClosed || this.waiting || this.marking) return;
+    const delayMs = this.dueAt - this.scheduler.now();
+    const again = (): void => {
+      this.waiting = this.marking = undefined;
+      this.markStateSoon();
+    };
+    if (delayMs > 0) this.waiting = timer(Math.ceil(delayMs), this.scheduler).subscribe(again);
+    else this.marking = this.markState()?.then(again);
+  }
+
+  private markState(): Promise<void> | undefined {
+    const { index } = this.outcomes;
+    this.isStateMarked = true;
+    const { fingerprint = (state) => new Fingerprint(state) } = this.options;
+    const begun = fingerprint(this.state);
+    return inSlices(begun ?? new Fingerprint(null), ({ value, work }) => {
+      const pauseMs = Math.min(pause.minimumMs + work / pause.workPerMs, 3_600_000);
+      this.dueAt = Math.max(this.dueAt, this.scheduler.now() - burstMs) + pauseMs;
+      this.stateMark = begun && { index, fingerprint: value };
+      this.save(true);
+    });
+  }
+
+  private save(isUrgent: boolean): void {
+    const { outcomes, starts, stateMark: state } = this;
+    const impureSource = this.options.isImpure() ? this.source : null;
+    this.store?.note({ outcomes, starts, state, impureSource }, isUrgent);
+  }
+}
+
+/**
+ * In a large batch, objects and long texts are sampled: hashing them all would slow commands by a
+ * quarter. The others only count as successes. Saved marks depend on this rule.
+ */
+function isCompared(result: unknown, offset: number): boolean {
+  if (offset < 8 || offset % 16 === 0) return true;
+  return typeof result === 'string' ? result.length <= 64 : typeof result !== 'object';
+}
+
+/** The saved marks that a replay from `start` reaches. Its sum continues that of `start`. */
+function marksAfter(
+  start: Mark,
+  { outcomes, starts, state }: ReplayMarks,
+): { outcomes?: Mark; state?: Mark } {
+  const before = starts.find(({ index }) => index === start.index);
+  const { index } = outcomes;
+  const fingerprint = (start.fingerprint + outcomes.fingerprint - (before?.fingerprint ?? 0)) | 0;
+  return {
+    ...(before !== undefined && index > start.index && { outcomes: { index, fingerprint } }),
+    ...(state !== null && state.index > start.index && { state }),
+  };
+}
+
+/** Calls `use` at once for a small state. For a large one, returns a promise of that call. */
+function inSlices(
+  fingerprint: Fingerprint,
+  use: (done: Fingerprint) => void,
+): Promise<void> | undefined {
+  const finish = async (): Promise<void> => {
+    const scheduler = currentScheduler();
+    do await firstValueFrom(timer(0, scheduler));
+    while (fingerprint.advance());
+    use(fingerprint);
+  };
+  if (fingerprint.advance()) return finish();
+  use(fingerprint);
+  return undefined;
+}

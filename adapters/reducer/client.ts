@@ -1,0 +1,79 @@
+/** Sends commands to a replicated state from outside of its cluster, for pages and services. */
+import type { Observable } from 'rxjs';
+import { defer } from 'rxjs';
+import { NotApplied, OutcomeUnknown } from '../errors.js';
+import type { RpcClientOptions } from '../rpc/client.js';
+import { webDialer } from '../rpc/connection.js';
+import { failureError, isFailure } from '../rpc/protocol.js';
+import { ClusterClient, encoded } from '../replica/cluster-client.js';
+import { validateRequestId } from '../replica/requests/command-log.js';
+import type { ReplicaCodecs } from './machine.js';
+import { codecsOf } from './machine.js';
+import type { DispatchOptions } from '../replica/options.js';
+
+export {
+  CommandFailed,
+  RequestError,
+  StateFull,
+  NotApplied,
+  NotLeader,
+  OutcomeUnknown,
+  Overloaded,
+} from '../errors.js';
+export type { Outcome } from '../errors.js';
+export type { Observed, ObserveOptions, ObserverStatus } from './observe.js';
+export { observe } from './observe.js';
+
+export interface ClientOptions<Command, Result> extends RpcClientOptions {
+  /** The codecs of the nodes. */
+  readonly codecs?: Partial<ReplicaCodecs<Command, Result>>;
+}
+
+/** Can be destructured. */
+export interface Client<Command, Result> {
+  /**
+   * Resolves with the result of the reducer, or rejects with a RequestError, whose `outcome` is
+   * `notApplied`, `failed` or `unknown`. If a connection is lost, the client asks the next node,
+   * and the command is applied once.
+   */
+  readonly dispatch: (command: Command, options?: DispatchOptions) => Promise<Result>;
+  /** The same as an observable: sends the command once per subscription. */
+  readonly dispatch$: (command: Command, options?: DispatchOptions) => Observable<Result>;
+  /** Ends all pending requests. An open client keeps a Node process alive. */
+  readonly close: () => void;
+}
+
+/**
+ * `urls`: the nodes, as `host:port` or URLs. Throws a TypeError if an address is invalid or there
+ * is no WebSocket.
+ *
+ *     const { dispatch } = client<Add, number>(['127.0.0.1:7001', '127.0.0.1:7002']);
+ *     await dispatch({ add: 1 });
+ */
+export function client<Command, Result>(
+  urls: readonly string[],
+  options: ClientOptions<Command, Result> = {},
+): Client<Command, Result> {
+  const { commands, results } = codecsOf(options.codecs);
+  const rpc = new ClusterClient(urls, { ...options, dialer: webDialer(urls, options) });
+  const dispatch: Client<Command, Result>['dispatch'] = async (command, how = {}) => {
+    const { requestId } = how;
+    const fault = requestId === undefined ? null : validateRequestId(requestId);
+    if (fault !== null) throw new NotApplied(fault);
+    const bytes = encoded(commands, command, 'command');
+    const answer = await rpc.ask({
+      type: 'dispatch',
+      requestId: requestId ?? null,
+      // The command may wait, and a codec may return bytes that the caller changes meanwhile.
+      command: options.codecs?.commands ? new Uint8Array(bytes) : bytes,
+    });
+    if (isFailure(answer)) throw failureError(answer, null);
+    if (answer.type === 'result') return results.decode(answer.result);
+    throw new OutcomeUnknown('the node sent an unexpected answer');
+  };
+  return {
+    dispatch,
+    dispatch$: (command, how) => defer(() => dispatch(command, how)),
+    close: () => void rpc.close(),
+  };
+}

@@ -1,0 +1,117 @@
+/**
+ * Refuses commands that would not fit into the heap, before the leader logs them. A logged command
+ * that exhausts the heap ends every node, and ends it again at each restart.
+ */
+import type { Receiver } from '../../clock/virtual-time.js';
+import type { Codec } from '../../codec/values.js';
+import { CommandTooLarge, errorMessage, Overloaded } from '../../errors.js';
+import { PendingRequest } from '../../state-machine/pending.js';
+import type { Budget } from '../../replica/state/budget.js';
+import { fits, fullError } from '../../replica/state/budget.js';
+
+export interface Heap {
+  /** The size of the state when it was last measured. May start another measurement. */
+  budget(): Budget;
+  /** Whether the state may have outgrown its budget since then. */
+  readonly mayBeFull: boolean;
+  /** Reports a decoded command, which the state may keep. */
+  onCommand(command: unknown): void;
+  /** The bytes that all pending commands may need when they are decoded. It varies. */
+  readonly pendingLimitBytes: number;
+  /** The bytes that one command may need in an empty heap. */
+  readonly maxCommandBytes: number;
+}
+
+export interface StateMemory<Command> {
+  readonly heap: Heap;
+  /** Returns whether a command makes the state smaller. Undefined: no command does. */
+  readonly shrinksState: ((command: Command) => boolean) | undefined;
+}
+
+const moreMemory = 'give the nodes a higher --max-old-space-size';
+
+export class HeapAdmission<Command> {
+  private pendingBytes = 0;
+
+  constructor(
+    private readonly memory: StateMemory<Command>,
+    private readonly codec: Codec<Command>,
+    private readonly warn: (text: string) => void,
+  ) {}
+
+  /** Returns an error message if the command is too large to decode, otherwise null. */
+  validate(command: Uint8Array): string | null {
+    return this.tooLargeError(this.heapBytesOf(command))?.message ?? null;
+  }
+
+  /** See `Application.admit`. */
+  admit<T>(command: Uint8Array, receiver: Receiver<T>): Receiver<T> | null {
+    const bytes = this.heapBytesOf(command);
+    const budget = this.memory.heap.budget();
+    const error =
+      this.tooLargeError(bytes) ?? this.overloadedError(bytes) ?? this.budgetError(budget, command);
+    if (error !== null) {
+      receiver.reject(error);
+      return null;
+    }
+    this.pendingBytes += bytes;
+    return new PendingRequest(this, bytes, receiver);
+  }
+
+  release(bytes: number): void {
+    this.pendingBytes -= bytes;
+  }
+
+  private heapBytesOf(command: Uint8Array): number {
+    try {
+      return this.codec.heapBytes?.(command) ?? command.length;
+    } catch {
+      // `apply` refuses it, on every node alike.
+      return 0;
+    }
+  }
+
+  private tooLargeError(bytes: number): Error | null {
+    const limit = this.memory.heap.maxCommandBytes;
+    if (bytes <= limit) return null;
+    const text =
+      `the decoded command may need ${Math.ceil(bytes / 1e6)} MB of heap, and the limit is ` +
+      `${Math.floor(limit / 1e6)} MB. Split it, or ${moreMemory}`;
+    return new CommandTooLarge(bytes, limit, text);
+  }
+
+  /** A command may take half of the free room, so that large ones leave room for small ones. */
+  private overloadedError(bytes: number): Error | null {
+    const hasRoom = bytes <= (this.memory.heap.pendingLimitBytes - this.pendingBytes) / 2;
+    return hasRoom
+      ? null
+      : new Overloaded('the free heap of the leader; try later, or send a smaller command');
+  }
+
+  private budgetError(budget: Budget, command: Uint8Array): Error | null {
+    const hasRoom = fits(budget) && !this.memory.heap.mayBeFull;
+    if (hasRoom || this.isAllowedWhenFull(command)) return null;
+    if (fits(budget))
+      return new Overloaded('the growth of the state until it is measured; try later');
+    const remedy = `Send commands for which shrinksState returns true, or ${moreMemory}`;
+    return fullError(budget, 'the state', remedy);
+  }
+
+  private isAllowedWhenFull(encoded: Uint8Array): boolean {
+    const { shrinksState } = this.memory;
+    if (shrinksState === undefined) return false;
+    let command: Command;
+    try {
+      command = this.codec.decode(encoded);
+    } catch {
+      // `apply` refuses it, on every node alike.
+      return true;
+    }
+    try {
+      return shrinksState(command);
+    } catch (error) {
+      this.warn(`shrinksState threw: ${errorMessage(error)}`);
+      return false;
+    }
+  }
+}

@@ -1,0 +1,281 @@
+/**
+ * Follows a replicated state from outside of its cluster, for pages and services. It runs the same
+ * reducer on the same commands, and reconnects when a node is lost.
+ */
+import type { Observable, SchedulerLike } from 'rxjs';
+import {
+  BehaviorSubject,
+  defer,
+  finalize,
+  mergeAll,
+  share,
+  ReplaySubject,
+  startWith,
+  tap,
+} from 'rxjs';
+import { currentScheduler } from '../clock/turn-scheduler.js';
+import type { LogIndex } from '../../lib/position.js';
+import { findImmutable } from '../codec/immutable.js';
+import { errorMessage, ReducerVersionError } from '../errors.js';
+import type { WebSocketClass } from '../rpc/connection.js';
+import { webDialer } from '../rpc/connection.js';
+import type { FollowOptions, Reader } from '../rpc/follow.js';
+import { follow } from '../rpc/follow.js';
+import type { HistoryCheck } from '../rpc/followed-history.js';
+import { FollowedHistory } from '../rpc/followed-history.js';
+import { backoffMs } from '../network/network.js';
+import type { EntriesUpdate, NodeAnswer, NodeRequest, ReplicaUpdate } from '../replica/protocol.js';
+import { nodeProtocol } from '../replica/protocol.js';
+import type { Select } from './select.js';
+import { selectFrom } from './select.js';
+import type { ReplicaCodecs } from './machine.js';
+import { codecsOf } from './machine.js';
+import { type StateDecoder, stateDecoder } from './state/decode-state.js';
+import { firstRulesOf } from '../replica/state/first-rules.js';
+import type { Returning } from '../state-machine/options.js';
+import type { VersionedReducer } from './state/versions.js';
+import { VersionedState } from './state/versions.js';
+
+/** `reducer`, `version`, `migrate`, `previous`: the same as those of the nodes. */
+export interface ObserveOptions<State, Command, Result> extends Omit<
+  VersionedReducer<State, Command, Result>,
+  'initialState'
+> {
+  /**
+   * `state$` starts with this value. Default: it waits for the first state of a node. Required if
+   * the state has collections of the package `immutable`.
+   */
+  readonly initialState?: State;
+  /** The codecs of the nodes. */
+  readonly codecs?: Partial<ReplicaCodecs<Command, Result>>;
+  /** Name of the cluster. Nodes of another cluster refuse the connection. Default: any cluster. */
+  readonly cluster?: string;
+  /** Default: the global `WebSocket`. On Node 20 pass the one of `ws`. */
+  readonly webSocket?: WebSocketClass;
+  /**
+   * Delay before a reconnect. It doubles with each failure in a row, from `minimum` to `maximum`,
+   * and is then shortened by a random factor between 0.5 and 1. Default 100 to 5,000.
+   */
+  readonly reconnectDelayMs?: { readonly minimum: number; readonly maximum: number };
+  /**
+   * Reconnect if a node sends nothing for this time. An idle node sends an update every 5 seconds.
+   * Default 15,000.
+   */
+  readonly idleTimeoutMs?: number;
+  /**
+   * If all nodes are behind the last seen index for this time, or have an unrelated history, accept
+   * their state. Default 10,000.
+   */
+  readonly rollbackTimeoutMs?: number;
+  /** Returns a number from 0 to below 1. Default `Math.random`. */
+  readonly random?: () => number;
+  /** For all timers. Default: real time. */
+  readonly scheduler?: SchedulerLike;
+}
+
+export interface ObserverStatus {
+  /**
+   * `waiting`: between two connections. `idle`: `state$` has no subscriber. `outdated`: the nodes
+   * run a version of the reducer that this program lacks. `state$` keeps the state before it; load
+   * the new program.
+   */
+  readonly phase: 'idle' | 'connecting' | 'live' | 'waiting' | 'outdated';
+  /** The current or last node. */
+  readonly url: string | null;
+  /** The last log index that is applied to the state. Null: there is no state yet. */
+  readonly index: LogIndex | null;
+  /** Why the last connection ended. Null: it is open. */
+  readonly error: string | null;
+}
+
+export interface Observed<State> {
+  /**
+   * The latest state and all later ones. Connects with the first subscriber and disconnects after
+   * the last. Never errors or completes.
+   *
+   *     updates          --s-e-e---x....e--      s: snapshot, e: entries, x: lost
+   *     state$           --a-b-c--------d--
+   */
+  readonly state$: Observable<State>;
+  readonly status$: Observable<ObserverStatus>;
+  /** A part of the state, when it has changed: `select('users', id)`, or `select(selector)`. */
+  readonly select: Select<State>;
+}
+
+/**
+ * `urls`: the nodes, as `host:port` or URLs. Follows one of them at a time. Throws a TypeError if
+ * an address is invalid or there is no WebSocket, and a ConfigError for an invalid reducer.
+ */
+export function observe<
+  State,
+  Command,
+  Result,
+  Returned extends { readonly result: unknown } = { readonly result: Result },
+>(
+  urls: readonly string[],
+  options: ObserveOptions<State, Command, Result | Returned['result']> &
+    Returning<State, Command, Returned>,
+): Observed<State> {
+  const { reconnectDelayMs = { minimum: 100, maximum: 5000 }, random = Math.random } = options;
+  const following: FollowOptions = {
+    ...{ ...options, urls, dialer: webDialer(urls, options) },
+    retryDelayMs: (failures) => backoffMs(failures, { reconnectDelayMs, random }),
+  };
+  const status$ = new BehaviorSubject<ObserverStatus>({
+    ...{ phase: 'idle', url: null, index: null, error: null },
+  });
+  const freezes = !firstRulesOf(options.codecs);
+  const versions = new VersionedState({ initialState: undefined as State, ...options }, freezes);
+  const { initialState } = options;
+  let newest = initialState as State;
+  const followed$ = defer(() => new Follower(following, options, versions, status$).state$).pipe(
+    tap({ next: (state) => (newest = state), finalize: () => (newest = initialState as State) }),
+    share({ connector: () => new ReplaySubject<State>(1), resetOnRefCountZero: true }),
+  );
+  const state$ = initialState === undefined ? followed$ : followed$.pipe(startWith(initialState));
+  return {
+    state$,
+    status$: status$.asObservable(),
+    select: selectFrom(state$, () => newest),
+  };
+}
+
+interface PartialSnapshot {
+  readonly decoder: StateDecoder;
+  /** The commands to apply after the last piece. */
+  readonly backlog: EntriesUpdate[];
+}
+
+class Follower<State, Command, Result> implements Reader<NodeRequest, NodeAnswer, State[]> {
+  readonly state$: Observable<State>;
+  private readonly codecs: ReplicaCodecs<Command, Result>;
+  private readonly scheduler: SchedulerLike;
+  private seen: LogIndex | null = null;
+  private behindSince: number | null = null;
+  private history = this.anyHistory();
+  private partial: PartialSnapshot | null = null;
+
+  constructor(
+    following: FollowOptions,
+    private readonly options: ObserveOptions<State, Command, Result>,
+    private readonly versions: VersionedState<State, Command, Result>,
+    private readonly status$: BehaviorSubject<ObserverStatus>,
+  ) {
+    this.codecs = codecsOf(options.codecs);
+    this.scheduler = options.scheduler ?? currentScheduler();
+    this.state$ = follow(nodeProtocol(), this, following).pipe(
+      mergeAll(),
+      finalize(() => this.updateStatus({ phase: 'idle', error: null })),
+    );
+  }
+
+  private anyHistory(): FollowedHistory {
+    return new FollowedHistory(() => (this.seen = this.behindSince = null));
+  }
+
+  private newDecoder(): StateDecoder {
+    const options = { immutable: findImmutable(this.versions.initialStates) };
+    return stateDecoder(options, this.codecs.states, !firstRulesOf(this.codecs));
+  }
+
+  position(): LogIndex | null {
+    return this.seen;
+  }
+
+  isCaughtUp(): boolean {
+    return this.partial === null;
+  }
+
+  resume(url: string): { readonly request: NodeRequest; readonly history: HistoryCheck } {
+    this.partial = null;
+    const isOutdated = this.status$.value.phase === 'outdated';
+    this.updateStatus({ phase: isOutdated ? 'outdated' : 'connecting', url });
+    const check = this.history.check(url);
+    const onReported = (history: string): void => {
+      check.onReported(history);
+      if (history !== this.history.current) this.startOverIfDue();
+    };
+    return { request: { type: 'watch', after: this.seen }, history: { ...check, onReported } };
+  }
+
+  /** Returns one state or none: a state can be any value, so no value can mean "none". */
+  onAnswer(answer: NodeAnswer): State[] {
+    if (answer.type !== 'snapshot' && answer.type !== 'entries') {
+      throw new Error('the node sent an unexpected answer');
+    }
+    return this.onUpdate(answer) ? [this.versions.migrated()] : [];
+  }
+
+  /** Returns whether the state has changed. Throws if another node should be tried. */
+  private onUpdate(update: ReplicaUpdate): boolean {
+    if (update.type === 'entries') return this.onEntries(update);
+    this.versions.require(update.version);
+    const { decoder, backlog } = (this.partial ??= { decoder: this.newDecoder(), backlog: [] });
+    decoder.add(update.piece);
+    if (!update.isLast) return false;
+    this.partial = null;
+    this.versions.replace(decoder.end(), update.version);
+    for (const entries of backlog) this.apply(entries, update.index);
+    this.onSeen((backlog.at(-1) ?? update).index);
+    return true;
+  }
+
+  private onEntries(update: EntriesUpdate): boolean {
+    if (this.partial !== null) {
+      this.partial.backlog.push(update);
+      return false;
+    }
+    const before = this.seen;
+    if (before === null || update.index < before) {
+      this.onBehind(update.index);
+    } else {
+      this.apply(update, before);
+    }
+    this.onSeen(update.index);
+    return update.batches.some(({ commands }) => commands.some((command) => command !== null));
+  }
+
+  private onSeen(index: LogIndex): void {
+    this.seen = index;
+    this.behindSince = null;
+    this.updateStatus({ phase: 'live', index, error: null });
+  }
+
+  private apply({ batches }: EntriesUpdate, seen: LogIndex): void {
+    // If a command fails halfway, the next connection starts with a snapshot.
+    this.seen = null;
+    for (const { term, index, commands } of batches) {
+      if (index <= seen) continue;
+      commands.forEach((bytes, offset) => {
+        if (bytes === null) return;
+        const command = this.codecs.commands.decode(bytes);
+        const at = { term, index, offset };
+        this.versions.state = this.versions.run(command, at).state;
+      });
+    }
+  }
+
+  private onBehind(index: LogIndex): never {
+    this.startOverIfDue();
+    throw new Error(`the node is at index ${index}, behind the last seen state`);
+  }
+
+  /** A node can't continue the state. If that lasts, the state of any node replaces it. */
+  private startOverIfDue(): void {
+    const now = this.scheduler.now();
+    this.behindSince ??= now;
+    if (now - this.behindSince < (this.options.rollbackTimeoutMs ?? 10_000)) return;
+    this.seen = null;
+    this.history = this.anyHistory();
+  }
+
+  onLost(error: unknown): State[] {
+    const phase = error instanceof ReducerVersionError ? 'outdated' : 'waiting';
+    this.updateStatus({ phase, error: errorMessage(error) });
+    return [];
+  }
+
+  private updateStatus(change: Partial<ObserverStatus>): void {
+    this.status$.next({ ...this.status$.value, ...change });
+  }
+}

@@ -1,0 +1,128 @@
+/** The bytes of a snapshot of the store. A piece is a format of one byte, and then records. */
+import { crc32 } from '../../codec/checksum.js';
+import { DecodeError } from '../../codec/values.js';
+import { readLength, writeLength } from '../commands.js';
+import { FrozenRange } from '../frozen-range.js';
+import { allKeys, toKey } from '../keys.js';
+import { totalBytes } from './page.js';
+import type { Fields, StoredRecord } from '../record.js';
+import { fieldsOf, headBytes, keyBytesOf, sizeAt, valueOf } from '../record.js';
+import type { Store } from './keyspace.js';
+import { firstRevision } from './keyspace.js';
+
+/**
+ * `plain`: before the upgrade, a record is `length of the key: 4 bytes, length of the value: 4,
+ * key, value`, in any order. After it, a snapshot has at least one piece of each other format.
+ */
+const formats = { plain: 1, keys: 2, timers: 3 };
+const plainHeadBytes = 8;
+
+/** A step ends after this many records. A checksum takes longer than a copy. */
+const recordsPerStep = { piece: 2048, checksum: 512 };
+
+type Step = readonly [format: number, records: readonly StoredRecord[]];
+
+/**
+ * The state as it is now: each piece is made when it is taken, while the state changes.
+ * `reuseBuffer`: see `Application`.
+ */
+export function snapshotPieces(
+  store: Store,
+  isUpgraded: boolean,
+  reuseBuffer: boolean,
+): Iterable<Uint8Array> {
+  return encodePieces(stepsOf(freeze(store, isUpgraded), recordsPerStep.piece), reuseBuffer);
+}
+
+/**
+ * The checksum of the state as it is now: see `Application`. It adds up the checksums of the
+ * records, because older nodes store them in any order.
+ */
+export function sumOfChecksums(store: Store, isUpgraded: boolean): Iterable<number> {
+  return runningSums(stepsOf(freeze(store, isUpgraded), recordsPerStep.checksum));
+}
+
+function freeze({ keys, timers }: Store, isUpgraded: boolean): Map<number, FrozenRange> {
+  const frozen = new FrozenRange(keys, allKeys);
+  if (!isUpgraded) return new Map([[formats.plain, frozen]]);
+  return new Map([[formats.keys, frozen]]).set(formats.timers, new FrozenRange(timers, allKeys));
+}
+
+function* stepsOf(ranges: Map<number, FrozenRange>, count: number): Generator<Step> {
+  try {
+    for (const [format, range] of ranges) while (!range.isRead) yield [format, range.next(count)];
+  } finally {
+    for (const range of ranges.values()) range.release();
+  }
+}
+
+function* runningSums(steps: Iterable<Step>): Generator<number> {
+  let sum = 0;
+  for (const [format, records] of steps) {
+    for (const record of records) {
+      sum = (sum + (format === formats.plain ? plainChecksum(record) : crc32(record))) >>> 0;
+    }
+    yield sum;
+  }
+}
+
+function plainChecksum(record: StoredRecord): number {
+  const key = keyBytesOf(record);
+  return crc32(valueOf(record), crc32(key, key.length));
+}
+
+function* encodePieces(steps: Iterable<Step>, reuseBuffer: boolean): Generator<Uint8Array> {
+  let buffer = new Uint8Array();
+  for (const [format, records] of steps) {
+    const isPlain = format === formats.plain;
+    if (isPlain && records.length === 0) return;
+    const length = 1 + totalBytes(records);
+    if (!reuseBuffer || buffer.length < length) buffer = new Uint8Array(length);
+    buffer[0] = format;
+    let end = 1;
+    for (const record of records) {
+      const bytes = isPlain ? record.subarray(headBytes - plainHeadBytes) : record;
+      buffer.set(bytes, end);
+      if (isPlain) {
+        writeLength(buffer, end, keyBytesOf(record).length);
+        writeLength(buffer, end + 4, valueOf(record).length);
+      }
+      end += bytes.length;
+    }
+    yield buffer.subarray(0, end);
+  }
+}
+
+/** Adds the records of a piece. Returns whether its store was upgraded. Throws a DecodeError. */
+export function readPiece(store: Store, piece: Uint8Array): boolean {
+  // `subarray` is slower on a Buffer.
+  const bytes = new Uint8Array(piece.buffer, piece.byteOffset, piece.length);
+  const [format = 0] = bytes;
+  if (!Object.values(formats).includes(format)) throw unreadable(format);
+  const isPlain = format === formats.plain;
+  const map = format === formats.timers ? store.timers : store.keys;
+  for (let at = 1; at < bytes.length;) {
+    const length = isPlain
+      ? plainHeadBytes + readLength(bytes, at) + readLength(bytes, at + 4)
+      : sizeAt(bytes, at);
+    if (at + length > bytes.length) throw unreadable(format);
+    const record = bytes.subarray(at, (at += length));
+    const { size } = map;
+    map.set(isPlain ? plainFields(record) : fieldsOf(record));
+    if (map.size === size) throw unreadable(format);
+  }
+  return !isPlain;
+}
+
+function plainFields(record: Uint8Array): Fields {
+  const valueAt = plainHeadBytes + readLength(record, 0);
+  const key = toKey(record.subarray(plainHeadBytes, valueAt));
+  return { key, value: record.subarray(valueAt), revision: firstRevision, expiry: 0 };
+}
+
+function unreadable(format: number): DecodeError {
+  return new DecodeError(
+    `this version of the program can not read the stored data, of format ${format}: start the ` +
+      'node with the version that wrote it',
+  );
+}

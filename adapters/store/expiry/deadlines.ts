@@ -1,0 +1,75 @@
+/** The leader acts on the deadlines in the state. */
+import type { Observable, ObservableInput } from 'rxjs';
+import {
+  defer,
+  distinctUntilChanged,
+  first,
+  ignoreElements,
+  map,
+  merge,
+  NEVER,
+  repeat,
+  retry,
+  startWith,
+  switchMap,
+  timer,
+} from 'rxjs';
+import type { Duty } from '../../replica/duties/duty.js';
+import type { NodeView } from '../../replica/node-view.js';
+import type { KeyValueApplication } from '../store.js';
+import { OverdueGate } from './overdue.js';
+import { encodeTransaction } from '../transactions/encoding.js';
+
+export interface Deadlines {
+  /** Read after each change of the state. Infinity: there is none. */
+  readonly next: () => number;
+  readonly now: () => number;
+  /** Handles some of those that are due. After an error, it is called again. */
+  readonly onDue: () => ObservableInput<unknown>;
+}
+
+/** The time of day can jump, and timers do not follow it. */
+const clockCheckMs = 1000;
+const retryMs = 100;
+
+/** One step at a time, so that other commands and heartbeats come in between. */
+export function atDeadlines<S>(
+  { tracker, scheduler }: NodeView<S>,
+  deadlines: Deadlines,
+): Observable<never> {
+  const { next, now, onDue } = deadlines;
+  const reached$ = (deadline: number): Observable<unknown> =>
+    defer(() => timer(Math.min(Math.max(deadline - now(), 0), clockCheckMs), scheduler)).pipe(
+      repeat(),
+      first(() => now() >= deadline),
+    );
+  const steps$ = tracker.applied$.pipe(
+    startWith(0),
+    map(() => next()),
+    // Changes must not postpone what is due.
+    map((deadline) => (deadline < Infinity && deadline <= now() ? 0 : deadline)),
+    distinctUntilChanged(),
+    switchMap((deadline) => (deadline === Infinity ? NEVER : reached$(deadline))),
+    first(),
+    switchMap(onDue),
+    retry({ delay: () => timer(retryMs, scheduler) }),
+    repeat(),
+  );
+  return tracker.whileLeader(steps$).pipe(ignoreElements());
+}
+
+export function expireKeys<S>(application: KeyValueApplication): Duty<S> {
+  const { now } = application;
+  const expiry = { checks: [], operations: [{ type: 'expire' }] } as const;
+  return (node) => {
+    const gate = new OverdueGate(application, node);
+    application.gate = gate;
+    const expiry$ = atDeadlines(node, {
+      now,
+      next: () => application.loaded?.nextDeadline ?? Infinity,
+      onDue: () =>
+        node.state.machine.dispatch({ requestId: null, command: encodeTransaction(expiry, now()) }),
+    });
+    return merge(node.tracker.whileLeader(gate.resume$), expiry$);
+  };
+}

@@ -1,0 +1,88 @@
+/**
+ * A range as it was at one moment, read in steps while the map changes. It keeps only the old
+ * records that were changed before it has read them.
+ */
+import type { Key, Range } from './keys.js';
+import { contains, keyAfter } from './keys.js';
+import type { Listener, OrderedMap } from './engine/ordered-map.js';
+import type { Overlay } from './overlay.js';
+import { scanWith } from './overlay.js';
+import type { StoredRecord } from './record.js';
+import { keyOf } from './record.js';
+import { newTree } from './engine/tree.js';
+
+const stepBytes = 256 << 10;
+
+/** The memory of a kept record, without its bytes. */
+const keptOverheadBytes = 256;
+
+export class FrozenRange {
+  isRead = false;
+  private map: OrderedMap | null;
+  private readonly kept: Overlay = newTree();
+  private keptBytes = 0;
+  private readonly listener: Listener;
+
+  /** `maxKeptBytes` is divided among all readers of the map. Beyond its part, `next` throws. */
+  constructor(
+    map: OrderedMap,
+    private rest: Range,
+    private readonly maxKeptBytes = Infinity,
+  ) {
+    this.map = map;
+    this.listener = weakListener(new WeakRef(this), map);
+    map.listeners.add(this.listener);
+  }
+
+  /** The next records, which are valid until the next change. */
+  next(maxCount: number): StoredRecord[] {
+    if (this.map === null) throw new Error('the client reads the current values too slowly');
+    const step: StoredRecord[] = [];
+    let bytes = 0;
+    for (const record of scanWith(this.kept, this.map, this.rest)) {
+      if (step.length === maxCount || bytes >= stepBytes) {
+        this.advance(keyAfter(keyOf(step.at(-1) as StoredRecord)));
+        return step;
+      }
+      step.push(record);
+      bytes += record.length;
+    }
+    this.isRead = true;
+    this.release();
+    return step;
+  }
+
+  release(): void {
+    this.map?.listeners.delete(this.listener);
+    this.map = null;
+    this.kept.clear();
+  }
+
+  onChange(key: Key, old: StoredRecord | null): void {
+    if (!contains(this.rest, key) || this.kept.has(key)) return;
+    this.kept.set(key, { record: old && old.slice() });
+    this.keptBytes += memoryOf(key, old);
+    if (this.keptBytes * (this.map?.listeners.size ?? 0) > this.maxKeptBytes) this.release();
+  }
+
+  private advance(start: Key): void {
+    this.rest = { start, end: this.rest.end };
+    for (const [key, { record }] of this.kept.getRange('', start)) {
+      this.keptBytes -= memoryOf(key, record);
+      this.kept.delete(key);
+    }
+  }
+}
+
+function memoryOf(key: Key, record: StoredRecord | null): number {
+  return keptOverheadBytes + key.length + (record?.length ?? 0);
+}
+
+/** A generator that was never started can't release its range. */
+function weakListener(reference: WeakRef<FrozenRange>, map: OrderedMap): Listener {
+  return function listener(key, old) {
+    const range = reference.deref();
+    if (range === undefined) map.listeners.delete(listener);
+    else range.onChange(key, old);
+  };
+}

@@ -1,0 +1,187 @@
+/**
+ * `observe` as diagrams: a snapshot, then the entries after the last known index. Runs in browsers,
+ * too.
+ *
+ *     o open, s snapshot, e an entry, i no new entries, | the connection is lost
+ */
+import type { Observable, Subscription } from 'rxjs';
+import { asyncScheduler, map } from 'rxjs';
+import type { Context } from 'rxjs-marbles';
+import { describe, expect, it } from 'vitest';
+import { encodePieces } from '../../adapters/codec/pieces.js';
+import { valueCodec } from '../../adapters/codec/values.js';
+import type { WebSocketLike, WebSocketClass } from '../../adapters/rpc/connection.js';
+import { decodeRequests, encodeAnswer } from '../../adapters/rpc/protocol.js';
+import type { Observed } from '../../adapters/reducer/observe.js';
+import { observe } from '../../adapters/reducer/observe.js';
+import type { NodeAnswer, NodeRequest } from '../../adapters/replica/protocol.js';
+import { nodeProtocol } from '../../adapters/replica/protocol.js';
+import { marbles } from '../marbles.js';
+
+type Update = NodeAnswer | 'open';
+
+const protocol = nodeProtocol();
+const letters = valueCodec<string>();
+
+const snapshot = (index: number, state: string): Update => ({
+  ...{
+    type: 'snapshot',
+    index,
+    version: 1,
+    piece: [...encodePieces(state)][0] ?? Uint8Array.of(),
+    isLast: true,
+  },
+});
+const entries = (index: number, letter: string): Update => ({
+  ...{ type: 'entries', index, batches: [{ term: 1, index, commands: [letters.encode(letter)] }] },
+});
+const silence = (index: number): Update => ({ type: 'entries', index, batches: [] });
+
+/** WebSockets that follow one diagram each, and the requests that they received. */
+function drawn(m: Context, diagrams: readonly (readonly [string, Record<string, Update>])[]) {
+  const rest = diagrams.map(([diagram, values]) =>
+    m.cold<Update>(diagram, { o: 'open', ...values }),
+  );
+  const sockets = [...rest];
+  const opened: string[] = [];
+  const asked: NodeRequest[] = [];
+  class DrawnSocket implements WebSocketLike {
+    binaryType = '';
+    readonly readyState = 1;
+    readonly bufferedAmount = 0;
+    onopen: WebSocketLike['onopen'] = null;
+    onerror: WebSocketLike['onerror'] = null;
+    onmessage: WebSocketLike['onmessage'] = null;
+    onclose: WebSocketLike['onclose'] = null;
+    private readonly diagram: Subscription | undefined;
+
+    constructor(url: string) {
+      opened.push(new URL(url).host);
+      this.diagram = sockets.shift()?.subscribe({
+        next: (update) => this.onUpdate(update),
+        complete: () => this.onclose?.({ code: 1006, reason: 'gone' } as never),
+      });
+    }
+
+    send(frame: Uint8Array): void {
+      for (const each of decodeRequests(protocol, frame)) asked.push(each.asked.request);
+    }
+
+    close(): void {
+      this.diagram?.unsubscribe();
+    }
+
+    private onUpdate(update: Update): void {
+      if (update === 'open') return this.onopen?.({} as never);
+      const { buffer } = new Uint8Array(encodeAnswer(protocol, 1, update));
+      this.onmessage?.({ data: buffer } as never);
+    }
+  }
+  const webSocket: WebSocketClass = DrawnSocket;
+  return { webSocket, dialled: opened, asked, lives: rest };
+}
+
+/** The reconnect delay is two frames by default. */
+function follow(webSocket: WebSocketClass, idleTimeoutMs = 100): Observed<string> {
+  return observe<string, string, null>(['a:1', 'b:1'], {
+    ...{
+      reducer: (state, letter) => ({ state: state + letter, result: null }),
+      webSocket,
+      idleTimeoutMs,
+    },
+    ...{ reconnectDelayMs: { minimum: 4, maximum: 8 }, random: () => 0, scheduler: asyncScheduler },
+  });
+}
+
+const phases = ({ status$ }: Observed<string>): Observable<string> =>
+  status$.pipe(map(({ phase }) => phase));
+
+describe('an observer', () => {
+  it(
+    'gets a snapshot, then entries, and continues on the next node',
+    marbles((m) => {
+      const first = '       os-e-f---|         ';
+      const next = '                   o-e-i- ';
+      const entry = { e: entries(5, 'y'), f: entries(7, 'z') };
+      const { webSocket, lives: diagrams } = drawn(m, [
+        [first, { s: snapshot(4, 'x'), ...entry }],
+        [next, { e: entries(8, '!'), i: silence(9) }],
+      ]);
+      const { state$ } = follow(webSocket);
+      const unsubscribed = '^-----------------!';
+      const expected = '    -a-b-c-------d---';
+      const states$ = { a: 'x', b: 'xy', c: 'xyz', d: 'xyz!' };
+      m.expect(state$, unsubscribed).toBeObservable(expected, states$);
+      const opened = ['^--------!', '-----------^------!'];
+      diagrams.forEach((diagram, at) => m.expect(diagram).toHaveSubscriptions(opened[at] ?? ''));
+    }),
+  );
+
+  it.each([
+    ['applies them after the last piece', ['opefsg'], '----ab', { a: 'xyz', b: 'xyz!' }],
+    ['drops them with the connection', ['opef|', 'ose'], '-------ab', { a: 'x', b: 'xy' }],
+    ['does not apply them to its old state', ['orpes'], '-a--b', { a: 'old', b: 'xy' }],
+  ])('gets entries between the pieces of a snapshot, and %s', (_, diagrams, expected, states) => {
+    const emptyPiece = Uint8Array.of(0x90);
+    const updates: Record<string, Update> = {
+      p: { type: 'snapshot', index: 4, version: 1, piece: emptyPiece, isLast: false },
+      ...{ r: snapshot(1, 'old'), s: snapshot(4, 'x') },
+      ...{ e: entries(5, 'y'), f: entries(6, 'z'), g: entries(7, '!') },
+    };
+    marbles((m) => {
+      const { webSocket } = drawn(
+        m,
+        diagrams.map((diagram) => [diagram, updates]),
+      );
+      m.expect(follow(webSocket).state$, '^---------!').toBeObservable(expected, states);
+    })();
+  });
+
+  it('requests everything first, and later the entries after the last index', () => {
+    let asked: NodeRequest[] = [];
+    marbles((m) => {
+      const socket = drawn(m, [
+        ['os-|', { s: snapshot(4, 'x') }],
+        ['o-e-', { e: entries(5, 'y') }],
+      ]);
+      ({ asked } = socket);
+      m.expect(follow(socket.webSocket).state$, '^--------!').toBeObservable('-a-----b--', {
+        ...{ a: 'x', b: 'xy' },
+      });
+    })();
+    expect(asked).toEqual([
+      { type: 'watch', after: null },
+      { type: 'watch', after: 4 },
+    ]);
+  });
+
+  it(
+    'disconnects from a node that sends nothing',
+    marbles((m) => {
+      const { webSocket } = drawn(m, [
+        ['o---------------', {}],
+        ['os--------------', { s: snapshot(1, 'x') }],
+      ]);
+      const observed = follow(webSocket, 6);
+      m.expect(observed.state$, '     ^-----------!').toBeObservable('---------a---', { a: 'x' });
+      m.expect(phases(observed), '    ^-----------!').toBeObservable('c-----w-cl--i', {
+        ...{ c: 'connecting', w: 'waiting', l: 'live', i: 'idle' },
+      });
+    }),
+  );
+
+  it(
+    'never goes back: it skips a node that is behind',
+    marbles((m) => {
+      const { webSocket } = drawn(m, [
+        ['os|', { s: snapshot(9, 'x') }],
+        ['oi-', { i: silence(3) }],
+        ['oe-', { e: entries(10, 'y') }],
+      ]);
+      // The second delay is twice as long after two failures in a row.
+      m.expect(follow(webSocket).state$, '^-----------!').toBeObservable('-a--------b--', {
+        ...{ a: 'x', b: 'xy' },
+      });
+    }),
+  );
+});
