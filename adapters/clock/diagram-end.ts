@@ -16,15 +16,22 @@ const shortTimerMs = 2000;
 const remedy =
   "End each subscription, and say how long the test lasts: expectObservable(stream$, '^ 10m !').";
 
-/** An operator for the inputs from a node's clock. Calls `stop` when the diagram is over. */
+/**
+ * An operator for the inputs from a node's clock. Calls `stop` when the diagram is over, at least
+ * `reactionMs` after its last event.
+ */
 export function stopAfterDiagram<T>(
   scheduler: SchedulerLike,
   stop: () => void,
+  reactionMs = 0,
 ): MonoTypeOperatorFunction<T> {
   const diagram = diagramOf(scheduler);
   if (diagram === null) return identity;
   return tap({
-    subscribe: () => diagram.stops.add(stop),
+    subscribe: () => {
+      diagram.stops.add(stop);
+      diagram.reactionMs = Math.max(diagram.reactionMs, reactionMs);
+    },
     next: () => diagram.onTimeout(),
     finalize: () => {
       diagram.stops.delete(stop);

@@ -17,7 +17,7 @@ import {
 } from 'rxjs';
 import type { Context } from '../clock/async-context.js';
 import { hasAsyncContext, runInContext } from '../clock/async-context.js';
-import { inBackground } from '../clock/diagram-end.js';
+import { upkeepOf } from '../clock/node-time.js';
 import { NotApplied } from '../errors.js';
 import { lockHolders } from './lock-holders.js';
 import type { ReplicaPart } from './slices.js';
@@ -107,7 +107,7 @@ export function workWithin<T>(
 function failIfStuck({ node, name, key, forMs }: LockRequest): Observable<never> {
   const works = [...lockHolders(node.status$, key).works];
   if (works.length === 0) return NEVER;
-  return timer(forMs, inBackground(node.scheduler, 2 * forMs)).pipe(
+  return timer(forMs, upkeepOf(node, forMs)).pipe(
     filter(() => works.some((work) => running.has(work))),
     map(() => {
       throw new NotApplied(

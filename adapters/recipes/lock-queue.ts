@@ -25,8 +25,8 @@ import {
   takeUntil,
   timer,
 } from 'rxjs';
-import { inBackground } from '../clock/diagram-end.js';
 import { wholeState } from '../reducer/state/views.js';
+import { upkeepOf } from '../clock/node-time.js';
 import type { HeldLock, LockCommand, LockResult, Locks } from './locks.js';
 import { entryOf } from './removal.js';
 import type { ReplicaPart } from './slices.js';
@@ -113,7 +113,7 @@ function availability(r: Node, name: string, owner: string): Observable<number |
     switchMap((held) => {
       if (held === undefined) return of(0);
       if (held.owner === owner) return of('own' as const);
-      return timer(held.forMs, inBackground(r.scheduler, 2 * held.forMs)).pipe(
+      return timer(held.forMs, upkeepOf(r, held.forMs)).pipe(
         map(() => held.renewed),
         startWith(null),
       );
@@ -123,7 +123,7 @@ function availability(r: Node, name: string, owner: string): Observable<number |
 
 function removeUnused(r: Node, { name, token, forMs }: Ticket): Observable<never> {
   const release$ = defer(() => r.dispatch({ type: 'release', name, token }));
-  return interval(Math.min(turnMs, forMs), inBackground(r.scheduler, 2 * turnMs)).pipe(
+  return interval(Math.min(turnMs, forMs), upkeepOf(r, turnMs)).pipe(
     exhaustMap(() => release$.pipe(catchError(() => EMPTY))),
     ignoreElements(),
   );

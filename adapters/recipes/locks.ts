@@ -7,7 +7,7 @@
  */
 import { ConfigError } from '../../lib/config.js';
 import { currentContext, keepContext } from '../clock/async-context.js';
-import { inBackground } from '../clock/diagram-end.js';
+import { upkeepOf } from '../clock/node-time.js';
 import { maxDelayMs } from '../clock/turn-scheduler.js';
 import { withPurpose } from '../replica/requests/purpose.js';
 import { commandsPerEntry } from '../state-machine/options.js';
@@ -233,7 +233,7 @@ function hold(
   { name, owner, forMs, isShared }: Claim,
   turn$: Observable<number | null>,
 ): Observable<number> {
-  const scheduler = inBackground(r.scheduler, 2 * forMs);
+  const scheduler = upkeepOf(r, forMs);
   const key = keyOf(r, owner, name);
   const held$ = defer(() => {
     const used = highestTokens.get(r.status$) ?? 0;

@@ -1,7 +1,7 @@
 /** Measures the age of all rate windows on one node, saves it, and removes ended windows. */
 import type { Observable } from 'rxjs';
 import { catchError, EMPTY, exhaustMap, interval, merge, takeUntil, tap } from 'rxjs';
-import { inBackground } from '../clock/diagram-end.js';
+import { upkeepOf } from '../clock/node-time.js';
 import { wallClockOf } from '../clock/turn-scheduler.js';
 import { CopyQueue } from './copy-queue.js';
 import type { ClockTime, RateRequest, RateResult, Rates, RateUpdate, RateWindow } from './rates.js';
@@ -44,9 +44,7 @@ class RateWindows {
   constructor(private readonly r: Node) {
     this.queue = new CopyQueue(r.scheduler);
     this.startedAt = this.clock.at;
-    const sweep$ = interval(saveEveryMs.minimum, inBackground(r.scheduler)).pipe(
-      exhaustMap(() => this.sweep()),
-    );
+    const sweep$ = interval(saveEveryMs.minimum, upkeepOf(r)).pipe(exhaustMap(() => this.sweep()));
     merge(r.state$.pipe(tap((state) => this.onState(state))), sweep$)
       .pipe(takeUntil(endOf(r)))
       .subscribe({ error: () => undefined });

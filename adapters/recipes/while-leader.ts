@@ -1,6 +1,6 @@
 /** Work on the leader only, and the operators that other recipes need, too. */
 import type { Term } from '../../lib/position.js';
-import { inBackground } from '../clock/diagram-end.js';
+import { upkeepOf } from '../clock/node-time.js';
 import type { ReplicaPart } from './slices.js';
 import type { Observable, ObservableInput } from 'rxjs';
 import {
@@ -62,7 +62,7 @@ export function whileLeader<T>(
  * leader it waits.
  */
 export function caughtUp({ read, scheduler }: Pick<AnyReplica, 'read' | 'scheduler'>) {
-  const delay$ = timer(retryDelayMs, inBackground(scheduler));
+  const delay$ = timer(retryDelayMs, upkeepOf({ scheduler }));
   return defer(() => read(() => true)).pipe(retry({ delay: () => delay$ }));
 }
 

@@ -2,8 +2,7 @@
 import type { SchedulerLike } from 'rxjs';
 import { defer, interval, Observable, observeOn, retry, timer } from 'rxjs';
 import type { NodeId } from '../../../lib/position.js';
-import { inBackground } from '../../clock/diagram-end.js';
-import { currentScheduler } from '../../clock/turn-scheduler.js';
+import { upkeepOf } from '../../clock/node-time.js';
 import { backoffMs, checkNumbers } from '../network.js';
 import type { Channel, Listener, PeerChannel } from './options.js';
 import type { FrameText } from './text-frames.js';
@@ -55,7 +54,7 @@ export function subjectChannel(
     silenceMs: options.silenceMs ?? 10_000,
     reconnectDelayMs: options.reconnectDelayMs ?? { minimum: 50, maximum: 1000 },
     random: options.random ?? Math.random,
-    scheduler: inBackground(options.scheduler ?? currentScheduler()),
+    scheduler: upkeepOf(options),
   };
   checkNumbers(settings, { reconnectDelayMs: settings.reconnectDelayMs });
   const delay = (error: unknown, failures: number): Observable<unknown> => {
