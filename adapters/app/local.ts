@@ -1,20 +1,17 @@
 /** An app as the program of its node uses it. */
 import { Observable } from 'rxjs';
 import type { Observer } from 'rxjs';
-import { extendDiagramTo } from '../clock/diagram-end.js';
 import { observablePromise } from '../clock/virtual-time.js';
 import type { NodeHandle } from '../replica/handle.js';
 import { handleOf } from '../replica/handle.js';
 import type { ReadOptions } from '../replica/options.js';
 import type { Api, Calls } from './client/api.js';
 import { apiOf } from './client/api.js';
-import type { AppState } from './data/app-state.js';
 import { readTables } from './data/read.js';
 import type { App } from './define.js';
 import { AppError, codes, errorOf } from './errors.js';
 import type { ServerFrame } from './frames.js';
 import { disconnectCall } from './leader/calls.js';
-import { nextDue } from './leader/timers.js';
 import type { Change } from './live/changes.js';
 import { changesOf } from './live/changes.js';
 import type { Sessions } from './live/sessions.js';
@@ -73,19 +70,12 @@ export function localApp<A extends App, S>(
       const turn = (): Promise<void> => new Promise((resolve) => node.scheduler.schedule(resolve));
       return taskWatcher === undefined ? part : part.finally(turn);
     },
-    changes$: (table) =>
-      (changesOf(sessions, table) as Observable<Change<never>>).pipe(
-        extendDiagramTo(() => nextTimer(state), node.scheduler),
-      ),
+    changes$: (table) => changesOf(sessions, table),
     disconnect: (user) => {
       const { id } = callerOf(app, user, true);
       return own.command(disconnectCall, id) as Promise<void>;
     },
   };
-}
-
-export function nextTimer(state: AppState): number {
-  return Math.min(nextDue(state, 'command'), nextDue(state, 'task'));
 }
 
 /** Uses the frames of a page, so that the server gets the same values in the same order. */
@@ -135,10 +125,7 @@ export function localCalls<S>(sessions: Sessions<S>, caller: Caller): Calls {
     });
   return {
     command: (name, input) => observablePromise(ask('command', name, input), scheduler),
-    query: (name, input) =>
-      ask('subscribe', name, input).pipe(
-        extendDiagramTo(() => nextTimer(runtime.state), scheduler),
-      ),
+    query: (name, input) => ask('subscribe', name, input),
   };
 }
 

@@ -13,9 +13,7 @@ import {
   timeout,
   timer,
 } from 'rxjs';
-import { inBackground } from '../clock/diagram-end.js';
-import { maxDelayMs } from '../clock/turn-scheduler.js';
-import { LeaseEnded, NotApplied } from '../errors.js';
+import { LeaseEnded } from '../errors.js';
 import { randomInteger } from '../replica/requests/command-log.js';
 import type { Operation } from '../store/transactions/transaction.js';
 import type { Lease } from './typed-transactions.js';
@@ -25,10 +23,8 @@ const retryMs = 100;
 export function holdLease(
   ttlMs: number,
   run: (operation: Operation) => Promise<unknown>,
-  time: SchedulerLike,
+  scheduler: SchedulerLike,
 ): Observable<Lease> {
-  if (ttlMs > maxDelayMs) throw new NotApplied(`the ttlMs of a lease is at most ${maxDelayMs}`);
-  const scheduler = inBackground(time, ttlMs);
   const lease = randomInteger() + 1;
   const at$ = (due: number): Observable<0> => timer(Math.max(0, due - scheduler.now()), scheduler);
   // Counted from the sending, the lease ends here before it ends in the store.

@@ -18,7 +18,6 @@ import {
   timer,
 } from 'rxjs';
 import type { LogIndex } from '../../lib/position.js';
-import { extendDiagramTo, inBackground } from '../clock/diagram-end.js';
 import type { Receiver } from '../clock/virtual-time.js';
 import { converting, promiseOf } from '../clock/virtual-time.js';
 import { NotApplied } from '../errors.js';
@@ -83,7 +82,7 @@ function watchLocally<S>(
   application: KeyValueApplication,
 ): Observable<NamedAnswer | Lost> {
   const { tracker, recent } = node;
-  const scheduler = inBackground(node.scheduler);
+  const scheduler = node.upkeep;
   let after: LogIndex = (request.from ?? 0) - 1;
   if (request.from === null) tracker.loaded$.subscribe(() => (after = node.appliedIndex));
   function* current(keys: OrderedMap): Generator<WatchAnswer> {
@@ -138,6 +137,5 @@ function watchLocally<S>(
         );
       return count === 0 ? EMPTY : lost$;
     }),
-    extendDiagramTo(() => application.loaded?.nextDeadline ?? Infinity, node.scheduler),
   );
 }

@@ -1,6 +1,7 @@
 /** The typed methods of the store, over a connection or on a node of this process. */
 import type { Observable, SchedulerLike } from 'rxjs';
 import { catchError, defer, EMPTY, expand, last, map, takeUntil } from 'rxjs';
+import { maxDelayMs } from '../clock/turn-scheduler.js';
 import type { Receiver } from '../clock/virtual-time.js';
 import { converting, observablePromise, promiseOf } from '../clock/virtual-time.js';
 import { textCodec } from '../codec/values.js';
@@ -25,6 +26,8 @@ export interface Transport {
   /** That of the last answer. */
   readonly history?: () => string | null;
   readonly scheduler: SchedulerLike;
+  /** For the renewals of a lease. Default `scheduler`. */
+  readonly upkeep?: (ttlMs: number) => SchedulerLike;
   /** Rejects with a RequestError. */
   ask(request: Request, receiver: Receiver<StoreAnswer>): void;
   watch$(request: WatchRequest): Observable<NamedAnswer | Lost>;
@@ -184,13 +187,13 @@ export function storeMethods<Key, Value>(
     count$: (...given) => defer(() => count(...given)),
     transaction$: (...given) => defer(() => transaction(...given)),
     lease$: (options) =>
-      defer(() =>
-        holdLease(
-          ttlOf(optionsOf(options, 'lease$', ['ttlMs']).ttlMs),
-          (step) => run(() => step, nothing),
-          scheduler,
-        ),
-      ).pipe(takeUntil(closed$)),
+      defer(() => {
+        const ttlMs = ttlOf(optionsOf(options, 'lease$', ['ttlMs']).ttlMs);
+        if (ttlMs > maxDelayMs)
+          throw new NotApplied(`the ttlMs of a lease is at most ${maxDelayMs}`);
+        const upkeep = transport.upkeep?.(ttlMs) ?? scheduler;
+        return holdLease(ttlMs, (step) => run(() => step, nothing), upkeep);
+      }).pipe(takeUntil(closed$)),
     watch$: (watched, options) =>
       defer(() => {
         const request = watchRequest(watched, options, key);

@@ -34,6 +34,7 @@ const refusals: Record<Foreign, string> = {
     isDown: internal,
     addresses: internal,
   },
+  upkeep: internal,
   followAfterHandOverMs: internal,
 };
 

@@ -3,7 +3,7 @@
  * well.
  * `replica` brings a disk and a port, for Node.
  */
-import { asyncScheduler, BehaviorSubject, defer, filter, map, merge, pipe, take } from 'rxjs';
+import { BehaviorSubject, defer, filter, map, merge, take } from 'rxjs';
 import { ConfigError } from '../../lib/config.js';
 import { keepContext } from '../clock/async-context.js';
 import { converting, promiseOf } from '../clock/virtual-time.js';
@@ -12,6 +12,9 @@ import { findImmutable } from '../codec/immutable.js';
 import { encodePieces } from '../codec/pieces.js';
 import { errorMessage, NotApplied, ReducerVersionError } from '../errors.js';
 import { inlineSnapshots } from '../codec/snapshot-store.js';
+import type { Duty } from '../replica/duties/duty.js';
+import { onEach } from '../replica/duties/duty.js';
+import { notMemberNotice } from '../replica/duties/membership-check.js';
 import type { Returning } from '../state-machine/options.js';
 import type { Store } from '../storage/store.js';
 import type { ReplicaCodecs } from './machine.js';
@@ -34,12 +37,7 @@ import { handleOf } from '../replica/handle.js';
 import { selectFrom } from './select.js';
 import { guardedNode } from '../replica/start/custom-start.js';
 import { ofType } from '../../lib/selectors.js';
-import { clock } from '../clock/clock.js';
-import { stopAfterDiagram } from '../clock/diagram-end.js';
-import { currentScheduler } from '../clock/turn-scheduler.js';
-import type { Duty } from '../replica/duties/duty.js';
-import { onEach } from '../replica/duties/duty.js';
-import { notMemberNotice } from '../replica/duties/membership-check.js';
+import { nodeTime } from '../clock/node-time.js';
 
 export { ConfigError } from '../../lib/config.js';
 export {
@@ -79,21 +77,17 @@ export function customReplica<
   const { application, codecs } = reducerApplication<State, Command, Result | Returned['result']>(
     options,
   );
-  const { store, startRules = false, scheduler = currentScheduler() } = options;
+  const { store, startRules = false } = options;
   const withSnapshots = (opened: Store<Uint8Array, Uint8Array>) => ({
     ...{ ...opened, snapshots: inlineSnapshots },
     recovered: withInlineSnapshot(opened.recovered),
   });
-  const time = scheduler ?? asyncScheduler;
-  const peers = customNetwork(options, time, (text) => application.warn(text));
+  const time = nodeTime(options, () => node.stop$.next('halt'));
+  const peers = customNetwork(options, time.upkeep, (text) => application.warn(text));
   const nodeOptions: NodeOptions = {
-    ...{ ...options, application },
+    ...{ ...options, ...time, application },
     network: peers.network,
     connect: peers.connect,
-    clock: pipe(
-      options.clock ?? clock({ scheduler: time }),
-      stopAfterDiagram(time, () => node.stop$.next('halt')),
-    ),
     store: () => ('storage' in store ? withSnapshots(store) : store.then(withSnapshots)),
   };
   const guarded = startRules

@@ -4,7 +4,6 @@ import { defer, filter, NEVER, Subscription } from 'rxjs';
 import { positionedEntries } from '../../lib/entries.js';
 import type { NetworkInput } from '../../lib/input.js';
 import { hasInputShape } from '../../lib/shapes.js';
-import { inBackground } from '../clock/diagram-end.js';
 import type { ChannelNetwork } from '../network/channel/channel-network.js';
 import type { OnAnswer } from '../rpc/forwarding.js';
 import { connectToPeer, servePeer } from '../rpc/peer-connection.js';
@@ -27,14 +26,14 @@ export interface CustomNetwork extends Pick<NodeOptions, 'network' | 'connect'> 
 /** Drops changed messages. On channels, also carries the requests between nodes. */
 export function customNetwork(
   options: CustomNetworkOptions,
-  time: SchedulerLike,
+  scheduler: SchedulerLike,
   warn: (text: string) => void,
 ): CustomNetwork {
   const { id, network, timeoutMs = 5000 } = options;
   const streams = options.connect === undefined ? network.streams : undefined;
   // With short batches, the first commands of a burst end early on a slow link.
   const protocol = { ...nodeProtocol(), maxFrameBytes: 64 << 10 };
-  const peers = { protocol, scheduler: inBackground(time), silenceMs: timeoutMs };
+  const peers = { protocol, scheduler, silenceMs: timeoutMs };
   const untilStart = new Subscription();
   const warnOfChange = (): void =>
     warn(

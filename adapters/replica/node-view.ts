@@ -6,7 +6,6 @@ import type { Input } from '../../lib/input.js';
 import type { Adapters } from '../../lib/loop.js';
 import type { LogIndex } from '../../lib/position.js';
 import { clock } from '../clock/clock.js';
-import { inBackground } from '../clock/diagram-end.js';
 import type { AddressBook } from './duties/address-book.js';
 import { startPriority } from './duties/loading-priority.js';
 import { MembershipChanger } from './duties/membership.js';
@@ -56,7 +55,7 @@ export interface NodeView<S> extends NodeParts<S> {
 export function nodeView<S>(parts: NodeParts<S>, store: ReplicaStore<S>): NodeView<S> {
   const { options, tracker, addresses, replicated, commitAwaited$ } = parts;
   const { config$, leader$, sender$ } = tracker;
-  const scheduler: SchedulerLike = inBackground(parts.scheduler);
+  const scheduler: SchedulerLike = options.upkeep ?? parts.scheduler;
   const state = nodeState(parts, store);
   const priority = store.reader
     ? startPriority(tracker.current.priority, store.recovered)

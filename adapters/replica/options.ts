@@ -224,6 +224,8 @@ export interface NodeOptions<S = Bytes> {
    * monotonic outside of tests.
    */
   readonly scheduler?: SchedulerLike | null | undefined;
+  /** For the timers that go on as long as the node runs. Default: the time of `scheduler`. */
+  readonly upkeep?: SchedulerLike;
   /**
    * Connects to another node. Default: over the channels of a `channelNetwork`. On another
    * network, requests to a follower reject with NotLeader, and a new version of the reducer is

@@ -15,7 +15,6 @@ import {
 import { uniqueNodes, validateNodeId } from '../../lib/cluster-config.js';
 import { ConfigError, priorityOf } from '../../lib/config.js';
 import type { LogIndex } from '../../lib/position.js';
-import { inBackground } from '../clock/diagram-end.js';
 import { currentScheduler } from '../clock/turn-scheduler.js';
 import { promiseOf } from '../clock/virtual-time.js';
 import { maxDelayMs } from '../network/network.js';
@@ -47,6 +46,7 @@ export class ReplicaNode<S = Bytes> {
   readonly recent = new RecentCommands();
   readonly addresses: AddressBook;
   readonly scheduler: SchedulerLike;
+  readonly upkeep: SchedulerLike;
   readonly patience: Patience;
   readonly admission: Admission;
   readonly client: LocalClient;
@@ -75,6 +75,7 @@ export class ReplicaNode<S = Bytes> {
     validateStateOptions(options);
     const { scheduler: turns = currentScheduler(), connect = noConnection } = options;
     const scheduler = (this.scheduler = turns ?? asyncScheduler);
+    this.upkeep = options.upkeep ?? scheduler;
     const tracker = (this.tracker = new StatusTracker(id, priority));
     const { recent, history$, stop$ } = this;
     const check$ = new Subject<LogIndex>();
@@ -90,7 +91,7 @@ export class ReplicaNode<S = Bytes> {
     }));
     const requests = (this.requests = new NodeRequests<S>({
       ...{ id, connect, timeoutMs, tracker, application, status: () => this.status() },
-      scheduler: inBackground(scheduler, timeoutMs),
+      scheduler: this.upkeep,
     }));
     this.patience = new Patience(options, tracker, scheduler);
     this.parts = {

@@ -1,18 +1,20 @@
 /** An app on nodes in memory, with pages, for its tests. */
-import type { SchedulerLike } from 'rxjs';
+import type { Observable, SchedulerLike } from 'rxjs';
 import { asyncScheduler } from 'rxjs';
 import type { NodeId } from '../../lib/position.js';
-import type { Calls } from '../app/client/api.js';
-import { apiOf } from '../app/client/api.js';
+import type { Api, Calls } from '../app/client/api.js';
+import { apiOf, byName } from '../app/client/api.js';
 import type { AppClient } from '../app/client/client.js';
 import { Client } from '../app/client/client.js';
 import type { Socket, SocketEvents } from '../app/client/connection.js';
+import type { AppState } from '../app/data/app-state.js';
 import type { App } from '../app/define.js';
 import type { ClientFrame } from '../app/frames.js';
 import { leadApp } from '../app/leader/duty.js';
+import { nextDue } from '../app/leader/timers.js';
 import { Sessions } from '../app/live/sessions.js';
 import type { LocalApp, UserOf } from '../app/local.js';
-import { localApp, localCalls, nextTimer } from '../app/local.js';
+import { localApp, localCalls } from '../app/local.js';
 import type { RuntimeOptions } from '../app/runtime.js';
 import { runtimeOf } from '../app/runtime.js';
 import type { Caller } from '../app/users.js';
@@ -58,7 +60,7 @@ export class AppCluster<A extends App> extends MemoryCluster<LocalApp<A> & Membe
       ),
     ]);
     const sessions: Sessions<Uint8Array> = new Sessions(runtime, node);
-    const local: unknown = localApp(sessions);
+    const local: unknown = awaitingTimers(localApp(sessions), runtime.state);
     this.sessions.set(id, sessions);
     this.nodes.set(id, { ...(local as LocalApp<A>), requests: node });
     return local as LocalApp<Version>;
@@ -119,4 +121,26 @@ export class AppCluster<A extends App> extends MemoryCluster<LocalApp<A> & Membe
       close,
     };
   }
+}
+
+function nextTimer(state: AppState): number {
+  return Math.min(nextDue(state, 'command'), nextDue(state, 'task'));
+}
+
+/** While a query or `changes$` is subscribed, a diagram waits for the timers of the app. */
+function awaitingTimers(local: LocalApp<App>, state: AppState): LocalApp<App> {
+  const extended = <T>(source$: Observable<T>): Observable<T> =>
+    source$.pipe(extendDiagramTo(() => nextTimer(state), local.scheduler));
+  const withQueries = <T extends Api<App, boolean>>(api: T): T => ({
+    ...api,
+    query: byName((name, input) => {
+      const query = Reflect.get(api.query, name) as (input: unknown) => Observable<unknown>;
+      return extended(query(input));
+    }),
+  });
+  return {
+    ...withQueries(local),
+    as: (user) => withQueries(local.as(user)),
+    changes$: (table) => extended(local.changes$(table)),
+  };
 }

@@ -18,7 +18,8 @@ import {
 import type { NodeId } from '../../lib/position.js';
 import type { ClockOptions } from '../clock/clock.js';
 import { clock } from '../clock/clock.js';
-import { extendDiagram, stopAfterDiagram } from '../clock/diagram-end.js';
+import { extendDiagram } from '../clock/diagram-end.js';
+import { nodeTime } from '../clock/node-time.js';
 import { observablePromise } from '../clock/virtual-time.js';
 import { inlineSnapshots } from '../codec/snapshot-store.js';
 import { ConnectionLost } from '../errors.js';
@@ -128,10 +129,7 @@ export class MemoryCluster<Node extends Member> {
     const node: ReplicaNode = new ReplicaNode(
       {
         ...{ ...options, ...devices, application },
-        clock: pipe(
-          devices.clock,
-          stopAfterDiagram(devices.scheduler, () => node.stop$.next('halt')),
-        ),
+        ...nodeTime({ ...options, ...devices }, () => node.stop$.next('halt')),
         store: () => ({ ...devices.store, snapshots: inlineSnapshots }),
         isDown: (peer) => this.started.get(peer)?.tracker.phase === 'ended',
       },

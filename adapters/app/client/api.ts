@@ -36,7 +36,7 @@ export function apiOf<A extends App, IsPublic extends boolean>(calls: Calls): Ap
 }
 
 /** A name always gives the same function, as the hooks of React need it. */
-function byName(call: (name: string, input: unknown) => unknown): object {
+export function byName(call: (name: string, input: unknown) => unknown): object {
   return new Proxy(Object.create(null) as Record<string, unknown>, {
     get: (known, name) => {
       // Promises, JSON and frameworks look for such members.

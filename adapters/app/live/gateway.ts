@@ -12,7 +12,6 @@ import {
   timeout,
   timer,
 } from 'rxjs';
-import { inBackground } from '../../clock/diagram-end.js';
 import { promiseOf } from '../../clock/virtual-time.js';
 import { Overloaded } from '../../errors.js';
 import { toKey } from '../../store/keys.js';
@@ -56,7 +55,7 @@ export class Gateway<S> implements StreamHost {
     readonly node: ReplicaNode<S>,
     private readonly state: AppState,
   ) {
-    this.scheduler = inBackground(node.scheduler);
+    this.scheduler = node.upkeep;
     this.timeoutMs = node.options.timeoutMs ?? 5000;
     const { leader$, phase$ } = node.tracker;
     merge(leader$.pipe(distinctUntilChanged()), phase$).subscribe(() => {
