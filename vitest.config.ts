@@ -120,7 +120,7 @@ const slowFiles = [
   'reducer/{custom-replica,deploy,heap,observe,replica}',
   ...['server/security/certificates', 'server/monitoring/faults', 'rpc/server'],
   'storage/disk/{damage,folder,log-reader,power-loss,snapshot-files,systems,writes}',
-  ...['replica/{on-channels,sessions}', 'key-value/{model,embedded}', 'store/engine'],
+  ...['replica/{machine,on-channels,sessions}', 'key-value/{model,embedded}', 'store/engine'],
   ...[
     'testing/{document,long-diagrams,simulate-app,simulate-command,simulation}',
     'linearizability/checker',

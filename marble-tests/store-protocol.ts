@@ -3,12 +3,12 @@ import type { Request, StoreAnswer } from '../adapters/key-value/protocol.js';
 import {
   encodeValue,
   encodeWatchAnswer,
-  results,
   toNodeRequest,
   toStoreAnswer,
   toStoreRequest,
   validateRequest,
 } from '../adapters/key-value/protocol.js';
+import { results } from '../adapters/store/commands.js';
 import { encodeAnswer } from '../adapters/store/transactions/encoding.js';
 import type { NodeAnswer } from '../adapters/replica/protocol.js';
 import { nodeProtocol } from '../adapters/replica/protocol.js';

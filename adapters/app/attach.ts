@@ -49,8 +49,8 @@ const authenticationMs = 10_000;
 const handshakeMs = 2000;
 
 /** Throws a ConfigError. */
-export function attach<S>(
-  sessions: Sessions<S>,
+export function attach(
+  sessions: Sessions,
   server: Server,
   options: AttachOptions<unknown>,
 ): Subscription {
@@ -67,9 +67,9 @@ export function attach<S>(
       warn(String(request.headers.origin), () => originWarning(request));
       return reject(stream, '403 Forbidden: a page of another origin needs the option origins');
     }
-    let accepted: SocketPeer<S> | undefined;
+    let accepted: SocketPeer | undefined;
     // A page can read the code of a closed socket, but not the status of a refused one.
-    const accept = (use: (peer: SocketPeer<S>) => void): void => {
+    const accept = (use: (peer: SocketPeer) => void): void => {
       if (accepted) return use(accepted);
       sockets.handleUpgrade(request, stream, head, (socket) => {
         const peer = (accepted = new SocketPeer(socket, stream, sessions));
@@ -125,8 +125,8 @@ function beforeClose(server: Server, onClosing: () => void): () => void {
 }
 
 /** Asks again if the user was disconnected meanwhile: the answer may be from before a logout. */
-function authenticated<S>(
-  sessions: Sessions<S>,
+function authenticated(
+  sessions: Sessions,
   request: IncomingMessage,
   options: AttachOptions<unknown>,
 ): Observable<Caller | null> {

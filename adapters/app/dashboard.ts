@@ -1,13 +1,11 @@
 /** The tables and timers of an app in the dashboard, as this node has them. */
 import { inspect } from 'node:util';
 import { cellOf, listing, maxRows, readableRanges } from '../key-value/dashboard-rows.js';
-import type { Range } from '../store/keys.js';
-import { contains, toBytes } from '../store/keys.js';
-import type { StoredRecord } from '../store/record.js';
-import { keyOf, valueOf } from '../store/record.js';
 import type { Identity } from '../rpc/identity.js';
 import type { DataTable } from '../server/dashboard/protocol.js';
 import type { PageAnswer, PageRequest } from '../server/dashboard/requests.js';
+import type { Range, StoredRecord } from '../store/index.js';
+import { contains, keyOf, toBytes, valueOf } from '../store/index.js';
 import type { AppState } from './data/app-state.js';
 import { decodeRecord, onlyCommands } from './data/app-state.js';
 import { keyOfText, timersTable } from './data/layout.js';
@@ -24,7 +22,8 @@ const timerColumns = ['key', 'due', 'attempts', 'error', 'input'];
 /** The prefix of the request is that of the keys in each table. Rights name `TABLE/KEY`. */
 export function answerPage(state: AppState, request: PageRequest, who: Identity): PageAnswer {
   if (request.type !== 'list') return { outcome: 'refused', text: onlyCommands };
-  if (state.loaded === null) return { outcome: 'refused', text: 'the node is loading its data' };
+  if (state.store.loaded === null)
+    return { outcome: 'refused', text: 'the node is loading its data' };
   const reader = new Reader(state);
   const tables = [...state.tables.values()].flatMap(({ name, prefix }): DataTable[] => {
     const ranges = readableRanges(prefix + request.prefix, who);

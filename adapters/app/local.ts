@@ -2,9 +2,8 @@
 import { Observable } from 'rxjs';
 import type { Observer } from 'rxjs';
 import { observablePromise } from '../clock/virtual-time.js';
-import type { NodeHandle } from '../replica/handle.js';
-import { handleOf } from '../replica/handle.js';
-import type { ReadOptions } from '../replica/options.js';
+import type { Machine, NodeHandle, ReadOptions, StartedNode } from '../replica/index.js';
+import { handleOf } from '../replica/index.js';
 import type { Api, Calls } from './client/api.js';
 import { apiOf } from './client/api.js';
 import { readTables } from './data/read.js';
@@ -12,9 +11,12 @@ import type { App } from './define.js';
 import { AppError, codes, errorOf } from './errors.js';
 import type { ServerFrame } from './frames.js';
 import { disconnectCall } from './leader/calls.js';
+import type { CallAs } from './leader/task-attempt.js';
 import type { Change } from './live/changes.js';
 import { changesOf } from './live/changes.js';
-import type { Sessions } from './live/sessions.js';
+import { Sessions } from './live/sessions.js';
+import { appMachine } from './machine.js';
+import type { Runtime } from './runtime.js';
 import type { InputOf } from './schema.js';
 import type { ReadOnlyDatabase, RowOf } from './table.js';
 import type { Caller } from './users.js';
@@ -47,20 +49,31 @@ export interface LocalApp<A extends App> extends NodeHandle, Api<A, false> {
   readonly disconnect: (user: UserOf<A>) => Promise<void>;
 }
 
-export function localApp<A extends App, S>(
-  sessions: Sessions<S>,
-  ended?: Promise<void>,
-): LocalApp<A> {
+/** Puts an app on the node that `start` makes: with a disk and a port, or in memory. */
+export function assembleApp<A extends App>(
+  runtime: Runtime,
+  start: (machine: Machine) => StartedNode,
+): { readonly local: LocalApp<A>; readonly sessions: Sessions } {
+  // A task is a client of its own node.
+  const callAs: CallAs = (user, name, input) =>
+    localCalls(sessions, serverFor(user)).command(name, input);
+  const { node, ended } = start(appMachine(runtime, callAs));
+  const sessions = new Sessions(runtime, node);
+  sessions.ended$.subscribe(() => runtime.taskWatcher?.close());
+  return { local: localApp<A>(sessions, ended), sessions };
+}
+
+function localApp<A extends App>(sessions: Sessions, ended: Promise<void>): LocalApp<A> {
   const {
     node,
     runtime: { app, state, taskWatcher },
   } = sessions;
   const own = localCalls(sessions, serverFor(null));
   return {
-    ...handleOf(node, ended),
+    ...handleOf({ node, ended }),
     stop: () => {
-      sessions.gateway.close(() => void node.stop());
-      return ended ?? node.ended;
+      sessions.gateway.close(() => node.stop());
+      return ended;
     },
     ...apiOf<A, false>(own),
     as: (user) => apiOf(localCalls(sessions, callerOf(app, user, true))),
@@ -79,7 +92,7 @@ export function localApp<A extends App, S>(
 }
 
 /** Uses the frames of a page, so that the server gets the same values in the same order. */
-export function localCalls<S>(sessions: Sessions<S>, caller: Caller): Calls {
+function localCalls(sessions: Sessions, caller: Caller): Calls {
   const {
     node: { scheduler, tracker },
     runtime,

@@ -8,22 +8,18 @@ import { hostStore, storeSettingsOf } from '../key-value/host.js';
 import type { StoreNodeOptions } from '../key-value/options.js';
 import { refuseForeignOptions } from '../key-value/options.js';
 import { refuseKeys } from '../key-value/rights.js';
+import type { HostOptions } from '../server/options.js';
 import { hostOptionsOf } from '../server/program-options.js';
-import type { Authorize } from '../server/security/rights.js';
-import type { SnapshotFile } from '../storage/disk/disk-store.js';
 import type { AttachOptions } from './attach.js';
 import { attach } from './attach.js';
 import { answerPage } from './dashboard.js';
 import { onlyCommands } from './data/app-state.js';
 import type { App } from './define.js';
-import { leadApp } from './leader/duty.js';
-import { Sessions } from './live/sessions.js';
 import type { LocalApp, UserOf } from './local.js';
-import { localApp, localCalls } from './local.js';
+import { assembleApp } from './local.js';
 import type { RuntimeOptions } from './runtime.js';
 import { runtimeOf } from './runtime.js';
 import { TaskWatchdog } from './task-watchdog.js';
-import { serverFor } from './users.js';
 import { watchdogOf } from './watchdog.js';
 
 export { ConfigError } from '../../lib/config.js';
@@ -63,35 +59,30 @@ export function startApp<A extends App>(app: A, options: AppOptions = {}): AppNo
   }
   const { id = 'a', cluster = 'app', folder = `./data/${id}` } = options;
   const { nodes = { [id]: options.listen ?? defaultAddress(folder) } } = options;
-  const settings = { ...storeSettingsOf(options), now: () => Date.now(), watchdog: watchdogOf() };
-  const common = runtimeOf(app, options, settings);
-  const hasTasks = Object.values(app.procedures).some(({ kind }) => kind === 'task');
-  const taskWatcher = hasTasks ? new TaskWatchdog(settings.warn) : undefined;
-  const runtime = { ...common, taskWatcher };
+  const { maxStateBytes, warn } = storeSettingsOf(options);
+  const runtime = runtimeOf(app, options, {
+    maxStateBytes,
+    warn,
+    now: () => Date.now(),
+    watchdog: watchdogOf(),
+    watchTasks: () => new TaskWatchdog(warn),
+  });
   const named = { ...options, id, cluster, folder, nodes };
-  // A call names its user, so only nodes may send one.
-  const authorize: Authorize = (who, request) =>
-    request.type === 'dispatch' && options.certs !== undefined
-      ? onlyCommands
-      : refuseKeys(who, request);
-  const host = hostStore(
-    {
-      ...named,
-      ...hostOptionsOf(named, settings.warn),
-      authorize,
-      onPageRequest: (request, _, who) => Promise.resolve(answerPage(runtime.state, request, who)),
-    },
-    runtime.state,
-    [
-      leadApp(runtime, (user, name, input) =>
-        localCalls(sessions, serverFor(user)).command(name, input),
-      ),
-    ],
+  const hostOptions: HostOptions = {
+    ...named,
+    ...hostOptionsOf(named, warn),
+    // A call names its user, so only nodes may send one.
+    authorize: (who, request) =>
+      request.type === 'dispatch' && options.certs !== undefined
+        ? onlyCommands
+        : refuseKeys(who, request),
+    onPageRequest: (request, _, who) => Promise.resolve(answerPage(runtime.state, request, who)),
+  };
+  const { local, sessions } = assembleApp<A>(runtime, (machine) =>
+    hostStore(hostOptions, runtime.state.store, machine),
   );
-  const sessions: Sessions<SnapshotFile> = new Sessions(runtime, host.node);
-  sessions.ended$.subscribe(() => taskWatcher?.close());
   return {
-    ...localApp<A, SnapshotFile>(sessions, host.end()),
+    ...local,
     address: nodes[id] as string,
     attach: (server, how) => attach(sessions, server, how),
   };

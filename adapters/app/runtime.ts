@@ -38,6 +38,7 @@ export interface WatchedTask {
 
 export interface TaskWatcher {
   watch(task: WatchedTask, attempt$: Observable<never>): Observable<never>;
+  close(): void;
 }
 
 /** With the full time for each, a burst of looping tasks would block the node for many minutes. */
@@ -60,23 +61,25 @@ export interface Runtime {
   /** Warns of a slow run, once a minute for each name. `name`: such as `command hold`. */
   readonly timed: (name: string, ms: number) => void;
   /** Each command gets its own transaction, so that a simulation sees the state after it. */
-  commitsEach?: boolean;
+  readonly commitsEach?: boolean | undefined;
 }
 
-interface StoreSettings {
+export interface RuntimeSettings extends Pick<Runtime, 'commitsEach'> {
   readonly maxStateBytes: number;
   readonly warn: (text: string) => void;
   readonly now: () => number;
   /** Default: work is never stopped. */
   readonly watchdog?: Watchdog;
+  /** Called if the app has tasks. */
+  readonly watchTasks?: () => TaskWatcher;
 }
 
 /** Throws a ConfigError. */
-export function runtimeOf(app: App, options: RuntimeOptions, settings: StoreSettings): Runtime {
+export function runtimeOf(app: App, options: RuntimeOptions, settings: RuntimeSettings): Runtime {
   if (typeof app?.procedures !== 'object') {
     throw new ConfigError('app', 'give what app({ … }) of defineApp returns');
   }
-  const { maxStateBytes, warn, now, watchdog = runToEnd } = settings;
+  const { maxStateBytes, warn, now, watchdog = runToEnd, commitsEach } = settings;
   const { onError = (error, source) => warn(`${source} has failed: ${describe(error)}`) } = options;
   const report: OnError = (error, source) => {
     try {
@@ -92,8 +95,11 @@ export function runtimeOf(app: App, options: RuntimeOptions, settings: StoreSett
     const advice = `split it, or compute in a worker thread. It fails after ${maxRunMs} ms`;
     warn(`${name} is slow, and has blocked its node for ${Math.round(ms)} ms: ${advice}`);
   };
-  const state = new AppState(app, maxStateBytes, warn, now);
-  return { app, state, limits: userLimitsOf(options.userLimits), report, warn, watchdog, timed };
+  const state = new AppState(app, maxStateBytes, now);
+  const limits = userLimitsOf(options.userLimits);
+  const hasTasks = Object.values(app.procedures).some(({ kind }) => kind === 'task');
+  const taskWatcher = hasTasks ? settings.watchTasks?.() : undefined;
+  return { app, state, limits, report, warn, watchdog, taskWatcher, timed, commitsEach };
 }
 
 function runToEnd(work: () => void): boolean {

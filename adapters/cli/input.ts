@@ -2,7 +2,7 @@
 import { open } from 'node:fs/promises';
 import type { Readable } from 'node:stream';
 import { errorMessage } from '../errors.js';
-import { maxValueBytes } from '../store/commands.js';
+import { maxValueBytes } from '../store/index.js';
 
 /** The command line is wrong: exit code 2. */
 export class UsageError extends Error {

@@ -1,10 +1,10 @@
 /** The commands `put`, `get` and `delete`. */
 import type { Command } from 'commander';
 import { InvalidArgumentError, Option } from 'commander';
-import type { Condition } from '../store/commands.js';
 import { secondsToMs } from '../key-value/input.js';
 import { changeRequest } from '../key-value/protocol.js';
-import { limits } from '../store/transactions/transaction.js';
+import type { Condition } from '../store/index.js';
+import { limits } from '../store/index.js';
 import { ask, keyCommand, report, requestWithFlags } from './client-commands.js';
 import { keyOf, UsageError, utf8Of, valueOf } from './input.js';
 import type { KeyFlags } from './store.js';

@@ -1,10 +1,11 @@
 /** The command `watch`: prints a line for each change. */
 import type { LogIndex } from '../../lib/position.js';
-import type { KeyChange, NamedAnswer, WatchRequest } from '../key-value/protocol.js';
+import type { NamedAnswer, WatchRequest } from '../key-value/protocol.js';
 import { nodeDialer, nodeTimeouts } from '../rpc/node-connection.js';
 import type { Lost } from '../key-value/watch-client.js';
 import { watchThroughReconnects } from '../key-value/watch-client.js';
 import { watchRequest } from '../key-value/watch-request.js';
+import type { KeyChange } from '../store/index.js';
 import type { ClientFlags } from './client-commands.js';
 import { client, tlsOf } from './client-commands.js';
 import { InputError, UsageError, keyOf } from './input.js';

@@ -1,33 +1,30 @@
 /** Turns the scheduler that a user gives to an entry point into the schedulers of its parts. */
-import type { OperatorFunction, SchedulerLike } from 'rxjs';
+import type { SchedulerLike } from 'rxjs';
 import { asyncScheduler, pipe } from 'rxjs';
-import type { ClockAction } from '../../lib/action.js';
-import type { ClockInput } from '../../lib/input.js';
+import type { Adapters } from '../../lib/loop.js';
 import { clock } from './clock.js';
 import { inBackground, stopAfterDiagram } from './diagram-end.js';
 import { currentScheduler } from './turn-scheduler.js';
 
 export interface NodeTime {
-  readonly clock: OperatorFunction<ClockAction, ClockInput>;
+  readonly scheduler: SchedulerLike;
   /** For the timers that go on as long as the node runs: checks, retries, pings. */
   readonly upkeep: SchedulerLike;
 }
 
-interface TimeOptions {
-  readonly scheduler?: SchedulerLike | null | undefined;
-  readonly clock?: NodeTime['clock'] | undefined;
-  readonly timeoutMs?: number | undefined;
+/** Null stands for `asyncScheduler`. */
+export function nodeTime(given: SchedulerLike | null = currentScheduler()): NodeTime {
+  const scheduler = given ?? asyncScheduler;
+  return { scheduler, upkeep: inBackground(scheduler) };
 }
 
-/** The time of a node on any scheduler. Virtual time ends, and then calls `halt`. */
-export function nodeTime(options: TimeOptions, halt: () => void): NodeTime {
-  const { scheduler: turns = currentScheduler(), timeoutMs = 5000 } = options;
-  const scheduler = turns ?? asyncScheduler;
-  const elections = options.clock ?? clock({ scheduler });
-  return {
-    clock: pipe(elections, stopAfterDiagram(scheduler, halt, timeoutMs)),
-    upkeep: inBackground(scheduler),
-  };
+/** The clock adapter of a node. Virtual time ends after the last timeout, and calls `halt`. */
+export function nodeClock(
+  { scheduler, timeoutMs }: { readonly scheduler: SchedulerLike; readonly timeoutMs: number },
+  halt: () => void,
+  given: Adapters['clock'] = clock({ scheduler }),
+): Adapters['clock'] {
+  return pipe(given, stopAfterDiagram(scheduler, halt, timeoutMs));
 }
 
 /**

@@ -1,8 +1,10 @@
 /** `rxraft/adapters/bare-replica` of the first release. */
 import { ConfigError } from '../../lib/config.js';
 import type { NodeId } from '../../lib/position.js';
-import * as current from '../reducer/custom-replica.js';
+import type * as current from '../reducer/custom-replica.js';
+import { startCustomReplica } from '../reducer/start-custom.js';
 import { firstCodecs } from './first-codecs.js';
+import { FirstMachine } from './first-machine.js';
 import { firstReplica, type Replica, replicaNames } from './first-replica.js';
 import {
   currentConnection,
@@ -12,7 +14,7 @@ import {
 } from './first-requests.js';
 import { type Codecs, currentLimits, type Limits, renamed, withOldNames } from './options.js';
 
-export * from '../reducer/custom-replica.js';
+export * from './custom-replica.js';
 export {
   /** @deprecated Use `RequestError`. */
   RequestError as MachineError,
@@ -47,14 +49,17 @@ export function bareReplica<State, Command, Result>(
   if (store === undefined) throw new ConfigError('store', 'it is missing');
   const codecs = firstCodecs(options.codecs);
   const node = withOldNames(replicaNames, () =>
-    current.customReplica<State, Command, Result>({
-      ...renamed(options, { patienceMs: 'timeoutMs' }),
-      limits: currentLimits(options.limits),
-      codecs,
-      // The program can subscribe before the node starts.
-      store: Promise.resolve(store),
-      connect: connect && (async (id) => currentConnection(await connect(id), codecs.results)),
-    }),
+    startCustomReplica<State, Command, Result>(
+      {
+        ...renamed(options, { patienceMs: 'timeoutMs' }),
+        limits: currentLimits(options.limits),
+        codecs,
+        // The program can subscribe before the node starts.
+        store: Promise.resolve(store),
+        connect: connect && (async (id) => currentConnection(await connect(id), codecs.results)),
+      },
+      FirstMachine,
+    ),
   );
   const requests = firstRequests(node.requests, codecs);
   return Object.assign(firstReplica(node, options.initialState), { requests });

@@ -1,7 +1,7 @@
 /** What `replica` and `bareReplica` of the first release share. */
 import { BehaviorSubject, filter, type Observable, tap } from 'rxjs';
 import * as errors from '../errors.js';
-import type * as current from '../replica/options.js';
+import type * as current from '../reducer/options.js';
 import { selectFrom } from '../reducer/select.js';
 import type { ReplicaStatus as CurrentStatus } from '../replica/status.js';
 import { limitNames } from './options.js';

@@ -1,9 +1,8 @@
 /** `rxraft/adapters/observe` of the first release. */
 import * as current from '../reducer/observe.js';
-import { firstCodecs } from './first-codecs.js';
 import { type Codecs, type Reconnecting, renamed } from './options.js';
 
-export * from '../reducer/observe.js';
+export type { Observed, ObserverStatus } from '../reducer/observe.js';
 
 export interface ObserveOptions<State, Command, Result>
   extends current.ObserveOptions<State, Command, Result>, Reconnecting {
@@ -23,5 +22,5 @@ export function observe<State, Command, Result>(
   urls: readonly string[],
   options: ObserveOptions<State, Command, Result>,
 ): current.Observed<State> {
-  return current.observe(urls, { ...renamed(options, names), codecs: firstCodecs(options.codecs) });
+  return current.followState(urls, renamed(options, names), false);
 }

@@ -1,7 +1,7 @@
 /** Translates options of the first release. */
 import { ConfigError } from '../../lib/config.js';
 import type { Codec } from '../codec/values.js';
-import type { ReplicaCodecs } from '../reducer/machine.js';
+import type { ReplicaCodecs } from '../reducer/codecs.js';
 import type { RpcClientOptions } from '../rpc/client.js';
 import type { StateMachineLimits } from '../state-machine/options.js';
 

@@ -1,9 +1,12 @@
 /** `rxraft/adapters/replica` of the first release. */
-import * as current from '../reducer/replica.js';
+import type { RequestListener } from 'node:http';
+import type * as current from '../reducer/replica.js';
 import type { NetworkEvent } from '../network/network.js';
-import { type OnRequest, soleHandlers } from '../server/http.js';
+import { hostReplica } from '../reducer/host.js';
+import { continueIfAsked, type OnRequest } from '../server/http.js';
 import { hostOptionsOf } from '../server/program-options.js';
 import { firstCodecs } from './first-codecs.js';
+import { FirstMachine } from './first-machine.js';
 import { firstReplica, replicaNames } from './first-replica.js';
 import { type Codecs, currentLimits, type Limits, renamed, withOldNames } from './options.js';
 
@@ -37,24 +40,27 @@ export function replica<State, Command, Result>(
   const { onNetworkEvent, onWarning = (text) => console.warn(`rxraft: ${text}`) } = options;
   const { onEvent } = hostOptionsOf(options, onWarning);
   const node = withOldNames(replicaNames, () =>
-    current.replica<State, Command, Result>({
-      ...renamed(options, { patienceMs: 'timeoutMs' }),
-      limits: currentLimits(options.limits),
-      codecs: firstCodecs(options.codecs),
-      ...(options.onRequest && !options.certs && { onRequest: sole(options.onRequest) }),
-      onEvent: (event) => {
-        if (event.type === 'network') onNetworkEvent?.(event.event);
-        onEvent(event);
+    hostReplica<State, Command, Result>(
+      {
+        ...renamed(options, { patienceMs: 'timeoutMs' }),
+        limits: currentLimits(options.limits),
+        codecs: firstCodecs(options.codecs),
+        onEvent: (event) => {
+          if (event.type === 'network') onNetworkEvent?.(event.event);
+          onEvent(event);
+        },
       },
-    }),
+      FirstMachine,
+      options.onRequest && options.certs === undefined ? sole(options.onRequest) : undefined,
+    ),
   );
   return firstReplica(node, options.initialState);
 }
 
 /** The program gets all paths, hosts and origins, also `/status` and `/health`. */
-function sole(listener: OnRequest): OnRequest {
-  const handler: OnRequest = (request, response) =>
-    void Reflect.apply(listener, undefined, [request, response]);
-  soleHandlers.add(handler);
-  return handler;
+function sole(listener: OnRequest): RequestListener {
+  return (request, response) => {
+    continueIfAsked(request, response);
+    Reflect.apply(listener, undefined, [request, response]);
+  };
 }

@@ -1,15 +1,18 @@
 /** Recognizes the data of an app. A plain store would let any write bypass its schemas. */
 import { DecodeError } from '../codec/values.js';
 import { ReducerVersionError } from '../errors.js';
-import type { Pieces } from '../reducer/machine.js';
+import type { Pieces } from '../replica/machine.js';
 import { headOf } from '../replica/state/snapshot-head.js';
-import type { Command } from '../store/commands.js';
-import { numberBytes, readNumber, toKey } from '../store/keys.js';
-import { valueOf } from '../store/record.js';
-import { readPiece } from '../store/engine/snapshot-pieces.js';
-import { Store } from '../store/engine/keyspace.js';
-import { decodeTransaction, isTransaction } from '../store/transactions/encoding.js';
-import type { Transaction } from '../store/transactions/transaction.js';
+import type { Command, Records, Transaction } from '../store/index.js';
+import {
+  decodeTransaction,
+  isTransaction,
+  numberBytes,
+  readNumber,
+  Store,
+  toKey,
+  valueOf,
+} from '../store/index.js';
 
 /** Each transaction of an app sets it to a random number and a counter. */
 const chainKey = '$chain';
@@ -32,7 +35,7 @@ export function isWriteOfApp(write: Command | Transaction): boolean {
   );
 }
 
-export function isStoreOfApp({ keys }: Store): boolean {
+export function areKeysOfApp(keys: Records): boolean {
   const record = keys.get(chainKey);
   return record !== null && isLink(valueOf(record));
 }
@@ -49,17 +52,23 @@ export function isCommandOfApp(bytes: Uint8Array): boolean {
 /** For a snapshot of any program. */
 export async function isSnapshotOfApp(pieces: Pieces): Promise<boolean> {
   const store = new Store();
-  let place: number | undefined;
   try {
-    for await (const piece of pieces) {
-      place = place === undefined ? -headOf(piece).sessionPieces : place + 1;
-      if (place > 0) readPiece(store, piece);
-      if (place === searchedPieces) break;
-    }
+    (await store.restore(firstPieces(pieces)))();
+    return areKeysOfApp(store.keys);
   } catch (error) {
-    if (!(error instanceof DecodeError)) throw error;
+    if (error instanceof DecodeError) return false;
+    throw error;
   }
-  return isStoreOfApp(store);
+}
+
+/** Those of the machine, which follow the head and the sessions. */
+async function* firstPieces(pieces: Pieces): AsyncGenerator<Uint8Array> {
+  let place: number | undefined;
+  for await (const piece of pieces) {
+    place = place === undefined ? -headOf(piece).sessionPieces : place + 1;
+    if (place > 0) yield piece;
+    if (place === searchedPieces) return;
+  }
 }
 
 /** Ends the node before it changes anything. */

@@ -4,8 +4,8 @@ import { currentScheduler } from '../clock/turn-scheduler.js';
 import type { Receiver } from '../clock/virtual-time.js';
 import { errorMessage } from '../errors.js';
 import type { AskOptions } from '../replica/cluster-client.js';
+import { abilities, logFormats } from '../replica/formats.js';
 import type { NodeAnswer, NodeRequest } from '../replica/protocol.js';
-import { upgradeVersion } from '../replica/requests/command-log.js';
 import type { Purpose } from '../replica/requests/purpose.js';
 import type { Failure } from '../rpc/protocol.js';
 import { failureError, isFailure } from '../rpc/protocol.js';
@@ -15,7 +15,7 @@ import { toNodeRequest, toStoreAnswer, validateRequest } from './protocol.js';
 export interface NodeClient {
   ask(request: NodeRequest, options?: AskOptions): Promise<NodeAnswer | Failure>;
   /** True: the store is known to be upgraded. Default: its status says so. */
-  readonly isUpgraded?: boolean;
+  readonly hasTransactions?: boolean;
 }
 
 /** A new cluster is upgraded right after its first election. */
@@ -66,7 +66,7 @@ export function upgradeCheck(
 ): Promise<Failure | null> | null {
   if (type !== 'transaction' && type !== 'command') return null;
   const check =
-    type === 'transaction' && !client.isUpgraded ? checkOnce(client) : checks.get(client);
+    type === 'transaction' && !client.hasTransactions ? checkOnce(client) : checks.get(client);
   return check?.then((failure) => (type === 'transaction' ? failure : null)) ?? null;
 }
 
@@ -88,9 +88,9 @@ async function checkUpgrade(client: NodeClient): Promise<Failure | null> {
   for (let round = 0; ; round += 1) {
     const answer = await client.ask({ type: 'status' });
     if (answer.type !== 'status') return isFailure(answer) ? answer : null;
-    const { id, logFormat = 0, upgradeAwaits, keys, applied } = answer.status;
+    const { id, upgradeAwaits, keys, applied } = answer.status;
     if (keys === undefined) return refusal(`${id} is a replica(), and has no keys`);
-    if (logFormat < upgradeVersion) return notUpgraded([id]);
+    if (!abilities.logFormat(logFormats.transactions)(answer.status)) return notUpgraded([id]);
     if (upgradeAwaits === undefined) return null;
     if (round === 0) {
       const read = await client.ask({ type: 'readIndex' });

@@ -3,10 +3,9 @@ import { isUtf8 } from 'node:buffer';
 import type { Identity } from '../rpc/identity.js';
 import type { DataTable } from '../server/dashboard/protocol.js';
 import type { PageAnswer } from '../server/dashboard/requests.js';
-import type { Range } from '../store/keys.js';
-import { intersect, toKey, withPrefix } from '../store/keys.js';
+import type { Operation, Range, StoredEntry } from '../store/index.js';
+import { intersect, toKey, withPrefix } from '../store/index.js';
 import type { Answer, Request } from './protocol.js';
-import type { Operation, StoredEntry } from '../store/transactions/transaction.js';
 
 export const maxRows = 50;
 const maxCellBytes = 200;

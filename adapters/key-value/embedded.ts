@@ -1,10 +1,11 @@
 /** A node of the key-value store in your own process. */
 import { handleOf } from '../replica/handle.js';
 import { hostOptionsOf } from '../server/program-options.js';
-import { KeyValueApplication } from '../store/store.js';
+import { Store } from '../store/index.js';
 import { hostStore, storeSettingsOf } from './host.js';
 import type { KeyValueNode } from './local.js';
 import { localTransport } from './local.js';
+import { keyValueMachine } from './machine.js';
 import { storeMethods } from './methods.js';
 import type { StoreNodeOptions } from './options.js';
 import { refuseForeignOptions } from './options.js';
@@ -28,11 +29,9 @@ export function keyValueNode<Key = string, Value = string>(
 ): KeyValueNode<Key, Value> {
   refuseForeignOptions(options);
   const { maxStateBytes, warn } = storeSettingsOf(options);
-  const application = new KeyValueApplication(maxStateBytes, warn);
+  const store = new Store({ maxStateBytes });
   const { cluster = 'rxraft' } = options;
-  const host = hostStore({ ...options, ...hostOptionsOf(options, warn), cluster }, application);
-  return {
-    ...storeMethods(localTransport(host.node, application), options),
-    ...handleOf(host.node, host.end()),
-  };
+  const hostOptions = { ...options, ...hostOptionsOf(options, warn), cluster };
+  const host = hostStore(hostOptions, store, keyValueMachine(store, warn));
+  return { ...storeMethods(localTransport(host.node, store), options), ...handleOf(host) };
 }

@@ -1,16 +1,14 @@
 /** The store on a node with a disk and a port. */
 import { getHeapStatistics } from 'node:v8';
 import { ConfigError } from '../../lib/config.js';
-import type { Duty } from '../replica/duties/duty.js';
+import type { Machine } from '../replica/machine.js';
 import type { Identity } from '../rpc/identity.js';
 import { HostedNode } from '../server/host.js';
-import type { HostOptions, RequestHandler } from '../server/options.js';
-import { watchAs } from '../server/port.js';
-import type { SnapshotFile } from '../storage/disk/disk-store.js';
-import type { KeyValueApplication } from '../store/store.js';
+import type { Route } from '../server/http.js';
+import type { HostOptions, RequestHandler, RouteHost } from '../server/options.js';
+import type { Store } from '../store/index.js';
 import { askStore } from './ask.js';
 import { answerPage } from './dashboard.js';
-import { expireKeys } from '../store/expiry/deadlines.js';
 import { markSupport } from './http/event-id.js';
 import { storeRoutes } from './http/routes.js';
 import type { Answer, Request } from './protocol.js';
@@ -44,50 +42,55 @@ export function storeSettingsOf(options: {
 }
 
 /**
- * Starts the node. `routes` add to those of the store; `duties`, `onPageRequest` and
- * `authorize` replace its own. Throws a ConfigError.
+ * Starts a node whose machine holds this store. `onPageRequest` and `authorize` replace those of
+ * the store. Throws a ConfigError.
  */
-export function hostStore(
-  options: HostOptions,
-  application: KeyValueApplication,
-  duties: readonly Duty<SnapshotFile>[] = [expireKeys(application)],
-): HostedNode {
-  const { upgrade } = application;
-  const askAs =
-    (who: Identity, node: RequestHandler) =>
-    (request: Request): Promise<Answer> =>
-      askStore({ ask: (asked) => node.answer(asked, who), isUpgraded: upgrade.isDone }, request);
-  const limited: RequestHandler = {
-    answer: (request, who) => {
-      const text = 'command' in request ? host.node.admission.validate(request.command) : null;
-      if (text === null) return host.answer(request, who);
-      return Promise.resolve({ type: 'refused', reason: 'tooLarge', text });
-    },
-  };
-  const readsMarks = markSupport(() => {
-    const others = Object.entries(host.node.status().members).filter(([id]) => id !== options.id);
-    return Promise.all(others.map(([, address]) => host.others.statusAt(address)));
-  });
-  const routes = storeRoutes((who) => ({
-    history: () => host.node.history$.value,
-    readsMarks,
-    isUpgraded: upgrade.isDone,
-    ask: askAs(who, limited),
-    watch: (request, signal) => watchAs(who, host, toNodeRequest(request), signal),
-  }));
-  const host: HostedNode = new HostedNode(
+export function hostStore(options: HostOptions, store: Store, machine: Machine): HostedNode {
+  return new HostedNode(
     {
       ...options,
       snapshotEvery: { ...snapshotAfter, ...options.snapshotEvery },
       authorize: options.authorize ?? refuseKeys,
       describe: auditLabels,
-      routes: [...routes, ...(options.routes ?? [])],
+      routes: (host) => routesOf(host, store),
       onPageRequest:
         options.onPageRequest ??
-        ((request, node, who) => answerPage(request, askAs(who, node), who)),
+        ((request, node, who) => answerPage(request, askAs(who, node, store), who)),
     },
-    application,
-    duties,
+    machine,
   );
-  return host;
+}
+
+function askAs(
+  who: Identity,
+  node: RequestHandler,
+  store: Store,
+): (request: Request) => Promise<Answer> {
+  return (request) =>
+    askStore(
+      { ask: (asked) => node.answer(asked, who), hasTransactions: store.hasTransactions },
+      request,
+    );
+}
+
+function routesOf(host: RouteHost, store: Store): readonly Route[] {
+  const { node } = host;
+  const limited: RequestHandler = {
+    answer: (request, who) => {
+      const text = 'command' in request ? node.admission.validate(request.command) : null;
+      if (text === null) return host.answer(request, who);
+      return Promise.resolve({ type: 'refused', reason: 'tooLarge', text });
+    },
+  };
+  const readsMarks = markSupport(() => {
+    const others = Object.entries(node.status().members).filter(([id]) => id !== node.options.id);
+    return Promise.all(others.map(([, address]) => host.others.statusAt(address)));
+  });
+  return storeRoutes((who) => ({
+    history: () => node.tracker.history$.value,
+    readsMarks,
+    hasTransactions: store.hasTransactions,
+    ask: askAs(who, limited, store),
+    watch: (request, signal) => host.watch(toNodeRequest(request), who, signal),
+  }));
 }

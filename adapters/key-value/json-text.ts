@@ -1,7 +1,7 @@
 /** Reads JSON as editors and shells save it, for HTTP and the command line. */
 import { isUtf8 } from 'node:buffer';
+import { limits } from '../store/index.js';
 import { TooLarge } from './input.js';
-import { limits } from '../store/transactions/transaction.js';
 
 /** Has room for the largest transaction, even if JSON escapes each byte. */
 export const maxJsonBytes = 16 << 20;

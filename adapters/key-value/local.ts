@@ -25,10 +25,9 @@ import type { NodeHandle } from '../replica/handle.js';
 import type { NodeAnswer, NodeRequest } from '../replica/protocol.js';
 import type { ReplicaNode } from '../replica/replica-node.js';
 import { failureError } from '../rpc/protocol.js';
-import type { KeyValueApplication } from '../store/store.js';
+import type { Records, Store } from '../store/index.js';
 import { purposeOf, upgradeCheck } from './ask.js';
 import type { KeyValueStore } from './client-types.js';
-import type { OrderedMap } from '../store/engine/ordered-map.js';
 import type { Transport } from './methods.js';
 import type { NamedAnswer, WatchAnswer, WatchRequest } from './protocol.js';
 import { toNodeRequest, toStoreAnswer, validateRequest } from './protocol.js';
@@ -41,19 +40,16 @@ export interface KeyValueNode<Key, Value> extends KeyValueStore<Key, Value>, Nod
 
 const retryMs = 100;
 
-export function localTransport<S>(
-  node: ReplicaNode<S>,
-  application: KeyValueApplication,
-): Transport {
+export function localTransport(node: ReplicaNode, store: Store): Transport {
   const beforeUpgrade = {
     ask: (request: NodeRequest) => node.answer(request, false),
-    get isUpgraded(): boolean {
-      return application.upgrade.isDone;
+    get hasTransactions(): boolean {
+      return store.hasTransactions;
     },
   };
   return {
     scheduler: node.scheduler,
-    history: () => node.history$.value,
+    history: () => node.tracker.history$.value,
     ask: (request, receiver) => {
       const asked = toNodeRequest(request);
       const bytes =
@@ -69,29 +65,29 @@ export function localTransport<S>(
         (error: unknown) => receiver.reject(error),
       );
     },
-    watch$: (request) => watchLocally(request, node, application),
+    watch$: (request) => watchLocally(request, node, store),
     closed$: merge(node.client.closing$, node.stop$),
-    close: () => void node.stop().catch(() => undefined),
+    close: () => node.stop(),
   };
 }
 
 /** Reports `lost` while the node has no leader, and errors with the node. */
-function watchLocally<S>(
+function watchLocally(
   request: WatchRequest,
-  node: ReplicaNode<S>,
-  application: KeyValueApplication,
+  node: ReplicaNode,
+  store: Store,
 ): Observable<NamedAnswer | Lost> {
   const { tracker, recent } = node;
   const scheduler = node.upkeep;
   let after: LogIndex = (request.from ?? 0) - 1;
   if (request.from === null) tracker.loaded$.subscribe(() => (after = node.appliedIndex));
-  function* current(keys: OrderedMap): Generator<WatchAnswer> {
+  function* current(keys: Records): Generator<WatchAnswer> {
     after = yield* currentValues(keys, node, request);
   }
   function* answers(): Generator<WatchAnswer> {
-    while (after < node.appliedIndex && application.loaded !== null) {
+    while (after < node.appliedIndex && store.loaded !== null) {
       if (after < recent.startIndex) {
-        for (const answer of current(application.loaded.keys)) {
+        for (const answer of current(store.loaded)) {
           if (answer.type !== 'current' || answer.isLast) after = answer.index;
           yield answer;
         }
@@ -106,7 +102,10 @@ function watchLocally<S>(
   /** Drops a position of another history, once. */
   const position = (): LogIndex => {
     const { history } = request;
-    if (isAhead(request, node.appliedIndex) || (history && history !== node.history$.value)) {
+    if (
+      isAhead(request, node.appliedIndex) ||
+      (history && history !== node.tracker.history$.value)
+    ) {
       request = { ...request, from: 0, offset: 0, history: history && '' };
       after = -1;
     }
@@ -121,7 +120,7 @@ function watchLocally<S>(
   );
   const changes$ = tracker.applied$.pipe(
     startWith(0),
-    filter(() => node.appliedIndex > after && application.loaded !== null),
+    filter(() => node.appliedIndex > after && store.loaded !== null),
     take(1),
     switchMap(() => scheduled(answers(), scheduler)),
     repeat(),
@@ -133,7 +132,7 @@ function watchLocally<S>(
     switchMap((hasLeader, count) => {
       if (hasLeader)
         return concat(watching$, changes$).pipe(
-          map((answer) => named(answer, request, node.history$.value)),
+          map((answer) => named(answer, request, node.tracker.history$.value)),
         );
       return count === 0 ? EMPTY : lost$;
     }),

@@ -6,17 +6,18 @@ import type { Receiver } from '../clock/virtual-time.js';
 import { converting, observablePromise, promiseOf } from '../clock/virtual-time.js';
 import { textCodec } from '../codec/values.js';
 import { errorMessage, LeaseEnded, NotApplied, OutcomeUnknown } from '../errors.js';
-import type { GetOptions, KeyValueStore, Pair, WatchEvent } from './client-types.js';
-import type { Condition } from '../store/commands.js';
-import { bytesOf, isStale, optionsOf, refuse, ttlOf } from './input.js';
-import { holdLease } from './lease.js';
-import type { KeyChange, NamedAnswer, Request, StoreAnswer, WatchRequest } from './protocol.js';
-import { changeRequest } from './protocol.js';
 import type {
+  Condition,
+  KeyChange,
   Operation,
   OperationResult,
   TransactionAnswer,
-} from '../store/transactions/transaction.js';
+} from '../store/index.js';
+import type { GetOptions, KeyValueStore, Pair, WatchEvent } from './client-types.js';
+import { bytesOf, isStale, optionsOf, refuse, ttlOf } from './input.js';
+import { holdLease } from './lease.js';
+import type { NamedAnswer, Request, StoreAnswer, WatchRequest } from './protocol.js';
+import { changeRequest } from './protocol.js';
 import type { KeyValueCodecs, PutOptions } from './typed-transactions.js';
 import { expiryIn, TypedTransactions } from './typed-transactions.js';
 import type { Lost } from './watch-client.js';

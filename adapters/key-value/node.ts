@@ -1,14 +1,15 @@
-/** One node of the key-value store: the store's application on a node with a disk and a port. */
+/** One node of the key-value store: its machine on a node with a disk and a port. */
 import type { Observable } from 'rxjs';
 import { debounceTime, distinctUntilChanged, filter, map, take, tap } from 'rxjs';
 import type { NodeId } from '../../lib/position.js';
 import type { HostEvent } from '../server/events.js';
 import type { HostOptions } from '../server/options.js';
 import type { SecurityOptions } from '../server/security/security.js';
+import { Store } from '../store/index.js';
 import type { TraceFile, TraceFileOptions } from '../trace/file.js';
 import { traceFile } from '../trace/file.js';
-import { KeyValueApplication } from '../store/store.js';
 import { hostStore, storeSettingsOf } from './host.js';
+import { keyValueMachine } from './machine.js';
 
 export interface KeyValueNodeOptions
   extends
@@ -66,31 +67,33 @@ export async function runNode(
   onEvent: (event: KeyValueEvent) => void,
 ): Promise<void> {
   const { contacts = [], nodes, snapshotEvery: entries = 10_000 } = options;
+  let traceWarning: string | undefined;
   const onEnded = (path: string, cause: string): void => {
-    host.traceWarning = `stopped a trace or recording: can't write ${path} (${cause})`;
+    traceWarning = `stopped a trace or recording: can't write ${path} (${cause})`;
     onEvent({ type: 'traceEnded', path, cause });
   };
   const [trace, record] = [options.trace, options.record].map(
     (file) => file && new LazyTraceFile(file, onEnded),
   );
+  const store = new Store(storeSettingsOf(options));
   const host = hostStore(
     {
       ...options,
       initialVoters: contacts.length > 0 ? [] : Object.keys(nodes),
       snapshotEvery: { entries, ms: options.snapshotIntervalMs ?? Infinity },
       ...{ trace: trace?.write, record: record?.write },
+      traceWarning: () => traceWarning,
       onEvent: (event) => {
         // A file that can't be written must be noticed before the node says that it listens.
         if (event.type === 'listening') for (const file of [trace, record]) file?.open();
         onEvent(event);
       },
     },
-    new KeyValueApplication(storeSettingsOf(options).maxStateBytes, (text) =>
-      onEvent({ type: 'warning', text }),
-    ),
+    store,
+    keyValueMachine(store, (text) => onEvent({ type: 'warning', text })),
   );
   const { node } = host;
-  const stop = (): void => void node.stop().catch(() => undefined);
+  const stop = (): void => node.stop();
   const watch = stop$.subscribe(stop);
   watch.add(
     node.tracker.status$
@@ -105,7 +108,7 @@ export async function runNode(
       .subscribe({ next: stop, error: () => undefined }),
   );
   try {
-    await host.end();
+    await host.ended;
   } finally {
     watch.unsubscribe();
     for (const file of [trace, record]) file?.close();

@@ -2,19 +2,20 @@
 import { ConfigError } from '../../lib/config.js';
 import type { NodeOptions } from '../replica/options.js';
 import type { HostOptions } from '../server/options.js';
-import type { ReplicaOptions } from '../reducer/replica.js';
+import type { ProgramOptions } from '../server/program-options.js';
 
 type OfReducer =
   | ('reducer' | 'initialState' | 'version' | 'previous' | 'migrate' | 'allowReplayDifferences')
   | ('codecs' | 'authorize' | 'auditName' | 'shrinksState');
 
 /** Those of `replica()` for nodes and certificates. The default `cluster` is `rxraft`. */
-export interface StoreNodeOptions extends Omit<ReplicaOptions<never, never, never>, OfReducer> {
+export interface StoreNodeOptions extends ProgramOptions {
   /** The limit of all keys and values. Default: half of the limit of the heap. */
   readonly maxStateBytes?: number;
 }
 
-type Foreign = Exclude<OfReducer | keyof HostOptions | keyof NodeOptions, keyof StoreNodeOptions>;
+type Inner = keyof HostOptions | keyof NodeOptions | 'store' | 'network';
+type Foreign = Exclude<OfReducer | Inner, keyof StoreNodeOptions>;
 
 const ofReducer = 'only replica() has this option: remove it';
 const internal = 'there is no such option: remove it';
@@ -26,7 +27,7 @@ const refusals: Record<Foreign, string> = {
   ...{ migrate: ofReducer, allowReplayDifferences: ofReducer, codecs: ofReducer },
   ...{ auditName: ofReducer, shrinksState: ofReducer },
   ...{ contacts: internal, describe: internal, routes: internal, onPageRequest: internal },
-  ...{ application: internal, store: internal, network: internal, clock: internal },
+  ...{ machine: internal, store: internal, network: internal, clock: internal },
   ...{
     scheduler: internal,
     connect: internal,
@@ -34,7 +35,8 @@ const refusals: Record<Foreign, string> = {
     isDown: internal,
     addresses: internal,
   },
-  upkeep: internal,
+  httpListener: internal,
+  traceWarning: internal,
   followAfterHandOverMs: internal,
 };
 

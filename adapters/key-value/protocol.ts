@@ -9,17 +9,22 @@ import type { RequestId } from '../replica/requests/command-log.js';
 import type { NodeAnswer, NodeRequest, NodeStatus } from '../replica/protocol.js';
 import type { Failure } from '../rpc/protocol.js';
 import { isFailure } from '../rpc/protocol.js';
-import type { Command } from '../store/commands.js';
-import { decodeCommand, encodeCommand, validateCommand, validateKey } from '../store/commands.js';
-import { toKey } from '../store/keys.js';
+import type { Command, KeyChange, Transaction, TransactionAnswer } from '../store/index.js';
 import {
   answerOf,
+  changesOf,
+  decodeCommand,
   decodeTransaction,
+  encodeCommand,
   encodeTransaction,
+  isReadOnly,
   isTransaction,
-} from '../store/transactions/encoding.js';
-import type { Transaction, TransactionAnswer } from '../store/transactions/transaction.js';
-import { isReadOnly, validateTransaction } from '../store/transactions/transaction.js';
+  results,
+  toKey,
+  validateCommand,
+  validateKey,
+  validateTransaction,
+} from '../store/index.js';
 
 export type { NodeStatus } from '../replica/protocol.js';
 
@@ -45,12 +50,6 @@ export type Request =
   | { readonly type: 'transaction'; readonly transaction: Transaction; readonly stale?: boolean }
   | WatchRequest
   | Extract<NodeRequest, { readonly type: 'status' | 'add' | 'remove' | 'snapshot' | 'transfer' }>;
-
-/** A put, or a delete if the value is null. The bytes must not be changed. */
-export interface KeyChange {
-  readonly key: Uint8Array;
-  readonly value: Uint8Array | null;
-}
 
 /** After a lost connection a client continues after the last index that it received. */
 export type WatchAnswer =
@@ -92,14 +91,6 @@ export type StoreAnswer =
 
 export type Answer = StoreAnswer | Failure;
 
-/**
- * `done`: the store has changed. `missing`: nothing to delete. `conflict`: the condition failed.
- */
-export type Result = 'done' | 'missing' | 'conflict';
-
-/** A result is one byte: its place in this list. */
-export const results = ['done', 'missing', 'conflict'] as const satisfies readonly Result[];
-
 /** The first byte of a reply about one key. The other replies are MessagePack lists, from 0x90. */
 const missingKey = 0;
 const presentKey = 1;
@@ -111,7 +102,7 @@ export function validateRequest(request: Request): string | null {
   return 'key' in request ? validateKey(request.key) : null;
 }
 
-/** Only a put that expires needs a transaction, which nodes of release 0.2 lack. */
+/** Only a put that expires needs a transaction, which a store lacks until its upgrade. */
 export function changeRequest(command: Command, { ttlMs = 0, lease = 0 } = {}): Request {
   if (command.type === 'delete' || ttlMs + lease === 0) return { type: 'command', command };
   const { condition, value } = command;
@@ -256,17 +247,6 @@ export function decodeWatchAnswer(reply: Uint8Array): WatchAnswer {
     }
   }
   throw new DecodeError('the reply has an unknown kind or invalid fields');
-}
-
-export function changesOf(fields: readonly unknown[]): KeyChange[] {
-  const changes: KeyChange[] = [];
-  for (let at = 0; at < fields.length; at += 2) {
-    const [key, value] = [fields[at], fields[at + 1]];
-    const isValid = key instanceof Uint8Array && (value === null || value instanceof Uint8Array);
-    if (!isValid) throw new DecodeError('a change has an invalid key or value');
-    changes.push({ key, value });
-  }
-  return changes;
 }
 
 function isIndex(value: unknown): value is LogIndex {

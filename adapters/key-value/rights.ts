@@ -4,12 +4,18 @@ import type { NodeRequest } from '../replica/protocol.js';
 import type { Identity } from '../rpc/identity.js';
 import type { AuditLabels } from '../server/security/audit.js';
 import { printable, printableWord } from '../server/text.js';
-import type { Range } from '../store/keys.js';
-import { allKeys, onlyKey, toBytes, toKey, withPrefix } from '../store/keys.js';
+import type { Check, Operation, Range } from '../store/index.js';
+import {
+  allKeys,
+  onlyKey,
+  rangesOf,
+  stepName,
+  toBytes,
+  toKey,
+  withPrefix,
+} from '../store/index.js';
 import type { Request } from './protocol.js';
 import { toStoreAnswer, toStoreRequest } from './protocol.js';
-import type { Check, Operation } from '../store/transactions/transaction.js';
-import { rangesOf, stepName } from '../store/transactions/transaction.js';
 import { watchedRange } from './watch.js';
 
 /**

@@ -1,17 +1,25 @@
 /** Transactions as users write them, with their own types of keys and values. */
 import type { Codec } from '../codec/values.js';
 import { NotApplied } from '../errors.js';
-import type { Key as StoredKey, Range } from '../store/keys.js';
-import { allKeys, intersect, keyAfter, toKey, withPrefix } from '../store/keys.js';
-import { bytesOf, isStale, positive, refuse, requireFields, TooLarge, ttlOf } from './input.js';
 import type {
   Check,
+  Key as StoredKey,
   Operation,
   OperationResult,
+  Range,
   StoredEntry,
   Transaction,
-} from '../store/transactions/transaction.js';
-import { stepName, validateLength } from '../store/transactions/transaction.js';
+} from '../store/index.js';
+import {
+  allKeys,
+  intersect,
+  keyAfter,
+  stepName,
+  toKey,
+  validateLength,
+  withPrefix,
+} from '../store/index.js';
+import { bytesOf, isStale, positive, refuse, requireFields, TooLarge, ttlOf } from './input.js';
 
 /** Convert keys and values to bytes, and back. */
 export interface KeyValueCodecs<Key, Value> {

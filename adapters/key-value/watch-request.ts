@@ -1,11 +1,11 @@
 /** What a user asks to watch, and which parts of the answers belong to it. */
 import { isCount } from '../replica/requests/command-log.js';
+import type { KeyChange } from '../store/index.js';
+import { allKeys, contains, positionAfter, toKey } from '../store/index.js';
 import type { Watched, WatchOptions } from './client-types.js';
-import { allKeys, contains, toKey } from '../store/keys.js';
 import { optionsOf, refuse } from './input.js';
-import type { KeyChange, NamedAnswer, WatchAnswer, WatchRequest } from './protocol.js';
+import type { NamedAnswer, WatchAnswer, WatchRequest } from './protocol.js';
 import { validateRequest } from './protocol.js';
-import { positionAfter } from '../store/transactions/transaction.js';
 
 /** Throws a NotApplied. */
 export function watchRequest<Key>(

@@ -2,19 +2,20 @@
 import { firstValueFrom, timer } from 'rxjs';
 import type { LogIndex } from '../../lib/position.js';
 import { currentScheduler } from '../clock/turn-scheduler.js';
-import { packTemporary, unpackList } from '../codec/message-pack.js';
 import type { ChangeEncoding, ChangeSource } from '../replica/requests/changes.js';
 import { streamChanges } from '../replica/requests/changes.js';
 import type { CommandBatch, RecentCommands } from '../replica/recent-commands.js';
-import { decodeCommand } from '../store/commands.js';
-import { FrozenRange } from '../store/frozen-range.js';
-import type { Key, Range } from '../store/keys.js';
-import { onlyKey, toBytes, toKey, withPrefix } from '../store/keys.js';
-import type { OrderedMap } from '../store/engine/ordered-map.js';
-import { keyBytesOf, valueOf } from '../store/record.js';
-import type { KeyChange, WatchAnswer, WatchRequest } from './protocol.js';
-import { changesOf } from './protocol.js';
-import { decodeTransaction, isTransaction } from '../store/transactions/encoding.js';
+import type { KeyChange, Range, Records } from '../store/index.js';
+import {
+  decodeCommit,
+  FrozenRange,
+  keyBytesOf,
+  onlyKey,
+  toKey,
+  valueOf,
+  withPrefix,
+} from '../store/index.js';
+import type { WatchAnswer, WatchRequest } from './protocol.js';
 
 /** The limit of a `Backlog`. It is low, because each client has its own. */
 const maxBacklogBytes = 256 << 10;
@@ -38,7 +39,7 @@ const maxKeptBytes = 128 << 20;
  */
 export function watchKeys(
   request: WatchRequest,
-  store: () => OrderedMap | null,
+  store: () => Records | null,
   node: ChangeSource,
   signal: AbortSignal,
   idleMs?: number,
@@ -80,29 +81,10 @@ export function isAhead({ from, offset }: WatchRequest, appliedIndex: LogIndex):
   return from !== null && (offset ? from : from - 1) > appliedIndex;
 }
 
-/** What `recent` keeps of a transaction. Valid until the next `pack`. */
-export function encodeEffect(changes: readonly (readonly [Key, Uint8Array | null])[]): Uint8Array {
-  const fields: unknown[] = [];
-  for (const [key, value] of changes) fields.push(toBytes(key), value);
-  return packTemporary(fields);
-}
-
-/** An effect is a MessagePack list, or a command that shows all its changes. */
-function decodeEffect(bytes: Uint8Array): KeyChange[] {
-  if ((bytes[0] ?? 0) >= 0x90) return changesOf(unpackList(bytes));
-  if (isTransaction(bytes)) {
-    return decodeTransaction(bytes).operations.flatMap((step) =>
-      step.type === 'put' ? { key: toBytes(step.key), value: step.value } : [],
-    );
-  }
-  const command = decodeCommand(bytes);
-  return [{ key: command.key, value: command.type === 'put' ? command.value : null }];
-}
-
 export function changesIn({ index, commands }: CommandBatch, request: WatchRequest): KeyChange[] {
   const changes: KeyChange[] = [];
   for (const bytes of index === request.from ? commands.slice(request.offset) : commands) {
-    for (const change of bytes === null ? [] : decodeEffect(bytes)) {
+    for (const change of bytes === null ? [] : decodeCommit(bytes)) {
       if (isWatched(change.key, request)) changes.push(change);
     }
   }
@@ -157,7 +139,7 @@ class Backlog {
 
 /** Yields the current values, then the changes meanwhile. Returns the index to continue after. */
 export function* currentValues(
-  map: OrderedMap,
+  map: Records,
   { recent, appliedIndex: index }: ChangeSource,
   request: WatchRequest,
 ): Generator<WatchAnswer, LogIndex> {

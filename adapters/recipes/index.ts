@@ -1,7 +1,8 @@
 /** Locks, jobs, effects, settings and rate limits: reducers and operators on a replica. */
 export { ConfigError } from '../../lib/config.js';
 export type { Role } from '../../lib/action.js';
-export type { DispatchOptions, ReadOptions } from '../replica/options.js';
+export type { DispatchOptions } from '../reducer/options.js';
+export type { ReadOptions } from '../replica/options.js';
 export type { Select } from '../reducer/select.js';
 export type { ReplicaStatus } from '../replica/status.js';
 export type { CommandPosition, Reducer } from '../state-machine/options.js';

@@ -17,9 +17,16 @@ import {
   timer,
 } from 'rxjs';
 import { CommandFailed } from '../errors.js';
-import { fieldsOf, oldFormats } from '../reducer/state/misread.js';
-import { claimUpgrade } from '../reducer/state/active-format.js';
-import { afterUpgrade, entryOf, removedName, requireRoom, without } from './removal.js';
+import { declareMisreads } from '../reducer/state/misread.js';
+import { firstFormats } from './first-formats.js';
+import {
+  afterUpgrade,
+  claimUpgrade,
+  entryOf,
+  removedName,
+  requireRoom,
+  without,
+} from './removal.js';
 import { requireNumbers, requireStorableName } from './slices.js';
 import type { ReplicaPart, Slice } from './slices.js';
 import { cancellable, whileLeader } from './while-leader.js';
@@ -68,10 +75,7 @@ export const jobs: Slice<Jobs, JobClaim, boolean> = {
   },
 };
 
-oldFormats.set(jobs.reducer, {
-  state: (state) => Object.values(fieldsOf(state)).some((known) => typeof known === 'number'),
-  command: () => false,
-});
+declareMisreads(jobs.reducer, firstFormats.jobs);
 
 const firingsOf = (state: Jobs, job: string): readonly number[] => entryOf(state, job) ?? [];
 

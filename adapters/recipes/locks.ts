@@ -11,8 +11,9 @@ import { upkeepOf } from '../clock/node-time.js';
 import { maxDelayMs } from '../clock/turn-scheduler.js';
 import { withPurpose } from '../replica/requests/purpose.js';
 import { commandsPerEntry } from '../state-machine/options.js';
-import { fieldsOf, oldFormats } from '../reducer/state/misread.js';
+import { declareMisreads } from '../reducer/state/misread.js';
 import { views, viewWithout } from '../reducer/state/views.js';
+import { firstFormats } from './first-formats.js';
 import { lockHolders } from './lock-holders.js';
 import type { LockRequest } from './lock-nesting.js';
 import { holdWithin, workWithin } from './lock-nesting.js';
@@ -95,10 +96,7 @@ export const locks: Slice<Locks, LockCommand, LockResult> = {
   },
 };
 
-oldFormats.set(locks.reducer, {
-  state: (state) => Object.values(fieldsOf(state)).some((held) => 'until' in fieldsOf(held)),
-  command: (command) => 'now' in fieldsOf(command),
-});
+declareMisreads(locks.reducer, firstFormats.locks);
 
 const onlyHeld = viewWithout((name, { owner }) => isTicket(name) || owner === sweepOwner);
 views.set(locks.reducer, onlyHeld).set(locks.initialState, onlyHeld);

@@ -1,7 +1,7 @@
 /** The reducer of rate limits. */
-import { fieldsOf, oldFormats } from '../reducer/state/misread.js';
-import { claimUpgrade } from '../reducer/state/active-format.js';
-import { entryOf, removedName, requireRoom } from './removal.js';
+import { declareMisreads } from '../reducer/state/misread.js';
+import { firstFormats } from './first-formats.js';
+import { claimUpgrade, entryOf, removedName, requireRoom } from './removal.js';
 import { requireNumbers, requireStorableName } from './slices.js';
 import type { Slice } from './slices.js';
 
@@ -161,7 +161,4 @@ function withClock(
   return { ...known, began: [...others, own].slice(-maxClocks) };
 }
 
-oldFormats.set(rates.reducer, {
-  state: (state) => Object.values(fieldsOf(state)).some((known) => Array.isArray(known)),
-  command: (command) => 'window' in fieldsOf(command) && !('windowMs' in fieldsOf(command)),
-});
+declareMisreads(rates.reducer, firstFormats.rates);

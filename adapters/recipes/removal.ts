@@ -1,14 +1,15 @@
 /**
  * Limits and removes the names in the state of a recipe.
  *
- * Commands that release 0.2 can't apply have a name for which its reducers throw. Ours throw
- * the same until the log is upgraded. An observer of that release then reloads the state.
+ * Commands that need the upgrade of the log have a name for which older reducers throw. Ours throw
+ * the same until then. An older observer reloads the state at such a command.
  */
 import type { SchedulerLike } from 'rxjs';
 import { defer, retry, switchMap, timer } from 'rxjs';
 import { observablePromise } from '../clock/virtual-time.js';
 import { CommandFailed, NotApplied } from '../errors.js';
-import { claimUpgrade } from '../reducer/state/active-format.js';
+import { claimFormat } from '../reducer/state/active-format.js';
+import { logFormats } from '../replica/formats.js';
 
 /** The entry that protects against late commands for removed names. */
 export const removedName = 'rxraft:removed';
@@ -17,6 +18,11 @@ export const removedName = 'rxraft:removed';
 const maxNames = 100_000;
 
 const upgradeWait = { attempts: 8, delayMs: 250 };
+
+/** Whether removals and batches may be applied: see `claimFormat`. */
+export function claimUpgrade(): boolean {
+  return claimFormat(logFormats.transactions);
+}
 
 /** Throws a RangeError if there is no room for one more name. */
 export function requireRoom(names: readonly string[], remedy: string): void {

@@ -9,8 +9,7 @@ import {
   startWith,
   takeUntil,
 } from 'rxjs';
-import { claimUpgrade } from '../reducer/state/active-format.js';
-import { afterUpgrade, removedName, requireRoom, without } from './removal.js';
+import { afterUpgrade, claimUpgrade, removedName, requireRoom, without } from './removal.js';
 import { requireStorableName } from './slices.js';
 import type { ReplicaPart, Slice } from './slices.js';
 import { caughtUp, endOf } from './while-leader.js';

@@ -1,9 +1,9 @@
 /** Several reducers in one replica, each with its own part of the state. */
-import type { Replica } from '../replica/options.js';
+import type { Replica } from '../reducer/options.js';
 import { selectFrom } from '../reducer/select.js';
 import type { CommandPosition, Reducer } from '../state-machine/options.js';
 import { requireOutcome } from '../state-machine/options.js';
-import { fieldsOf, hasOldFormat, oldFormats } from '../reducer/state/misread.js';
+import { declareMisreads, fieldsOf, misreadBy } from '../reducer/state/misread.js';
 import { noteInnerReducers } from '../reducer/checks/purity.js';
 import { viewOf, viewOfFields, views } from '../reducer/state/views.js';
 
@@ -80,15 +80,14 @@ export function slices<S extends Slices>(
     Object.values(parts).map(({ reducer }) => reducer),
   );
   const reducers = new Map(Object.entries(parts).map(([name, { reducer }]) => [name, reducer]));
-  oldFormats.set(combined.reducer, {
+  declareMisreads(combined.reducer, {
     state: (state) =>
-      [...reducers].some(([name, reducer]) =>
-        hasOldFormat(reducer, 'state', fieldsOf(state)[name]),
-      ),
+      names
+        .map((name) => misreadBy(reducers.get(name), 'state', fieldsOf(state)[name]))
+        .find(Boolean) ?? null,
     command: (whole) => {
       const { slice: name, command } = fieldsOf(whole);
-      const reducer = reducers.get(name as string);
-      return reducer !== undefined && hasOldFormat(reducer, 'command', command);
+      return misreadBy(reducers.get(name as string), 'command', command);
     },
   });
   views.set(combined.reducer, viewOfFields(parts, viewOf));

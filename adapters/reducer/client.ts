@@ -7,9 +7,9 @@ import { webDialer } from '../rpc/connection.js';
 import { failureError, isFailure } from '../rpc/protocol.js';
 import { ClusterClient, encoded } from '../replica/cluster-client.js';
 import { validateRequestId } from '../replica/requests/command-log.js';
-import type { ReplicaCodecs } from './machine.js';
-import { codecsOf } from './machine.js';
-import type { DispatchOptions } from '../replica/options.js';
+import type { ReplicaCodecs } from './codecs.js';
+import { codecsOf } from './codecs.js';
+import type { DispatchOptions } from './options.js';
 
 export {
   CommandFailed,

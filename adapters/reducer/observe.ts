@@ -26,12 +26,11 @@ import { FollowedHistory } from '../rpc/followed-history.js';
 import { backoffMs } from '../network/network.js';
 import type { EntriesUpdate, NodeAnswer, NodeRequest, ReplicaUpdate } from '../replica/protocol.js';
 import { nodeProtocol } from '../replica/protocol.js';
+import type { ReplicaCodecs } from './codecs.js';
+import { codecsOf } from './codecs.js';
 import type { Select } from './select.js';
 import { selectFrom } from './select.js';
-import type { ReplicaCodecs } from './machine.js';
-import { codecsOf } from './machine.js';
 import { type StateDecoder, stateDecoder } from './state/decode-state.js';
-import { firstRulesOf } from '../replica/state/first-rules.js';
 import type { Returning } from '../state-machine/options.js';
 import type { VersionedReducer } from './state/versions.js';
 import { VersionedState } from './state/versions.js';
@@ -116,6 +115,15 @@ export function observe<
   options: ObserveOptions<State, Command, Result | Returned['result']> &
     Returning<State, Command, Returned>,
 ): Observed<State> {
+  return followState<State, Command, Result | Returned['result']>(urls, options, true);
+}
+
+/** `freezes`: whether states are frozen. */
+export function followState<State, Command, Result>(
+  urls: readonly string[],
+  options: ObserveOptions<State, Command, Result>,
+  freezes: boolean,
+): Observed<State> {
   const { reconnectDelayMs = { minimum: 100, maximum: 5000 }, random = Math.random } = options;
   const following: FollowOptions = {
     ...{ ...options, urls, dialer: webDialer(urls, options) },
@@ -124,7 +132,6 @@ export function observe<
   const status$ = new BehaviorSubject<ObserverStatus>({
     ...{ phase: 'idle', url: null, index: null, error: null },
   });
-  const freezes = !firstRulesOf(options.codecs);
   const versions = new VersionedState({ initialState: undefined as State, ...options }, freezes);
   const { initialState } = options;
   let newest = initialState as State;
@@ -175,7 +182,7 @@ class Follower<State, Command, Result> implements Reader<NodeRequest, NodeAnswer
 
   private newDecoder(): StateDecoder {
     const options = { immutable: findImmutable(this.versions.initialStates) };
-    return stateDecoder(options, this.codecs.states, !firstRulesOf(this.codecs));
+    return stateDecoder(options, this.codecs.states, this.versions.freezes);
   }
 
   position(): LogIndex | null {

@@ -1,4 +1,4 @@
-/** What a `customReplica` adds to the network of the user. */
+/** What a node adds to the network of the user. */
 import type { MonoTypeOperatorFunction, SchedulerLike } from 'rxjs';
 import { defer, filter, NEVER, Subscription } from 'rxjs';
 import { positionedEntries } from '../../lib/entries.js';
@@ -7,7 +7,7 @@ import { hasInputShape } from '../../lib/shapes.js';
 import type { ChannelNetwork } from '../network/channel/channel-network.js';
 import type { OnAnswer } from '../rpc/forwarding.js';
 import { connectToPeer, servePeer } from '../rpc/peer-connection.js';
-import type { NodeOptions } from './options.js';
+import type { Devices, NodeOptions } from './options.js';
 import type { NodeAnswer, NodeRequest } from './protocol.js';
 import { nodeProtocol } from './protocol.js';
 
@@ -18,7 +18,7 @@ interface CustomNetworkOptions extends Pick<NodeOptions, 'id' | 'connect' | 'tim
   readonly startRules?: unknown;
 }
 
-export interface CustomNetwork extends Pick<NodeOptions, 'network' | 'connect'> {
+export interface CustomNetwork extends Pick<Devices, 'network'>, Pick<NodeOptions, 'connect'> {
   /** Answers the requests that other nodes forward, until it is unsubscribed. */
   serve(answer: (request: NodeRequest, onAnswer: OnAnswer<NodeAnswer>) => void): Subscription;
 }

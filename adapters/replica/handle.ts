@@ -1,24 +1,61 @@
 /** What a program can do with its node, whatever that replicates. */
-import type { Observable } from 'rxjs';
+import type { Observable, SchedulerLike } from 'rxjs';
 import { distinctUntilChanged, map } from 'rxjs';
+import type { Role } from '../../lib/action.js';
+import type { NodeId } from '../../lib/position.js';
 import { keepContext } from '../clock/async-context.js';
 import { promiseOf } from '../clock/virtual-time.js';
 import { errorMessage, NotApplied } from '../errors.js';
-import type { Replica } from './options.js';
 import { validateVoters } from './protocol.js';
-import type { ReplicaNode } from './replica-node.js';
+import type { StartedNode } from './replica-node.js';
+import type { ReplicaStatus } from './status.js';
 
-export type NodeHandle = Omit<
-  Replica<unknown, never, unknown>,
-  'state' | 'state$' | 'select' | 'dispatch' | 'dispatch$' | 'read'
->;
+export interface NodeHandle {
+  readonly id: NodeId;
+  /**
+   * The time of this node, for timers: that of the event loop, or virtual in tests. `now()` is
+   * monotonic.
+   */
+  readonly scheduler: SchedulerLike;
+  /**
+   * Resolves when the node has its port and its store, and `state` has the stored data. With an
+   * empty store it does not wait for other nodes. Rejects with the error that prevented the start.
+   */
+  readonly started: Promise<void>;
+  readonly role$: Observable<Role>;
+  /** The leader, as this node knows it. */
+  readonly leader$: Observable<NodeId | null>;
+  /**
+   * Whether this node leads. For a few heartbeats, two nodes can lead. The older one can't commit,
+   * but its effects outside of the log need the term as a fencing token. The state of a new leader
+   * can still lack commands: `whileLeader` of `rxraft/recipes` waits for them. Always false with
+   * `priority: 0`.
+   */
+  readonly isLeader$: Observable<boolean>;
+  readonly status$: Observable<ReplicaStatus>;
+  /**
+   * Makes these nodes the voters, from any node, and removes all others (§6). A new node first
+   * receives the log, and votes when it has caught up; until then the cluster decides as before.
+   * Resolves when the change is complete, also when it was made before. Rejects with a
+   * ChangeRefused that says why, or with a RequestError; a retry is always safe.
+   *
+   * A new node must run, with `initialVoters: []` on an empty store, and the others must be able to
+   * reach it. A removed node sees `isRemoved` in `status$`, and may be stopped. A `customReplica`
+   * whose log is lost needs a new id or `startRules`: otherwise it could vote twice in a term.
+   */
+  readonly changeVoters: (voters: readonly NodeId[]) => Promise<void>;
+  /**
+   * Ends the node when its writes are finished; pending requests reject. Resolves when nothing of
+   * it is left. Rejects with the error that ended the node before, if one did.
+   */
+  readonly stop: () => Promise<void>;
+}
 
-/** `ended`: settles when the node and all around it have ended. */
-export function handleOf<S>(node: ReplicaNode<S>, ended: Promise<void> = node.ended): NodeHandle {
+export function handleOf({ node, ended }: StartedNode): NodeHandle {
   const { status$, loaded$ } = node.tracker;
-  const { id, application } = node.options;
+  const { id, machine } = node.options;
   // The program may neither await `started` nor subscribe to a stream.
-  ended.catch((error: unknown) => application.warn?.(`${id} has ended: ${errorMessage(error)}`));
+  ended.catch((error: unknown) => machine.warn(`${id} has ended: ${errorMessage(error)}`));
   const started = promiseOf<undefined>(
     (receiver) =>
       loaded$.subscribe((isLoaded) => {
@@ -43,7 +80,7 @@ export function handleOf<S>(node: ReplicaNode<S>, ended: Promise<void> = node.en
       await node.client.change({ type: 'changeVoters', voters });
     },
     stop: () => {
-      void node.stop();
+      node.stop();
       return ended;
     },
   };

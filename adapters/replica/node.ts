@@ -1,67 +1,152 @@
 /** A node: the consensus core in a loop with four adapters, and its duties alongside. */
-import { delayWhen, mergeWith, pipe, takeUntil, tap } from 'rxjs';
+import type { Observable } from 'rxjs';
+import { delayWhen, identity, mergeWith, pipe, Subject, takeUntil, tap } from 'rxjs';
+import type { Action } from '../../lib/action.js';
+import type { Priority } from '../../lib/config.js';
+import type { Input } from '../../lib/input.js';
 import { loop } from '../../lib/loop.js';
-import { logAddresses, trackStatus } from './duties/bookkeeping.js';
-import type { Duty } from './duties/duty.js';
 import { alongside, onEach } from './duties/duty.js';
 import { nameHistory } from './duties/history-naming.js';
-import { awaitStoredState, lowerPriorityWhileLoading } from './duties/loading.js';
-import { checkMembership } from './duties/membership-check.js';
-import { promoteNonVoters } from './duties/rejoin.js';
-import { expireSessions } from './duties/session-expiry.js';
-import { compareStates } from './duties/state-checks.js';
-import { upgradeLog } from './duties/upgrade.js';
-import { switchVersions } from '../reducer/version-switch.js';
-import type { NodeParts } from './node-view.js';
-import { nodeView } from './node-view.js';
-import type { Consensus } from './operators/core.js';
+import { startPriority } from './duties/loading-priority.js';
+import { priorities } from './duties/loading.js';
+import { MembershipChanger } from './duties/membership.js';
+import { ownDuties } from './duties/own-duties.js';
+import type { OwnView } from './duties/own-view.js';
+import type { NodeParts } from './node-parts.js';
+import type { NodeView } from './node-view.js';
+import type { Consensus, Core } from './operators/core.js';
+import { coreOf } from './operators/core.js';
 import { afterHandOver } from './operators/hand-over.js';
 import { holdCommandsDuring } from './operators/holding.js';
+import { Patience } from './operators/patience.js';
+import type { Batch } from './operators/unloading.js';
 import { loadOutgoingEntries } from './operators/unloading.js';
-import { withStore } from './operators/with-store.js';
+import type { Devices } from './options.js';
+import { askMembers, noAnswer } from './peers.js';
+import { LeaderRequests } from './requests/leader-requests.js';
+import type { StoredIndexes } from './state/log-indexes.js';
+import { inheritedAfter, storedIndexes } from './state/log-indexes.js';
+import type { NodeState } from './state/node-state.js';
+import { nodeState } from './state/node-state.js';
 import { rescueState } from './state/rescue.js';
+import type { SavedState, Snapshots } from './state/snapshots.js';
 
-/** Each action reaches the duties in this order. */
-const ownDuties = [
-  nameHistory,
-  trackStatus,
-  awaitStoredState,
-  lowerPriorityWhileLoading,
-  logAddresses,
-  checkMembership,
-  promoteNonVoters,
-  switchVersions,
-  upgradeLog,
-  compareStates,
-  expireSessions,
-];
+export interface RunningNode {
+  /** Subscribing starts the node, once. Errors with what ends it. */
+  readonly run$: Observable<unknown>;
+  readonly leader: LeaderRequests;
+  readonly patience: Patience;
+  readonly core: Core<unknown>['node'];
+  readonly log: NodeView['log'];
+  readonly stored: StoredIndexes;
+  readonly saved: Pick<SavedState<unknown>, 'isLoading' | 'loaded'>;
+  readonly snapshots: Pick<Snapshots<unknown, unknown>, 'take'>;
+}
 
-/** Resolves when the node has stopped and its store is closed. Rejects with what ended it. */
-export function runNode<S>(parts: NodeParts<S>, duties: readonly Duty<S>[]): Promise<void> {
-  return withStore(parts, (store) => {
-    const node = nodeView(parts, store);
-    const { core, state, options, scheduler, patience } = node;
-    const consensus: Consensus<S> = pipe(
-      mergeWith(node.priority$),
-      takeUntil(afterHandOver(node)),
-      tap((input) => node.input$.next(input)),
-      core,
-    );
-    const action$ = loop(consensus, {
-      // A node that still loads its state must not lead: commands and reads would wait for it.
-      clock: pipe(
-        patience.around(node.clock),
-        delayWhen(() => state.saved.ready$),
-      ),
-      storage: holdCommandsDuring(state.storage, node),
-      network: pipe(
-        loadOutgoingEntries<S>(store.reader),
-        options.network,
-        rescueState(state.snapshots, state.saved, scheduler),
-      ),
-      stateMachine: state.adapter,
-    });
-    const endPatience: Duty<S> = ({ input$ }) => onEach(input$, (input) => patience.onInput(input));
-    return action$.pipe(alongside(node, [...ownDuties, endPatience, ...duties]));
+export function buildNode<S>(parts: NodeParts, devices: Devices<S>): RunningNode {
+  const { options, tracker, addresses, scheduler, upkeep, stop$ } = parts;
+  const { store, network, duties } = devices;
+  const { recovered, reader } = store;
+  const { log, saved, snapshots, storage, adapter, progress$ } = nodeState(parts, store);
+  const priority = reader ? startPriority(tracker.current.priority, recovered) : options.priority;
+  const core = coreOf(
+    { ...options, priority },
+    store,
+    () => log.appliedIndex,
+    parts.commitAwaited$,
+  );
+  const stored = storedIndexes(recovered);
+  addresses.readLog(recovered.entries);
+
+  const input$ = new Subject<Input<Batch, S>>();
+  const action$ = new Subject<Action<Batch, S>>();
+  const node: OwnView<S> = {
+    ...viewOf(parts, log, core.node),
+    stored,
+    input$: input$.asObservable(),
+    action$: action$.asObservable(),
+  };
+  const service = options.machine.start(node);
+  const patience = new Patience({ ...options, patienceMs: service.patienceMs }, tracker, scheduler);
+  const priority$ = new Subject<Input<Batch, S>>();
+  const setPriority = (next: Priority): void =>
+    priority$.next({ type: 'priorityChanged', priority: next });
+  const ranking$ = onEach(priorities(node, service.rank$, reader ? recovered : null), setPriority);
+
+  const consensus: Consensus<S> = pipe(
+    mergeWith(priority$),
+    takeUntil(afterHandOver({ ...parts, log, setPriority })),
+    tap((input) => {
+      tracker.onInput(input);
+      patience.onInput(input);
+      input$.next(input);
+    }),
+    core,
+  );
+  const run$ = loop(consensus, {
+    // A node that still loads its state must not lead: commands and reads would wait for it.
+    clock: pipe(
+      patience.around(parts.clock),
+      delayWhen(() => saved.ready$),
+    ),
+    storage: options.scheduler === null ? storage : holdCommandsDuring(storage, node),
+    network: pipe(loadOutgoingEntries<S>(reader), network, rescueState(snapshots, saved, upkeep)),
+    stateMachine: adapter,
+  }).pipe(
+    // The log of a node without a port has only what its program proposes.
+    options.identity === undefined ? identity : nameHistory(node, recovered),
+    tap((action) => {
+      tracker.onAction(action);
+      action$.next(action);
+    }),
+    alongside(node, [
+      () => progress$,
+      () => ranking$.pipe(takeUntil(stop$)),
+      ...ownDuties,
+      ...duties,
+      ...service.duties,
+    ]),
+  );
+  const leader = new LeaderRequests(node, service, log.transferLeadership);
+  return { run$, leader, patience, core: core.node, log, stored, saved, snapshots };
+}
+
+function viewOf<S>(
+  parts: NodeParts,
+  log: NodeState<S>['log'],
+  core: Core<S>['node'],
+): Omit<OwnView, 'stored' | 'input$' | 'action$'> {
+  const { options, tracker, addresses, replicated, connect, upkeep: scheduler } = parts;
+  const { id, machine, initialVoters } = options;
+  const { config$, leader$, sender$ } = tracker;
+  const membership = new MembershipChanger({
+    id,
+    config$,
+    leader$,
+    sender$,
+    stateMachine: log,
+    scheduler,
+    askStatus: options.addresses?.askStatus ?? noAnswer,
+    logFormat: () => machine.format.active,
+    addresses: () => replicated.addresses,
+    addressOf: (each) => addresses.addressOf(each),
   });
+  return {
+    id,
+    machine,
+    initialVoters,
+    scheduler,
+    tracker,
+    report: tracker,
+    log,
+    connect,
+    replicated,
+    addresses,
+    membership,
+    lastPosition: () => core.log.lastPosition,
+    inherited: () => inheritedAfter(log.appliedIndex, core),
+    isRepeated: ({ requestId }) =>
+      typeof requestId === 'string' && replicated.sessions.hasCustomId(requestId),
+    askMembers: () => askMembers(tracker.current, connect),
+  };
 }

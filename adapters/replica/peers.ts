@@ -1,11 +1,12 @@
 /** Asks other nodes, outside of the Raft protocol. */
 import { uniqueNodes } from '../../lib/cluster-config.js';
 import type { NodeId } from '../../lib/position.js';
-import type { NodeOptions } from './options.js';
-import type { NodeStatus } from './protocol.js';
-import type { StatusTracker } from './status.js';
+import type { Connection } from '../rpc/node-connection.js';
+import type { Members } from './formats.js';
+import type { NodeAnswer, NodeRequest, NodeStatus } from './protocol.js';
+import type { ReplicaStatus } from './status.js';
 
-export type Connect = NonNullable<NodeOptions['connect']>;
+export type Connect = (id: NodeId) => Promise<Connection<NodeRequest, NodeAnswer>>;
 
 /** Asks another node. Null: it does not answer. */
 export async function statusOf(id: NodeId, connect: Connect): Promise<NodeStatus | null> {
@@ -22,14 +23,13 @@ export async function statusOf(id: NodeId, connect: Connect): Promise<NodeStatus
   }
 }
 
-/** The status of each other member. */
-export function askMembers(node: {
-  readonly tracker: StatusTracker;
-  readonly connect: Connect;
-}): Promise<(NodeStatus | null)[]> {
-  const { id, config } = node.tracker.current;
+export async function askMembers(
+  { id, config }: ReplicaStatus,
+  connect: Connect,
+): Promise<Members> {
   const others = uniqueNodes(config).filter((each) => each !== id);
-  return Promise.all(others.map((each) => statusOf(each, node.connect)));
+  const statuses = await Promise.all(others.map((each) => statusOf(each, connect)));
+  return new Map(others.map((each, at) => [each, statuses[at] ?? null]));
 }
 
 export function noAnswer(): Promise<null> {

@@ -36,7 +36,7 @@ export type NodeRequest =
   | ({ readonly type: 'dispatch' } & LoggedCommand)
   /** The index that a state must have reached to be linearizable now. */
   | { readonly type: 'readIndex' }
-  /** A question to the application. `stale`: the asked node answers, without the leader. */
+  /** A question to the machine. `stale`: the asked node answers, without the leader. */
   | {
       readonly type: 'query';
       readonly query: Uint8Array;
@@ -44,7 +44,7 @@ export type NodeRequest =
       /** Only for nodes with an upgraded log. Default false. */
       readonly isStructured?: true;
     }
-  /** A question to the application that has many answers, until the connection is closed. */
+  /** A question to the machine that has many answers, until the connection is closed. */
   | { readonly type: 'subscribe'; readonly query: Uint8Array }
   /** The commands after an index, or the state first. Answered by updates without end. */
   | { readonly type: 'watch'; readonly after: LogIndex | null }
@@ -55,7 +55,7 @@ export type NodeRequest =
   | { readonly type: 'backup' }
   /** This voter is to lead; null: any other one (thesis §3.10). */
   | { readonly type: 'transfer'; readonly to: NodeId | null }
-  /** Another node starts, and has not taken part yet: see `server/start/rules.ts`. */
+  /** Another node starts, and has not taken part yet: see `start/rules.ts`. */
   | ({ readonly type: 'start' } & NodeStart)
   /** For a node that has lost its disk: logs an entry now, and makes the node a non-voter. */
   | {
@@ -83,7 +83,7 @@ export interface NodeStart {
 export type NodeAnswer =
   /** The result of a command. */
   | { readonly type: 'result'; readonly result: Uint8Array }
-  /** The application's answer to a query. */
+  /** The machine's answer to a query. */
   | { readonly type: 'reply'; readonly reply: Uint8Array }
   | { readonly type: 'readIndex'; readonly index: LogIndex }
   | { readonly type: 'status'; readonly status: NodeStatus }
@@ -136,6 +136,8 @@ export type ReplicaUpdate =
       readonly index: LogIndex;
       readonly batches: readonly CommandBatch[];
     };
+
+export type QueryRequest = Extract<NodeRequest, { type: 'query' }>;
 
 export type EntriesUpdate = Extract<ReplicaUpdate, { type: 'entries' }>;
 

@@ -1,38 +1,31 @@
-/** The handle of a node, for `replica`, `customReplica` and the key-value store. See `node.ts`. */
+/**
+ * The door of a node. Programs and clients use it from the first moment, while the start rules may
+ * take minutes to open the store. Their requests wait here, and `start` then builds the node once.
+ */
 import type { Observable, SchedulerLike } from 'rxjs';
-import {
-  asyncScheduler,
-  BehaviorSubject,
-  filter,
-  firstValueFrom,
-  fromEvent,
-  of,
-  ReplaySubject,
-  Subject,
-  switchMap,
-  takeUntil,
-} from 'rxjs';
+import { filter, firstValueFrom, fromEvent, ReplaySubject, switchMap, takeUntil } from 'rxjs';
 import { uniqueNodes, validateNodeId } from '../../lib/cluster-config.js';
 import { ConfigError, priorityOf } from '../../lib/config.js';
-import type { LogIndex } from '../../lib/position.js';
+import type { LogIndex, NodeId } from '../../lib/position.js';
+import { nodeClock, nodeTime } from '../clock/node-time.js';
 import { currentScheduler } from '../clock/turn-scheduler.js';
 import { promiseOf } from '../clock/virtual-time.js';
 import { maxDelayMs } from '../network/network.js';
 import type { Failure } from '../rpc/protocol.js';
 import { AddressBook } from './duties/address-book.js';
+import type { NodeParts, StopMode } from './node-parts.js';
+import type { RunningNode } from './node.js';
+import { withStore } from './operators/with-store.js';
 import { LocalClient } from './requests/local-client.js';
 import { NodeRequests } from './requests/node-requests.js';
 import { StatusTracker } from './status.js';
-import type { NodeOptions } from './options.js';
+import type { NodeOptions, OpenDevices } from './options.js';
 import type { NodeAnswer, NodeRequest, NodeStatus } from './protocol.js';
 import { RecentCommands } from './recent-commands.js';
 import { ReplicatedState } from './state/replicated-state.js';
 import { answersTo } from './watch.js';
 import { NotLeader } from '../errors.js';
-import type { Duty } from './duties/duty.js';
-import type { NodeParts, NodeView, StopMode } from './node-view.js';
-import { runNode } from './node.js';
-import { Patience } from './operators/patience.js';
+import { buildNode } from './node.js';
 import { noAnswer } from './peers.js';
 import { validateStateOptions } from './state/node-state.js';
 import type { StatusReport } from './status-report.js';
@@ -41,30 +34,32 @@ import { Admission } from '../rpc/admission.js';
 
 type Bytes = Uint8Array;
 
-export class ReplicaNode<S = Bytes> {
+export interface StartedNode {
+  readonly node: ReplicaNode;
+  /** Resolves when the node and all around it have stopped. Rejects with what ended them. */
+  readonly ended: Promise<void>;
+}
+
+export class ReplicaNode {
   readonly tracker: StatusTracker;
   readonly recent = new RecentCommands();
   readonly addresses: AddressBook;
   readonly scheduler: SchedulerLike;
+  /** See `NodeTime`. */
   readonly upkeep: SchedulerLike;
-  readonly patience: Patience;
+  readonly timeoutMs: number;
   readonly admission: Admission;
   readonly client: LocalClient;
-  readonly requests: NodeRequests<S>;
-  /** The identity of the history. Null until it is applied; then it never changes. */
-  readonly history$ = new BehaviorSubject<string | null>(null);
+  readonly requests: NodeRequests;
   /** Emits when the node is asked to stop. */
   readonly stop$ = new ReplaySubject<StopMode>(1);
-  /** Resolves when the node has stopped; rejects with the error that ended it. */
-  readonly ended: Promise<void>;
-  private readonly parts: NodeParts<S>;
+  private readonly parts: NodeParts;
+  /** Null until the store is open. */
+  private running: RunningNode | null = null;
 
-  /** Starts the node. Throws a ConfigError. */
-  constructor(
-    readonly options: NodeOptions<S>,
-    duties: readonly Duty<S>[] = [],
-  ) {
-    const { id, application, timeoutMs = 5000, priority = 1 } = options;
+  /** Throws a ConfigError. */
+  constructor(readonly options: NodeOptions) {
+    const { id, machine, timeoutMs = 5000, priority = 1 } = options;
     // Throws a ConfigError now, not when the core starts.
     priorityOf({ priority });
     const fault = validateNodeId(id);
@@ -74,12 +69,13 @@ export class ReplicaNode<S = Bytes> {
     }
     validateStateOptions(options);
     const { scheduler: turns = currentScheduler(), connect = noConnection } = options;
-    const scheduler = (this.scheduler = turns ?? asyncScheduler);
-    this.upkeep = options.upkeep ?? scheduler;
+    const { scheduler, upkeep } = nodeTime(turns);
+    this.scheduler = scheduler;
+    this.upkeep = upkeep;
+    this.timeoutMs = timeoutMs;
     const tracker = (this.tracker = new StatusTracker(id, priority));
-    const { recent, history$, stop$ } = this;
-    const check$ = new Subject<LogIndex>();
-    const replicated = new ReplicatedState(application, recent, (index) => check$.next(index));
+    const { recent, stop$ } = this;
+    const replicated = new ReplicatedState(machine, recent);
     const appliedIndex = (): LogIndex => this.appliedIndex;
     const { nodes = {}, contacts = [], askStatus = noAnswer } = options.addresses ?? {};
     const addresses = (this.addresses = new AddressBook({
@@ -87,28 +83,50 @@ export class ReplicaNode<S = Bytes> {
       cluster: () => options.identity?.().cluster ?? '',
       applied: () => replicated.addresses,
       ledMembers: () => (tracker.leader$.value === id ? uniqueNodes(tracker.current.config) : []),
-      logAddress: async (item) => this.view?.state.machine.dispatch(item),
+      logAddress: async (item) => this.running?.log.dispatch(item),
     }));
-    const requests = (this.requests = new NodeRequests<S>({
-      ...{ id, connect, timeoutMs, tracker, application, status: () => this.status() },
-      scheduler: this.upkeep,
+    const requests = (this.requests = new NodeRequests({
+      id,
+      connect,
+      timeoutMs,
+      tracker,
+      replicated,
+      scheduler: upkeep,
+      status: () => this.status(),
+      running: () => this.running,
     }));
-    this.patience = new Patience(options, tracker, scheduler);
     this.parts = {
-      ...{ scheduler, tracker, recent, replicated, addresses, connect, history$, check$, stop$ },
+      scheduler,
+      upkeep,
+      tracker,
+      recent,
+      replicated,
+      addresses,
+      connect,
+      stop$,
       options: { ...options, scheduler: turns },
-      patience: this.patience,
+      clock: nodeClock({ scheduler, timeoutMs }, () => stop$.next('halt'), options.clock),
       commitAwaited$: requests.commitAwaited$,
     };
     const admission = (this.admission = new Admission(options.limits));
     this.client = new LocalClient({ ...this.parts, admission, requests, timeoutMs, appliedIndex });
-    this.ended = runNode(this.parts, [requests.serve, ...duties]);
-    // `status$` has the error as well: `stop()` need not be called to learn of it.
-    this.ended.catch(() => undefined);
+  }
+
+  /** Resolves when the node has stopped and its store is closed. Rejects with what ended it. */
+  start<S>(open: OpenDevices<S>): Promise<void> {
+    return withStore(this.parts, open, (devices) => {
+      this.running = buildNode(this.parts, devices);
+      return this.running.run$;
+    });
+  }
+
+  /** The node had applied this index before it started. Infinity until the store is open. */
+  get replayedIndex(): LogIndex {
+    return this.running?.stored.commit ?? Infinity;
   }
 
   get appliedIndex(): LogIndex {
-    return this.view?.state.machine.appliedIndex ?? 0;
+    return this.running?.log.appliedIndex ?? 0;
   }
 
   /** The notes of the applied log. */
@@ -131,15 +149,15 @@ export class ReplicaNode<S = Bytes> {
     signal: AbortSignal,
     acceptsBacklog = false,
   ): AsyncIterable<NodeAnswer> | null {
-    const { application } = this.options;
+    const { machine } = this.options;
     const backup = (): Iterable<Bytes> => this.parts.replicated.snapshot();
-    const answers = answersTo(request, { node: this, application, backup, acceptsBacklog }, signal);
+    const answers = answersTo(request, { node: this, machine, backup, acceptsBacklog }, signal);
     // A backup waits for a read, which has a time limit and comes after the replay.
     if (answers === null || request.type === 'backup') return answers;
-    if (this.tracker.isLoaded && application.replay === undefined) return answers;
+    if (this.running !== null && this.tracker.isLoaded && !machine.replay.isPending) return answers;
     const shown$ = this.tracker.loaded$.pipe(
       filter(Boolean),
-      switchMap(() => application.replay?.passed$ ?? of(null)),
+      switchMap(() => machine.replay.passed$),
     );
     return after(shown$, answers, signal);
   }
@@ -150,38 +168,33 @@ export class ReplicaNode<S = Bytes> {
 
   /** The progress of loading a snapshot, from 0 to 1. Null if none is being loaded. */
   get loaded(): number | null {
-    return this.view?.state.saved.loaded ?? null;
+    return this.running?.saved.loaded ?? null;
   }
 
   /** Resolves when a majority has confirmed that this node leads. */
   confirm(): Promise<unknown> {
-    return this.view?.state.machine.read() ?? Promise.reject(new NotLeader(null));
+    return this.running?.log.read() ?? Promise.reject(new NotLeader(null));
   }
 
-  /** Says what is wrong with the command of a client, or null. */
-  validate(command: Bytes): string | null {
-    return this.options.application.validate?.(command) ?? null;
+  /** How much longer this node tolerates the silence of a peer, beyond its usual timeouts. */
+  patienceMs(peer: NodeId): number {
+    return this.running?.patience.remainingMs(peer) ?? 0;
   }
 
   /**
    * Ends the node after its writes. A leader first hands over to another voter, so that the others
-   * need no election. Rejects with the error that ended the node before, if one did.
+   * need no election.
    */
-  stop(): Promise<void> {
+  stop(): void {
     this.client.close(() => this.stop$.next('handOver'));
-    return this.ended;
   }
 
   status(): NodeStatus {
-    return nodeStatusOf(this.view ?? this.parts);
+    return nodeStatusOf(this.parts, this.running);
   }
 
   report(): StatusReport {
-    return reportOf(this.view ?? this.parts);
-  }
-
-  private get view(): NodeView<S> | undefined {
-    return this.requests.served?.node;
+    return reportOf(this.parts, this.running);
   }
 }
 

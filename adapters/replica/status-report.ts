@@ -1,11 +1,12 @@
 /** Projects the status of a node for other nodes, clients, the dashboard and the gauges. */
 import { uniqueNodes } from '../../lib/cluster-config.js';
 import type { Progress } from '../../lib/node.js';
+import { ownAbilities } from './formats.js';
 import type { LogTail } from './log-tail.js';
 import { tailOf } from './log-tail.js';
-import type { NodeParts, NodeView } from './node-view.js';
+import type { NodeParts } from './node-parts.js';
+import type { RunningNode } from './node.js';
 import type { NodeStatus } from './protocol.js';
-import { upgradeVersion } from './requests/command-log.js';
 import type { ReplicaStatus } from './status.js';
 
 /** The status, with the parts that the protocol does not carry. */
@@ -17,15 +18,17 @@ export interface StatusReport extends Pick<ReplicaStatus, 'config' | 'snapshotFa
   readonly peers: readonly Progress[];
 }
 
-export function reportOf<S>(node: NodeParts<S> | NodeView<S>): StatusReport {
+export function reportOf(node: NodeParts, running: RunningNode | null): StatusReport {
   const { config, snapshotFault } = node.tracker.current;
-  const core = 'core' in node ? node.core.node : null;
+  const core = running?.core ?? null;
   const peers = core?.role === 'leader' ? core.peers : [];
-  return { status: nodeStatusOf(node), config, snapshotFault, log: core && tailOf(core), peers };
+  const status = nodeStatusOf(node, running);
+  return { status, config, snapshotFault, log: core && tailOf(core), peers };
 }
 
-export function nodeStatusOf<S>(node: NodeParts<S> | NodeView<S>): NodeStatus {
-  const { addresses, options, tracker, history$ } = node;
+export function nodeStatusOf(node: NodeParts, running: RunningNode | null): NodeStatus {
+  const { addresses, options, tracker } = node;
+  const { history$ } = tracker;
   const own = options.identity?.() ?? { cluster: '', address: '', pid: 0 };
   const { id, role, term, leaderId: leader, config } = tracker.current;
   const { commitIndex: commit, appliedIndex: applied } = tracker.current;
@@ -36,19 +39,18 @@ export function nodeStatusOf<S>(node: NodeParts<S> | NodeView<S>): NodeStatus {
     const address = addresses.addressOf(each);
     if (address !== undefined) members.set(each, address);
   }
-  const { keys, bytes, versions, upgrade } = options.application;
+  const { keys, bytes, reducer, readsMarks } = options.machine.status();
+  const { active, wanted } = options.machine.format;
   return {
     ...{ ...own, id, address: members.get(id) ?? own.address, role, term, commit, applied },
     ...{ leader, ...(keys !== undefined && { keys }), ...(bytes !== undefined && { bytes }) },
-    health: tracker.health.report(!('state' in node) || node.state.saved.isLoading),
+    health: tracker.health.report(running?.saved.isLoading ?? true),
     ...{ voters, nonVoters: [...config.nonVoters], members: Object.fromEntries(members) },
-    ...(versions !== undefined && versions.newest > 1 && { reducer: versions.status }),
+    ...(reducer && { reducer }),
     ...(tracker.checksum !== null && { state: tracker.checksum }),
     ...(history$.value !== null && { history: history$.value }),
-    ...(upgrade?.isDone === false &&
-      upgrade.isWanted !== false && { upgradeAwaits: [...upgrade.awaited] }),
-    logFormat: upgradeVersion,
-    keepsNotes: true,
-    ...(keys !== undefined && { readsMarks: true }),
+    ...(active < wanted && { upgradeAwaits: [...tracker.upgradeAwaits] }),
+    ...ownAbilities,
+    ...(readsMarks && { readsMarks }),
   };
 }

@@ -58,6 +58,22 @@ export interface StateChecksum {
 /** Only an `open` node accepts requests of its program. */
 type Phase = 'open' | 'handedOver' | 'ended';
 
+/** Emits its value at once, and each later one. */
+type Current<T> = Observable<T> & { readonly value: T };
+
+/** The status for its readers: see `StatusTracker`. */
+export interface TrackedStatus extends Readonly<
+  Pick<StatusTracker, 'current' | 'phase' | 'whileLeader'>
+> {
+  readonly status$: Observable<ReplicaStatus>;
+  readonly leader$: Current<NodeId | null>;
+  readonly config$: Current<CurrentConfig>;
+  readonly applied$: Observable<LogIndex>;
+  readonly sender$: Observable<NodeId>;
+  readonly phase$: Observable<Phase>;
+  readonly isOutside$: Observable<boolean>;
+}
+
 export class StatusTracker {
   /** Shows a stopped node as a follower without a leader, and ends with the error of the node. */
   readonly status$: BehaviorSubject<ReplicaStatus>;
@@ -87,6 +103,10 @@ export class StatusTracker {
   readonly isOutside$ = new BehaviorSubject(false);
   /** Of the last state check. Null: it is not known yet, or there was none. */
   checksum: StateChecksum | null = null;
+  /** On a leader: the members that were too old for an upgrade, or silent, when it asked last. */
+  upgradeAwaits: readonly NodeId[] = [];
+  /** The identity of the history. Null until it is applied; then it never changes. */
+  readonly history$ = new BehaviorSubject<string | null>(null);
 
   constructor(
     private readonly id: NodeId,
@@ -150,6 +170,18 @@ export class StatusTracker {
     this.isLoaded = true;
     this.loaded$.next(true);
     this.loaded$.complete();
+  }
+
+  onOutside(isOutside: boolean): void {
+    if (isOutside !== this.isOutside$.value) this.isOutside$.next(isOutside);
+  }
+
+  onChecksum(checksum: StateChecksum | null): void {
+    this.checksum = checksum;
+  }
+
+  onUpgradeAwaits(members: readonly NodeId[]): void {
+    this.upgradeAwaits = members;
   }
 
   onInput(input: Input): void {

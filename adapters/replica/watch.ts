@@ -7,7 +7,7 @@ import type { LogIndex } from '../../lib/position.js';
 import { currentScheduler } from '../clock/turn-scheduler.js';
 import type { Receiver } from '../clock/virtual-time.js';
 import { promiseOf } from '../clock/virtual-time.js';
-import type { Application, NodeView } from '../reducer/machine.js';
+import type { Machine } from './machine.js';
 import type { LocalClient } from './requests/local-client.js';
 import type {
   EntriesUpdate,
@@ -31,10 +31,10 @@ export interface WatchSource extends ChangeSource {
 
 /** The node that answers. */
 interface Answering {
-  readonly node: NodeView & {
+  readonly node: Omit<ChangeSource, 'confirm'> & {
     readonly client: Pick<LocalClient, 'confirm'>;
   };
-  readonly application: Application;
+  readonly machine: Machine;
   /** The state with the request ids, in pieces. */
   readonly backup: () => Iterable<Uint8Array>;
   /** Whether the client accepts commands during a snapshot. */
@@ -44,7 +44,7 @@ interface Answering {
 /** The answers to a request that has many. Null for others. */
 export function answersTo(
   request: NodeRequest,
-  { node, application, backup, acceptsBacklog }: Answering,
+  { node, machine, backup, acceptsBacklog }: Answering,
   signal: AbortSignal,
 ): AsyncIterable<NodeAnswer> | null {
   if (request.type === 'backup') return backupOf(node, backup);
@@ -58,13 +58,13 @@ export function answersTo(
       return node.hasLeader;
     },
     confirm: () => readOn(node),
-    snapshot: () => application.snapshot(),
-    version: () => application.versions?.active ?? 1,
+    snapshot: () => machine.snapshot(false),
+    version: () => machine.format.version(),
     maxBacklogBytes: acceptsBacklog ? 128 << 20 : 0,
   };
   if (request.type === 'watch') return replicaUpdates(source, request.after, signal);
-  const replies = application.subscribe?.(request.query, source, signal);
-  return replies === undefined ? null : asAnswers(replies);
+  const { queries } = machine;
+  return 'refusal' in queries ? null : asAnswers(queries.subscribe(request.query, source, signal));
 }
 
 function readOn({ client }: Answering['node']): Promise<null> {

@@ -4,15 +4,16 @@
  */
 import type { IncomingMessage, Server } from 'node:http';
 import type { Observable } from 'rxjs';
-import { AsyncSubject, first, interval, merge, mergeMap, Subject, switchMap, take } from 'rxjs';
+import { first, interval, merge, mergeMap, Subject, switchMap, take } from 'rxjs';
 import { ConfigError } from '../../lib/config.js';
 import type { NodeId } from '../../lib/position.js';
 import type { Codec } from '../codec/values.js';
 import { initialVotersOf, maxNameLength } from '../network/network.js';
 import { acceptPeers, websocketNetwork } from '../network/websocket/websocket-network.js';
-import type { Application } from '../reducer/machine.js';
+import type { Machine } from '../replica/machine.js';
+import type { StartedNode } from '../replica/replica-node.js';
 import { mayHaveAddresses } from '../replica/requests/command-log.js';
-import type { NodeIdentity, ReplicaStore } from '../replica/options.js';
+import type { Devices, NodeIdentity } from '../replica/options.js';
 import { ReplicaNode } from '../replica/replica-node.js';
 import type { NodeAnswer, NodeRequest, NodeStatus } from '../replica/protocol.js';
 import { Guard } from '../replica/start/guard.js';
@@ -24,7 +25,6 @@ import type { Identity } from '../rpc/identity.js';
 import type { Failure } from '../rpc/protocol.js';
 import type { DiskStore, SnapshotFile } from '../storage/disk/disk-store.js';
 import { diskStore, StoreError } from '../storage/disk/disk-store.js';
-import type { SnapshotStore } from '../codec/snapshot-store.js';
 import { batchCodec } from './batch-codec.js';
 import { DashboardFeed } from './dashboard/feed.js';
 import { findCluster } from './join.js';
@@ -54,27 +54,18 @@ const followAfterHandOverMs = 150;
 
 const redialMs = 2000;
 
-/** What the network needs of the open port and store. */
-interface Opened {
-  readonly server: Server;
-  readonly snapshots: SnapshotStore<SnapshotFile>;
-  readonly initialVoters: readonly NodeId[] | undefined;
-}
-
-export class HostedNode {
-  readonly node: ReplicaNode<SnapshotFile>;
+export class HostedNode implements StartedNode {
+  readonly node: ReplicaNode;
   readonly security: Security;
   readonly metrics: NodeMetrics;
   readonly others: OtherNodes;
   /** The frames for the dashboard. They begin when the node takes part. */
   readonly frame$: Observable<string>;
-  /** Set by the owner of a trace or recording that has ended. */
-  traceWarning: string | undefined;
+  readonly ended: Promise<void>;
   private disk: DiskSpace | undefined;
   private readonly notices: Notices;
   private readonly slowReads: SlowReads;
   private readonly guard: Guard<SnapshotFile>;
-  private readonly opened$ = new AsyncSubject<Opened>();
   /** Run in this order when the node has ended. */
   private readonly cleanups: (() => Promise<void> | void)[] = [() => this.security.close()];
   private hasReportedListening = false;
@@ -82,8 +73,7 @@ export class HostedNode {
   /** Starts the node. Throws a ConfigError. */
   constructor(
     private readonly options: HostOptions,
-    private readonly application: Application,
-    moreDuties: readonly Duty<SnapshotFile>[] = [],
+    private readonly machine: Machine,
   ) {
     const { id, nodes, initialVoters, onEvent } = options;
     const address = nodes[id] ?? options.listen;
@@ -95,46 +85,35 @@ export class HostedNode {
       ...{ authorize: options.authorize, describe: options.describe },
       onEvent: (event) => onEvent?.(event),
     });
-    const others = (this.others = new OtherNodes(options, this.security.tls, this));
     const notices = (this.notices = new Notices((event) => onEvent?.(event)));
-    const report = (): StatusReport => this.node.report();
-    const feed = new DashboardFeed({ report, isApp: application.propose !== undefined });
+    const contacts = new Set(options.contacts);
+    const node = (this.node = new ReplicaNode({
+      ...options,
+      machine,
+      followAfterHandOverMs,
+      connect: (each) => this.others.connect(each),
+      identity: () => this.identity(address),
+      addresses: {
+        nodes,
+        contacts,
+        askStatus: (each) => this.find(each),
+        onUnreachable: (peer) => onEvent?.({ type: 'peerUnreachable', ...peer }),
+      },
+      onRequest: (request) => this.metrics.measure(request),
+    }));
+    const others = (this.others = new OtherNodes(options, this.security.tls, node, contacts));
+    const report = (): StatusReport => node.report();
+    const feed = new DashboardFeed({ report, isApp: machine.status().hasTables === true });
     const metrics = (this.metrics = new NodeMetrics({
       known: report,
       resources: () => ({
-        ...{ warnings: this.warnings, budget: application.budget },
+        warnings: this.warnings,
+        budget: machine.status().budget,
         ...{ disk: this.disk, tls: this.security.tls },
       }),
       onAnswered: (elapsedMs, isFailed) => feed.onAnswered(elapsedMs, isFailed),
       meter: options.meter,
     }));
-    const duties: Duty<SnapshotFile>[] = [
-      observedBy(metrics),
-      observedBy<SnapshotFile>(feed),
-      (node) => this.guard.watch(node),
-      (node) => this.guard.endIfSuperseded(node),
-      (node) => notices.reportEvents(node),
-      () => onEach(diskSpace$(options.folder), (space) => void (this.disk = space)),
-      ...moreDuties,
-    ];
-    this.node = new ReplicaNode(
-      {
-        ...options,
-        application,
-        followAfterHandOverMs,
-        store: () => this.open(),
-        network: (action$) =>
-          this.opened$.pipe(switchMap((opened) => this.network(opened)(action$))),
-        connect: (each) => others.connect(each),
-        identity: () => this.identity(address),
-        addresses: {
-          ...{ nodes, contacts: others.contacts, askStatus: (each) => this.find(each) },
-          onUnreachable: (peer) => onEvent?.({ type: 'peerUnreachable', ...peer }),
-        },
-        onRequest: (request) => metrics.measure(request),
-      },
-      duties,
-    );
     this.frame$ = this.node.tracker.config$.pipe(
       first(() => report().log !== null),
       switchMap(() => feed.frame$),
@@ -151,6 +130,15 @@ export class HostedNode {
       ask: (each, request, timeoutMs) => others.ask(each, request, timeoutMs),
       onEvent: (event) => notices.onDiskEvent(event),
     });
+    const duties: Duty<SnapshotFile>[] = [
+      observedBy(metrics),
+      observedBy<SnapshotFile>(feed),
+      this.guard.watch,
+      this.guard.endIfSuperseded,
+      (view) => notices.reportEvents(view),
+      () => onEach(diskSpace$(options.folder), (space) => void (this.disk = space)),
+    ];
+    this.ended = this.run(duties);
   }
 
   /** Answers a client. Never rejects. */
@@ -182,10 +170,21 @@ export class HostedNode {
     else this.node.requests.answer(request, isForwarded, finish, who);
   }
 
-  /** Resolves when the node and its server have ended. Rejects with the error that ended them. */
-  async end(ended: Promise<void> = this.node.ended): Promise<void> {
+  watch(
+    request: NodeRequest,
+    who: Identity,
+    signal: AbortSignal,
+    acceptsBacklog = false,
+  ): AsyncIterable<NodeAnswer> | null {
+    const answers = this.node.watch(request, signal, acceptsBacklog);
+    if (answers === null || this.security.refuse(who, request) !== null) return null;
+    this.security.record(who, request, null);
+    return answers;
+  }
+
+  private async run(duties: readonly Duty<SnapshotFile>[]): Promise<void> {
     try {
-      await ended;
+      await this.node.start(() => this.open(duties));
     } catch (error) {
       throw withHint(error, this.options.folder);
     } finally {
@@ -194,8 +193,8 @@ export class HostedNode {
   }
 
   /** Opens the port first: a node whose port is taken must not touch the folder. */
-  private async open(): Promise<ReplicaStore<SnapshotFile> | null> {
-    const { folder, listen: address, contacts = [], initialVoters, onEvent } = this.options;
+  private async open(duties: readonly Duty<SnapshotFile>[]): Promise<Devices<SnapshotFile> | null> {
+    const { folder, listen: address, contacts = [], onEvent } = this.options;
     const { tls } = this.security;
     const server = await listen(address, tls?.serverOptions());
     this.cleanups.push(servePort(server, this, this.options));
@@ -211,16 +210,10 @@ export class HostedNode {
     const store = (await this.guard.start.open()) as DiskStore<Batch> | null;
     if (store === null) return null;
     const { recovered } = store;
-    this.opened$.next({
-      server,
-      snapshots: this.slowReads.ofSnapshots(store.snapshots),
-      initialVoters: initialVotersOf({ ...recovered, initialVoters }),
-    });
-    this.opened$.complete();
     // Release the recovered entries after the first apply: the core has them by then.
     const applied$ = this.node.tracker.applied$.pipe(take(1));
     applied$.subscribe(() => Object.assign(recovered, { entries: null }));
-    return store;
+    return { store, network: (action$) => this.network(server, store)(action$), duties };
   }
 
   private async openStore(): Promise<DiskStore<Batch>> {
@@ -232,7 +225,7 @@ export class HostedNode {
       decode: (batch) =>
         mayHaveAddresses(batch) ? new Uint8Array(batch) : placeholderOf(batch, !!trace),
     };
-    await completeRecovery({ folder, cluster, id }, this.application);
+    await completeRecovery({ folder, cluster, id }, this.machine);
     const store = await diskStore({ folder, cluster, node: id, commands });
     const { recovered } = store;
     const missing =
@@ -257,10 +250,10 @@ export class HostedNode {
 
   private get warnings(): Warnings {
     return {
-      application: this.application.notice,
+      application: this.machine.status().notice,
       ...this.security.warnings,
       disk: this.disk && diskWarning(this.disk, this.metrics.snapshotBytes),
-      trace: this.traceWarning,
+      trace: this.options.traceWarning?.(),
     };
   }
 
@@ -280,10 +273,14 @@ export class HostedNode {
     };
   }
 
-  private network(opened: Opened): ReturnType<typeof websocketNetwork<Bytes, SnapshotFile>> {
+  private network(server: Server, store: DiskStore<Batch>): Devices<SnapshotFile>['network'] {
     const { id, maxSnapshotBytesPerSecond, onEvent } = this.options;
     const { others, guard } = this;
-    const { server, snapshots, initialVoters } = opened;
+    const snapshots = this.slowReads.ofSnapshots(store.snapshots);
+    const initialVoters = initialVotersOf({
+      ...store.recovered,
+      initialVoters: this.options.initialVoters,
+    });
     const isPeer = (request: IncomingMessage): boolean =>
       this.security.identify(request)?.role === 'node';
     // Followers connect to each other too, so that a transfer of the leadership is fast.
@@ -304,7 +301,7 @@ export class HostedNode {
       commands: batchCodec,
       snapshots: checkedSnapshots(snapshots, ({ notes }) => guard.log.onSnapshot(notes)),
       lineage: guard,
-      isPatient: (peer) => this.node.patience.remainingMs(peer) > 0,
+      isPatient: (peer) => this.node.patienceMs(peer) > 0,
       onEvent: (event) => {
         this.node.addresses.onEvent(event);
         health.onNetworkEvent(event);

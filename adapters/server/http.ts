@@ -1,8 +1,8 @@
 /**
- * Serves health checks, `/status`, `/metrics`, the dashboard, and the routes of the application.
+ * Serves health checks, `/status`, `/metrics`, the dashboard, and the routes of the machine.
  * The limits keep clients from ending the node, blocking its event loop, or filling its memory.
  */
-import type { IncomingMessage, Server, ServerResponse } from 'node:http';
+import type { IncomingMessage, RequestListener, Server, ServerResponse } from 'node:http';
 import type { Duplex } from 'node:stream';
 import { firstValueFrom, fromEvent, Observable, race, timer } from 'rxjs';
 import { errorMessage } from '../errors.js';
@@ -35,7 +35,7 @@ import {
 import type { Reserve, Target } from './request.js';
 import { bodyOf, targetOf } from './request.js';
 
-/** A path of an application. */
+/** A path of a machine. */
 export interface Route {
   /** With a slash at its end, as `/kv/`, it stands for all paths that begin with it. */
   readonly path: string;
@@ -57,9 +57,6 @@ export interface RouteRequest extends Pick<Target, 'query'> {
 
 /** Handles a request of this client. */
 export type OnRequest = (request: IncomingMessage, response: ServerResponse, who: Identity) => void;
-
-/** Handlers that get every request instead of the node, as in the first release. */
-export const soleHandlers = new WeakSet<OnRequest>();
 
 /** Limits for all clients. One client can take half of each: see `FairLimit`. */
 export interface HttpLimits {
@@ -92,6 +89,8 @@ export interface HttpOptions extends AccessRules {
   readonly routes?: readonly Route[] | undefined;
   /** Handles all other paths. The dashboard is then at `/dashboard/` only. */
   readonly onRequest?: OnRequest | undefined;
+  /** Gets every request instead, also one that expects `100 Continue`. */
+  readonly httpListener?: RequestListener | undefined;
   /** Called for each request that the server refuses: see `Reply`. */
   readonly onRefused?: (reason: string) => void;
   /** Counts a request for a route once its body has arrived. Default: the default limits. */
@@ -121,12 +120,8 @@ const reads = ['GET', 'HEAD'];
 export function serveHttp(server: Server, options: HttpOptions): Observable<never> {
   return new Observable(() => {
     const handler = new HttpHandler(options);
-    const onRequest = (request: IncomingMessage, response: ServerResponse): void => {
-      const own = options.onRequest;
-      if (own && soleHandlers.has(own) && !options.isSecure)
-        callHandler(own, request, response, anonymous());
-      else void handler.serve(request, response);
-    };
+    const onRequest: RequestListener =
+      options.httpListener ?? ((request, response) => void handler.serve(request, response));
     const onClientError = (error: NodeJS.ErrnoException, socket: Duplex): void =>
       handler.onClientError(error, socket);
     server.on('request', onRequest);
@@ -141,9 +136,13 @@ export function serveHttp(server: Server, options: HttpOptions): Observable<neve
   });
 }
 
-function callHandler(handler: OnRequest, ...[request, response, who]: Parameters<OnRequest>): void {
-  // Frameworks expect that Node has done this, but it does not if `checkContinue` has a listener.
+/** Frameworks expect that Node has done this, but it does not if `checkContinue` has a listener. */
+export function continueIfAsked(request: IncomingMessage, response: ServerResponse): void {
   if (request.headers.expect?.toLowerCase() === '100-continue') response.writeContinue();
+}
+
+function callHandler(handler: OnRequest, ...[request, response, who]: Parameters<OnRequest>): void {
+  continueIfAsked(request, response);
   if ('handle' in handler && 'use' in handler) {
     // Express and Connect would call a third argument as `next`.
     Reflect.apply(handler, undefined, [request, Object.assign(response, { locals: { who } })]);

@@ -14,7 +14,7 @@ import type { LogIndex, LogPosition, NodeId, Term } from '../../lib/position.js'
 import { writeSnapshot } from '../codec/snapshot-store.js';
 import type { Codec } from '../codec/values.js';
 import { byteCodec } from '../codec/values.js';
-import type { Pieces } from '../reducer/machine.js';
+import type { Pieces } from '../replica/machine.js';
 import { historyNote } from '../replica/state/notes.js';
 import { headOf, initialSnapshot, packHead } from '../replica/state/snapshot-head.js';
 import { restoredHistory } from '../rpc/history.js';

@@ -49,9 +49,8 @@ export class Notices {
     this.onEvent(event);
   }
 
-  reportEvents<S>({ action$, store, tracker }: NodeView<S>): Observable<never> {
+  reportEvents({ action$, stored, tracker }: NodeView): Observable<never> {
     const { onEvent } = this;
-    const startIndex = store.recovered.snapshot?.position.index ?? 0;
     if (!this.isCatchingUp) this.startup = null;
     return merge(
       onEach(tracker.isOutside$.pipe(filter(Boolean)), () => onEvent({ type: 'notMember' })),
@@ -64,7 +63,7 @@ export class Notices {
           this.hasLogConflict = true;
         } else if (action.type === 'restore') {
           const { index } = action.snapshot.position;
-          if (index > startIndex) onEvent({ type: 'snapshotInstalled', index });
+          if (index > stored.snapshot) onEvent({ type: 'snapshotInstalled', index });
         }
       }),
     );

@@ -1,7 +1,10 @@
 /** The options of a node with a folder and a port. */
+import type { RequestListener } from 'node:http';
 import type { NodeId } from '../../lib/position.js';
+import type { NodeStatus } from '../replica/node-status.js';
 import type { NodeOptions } from '../replica/options.js';
 import type { NodeAnswer, NodeRequest } from '../replica/protocol.js';
+import type { ReplicaNode } from '../replica/replica-node.js';
 import type { Identity } from '../rpc/identity.js';
 import type { Failure } from '../rpc/protocol.js';
 import type { PageAnswer, PageRequest } from './dashboard/requests.js';
@@ -15,6 +18,19 @@ import type { SecurityOptions } from './security/security.js';
 /** Answers a request with the rights of a client. Never rejects. */
 export interface RequestHandler {
   answer(request: NodeRequest, who: Identity): Promise<NodeAnswer | Failure>;
+}
+
+/** What the routes of a machine use of its node. */
+export interface RouteHost extends RequestHandler {
+  readonly node: ReplicaNode;
+  readonly others: { statusAt(address: string): Promise<NodeStatus | null> };
+  /** Null: the request is no stream, or the client lacks the rights. Then `answer` refuses it. */
+  watch(
+    request: NodeRequest,
+    who: Identity,
+    signal: AbortSignal,
+    acceptsBacklog?: boolean,
+  ): AsyncIterable<NodeAnswer> | null;
 }
 
 export interface HostOptions
@@ -44,8 +60,12 @@ export interface HostOptions
   readonly authorize?: Authorize | undefined;
   /** Names requests in the audit log. Default: by their type. */
   readonly describe?: AuditLabels | undefined;
-  /** HTTP paths of the application. */
-  readonly routes?: readonly Route[] | undefined;
+  /** HTTP paths of the machine. */
+  readonly routes?: ((host: RouteHost) => readonly Route[]) | undefined;
+  /** Gets every HTTP request instead of the node. */
+  readonly httpListener?: RequestListener | undefined;
+  /** Says why a trace or recording has ended. */
+  readonly traceWarning?: () => string | undefined;
   /** Answers the put, get and list requests of the dashboard. */
   readonly onPageRequest?:
     | ((request: PageRequest, node: RequestHandler, who: Identity) => Promise<PageAnswer>)

@@ -6,7 +6,6 @@ import type { NodeAnswer, NodeRequest, NodeStatus } from '../replica/protocol.js
 import { nodeProtocol } from '../replica/protocol.js';
 import { connect, isAccessFault, nodeTimeouts } from '../rpc/node-connection.js';
 import type { Failure } from '../rpc/protocol.js';
-import type { SnapshotFile } from '../storage/disk/disk-store.js';
 import { askNode, askStatus } from './ask-node.js';
 import { verdictOf } from './monitoring/verdict.js';
 import type { Security } from './security/security.js';
@@ -22,8 +21,6 @@ const maxContacts = 100;
 export class OtherNodes {
   /** Empty until a node that joins has learned it. */
   cluster: string;
-  /** Nodes that know others: those in the options, and members that have found this node. */
-  readonly contacts: Set<string>;
   /** The verdict in progress, which concurrent requests share. */
   private pendingVerdict: Promise<string> | null = null;
   /** The nodes whose certificate was reported as a fault. */
@@ -32,17 +29,18 @@ export class OtherNodes {
   constructor(
     private readonly options: HostOptions,
     private readonly tls: Security['tls'],
-    private readonly host: { readonly node: ReplicaNode<SnapshotFile> },
+    private readonly node: ReplicaNode,
+    /** Nodes that know others: those in the options, and members that have found this node. */
+    private readonly contacts: Set<string>,
   ) {
     this.cluster = options.cluster ?? '';
-    this.contacts = new Set(options.contacts);
   }
 
   /** Each address at which another node may be, with its id if that is known. */
   all(): ReadonlyMap<string, NodeId | null> {
     const { id, listen, nodes, initialVoters } = this.options;
     const others = new Map<string, NodeId | null>();
-    const { addresses } = this.host.node;
+    const { addresses } = this.node;
     // A node that has moved must be asked, too: it may know that this disk is an older copy.
     const possible = addresses.known.flatMap((each) =>
       each === id ? [] : addresses.addressesOf(each),
@@ -57,7 +55,7 @@ export class OtherNodes {
   }
 
   addressOf(id: NodeId): string | undefined {
-    const known = this.host.node.addresses.dialAddressOf(id);
+    const known = this.node.addresses.dialAddressOf(id);
     if (known !== undefined) return known;
     try {
       return this.options.addressOf?.(id);
@@ -69,7 +67,7 @@ export class OtherNodes {
 
   /** A node that starts has sent its address. */
   onFound(id: NodeId, address: string): void {
-    const { tracker, addresses } = this.host.node;
+    const { tracker, addresses } = this.node;
     if (tracker.current.term === 0 && this.contacts.size < maxContacts) this.contacts.add(address);
     addresses.onFound(id, address);
     if (this.addressOf(id) === undefined) this.onStranger(address);
@@ -77,19 +75,18 @@ export class OtherNodes {
 
   /** An unknown node has called. With a leader, this node learns of new members from its log. */
   onStranger(address: string): void {
-    const { hasLeader, addresses } = this.host.node;
+    const { hasLeader, addresses } = this.node;
     if (!hasLeader) void addresses.askStranger(address);
   }
 
   /** Opens a connection for forwarded requests. */
   connect(id: NodeId): Promise<Connection<NodeRequest, NodeAnswer>> {
-    const { patience } = this.host.node;
     return connect(this.addressOf(id) ?? '', nodeProtocol(), {
       cluster: this.cluster,
       forwarded: true,
       tls: this.tls?.dial(id),
-      connectTimeoutMs: nodeTimeouts.connectTimeoutMs + patience.remainingMs(id),
-      isPatient: () => patience.remainingMs(id) > 0,
+      connectTimeoutMs: nodeTimeouts.connectTimeoutMs + this.node.patienceMs(id),
+      isPatient: () => this.node.patienceMs(id) > 0,
     });
   }
 
@@ -123,7 +120,7 @@ export class OtherNodes {
   }
 
   private async askMembers(): Promise<string> {
-    const own = this.host.node.status();
+    const own = this.node.status();
     const others = Object.entries(own.members).filter(([id]) => id !== own.id);
     const late$ = timer(verdictTimeoutMs).pipe(map(() => null));
     const answers = await Promise.all(

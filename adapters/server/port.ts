@@ -3,53 +3,35 @@ import type { Server } from 'node:http';
 import type { Observable } from 'rxjs';
 import { merge } from 'rxjs';
 import { limitConnections } from '../network/websocket/fair-limit.js';
-import type { ReplicaNode } from '../replica/replica-node.js';
 import type { NodeAnswer, NodeRequest } from '../replica/protocol.js';
 import { nodeProtocol } from '../replica/protocol.js';
 import { highestMaxCommandBytes } from '../rpc/admission.js';
-import type { Identity } from '../rpc/identity.js';
 import type { RpcServerOptions } from '../rpc/server-options.js';
 import { rpcServer } from '../rpc/server.js';
-import type { SnapshotFile } from '../storage/disk/disk-store.js';
 import { refusePage } from './access.js';
 import { dashboardServer, framesOf } from './dashboard/server.js';
 import { serveHttp } from './http.js';
 import type { NodeMetrics } from './monitoring/metrics.js';
 import { unreadinessOf } from './monitoring/readiness.js';
 import type { Security } from './security/security.js';
-import type { HostOptions, RequestHandler } from './options.js';
+import type { HostOptions, RequestHandler, RouteHost } from './options.js';
 import type { OtherNodes } from './other-nodes.js';
 
 /** After a stop, the connections that are still open are closed after this time. */
 const closeTimeoutMs = 300;
 
-interface Host extends RequestHandler {
+interface Host extends RouteHost {
   readonly answerWith: RpcServerOptions<NodeRequest, NodeAnswer>['answer'];
-  readonly node: ReplicaNode<SnapshotFile>;
   readonly security: Security;
   readonly metrics: NodeMetrics;
   readonly others: OtherNodes;
   readonly frame$: Observable<string>;
 }
 
-/** Null: the request is no stream, or the client lacks the rights. Then `answer` refuses it. */
-export function watchAs(
-  who: Identity,
-  { node, security }: Host,
-  request: NodeRequest,
-  signal: AbortSignal,
-  acceptsBacklog = false,
-): AsyncIterable<NodeAnswer> | null {
-  const answers = node.watch(request, signal, acceptsBacklog);
-  if (answers === null || security.refuse(who, request) !== null) return null;
-  security.record(who, request, null);
-  return answers;
-}
-
 /** Returns a function that closes the server and its connections. */
 export function servePort(server: Server, host: Host, options: HostOptions): () => Promise<void> {
   const { id, origins = [], hosts = [], listen } = options;
-  const { routes, onRequest, onPageRequest } = options;
+  const { httpListener, onRequest, onPageRequest } = options;
   const { node, security, metrics, others } = host;
   const { handshakes, identify, login, tls } = security;
   if (tls !== undefined) handshakes.protect(server);
@@ -58,7 +40,10 @@ export function servePort(server: Server, host: Host, options: HostOptions): () 
   const access = { origins, addresses, isSecure: tls !== undefined };
   const { tracker } = node;
   const { admission } = node;
-  const protocol = nodeProtocol((command) => admission.validate(command) ?? node.validate(command));
+  const { machine } = node.options;
+  const protocol = nodeProtocol(
+    (command) => admission.validate(command) ?? machine.validate(command),
+  );
   // The dashboard lists its rows every second, which must not show as load in its own charts.
   const unmeasured: RequestHandler = {
     answer: (request, who) =>
@@ -68,14 +53,20 @@ export function servePort(server: Server, host: Host, options: HostOptions): () 
   };
   const serving = merge(
     serveHttp(server, {
-      ...{ ...access, admission, identify, login, onRequest, routes },
+      ...access,
+      admission,
+      identify,
+      login,
+      onRequest,
+      httpListener,
+      routes: options.routes?.(host),
       onRefused: metrics.onRefused,
       status: () => node.status(),
       isKnown: ({ socket }) => handshakes.isKnown(socket),
       verdict: () => others.verdict(),
       metrics: () => metrics.text(),
       migrations: () => {
-        const { unreadiness } = node.options.application;
+        const { unreadiness } = machine.status();
         return unreadiness === undefined ? null : `${id} ${unreadiness}`;
       },
       unreadiness: () =>
@@ -89,7 +80,7 @@ export function servePort(server: Server, host: Host, options: HostOptions): () 
     }),
     rpcServer<NodeRequest, NodeAnswer>(server, {
       cluster: () => others.cluster,
-      history$: node.history$,
+      history$: tracker.history$,
       // Clients don't know `maxCommandBytes`. Read a longer command too, to refuse it with a
       // reason.
       protocol: { ...protocol, maxFrameBytes: highestMaxCommandBytes + (64 << 10) },
@@ -102,7 +93,7 @@ export function servePort(server: Server, host: Host, options: HostOptions): () 
       answer: (request, isForwarded, onAnswer, who) =>
         host.answerWith(request, isForwarded, onAnswer, who),
       watch: (request, signal, who, { acceptsBacklog }) =>
-        watchAs(who, host, request, signal, acceptsBacklog),
+        host.watch(request, who, signal, acceptsBacklog),
     }),
     dashboardServer(server, {
       frame$: (to) => {

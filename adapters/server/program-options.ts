@@ -1,22 +1,83 @@
-/** Checks the options of a node in a user's program, and adds their defaults. */
+/** The options of a node in a user's program, their checks and their defaults. */
 import { validateNodeId } from '../../lib/cluster-config.js';
 import { ConfigError } from '../../lib/config.js';
+import type { NodeId } from '../../lib/position.js';
 import { defaultMaxFrameBytes } from '../network/websocket/options.js';
+import type { CommonOptions } from '../replica/options.js';
 import { isLoopback } from '../rpc/address.js';
 import { validateAllowedHost, validateAllowedOrigin } from './access.js';
 import type { HostEvent } from './events.js';
 import { describeEvent, warningEvents } from './events.js';
+import type { OnRequest } from './http.js';
 import { parseAddress, validateAddress, validateNodeAddress } from './listen.js';
+import type { Meter } from './monitoring/open-telemetry.js';
 import type { HostOptions } from './options.js';
+import type { SecurityOptions } from './security/security.js';
 import { stripControlChars } from './text.js';
 
 type Defaults = Required<Pick<HostOptions, 'listen' | 'initialVoters' | 'onEvent'>>;
 
-interface ProgramOptions
-  extends
-    Partial<Defaults>,
-    Pick<HostOptions, 'id' | 'nodes' | 'folder' | 'certs' | 'origins' | 'hosts' | 'limits'> {
+export interface ProgramOptions extends CommonOptions, SecurityOptions {
+  /**
+   * Where the nodes reach each other, also this one, as `host:port`. To move a node, start it with
+   * its new address: it tells the others.
+   */
+  readonly nodes: Readonly<Record<NodeId, string>>;
+  /**
+   * Where this node listens, as `host:port`. In a container: `0.0.0.0:7001`, with `insecure`.
+   * Default: its address in `nodes`.
+   */
+  readonly listen?: string;
+  /**
+   * The voters of a new cluster. They must be the same on all nodes, which reject each other
+   * otherwise. `[]`: the node will be added to an existing cluster with `rxraft add` or
+   * `changeVoters`. A node with a log ignores this option. Default: all `nodes`.
+   */
+  readonly initialVoters?: readonly NodeId[];
+  /**
+   * Returns the address of a node that is neither in `nodes` nor in the log. Undefined: unknown.
+   */
+  readonly addressOf?: (id: NodeId) => string | undefined;
+  /** Contains the log and the snapshots of this node only. Created if it does not exist. */
+  readonly folder: string;
+  /** The same on all nodes of a cluster, and on no other cluster. Default `replica`. */
+  readonly cluster?: string;
+  /**
+   * The origins of web pages that may connect, such as `https://shop.example`. Pages that a node
+   * serves are always allowed.
+   */
+  readonly origins?: readonly string[];
+  /**
+   * The names of proxies and services that lead to this node, such as `shop.default.svc`. Requests
+   * for other names are refused, except for IP addresses, localhost, and the names in `nodes`.
+   */
+  readonly hosts?: readonly string[];
+  /**
+   * Handles HTTP requests, except for `/livez`, `/readyz`, `/health`, `/ready`, `/status`,
+   * `/metrics` and `/dashboard/`. With `certs`, only those of clients that have a certificate or a
+   * token. The role `read` may send only GET and HEAD. `authorize` and the audit log don't see
+   * these requests: check `who`, the third parameter. An Express app finds it in
+   * `response.locals.who`. Default: the dashboard is also at `/`.
+   */
+  readonly onRequest?: OnRequest;
+  /**
+   * Allows an address that other machines can reach without `certs`: they can read and change all
+   * data. Default false.
+   */
   readonly insecure?: boolean;
+  /** The limit for sending a snapshot to another node. Default 64 MiB per second. */
+  readonly maxSnapshotBytesPerSecond?: number;
+  /**
+   * A meter of OpenTelemetry, such as `metrics.getMeter('rxraft')`. It gets all that `/metrics`
+   * has, except for the metrics of the process. Some exporters repeat the last values of a stopped
+   * node. Default: none.
+   */
+  readonly meter?: Meter;
+  /**
+   * Receives events for operators, such as new leaders and lost connections. Default: `onWarning`
+   * gets those that need attention, such as a certificate that expires soon.
+   */
+  readonly onEvent?: (event: HostEvent) => void;
 }
 
 /** Throws a ConfigError. Without `onEvent`, `warn` gets the events that need attention. */

@@ -11,7 +11,7 @@ import { asyncScheduler } from 'rxjs';
 import * as v from 'valibot';
 import { positionedEntries } from '../../lib/entries.js';
 import { ReducerVersionError } from '../errors.js';
-import type { Application } from '../reducer/machine.js';
+import type { Machine } from '../replica/machine.js';
 import { unpackBatch } from '../replica/requests/command-log.js';
 import { ReplicatedState } from '../replica/state/replicated-state.js';
 import { readAcknowledged } from '../storage/disk/acknowledged.js';
@@ -75,11 +75,11 @@ export async function removeRecoveryPlan(folder: string): Promise<void> {
 
 /**
  * Completes a planned recovery, if there is one. Call it before the store is opened. If the
- * application can't apply the log, it rejects as a node would end, and leaves the folder unchanged.
+ * machine can't apply the log, it rejects as a node would end, and leaves the folder unchanged.
  */
 export async function completeRecovery(
   { folder, cluster, id }: Pick<NewCluster, 'folder' | 'cluster' | 'id'>,
-  application: Application,
+  machine: Machine,
 ): Promise<void> {
   if ((await plannedRecovery(folder)) === null) return;
   await withStoppedNode(folder, async (node) => {
@@ -97,8 +97,8 @@ export async function completeRecovery(
         time: node.writtenAt.toISOString(),
       };
       const { marks: saved = null } = await readAcknowledged(folder);
-      application.replay?.open({ saved, note: () => undefined }, asyncScheduler);
-      const pieces = (await replay(node, application)).snapshot();
+      machine.replay.open({ saved, note: () => undefined }, asyncScheduler);
+      const pieces = (await replay(node, machine)).snapshot();
       await writeNewCluster({ ...plan, folder, id, source, pieces });
     }
     await removeReplaced(folder);
@@ -107,11 +107,11 @@ export async function completeRecovery(
 }
 
 /** Applies all entries: the lost nodes may have committed those that this one has not. */
-async function replay(node: StoppedNode, application: Application): Promise<ReplicatedState> {
+async function replay(node: StoppedNode, machine: Machine): Promise<ReplicatedState> {
   const { pieces, entries } = node.state;
-  const state = new ReplicatedState(application);
+  const state = new ReplicatedState(machine);
   (await state.restore(pieces))();
-  application.replay?.onRestored(entries.prevPosition.index);
+  machine.replay.onRestored(entries.prevPosition.index);
   let resumedAt = performance.now();
   for (const { position, entry } of positionedEntries(entries)) {
     const items = entry.type === 'command' ? unpackBatch(entry.command) : [];
@@ -123,7 +123,7 @@ async function replay(node: StoppedNode, application: Application): Promise<Repl
         if (error instanceof ReducerVersionError) throw error;
       }
     }
-    await application.replay?.verify(position.index);
+    await machine.replay.verify(position.index);
     if (performance.now() - resumedAt < maxStepMs) continue;
     await setImmediate();
     resumedAt = performance.now();

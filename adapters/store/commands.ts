@@ -108,3 +108,11 @@ export function readLength(bytes: Uint8Array, at: number): number {
   for (let each = at; each < at + 4; each += 1) length = length * 256 + (bytes[each] ?? 0);
   return length;
 }
+
+/**
+ * `done`: the store has changed. `missing`: nothing to delete. `conflict`: the condition failed.
+ */
+export type Result = 'done' | 'missing' | 'conflict';
+
+/** A result is one byte: its place in this list. */
+export const results = ['done', 'missing', 'conflict'] as const satisfies readonly Result[];

@@ -4,34 +4,38 @@
  */
 import type { Key, Range } from './keys.js';
 import { contains, keyAfter } from './keys.js';
-import type { Listener, OrderedMap } from './engine/ordered-map.js';
 import type { Overlay } from './overlay.js';
 import { scanWith } from './overlay.js';
 import type { StoredRecord } from './record.js';
 import { keyOf } from './record.js';
 import { newTree } from './engine/tree.js';
+import type { Listener, Records } from './records.js';
 
 const stepBytes = 256 << 10;
 
 /** The memory of a kept record, without its bytes. */
 const keptOverheadBytes = 256;
 
+/** The listeners of each map that belong to frozen ranges. */
+const readers = new WeakMap<Records, Set<Listener>>();
+
 export class FrozenRange {
   isRead = false;
-  private map: OrderedMap | null;
+  private map: Records | null;
   private readonly kept: Overlay = newTree();
   private keptBytes = 0;
   private readonly listener: Listener;
 
   /** `maxKeptBytes` is divided among all readers of the map. Beyond its part, `next` throws. */
   constructor(
-    map: OrderedMap,
+    map: Records,
     private rest: Range,
     private readonly maxKeptBytes = Infinity,
   ) {
     this.map = map;
     this.listener = weakListener(new WeakRef(this), map);
     map.listeners.add(this.listener);
+    readers.set(map, (readers.get(map) ?? new Set<Listener>()).add(this.listener));
   }
 
   /** The next records, which are valid until the next change. */
@@ -53,7 +57,7 @@ export class FrozenRange {
   }
 
   release(): void {
-    this.map?.listeners.delete(this.listener);
+    if (this.map !== null) removeReader(this.map, this.listener);
     this.map = null;
     this.kept.clear();
   }
@@ -62,7 +66,8 @@ export class FrozenRange {
     if (!contains(this.rest, key) || this.kept.has(key)) return;
     this.kept.set(key, { record: old && old.slice() });
     this.keptBytes += memoryOf(key, old);
-    if (this.keptBytes * (this.map?.listeners.size ?? 0) > this.maxKeptBytes) this.release();
+    const count = (this.map && readers.get(this.map)?.size) ?? 0;
+    if (this.keptBytes * count > this.maxKeptBytes) this.release();
   }
 
   private advance(start: Key): void {
@@ -74,15 +79,20 @@ export class FrozenRange {
   }
 }
 
+function removeReader(map: Records, listener: Listener): void {
+  map.listeners.delete(listener);
+  readers.get(map)?.delete(listener);
+}
+
 function memoryOf(key: Key, record: StoredRecord | null): number {
   return keptOverheadBytes + key.length + (record?.length ?? 0);
 }
 
 /** A generator that was never started can't release its range. */
-function weakListener(reference: WeakRef<FrozenRange>, map: OrderedMap): Listener {
+function weakListener(reference: WeakRef<FrozenRange>, map: Records): Listener {
   return function listener(key, old) {
     const range = reference.deref();
-    if (range === undefined) map.listeners.delete(listener);
+    if (range === undefined) removeReader(map, listener);
     else range.onChange(key, old);
   };
 }

@@ -1,17 +1,35 @@
 /** Reads a map as if some of its records were different. */
+import { newTree } from './engine/tree.js';
 import type { Range } from './keys.js';
 import { contains } from './keys.js';
-import type { OrderedMap } from './engine/ordered-map.js';
 import type { StoredRecord } from './record.js';
 import { compareAt } from './record.js';
 import type { Tree } from './engine/tree.js';
+import type { Records } from './records.js';
 
-/** Null hides a key. */
-export type Overlay = Tree<{ readonly record: StoredRecord | null }>;
+interface Replacement {
+  /** Null hides the key. */
+  readonly record: StoredRecord | null;
+}
+
+export type Overlay<Entry extends Replacement = Replacement> = Tree<Entry>;
+
+export function newOverlay<Entry extends Replacement = Replacement>(): Overlay<Entry> {
+  return newTree();
+}
+
+/** How many more records the range has with the overlay. */
+export function addedBy(overlay: Overlay, map: Records, { start, end }: Range): number {
+  let count = 0;
+  overlay.forRange(start, end, false, (key, { record }) => {
+    count += Number(record !== null) - Number(map.get(key) !== null);
+  });
+  return count;
+}
 
 export function* scanWith(
   overlay: Overlay,
-  map: OrderedMap,
+  map: Records,
   range: Range,
   isReversed = false,
 ): Generator<StoredRecord, void> {

@@ -1,47 +1,50 @@
 /**
- * The key-value store as a replicated application (§2): keys and values are bytes.
+ * Ordered keys with transactions and expiry, for the machines that hold one.
  *
  * The store is changed in place, because a copy for each command would cost in proportion to its
  * size. So all bytes that enter or leave it are copied.
  */
+import type { Observable } from 'rxjs';
+import { Subject } from 'rxjs';
 import type { LogIndex } from '../../lib/position.js';
-import type { Receiver } from '../clock/virtual-time.js';
 import { DecodeError } from '../codec/values.js';
-import { CommandFailed, NotApplied } from '../errors.js';
-import type {
-  Application,
-  ApplicationUpgrade,
-  Applied,
-  NodeView,
-  Pieces,
-  RequestGate,
-} from '../reducer/machine.js';
-import type { Budget } from '../replica/state/budget.js';
-import { budgetNotice, fits, fullError } from '../replica/state/budget.js';
-import { textOrBase64 } from '../server/text.js';
+import { NotApplied } from '../errors.js';
+import type { Applied, MachineFormat, Pieces } from '../replica/index.js';
+import { budgetNotice, logFormats, plainFormat } from '../replica/index.js';
 import type { CommandPosition } from '../state-machine/options.js';
-import { PendingRequest } from '../state-machine/pending.js';
-import { appDataError, isCommandOfApp, isStoreOfApp, isWriteOfApp } from '../key-value/app-data.js';
-import type { Command } from './commands.js';
-import { decodeCommand, validateEncoded } from './commands.js';
-import { toBytes, toKey } from './keys.js';
-import { bytesPerKey } from './engine/ordered-map.js';
-import { expiryOf, valueOf } from './record.js';
+import type { Command, Result } from './commands.js';
+import { decodeCommand, results } from './commands.js';
+import type { Change, Commit } from './commit.js';
+import { encodeCommit } from './commit.js';
+import { toKey } from './keys.js';
+import { OrderedMap } from './engine/ordered-map.js';
+import { valueOf } from './record.js';
 import { readPiece, snapshotPieces, sumOfChecksums } from './engine/snapshot-pieces.js';
-import { firstRevision, Store } from './engine/keyspace.js';
-import type { Result } from '../key-value/protocol.js';
-import { decodeWatch, encodeValue, encodeWatchAnswer, results } from '../key-value/protocol.js';
-import {
-  decodeTransaction,
-  encodeAnswer,
-  isTransaction,
-  setTime,
-  timeOf,
-} from './transactions/encoding.js';
-import { Execution, growthOf, holds } from './transactions/execution.js';
+import { firstRevision, Keyspace } from './engine/keyspace.js';
+import type { Listener, Records } from './records.js';
+import { listening } from './records.js';
+import { decodeTransaction, encodeAnswer, isTransaction, timeOf } from './transactions/encoding.js';
+import { Execution, holds } from './transactions/execution.js';
 import type { Transaction } from './transactions/transaction.js';
 import { isReadOnly, revisionAt, validateTransaction } from './transactions/transaction.js';
-import { encodeEffect, watchKeys } from '../key-value/watch.js';
+
+export interface StoreOptions {
+  /** Default: no limit. */
+  readonly maxStateBytes?: number | undefined;
+  /** The time of day, which only a leader reads. Default `Date.now`. */
+  readonly now?: () => number;
+  /** True: all members can apply transactions from the first entry on. Default false. */
+  readonly hasTransactions?: boolean;
+  readonly derivation?: Derivation;
+}
+
+/** Keeps records that follow from the keys, such as indexes. Log and snapshots lack them. */
+export interface Derivation {
+  /** Gets each change of a commit before its subscribers do, and each record of a snapshot. */
+  follow(change: Change, derived: Records): void;
+  /** A snapshot begins to replace the state. */
+  clear(): void;
+}
 
 const applied = Object.fromEntries(
   results.map((result, code) => [
@@ -50,109 +53,114 @@ const applied = Object.fromEntries(
   ]),
 ) as Record<Result, Applied>;
 
-export class KeyValueApplication implements Application {
-  /** Until it is done, no key has a revision of its own, or an expiry. */
-  readonly upgrade: ApplicationUpgrade = { isDone: false, awaited: [] };
+export class Store {
+  readonly maxBytes: number;
+  readonly now: () => number;
+  readonly format: MachineFormat;
+  /** Of the write that was applied last. */
+  revision = 0;
+  /** What the `derivation` has written. */
+  derived: Records = new OrderedMap();
+  private readonly committed$ = new Subject<Commit>();
+  private readonly restoring$ = new Subject<void>();
+  /** Emits right after each write that has changed keys. */
+  readonly commit$: Observable<Commit> = this.committed$.asObservable();
+  /** Emits when a snapshot begins to replace the state. No commit describes that. */
+  readonly dropped$: Observable<void> = this.restoring$.asObservable();
   /** Null while a snapshot is being loaded. */
-  loaded: Store | null = new Store();
-  /** Set by the duty `expireKeys`. */
-  gate?: RequestGate;
-  protected readonly isApp: boolean = false;
+  private current: Keyspace | null = emptyKeyspace();
   /** The budget and the status use these numbers while a snapshot is being loaded. */
-  private dropped = { keys: 0, bytes: 0 };
-  /** What the writes may add that this node has logged, and not yet applied. */
-  private pendingBytes = 0;
-  private readonly reserved = { release: (bytes: number) => void (this.pendingBytes -= bytes) };
+  private dropped = { size: 0, bytes: 0 };
+  private readonly derivation: Derivation | undefined;
 
-  /** `maxBytes`: the limit of the state. `now`: the time of day, which only a leader reads. */
-  constructor(
-    readonly maxBytes = Infinity,
-    readonly warn: (text: string) => void = () => undefined,
-    readonly now: () => number = () => Date.now(),
-  ) {}
-
-  /** Throws a NotApplied while a snapshot is being loaded. */
-  get store(): Store {
-    if (this.loaded === null) throw new NotApplied('this node is loading a snapshot');
-    return this.loaded;
+  constructor(options: StoreOptions = {}) {
+    const { transactions } = logFormats;
+    this.maxBytes = options.maxStateBytes ?? Infinity;
+    this.now = options.now ?? (() => Date.now());
+    this.format = plainFormat(options.hasTransactions ? transactions : 0, transactions);
+    this.derivation = options.derivation;
   }
 
-  get keys(): number {
-    return this.loaded?.keys.size ?? this.dropped.keys;
+  /** Until then, no key has a revision of its own, or an expiry. */
+  get hasTransactions(): boolean {
+    return this.format.active >= logFormats.transactions;
+  }
+
+  /** Throws a NotApplied while a snapshot is being loaded. */
+  get keyspace(): Keyspace {
+    if (this.current === null) throw new NotApplied('this node is loading a snapshot');
+    return this.current;
+  }
+
+  /** Throws like `keyspace`. */
+  get keys(): Records {
+    return this.keyspace.keys;
+  }
+
+  /** The keys, or null while a snapshot is being loaded. */
+  get loaded(): Records | null {
+    return this.current?.keys ?? null;
+  }
+
+  get size(): number {
+    return (this.loaded ?? this.dropped).size;
   }
 
   get bytes(): number {
-    return (this.loaded ?? this.dropped).bytes;
-  }
-
-  get budget(): Budget {
-    return { bytes: this.bytes, maxBytes: this.maxBytes };
+    return this.current === null ? this.dropped.bytes : this.current.bytes + this.derived.bytes;
   }
 
   get notice(): string | undefined {
     return budgetNotice(this, 'delete keys, or raise --max-state');
   }
 
-  /** Also writes the time into a transaction. */
-  admit<T>(bytes: Uint8Array, receiver: Receiver<T>): Receiver<T> | null {
-    if (isTransaction(bytes)) setTime(bytes, this.now());
-    const write = isTransaction(bytes) ? decodeTransaction(bytes) : decodeCommand(bytes);
-    if (!this.isApp && isWriteOfApp(write)) {
-      const text = 'this value of $chain marks the data of an app: leave out that key';
-      receiver.reject(new CommandFailed(text));
-      return null;
-    }
-    const size = 'key' in write ? growthOfOne(write) : growthOf(write);
-    if (size === 0) return receiver;
-    // An overwrite reserves its size, too: a pending write may delete the key first.
-    if (fits(this, this.pendingBytes + size) || onlyOverwrites(write, this.store)) {
-      this.pendingBytes += size;
-      return new PendingRequest(this.reserved, size, receiver);
-    }
-    const advice = 'Delete keys, or start the nodes with a higher --max-state (maxStateBytes)';
-    receiver.reject(fullError(this, 'the store', advice));
-    return null;
+  /** Infinity: nothing expires. */
+  get nextDeadline(): number {
+    return this.current?.nextDeadline ?? Infinity;
   }
 
-  apply(bytes: Uint8Array, { index, offset }: CommandPosition): Applied {
-    if (!this.upgrade.isDone && isCommandOfApp(bytes)) throw appDataError();
+  /** `check` may throw to refuse a transaction. */
+  apply(
+    bytes: Uint8Array,
+    { index, offset }: CommandPosition,
+    check?: (transaction: Transaction) => void,
+  ): Applied {
     // Older nodes refuse a transaction in the same way, and their snapshots have no revisions.
-    if (!this.upgrade.isDone) return applied[this.change(decodeCommand(bytes))];
-    const revision = revisionAt(index, offset);
+    if (!this.hasTransactions) return applied[this.change(decodeCommand(bytes))];
+    const revision = (this.revision = revisionAt(index, offset));
     if (!isTransaction(bytes)) return applied[this.change(decodeCommand(bytes), revision)];
     const transaction = decodeTransaction(bytes);
-    if (!this.isApp && isWriteOfApp(transaction)) throw appDataError();
-    const execution = new Execution(this.store, transaction, revision, timeOf(bytes));
+    check?.(transaction);
+    const execution = new Execution(this.keyspace, transaction, revision, timeOf(bytes));
     const result = encodeAnswer(execution.run());
     const { changes } = execution;
+    this.publish(revision, changes);
     const onlyPuts = transaction.operations.every(({ type }) => type === 'put');
     return {
       result,
       isChanged: changes.length > 0,
-      effect: onlyPuts ? bytes : encodeEffect(changes),
+      effect: onlyPuts ? bytes : encodeCommit(changes),
     };
   }
 
   change(command: Command, revision = firstRevision): Result {
-    const { store } = this;
+    const { keyspace } = this;
     const { condition } = command;
     const key = toKey(command.key);
     const expected = condition === 'absent' ? null : condition;
-    if (condition !== null && !holds({ key, expected }, store)) return 'conflict';
-    if (command.type === 'delete') return store.delete(key) ? 'done' : 'missing';
-    store.put({ key, value: command.value, revision, expiry: 0 });
+    if (condition !== null && !holds({ key, expected }, keyspace)) return 'conflict';
+    const value = command.type === 'put' ? command.value : null;
+    const old = this.isFollowed ? (keyspace.keys.get(key)?.slice() ?? null) : null;
+    if (value !== null) keyspace.put({ key, value, revision, expiry: 0 });
+    else if (!keyspace.delete(key)) return 'missing';
+    this.publish(revision, [{ key, old, value }]);
     return 'done';
   }
 
   /** The value is valid until the next change. */
   get(key: Uint8Array): Uint8Array | undefined {
-    const record = this.store.keys.get(toKey(key));
+    const record = this.keys.get(toKey(key));
     return record === null ? undefined : valueOf(record);
-  }
-
-  /** The value of a key. */
-  query(key: Uint8Array): Uint8Array {
-    return encodeValue(this.get(key));
   }
 
   /** Runs a transaction that only reads. */
@@ -161,82 +169,60 @@ export class KeyValueApplication implements Application {
     if (!isReadOnly(transaction)) throw new DecodeError('a query must not write');
     const text = validateTransaction(transaction);
     if (text !== null) return encodeAnswer({ type: 'overLimit', text });
-    return encodeAnswer(new Execution(this.store, transaction, revisionAt(index), 0).run());
-  }
-
-  /** The changes of keys, as `watchKeys` answers. */
-  async *subscribe(
-    query: Uint8Array,
-    node: NodeView,
-    signal: AbortSignal,
-  ): AsyncGenerator<Uint8Array> {
-    const answers = watchKeys(decodeWatch(query), () => this.loaded?.keys ?? null, node, signal);
-    for await (const answer of answers) yield encodeWatchAnswer(answer);
-  }
-
-  describe(bytes: Uint8Array): string {
-    const steps = isTransaction(bytes)
-      ? decodeTransaction(bytes).operations
-      : [decodeCommand(bytes)];
-    const lines = steps.map((step) => {
-      const parts = 'key' in step ? [step.key, ...('value' in step ? [step.value] : [])] : [];
-      return [step.type, ...parts.map(quoted)].join(' ');
-    });
-    return lines.join(', ');
-  }
-
-  validate(bytes: Uint8Array): string | null {
-    if (!isTransaction(bytes)) return validateEncoded(bytes);
-    const transaction = decodeTransaction(bytes);
-    if (isReadOnly(transaction)) return 'a transaction that only reads must be sent as a query';
-    return validateTransaction(transaction);
+    return encodeAnswer(new Execution(this.keyspace, transaction, revisionAt(index), 0).run());
   }
 
   snapshot(reuseBuffer = false): Iterable<Uint8Array> {
-    return snapshotPieces(this.store, this.upgrade.isDone, reuseBuffer);
+    return snapshotPieces(this.keyspace, this.hasTransactions, reuseBuffer);
   }
 
   checksums(): Iterable<number> {
-    return sumOfChecksums(this.store, this.upgrade.isDone);
+    return sumOfChecksums(this.keyspace, this.hasTransactions);
   }
 
-  /** Drops the old keys first, to save memory. A running watch or backup may still hold them. */
-  async restore(pieces: Pieces): Promise<() => void> {
-    this.dropped = { keys: this.keys, bytes: this.bytes };
-    this.loaded = null;
-    const store = this.emptyStore();
-    let isUpgraded = this.upgrade.isDone;
-    for await (const piece of pieces) isUpgraded = readPiece(store, piece);
-    if (!this.isApp && isStoreOfApp(store)) throw appDataError();
+  /**
+   * Drops the old keys first, to save memory. A running watch or backup may still hold them.
+   * `check` may throw to refuse the new ones.
+   */
+  async restore(pieces: Pieces, check?: (keys: Records) => void): Promise<() => void> {
+    const { derivation, format } = this;
+    this.dropped = { size: this.size, bytes: this.bytes };
+    this.current = null;
+    const derived = (this.derived = new OrderedMap());
+    derivation?.clear();
+    this.restoring$.next();
+    const keyspace = emptyKeyspace();
+    const derive: Listener = (key, old, value) => derivation?.follow({ key, old, value }, derived);
+    let { hasTransactions } = this;
+    for await (const piece of pieces) {
+      hasTransactions = listening(keyspace.keys, derive, () => readPiece(keyspace, piece));
+    }
+    check?.(keyspace.keys);
     return () => {
-      this.loaded = store;
-      this.upgrade.isDone = isUpgraded;
+      this.current = keyspace;
+      format.active = hasTransactions ? logFormats.transactions : 0;
     };
   }
 
-  protected emptyStore(): Store {
-    return new Store();
+  private get isFollowed(): boolean {
+    return this.derivation !== undefined || this.committed$.observed;
+  }
+
+  private publish(revision: number, written: readonly Change[]): void {
+    if (written.length === 0 || !this.isFollowed) return;
+    const { derivation, derived } = this;
+    const changes = [...written];
+    listening(
+      derived,
+      (key, old, value) => changes.push({ key, old, value }),
+      () => {
+        for (const change of written) derivation?.follow(change, derived);
+      },
+    );
+    this.committed$.next({ revision, changes });
   }
 }
 
-function growthOfOne(command: Command): number {
-  return command.type === 'put' ? bytesPerKey + command.key.length + command.value.length : 0;
-}
-
-/** Whether each put replaces a record that is at least as large. */
-function onlyOverwrites(write: Command | Transaction, { keys }: Store): boolean {
-  const steps =
-    'key' in write ? [{ ...write, key: toKey(write.key), ttlMs: 0, lease: 0 }] : write.operations;
-  return steps.every((step) => {
-    if (step.type !== 'put') return step.type !== 'grant';
-    const old = keys.get(step.key);
-    if (old === null || valueOf(old).length < step.value.length) return false;
-    return (
-      step.ttlMs + step.lease === 0 || expiryOf(old) > 0 || (step.lease > 0 && expiryOf(old) < 0)
-    );
-  });
-}
-
-function quoted(part: Uint8Array | string): string {
-  return JSON.stringify(textOrBase64(typeof part === 'string' ? toBytes(part) : part));
+function emptyKeyspace(): Keyspace {
+  return new Keyspace(new OrderedMap(), new OrderedMap());
 }

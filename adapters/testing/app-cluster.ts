@@ -10,15 +10,14 @@ import type { Socket, SocketEvents } from '../app/client/connection.js';
 import type { AppState } from '../app/data/app-state.js';
 import type { App } from '../app/define.js';
 import type { ClientFrame } from '../app/frames.js';
-import { leadApp } from '../app/leader/duty.js';
 import { nextDue } from '../app/leader/timers.js';
-import { Sessions } from '../app/live/sessions.js';
+import type { Sessions } from '../app/live/sessions.js';
 import type { LocalApp, UserOf } from '../app/local.js';
-import { localApp, localCalls } from '../app/local.js';
+import { assembleApp } from '../app/local.js';
 import type { RuntimeOptions } from '../app/runtime.js';
 import { runtimeOf } from '../app/runtime.js';
 import type { Caller } from '../app/users.js';
-import { callerOf, serverFor } from '../app/users.js';
+import { callerOf } from '../app/users.js';
 import { extendDiagramTo, inBackground } from '../clock/diagram-end.js';
 import { wallClockOf } from '../clock/turn-scheduler.js';
 import type { Member, MemoryClusterOptions } from './memory-cluster.js';
@@ -35,7 +34,7 @@ const commandTimeoutMs = 30_000;
 
 /** Like `ReplicaCluster`. Timers, tasks and `now` have the time of its scheduler. */
 export class AppCluster<A extends App> extends MemoryCluster<LocalApp<A> & Member> {
-  protected readonly sessions: Map<NodeId, Sessions<Uint8Array>> = new Map();
+  protected readonly sessions: Map<NodeId, Sessions> = new Map();
   private readonly clients = new Set<Client>();
   private readonly time: SchedulerLike;
 
@@ -52,17 +51,14 @@ export class AppCluster<A extends App> extends MemoryCluster<LocalApp<A> & Membe
   start<Version extends App = A>(id: NodeId, app?: Version): LocalApp<Version> {
     const { options } = this;
     const { maxStateBytes = Infinity, now = wallClockOf(this.time) } = options;
-    const settings = { maxStateBytes, warn: console.warn, now };
+    const settings = { maxStateBytes, warn: console.warn, now, commitsEach: this.commitsEach };
     const runtime = runtimeOf(app ?? this.app, options, settings);
-    const node = this.startNode(id, options, runtime.state, [
-      leadApp(runtime, (user, name, input) =>
-        localCalls(sessions, serverFor(user)).command(name, input),
-      ),
-    ]);
-    const sessions: Sessions<Uint8Array> = new Sessions(runtime, node);
-    const local: unknown = awaitingTimers(localApp(sessions), runtime.state);
+    const { sessions, local: plain } = assembleApp(runtime, (machine) =>
+      this.startNode(id, options, machine),
+    );
+    const local: unknown = awaitingTimers(plain, runtime.state);
     this.sessions.set(id, sessions);
-    this.nodes.set(id, { ...(local as LocalApp<A>), requests: node });
+    this.nodes.set(id, { ...(local as LocalApp<A>), requests: sessions.node });
     return local as LocalApp<Version>;
   }
 
@@ -93,6 +89,11 @@ export class AppCluster<A extends App> extends MemoryCluster<LocalApp<A> & Membe
   override stop(): Promise<void> {
     for (const client of this.clients) client.close();
     return super.stop();
+  }
+
+  /** See `Runtime`. */
+  protected get commitsEach(): boolean {
+    return false;
   }
 
   /** A node that is cut off has old timers. */

@@ -3,14 +3,14 @@ import { asyncScheduler } from 'rxjs';
 import type { NodeId } from '../../lib/position.js';
 import { extendDiagramTo, inBackground } from '../clock/diagram-end.js';
 import { wallClockOf } from '../clock/turn-scheduler.js';
-import { KeyValueApplication } from '../store/store.js';
-import { expireKeys } from '../store/expiry/deadlines.js';
 import type { KeyValueNode } from '../key-value/local.js';
 import { localTransport } from '../key-value/local.js';
+import { keyValueMachine } from '../key-value/machine.js';
 import type { Transport } from '../key-value/methods.js';
 import { storeMethods } from '../key-value/methods.js';
 import type { KeyValueCodecs } from '../key-value/typed-transactions.js';
 import { handleOf } from '../replica/handle.js';
+import { Store } from '../store/index.js';
 import type { Member, MemoryClusterOptions } from './memory-cluster.js';
 import { MemoryCluster } from './memory-cluster.js';
 
@@ -33,18 +33,18 @@ export class KeyValueCluster<Key = string, Value = string> extends MemoryCluster
   start(id: NodeId): KeyValueNode<Key, Value> {
     const { options } = this;
     const now = wallClockOf(options.scheduler ?? asyncScheduler);
-    const application = new KeyValueApplication(options.maxStateBytes, console.warn, now);
-    application.upgrade.isDone = true;
-    const node = this.startNode(id, options, application, [expireKeys(application)]);
-    const local = localTransport(node, application);
-    const nextExpiry = (): number => application.loaded?.nextDeadline ?? Infinity;
+    const store = new Store({ maxStateBytes: options.maxStateBytes, now, hasTransactions: true });
+    const started = this.startNode(id, options, keyValueMachine(store, console.warn));
+    const { node } = started;
+    const local = localTransport(node, store);
+    const nextExpiry = (): number => store.nextDeadline;
     const transport: Transport = {
       ...local,
       upkeep: (ttlMs) => inBackground(node.scheduler, ttlMs),
       watch$: (request) => local.watch$(request).pipe(extendDiagramTo(nextExpiry, node.scheduler)),
     };
     const methods = storeMethods(transport, options);
-    this.nodes.set(id, { ...methods, ...handleOf(node), requests: node });
+    this.nodes.set(id, { ...methods, ...handleOf(started), requests: node });
     return this.node(id);
   }
 }

@@ -19,16 +19,16 @@ import type { NodeId } from '../../lib/position.js';
 import type { ClockOptions } from '../clock/clock.js';
 import { clock } from '../clock/clock.js';
 import { extendDiagram } from '../clock/diagram-end.js';
-import { nodeTime } from '../clock/node-time.js';
 import { observablePromise } from '../clock/virtual-time.js';
-import { inlineSnapshots } from '../codec/snapshot-store.js';
 import { ConnectionLost } from '../errors.js';
 import type { MemoryNetworkOptions } from '../network/memory-network.js';
 import { memoryNetwork, partition } from '../network/memory-network.js';
-import type { Application } from '../reducer/machine.js';
-import type { Duty } from '../replica/duties/duty.js';
-import type { CustomReplica, NodeOptions } from '../replica/options.js';
-import { ReplicaNode } from '../replica/replica-node.js';
+import type { CustomReplica } from '../reducer/options.js';
+import type { CustomNodeOptions } from '../replica/custom-node.js';
+import { startCustomNode } from '../replica/custom-node.js';
+import type { Machine } from '../replica/machine.js';
+import type { NodeOptions } from '../replica/options.js';
+import type { ReplicaNode, StartedNode } from '../replica/replica-node.js';
 import type { Store } from '../storage/store.js';
 import type { NodeAnswer, NodeRequest } from '../replica/protocol.js';
 import { nodeProtocol } from '../replica/protocol.js';
@@ -56,7 +56,7 @@ export interface MemoryClusterOptions
 
 export type Member = Pick<CustomReplica<unknown, never, unknown>, 'requests' | 'stop'>;
 
-interface Devices extends Pick<NodeOptions, 'id' | 'initialVoters' | 'network'> {
+interface Devices extends Pick<CustomNodeOptions, 'id' | 'initialVoters' | 'network'> {
   readonly store: Store<Bytes, Bytes>;
   readonly clock: ReturnType<typeof clock>;
   readonly connect: NonNullable<NodeOptions['connect']>;
@@ -119,24 +119,18 @@ export class MemoryCluster<Node extends Member> {
     };
   }
 
-  protected startNode(
-    id: NodeId,
-    options: MemoryClusterOptions,
-    application: Application,
-    duties: readonly Duty<Bytes>[],
-  ): ReplicaNode {
+  protected startNode(id: NodeId, options: MemoryClusterOptions, machine: Machine): StartedNode {
     const devices = this.devicesOf(id, options);
-    const node: ReplicaNode = new ReplicaNode(
-      {
-        ...{ ...options, ...devices, application },
-        ...nodeTime({ ...options, ...devices }, () => node.stop$.next('halt')),
-        store: () => ({ ...devices.store, snapshots: inlineSnapshots }),
-        isDown: (peer) => this.started.get(peer)?.tracker.phase === 'ended',
-      },
-      duties,
-    );
-    this.started.set(id, node);
-    return node;
+    const started = startCustomNode({
+      ...options,
+      ...devices,
+      machine,
+      store: () => devices.store,
+      duties: [],
+      isDown: (peer) => this.started.get(peer)?.tracker.phase === 'ended',
+    });
+    this.started.set(id, started.node);
+    return started;
   }
 
   private isCut$(from: NodeId, to: NodeId): Observable<boolean> {

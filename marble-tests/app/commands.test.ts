@@ -148,6 +148,6 @@ it('reserves no room for a command that did not fit', async () => {
 it('limits the results that a full store keeps, and still deletes', async () => {
   const cluster = new SteppedCluster(counter, { maxStateBytes: 1_000_000 });
   for (const at of upTo(30)) await cluster.request('ann', `${at}`, 'put', ['echo', 60_000]);
-  expect(cluster.storeOfB?.bytes).toBeLessThan(1_200_000);
+  expect(cluster.statusOfB?.bytes).toBeLessThan(1_200_000);
   expect(await cluster.request('bob', 'r', 'remove', 'echo')).toBe(true);
 });

@@ -32,7 +32,7 @@ class Deployed extends SteppedCluster<ReturnType<typeof version>> {
   }
 
   unreadiness(id = 'b'): string | undefined {
-    return this.sessions.get(id)?.runtime.state.unreadiness;
+    return this.sessions.get(id)?.node.options.machine.status().unreadiness;
   }
 
   values(id = 'b'): Promise<string[]> {
@@ -150,10 +150,10 @@ it('names a table that the program lacks, until a migration has emptied it', asy
   const without = defineApp({ user: z.string(), tables: { row: table(z.string()) } }).app({});
   await cluster.deploy(without);
   await cluster.pass(3000);
-  expect(cluster.storeOfB?.notice).toContain('that its program lacks (rows)');
+  expect(cluster.statusOfB?.notice).toContain('that its program lacks (rows)');
   await cluster.deploy(version(() => null));
   expect(await cluster.values()).toEqual([]);
   await cluster.deploy(without);
   await cluster.pass(3000);
-  expect(cluster.storeOfB?.notice).toBeUndefined();
+  expect(cluster.statusOfB?.notice).toBeUndefined();
 });

@@ -11,6 +11,7 @@ import { Reader } from '../../adapters/app/data/reader.js';
 import { defineApp, table } from '../../adapters/app/index.js';
 import { EarlierReader, EarlierState } from '../../adapters/app/live/earlier-state.js';
 import { addBackupCommands } from '../../adapters/cli/backup-commands.js';
+import { toBytes } from '../../adapters/store/keys.js';
 import { ann } from './notes.js';
 import { authenticate, listen, newFolder, page, patiently, startOne } from './served.js';
 import { LinkedCluster, seen } from './slow-link.js';
@@ -116,12 +117,14 @@ describe('slow queries', () => {
     const key = fc.constantFrom(...Array.from('abcdefg'));
     const writes = fc.array(fc.tuple(key, fc.option(fc.nat(9), { freq: 2 })));
     const property = fc.property(writes, writes, key, key, (before, after, start, end) => {
-      const state = new AppState(version(), Infinity, noop, () => 0);
-      const { keys } = state.store;
+      const state = new AppState(version(), Infinity, () => 0);
       const write = ([at, n]: [string, number | null]): unknown =>
-        n === null
-          ? keys.delete(at)
-          : keys.set({ key: at, value: Uint8Array.of(n), revision: 1, expiry: 0 });
+        state.store.change({
+          type: n === null ? 'delete' : 'put',
+          key: toBytes(at),
+          value: Uint8Array.of(n ?? 0),
+          condition: null,
+        });
       const read = (reader: Reader): string =>
         [
           reader.get(start),

@@ -57,10 +57,10 @@ it('shows the duplicates below a new unique index, and allows no more', async ()
   const { cluster, all } = await filled([1, 1, 1, 2]);
   const { command } = await cluster.deploy(version({ indexes: { byN } }));
   expect(await cluster.codeOf(command.append([1]))).toBe('duplicate');
-  expect(cluster.storeOfB?.notice).toContain('2 duplicates in the unique index rows.byN');
+  expect(cluster.statusOfB?.notice).toContain('2 duplicates in the unique index rows.byN');
   for (const key of ['10000', '10002']) await cluster.settle(command.remove(key));
   expect(await all()).toEqual([1, 2]);
-  expect(cluster.storeOfB?.notice).toBeUndefined();
+  expect(cluster.statusOfB?.notice).toBeUndefined();
 });
 
 it('takes the first command of a new cluster that has migrations', async () => {
@@ -117,7 +117,7 @@ it('blocks only the table whose migration throws, and keeps its timers', async (
   await cluster.settle(command.later());
   expect(await cluster.codeOf(command.all())).toBe('rxraft/unavailable');
   expect(cluster.reported[0]).toContain('plusOne of rows, at the key "10000"');
-  expect(cluster.storeOfB?.notice).toContain('waits for the migration plusOne of rows');
+  expect(cluster.statusOfB?.notice).toContain('waits for the migration plusOne of rows');
   await cluster.deploy(version(good, good));
   await cluster.pass(3000);
   expect(await all()).toEqual([2, -1]);

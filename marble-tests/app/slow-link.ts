@@ -25,8 +25,8 @@ export class LinkedCluster<A extends App> extends SteppedCluster<A> {
   silentUntil = 0;
   private silenced = 0;
 
-  sessionsOf(id: string): Sessions<Uint8Array> {
-    return this.sessions.get(id) as Sessions<Uint8Array>;
+  sessionsOf(id: string): Sessions {
+    return this.sessions.get(id) as Sessions;
   }
 
   /** The present connections lose all further bytes. */

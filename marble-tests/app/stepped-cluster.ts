@@ -89,6 +89,10 @@ export class SteppedCluster<A extends App> extends AppCluster<A> {
     return frame.type === 'error' ? frame.error.code : frame.value;
   }
 
+  get statusOfB() {
+    return this.sessions.get('b')?.node.options.machine.status();
+  }
+
   get storeOfB() {
     return this.sessions.get('b')?.runtime.state;
   }

@@ -112,7 +112,7 @@ it('repeats a failing task with one key and growing pauses, and shows its end', 
   expect(attempts.map(({ at }) => Math.floor(at / 1000))).toEqual([0, 1, 3, 7]);
   expect(new Set(attempts.map(({ idempotencyKey }) => idempotencyKey)).size).toBe(1);
   expect(cluster.reported.at(-1)).toBe('task mail (last attempt): down');
-  expect(cluster.storeOfB?.notice).toContain('1 failed');
+  expect(cluster.statusOfB?.notice).toContain('1 failed');
 });
 
 it('ends a task at its first refusal', async () => {

@@ -7,7 +7,8 @@ import { jobs } from '../../adapters/recipes/jobs.js';
 import { locks } from '../../adapters/recipes/locks.js';
 import { rates } from '../../adapters/recipes/rates.js';
 import { slices } from '../../adapters/recipes/slices.js';
-import { codecsOf, ReducerApplication } from '../../adapters/reducer/machine.js';
+import { codecsOf } from '../../adapters/reducer/codecs.js';
+import { ReducerMachine } from '../../adapters/reducer/machine.js';
 
 const previous = slices({ jobs: oldJobs, locks: oldLocks, rates: oldRates });
 const today = slices({ jobs, locks, rates });
@@ -22,16 +23,16 @@ describe.each([
   const bytes = codecsOf().commands.encode({ slice, command });
 
   it('are refused in a snapshot, and by a new version that does not convert them', async () => {
-    const both = new ReducerApplication({ ...today, version: 2, previous }, codecsOf());
+    const both = new ReducerMachine({ ...today, version: 2, previous }, codecsOf());
     both.apply(bytes, at);
-    const restored = new ReducerApplication(today, codecsOf()).restore(both.snapshot(), 1);
+    const restored = new ReducerMachine(today, codecsOf()).restore(both.snapshot(), 1);
     await expect(restored).rejects.toThrow(advice);
     expect(() => both.versions.switchTo(2)).toThrow(advice);
   });
 
   it('cause one warning if their log entries mean something else today', async () => {
     const warn = vi.fn();
-    const application = new ReducerApplication(today, codecsOf(), warn);
+    const application = new ReducerMachine(today, codecsOf(), warn);
     await Promise.allSettled([bytes, bytes].map(async (each) => application.apply(each, at)));
     expect(warn.mock.calls).toEqual(Array(warnings).fill([expect.stringContaining(advice)]));
   });

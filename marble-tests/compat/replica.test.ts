@@ -9,11 +9,11 @@ import { fingerprintOf } from '../../adapters/codec/fingerprint.js';
 import { decodePieces } from '../../adapters/codec/pieces.js';
 import { type BareReplica, bareReplica } from '../../adapters/compat/bare-replica.js';
 import { client } from '../../adapters/compat/client.js';
-import { firstCodecs } from '../../adapters/compat/first-codecs.js';
+import { FirstMachine } from '../../adapters/compat/first-machine.js';
 import { observe } from '../../adapters/compat/observe.js';
 import { replica } from '../../adapters/compat/replica.js';
 import { memoryNetwork } from '../../adapters/network/memory-network.js';
-import { reducerApplication } from '../../adapters/reducer/custom-replica.js';
+import { reducerMachine } from '../../adapters/reducer/machine.js';
 import { compareStates } from '../../adapters/replica/duties/state-checks.js';
 import { observe as currentObserve } from '../../adapters/reducer/observe.js';
 import { sharedStateSize } from '../../adapters/reducer/memory/heap.js';
@@ -135,11 +135,7 @@ it('onRequest gets all paths and origins', async () => {
 });
 
 it('a snapshot and a checksum lack later changes in place', async () => {
-  const { application } = reducerApplication({
-    ...inPlace(),
-    id: 'a',
-    codecs: firstCodecs<number[], unknown>(),
-  });
+  const application = reducerMachine({ ...inPlace(), id: 'a' }, null, FirstMachine);
   const expected = [...application.checksums()];
   const [pieces, checksums] = [application.snapshot(), application.checksums()];
   application.state.items.push(1);
@@ -148,21 +144,20 @@ it('a snapshot and a checksum lack later changes in place', async () => {
 });
 
 it('the fingerprint that nodes compare lacks later changes in place', () => {
-  const { application } = reducerApplication({
-    ...inPlace(),
-    id: 'a',
-    codecs: firstCodecs<number[], unknown>(),
-  });
+  const application = reducerMachine({ ...inPlace(), id: 'a' }, null, FirstMachine);
   const scheduler = new VirtualTimeScheduler(undefined, 0);
   application.replay.open(undefined, scheduler);
   const current = { id: 'a', config: { voters: ['a'] } };
-  const tracker = { checksum: null, current, whileLeader: () => NEVER };
-  const node = { options: { application }, scheduler, tracker, check$: of(1) };
+  const tracker = { current, whileLeader: () => NEVER };
+  const report = { onChecksum: vi.fn() };
+  const node = { machine: application, scheduler, tracker, report, replicated: { check$: of(1) } };
   const comparing = compareStates(node as never).subscribe();
   application.state.items.push(1);
   scheduler.flush();
   comparing.unsubscribe();
-  expect(tracker.checksum).toMatchObject({ fingerprint: fingerprintOf({ items: [] }) >>> 0 });
+  expect(report.onChecksum.mock.lastCall?.[0]).toMatchObject({
+    fingerprint: fingerprintOf({ items: [] }) >>> 0,
+  });
 });
 
 describe('a state with its own codec', () => {

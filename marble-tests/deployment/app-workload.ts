@@ -17,6 +17,7 @@ import {
 import { WebSocket } from 'ws';
 import type { Api, ClientFrame, ServerFrame } from '../../adapters/app/client/connect.js';
 import { connect } from '../../adapters/app/client/connect.js';
+import { Store } from '../../adapters/store/store.js';
 import { AppState } from '../../adapters/app/data/app-state.js';
 import { AppError, codes, isUnavailable, Refused } from '../../adapters/app/errors.js';
 import { readOnce } from '../../adapters/app/local.js';
@@ -87,12 +88,22 @@ export class AppWorkload implements Workload {
       for (const check of this.early ?? []) check();
       this.early = null;
     };
-    const apply = Reflect.get(AppState.prototype, 'apply');
+    // A node asks for the obstacles of its app before it applies anything.
+    const states = new WeakMap<Store, AppState>();
+    const obstacleOf = Reflect.get(AppState.prototype, 'obstacleOf');
     system.replace(AppState.prototype, {
-      apply(this: AppState, ...args: Parameters<typeof apply>) {
-        show(this, 0);
+      obstacleOf(this: AppState, ...args: Parameters<typeof obstacleOf>) {
+        states.set(this.store, this);
+        return obstacleOf.call(this, ...args);
+      },
+    });
+    const apply = Reflect.get(Store.prototype, 'apply');
+    system.replace(Store.prototype, {
+      apply(this: Store, ...args: Parameters<typeof apply>) {
+        const state = states.get(this) as AppState;
+        show(state, 0);
         const applied = apply.call(this, ...args);
-        show(this, this.revision);
+        show(state, this.revision);
         return applied;
       },
     });

@@ -1,6 +1,7 @@
 /** Fixed values in the formats that nodes store or exchange, as base64. */
 import { encodeBatch, encodeOutcomes } from '../../adapters/app/leader/calls.js';
 import { valueCodec } from '../../adapters/codec/values.js';
+import { keyValueMachine } from '../../adapters/key-value/machine.js';
 import { packBatch } from '../../adapters/replica/requests/command-log.js';
 import { ReplicatedState } from '../../adapters/replica/state/replicated-state.js';
 import { RecordBuilder } from '../../adapters/storage/disk/log-record.js';
@@ -14,7 +15,7 @@ export async function encodings(): Promise<Record<string, string>> {
     { version: 2 },
     { check: true },
     { expire: true },
-    { upgrade: true },
+    { upgrade: 5 },
   ]);
   const record = new RecordBuilder();
   record.add([value]);
@@ -26,7 +27,9 @@ export async function encodings(): Promise<Record<string, string>> {
     'transaction that reads': transactions.read,
     'transaction that writes': transactions.write,
     'transaction that removes': transactions.remove,
-    'snapshot of a store': await inlined(new ReplicatedState(upgradedStore()).snapshot()),
+    'snapshot of a store': await inlined(
+      new ReplicatedState(keyValueMachine(upgradedStore())).snapshot(),
+    ),
     'call of an app': encodeBatch({
       user: value,
       isTrusted: false,

@@ -22,7 +22,7 @@ export class AttachedApp<A extends App> extends AppCluster<A> {
     private readonly virtual = new VirtualTimeScheduler(undefined, 0),
   ) {
     super(app, { ...options, ids: ['a'], scheduler: virtual });
-    const sessions = this.sessions.get('a') as Sessions<Uint8Array>;
+    const sessions = this.sessions.get('a') as Sessions;
     attach(sessions, this.server, { authenticate: ({ url = '' }) => url.split('?')[1] });
   }
 

@@ -1,5 +1,6 @@
 /** Valid messages, which the fuzzer mutates. */
-import { KeyValueApplication } from '../../adapters/store/store.js';
+import { keyValueMachine } from '../../adapters/key-value/machine.js';
+import { Store } from '../../adapters/store/store.js';
 import { encodeTransaction } from '../../adapters/store/transactions/encoding.js';
 import type { Operation } from '../../adapters/store/transactions/transaction.js';
 import { inlineSnapshots, writeSnapshot } from '../../adapters/codec/snapshot-store.js';
@@ -9,7 +10,7 @@ import type { Snapshot } from '../../lib/snapshot.js';
 import type { Bytes } from './core.js';
 import { entries } from './core.js';
 
-const store = new KeyValueApplication();
+const store = new Store();
 store.change({
   type: 'put',
   key: Buffer.from('k'),
@@ -43,9 +44,8 @@ export const transactions = {
   ),
 };
 
-export function upgradedStore(): KeyValueApplication {
-  const application = new KeyValueApplication();
-  application.upgrade.isDone = true;
+export function upgradedStore(): Store {
+  const application = new Store({ hasTransactions: true });
   application.apply(transactions.write, { term: 1, index: 1, offset: 0 });
   return application;
 }
@@ -94,6 +94,6 @@ export const snapshots: readonly Snapshot<Bytes>[] = [
   {
     position: at(4, 20),
     config: { voters: ['a', 'b', 'c'], newVoters: [], nonVoters: ['d'] },
-    data: await inlined(new ReplicatedState(store).snapshot()),
+    data: await inlined(new ReplicatedState(keyValueMachine(store)).snapshot()),
   },
 ];

@@ -13,13 +13,13 @@ import { keyValueClient, StateFull } from '../../adapters/key-value/client.js';
 import type { Answer, Request, StoreAnswer } from '../../adapters/key-value/protocol.js';
 import { keyValueProtocol as protocol } from '../store-protocol.js';
 import { maxKeyBytes } from '../../adapters/store/commands.js';
-import { KeyValueApplication } from '../../adapters/store/store.js';
+import { Store } from '../../adapters/store/store.js';
 import { NotApplied, OutcomeUnknown } from '../../adapters/state-machine/state-machine.js';
 import { freeAddresses } from '../free-addresses.js';
 
 /** The leader that all nodes report, and the store that they share. */
 let leader: string | null;
-let store = new KeyValueApplication();
+let store = new Store();
 
 /** A node with scripted answers. It records its requests and does not forward them. */
 class FakeNode {
@@ -101,7 +101,7 @@ function come(options: RpcClientOptions = {}, to = urls()) {
 
 beforeEach(async () => {
   leader = 'a';
-  store = new KeyValueApplication();
+  store = new Store();
   nodes = ['a', 'b', 'c'].map((id) => new FakeNode(id));
   await Promise.all(nodes.map((node) => node.start()));
 });

@@ -1,7 +1,7 @@
 /** A store under fake timers, whose nodes have their own time of day. */
 import { onTestFinished, vi } from 'vitest';
-import { KeyValueApplication } from '../../adapters/store/store.js';
-import { expireKeys } from '../../adapters/store/expiry/deadlines.js';
+import { keyValueMachine } from '../../adapters/key-value/machine.js';
+import { Store } from '../../adapters/store/store.js';
 import type { KeyValueNode } from '../../adapters/key-value/local.js';
 import { localTransport } from '../../adapters/key-value/local.js';
 import { storeMethods } from '../../adapters/key-value/methods.js';
@@ -12,7 +12,7 @@ import { MemoryCluster } from '../../adapters/testing/memory-cluster.js';
 
 export interface Node extends KeyValueNode<string, string> {
   readonly requests: ReplicaNode;
-  readonly application: KeyValueApplication;
+  readonly application: Store;
 }
 
 interface Options extends MemoryClusterOptions {
@@ -47,11 +47,14 @@ export class ClockedCluster extends MemoryCluster<Node> {
 
   start(id: string): void {
     const { maxBytes, now = () => Date.now() } = this.options;
-    const application = new KeyValueApplication(maxBytes, undefined, () => now(id));
-    application.upgrade.isDone = true;
-    const node = this.startNode(id, this.options, application, [expireKeys(application)]);
+    const application = new Store({
+      maxStateBytes: maxBytes,
+      now: () => now(id),
+      hasTransactions: true,
+    });
+    const { node, ended } = this.startNode(id, this.options, keyValueMachine(application));
     const methods = storeMethods<string, string>(localTransport(node, application), {});
-    this.nodes.set(id, { ...methods, ...handleOf(node), requests: node, application });
+    this.nodes.set(id, { ...methods, ...handleOf({ node, ended }), requests: node, application });
   }
 
   async restart(id: string): Promise<void> {

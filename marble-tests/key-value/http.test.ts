@@ -5,7 +5,8 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { Readable } from 'node:stream';
 import { afterAll, afterEach, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
-import { KeyValueApplication } from '../../adapters/store/store.js';
+import { keyValueMachine } from '../../adapters/key-value/machine.js';
+import { Store } from '../../adapters/store/store.js';
 import { askStore } from '../../adapters/key-value/ask.js';
 import { listKeys } from '../../adapters/key-value/dashboard-rows.js';
 import { hostStore } from '../../adapters/key-value/host.js';
@@ -27,14 +28,15 @@ let host: HostedNode;
 
 beforeAll(async () => {
   [listen = ''] = await freeAddresses(1);
-  const application = new KeyValueApplication();
+  const application = new Store();
   const options = { id: 'a', cluster: 'http', folder, listen, initialVoters: ['a'] };
-  host = hostStore({ ...options, nodes: { a: listen } }, application);
-  await vi.waitUntil(() => application.upgrade.isDone, patiently);
+  host = hostStore({ ...options, nodes: { a: listen } }, application, keyValueMachine(application));
+  await vi.waitUntil(() => application.hasTransactions, patiently);
 }, patiently.timeout);
 afterEach(() => void vi.restoreAllMocks());
 afterAll(async () => {
-  await host.end(host.node.stop());
+  host.node.stop();
+  await host.ended;
   rmSync(folder, { recursive: true });
 });
 

@@ -14,7 +14,7 @@ const check = (each: unknown) => [{ checks: [each], operations: [] }];
 function fill({ application }: Node, count: number, length = 0, prefix = 'k', expiry = 0): void {
   const value = new Uint8Array(length);
   for (let at = 0; at < count; at += 1)
-    application.store.put({ key: `${prefix}${at}`, value, revision: 1, expiry });
+    application.keyspace.put({ key: `${prefix}${at}`, value, revision: 1, expiry });
 }
 
 it.each<[keyof Node, string, unknown[]]>([
@@ -135,7 +135,7 @@ describe('at a limit', () => {
   ])('a transaction changes nothing: %s', async (message, count, length, prefix, last) => {
     const store = alone();
     for (const key of ['a', 'b', 'c']) await settled(store.put(key, 'old', { ttlMs: 1e6 }));
-    store.application.store.hold(7, 1e6, Date.now());
+    store.application.keyspace.hold(7, 1e6, Date.now());
     fill(store, count, length, prefix, 'lease' in last ? -7 : 0);
     const before = [checksumOf(store), store.application.bytes];
     const puts = ['new', 'longer', 'longer', ''].flatMap((value) =>

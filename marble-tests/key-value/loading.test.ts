@@ -2,7 +2,8 @@
 import { NEVER } from 'rxjs';
 import { expect, it, vi } from 'vitest';
 import { inlineSnapshots, writeSnapshot } from '../../adapters/codec/snapshot-store.js';
-import { KeyValueApplication } from '../../adapters/store/store.js';
+import { keyValueMachine } from '../../adapters/key-value/machine.js';
+import { Store } from '../../adapters/store/store.js';
 import { encodeValue } from '../../adapters/key-value/protocol.js';
 import { ReplicaNode } from '../../adapters/replica/replica-node.js';
 import { ReplicatedState } from '../../adapters/replica/state/replicated-state.js';
@@ -13,9 +14,12 @@ const [key, value] = [Uint8Array.of(1), Uint8Array.of(2)];
 
 /** A snapshot with one key, and a store whose reads end only after `finish`. */
 async function slowSnapshot() {
-  const source = new KeyValueApplication();
+  const source = new Store();
   source.change({ type: 'put', key, value, condition: null });
-  const data = await writeSnapshot(new ReplicatedState(source).snapshot(), inlineSnapshots);
+  const data = await writeSnapshot(
+    new ReplicatedState(keyValueMachine(source)).snapshot(),
+    inlineSnapshots,
+  );
   let finish = (): void => undefined;
   const finished = new Promise<void>((resolve) => (finish = resolve));
   async function* read(): AsyncGenerator<Uint8Array> {
@@ -31,16 +35,10 @@ it('sends stale reads to another node, instead of reporting that the key is miss
   const snapshot = { position, data, config: clusterOf(['a', 'b']) };
   const entries = emptyEntries(position);
   const recovered = { generation: 1, currentTerm: 1, votedFor: null, snapshot, entries };
-  const node = new ReplicaNode({
-    ...{ id: 'a', initialVoters: [], network: () => NEVER, clock: () => NEVER },
-    application: new KeyValueApplication(),
-    store: async () => ({
-      recovered,
-      snapshots,
-      storage: () => NEVER,
-      close: async () => undefined,
-    }),
-  });
+  const machine = keyValueMachine(new Store());
+  const node = new ReplicaNode({ id: 'a', initialVoters: [], clock: () => NEVER, machine });
+  const store = { recovered, snapshots, storage: () => NEVER, close: async () => undefined };
+  void node.start(async () => ({ store, network: () => NEVER, duties: [] }));
   const get = () => node.answer({ type: 'query', query: key, stale: true }, false);
   expect(await get()).toMatchObject({ type: 'refused', reason: 'noLeader' });
   await vi.waitUntil(() => node.loaded);
@@ -48,14 +46,14 @@ it('sends stale reads to another node, instead of reporting that the key is miss
   finish();
   await vi.waitUntil(() => node.appliedIndex);
   expect(await get()).toEqual({ type: 'reply', reply: encodeValue(value) });
-  void node.stop();
+  node.stop();
 });
 
 it('takes no snapshot, and reports no failure', async () => {
   const { data, snapshots } = await slowSnapshot();
   const onSaved = vi.fn();
   const saved = new SavedState<Uint8Array>(
-    new ReplicatedState(new KeyValueApplication()),
+    new ReplicatedState(keyValueMachine(new Store())),
     snapshots,
     onSaved,
   );

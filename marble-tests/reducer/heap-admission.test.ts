@@ -1,7 +1,8 @@
 /** The leader refuses commands that would not fit into the heap. */
 import { expect, it, vi } from 'vitest';
 import { textCodec, valueCodec } from '../../adapters/codec/values.js';
-import { codecsOf, ReducerApplication } from '../../adapters/reducer/machine.js';
+import { codecsOf } from '../../adapters/reducer/codecs.js';
+import { ReducerMachine } from '../../adapters/reducer/machine.js';
 import { admissionError } from '../replica/admission-error.js';
 
 /** `textCodec` has no estimate, so its commands count by their length. */
@@ -21,7 +22,7 @@ function start({ isFull = false, mayBeFull = false, commands = textCodec } = {})
   };
   const memory = { heap, shrinksState };
   const codecs = codecsOf<string, null>({ commands });
-  const application = new ReducerApplication({ reducer, initialState: '' }, codecs, warn, memory);
+  const application = new ReducerMachine({ reducer, initialState: '' }, codecs, warn, memory);
   return {
     application,
     heap,

@@ -2,11 +2,9 @@
 import { runInThisContext } from 'node:vm';
 import { OrderedMap } from 'immutable';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import {
-  codecsOf,
-  ReducerApplication,
-  SlowReducerWarning,
-} from '../../adapters/reducer/machine.js';
+import { SlowReducerWarning } from '../../adapters/reducer/checks/slow-reducer.js';
+import { codecsOf } from '../../adapters/reducer/codecs.js';
+import { ReducerMachine } from '../../adapters/reducer/machine.js';
 import { PurityWarning } from '../../adapters/reducer/checks/purity.js';
 
 /** The warnings after commands that took so long. */
@@ -81,7 +79,7 @@ describe('the warning about a clock or a random function in a reducer', () => {
     const reducer = runInThisContext(code) as (state: number) => { state: number; result: unknown };
     const codecs = codecsOf<null, unknown>();
     const warn = vi.fn();
-    const application = new ReducerApplication({ reducer, initialState: 0 }, codecs, warn);
+    const application = new ReducerMachine({ reducer, initialState: 0 }, codecs, warn);
     for (const index of [1, 2]) {
       application.apply(codecs.commands.encode(null), { term: 1, index, offset: 0 });
     }
@@ -115,7 +113,7 @@ it('a warning that can not be reported does not change what a command does', () 
   const fail = (): never => {
     throw new Error('the log is closed');
   };
-  const application = new ReducerApplication({ reducer, initialState: 0 }, codecs, fail);
+  const application = new ReducerMachine({ reducer, initialState: 0 }, codecs, fail);
   application.apply(codecs.commands.encode(null), { term: 1, index: 1, offset: 0 });
   expect(application.state).toBe(1);
 });
@@ -124,7 +122,7 @@ it('the state check warns once of values in an OrderedMap that a snapshot would 
   const initialState = OrderedMap({ a: { match: /a/.exec('a') }, b: { match: /b/.exec('b') } });
   const reducer = () => ({ state: initialState, result: null });
   const warn = vi.fn();
-  const application = new ReducerApplication({ reducer, initialState }, codecsOf(), warn);
+  const application = new ReducerMachine({ reducer, initialState }, codecsOf(), warn);
   expect([...application.checksums()]).toEqual([expect.any(Number)]);
   expect(warn.mock.calls).toEqual([[expect.stringContaining('use [...array]')]]);
 });
@@ -132,7 +130,7 @@ it('the state check warns once of values in an OrderedMap that a snapshot would 
 it('a state that can be encoded only in part has no checksum', () => {
   const initialState = ['x'.repeat(1 << 20), new Date(NaN)];
   const reducer = () => ({ state: initialState, result: null });
-  const checksums = [...new ReducerApplication({ reducer, initialState }, codecsOf()).checksums()];
+  const checksums = [...new ReducerMachine({ reducer, initialState }, codecsOf()).checksums()];
   expect([checksums[0], checksums.at(-1)]).toEqual([expect.any(Number), null]);
 });
 
@@ -144,7 +142,7 @@ it('applies commands with a slow reducer, and warns once', () => {
     return { state, result };
   };
   const [codecs, warn] = [codecsOf(), vi.fn()];
-  const application = new ReducerApplication({ reducer, initialState: 0 }, codecs, warn);
+  const application = new ReducerMachine({ reducer, initialState: 0 }, codecs, warn);
   // The bytes of the first four results are cached.
   const values = new Array<unknown[]>(5).fill([null, undefined, true, false, 0, '']).flat();
   const results = values.map((value, index) =>

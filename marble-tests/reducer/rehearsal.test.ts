@@ -1,11 +1,12 @@
 /** Comparisons of two reducers on a log. */
 import { describe, expect, it } from 'vitest';
+import { codecsOf } from '../../adapters/reducer/codecs.js';
 import type { LogEntries } from '../../lib/entries.js';
 import { appendEntries, emptyEntries } from '../../lib/entries.js';
 import { formatRehearsal } from '../../adapters/cli/rehearse-command.js';
 import type { LogItem } from '../../adapters/replica/requests/command-log.js';
 import { packBatch } from '../../adapters/replica/requests/command-log.js';
-import { ReducerApplication, codecsOf } from '../../adapters/reducer/machine.js';
+import { ReducerMachine } from '../../adapters/reducer/machine.js';
 import { ReplicatedState } from '../../adapters/replica/state/replicated-state.js';
 import type { Rehearsal, RehearsalOptions } from '../../adapters/reducer/checks/rehearsal.js';
 import { rehearse } from '../../adapters/reducer/checks/rehearsal.js';
@@ -21,7 +22,7 @@ async function compare(
   lastItems: readonly LogItem[] = [],
 ): Promise<Rehearsal> {
   const codecs = codecsOf<unknown, unknown>();
-  const application = new ReducerApplication<unknown, unknown, unknown>(
+  const application = new ReducerMachine<unknown, unknown, unknown>(
     { initialState: 100, reducer: add as never },
     codecs,
   );

@@ -3,7 +3,8 @@ import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { DecodeError, pack } from '../../adapters/codec/message-pack.js';
 import { convertBatch, convertSnapshot } from '../../adapters/compat/level/formats.js';
-import { KeyValueApplication } from '../../adapters/store/store.js';
+import { keyValueMachine } from '../../adapters/key-value/machine.js';
+import { Store } from '../../adapters/store/store.js';
 import { unpackBatch } from '../../adapters/replica/requests/command-log.js';
 import { ReplicatedState } from '../../adapters/replica/state/replicated-state.js';
 import { first } from './versions.js';
@@ -40,15 +41,15 @@ const commands = [
 it.each([0, 2, 4, 9, 15])('a store with a snapshot after %i commands', async (count) => {
   const expected = old.emptyState();
   for (const command of commands.slice(0, count)) old.reducer(expected, command);
-  const application = new KeyValueApplication();
-  const state = new ReplicatedState(application);
+  const application = new Store();
+  const state = new ReplicatedState(keyValueMachine(application));
   (await state.restore(convertSnapshot(old.save(expected))))();
   for (const command of commands.slice(count)) old.reducer(expected, command);
   const items = unpackBatch(convertBatch(old.packBlock(commands.slice(count))));
   items.forEach((item, offset) => state.apply(item, { term: 1, index: 1, offset }));
 
   expect(state.addresses).toEqual(expected.addresses);
-  expect(application.keys).toBe(expected.values.size);
+  expect(application.size).toBe(expected.values.size);
   for (const [key, value] of expected.values) {
     expect(Buffer.compare(application.get(Buffer.from(key, 'latin1')) ?? b, value)).toBe(0);
   }

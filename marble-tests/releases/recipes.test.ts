@@ -5,7 +5,7 @@ import { WebSocket } from 'ws';
 import * as recipes from '../../adapters/recipes/index.js';
 import type * as Observers from '../../adapters/reducer/observe.js';
 import type * as Replicas from '../../adapters/reducer/replica.js';
-import { withUpgrade } from '../../adapters/reducer/state/active-format.js';
+import { withFormat } from '../../adapters/reducer/state/active-format.js';
 import { cleanUp, temporaryFolder } from '../cluster/cluster.js';
 import { freeAddresses } from '../free-addresses.js';
 import { ReplicaCluster } from '../replica/replica-cluster.js';
@@ -45,10 +45,10 @@ it('both versions apply all commands alike, and never hold a lock together', asy
   await cluster.stop();
   expect(counts).toEqual(Array.from({ length: 12 }, () => 1));
   const before = old.slices(partsOf(old));
-  const upgrade = { isDone: false, isWanted: false };
+  const upgrade = { active: 0, wanted: 0 };
   const outcomeOf = (reduce: () => unknown): unknown => {
     try {
-      return withUpgrade(upgrade, reduce);
+      return withFormat(upgrade, reduce);
     } catch (error) {
       return error;
     }

@@ -1,9 +1,9 @@
 /** The addresses of nodes: from the log, from the options, and from other nodes. */
-import { NEVER } from 'rxjs';
 import { describe, expect, it } from 'vitest';
+import { codecsOf } from '../../adapters/reducer/codecs.js';
 import type { AddressBookOptions } from '../../adapters/replica/duties/address-book.js';
 import { AddressBook } from '../../adapters/replica/duties/address-book.js';
-import { codecsOf, ReducerApplication } from '../../adapters/reducer/machine.js';
+import { ReducerMachine } from '../../adapters/reducer/machine.js';
 import type { MemberAddress } from '../../adapters/replica/requests/command-log.js';
 import { packBatch } from '../../adapters/replica/requests/command-log.js';
 import { ReplicaNode } from '../../adapters/replica/replica-node.js';
@@ -236,9 +236,10 @@ describe('an unknown node', () => {
     const identity = { cluster: '', address: at(4), pid: 0 };
     const reducer = (state: number) => ({ state, result: null });
     const node = new ReplicaNode({
-      ...{ id: 'n4', initialVoters: [], store: async () => null, network: () => NEVER },
+      id: 'n4',
+      initialVoters: [],
       identity: () => identity,
-      application: new ReducerApplication({ initialState: 0, reducer }, codecsOf()),
+      machine: new ReducerMachine({ initialState: 0, reducer }, codecsOf()),
       addresses: { contacts: [at(1)], askStatus: async () => status({ n1: at(1) }) },
     });
     identity.cluster = 'x';

@@ -1,10 +1,11 @@
 /** When a leader logs the identity of its history. */
 import { asyncScheduler } from 'rxjs';
 import { expect, it, onTestFinished, vi } from 'vitest';
+import { keyValueMachine } from '../../adapters/key-value/machine.js';
 import { clusterOf } from '../../lib/cluster-config.js';
 import type { LogEntries } from '../../lib/entries.js';
 import { appendEntries, emptyEntries } from '../../lib/entries.js';
-import { KeyValueApplication } from '../../adapters/store/store.js';
+import { Store } from '../../adapters/store/store.js';
 import { StatusTracker } from '../../adapters/replica/status.js';
 import type { NodeStatus } from '../../adapters/replica/protocol.js';
 import { HistoryNaming } from '../../adapters/replica/duties/history-naming.js';
@@ -22,9 +23,10 @@ function lead(writes: readonly (typeof batch)[], member: Partial<NodeStatus> = {
   const notes = new Map<string, string>();
   const tracker = new StatusTracker('a');
   const status = { keepsNotes: true, leader: 'a', term: 2, applied: 4, ...member };
-  const connection = { ask: async () => ({ type: 'status', status }), close: () => undefined };
   const naming = new HistoryNaming({
-    ...{ tracker, scheduler: asyncScheduler, connect: async () => connection as never },
+    tracker,
+    scheduler: asyncScheduler,
+    askMembers: async () => new Map([['b', status as NodeStatus]]),
     node: {
       notes: () => notes,
       confirm: async () => tracker.onApplied(4),
@@ -65,7 +67,7 @@ it.each([
 });
 
 it('neither a later entry nor a snapshot without it changes the identity', async () => {
-  const state = new ReplicatedState(new KeyValueApplication());
+  const state = new ReplicatedState(keyValueMachine(new Store()));
   const nameless = [...state.snapshot()];
   for (const [offset, value] of ['first', null, 'second'].entries()) {
     state.apply({ note: historyNote, value }, { term: 1, index: 3, offset });

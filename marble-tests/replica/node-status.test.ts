@@ -1,7 +1,7 @@
 /** The status of a node: the leader, the current configuration, and whether it was removed (§6). */
-import { NEVER } from 'rxjs';
 import { describe, expect, it } from 'vitest';
-import { codecsOf, ReducerApplication } from '../../adapters/reducer/machine.js';
+import { codecsOf } from '../../adapters/reducer/codecs.js';
+import { ReducerMachine } from '../../adapters/reducer/machine.js';
 import { ReplicaNode } from '../../adapters/replica/replica-node.js';
 import { StatusTracker } from '../../adapters/replica/status.js';
 import type { Message } from '../../lib/message.js';
@@ -26,14 +26,15 @@ const call = (commitIndex: number): NetworkInput => ({
 
 it('can be read after an error has ended the node', async () => {
   const node = new ReplicaNode({
-    ...{ id: 'n1', initialVoters: ['n1'], network: () => NEVER },
-    application: new ReducerApplication(
+    id: 'n1',
+    initialVoters: ['n1'],
+    machine: new ReducerMachine(
       { initialState: 0, reducer: (state) => ({ state, result: 0 }) },
       codecsOf(),
     ),
-    store: () => Promise.reject(new Error('the disk is broken')),
   });
-  await expect(node.ended).rejects.toThrow('the disk is broken');
+  const ended = node.start(() => Promise.reject(new Error('the disk is broken')));
+  await expect(ended).rejects.toThrow('the disk is broken');
   expect(node.status()).toMatchObject({ id: 'n1', role: 'follower', term: 0 });
 });
 

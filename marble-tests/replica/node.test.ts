@@ -1,8 +1,9 @@
 /** The start of a node, its duties, and its own writes. */
 import { asyncScheduler, EMPTY, filter, finalize, NEVER, throwError } from 'rxjs';
 import { afterEach, assert, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { inlineSnapshots } from '../../adapters/codec/snapshot-store.js';
-import { customReplica, reducerApplication } from '../../adapters/reducer/custom-replica.js';
+import { customReplica } from '../../adapters/reducer/custom-replica.js';
+import { reducerMachine } from '../../adapters/reducer/machine.js';
+import { startCustomNode } from '../../adapters/replica/custom-node.js';
 import { ReplicaNode } from '../../adapters/replica/replica-node.js';
 import { ReplicatedState } from '../../adapters/replica/state/replicated-state.js';
 import { memoryStore } from '../../adapters/storage/memory-store.js';
@@ -28,11 +29,12 @@ afterEach(() => void vi.useRealTimers());
 
 it('the error of a duty ends the node and the other duties', async () => {
   const [onEnd, fault] = [vi.fn(), new Error('a fault')];
-  const store = () => ({ ...memoryStore<Uint8Array, Uint8Array>(), snapshots: inlineSnapshots });
-  const node = new ReplicaNode({ ...single, ...reducerApplication(single), store }, [
-    () => NEVER.pipe(finalize(onEnd)),
-    () => throwError(() => fault),
-  ]);
+  const node = startCustomNode({
+    ...single,
+    machine: reducerMachine(single),
+    store: () => memoryStore(),
+    duties: [() => NEVER.pipe(finalize(onEnd)), () => throwError(() => fault)],
+  });
   expect(await settled(node.ended)).toBe(fault);
   expect(onEnd).toHaveBeenCalledOnce();
 });

@@ -1,10 +1,11 @@
 /** Followers wait for a leader that has announced long work. */
 import { filter, VirtualTimeScheduler } from 'rxjs';
 import { expect, it } from 'vitest';
-import type { Application } from '../../adapters/reducer/machine.js';
-import { inlineSnapshots } from '../../adapters/codec/snapshot-store.js';
+import { startCustomNode } from '../../adapters/replica/custom-node.js';
+import { plainService } from '../../adapters/replica/machine.js';
 import { ReplicaNode } from '../../adapters/replica/replica-node.js';
 import { MemoryCluster } from '../../adapters/testing/memory-cluster.js';
+import { toyMachine } from './toy-machine.js';
 
 interface Situation {
   readonly announcedTerm?: number;
@@ -16,21 +17,17 @@ interface Situation {
 function secondOfFailover(situation: Situation): number {
   const { announcedTerm = 1, downAt = Infinity, campaignsAt = Infinity } = situation;
   const scheduler = new VirtualTimeScheduler(undefined, 20_000);
-  const application: Application = {
-    apply: (result) => ({ result, isChanged: false }),
-    snapshot: () => [],
-    restore: () => Promise.resolve(() => undefined),
-    patienceMs: (term) => (term === announcedTerm ? 12_000 : 0),
-  };
+  const patienceMs = (term: number): number => (term === announcedTerm ? 12_000 : 0);
   class Cluster extends MemoryCluster<never> {
     start(id: string): ReplicaNode {
       const devices = this.devicesOf(id, { scheduler });
-      return new ReplicaNode({
+      return startCustomNode({
         ...devices,
-        application,
+        machine: { ...toyMachine(), start: (node) => ({ ...plainService(node), patienceMs }) },
         isDown: () => scheduler.now() >= downAt,
-        store: () => ({ ...devices.store, snapshots: inlineSnapshots }),
-      });
+        store: () => devices.store,
+        duties: [],
+      }).node;
     }
   }
   const isSilent = (): boolean => scheduler.now() >= 1000 && scheduler.now() < campaignsAt;

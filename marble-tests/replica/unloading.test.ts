@@ -1,15 +1,15 @@
 /** Batches that have left memory are read from the store again. */
 import { EMPTY, map, range, Subject } from 'rxjs';
 import { describe, expect, it, vi } from 'vitest';
-import type { Application } from '../../adapters/reducer/machine.js';
+import type { Machine } from '../../adapters/replica/machine.js';
 import { coreOf } from '../../adapters/replica/operators/core.js';
 import type { Batch } from '../../adapters/replica/operators/unloading.js';
 import {
-  digestOf,
-  loadOutgoingEntries,
-  loadEntriesToApply,
-  placeholderOf,
+  digestOfBatch,
   isPlaceholder,
+  loadEntriesToApply,
+  loadOutgoingEntries,
+  placeholderOf,
   unloadWaitingEntries,
 } from '../../adapters/replica/operators/unloading.js';
 import { stateMachine } from '../../adapters/state-machine/state-machine.js';
@@ -96,7 +96,7 @@ it.each([3, 9])(
     const snapshot = { position: { term: 1, index: 5 }, config: clusterOf(['a']), data: null };
     const recovered = { generation: 1, currentTerm: 1, votedFor: null, snapshot, entries: null };
     const store = { recovered, reader: { read: hasNone, retainAfter } };
-    const options = { id: 'a', initialVoters: [], scheduler: null, application: {} as Application };
+    const options = { id: 'a', initialVoters: [], scheduler: null, machine: {} as Machine };
     EMPTY.pipe(coreOf(options, store, () => applied)).subscribe();
     expect(retainAfter).toHaveBeenLastCalledWith(Math.min(5, applied));
   },
@@ -107,7 +107,7 @@ it('the core does not keep the list of entries that it has started with', async 
   const entries = new WeakRef(entriesOf<Batch>({ term: 0, index: 0 }, [first]));
   const input$ = new Subject<Input<Batch>>();
   const hardState = { generation: 1, currentTerm: 1, votedFor: null, snapshot: null };
-  const options = { id: 'a', initialVoters: [], scheduler: null, application: {} as Application };
+  const options = { id: 'a', initialVoters: [], scheduler: null, machine: {} as Machine };
   const start = () => {
     const recovered = { ...hardState, entries: entries.deref() ?? null };
     return input$.pipe(coreOf(options, { recovered }, () => 0));
@@ -161,6 +161,6 @@ it('the state machine frees applied entries while later ones still wait', async 
 });
 
 it('a trace shows the same digest for a batch and its placeholder', () => {
-  expect(digestOf(placeholderOf(placeholder, true))).toBe(digestOf(old));
-  expect(digestOf(placeholder)).not.toBe(digestOf(recent));
+  expect(digestOfBatch(placeholderOf(placeholder, true))).toBe(digestOfBatch(old));
+  expect(digestOfBatch(placeholder)).not.toBe(digestOfBatch(recent));
 });

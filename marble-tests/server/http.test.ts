@@ -34,7 +34,7 @@ async function open(
   server = createServer({ requestTimeout: 2000, connectionsCheckingInterval: 50 });
   serving = serveHttp(server, {
     ...{ origins: [], addresses: () => [], status: () => status },
-    routes: storeRoutes(() => ({ ask, isUpgraded: false, watch: () => null })),
+    routes: storeRoutes(() => ({ ask, hasTransactions: false, watch: () => null })),
     ...{ verdict: async () => 'Healthy.', metrics: async () => 'up 1\n' },
     unreadiness: async () => null,
     ...options,

@@ -16,7 +16,8 @@ import {
   slices,
   withEffects,
 } from '../../adapters/recipes/index.js';
-import { codecsOf, ReducerApplication } from '../../adapters/reducer/machine.js';
+import { codecsOf } from '../../adapters/reducer/codecs.js';
+import { ReducerMachine } from '../../adapters/reducer/machine.js';
 import { ReplicatedState } from '../../adapters/replica/state/replicated-state.js';
 import { askNode } from '../../adapters/server/ask-node.js';
 import { receiveBackup, withBackup } from '../../adapters/server/backup.js';
@@ -45,8 +46,7 @@ let folders = 0;
 const newFolder = (): string => join(base, `${(folders += 1)}`);
 const start = (folder: string, cluster: string) =>
   replica({ id: 'a', nodes: { a: address }, folder, cluster, timeoutMs: 20_000, ...program });
-const application = (edit: object = {}) =>
-  new ReducerApplication({ ...program, ...edit }, codecsOf());
+const application = (edit: object = {}) => new ReducerMachine({ ...program, ...edit }, codecsOf());
 const complete = (folder: string, edit?: object): Promise<void> =>
   completeRecovery({ folder, cluster: 'new', id: 'a' }, application(edit));
 const restore = (folder: string): Promise<void> =>

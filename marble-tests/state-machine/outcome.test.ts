@@ -2,7 +2,8 @@
 import { describe, expect, it } from 'vitest';
 import { withEffects } from '../../adapters/recipes/effects.js';
 import { slices } from '../../adapters/recipes/slices.js';
-import { codecsOf, ReducerApplication } from '../../adapters/reducer/machine.js';
+import { codecsOf } from '../../adapters/reducer/codecs.js';
+import { ReducerMachine } from '../../adapters/reducer/machine.js';
 
 const at = { term: 1, index: 1, offset: 0 };
 const codecs = codecsOf();
@@ -15,7 +16,7 @@ describe.each<[string, (slice: ReturnType<typeof returning>) => unknown]>([
   [
     'a replica',
     (slice) => {
-      const application = new ReducerApplication(slice, codecs);
+      const application = new ReducerMachine(slice, codecs);
       application.apply(codecs.commands.encode(1), at);
       return application.state;
     },

@@ -12,7 +12,7 @@ const hourMs = 3_600_000;
 
 async function run({ requests }: Node, ...operations: Operation[]): Promise<string> {
   const { type } = await askStore(
-    { ask: (request) => requests.answer(request, false), isUpgraded: true },
+    { ask: (request) => requests.answer(request, false), hasTransactions: true },
     { type: 'transaction', transaction: { checks: [], operations }, stale: false },
   );
   return type;
@@ -113,7 +113,7 @@ it('a request for one key does not wait for the expiry of the others', async () 
   const { clock, store } = await filled(5000);
   clock.aheadMs = hourMs;
   expect(await settled(store.get('ttl'))).toBeUndefined();
-  expect(store.application.keys).toBeGreaterThan(1000);
+  expect(store.application.size).toBeGreaterThan(1000);
 });
 
 it('writes keep their order behind one that waits, but leases go first', async () => {

@@ -1,18 +1,19 @@
 /** The key-value store against a simple model, and its snapshots. */
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { StoreAdmission } from '../../adapters/key-value/admission.js';
 import { admissionError } from '../replica/admission-error.js';
 import { DecodeError } from '../../adapters/codec/values.js';
 import type { Command } from '../../adapters/store/commands.js';
 import { encodeCommand } from '../../adapters/store/commands.js';
-import { KeyValueApplication } from '../../adapters/store/store.js';
+import { Store } from '../../adapters/store/store.js';
 import { commands, keys } from '../key-value/arbitraries.js';
 
 const seeded = { seed: 20, numRuns: 300 };
 const bytes = (text: string): Uint8Array => new Uint8Array(Buffer.from(text));
 
-async function restored(pieces: Iterable<Uint8Array>): Promise<KeyValueApplication> {
-  const store = new KeyValueApplication();
+async function restored(pieces: Iterable<Uint8Array>): Promise<Store> {
+  const store = new Store();
   (await store.restore(pieces))();
   return store;
 }
@@ -43,7 +44,7 @@ describe('the store', () => {
     await fc.assert(
       fc.asyncProperty(steps, keys, async (list, key) => {
         const model = new Model();
-        let store = new KeyValueApplication();
+        let store = new Store();
         for (const step of list) {
           if (typeof step === 'string') {
             store = await restored(store.snapshot());
@@ -58,7 +59,7 @@ describe('the store', () => {
   });
 
   it('checks the expected value of puts and deletes', () => {
-    const store = new KeyValueApplication();
+    const store = new Store();
     const key = bytes('color');
     const put = (value: string, condition: Uint8Array | 'absent'): string =>
       store.change({ type: 'put', key, value: bytes(value), condition });
@@ -73,7 +74,7 @@ describe('the store', () => {
   });
 
   it('copies values, because the batch that contains them may change', () => {
-    const store = new KeyValueApplication();
+    const store = new Store();
     const batch = bytes('xxxblue');
     const key = bytes('color');
     store.change({ type: 'put', key, value: batch.subarray(3), condition: null });
@@ -85,10 +86,11 @@ describe('the store', () => {
 });
 
 it('refuses puts beyond its limit, and accepts deletes', () => {
-  const store = new KeyValueApplication(1000);
+  const store = new Store({ maxStateBytes: 1000 });
+  const admission = new StoreAdmission(store);
   const put = (value: string) => {
     const command = { type: 'put', key: bytes('a'), value: bytes(value), condition: null } as const;
-    return admissionError(store, encodeCommand(command));
+    return admissionError(admission, encodeCommand(command));
   };
   expect(put('x'.repeat(500))).toBeNull();
   expect(put('x'.repeat(990))).toContain('--max-state');
@@ -98,16 +100,15 @@ it('refuses puts beyond its limit, and accepts deletes', () => {
   store.change({ type: 'put', key: bytes('a'), value: bytes('x'), condition: null });
   expect([put('y'), put('yy')]).toEqual([null, expect.stringContaining('full')]);
   const removal = encodeCommand({ type: 'delete', key: bytes('b'), condition: null });
-  expect(admissionError(store, removal)).toBeNull();
+  expect(admissionError(admission, removal)).toBeNull();
 });
 
 it('has the same checksum for the same keys and values, whatever happened before', async () => {
   const put = (key: string, value: string): Command => ({
     ...{ type: 'put', key: bytes(key), value: bytes(value), condition: null },
   });
-  const checksumOf = (store: KeyValueApplication): number | undefined =>
-    [...store.checksums()].at(-1);
-  const [store, other] = [new KeyValueApplication(), new KeyValueApplication()];
+  const checksumOf = (store: Store): number | undefined => [...store.checksums()].at(-1);
+  const [store, other] = [new Store(), new Store()];
   for (const command of [put('a', 'x'), put('b', 'y'), put('ab', 'z')]) store.change(command);
   for (const command of [put('ab', 'x'), put('b', 'y'), put('a', 'x')]) other.change(command);
   expect(checksumOf(other)).not.toBe(checksumOf(store));
@@ -123,7 +124,7 @@ it('has the same checksum for the same keys and values, whatever happened before
 });
 
 it('computes its checksum in steps of a few hundred records', () => {
-  const store = new KeyValueApplication();
+  const store = new Store();
   for (let number = 10_000; number < 15_120; number += 1) {
     store.change({ type: 'put', key: bytes(`${number}`), value: bytes('x'), condition: null });
   }
@@ -132,23 +133,23 @@ it('computes its checksum in steps of a few hundred records', () => {
 
 describe('a snapshot', () => {
   it('ignores later writes, and drops the old keys when loading starts', async () => {
-    const store = new KeyValueApplication();
+    const store = new Store();
     const key = bytes('color');
     store.change({ type: 'put', key, value: bytes('blue'), condition: null });
     const pieces = store.snapshot();
     store.change({ type: 'put', key, value: bytes('red'), condition: null });
     const replace = await store.restore(pieces);
     expect(() => store.get(key)).toThrow('this node is loading a snapshot');
-    expect([store.keys, store.bytes]).toEqual([1, 40]);
+    expect([store.size, store.bytes]).toEqual([1, 40]);
     replace();
     expect(store.get(key)).toEqual(bytes('blue'));
   });
 
   it('that is cut or damaged is refused: the node must not use a part of the state', async () => {
-    const store = new KeyValueApplication();
+    const store = new Store();
     store.change({ type: 'put', key: bytes('a'), value: bytes('b'), condition: null });
     const [good = Uint8Array.of()] = store.snapshot();
-    expect((await restored([good])).keys).toBe(1);
+    expect((await restored([good])).size).toBe(1);
     for (let length = 2; length < good.length; length += 1) {
       await expect(restored([good.subarray(0, length)])).rejects.toThrow(DecodeError);
     }

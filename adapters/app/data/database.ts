@@ -1,9 +1,16 @@
 /** The `db` of commands and queries: tables and indexes as ranges of keys. */
-import { maxValueBytes } from '../../store/commands.js';
-import type { Key, Range } from '../../store/keys.js';
-import { allKeys, intersect, keyAfter, onlyKey, withPrefix } from '../../store/keys.js';
-import type { StoredRecord } from '../../store/record.js';
-import { keyOf, revisionOf, valueOf } from '../../store/record.js';
+import type { Key, Range, StoredRecord } from '../../store/index.js';
+import {
+  allKeys,
+  intersect,
+  keyAfter,
+  keyOf,
+  maxValueBytes,
+  onlyKey,
+  revisionOf,
+  valueOf,
+  withPrefix,
+} from '../../store/index.js';
 import { AppError, codes, Refused } from '../errors.js';
 import { parse } from '../schema.js';
 import type { Bounds, Selection, TableWriter } from '../table.js';

@@ -5,10 +5,8 @@
 import { ConfigError } from '../../../lib/config.js';
 import { textCodec } from '../../codec/values.js';
 import { errorMessage } from '../../errors.js';
-import type { Key, Range } from '../../store/keys.js';
-import { numberKey, toBytes, toKey, withPrefix } from '../../store/keys.js';
-import type { Fields } from '../../store/record.js';
-import { noValue } from '../../store/record.js';
+import type { Fields, Key, Range } from '../../store/index.js';
+import { noValue, numberKey, toBytes, toKey, withPrefix } from '../../store/index.js';
 import { requireName, requireSchema } from '../define.js';
 import type { Schema } from '../schema.js';
 import type { IndexDefinition, Migration, TableDefinitions } from '../table.js';
@@ -176,4 +174,9 @@ export function indexChanges(
     added: after === undefined ? null : indexEntry(index, id, after),
   }));
   return changes.filter(({ removed, added }) => removed?.key !== added?.key);
+}
+
+/** Each command writes such keys, and no query reads them. */
+export function isBookkeeping(key: Key): boolean {
+  return key === ownKeys.chain || key.startsWith(ownKeys.requests);
 }

@@ -2,22 +2,22 @@
 import { filter, merge, observeOn, take, timer } from 'rxjs';
 import type { Receiver } from '../../clock/virtual-time.js';
 import { promiseOf } from '../../clock/virtual-time.js';
-import type { ReadOptions } from '../../replica/options.js';
-import type { ReplicaNode } from '../../replica/replica-node.js';
+import type { ReadOptions, ReplicaNode } from '../../replica/index.js';
 import { AppError, codes } from '../errors.js';
 import type { AppState } from './app-state.js';
 import { databaseOf } from './database.js';
+import { unreadinessOf } from './notices.js';
 import { Reader } from './reader.js';
 
 /** If the selector uses a table that is being migrated, it runs again after the migration. */
-export function readTables<S, Part>(
-  node: ReplicaNode<S>,
+export function readTables<Part>(
+  node: ReplicaNode,
   state: AppState,
   selector: (db: never) => Part,
   how?: ReadOptions,
 ): Promise<Part> {
-  const { scheduler, tracker, client } = node;
-  const { id, timeoutMs = 5000 } = node.options;
+  const { scheduler, tracker, client, timeoutMs } = node;
+  const { id } = node.options;
   const deadline = scheduler.now() + timeoutMs;
   const select = (receiver: Receiver<Part>): void => {
     const reader = new Reader(state);
@@ -27,13 +27,13 @@ export function readTables<S, Part>(
       if (reader.awaited === null) return receiver.reject(error);
     }
     const table = reader.awaited;
-    const isUsable = (): boolean => state.loaded !== null && state.obstacleOf(table) === null;
+    const isUsable = (): boolean => state.store.loaded !== null && state.obstacleOf(table) === null;
     const late$ = timer(Math.min(deadline - scheduler.now(), timeoutMs), scheduler);
     merge(tracker.applied$.pipe(filter(isUsable)), late$, node.stop$)
       .pipe(take(1), observeOn(scheduler))
       .subscribe(() => {
         if (isUsable()) return select(receiver);
-        const cause = state.unreadiness ?? 'is loading a snapshot';
+        const cause = unreadinessOf(state) ?? 'is loading a snapshot';
         receiver.reject(new AppError(codes.unavailable, `${id} ${cause}`));
       });
   };

@@ -1,8 +1,6 @@
 /** One run of a query on the applied state. It notes what was read. */
-import type { Key, Range } from '../../store/keys.js';
-import { keyAfter } from '../../store/keys.js';
-import type { Fields, StoredRecord } from '../../store/record.js';
-import { keyOf } from '../../store/record.js';
+import type { Fields, Key, Range, StoredRecord } from '../../store/index.js';
+import { keyAfter, keyOf } from '../../store/index.js';
 import { AppError, codes } from '../errors.js';
 import { synchronous } from '../schema.js';
 import type { AppState } from './app-state.js';

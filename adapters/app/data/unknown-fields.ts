@@ -5,7 +5,7 @@
  * stored record, or refuses it as undeclared. It stays in its place, and it goes with an object
  * that a command copies to another place. Its value always comes from a stored record.
  */
-import { toKey } from '../../store/keys.js';
+import { toKey } from '../../store/index.js';
 import type { Schema } from '../schema.js';
 import { parse } from '../schema.js';
 import { plainValues } from '../users.js';

@@ -7,7 +7,7 @@
  * second one has its own, so that only the work that ends its process fails.
  */
 import type { Receiver } from '../../clock/virtual-time.js';
-import type { Key } from '../../store/keys.js';
+import type { Key } from '../../store/index.js';
 import type { AppState } from '../data/app-state.js';
 import { decodeRecord } from '../data/app-state.js';
 import { keyOfText, ownKeys } from '../data/layout.js';
@@ -43,8 +43,8 @@ const retryMs = 100;
 const restShare = 1 / 4;
 
 /** Whether the leader of this term has asked for time. */
-export function isAnnounced({ loaded }: AppState, term: number): boolean {
-  const hasTerm = (key: Key): boolean => decodeRecord(loaded?.keys.get(key) ?? null) === term;
+export function isAnnounced({ store }: AppState, term: number): boolean {
+  const hasTerm = (key: Key): boolean => decodeRecord(store.loaded?.get(key) ?? null) === term;
   return hasTerm(ownKeys.announced) || hasTerm(ownKeys.tasks);
 }
 

@@ -6,12 +6,15 @@
  * which the work ran. So it is applied only to the very state that the work saw. Otherwise it
  * changes nothing, nor do its successors.
  */
-import { numberBytes, writeNumber } from '../../store/keys.js';
-import { valueOf } from '../../store/record.js';
-import { newTree } from '../../store/engine/tree.js';
-import { encodeTransaction } from '../../store/transactions/encoding.js';
-import type { Operation } from '../../store/transactions/transaction.js';
-import { randomInteger } from '../../replica/requests/command-log.js';
+import { randomInteger } from '../../replica/index.js';
+import type { Operation } from '../../store/index.js';
+import {
+  encodeTransaction,
+  newOverlay,
+  numberBytes,
+  valueOf,
+  writeNumber,
+} from '../../store/index.js';
 import type { AppState } from '../data/app-state.js';
 import { ownKeys } from '../data/layout.js';
 import type { PendingWrites } from './draft.js';
@@ -19,7 +22,7 @@ import { Draft } from './draft.js';
 
 /** Drafts that follow each other, and are not applied yet. */
 export class Branch {
-  private readonly writes: PendingWrites = newTree();
+  private readonly writes: PendingWrites = newOverlay();
   private readonly id = randomInteger();
   private links = 0;
   private last: Uint8Array | null;
@@ -39,7 +42,12 @@ export class Branch {
   /** Keep or undo it before the next one. */
   newDraft(): Draft {
     const { state } = this;
-    return new Draft(state, this.writes, state.now(), state.maxBytes - state.bytes - this.bytes);
+    return new Draft(
+      state,
+      this.writes,
+      state.now(),
+      state.store.maxBytes - state.store.bytes - this.bytes,
+    );
   }
 
   keep(draft: Draft): void {

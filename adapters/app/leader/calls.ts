@@ -5,7 +5,7 @@
  * of 0.3, so a leader of that release answers exactly one.
  */
 import { DecodeError, packTemporary, unpack, unpackList } from '../../codec/message-pack.js';
-import { isCount } from '../../replica/requests/command-log.js';
+import { isCount } from '../../replica/index.js';
 import type { Answer } from '../answer.js';
 import { decodeAnswer, encodeAnswer } from '../answer.js';
 

@@ -8,7 +8,7 @@
 import type { SchedulerLike } from 'rxjs';
 import type { Receiver } from '../../clock/virtual-time.js';
 import { CommandTooLarge, NotLeader, OutcomeUnknown } from '../../errors.js';
-import { answerOf } from '../../store/transactions/encoding.js';
+import { answerOf } from '../../store/index.js';
 import type { Runtime } from '../runtime.js';
 import { slowMs } from '../runtime.js';
 import type { Work } from './announcements.js';
@@ -78,7 +78,7 @@ export class Chain {
   }
 
   /**
-   * Resolves while `state.revision` is that of the transaction. Rejects as the log does, or with
+   * Resolves while `state.store.revision` is that of the transaction. Rejects as the log does, or with
    * the exception of the work.
    */
   run<T>(work: (draft: Draft) => T, receiver: Receiver<T>): void {

@@ -67,7 +67,7 @@ export class Commands {
     const resolve = ({ outcomes, faults }: Ran): void => {
       const all = outcomes.map(({ answer, isStored }) => ({
         answer,
-        revision: isStored ? state.revision : 0,
+        revision: isStored ? state.store.revision : 0,
       }));
       for (const [error, source] of faults) report(error, source);
       receiver.resolve(encodeOutcomes(all));

@@ -1,11 +1,6 @@
 /** One job of the leader, on the applied state plus the writes that the leader has proposed. */
-import type { Key, Range } from '../../store/keys.js';
-import { bytesPerKey } from '../../store/engine/ordered-map.js';
-import { scanWith } from '../../store/overlay.js';
-import type { Fields, StoredRecord } from '../../store/record.js';
-import { headBytes, noValue, toRecord } from '../../store/record.js';
-import type { Tree } from '../../store/engine/tree.js';
-import type { Operation } from '../../store/transactions/transaction.js';
+import type { Fields, Key, Operation, Overlay, Range, StoredRecord } from '../../store/index.js';
+import { addedBy, bytesPerKey, headBytes, noValue, scanWith, toRecord } from '../../store/index.js';
 import type { AppState } from '../data/app-state.js';
 import { isIndexKey } from '../data/layout.js';
 import { Reader } from '../data/reader.js';
@@ -33,7 +28,7 @@ export class Write {
   }
 }
 
-export type PendingWrites = Tree<{ readonly record: StoredRecord | null }>;
+export type PendingWrites = Overlay<{ readonly record: StoredRecord | null }>;
 
 /** The records of one run of the app's code. */
 interface Written {
@@ -101,12 +96,7 @@ export class Draft extends Reader {
   }
 
   override count(range: Range): number {
-    const map = this.state.mapOf(range.start);
-    let count = super.count(range);
-    this.pending.forRange(range.start, range.end, false, (key, { record }) => {
-      count += Number(record !== null) - Number(map.get(key) !== null);
-    });
-    return count;
+    return super.count(range) + addedBy(this.pending, this.state.mapOf(range.start), range);
   }
 
   override write(key: Key, fields: Fields | null): void {

@@ -15,11 +15,9 @@ import {
   interval,
 } from 'rxjs';
 import { promiseOf } from '../../clock/virtual-time.js';
-import type { Range } from '../../store/keys.js';
-import { keyAfter, withPrefix } from '../../store/keys.js';
-import { keyOf, revisionOf, valueOf } from '../../store/record.js';
-import { revisionAt } from '../../store/transactions/transaction.js';
-import type { NodeView } from '../../replica/node-view.js';
+import type { NodeView } from '../../replica/index.js';
+import type { Range } from '../../store/index.js';
+import { keyAfter, keyOf, revisionAt, revisionOf, valueOf, withPrefix } from '../../store/index.js';
 import type { AppState } from '../data/app-state.js';
 import { ownKeys } from '../data/layout.js';
 import { decodeList, encodeList } from './calls.js';
@@ -37,23 +35,19 @@ const maxAge = { outcome: 6, sending: 2 };
 const recordsPerStep = 1000;
 const ranges = [ownKeys.requests, ownKeys.attempts].map((prefix) => withPrefix(prefix));
 
-export function expireOutcomes<S>(
-  state: AppState,
-  node: NodeView<S>,
-  chain: Chain,
-): Observable<never> {
+export function expireOutcomes(state: AppState, node: NodeView, chain: Chain): Observable<never> {
   const { tracker, scheduler } = node;
   const step$ = <T>(work: (draft: Draft) => T): Observable<T> =>
     defer(() => promiseOf<T>((receiver) => chain.run(work, receiver), scheduler));
   const mark$ = step$((draft) => {
     const earlier = marksOf(draft).slice(0, maxAge.outcome);
-    draft.put(ownKeys.ages, encodeList([revisionAt(node.state.machine.appliedIndex), ...earlier]));
+    draft.put(ownKeys.ages, encodeList([revisionAt(node.log.appliedIndex), ...earlier]));
   });
   const delete$ = (range: Range | null): Observable<Range | null> =>
     range === null ? EMPTY : step$((draft) => deleteSome(draft, range));
   const all$ = concat(mark$, ...ranges.map((range) => delete$(range).pipe(expand(delete$))));
   return tracker.whileLeader(interval(markMs, scheduler)).pipe(
-    filter(() => ranges.some((range) => state.loaded?.keys.count(range))),
+    filter(() => ranges.some((range) => state.store.loaded?.count(range))),
     // The next round deletes the rest.
     exhaustMap(() => all$.pipe(catchError(() => EMPTY))),
     ignoreElements(),

@@ -3,13 +3,11 @@
  * each record is migrated once. A batch that fails stores only its failure.
  */
 import { errorMessage } from '../../errors.js';
-import { toBytes, withPrefix } from '../../store/keys.js';
-import { bytesPerKey } from '../../store/engine/ordered-map.js';
-import { headBytes } from '../../store/record.js';
-import { digestOf } from '../../replica/state/sessions.js';
-import type { MigrationFailure, MigrationProgress } from '../data/app-state.js';
+import { digestOf } from '../../replica/index.js';
+import { bytesPerKey, headBytes, toBytes, withPrefix } from '../../store/index.js';
 import { decodeRecord } from '../data/app-state.js';
 import { Table } from '../data/database.js';
+import type { MigrationFailure, MigrationProgress } from '../data/indexes.js';
 import type { TableLayout } from '../data/layout.js';
 import { keyOfText, ownKeys } from '../data/layout.js';
 import type { Reader } from '../data/reader.js';
@@ -104,7 +102,7 @@ export function migrateBatch(
     const expected = growth * (1 + left / records);
     const free = draft.freeBytes + announcedBytes(draft);
     if ((looksAhead ? expected : growth) > Math.max(free, 0)) {
-      return fail('full', keys[0] ?? '', fullError(draft.state.maxBytes - free + expected));
+      return fail('full', keys[0] ?? '', fullError(draft.state.store.maxBytes - free + expected));
     }
   }
   store({ names: [...names.slice(0, place), own], next: keys[records] ?? null });

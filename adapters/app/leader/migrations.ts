@@ -2,10 +2,11 @@
 import type { Observable } from 'rxjs';
 import { defer, EMPTY, filter, from, merge, startWith, switchMap, take, tap, timer } from 'rxjs';
 import { promiseOf } from '../../clock/virtual-time.js';
-import { atDeadlines } from '../../store/expiry/deadlines.js';
-import type { NodeView } from '../../replica/node-view.js';
-import type { MigrationFailure } from '../data/app-state.js';
+import type { NodeView } from '../../replica/index.js';
+import { atDeadlines } from '../../store/index.js';
+import type { MigrationFailure } from '../data/indexes.js';
 import type { TableLayout } from '../data/layout.js';
+import { unreadinessOf } from '../data/notices.js';
 import { Reader } from '../data/reader.js';
 import type { Runtime } from '../runtime.js';
 import { slowMs } from '../runtime.js';
@@ -13,7 +14,6 @@ import type { Chain } from './chain.js';
 import type { Draft } from './draft.js';
 import type { BatchResult } from './migration-batch.js';
 import { announcedBytes, migrateBatch, recordsPerBatch } from './migration-batch.js';
-import { rankByMigrations } from './rank.js';
 
 /** The pause doubles with each failure. */
 const pauseMs = { shortest: 1000, afterError: 10_000, first: 60_000, longest: 3_600_000 };
@@ -21,20 +21,16 @@ const pauseMs = { shortest: 1000, afterError: 10_000, first: 60_000, longest: 3_
 const freedShare = 0.01;
 const progressMs = 10_000;
 
-export function migrateTables<S>(
-  runtime: Runtime,
-  node: NodeView<S>,
-  chain: Chain,
-): Observable<never> {
+export function migrateTables(runtime: Runtime, node: NodeView, chain: Chain): Observable<never> {
   const { state } = runtime;
   const runs = [...state.tables.values()]
     .filter(({ migrations }) => migrations.length > 0)
     .map((table) => defer(() => new Migrator(runtime, node, chain, table).run()));
-  return merge(rankByMigrations(state, node), node.tracker.whileLeader(merge(...runs)));
+  return node.tracker.whileLeader(merge(...runs));
 }
 
 /** For one table, while this node leads. */
-class Migrator<S> {
+class Migrator {
   /** The records that are still to be announced. The last leader may have been lost at any. */
   private suspects = recordsPerBatch;
   /** Follows the last batch, so that few records are listed and announced in vain. */
@@ -44,7 +40,7 @@ class Migrator<S> {
 
   constructor(
     private readonly runtime: Runtime,
-    private readonly node: NodeView<S>,
+    private readonly node: NodeView,
     private readonly chain: Chain,
     private readonly table: TableLayout,
   ) {
@@ -91,7 +87,7 @@ class Migrator<S> {
     this.maxRecords = isNew ? recordsPerBatch : Math.min(4 * result.records + 1, recordsPerBatch);
     if (now - this.loggedAt >= progressMs && this.isOpen()) {
       this.loggedAt = now;
-      warn(`${this.node.options.id} ${state.unreadiness}`);
+      warn(`${this.node.id} ${unreadinessOf(state)}`);
     }
     return EMPTY;
   }
@@ -102,10 +98,10 @@ class Migrator<S> {
     const firstMs = kind === 'error' ? pauseMs.afterError : pauseMs.first;
     const end$ = timer(Math.min(firstMs * 2 ** (count - 1), pauseMs.longest), scheduler);
     if (kind !== 'full') return end$;
-    const bytes = state.bytes - announcedBytes(new Reader(state));
+    const bytes = state.store.bytes - announcedBytes(new Reader(state));
     const freed$ = timer(pauseMs.shortest, scheduler).pipe(
       switchMap(() => tracker.applied$.pipe(startWith(0))),
-      filter(() => state.bytes < bytes - freedShare * state.maxBytes),
+      filter(() => state.store.bytes < bytes - freedShare * state.store.maxBytes),
     );
     return merge(end$, freed$).pipe(take(1));
   }

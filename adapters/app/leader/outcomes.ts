@@ -2,10 +2,9 @@
  * Runs a call once. Its transaction also stores its outcome under its request id, so a repetition
  * gets that instead of a second run (thesis §6.3).
  */
-import type { Key } from '../../store/keys.js';
-import { withPrefix } from '../../store/keys.js';
-import { valueOf } from '../../store/record.js';
-import { digestOf } from '../../replica/state/sessions.js';
+import { digestOf } from '../../replica/index.js';
+import type { Key } from '../../store/index.js';
+import { valueOf, withPrefix } from '../../store/index.js';
 import type { Answer } from '../answer.js';
 import { decodeAnswer, encodeAnswer, failure } from '../answer.js';
 import { keyOfText, ownKeys } from '../data/layout.js';
@@ -60,7 +59,7 @@ export function runOnce(draft: Draft, limits: UserLimits, call: Call, run: () =>
   }
   const grows = stored === null || text.length > Math.max(stored[3].length, shortOutcomeLength);
   if (grows && room <= 0 && name !== disconnectCall) {
-    const excess = (text.length - room) / draft.state.maxBytes;
+    const excess = (text.length - room) / draft.state.store.maxBytes;
     if (draft.writes.length === kept) {
       const reserve = name === cancelCall ? reserves.cancel : reserves.withoutWrites;
       if (excess > reserve) return { answer, isStored: false };

@@ -3,13 +3,9 @@
  * before that. Under an old leader, a rolling deploy would never get past its first node.
  */
 import type { Observable } from 'rxjs';
-import { distinctUntilChanged, map, switchMap, timer } from 'rxjs';
-import { revisionOf } from '../../store/record.js';
-import { revisionAt } from '../../store/transactions/transaction.js';
-import type { Rank } from '../../reducer/machine.js';
-import { onEach } from '../../replica/duties/duty.js';
-import { lastDataIndex } from '../../replica/duties/loading.js';
-import type { NodeView } from '../../replica/node-view.js';
+import { distinctUntilChanged, map, startWith, switchMap, timer } from 'rxjs';
+import type { NodeView, Rank } from '../../replica/index.js';
+import { revisionAt, revisionOf } from '../../store/index.js';
 import type { AppState } from '../data/app-state.js';
 import type { TableLayout } from '../data/layout.js';
 import { ownKeys } from '../data/layout.js';
@@ -18,25 +14,25 @@ import { codeOf } from './migration-batch.js';
 /** A leader rises first and falls last, so it does not hand over to a node with its program. */
 const delaysMs = { leader: { rise: 0, fall: 2000 }, other: { rise: 1000, fall: 0 } };
 
-export function rankByMigrations<S>(state: AppState, node: NodeView<S>): Observable<never> {
+export function rankByMigrations(state: AppState, node: NodeView): Observable<Rank> {
   const { tracker, scheduler } = node;
   const tables = [...state.tables.values()];
-  const startRevision = revisionAt(lastDataIndex(node.store.recovered));
+  const startRevision = revisionAt(node.stored.lastData);
   const rankNow = (): Rank => {
     if (tables.some((table) => state.missingMigration(table))) return 'last';
     const open = tables.filter((table) => state.openMigration(table));
     if (open.length === 0) return 'usual';
     return open.every((table) => couldNotBegin(state, table, startRevision)) ? 'last' : 'first';
   };
-  const rank$ = tracker.applied$.pipe(
+  return tracker.applied$.pipe(
     map(() => ({ rank: rankNow(), leads: tracker.current.role === 'leader' })),
     distinctUntilChanged((a, b) => a.rank === b.rank && a.leads === b.leads),
     switchMap(({ rank, leads }) => {
       const { rise, fall } = leads ? delaysMs.leader : delaysMs.other;
       return timer(rank === 'first' ? rise : fall, scheduler).pipe(map(() => rank));
     }),
+    startWith<Rank>('usual'),
   );
-  return onEach(rank$, (rank) => state.rank$.next(rank));
 }
 
 /** Then the old program can still serve the table. A restart may have corrected the migration. */
@@ -44,6 +40,6 @@ function couldNotBegin(state: AppState, table: TableLayout, startRevision: numbe
   const { names, next, failure } = state.progressOf(table);
   if (next !== null || failure === undefined || failure.code !== codeOf(table, names.length))
     return false;
-  const record = state.loaded?.keys.get(ownKeys.migrations + table.name) ?? null;
+  const record = state.store.loaded?.get(ownKeys.migrations + table.name) ?? null;
   return record !== null && revisionOf(record) > startRevision;
 }

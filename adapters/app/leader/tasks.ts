@@ -19,10 +19,9 @@ import {
   tap,
   timer as wait,
 } from 'rxjs';
-import { atDeadlines } from '../../store/expiry/deadlines.js';
-import { toKey } from '../../store/keys.js';
-import { onEach } from '../../replica/duties/duty.js';
-import type { NodeView } from '../../replica/node-view.js';
+import type { NodeView } from '../../replica/index.js';
+import { onEach } from '../../replica/index.js';
+import { atDeadlines, toKey } from '../../store/index.js';
 import { Reader } from '../data/reader.js';
 import { AppError, codes } from '../errors.js';
 import type { Runtime } from '../runtime.js';
@@ -69,7 +68,7 @@ interface Outcome {
   readonly failure?: Failure;
 }
 
-export class Tasks<S> {
+export class Tasks {
   private readonly places = new TaskPlaces();
   private readonly slow: SlowTasks;
   private readonly starter: TaskStarter;
@@ -82,7 +81,7 @@ export class Tasks<S> {
 
   constructor(
     private readonly runtime: Runtime,
-    private readonly node: NodeView<S>,
+    private readonly node: NodeView,
     private readonly chain: Chain,
     private readonly callAs: CallAs,
   ) {
@@ -93,7 +92,7 @@ export class Tasks<S> {
   run(): Observable<never> {
     const { state } = this.runtime;
     const next = (): number =>
-      state.loaded === null
+      state.store.loaded === null
         ? Infinity
         : (this.next ??= queueOf(new Reader(state), 'task', this.cursor).first()?.at ?? Infinity);
     return merge(

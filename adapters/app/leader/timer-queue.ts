@@ -1,8 +1,9 @@
 /** Reads the timers of a queue in their order, and records their failures. */
 import type { Observable, SchedulerLike } from 'rxjs';
-import { defer, filter, map } from 'rxjs';
+import { defer, map } from 'rxjs';
 import { promiseOf } from '../../clock/virtual-time.js';
 import { errorMessage } from '../../errors.js';
+import { changesUnder } from '../../store/index.js';
 import type { AppState } from '../data/app-state.js';
 import { keepFailedMs } from '../data/app-state.js';
 import { textOfKey, timersTable } from '../data/layout.js';
@@ -76,10 +77,10 @@ export function cursorBefore(timer: Timer): Entry {
   return ['', timer];
 }
 
-/** Emits just before a timer is set or, with null, deleted. */
+/** Emits when a timer is set or, with null, deleted. */
 export function timerChanges(state: AppState): Observable<[key: string, timer: Timer | null]> {
-  return state.change$.pipe(
-    filter(({ key }) => key.startsWith(timersTable)),
+  return state.store.commit$.pipe(
+    changesUnder(timersTable),
     map(({ key, value }) => [
       textOfKey(key.slice(timersTable.length + 1)),
       value && (plainValues.decode(value) as Timer),

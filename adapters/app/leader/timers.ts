@@ -1,9 +1,9 @@
 /** Runs the commands that are due in batches, on the leader, and the tasks beside them. */
 import type { Observable } from 'rxjs';
 import { merge, startWith, switchMap, tap } from 'rxjs';
-import { atDeadlines } from '../../store/expiry/deadlines.js';
-import { onEach } from '../../replica/duties/duty.js';
-import type { NodeView } from '../../replica/node-view.js';
+import type { NodeView } from '../../replica/index.js';
+import { onEach } from '../../replica/index.js';
+import { atDeadlines } from '../../store/index.js';
 import type { AppState } from '../data/app-state.js';
 import { Reader } from '../data/reader.js';
 import { isUnavailable, Refused } from '../errors.js';
@@ -31,13 +31,13 @@ export type { CallAs };
 
 /** Infinity: the queue is empty. */
 export function nextDue(state: AppState, queue: Timer['queue'], cursor: Cursor = null): number {
-  return (state.loaded && queueOf(new Reader(state), queue, cursor).first()?.at) ?? Infinity;
+  return (state.store.loaded && queueOf(new Reader(state), queue, cursor).first()?.at) ?? Infinity;
 }
 
-export class Timers<S> {
+export class Timers {
   constructor(
     private readonly runtime: Runtime,
-    private readonly node: NodeView<S>,
+    private readonly node: NodeView,
     private readonly chain: Chain,
     private readonly callAs: CallAs,
   ) {}
@@ -49,7 +49,9 @@ export class Timers<S> {
         new DueCommands(runtime, node, chain).run(),
         new Tasks(runtime, node, chain, callAs).run(),
       );
-    return node.tracker.whileLeader(runtime.state.dropped$.pipe(startWith(0), switchMap(serve)));
+    return node.tracker.whileLeader(
+      runtime.state.store.dropped$.pipe(startWith(0), switchMap(serve)),
+    );
   }
 }
 
@@ -63,7 +65,7 @@ interface Batch {
  * For one term of a leader. One batch is under way, so none overtakes another. The timers that a
  * migration holds up stay unchanged at the start of the queue, and batches continue after them.
  */
-class DueCommands<S> {
+class DueCommands {
   /** The last held timer, while the tables `blocked` are unusable. */
   private held: Cursor = null;
   private blocked = '';
@@ -75,7 +77,7 @@ class DueCommands<S> {
 
   constructor(
     private readonly runtime: Runtime,
-    private readonly node: NodeView<S>,
+    private readonly node: NodeView,
     private readonly chain: Chain,
   ) {
     this.began = runtime.state.now();
@@ -95,7 +97,7 @@ class DueCommands<S> {
 
   private next(queue: Timer['queue']): number {
     const { state } = this.runtime;
-    if (state.loaded === null) return Infinity;
+    if (state.store.loaded === null) return Infinity;
     if (queue === 'command' && this.held !== null) return nextDue(state, queue, this.cursor());
     if (!this.due.has(queue)) this.due.set(queue, nextDue(state, queue));
     return this.due.get(queue) ?? Infinity;

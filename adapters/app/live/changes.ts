@@ -14,10 +14,7 @@ import {
   takeUntil,
 } from 'rxjs';
 import { errorMessage } from '../../errors.js';
-import { valueOf } from '../../store/record.js';
-import { revisionAt } from '../../store/transactions/transaction.js';
-import { storedCommitIndex } from '../../replica/duties/loading-priority.js';
-import type { ReplicaNode } from '../../replica/replica-node.js';
+import { changesUnder, revisionAt, valueOf } from '../../store/index.js';
 import { textOfKey } from '../data/layout.js';
 import { decodeRow } from '../data/rows.js';
 import { AppError, codes } from '../errors.js';
@@ -32,7 +29,7 @@ export interface Change<Row> {
   readonly revision: number;
 }
 
-export function changesOf<S>(sessions: Sessions<S>, name: string): Observable<Change<unknown>> {
+export function changesOf(sessions: Sessions, name: string): Observable<Change<unknown>> {
   const {
     runtime: { state },
     node,
@@ -43,15 +40,14 @@ export function changesOf<S>(sessions: Sessions<S>, name: string): Observable<Ch
     const table = state.tables.get(name);
     if (table === undefined) throw new AppError(codes.notFound, `there is no table ${name}`);
     const { prefix } = table;
-    const changes$ = state.change$.pipe(
-      filter(
-        ({ key }) => key.startsWith(prefix) && state.revision > revisionAt(replayedIndex(node)),
-      ),
+    const changes$ = state.store.commit$.pipe(
+      filter(({ revision }) => revision > revisionAt(node.replayedIndex)),
+      changesUnder(prefix),
       map(({ key, old, value }) => ({
         key: textOfKey(key.slice(prefix.length)),
         before: decodeRow(table, old && valueOf(old)),
         after: decodeRow(table, value),
-        revision: state.revision,
+        revision: state.store.revision,
       })),
       buffer(node.tracker.applied$),
       filter(({ length }) => length > 0),
@@ -67,19 +63,14 @@ export function changesOf<S>(sessions: Sessions<S>, name: string): Observable<Ch
   });
 }
 
-/** The node had applied this index before it started. The rest of its log may commit much later. */
-function replayedIndex<S>({ requests: { served } }: ReplicaNode<S>): number {
-  return served ? storedCommitIndex(served.node.store.recovered) : Infinity;
-}
-
 /** Errors at each snapshot, except for those with which the node starts. */
-function failAtGap<S>({ runtime, node, gateway, ended$ }: Sessions<S>): Observable<never> {
+function failAtGap({ runtime, node, gateway, ended$ }: Sessions): Observable<never> {
   let isStarting = true;
   // The start ends when the node is up to date, or has looked for a leader in vain.
   const watching = gateway.stalled$.subscribe(() => (isStarting &&= node.hasLeader));
   watching.add(gateway.confirm(() => (isStarting = false)));
-  return runtime.state.dropped$.pipe(
-    filter(() => node.appliedIndex >= replayedIndex(node) + (isStarting ? 1 : 0)),
+  return runtime.state.store.dropped$.pipe(
+    filter(() => node.appliedIndex >= node.replayedIndex + (isStarting ? 1 : 0)),
     map((): never => {
       const text = 'this node fell behind, and skips changes: read the table, and subscribe again';
       throw new AppError(codes.unavailable, text);

@@ -14,12 +14,10 @@ import {
 } from 'rxjs';
 import { promiseOf } from '../../clock/virtual-time.js';
 import { Overloaded } from '../../errors.js';
-import { toKey } from '../../store/keys.js';
-import { revisionAt } from '../../store/transactions/transaction.js';
-import type { NodeAnswer } from '../../replica/protocol.js';
-import type { ReplicaNode } from '../../replica/replica-node.js';
+import type { NodeAnswer, ReplicaNode } from '../../replica/index.js';
 import { ownProgram } from '../../rpc/admission.js';
 import type { Failure } from '../../rpc/protocol.js';
+import { revisionAt, toKey } from '../../store/index.js';
 import type { AppState } from '../data/app-state.js';
 import { AppError, codes } from '../errors.js';
 import type { CommandFrame } from '../frames.js';
@@ -37,7 +35,7 @@ export const stallMs = 2000;
 const retryMs = 100;
 const closeMs = 1000;
 
-export class Gateway<S> implements StreamHost {
+export class Gateway implements StreamHost {
   readonly scheduler: SchedulerLike;
   /** Emits when this node could not confirm that it is up to date. */
   readonly stalled$ = new Subject<void>();
@@ -52,11 +50,11 @@ export class Gateway<S> implements StreamHost {
   private isConfirming = false;
 
   constructor(
-    readonly node: ReplicaNode<S>,
+    readonly node: ReplicaNode,
     private readonly state: AppState,
   ) {
     this.scheduler = node.upkeep;
-    this.timeoutMs = node.options.timeoutMs ?? 5000;
+    this.timeoutMs = node.timeoutMs;
     const { leader$, phase$ } = node.tracker;
     merge(leader$.pipe(distinctUntilChanged()), phase$).subscribe(() => {
       for (const stream of this.streams.values()) stream.onLeaderChanged();

@@ -3,7 +3,7 @@
  * the nodes with one of the two programs can use that table.
  */
 import { uniqueNodes } from '../../../lib/cluster-config.js';
-import type { ReplicaNode } from '../../replica/replica-node.js';
+import type { ReplicaNode } from '../../replica/index.js';
 import type { AppState } from '../data/app-state.js';
 import type { TableLayout } from '../data/layout.js';
 
@@ -11,11 +11,11 @@ import type { TableLayout } from '../data/layout.js';
 const staysMs = [2000, 10_000, 60_000];
 const maxPages = 10_000;
 
-export class Moves<S> {
+export class Moves {
   private readonly counts = new Map<string, number>();
 
   constructor(
-    private readonly node: ReplicaNode<S>,
+    private readonly node: ReplicaNode,
     private readonly state: AppState,
   ) {}
 

@@ -1,7 +1,7 @@
 /** Runs stale queries in slices, and tells each one when something that it read changes. */
 import type { SchedulerLike } from 'rxjs';
 import { failure } from '../answer.js';
-import { ownKeys } from '../data/layout.js';
+import { isBookkeeping, ownKeys } from '../data/layout.js';
 import type { Reads } from '../data/reader.js';
 import { Reader } from '../data/reader.js';
 import { procedureOf } from '../define.js';
@@ -79,11 +79,16 @@ export class Queries {
       this.restart();
       for (const query of this.current.keys()) this.invalidate(query);
     };
-    state.dropped$.subscribe(() => onTables(''));
-    state.change$.subscribe(({ key }) => {
-      if (this.shared.size > 0) this.shared.clear();
-      this.dependencies.forReadersOf(key, this.invalidate);
-      if (!key.startsWith(ownKeys.migrations)) return;
+    state.store.dropped$.subscribe(() => onTables(''));
+    state.store.commit$.subscribe(({ changes }) => {
+      let isMigrating = false;
+      for (const { key } of changes) {
+        if (isBookkeeping(key)) continue;
+        if (this.shared.size > 0) this.shared.clear();
+        this.dependencies.forReadersOf(key, this.invalidate);
+        isMigrating ||= key.startsWith(ownKeys.migrations);
+      }
+      if (!isMigrating) return;
       const now = Array.from(state.tables.values(), (table) => !state.obstacleOf(table)).join();
       if (now !== usable) onTables(now);
     });
@@ -130,7 +135,7 @@ export class Queries {
     this.isSliceDue = true;
     this.scheduler.schedule(() => {
       this.isSliceDue = false;
-      if (this.runtime.state.loaded === null) return this.turnAway();
+      if (this.runtime.state.store.loaded === null) return this.turnAway();
       this.runSlice();
       this.finishSlice();
       this.sliceLater();

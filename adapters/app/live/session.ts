@@ -2,9 +2,10 @@
  * The commands and queries of one client on a node. It answers in steps: each step runs all stale
  * queries at one revision, and then has the results of the commands up to that revision.
  */
-import type { BehaviorSubject, SchedulerLike, Subscription } from 'rxjs';
+import type { SchedulerLike, Subscription } from 'rxjs';
 import { textCodec } from '../../codec/values.js';
-import { digestOf } from '../../replica/state/sessions.js';
+import type { ReplicaNode } from '../../replica/index.js';
+import { digestOf } from '../../replica/index.js';
 import type { Answer } from '../answer.js';
 import { encodeAnswer, failure } from '../answer.js';
 import { AppError, codes, publicError } from '../errors.js';
@@ -45,11 +46,11 @@ export interface Usage extends Record<'subscriptions' | 'pendingCommands' | 'rec
 
 export interface SessionHost {
   readonly runtime: Runtime;
-  readonly gateway: Pick<Gateway<unknown>, 'call' | 'confirm' | 'revision'>;
+  readonly gateway: Pick<Gateway, 'call' | 'confirm' | 'revision'>;
   readonly scheduler: SchedulerLike;
   readonly queries: Queries;
-  readonly node: { readonly history$: BehaviorSubject<string | null> };
-  readonly moves: Pick<Moves<unknown>, 'take'>;
+  readonly node: Pick<ReplicaNode, 'tracker'>;
+  readonly moves: Pick<Moves, 'take'>;
   readonly warn: RareWarning;
   readonly slices: Slices;
   /** The sessions to wake when more is applied. */
@@ -195,7 +196,7 @@ export class Session {
       const user = digestOf(textCodec.encode(this.caller.id));
       const frameBytes = Math.min(runtime.limits.frameBytes, 2 ** 30);
       const pendingCommands = Math.min(runtime.limits.pendingCommands, 2 ** 30);
-      const history = node.history$.value;
+      const history = node.tracker.history$.value;
       this.greeting = 'done';
       this.pong = {
         id,
@@ -250,7 +251,8 @@ export class Session {
     if (heldSince !== undefined && moves.take(id + (this.hello?.page ?? ''), now - heldSince)) {
       return this.peer.close(closeCodes.tryAgain, 'this node has other migrations than the data');
     }
-    const isBehind = this.results.length > 0 || (stale.size > 0 && runtime.state.loaded === null);
+    const isBehind =
+      this.results.length > 0 || (stale.size > 0 && runtime.state.store.loaded === null);
     if (isBehind) behind.add(this);
     else behind.delete(this);
     if (isBehind || heldSince !== undefined) this.recheckLater();

@@ -2,7 +2,8 @@
 import type { Observable, SchedulerLike } from 'rxjs';
 import { AsyncSubject, filter, first, interval, merge, share, Subject, takeUntil, tap } from 'rxjs';
 import { textCodec } from '../../codec/values.js';
-import type { ReplicaNode } from '../../replica/replica-node.js';
+import type { ReplicaNode } from '../../replica/index.js';
+import { changesUnder } from '../../store/index.js';
 import { ownKeys } from '../data/layout.js';
 import { closeCodes } from '../frames.js';
 import type { Runtime } from '../runtime.js';
@@ -35,11 +36,11 @@ const confirmMs = 1000;
 /** A user may send the frames of this time at once. */
 export const burstMs = 1000;
 
-export class Sessions<S> implements SessionHost {
-  readonly gateway: Gateway<S>;
+export class Sessions implements SessionHost {
+  readonly gateway: Gateway;
   readonly scheduler: SchedulerLike;
   readonly queries: Queries;
-  readonly moves: Moves<S>;
+  readonly moves: Moves;
   readonly warn: RareWarning;
   readonly slices: Slices;
   readonly behind = new Set<Session>();
@@ -52,7 +53,7 @@ export class Sessions<S> implements SessionHost {
 
   constructor(
     readonly runtime: Runtime,
-    readonly node: ReplicaNode<S>,
+    readonly node: ReplicaNode,
   ) {
     const { state } = runtime;
     const gateway = (this.gateway = new Gateway(node, state));
@@ -78,16 +79,16 @@ export class Sessions<S> implements SessionHost {
     const stalled$ = gateway.stalled$.pipe(
       filter(() => scheduler.now() >= this.queries.blockedUntil + stallMs),
     );
-    node.history$.subscribe(() => {
+    node.tracker.history$.subscribe(() => {
       for (const { sessions } of this.users.values()) sessions.forEach((each) => each.onHistory());
     });
     // A snapshot may skip a `disconnect`.
-    merge(stalled$, state.dropped$, this.ended$).subscribe(() => {
+    merge(stalled$, state.store.dropped$, this.ended$).subscribe(() => {
       for (const id of this.users.keys()) {
         this.end(id, closeCodes.tryAgain, 'this node has stopped, is behind, or reaches no leader');
       }
     });
-    state.change$.pipe(filter(({ key }) => key === ownKeys.disconnect)).subscribe(({ value }) => {
+    state.store.commit$.pipe(changesUnder(ownKeys.disconnect)).subscribe(({ value }) => {
       if (value !== null) this.disconnected$.next(textCodec.decode(value));
     });
     this.disconnected$.subscribe((id) => this.end(id, closeCodes.disconnected, 'disconnected'));

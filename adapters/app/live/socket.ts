@@ -3,7 +3,7 @@ import type { Duplex } from 'node:stream';
 import { interval, Subscription, timer } from 'rxjs';
 import * as v from 'valibot';
 import type { WebSocket } from 'ws';
-import { validateRequestId } from '../../replica/requests/command-log.js';
+import { validateRequestId } from '../../replica/index.js';
 import { AppError, codes } from '../errors.js';
 import { closeCodes, maxSubscribeBytes } from '../frames.js';
 import type { Caller } from '../users.js';
@@ -62,7 +62,7 @@ interface Received {
   readonly handle: (session: Session) => void;
 }
 
-export class SocketPeer<S> implements Peer {
+export class SocketPeer implements Peer {
   private readonly open = new Subscription();
   /** A paused socket still delivers the rest of its last chunk. */
   private readonly waiting: Received[] = [];
@@ -76,7 +76,7 @@ export class SocketPeer<S> implements Peer {
   constructor(
     private readonly socket: WebSocket,
     private readonly stream: Duplex,
-    private readonly sessions: Sessions<S>,
+    private readonly sessions: Sessions,
   ) {
     socket.on('error', () => this.close(closeCodes.tryAgain, 'the connection has failed'));
     socket.on('close', () => this.open.unsubscribe());

@@ -1,6 +1,6 @@
 /** The live queries of one session, within the limits of its user. */
 import { Subscription } from 'rxjs';
-import { toKey } from '../../store/keys.js';
+import { toKey } from '../../store/index.js';
 import type { Answer } from '../answer.js';
 import { failure } from '../answer.js';
 import type { FrameId, SubscribeFrame } from '../frames.js';
@@ -105,7 +105,7 @@ export class Subscriptions implements Batch {
     const { done, host, stale } = this;
     this.done = null;
     if (done === null) {
-      if (stale.size > 0 && host.runtime.state.loaded !== null) host.queries.request(this);
+      if (stale.size > 0 && host.runtime.state.store.loaded !== null) host.queries.request(this);
       return { replies: [], revision: stale.size > 0 ? 0 : host.gateway.revision };
     }
     const { results } = done;

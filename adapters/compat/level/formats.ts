@@ -1,11 +1,11 @@
 /** Converts the log entries and snapshots of the first release. All throw a DecodeError. */
 import { DecodeError, unpackList } from '../../codec/message-pack.js';
 import { textCodec } from '../../codec/values.js';
-import { encodeCommand, readLength } from '../../store/commands.js';
 import type { LogItem } from '../../replica/requests/command-log.js';
 import { memberAddressOf, packBatch, unpackBatch } from '../../replica/requests/command-log.js';
 import { isFirstSnapshot, piecesOfFirstSnapshot } from '../../reducer/state/first-snapshot.js';
 import { packHead } from '../../replica/state/snapshot-head.js';
+import { encodeCommand, readLength } from '../../store/index.js';
 
 type Bytes = Uint8Array;
 

@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto';
 import type { IncomingHttpHeaders } from 'node:http';
 import { NotApplied } from '../../errors.js';
 import type { RouteRequest } from '../../server/http.js';
-import type { Condition } from '../../store/commands.js';
+import type { Condition } from '../../store/index.js';
 
 const entityTag = /(?:W\/)?"[\x21\x23-\x7e\x80-\xff]*"/g;
 

@@ -4,9 +4,8 @@
  */
 import { createHash } from 'node:crypto';
 import { setImmediate } from 'node:timers/promises';
-import type { Key } from '../../store/keys.js';
-import { allKeys, keyAfter, toBytes, toKey, withPrefix } from '../../store/keys.js';
-import type { OperationResult } from '../../store/transactions/transaction.js';
+import type { Key, OperationResult } from '../../store/index.js';
+import { allKeys, keyAfter, toBytes, toKey, withPrefix } from '../../store/index.js';
 import type { ListOptions } from '../typed-transactions.js';
 import { cursorOf, keyOfCursor } from '../typed-transactions.js';
 

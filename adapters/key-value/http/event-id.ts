@@ -1,5 +1,6 @@
 /** The id with which an EventSource reconnects: a revision, and the mark of its history. */
 import { createHash } from 'node:crypto';
+import { abilities } from '../../replica/formats.js';
 import type { NodeStatus } from '../../replica/protocol.js';
 import { wholeNumber } from './input.js';
 
@@ -17,7 +18,7 @@ export function parseEventId(id: string): { readonly after: number; readonly mar
 }
 
 /**
- * Tells whether no responding member runs release 0.3 or older. That would refuse a mark, which
+ * Tells whether all responding members read marks. Another one would refuse a mark, which
  * ends an EventSource. Only the first call waits for the members.
  */
 export function markSupport(
@@ -28,8 +29,9 @@ export function markSupport(
   const check = async (): Promise<boolean> => {
     dueAt = Infinity;
     const others = await askOthers();
-    if (!others.every((each) => each?.readsMarks)) dueAt = performance.now() + recheckMs;
-    return (known = Promise.resolve(others.every((each) => each === null || each.readsMarks)));
+    const allRead = others.every((each) => each === null || abilities.eventMarks(each));
+    if (!allRead || others.includes(null)) dueAt = performance.now() + recheckMs;
+    return (known = Promise.resolve(allRead));
   };
   return () => {
     known ??= check();

@@ -3,7 +3,7 @@ import { NotApplied } from '../../errors.js';
 import type { RouteRequest } from '../../server/http.js';
 import { errorReply } from '../../server/reply.js';
 import { decodePercent } from '../../server/request.js';
-import { toKey } from '../../store/keys.js';
+import { toKey } from '../../store/index.js';
 import { secondsToMs } from '../input.js';
 import { ReplyError } from './store.js';
 

@@ -3,11 +3,10 @@ import { NotApplied } from '../../errors.js';
 import type { RouteRequest } from '../../server/http.js';
 import type { Reply } from '../../server/reply.js';
 import { overloaded } from '../../server/reply.js';
-import type { Condition } from '../../store/commands.js';
-import { toKey } from '../../store/keys.js';
+import type { Condition, StoredEntry } from '../../store/index.js';
+import { toKey } from '../../store/index.js';
 import type { Request } from '../protocol.js';
 import { changeRequest } from '../protocol.js';
-import type { StoredEntry } from '../../store/transactions/transaction.js';
 import { conditionOf, etagOf, failedHeader } from './conditions.js';
 import { allowOnly, keyOf, numberIn, plainBody, ttlMsIn } from './input.js';
 import type { ClientStore } from './store.js';
@@ -60,7 +59,7 @@ async function read(
   key: Uint8Array,
   stale: boolean,
 ): Promise<StoredEntry | undefined> {
-  if (store.isUpgraded) {
+  if (store.hasTransactions) {
     return (await run(store, { type: 'get', key: toKey(key) }, stale)).entries[0];
   }
   const answer = await store.ask({ type: 'get', key, stale });

@@ -4,7 +4,7 @@ import type { Identity } from '../../rpc/identity.js';
 import type { Route, RouteRequest } from '../../server/http.js';
 import type { Reply } from '../../server/reply.js';
 import { errorReply, malformed } from '../../server/reply.js';
-import { maxValueBytes } from '../../store/commands.js';
+import { maxValueBytes } from '../../store/index.js';
 import { TooLarge } from '../input.js';
 import { maxJsonBytes } from '../json-text.js';
 import { deleteKey, getKey, putKey } from './key.js';

@@ -2,14 +2,14 @@
 import type { RefusalReason } from '../../rpc/protocol.js';
 import type { Reply } from '../../server/reply.js';
 import { errorReply, retrySoon, unknownStatus } from '../../server/reply.js';
+import type { Operation, OperationResult } from '../../store/index.js';
 import type { Answer, Request, WatchRequest } from '../protocol.js';
 import type { NodeAnswer } from '../../replica/protocol.js';
-import type { Operation, OperationResult } from '../../store/transactions/transaction.js';
 
 /** The store, with the rights of one client. */
 export interface ClientStore {
   /** False: it has no transactions and revisions yet. */
-  readonly isUpgraded: boolean;
+  readonly hasTransactions: boolean;
   /** Null: the node knows none yet. */
   history?(): string | null;
   /** Whether all members read ids with the mark of a history. Never rejects. */

@@ -7,8 +7,9 @@ import { positionedEntries } from '../../../lib/entries.js';
 import type { LogIndex } from '../../../lib/position.js';
 import { checksumOf } from '../../codec/checksum.js';
 import { errorMessage, ReducerVersionError } from '../../errors.js';
-import type { ReplicaCodecs } from '../machine.js';
-import { codecsOf, ReducerApplication } from '../machine.js';
+import type { ReplicaCodecs } from '../codecs.js';
+import { codecsOf } from '../codecs.js';
+import { ReducerMachine } from '../machine.js';
 import type { LogItem } from '../../replica/requests/command-log.js';
 import { unpackBatch } from '../../replica/requests/command-log.js';
 import { ReplicatedState } from '../../replica/state/replicated-state.js';
@@ -93,14 +94,14 @@ export async function rehearse(
 
 class Comparison {
   private readonly codecs: ReplicaCodecs<unknown, unknown>;
-  private readonly before: ReducerApplication<unknown, unknown, unknown>;
-  private readonly after: ReducerApplication<unknown, unknown, unknown>;
+  private readonly before: ReducerMachine<unknown, unknown, unknown>;
+  private readonly after: ReducerMachine<unknown, unknown, unknown>;
   private readonly states: readonly [ReplicatedState, ReplicatedState];
 
   constructor(options: RehearsalOptions) {
     this.codecs = codecsOf(options.codecs);
-    this.before = new ReducerApplication(options, this.codecs);
-    this.after = new ReducerApplication(options, this.codecs);
+    this.before = new ReducerMachine(options, this.codecs);
+    this.after = new ReducerMachine(options, this.codecs);
     this.states = [new ReplicatedState(this.before), new ReplicatedState(this.after)];
   }
 

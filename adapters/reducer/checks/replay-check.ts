@@ -16,7 +16,8 @@ import { currentScheduler } from '../../clock/turn-scheduler.js';
 import { crc32 } from '../../codec/checksum.js';
 import { Fingerprint, fingerprintOf, mix } from '../../codec/fingerprint.js';
 import { ReplayDiffers } from '../../errors.js';
-import type { ApplyCheck, CommandPosition } from '../../state-machine/options.js';
+import type { Replay } from '../../replica/machine.js';
+import type { CommandPosition } from '../../state-machine/options.js';
 import type { VersionedState } from '../state/versions.js';
 import type { Mark, ReplayMarks, ReplayMarkStore } from '../../storage/replay-marks.js';
 
@@ -37,12 +38,12 @@ export interface ReplayCheckOptions {
   /** The source text of the reducer. */
   readonly source: string;
   /** Begins the mark of a state. Null: only outcomes are marked. */
-  readonly fingerprint?: ((state: unknown) => Fingerprint | null) | undefined;
+  readonly fingerprint: (state: unknown) => Fingerprint | null;
   readonly isImpure: () => boolean;
   readonly warn: (text: string) => void;
 }
 
-export class ReplayCheck implements ApplyCheck {
+export class ReplayCheck implements Replay {
   isPending = false;
   private readonly pass$ = new ReplaySubject<void>(1);
   /** Emits when the replay has passed. Only completes if the node ends before. */
@@ -171,8 +172,7 @@ export class ReplayCheck implements ApplyCheck {
   private markState(): Promise<void> | undefined {
     const { index } = this.outcomes;
     this.isStateMarked = true;
-    const { fingerprint = (state) => new Fingerprint(state) } = this.options;
-    const begun = fingerprint(this.state);
+    const begun = this.options.fingerprint(this.state);
     return inSlices(begun ?? new Fingerprint(null), ({ value, work }) => {
       const pauseMs = Math.min(pause.minimumMs + work / pause.workPerMs, 3_600_000);
       this.dueAt = Math.max(this.dueAt, this.scheduler.now() - burstMs) + pauseMs;

@@ -1,16 +1,43 @@
-/**
- * Tells the reducers of this package whether the log is upgraded at the current command. It is no
- * argument, because programs call these reducers from their own.
- */
-interface Upgrade {
-  readonly isDone: boolean;
-  isWanted: boolean;
+/** The format of a reducer's log, and how the reducers of this package learn it. */
+import { logFormats } from '../../replica/formats.js';
+import type { MachineFormat } from '../../replica/machine.js';
+import type { MachineHead } from '../../replica/state/snapshot-head.js';
+import type { VersionedState } from './versions.js';
+
+export class ReducerFormat implements MachineFormat {
+  active = 0;
+  /** It stays 0 until a command needs more, so that older nodes can still return. */
+  wanted = 0;
+
+  constructor(private readonly versions: VersionedState<unknown, never, unknown>) {}
+
+  version(): number {
+    return this.versions.active;
+  }
+
+  switchTo(version: number): void {
+    this.versions.switchTo(version);
+  }
+
+  head(): MachineHead {
+    return { version: this.versions.logged, isUpgraded: this.active >= logFormats.transactions };
+  }
+
+  onRestored({ isUpgraded }: MachineHead): void {
+    this.active = isUpgraded ? logFormats.transactions : 0;
+  }
 }
 
-let current: Upgrade | null = null;
+type Claims = Pick<ReducerFormat, 'active' | 'wanted'>;
 
-export function withUpgrade<T>(upgrade: Upgrade, reduce: () => T): T {
-  current = upgrade;
+/**
+ * Of the command that is being applied. Programs call the recipes from their own reducers, and need
+ * not pass on a third argument. As an argument, it would change what their stored logs mean.
+ */
+let current: Claims | null = null;
+
+export function withFormat<T>(format: Claims, reduce: () => T): T {
+  current = format;
   try {
     return reduce();
   } finally {
@@ -19,12 +46,12 @@ export function withUpgrade<T>(upgrade: Upgrade, reduce: () => T): T {
 }
 
 /**
- * Asks the leader to upgrade the log, and returns whether it has. Until then the reducer must do
- * exactly what that of release 0.2 does. True outside of a node: observers get only the
- * commands that a node has accepted.
+ * Asks the leader to activate one of `logFormats`, and returns whether it has. Until then the
+ * reducer must do exactly what it did without that format. True outside of a node: observers get
+ * only the commands that a node has accepted.
  */
-export function claimUpgrade(): boolean {
+export function claimFormat(format: number): boolean {
   if (current === null) return true;
-  current.isWanted = true;
-  return current.isDone;
+  current.wanted = Math.max(current.wanted, format);
+  return current.active >= format;
 }

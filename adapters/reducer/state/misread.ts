@@ -1,17 +1,19 @@
-/** Recognises data of the first release's recipes, which today's recipes would misread. */
+/** Lets a reducer name data of another reducer that it would take for its own. */
 
-/** Both functions take any value. */
-export type OldFormat = Readonly<Record<'state' | 'command', (value: unknown) => boolean>>;
+/** Both take any value, and return what it is and what to do, or null. */
+export type Misreads = Readonly<Record<'state' | 'command', (value: unknown) => string | null>>;
 
-/** By reducer. */
-export const oldFormats = new WeakMap<object, OldFormat>();
+/** It is a property of the function, because a program may give a node only that. */
+export function declareMisreads(reducer: object, misreads: Misreads): void {
+  Object.defineProperty(reducer, 'misreads', { value: misreads });
+}
 
-export const oldFormatAdvice =
-  "locks, jobs or rates of release 0.1, which rxraft/recipes can't read: import them from " +
-  'rxraft/adapters/recipes/…';
-
-export function hasOldFormat(reducer: object, kind: keyof OldFormat, value: unknown): boolean {
-  return oldFormats.get(reducer)?.[kind](value) ?? false;
+export function misreadBy(
+  reducer: object | undefined,
+  kind: keyof Misreads,
+  value: unknown,
+): string | null {
+  return (reducer as { readonly misreads?: Misreads } | undefined)?.misreads?.[kind](value) ?? null;
 }
 
 export function fieldsOf(value: unknown): Readonly<Record<string, unknown>> {

@@ -6,7 +6,7 @@
 import { ConfigError } from '../../../lib/config.js';
 import { freezeState } from '../../codec/freeze.js';
 import { errorMessage, ReducerVersionError } from '../../errors.js';
-import { hasOldFormat, oldFormatAdvice } from './misread.js';
+import { misreadBy } from './misread.js';
 import type { CommandPosition, Reducer } from '../../state-machine/options.js';
 import { requireReducer } from '../../state-machine/options.js';
 import type { View } from './views.js';
@@ -87,7 +87,10 @@ export class VersionedState<State, Command, Result> {
   private lastMigrated: { readonly from: unknown; readonly state: State } | null = null;
 
   /** Throws a ConfigError. */
-  constructor(options: VersionedReducer<State, Command, Result>, freezes = true) {
+  constructor(
+    options: VersionedReducer<State, Command, Result>,
+    readonly freezes = true,
+  ) {
     const { version = 1 } = options;
     if (!Number.isSafeInteger(version) || version < 1) {
       throw new ConfigError('version', `${version} is not a whole number of at least 1`);
@@ -199,12 +202,13 @@ export class VersionedState<State, Command, Result> {
 
   /** Throws a ReducerVersionError if the reducer of this version would misread the state. */
   requireReadable(state: unknown, version: number): void {
-    if (!hasOldFormat(this.get(version).reducer, 'state', state)) return;
-    throw new ReducerVersionError(version, `the state has ${oldFormatAdvice}. No data is lost`);
+    const misread = misreadBy(this.get(version).reducer, 'state', state);
+    if (misread === null) return;
+    throw new ReducerVersionError(version, `the state has ${misread}. No data is lost`);
   }
 
-  isOldCommand(command: Command): boolean {
-    return hasOldFormat(this.get(this.active).reducer, 'command', command);
+  misreadCommand(command: Command): string | null {
+    return misreadBy(this.get(this.active).reducer, 'command', command);
   }
 
   private get(version: number): PreviousReducer {

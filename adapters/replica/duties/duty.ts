@@ -1,5 +1,5 @@
 import type { MonoTypeOperatorFunction, Observable } from 'rxjs';
-import { ignoreElements, merge, pipe, takeUntil, tap } from 'rxjs';
+import { ignoreElements, merge, takeUntil, tap } from 'rxjs';
 import type { Action } from '../../../lib/action.js';
 import type { Input } from '../../../lib/input.js';
 import type { NodeView } from '../node-view.js';
@@ -9,17 +9,14 @@ import type { Batch } from '../operators/unloading.js';
  * Background work of a node. It is subscribed before the first action, and unsubscribed when the
  * loop ends. Its error ends the node; its completion does not. Its timers use `node.scheduler`.
  */
-export type Duty<S> = (node: NodeView<S>) => Observable<never>;
+export type Duty<S = unknown> = (node: NodeView<S>) => Observable<never>;
 
-/** Runs the duties as long as the loop, and shows them its actions. */
-export function alongside<S>(
-  node: NodeView<S>,
-  duties: readonly Duty<S>[],
-): MonoTypeOperatorFunction<Action<Batch, S>> {
-  return pipe(
-    tap((action) => node.action$.next(action)),
-    takeUntil(merge(...duties.map((duty) => duty(node)))),
-  );
+/** Runs the duties as long as the source. Their order does not matter. */
+export function alongside<T, View>(
+  node: View,
+  duties: readonly ((node: View) => Observable<never>)[],
+): MonoTypeOperatorFunction<T> {
+  return takeUntil(merge(...duties.map((duty) => duty(node))));
 }
 
 /** Calls `handle` for each value, and emits nothing. */

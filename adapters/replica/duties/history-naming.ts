@@ -8,22 +8,22 @@
  * Older versions log no identity, and remove it when they change the members. For such a log, the
  * leader waits until all members keep notes, and reuses the identity that any of them still has.
  */
-import type { Observable } from 'rxjs';
-import { EMPTY, exhaustMap, ignoreElements, interval, map, merge, takeWhile } from 'rxjs';
+import type { MonoTypeOperatorFunction, Observable } from 'rxjs';
+import { exhaustMap, ignoreElements, interval, map, pipe, takeUntil, takeWhile, tap } from 'rxjs';
 import type { Action } from '../../../lib/action.js';
 import type { Recovered } from '../../../lib/config.js';
 import { positionedEntries } from '../../../lib/entries.js';
 import type { LogIndex, LogPosition } from '../../../lib/position.js';
 import { origin } from '../../../lib/position.js';
 import { foundedHistory } from '../../rpc/history.js';
-import type { NodeStatus } from '../protocol.js';
+import type { Ability } from '../formats.js';
+import { abilities, lacking } from '../formats.js';
 import type { Note } from '../state/notes.js';
 import { historyNote } from '../state/notes.js';
 import type { NodeView } from '../node-view.js';
-import { askMembers } from '../peers.js';
-import { onEach } from './duty.js';
+import type { OwnView } from './own-view.js';
 
-interface NamingOptions extends Pick<NodeView<unknown>, 'connect' | 'tracker' | 'scheduler'> {
+interface NamingOptions extends Pick<NodeView, 'askMembers' | 'tracker' | 'scheduler'> {
   readonly node: {
     notes(): ReadonlyMap<string, string>;
     logNote(note: Note): Promise<unknown>;
@@ -34,16 +34,17 @@ interface NamingOptions extends Pick<NodeView<unknown>, 'connect' | 'tracker' | 
 const retryMs = 1000;
 
 /** It must see each action before the status does, which releases the waiting commands. */
-export function nameHistory<S>(view: NodeView<S>): Observable<never> {
-  // The log of a node without a port has only what its program proposes.
-  if (view.options.identity === undefined) return EMPTY;
-  const { dispatch: logNote, read: confirm } = view.state.machine;
+export function nameHistory<T extends Action>(
+  view: OwnView,
+  recovered: Recovered,
+): MonoTypeOperatorFunction<T> {
+  const { dispatch: logNote, read: confirm } = view.log;
   const node = { notes: () => view.replicated.notes, logNote, confirm };
   const naming = new HistoryNaming({ ...view, node });
-  naming.onStored(view.store.recovered);
-  return merge(
-    onEach(view.action$, (action) => naming.onAction(action)),
-    naming.run$,
+  naming.onStored(recovered);
+  return pipe(
+    tap((action) => naming.onAction(action)),
+    takeUntil(naming.run$),
   );
 }
 
@@ -94,16 +95,17 @@ export class HistoryNaming {
     const { appliedIndex } = tracker.current;
     // The first batch may be this leader's own proposal of an identity.
     if (appliedIndex < this.firstBatch && this.firstBatch < Infinity) return;
-    const members = await askMembers(this.options);
+    const members = await this.options.askMembers();
     if (this.awaited.term !== term) this.awaited = { term, index: appliedIndex };
-    const isReady = (member: NodeStatus | null): boolean =>
-      member?.keepsNotes === true &&
+    const isReady: Ability = (member) =>
+      abilities.notes(member) &&
       member.leader === id &&
       member.term === term &&
-      member.applied >= this.awaited.index;
-    if (!members.every(isReady)) return;
+      (member.applied ?? 0) >= this.awaited.index;
+    if (lacking(members, isReady).length > 0) return;
     if (tracker.current.term !== term || node.notes().has(historyNote)) return;
-    await this.log(members.find((member) => member?.history)?.history ?? foundedHistory());
+    const named = [...members.values()].find((member) => member?.history);
+    await this.log(named?.history ?? foundedHistory());
   }
 
   private log(value: string): Promise<unknown> {

@@ -6,12 +6,7 @@ import type { Action } from '../../../lib/action.js';
 import type { Priority, Recovered } from '../../../lib/config.js';
 import { lastIndex } from '../../../lib/entries.js';
 import type { LogIndex } from '../../../lib/position.js';
-
-/** The last index that a node can apply without a leader. */
-export function storedCommitIndex({ commitIndex = 0, entries, snapshot }: Recovered): LogIndex {
-  const inLog = Math.min(commitIndex, entries === null ? 0 : lastIndex(entries));
-  return Math.max(inLog, snapshot?.position.index ?? 0);
-}
+import { storedCommitIndex } from '../state/log-indexes.js';
 
 export function startPriority(priority: Priority, recovered: Recovered): Priority {
   return new LoadingPriority(priority, recovered, () => undefined).current;

@@ -7,72 +7,60 @@ import {
   filter,
   map,
   merge,
-  of,
   skip,
   startWith,
   take,
-  takeUntil,
 } from 'rxjs';
 import type { Priority, Recovered } from '../../../lib/config.js';
-import { entryAt, lastIndex } from '../../../lib/entries.js';
 import type { LogIndex } from '../../../lib/position.js';
-import type { Rank } from '../../reducer/machine.js';
+import type { Rank } from '../machine.js';
 import type { NodeView } from '../node-view.js';
 import { onEach } from './duty.js';
-import { LoadingPriority, storedCommitIndex } from './loading-priority.js';
+import { LoadingPriority } from './loading-priority.js';
+import type { OwnView } from './own-view.js';
 
 /**
  * Reports when the state may be shown: it has all that the store knows to be committed. A store may
  * know too little, so an unchanged initial state counts only when no stored command is left.
  */
-export function awaitStoredState<S>(node: NodeView<S>): Observable<never> {
-  const { tracker, replicated, core, store, options } = node;
-  const committed = storedCommitIndex(store.recovered);
-  const lastData = lastDataIndex(store.recovered);
-  const hasSnapshot = store.recovered.snapshot !== null;
+export function awaitStoredState(node: OwnView): Observable<never> {
+  const { tracker, replicated, machine, report } = node;
+  const { commit: committed, lastData, snapshot } = node.stored;
   const isLoaded = (applied: LogIndex): boolean => {
     if (lastData === 0) return true;
     if (applied < committed) return false;
     // Until the replay has passed, only the state of the snapshot is visible.
-    if (options.application.replay?.isPending === true) return hasSnapshot;
+    if (machine.replay.isPending) return snapshot > 0;
     // A leader may have cut off the last stored commands.
-    return replicated.hasData || applied >= Math.min(lastData, core.node.log.lastPosition.index);
+    return replicated.hasData || applied >= Math.min(lastData, node.lastPosition().index);
   };
   const loaded$ = tracker.applied$.pipe(startWith(0), filter(isLoaded), take(1));
-  return onEach(loaded$, () => tracker.onLoaded());
+  return onEach(loaded$, () => report.onLoaded());
 }
 
-/** The index of the last stored command, or else of the snapshot. 0: the store has no data. */
-export function lastDataIndex({ entries, snapshot }: Recovered): LogIndex {
-  if (entries !== null) {
-    for (let index = lastIndex(entries); index > entries.prevPosition.index; index -= 1) {
-      if (entryAt(entries, index)?.type === 'command') return index;
-    }
-  }
-  return snapshot?.position.index ?? 0;
-}
-
-/** Also applies the rank that the application asks for. */
-export function lowerPriorityWhileLoading<S>(node: NodeView<S>): Observable<never> {
-  const { tracker, store, action$, priority$, stop$ } = node;
+/**
+ * Each change of the priority: by the rank of the machine, and while the node loads its state.
+ * `recovered`: null if the log is in memory, and so loads at once.
+ */
+export function priorities(
+  { tracker, action$ }: NodeView,
+  rank$: Observable<Rank>,
+  recovered: Recovered | null,
+): Observable<Priority> {
   const own$ = new BehaviorSubject(tracker.current.priority);
-  const changed$ = combineLatest([own$, node.options.application.rank$ ?? of<Rank>('usual')]).pipe(
+  const changed$ = combineLatest([own$, rank$]).pipe(
     map(([priority, rank]) => ranked(priority, rank)),
     distinctUntilChanged(),
     skip(1),
   );
-  const duties = [
-    onEach(changed$, (priority) => priority$.next({ type: 'priorityChanged', priority })),
-  ];
-  if (store.reader !== undefined) {
-    const loading = new LoadingPriority(own$.value, store.recovered, (next) => own$.next(next));
-    own$.next(loading.current);
-    duties.push(
-      onEach(action$, (action) => loading.onAction(action)),
-      onEach(tracker.applied$, (index) => loading.onApplied(index)),
-    );
-  }
-  return merge(...duties).pipe(takeUntil(stop$));
+  if (recovered === null) return changed$;
+  const loading = new LoadingPriority(own$.value, recovered, (next) => own$.next(next));
+  own$.next(loading.current);
+  return merge(
+    changed$,
+    onEach(action$, (action) => loading.onAction(action)),
+    onEach(tracker.applied$, (index) => loading.onApplied(index)),
+  );
 }
 
 /** The same for all nodes of the first rank, so that they do not hand over to each other. */

@@ -2,10 +2,10 @@
 import type { Observable } from 'rxjs';
 import { exhaustMap, filter, from, interval, map, mergeMap, of, switchMap, take } from 'rxjs';
 import { uniqueNodes } from '../../../lib/cluster-config.js';
-import type { NodeView } from '../node-view.js';
 import { statusOf } from '../peers.js';
 import type { NodeStatus } from '../protocol.js';
 import { onEach } from './duty.js';
+import type { OwnView } from './own-view.js';
 
 /** Longer than an election, and shorter than the default timeout of a request. */
 const checkMs = 2000;
@@ -15,9 +15,8 @@ export const notMemberNotice =
   'If it was removed, stop it';
 
 /** While this node has no leader, looks for a leader whose configuration lacks it. */
-export function checkMembership<S>(node: NodeView<S>): Observable<never> {
-  const { tracker, addresses, connect, scheduler } = node;
-  const { id, initialVoters } = node.options;
+export function checkMembership(node: OwnView): Observable<never> {
+  const { id, initialVoters, tracker, addresses, connect, scheduler, report } = node;
   const leads = (status: NodeStatus | null): status is NodeStatus =>
     status?.role === 'leader' && status.term >= tracker.current.term;
   const isLeftOut = (): Observable<boolean> => {
@@ -35,8 +34,6 @@ export function checkMembership<S>(node: NodeView<S>): Observable<never> {
   const checks$ = interval(checkMs, scheduler).pipe(exhaustMap(isLeftOut));
   return onEach(
     tracker.leader$.pipe(switchMap((leader) => (leader === null ? checks$ : of(false)))),
-    (isOutside) => {
-      if (isOutside !== tracker.isOutside$.value) tracker.isOutside$.next(isOutside);
-    },
+    (isOutside) => report.onOutside(isOutside),
   );
 }

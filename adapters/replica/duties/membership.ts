@@ -31,6 +31,7 @@ import {
 import type { NodeId } from '../../../lib/position.js';
 import { ChangeRefused, noMajority, NotLeader, OutcomeUnknown, Refused } from '../../errors.js';
 import type { StateMachine } from '../../state-machine/state-machine.js';
+import { abilities } from '../formats.js';
 import type { MemberAddress } from '../requests/command-log.js';
 import type { CurrentConfig } from '../status.js';
 import type { MembershipChange, NodeStatus } from '../protocol.js';
@@ -240,7 +241,7 @@ export class MembershipChanger {
 
   private checkFormat(status: NodeStatus | null): void {
     if (status === null) return;
-    if ((status.logFormat ?? 0) < (this.options.logFormat?.() ?? 0)) {
+    if (!abilities.logFormat(this.options.logFormat?.() ?? 0)(status)) {
       const text = `${status.id} runs an older rxraft, which can't read the data: upgrade it first`;
       throw new ChangeRefused('wrongNode', text);
     }

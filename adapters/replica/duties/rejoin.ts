@@ -16,7 +16,7 @@ import { NotApplied } from '../../errors.js';
 import type { StateMachine } from '../../state-machine/state-machine.js';
 import type { MemberAddress } from '../requests/command-log.js';
 import type { MembershipChanger } from './membership.js';
-import type { StatusTracker } from '../status.js';
+import type { TrackedStatus } from '../status.js';
 import type { NodeAnswer, NodeRequest } from '../protocol.js';
 import {
   incarnationIn,
@@ -30,7 +30,7 @@ import { statusOf } from '../peers.js';
 
 export interface RejoinOptions {
   readonly connect: Connect;
-  readonly tracker: StatusTracker;
+  readonly tracker: TrackedStatus;
   readonly membership: Pick<MembershipChanger, 'changeAutomatically'>;
   readonly stateMachine: Pick<
     StateMachine<unknown, MemberAddress | Note, unknown>,

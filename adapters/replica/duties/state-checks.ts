@@ -15,7 +15,6 @@ import {
   last,
   map,
   merge,
-  of,
   scheduled,
   switchMap,
   take,
@@ -30,7 +29,7 @@ import type { Fingerprint } from '../../codec/fingerprint.js';
 import { StateDiffers } from '../../errors.js';
 import { statusOf } from '../peers.js';
 import type { StateChecksum } from '../status.js';
-import type { NodeView } from '../node-view.js';
+import type { OwnView } from './own-view.js';
 
 /** `first`: the delay after an election. `next`: the interval after that. */
 const checkMs = { first: 10_000, next: 3_600_000 };
@@ -40,34 +39,33 @@ const compareMs = 5000;
 const maxComparisons = 60;
 
 /** Errors with a StateDiffers if this node must end. */
-export function compareStates<S>(node: NodeView<S>): Observable<never> {
-  const { tracker, state, scheduler } = node;
-  if (node.options.application.checksums === undefined) return EMPTY;
+export function compareStates(node: OwnView): Observable<never> {
+  const { tracker, log, scheduler, report } = node;
   let begunIndex: LogIndex = 0;
-  const compared$ = node.check$.pipe(
+  const compared$ = node.replicated.check$.pipe(
     // A newer check replaces an older one.
     switchMap((index) => {
       begunIndex = index;
-      tracker.checksum = null;
+      report.onChecksum(null);
       return checksumAt(index, node);
     }),
-    tap((own) => (tracker.checksum = own)),
+    tap((own) => report.onChecksum(own)),
     switchMap((own) => (own === null ? EMPTY : compareOften(own, node))),
   );
   const proposed$ = tracker.whileLeader(timer(checkMs.first, checkMs.next, scheduler)).pipe(
     filter(() => tracker.current.appliedIndex > begunIndex),
-    exhaustMap(() => state.machine.dispatch({ check: true }).catch(() => undefined)),
+    exhaustMap(() => log.dispatch({ check: true }).catch(() => undefined)),
   );
   return merge(compared$, proposed$).pipe(ignoreElements());
 }
 
 /** Begins with the state as it is now. */
-function checksumAt<S>(
+function checksumAt(
   index: LogIndex,
-  { options: { application }, scheduler }: NodeView<S>,
+  { machine, scheduler }: OwnView,
 ): Observable<StateChecksum | null> {
-  const checksums = application.checksums?.() ?? [];
-  const fingerprint = application.fingerprint?.() ?? undefined;
+  const checksums = machine.checksums();
+  const fingerprint = machine.fingerprint() ?? undefined;
   return scheduled(after(fingerprint, checksums), scheduler).pipe(
     last(null, null),
     map((checksum) =>
@@ -76,11 +74,11 @@ function checksumAt<S>(
         : { index, checksum, ...(fingerprint && { fingerprint: fingerprint.value >>> 0 }) },
     ),
     // The state of a wrong replay must not outvote a right one.
-    delayWhen(() => application.replay?.passed$ ?? of(null)),
+    delayWhen(() => machine.replay.passed$),
   );
 }
 
-function compareOften<S>(own: StateChecksum, node: NodeView<S>): Observable<unknown> {
+function compareOften(own: StateChecksum, node: OwnView): Observable<unknown> {
   return timer(0, compareMs, node.scheduler).pipe(
     take(maxComparisons),
     exhaustMap(() => compare(own, node)),
@@ -89,9 +87,9 @@ function compareOften<S>(own: StateChecksum, node: NodeView<S>): Observable<unkn
 }
 
 /** Resolves with false if too few nodes know their checksum. Rejects with a StateDiffers. */
-async function compare<S>(own: StateChecksum, node: NodeView<S>): Promise<boolean> {
+async function compare(own: StateChecksum, node: OwnView): Promise<boolean> {
   const { index } = own;
-  const { options, connect, tracker } = node;
+  const { machine, connect, tracker } = node;
   const { id: self, config } = tracker.current;
   const checksums = new Map([[self, own]]);
   const ids = uniqueNodes(config);
@@ -105,7 +103,7 @@ async function compare<S>(own: StateChecksum, node: NodeView<S>): Promise<boolea
   if (isCommon(own)) return true;
   if ([...checksums.values()].some(isCommon)) throw new StateDiffers(index);
   if (!ids.every((id) => checksums.has(id))) return false;
-  options.application.warn?.(
+  machine.warn(
     `the nodes have different states at log entry ${index}, and no majority has the same: the ` +
       'reducer must give the same result on each node',
   );

@@ -9,11 +9,12 @@ import { raft } from '../../../lib/raft.js';
 import { turnScheduler } from '../../clock/turn-scheduler.js';
 import { Recorder } from '../../trace/recorder.js';
 import { traced } from '../../trace/trace.js';
-import { describeBatch } from '../../reducer/machine.js';
+import type { Machine } from '../machine.js';
+import { unpackBatch } from '../requests/command-log.js';
 import { batchCommitNotifications } from './commit-batching.js';
 import type { NodeOptions, ReplicaStore } from '../options.js';
 import type { Batch } from './unloading.js';
-import { digestOf, placeholderOf } from './unloading.js';
+import { digestOfBatch, placeholderOf } from './unloading.js';
 
 type Bytes = Uint8Array;
 
@@ -31,18 +32,18 @@ export interface Core<S> extends Consensus<S> {
 
 /** For one subscription. Throws a ConfigError. */
 export function coreOf<S>(
-  options: Omit<NodeOptions<S>, 'store' | 'network'>,
+  options: NodeOptions,
   { recovered, reader }: Pick<ReplicaStore<S>, 'recovered' | 'reader'>,
   appliedIndex: () => LogIndex,
   commitAwaited$?: Observable<void>,
 ): Core<S> {
   const { id, initialVoters, priority = 1, scheduler = turnScheduler } = options;
-  const { trace, record: write, recordValues, application } = options;
+  const { trace, record: write, recordValues, machine } = options;
   const sizeOf = (batch: Batch): number => batch.length;
   const voters = initialVoters.length > 0 ? { initialVoters } : {};
   const unload = { keepBytes, placeholderOf: (batch: Batch) => placeholderOf(batch, !!trace) };
   const config = { ...recovered, id, ...voters, ...(reader && { unload }), sizeOf, priority };
-  const valuesOf = (batch: Bytes): string[] => describeBatch(application, batch);
+  const valuesOf = (batch: Bytes): string[] => describeBatch(machine, batch);
   const recorder =
     write && new Recorder({ write, delayMs: recordingDelayMs, ...(recordValues && { valuesOf }) });
   // `raft` creates it at once.
@@ -56,7 +57,7 @@ export function coreOf<S>(
     scheduler === null
       ? core
       : batchCommitNotifications(core, scheduler, undefined, commitAwaited$),
-    trace ? Object.assign(config, { write: trace, now: Date.now, digest: digestOf }) : null,
+    trace ? Object.assign(config, { write: trace, now: Date.now, digest: digestOfBatch }) : null,
   );
   const operator: typeof core = (input$) =>
     new Observable((subscriber) => {
@@ -66,4 +67,20 @@ export function coreOf<S>(
       return recorder?.flush;
     });
   return Object.assign(operator, { node });
+}
+
+/** Longer commands are recorded by size only. */
+const maxDescribedBytes = 4096;
+
+/** The commands of a log entry as texts. */
+function describeBatch(machine: Machine, batch: Uint8Array): string[] {
+  const commands = unpackBatch(batch).flatMap((item) => ('command' in item ? [item.command] : []));
+  return commands.map((command) => {
+    const size = `${command.length} bytes`;
+    try {
+      return command.length > maxDescribedBytes ? size : machine.describe(command);
+    } catch {
+      return `${size} that can't be decoded`;
+    }
+  });
 }

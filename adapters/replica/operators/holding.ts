@@ -7,12 +7,11 @@ import type { NodeView } from '../node-view.js';
  */
 export function holdCommandsDuring<C, S>(
   storage: Adapters<C, S>['storage'],
-  { options, tracker, state }: NodeView<S>,
+  { tracker, log: { requests } }: NodeView,
 ): Adapters<C, S>['storage'] {
-  const { requests } = state.machine;
   return pipe(
     tap(() => {
-      if (options.scheduler !== null && tracker.current.role === 'leader') requests.hold();
+      if (tracker.current.role === 'leader') requests.hold();
     }),
     storage,
     tap(() => requests.release()),

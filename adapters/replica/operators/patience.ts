@@ -8,6 +8,7 @@ import type { ClockAction } from '../../../lib/action.js';
 import type { Input } from '../../../lib/input.js';
 import type { Adapters } from '../../../lib/loop.js';
 import type { NodeId } from '../../../lib/position.js';
+import type { Service } from '../machine.js';
 import type { NodeOptions } from '../options.js';
 import type { StatusTracker } from '../status.js';
 
@@ -16,7 +17,7 @@ export class Patience {
   private silentSince: number | null = null;
 
   constructor(
-    private readonly options: Pick<NodeOptions, 'application' | 'isDown'>,
+    private readonly options: Pick<Service, 'patienceMs'> & Pick<NodeOptions, 'isDown'>,
     private readonly tracker: StatusTracker,
     private readonly scheduler: SchedulerLike,
   ) {}
@@ -26,7 +27,7 @@ export class Patience {
     const { options, tracker, silentSince } = this;
     const { role, term, leaderId } = tracker.current;
     if (role !== 'follower' || peer === null || peer !== leaderId) return 0;
-    const limitMs = options.application.patienceMs?.(term) ?? 0;
+    const limitMs = options.patienceMs(term);
     if (limitMs === 0 || (options.isDown?.(peer) ?? tracker.health.unreachable.includes(peer))) {
       return 0;
     }

@@ -36,7 +36,7 @@ export function isPlaceholder(batch: Batch | undefined): batch is Placeholder {
   return batch !== undefined && !ArrayBuffer.isView(batch);
 }
 
-export function digestOf(batch: Batch): string {
+export function digestOfBatch(batch: Batch): string {
   return isPlaceholder(batch) ? batch.digest : fingerprint(batch);
 }
 

@@ -6,6 +6,7 @@ import { validateNodeId } from '../../../lib/cluster-config.js';
 import type { NodeId } from '../../../lib/position.js';
 import { DecodeError, packTemporary, unpackList } from '../../codec/message-pack.js';
 import { partsOfAddress } from '../../rpc/address.js';
+import { logFormats, newestLogFormat } from '../formats.js';
 import type { Note } from '../state/notes.js';
 import { fieldsOfNote, noteOf } from '../state/notes.js';
 
@@ -40,9 +41,9 @@ export interface SessionExpiry {
   readonly expire: true;
 }
 
-/** All members can read the newest format: the application may use what older nodes lack. */
+/** All members can read this one of `logFormats`, so the machine may use it from here on. */
 export interface Upgrade {
-  readonly upgrade: true;
+  readonly upgrade: number;
 }
 
 export type LogItem =
@@ -50,13 +51,6 @@ export type LogItem =
 
 /** The longest request id, in characters. */
 export const maxRequestIdLength = 128;
-
-/** An older program must stop at a batch that it would misread, so batches carry a version. */
-const commandsVersion = 1;
-const addressesVersion = 2;
-const switchesVersion = 3;
-export const expiryVersion = 4;
-export const upgradeVersion = 5;
 
 /** The approximate number of bytes that an item takes in a batch. */
 export function sizeOfItem(item: LogItem): number {
@@ -69,22 +63,22 @@ export function sizeOfItem(item: LogItem): number {
 /**
  * Packs the format version, then two fields per item: `requestId, command`; `id, address`; `null,
  * version` for a switch; `null, null` for a check; `null, true` for an expiry; `null, false` for an
- * upgrade.
+ * upgrade to the format of the batch.
  */
 export function packBatch(items: readonly LogItem[]): Uint8Array {
-  const fields: [number, ...unknown[]] = [commandsVersion];
+  const fields: [number, ...unknown[]] = [logFormats.commands];
   const add = (version: number, first: unknown, second: unknown): void => {
     fields[0] = Math.max(fields[0], version);
     fields.push(first, second);
   };
   for (const item of items) {
-    if ('command' in item) add(commandsVersion, item.requestId, item.command);
-    else if ('id' in item) add(addressesVersion, item.id, item.address);
-    else if ('note' in item) add(addressesVersion, ...fieldsOfNote(item));
-    else if ('version' in item) add(switchesVersion, null, item.version);
-    else if ('check' in item) add(switchesVersion, null, null);
-    else if ('upgrade' in item) add(upgradeVersion, null, false);
-    else add(expiryVersion, null, true);
+    if ('command' in item) add(logFormats.commands, item.requestId, item.command);
+    else if ('id' in item) add(logFormats.addresses, item.id, item.address);
+    else if ('note' in item) add(logFormats.addresses, ...fieldsOfNote(item));
+    else if ('version' in item) add(logFormats.switches, null, item.version);
+    else if ('check' in item) add(logFormats.switches, null, null);
+    else if ('upgrade' in item) add(item.upgrade, null, false);
+    else add(logFormats.expiry, null, true);
   }
   return new Uint8Array(packTemporary(fields));
 }
@@ -97,14 +91,16 @@ export function unpackBatch(batch: Uint8Array | undefined): readonly LogItem[] {
   if (batch === undefined) return [];
   const fields = unpackList(batch);
   const [version] = fields;
-  if (!isVersion(version) || version > upgradeVersion) {
+  if (!isVersion(version) || version > newestLogFormat) {
     throw new DecodeError(
       `the log has a batch of format ${formatOf(version)}, which this version of the program can ` +
         'not read: start the node with the version that wrote it',
     );
   }
   const items: LogItem[] = [];
-  for (let at = 1; at < fields.length; at += 2) items.push(itemOf(fields[at], fields[at + 1]));
+  for (let at = 1; at < fields.length; at += 2) {
+    items.push(itemOf(fields[at], fields[at + 1], version));
+  }
   return items;
 }
 
@@ -116,14 +112,14 @@ export function mayHaveAddresses(batch: Uint8Array | undefined): boolean {
   const [head = 0] = batch;
   // The version follows the head of a MessagePack array: up to 15 fields, up to 65,535, or more.
   const version = batch[head === 0xdd ? 5 : head === 0xdc ? 3 : 1];
-  return version !== commandsVersion;
+  return version !== logFormats.commands;
 }
 
-function itemOf(first: unknown, second: unknown): LogItem {
+function itemOf(first: unknown, second: unknown, format: number): LogItem {
   if (first === null && isVersion(second)) return { version: second };
   if (first === null && second === null) return { check: true };
   if (first === null && second === true) return { expire: true };
-  if (first === null && second === false) return { upgrade: true };
+  if (first === null && second === false) return { upgrade: format };
   if (second instanceof Uint8Array) return commandOf(first, second);
   return noteOf(first, second) ?? memberAddressOf(first, second);
 }

@@ -38,7 +38,7 @@ type Bytes = Uint8Array;
 interface LocalNode extends Omit<OwnWritesOptions, 'askIndex'> {
   readonly options: Pick<NodeOptions, 'id' | 'onRequest'>;
   readonly admission: Admission;
-  readonly requests: Pick<NodeRequests<unknown>, 'answer'>;
+  readonly requests: Pick<NodeRequests, 'answer'>;
   readonly appliedIndex: () => LogIndex;
 }
 

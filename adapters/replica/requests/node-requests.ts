@@ -1,33 +1,32 @@
 /** The answers of a node to clients and to other nodes: its own, or those of the leader. */
-import { EMPTY, first, Subject } from 'rxjs';
+import { first, Subject } from 'rxjs';
 import { errorMessage, NotApplied } from '../../errors.js';
 import type { Forwarding, ForwardingOptions, OnAnswer } from '../../rpc/forwarding.js';
 import { forwarding } from '../../rpc/forwarding.js';
 import type { Identity } from '../../rpc/identity.js';
 import type { Failure } from '../../rpc/protocol.js';
+import type { RunningNode } from '../node.js';
+import type { ReplicatedState } from '../state/replicated-state.js';
 import { RequestIds } from './command-log.js';
 import type { StatusTracker } from '../status.js';
 import type { NodeAnswer, NodeRequest, NodeStatus } from '../protocol.js';
 import { nodeProtocol } from '../protocol.js';
-import type { Duty } from '../duties/duty.js';
-import type { NodeView } from '../node-view.js';
-import { LeaderRequests, replyTo } from './leader-requests.js';
-import type { Application } from '../../reducer/machine.js';
+import { replyTo } from './leader-requests.js';
 
 export interface NodeRequestsOptions extends Pick<
   ForwardingOptions<NodeRequest, NodeAnswer>,
   'id' | 'connect' | 'timeoutMs' | 'scheduler'
 > {
-  readonly application: Application;
+  readonly replicated: ReplicatedState;
+  /** Null until the store is open. Until then there is no leader, so requests wait. */
+  readonly running: () => RunningNode | null;
   readonly tracker: StatusTracker;
   readonly status: () => NodeStatus;
 }
 
-export class NodeRequests<S> {
+export class NodeRequests {
   /** Emits when a command that a follower forwarded has changed the state. */
   readonly commitAwaited$ = new Subject<void>();
-  /** Null until the store is open. Until then there is no leader, so requests wait. */
-  served: { readonly node: NodeView<S>; readonly leader: LeaderRequests<S> } | null = null;
   private readonly forwarding: Forwarding<NodeRequest, NodeAnswer>;
   private readonly requestIds = new RequestIds();
 
@@ -36,15 +35,10 @@ export class NodeRequests<S> {
     this.forwarding = forwarding({
       ...{ ...options, leader$, protocol: nodeProtocol() },
       answerLocally: (request) => this.answerLocally(request),
-      answerAsLeader: (request, receiver) => this.served?.leader.answer(request, receiver),
+      answerAsLeader: (request, receiver) => options.running()?.leader.answer(request, receiver),
     });
     phase$.pipe(first((phase) => phase === 'ended')).subscribe(() => this.forwarding.close());
   }
-
-  readonly serve: Duty<S> = (node) => {
-    this.served = { node, leader: new LeaderRequests(node) };
-    return EMPTY;
-  };
 
   /**
    * `isForwarded`: another node sent it. `who`: the client, if there is one. A command gets a
@@ -60,7 +54,7 @@ export class NodeRequests<S> {
       const onResult: OnAnswer<NodeAnswer> = (answer) => {
         onAnswer(answer);
         // Commands without an effect, such as tries for a lock, cause no further messages.
-        if (this.served?.node.replicated.isChanged) this.commitAwaited$.next();
+        if (this.options.replicated.isChanged) this.commitAwaited$.next();
       };
       return this.forwarding.answer(request, true, onResult, who);
     }
@@ -93,15 +87,15 @@ export class NodeRequests<S> {
     if (request.type === 'barrier' && this.options.tracker.leader$.value === null) {
       return { type: 'refused', reason: 'noLeader', text: `${this.options.id} knows no leader` };
     }
-    const asksForKeys = request.type === 'query' || request.type === 'subscribe';
-    if (asksForKeys && this.options.application.query === undefined) {
-      const text = 'this node is a replica(), and has no keys: use client() or observe()';
-      return { type: 'refused', reason: 'forbidden', text };
-    }
+    if (request.type !== 'query' && request.type !== 'subscribe') return null;
+    const { tracker, replicated, running } = this.options;
+    const { queries } = replicated.machine;
+    if ('refusal' in queries)
+      return { type: 'refused', reason: 'forbidden', text: queries.refusal };
     if (request.type !== 'query' || !request.stale) return null;
-    const node = this.served?.node;
-    if (node?.tracker.isLoaded && !node.state.saved.isLoading) {
-      return replyTo(request, node);
+    const node = running();
+    if (node !== null && tracker.isLoaded && !node.saved.isLoading) {
+      return replyTo(request, replicated.machine, node.log.appliedIndex);
     }
     // Use `noLeader`, because clients then try the next node.
     const text = `${this.options.id} has not loaded its state yet: ask another node, or try later`;
@@ -110,8 +104,9 @@ export class NodeRequests<S> {
 
   private async takeSnapshot(): Promise<NodeAnswer | Failure> {
     try {
-      if (this.served === null) throw new NotApplied('the node is still starting');
-      return { type: 'snapshotTaken', index: await this.served.node.state.snapshots.take() };
+      const node = this.options.running();
+      if (node === null) throw new NotApplied('the node is still starting');
+      return { type: 'snapshotTaken', index: await node.snapshots.take() };
     } catch (error) {
       if (error instanceof NotApplied) {
         return { type: 'refused', reason: 'failed', text: error.message };

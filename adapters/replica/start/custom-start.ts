@@ -4,34 +4,34 @@ import { uniqueNodes } from '../../../lib/cluster-config.js';
 import { ConfigError } from '../../../lib/config.js';
 import type { NodeId } from '../../../lib/position.js';
 import { errorMessage } from '../../errors.js';
-import { ReplicaNode } from '../replica-node.js';
-import type { CustomReplica, NodeOptions, ReplicaStore } from '../options.js';
+import type { Devices, NodeEndpoint, NodeOptions, OpenDevices, ReplicaStore } from '../options.js';
+import type { ReplicaNode } from '../replica-node.js';
 import { Guard } from './guard.js';
 import type { StartExchangeOptions } from './start-exchange.js';
 import { answerTimeoutMs } from './start-exchange.js';
 import type { StartStore } from './start-store.js';
 import { viewsOf } from './start-store.js';
-import type { Duty } from '../duties/duty.js';
 
 type Bytes = Uint8Array;
-type Requests = CustomReplica<unknown, never, unknown>['requests'];
 
 /** Such nodes reach each other by id, but the protocol needs an address. */
 const address = 'custom:1';
 
 /** `contacts`: further nodes to ask. Throws a ConfigError. */
-export function guardedNode(
-  options: NodeOptions,
-  duties: readonly Duty<Bytes>[],
+export function withStartRules(
+  node: ReplicaNode,
+  openDevices: OpenDevices,
   contacts: readonly NodeId[],
-): { readonly node: ReplicaNode; readonly requests: Requests } {
-  const { id, initialVoters, connect } = options;
+): { readonly open: OpenDevices; readonly requests: NodeEndpoint } {
+  const { id, initialVoters, connect } = node.options;
   if (connect === undefined) throw new ConfigError('startRules', 'it needs the option connect');
   const known = new Set([...initialVoters, ...contacts]);
   let view: () => StartStore<Bytes>;
-  const open = async (): Promise<ReplicaStore<Bytes> | null> => {
-    const store = await options.store();
-    if (store === null) return null;
+  const open = async (): Promise<Devices | null> => {
+    const devices = await openDevices();
+    if (devices === null) return null;
+    const { store, network } = devices;
+    const duties = [guard.watch, ...devices.duties];
     let admitted: ReplicaStore<Bytes> | null = null;
     try {
       const { entries, snapshot } = store.recovered;
@@ -42,15 +42,11 @@ export function guardedNode(
       }
       view = viewsOf(store);
       admitted = await guard.start.open();
-      return admitted && { ...admitted, close: () => store.close() };
+      return admitted && { store: { ...admitted, close: () => store.close() }, network, duties };
     } finally {
       if (admitted === null) await store.close();
     }
   };
-  const node: ReplicaNode = new ReplicaNode({ ...options, store: open }, [
-    (running) => guard.watch(running),
-    ...duties,
-  ]);
   const ask = askerOf(connect);
   const others = (): NodeId[] => [...known].filter((each) => each !== id);
   // Requests of nodes are not forwarded, so this one must find the leader.
@@ -65,14 +61,14 @@ export function guardedNode(
     others: () => new Map(others().map((each) => [each, each])),
     addressOf: (each) => (known.has(each) ? address : undefined),
   });
-  const requests: Requests = {
+  const requests: NodeEndpoint = {
     answer: (request, isForwarded) =>
       request.type === 'start'
         ? Promise.resolve(guard.start.exchange.answer(request))
         : node.answer(request, isForwarded),
     watch: (request, signal) => node.watch(request, signal),
   };
-  return { node, requests };
+  return { open, requests };
 }
 
 function askerOf(connect: NonNullable<NodeOptions['connect']>): StartExchangeOptions['ask'] {

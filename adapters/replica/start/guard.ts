@@ -7,6 +7,7 @@ import { lastPosition } from '../../../lib/entries.js';
 import type { Input } from '../../../lib/input.js';
 import type { LogIndex, NodeId, Term } from '../../../lib/position.js';
 import type { HandshakeFault, Lineage, LineageCheck } from '../../network/network.js';
+import { lastDataIndex } from '../state/log-indexes.js';
 import type { StatusTracker } from '../status.js';
 import { historyNote } from '../state/notes.js';
 import { savedHead } from '../state/snapshots.js';
@@ -18,7 +19,6 @@ import { OwnLog } from './own-log.js';
 import type { StartStore } from './start-store.js';
 import type { Duty } from '../duties/duty.js';
 import { observedBy } from '../duties/duty.js';
-import { lastDataIndex } from '../duties/loading.js';
 
 interface GuardedNode {
   readonly tracker: StatusTracker;

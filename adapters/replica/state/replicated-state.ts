@@ -1,12 +1,14 @@
 /**
- * Everything that the log replicates: the application's state and the version of its reducer, the
+ * Everything that the log replicates: the machine's state and its format, the
  * answers to requests that may be repeated, the addresses of the members, and the notes.
  */
+import type { Observable } from 'rxjs';
+import { Subject } from 'rxjs';
 import type { LogIndex, NodeId } from '../../../lib/position.js';
 import { DecodeError } from '../../codec/message-pack.js';
 import { errorMessage } from '../../errors.js';
 import type { CommandPosition } from '../../state-machine/options.js';
-import type { Application, ApplicationUpgrade, Applied, Pieces } from '../../reducer/machine.js';
+import type { Applied, Machine, Pieces } from '../machine.js';
 import type { LoggedCommand, LogItem, RequestId } from '../requests/command-log.js';
 import { parseRequestId } from '../requests/command-log.js';
 import { RecentCommands } from '../recent-commands.js';
@@ -25,14 +27,16 @@ export class ReplicatedState {
   hasData = false;
   /** Whether the last command has changed the state. */
   isChanged = false;
+  private readonly checked$ = new Subject<LogIndex>();
+  /** Emits while a state check of the log is applied. */
+  readonly check$: Observable<LogIndex> = this.checked$.asObservable();
 
   constructor(
-    readonly application: Application,
+    readonly machine: Machine,
     private readonly recent = new RecentCommands(),
-    private readonly onCheck: (index: LogIndex) => void = () => undefined,
   ) {}
 
-  /** The result. Throws when the application refuses the command, or a ReducerVersionError. */
+  /** The result. Throws when the machine refuses the command, or a ReducerVersionError. */
   apply(item: LogItem, at: CommandPosition): Uint8Array {
     if (!('command' in item)) {
       this.applyControlItem(item, at.index);
@@ -53,7 +57,7 @@ export class ReplicatedState {
 
   /** Whether the visible state is known to have this command, which the leader has applied. */
   hasApplied(requestId: RequestId): boolean {
-    if (this.application.replay?.isPending === true) return false;
+    if (this.machine.replay.isPending) return false;
     try {
       return this.sessions.find(parseRequestId(requestId)) !== undefined;
     } catch {
@@ -65,21 +69,18 @@ export class ReplicatedState {
   /**
    * The state as it is now, in pieces that are made when they are taken, while later commands are
    * applied: `[format, number of pieces with sessions, id, address, …]`, the sessions, and the
-   * pieces of the application. In the second format the version of the reducer is before the ids.
+   * pieces of the machine. In the second format its version is before the ids.
    */
   snapshot(reuseBuffer = false): Iterable<Uint8Array> {
     const sessions = this.sessions.pieces();
-    const version = this.application.versions?.logged ?? 1;
-    const { addresses, notes } = this;
-    const isUpgraded = this.reducerUpgrade?.isDone === true;
+    const { addresses, notes, machine } = this;
     const head = packHead({
+      ...machine.format.head(),
       sessionPieces: sessions.length,
-      version,
-      isUpgraded,
       addresses,
       notes,
     });
-    return concat([head], sessions, this.application.snapshot(reuseBuffer));
+    return concat([head], sessions, machine.snapshot(reuseBuffer));
   }
 
   /**
@@ -95,13 +96,13 @@ export class ReplicatedState {
       return value;
     };
     try {
-      const { addresses, notes, sessionPieces, version, isUpgraded } = headOf(await next());
+      const { addresses, notes, sessionPieces, ...head } = headOf(await next());
       const sessions = new SessionTable();
       for (let left = sessionPieces; left > 0; left -= 1) sessions.restore(await next());
-      const replace = await this.application.restore(rest, version);
+      const replace = await this.machine.restore(rest, head.version);
       return () => {
         replace();
-        if (this.reducerUpgrade) this.reducerUpgrade.isDone = isUpgraded === true;
+        this.machine.format.onRestored(head);
         this.hasData = true;
         this.addresses = addresses;
         // The snapshot of an older node may lack the identity.
@@ -114,19 +115,15 @@ export class ReplicatedState {
     }
   }
 
-  /** Other applications save their upgrade in their own pieces. */
-  private get reducerUpgrade(): ApplicationUpgrade | undefined {
-    return this.application.versions && this.application.upgrade;
-  }
-
   private applyControlItem(item: Exclude<LogItem, LoggedCommand>, index: LogIndex): void {
+    const { format } = this.machine;
     if ('version' in item) {
-      this.application.versions?.switchTo(item.version);
+      format.switchTo(item.version);
       // Clients can't apply commands of two versions to one state: they get the new state.
       this.recent.reset(index);
     } else if ('upgrade' in item) {
-      if (this.application.upgrade) this.application.upgrade.isDone = true;
-    } else if ('check' in item) this.onCheck(index);
+      format.active = Math.max(format.active, item.upgrade);
+    } else if ('check' in item) this.checked$.next(index);
     else if ('expire' in item) this.sessions.expire();
     else if ('note' in item) applyNote(this.notes, item);
     else if (item.address === null) this.addresses.delete(item.id);
@@ -135,7 +132,7 @@ export class ReplicatedState {
 
   /** A command with a request id is applied once; a repetition gets the first answer (§6.3). */
   private applyOnce({ requestId, command }: LoggedCommand, at: CommandPosition): Applied {
-    if (requestId === null) return this.application.apply(command, at);
+    if (requestId === null) return this.machine.apply(command, at, false);
     // A client never gives one number to two commands, but a text may be used twice by mistake.
     const digest = typeof requestId === 'string' ? digestOf(command) : 0;
     const id = parseRequestId(requestId);
@@ -148,7 +145,7 @@ export class ReplicatedState {
       return { result: earlier.result, isChanged: false };
     }
     try {
-      const applied = this.application.apply(command, at, typeof requestId === 'string');
+      const applied = this.machine.apply(command, at, typeof requestId === 'string');
       this.sessions.add(id, { digest, result: applied.result });
       return applied;
     } catch (error) {

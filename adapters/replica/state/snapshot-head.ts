@@ -2,32 +2,31 @@
 import type { NodeId } from '../../../lib/position.js';
 import { naturalOf } from '../../codec/entries.js';
 import { DecodeError, pack, unpackList } from '../../codec/message-pack.js';
+import { snapshotFormats } from '../formats.js';
 import { formatOf } from '../requests/command-log.js';
 import { applyNote, fieldsOfNote, noteOf } from './notes.js';
 
-/** The second format has the version of the reducer. The first one is for version 1. */
-const snapshotFormat = 1;
-const versionedFormat = 2;
-/** As the second, after the upgrade of a reducer's log. Older nodes must refuse it. */
-const upgradedFormat = 3;
-
 /** The snapshot before the first entry, for programs that don't know the initial state. */
-export const initialSnapshot: readonly Uint8Array[] = [pack([versionedFormat, 0, 0])];
+export const initialSnapshot: readonly Uint8Array[] = [pack([snapshotFormats.versioned, 0, 0])];
 
-interface SnapshotHead {
-  readonly sessionPieces: number;
-  /** Of the reducer. */
+/** What the head says about the machine. */
+export interface MachineHead {
+  /** 0: its initial state. */
   readonly version: number;
   readonly isUpgraded?: boolean;
+}
+
+interface SnapshotHead extends MachineHead {
+  readonly sessionPieces: number;
   readonly addresses: Map<NodeId, string>;
   readonly notes: Map<string, string>;
 }
 
 export function packHead(head: SnapshotHead): Uint8Array {
   const { sessionPieces, version, addresses, notes, isUpgraded = false } = head;
-  const olderFormat = version === 1 ? snapshotFormat : versionedFormat;
-  const format = isUpgraded ? upgradedFormat : olderFormat;
-  const counts = [sessionPieces, ...(format === snapshotFormat ? [] : [version])];
+  const olderFormat = version === 1 ? snapshotFormats.plain : snapshotFormats.versioned;
+  const format = isUpgraded ? snapshotFormats.upgraded : olderFormat;
+  const counts = [sessionPieces, ...(format === snapshotFormats.plain ? [] : [version])];
   const noted = [...notes].flatMap(([note, value]) => fieldsOfNote({ note, value }));
   return pack([format, ...counts, ...[...addresses].flat(), ...noted]);
 }
@@ -35,14 +34,14 @@ export function packHead(head: SnapshotHead): Uint8Array {
 /** Reads the first piece of a snapshot. Throws a DecodeError if this program can't read it. */
 export function headOf(piece: Uint8Array): SnapshotHead {
   const [format, sessionPieces, ...fields] = unpackList(piece);
-  const isUpgraded = format === upgradedFormat;
-  if (format !== snapshotFormat && format !== versionedFormat && !isUpgraded) {
+  const isUpgraded = format === snapshotFormats.upgraded;
+  if (format !== snapshotFormats.plain && format !== snapshotFormats.versioned && !isUpgraded) {
     throw new DecodeError(
       `this version of the program can not read the snapshot, of format ${formatOf(format)}: ` +
         'start the node with the version that wrote it',
     );
   }
-  const version = format === snapshotFormat ? 1 : naturalOf(fields.shift());
+  const version = format === snapshotFormats.plain ? 1 : naturalOf(fields.shift());
   const addresses = new Map<NodeId, string>();
   const notes = new Map<string, string>();
   for (let at = 0; at < fields.length; at += 2) {

@@ -1,9 +1,10 @@
 /** The state of the store: keys, their deadlines, and leases. It reads no clock. */
 import type { Key, Range } from '../keys.js';
 import { numberBytes, numberKey, withPrefix } from '../keys.js';
-import { bytesPerKey, OrderedMap } from './ordered-map.js';
 import type { Fields, StoredRecord } from '../record.js';
 import { expiryOf, keyOf, noValue, revisionOf } from '../record.js';
+import type { Records } from '../records.js';
+import { bytesPerKey } from '../records.js';
 
 /** The kinds of records in `timers`. Each is followed by a number. */
 const kinds = {
@@ -27,9 +28,11 @@ export const timerBytes = {
 /** The revision of all keys that were written before the upgrade. */
 export const firstRevision = 1;
 
-export class Store {
-  readonly keys = new OrderedMap();
-  readonly timers = new OrderedMap();
+export class Keyspace {
+  constructor(
+    readonly keys: Records,
+    readonly timers: Records,
+  ) {}
 
   get bytes(): number {
     return this.keys.bytes + this.timers.bytes;

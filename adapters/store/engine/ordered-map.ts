@@ -1,23 +1,17 @@
 /**
  * Records in the order of their keys: a tree of pages. With a node of the tree for each record, a
  * small one would take twice the memory, all of it within the limit of the heap.
- *
- * Records that the map returns are valid until its next change.
  */
 import type { Key, Range } from '../keys.js';
 import { keyAfter } from '../keys.js';
+import type { Listener, Records } from '../records.js';
+import { bytesPerKey } from '../records.js';
 import { fitsInPage, Page, slotBytes, totalBytes } from './page.js';
 import type { Fields, StoredRecord } from '../record.js';
 import { expiryOf, headBytes, keyOf, sizeOf, toRecord } from '../record.js';
 import { newTree } from './tree.js';
 
-/** Called before a change, with the record that it replaces, and the new value. */
-export type Listener = (key: Key, old: StoredRecord | null, value: Uint8Array | null) => void;
-
-/** What a record counts beyond its key and value. */
-export const bytesPerKey = 32;
-
-export class OrderedMap {
+export class OrderedMap implements Records {
   size = 0;
   readonly listeners = new Set<Listener>();
   private recordBytes = 0;
@@ -37,14 +31,17 @@ export class OrderedMap {
     return page.has(place, key) ? page.record(place) : null;
   }
 
-  /** Returns the expiry of the record that it replaces, or 0. */
   set(fields: Fields): number {
     const { key } = fields;
     const page = this.pageOf(key);
     const place = page.placeOf(key);
     const old = page.has(place, key) ? page.record(place) : null;
-    for (const listener of this.listeners) listener(key, old, fields.value);
     const growth = sizeOf(fields) - (old?.length ?? 0);
+    if (this.listeners.size > 0) {
+      // Only a value of the same length overwrites the bytes of a record.
+      const kept = old !== null && growth === 0 ? old.slice() : old;
+      for (const listener of this.listeners) listener(key, kept, fields.value);
+    }
     const expiry = old === null ? 0 : expiryOf(old);
     if (growth === 0) {
       page.overwrite(place, fields);
@@ -58,7 +55,6 @@ export class OrderedMap {
     return expiry;
   }
 
-  /** False: there is no such key. */
   delete(key: Key): boolean {
     const page = this.pageOf(key);
     const place = page.placeOf(key);
@@ -73,7 +69,6 @@ export class OrderedMap {
     return true;
   }
 
-  /** The map must not change while this is read. */
   *scan(range: Range, isReversed = false): Generator<StoredRecord, void> {
     for (const page of this.pagesOf(range, isReversed)) {
       const [low, high] = [page.placeOf(range.start), page.placeOf(range.end)];

@@ -7,7 +7,7 @@ import { allKeys, toKey } from '../keys.js';
 import { totalBytes } from './page.js';
 import type { Fields, StoredRecord } from '../record.js';
 import { fieldsOf, headBytes, keyBytesOf, sizeAt, valueOf } from '../record.js';
-import type { Store } from './keyspace.js';
+import type { Keyspace } from './keyspace.js';
 import { firstRevision } from './keyspace.js';
 
 /**
@@ -24,10 +24,10 @@ type Step = readonly [format: number, records: readonly StoredRecord[]];
 
 /**
  * The state as it is now: each piece is made when it is taken, while the state changes.
- * `reuseBuffer`: see `Application`.
+ * `reuseBuffer`: see `Machine`.
  */
 export function snapshotPieces(
-  store: Store,
+  store: Keyspace,
   isUpgraded: boolean,
   reuseBuffer: boolean,
 ): Iterable<Uint8Array> {
@@ -35,14 +35,14 @@ export function snapshotPieces(
 }
 
 /**
- * The checksum of the state as it is now: see `Application`. It adds up the checksums of the
+ * The checksum of the state as it is now: see `Machine`. It adds up the checksums of the
  * records, because older nodes store them in any order.
  */
-export function sumOfChecksums(store: Store, isUpgraded: boolean): Iterable<number> {
+export function sumOfChecksums(store: Keyspace, isUpgraded: boolean): Iterable<number> {
   return runningSums(stepsOf(freeze(store, isUpgraded), recordsPerStep.checksum));
 }
 
-function freeze({ keys, timers }: Store, isUpgraded: boolean): Map<number, FrozenRange> {
+function freeze({ keys, timers }: Keyspace, isUpgraded: boolean): Map<number, FrozenRange> {
   const frozen = new FrozenRange(keys, allKeys);
   if (!isUpgraded) return new Map([[formats.plain, frozen]]);
   return new Map([[formats.keys, frozen]]).set(formats.timers, new FrozenRange(timers, allKeys));
@@ -94,7 +94,7 @@ function* encodePieces(steps: Iterable<Step>, reuseBuffer: boolean): Generator<U
 }
 
 /** Adds the records of a piece. Returns whether its store was upgraded. Throws a DecodeError. */
-export function readPiece(store: Store, piece: Uint8Array): boolean {
+export function readPiece(store: Keyspace, piece: Uint8Array): boolean {
   // `subarray` is slower on a Buffer.
   const bytes = new Uint8Array(piece.buffer, piece.byteOffset, piece.length);
   const [format = 0] = bytes;

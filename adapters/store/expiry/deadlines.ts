@@ -6,7 +6,6 @@ import {
   first,
   ignoreElements,
   map,
-  merge,
   NEVER,
   repeat,
   retry,
@@ -14,10 +13,8 @@ import {
   switchMap,
   timer,
 } from 'rxjs';
-import type { Duty } from '../../replica/duties/duty.js';
-import type { NodeView } from '../../replica/node-view.js';
-import type { KeyValueApplication } from '../store.js';
-import { OverdueGate } from './overdue.js';
+import type { NodeView } from '../../replica/index.js';
+import type { Store } from '../store.js';
 import { encodeTransaction } from '../transactions/encoding.js';
 
 export interface Deadlines {
@@ -33,8 +30,8 @@ const clockCheckMs = 1000;
 const retryMs = 100;
 
 /** One step at a time, so that other commands and heartbeats come in between. */
-export function atDeadlines<S>(
-  { tracker, scheduler }: NodeView<S>,
+export function atDeadlines(
+  { tracker, scheduler }: NodeView,
   deadlines: Deadlines,
 ): Observable<never> {
   const { next, now, onDue } = deadlines;
@@ -58,18 +55,13 @@ export function atDeadlines<S>(
   return tracker.whileLeader(steps$).pipe(ignoreElements());
 }
 
-export function expireKeys<S>(application: KeyValueApplication): Duty<S> {
-  const { now } = application;
+/** Logs the removal of the keys and leases that are due. */
+export function expireKeys(store: Store, node: NodeView): Observable<never> {
+  const { now } = store;
   const expiry = { checks: [], operations: [{ type: 'expire' }] } as const;
-  return (node) => {
-    const gate = new OverdueGate(application, node);
-    application.gate = gate;
-    const expiry$ = atDeadlines(node, {
-      now,
-      next: () => application.loaded?.nextDeadline ?? Infinity,
-      onDue: () =>
-        node.state.machine.dispatch({ requestId: null, command: encodeTransaction(expiry, now()) }),
-    });
-    return merge(node.tracker.whileLeader(gate.resume$), expiry$);
-  };
+  return atDeadlines(node, {
+    now,
+    next: () => store.nextDeadline,
+    onDue: () => node.log.dispatch({ requestId: null, command: encodeTransaction(expiry, now()) }),
+  });
 }

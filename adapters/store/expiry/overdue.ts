@@ -7,10 +7,9 @@ import type { Observable } from 'rxjs';
 import { defer, finalize, ignoreElements, tap } from 'rxjs';
 import type { Receiver } from '../../clock/virtual-time.js';
 import { NotLeader } from '../../errors.js';
-import type { RequestGate } from '../../reducer/machine.js';
-import type { NodeView } from '../../replica/node-view.js';
+import type { NodeView } from '../../replica/index.js';
 import { PendingRequest } from '../../state-machine/pending.js';
-import type { KeyValueApplication } from '../store.js';
+import type { Store } from '../store.js';
 import { decodeCommand } from '../commands.js';
 import { toKey } from '../keys.js';
 import type { StoredRecord } from '../record.js';
@@ -34,7 +33,8 @@ interface Request {
   readonly reject: (error: unknown) => void;
 }
 
-export class OverdueGate<S> implements RequestGate {
+/** The entries of earlier leaders must be applied. Both methods may throw a DecodeError. */
+export class OverdueGate {
   /** Writes, in their order. The first one waits for the expiry. `Admission` limits both sets. */
   private readonly queue = new Set<Request>();
   /** Requests that wait for the expiry without delaying others. */
@@ -43,8 +43,8 @@ export class OverdueGate<S> implements RequestGate {
   private readonly renewals = new Map<number, { count: number; until: number }>();
 
   constructor(
-    private readonly application: KeyValueApplication,
-    private readonly node: NodeView<S>,
+    private readonly store: Store,
+    private readonly node: NodeView,
   ) {}
 
   /** Subscribe to it during each leadership. */
@@ -54,8 +54,9 @@ export class OverdueGate<S> implements RequestGate {
     ignoreElements(),
   );
 
+  /** Calls `log` with the receiver to use, or rejects `receiver`. */
   write<T>(bytes: Uint8Array, receiver: Receiver<T>, log: (receiver: Receiver<T>) => void): void {
-    const at = this.application.now();
+    const at = this.store.now();
     if (!isTransaction(bytes) && this.queue.size === 0 && !this.isDue(at)) return log(receiver);
     const transaction = isTransaction(bytes) ? decodeTransaction(bytes) : readsOfCommand(bytes);
     const request: Request = {
@@ -72,8 +73,9 @@ export class OverdueGate<S> implements RequestGate {
     (hasTurn && this.isLongDeletion(transaction) ? this.aside : this.queue).add(request);
   }
 
+  /** Resolves `receiver` when the query may be answered. */
   read(query: Uint8Array, isStructured: boolean, receiver: Receiver<unknown>): void {
-    const at = this.application.now();
+    const at = this.store.now();
     if (!this.isDue(at)) return receiver.resolve(null);
     const request: Request = {
       transaction: isStructured ? decodeTransaction(query) : readOf(query),
@@ -85,7 +87,7 @@ export class OverdueGate<S> implements RequestGate {
     if (removals?.length === 0) return request.proceed();
     // `resume` answers it: in the middle of an entry, the state has no revision.
     this.aside.add(request);
-    if (this.node.tracker.leader$.value !== this.node.options.id) return this.rejectAll();
+    if (this.node.tracker.leader$.value !== this.node.id) return this.rejectAll();
     if (removals === null) return;
     let missing = removals.length;
     const resolve = (): void => {
@@ -111,8 +113,8 @@ export class OverdueGate<S> implements RequestGate {
 
   private log(removals: readonly Transaction[], receiver: Receiver<unknown>): void {
     for (const removal of removals) {
-      const command = encodeTransaction(removal, this.application.now());
-      this.node.state.machine.requests.dispatch({ requestId: null, command }, receiver);
+      const command = encodeTransaction(removal, this.store.now());
+      this.node.log.requests.dispatch({ requestId: null, command }, receiver);
     }
   }
 
@@ -133,22 +135,20 @@ export class OverdueGate<S> implements RequestGate {
   }
 
   private isDue(at: number): boolean {
-    const next = this.application.loaded?.nextDeadline ?? Infinity;
+    const next = this.store.nextDeadline;
     // The clock may have been set back since.
-    return next <= at && next <= this.application.now();
+    return next <= at && next <= this.store.now();
   }
 
   /** It takes several requests, so other writes can come in between anyway. */
   private isLongDeletion({ operations: [step] }: Transaction): boolean {
-    return (
-      step?.type === 'deleteSome' && this.application.store.keys.count(step.range) > keysPerStep
-    );
+    return step?.type === 'deleteSome' && this.store.keys.count(step.range) > keysPerStep;
   }
 
   /** Removes all overdue keys and leases that the request would see. Null: too much work. */
   private removalsFor({ transaction, at }: Request): Transaction[] | null {
     if (!this.isDue(at)) return [];
-    const { keys } = this.application.store;
+    const { keys } = this.store.keyspace;
     const removals = new Map<string | number, Transaction>();
     const removesLease = (lease: number): boolean => {
       if (!this.hasEnded(lease, at)) return false;
@@ -183,19 +183,19 @@ export class OverdueGate<S> implements RequestGate {
   }
 
   private hasEnded(lease: number, at: number): boolean {
-    const deadline = this.application.store.deadlineOfLease(lease) ?? Infinity;
+    const deadline = this.store.keyspace.deadlineOfLease(lease) ?? Infinity;
     return Math.max(deadline, this.renewals.get(lease)?.until ?? 0) <= at;
   }
 
   private trackRenewals<T>({ transaction, at }: Request, receiver: Receiver<T>): Receiver<T> {
-    const { application, renewals } = this;
+    const { store, renewals } = this;
     return transaction.operations.filter(holdsLease).reduce((next, step) => {
       const { lease } = step;
       if (step.type !== 'grant' && this.hasEnded(lease, at)) return next;
-      const ttlMs = step.type === 'grant' ? step.ttlMs : application.store.ttlOf(lease);
+      const ttlMs = step.type === 'grant' ? step.ttlMs : store.keyspace.ttlOf(lease);
       const pending = renewals.get(lease) ?? { count: 0, until: 0 };
       pending.count += 1;
-      pending.until = Math.max(pending.until, application.now() + (ttlMs ?? Infinity));
+      pending.until = Math.max(pending.until, store.now() + (ttlMs ?? Infinity));
       renewals.set(lease, pending);
       const release = (): void => {
         pending.count -= 1;

@@ -4,7 +4,7 @@
  * results alias the bytes.
  */
 import { DecodeError, packTemporary, unpackList } from '../../codec/message-pack.js';
-import { isCount } from '../../replica/requests/command-log.js';
+import { isCount } from '../../replica/index.js';
 import type { Key, Range } from '../keys.js';
 import { allKeys, numberBytes, readNumber, toBytes, toKey, writeNumber } from '../keys.js';
 import type {

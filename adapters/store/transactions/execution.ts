@@ -1,11 +1,12 @@
 /** Runs one transaction on the store, completely or not at all. */
+import type { Change } from '../commit.js';
 import type { Key, Range } from '../keys.js';
-import type { Listener, OrderedMap } from '../engine/ordered-map.js';
-import { bytesPerKey } from '../engine/ordered-map.js';
 import type { StoredRecord } from '../record.js';
 import { fieldsOf, keyBytesOf, keyOf, revisionOf, valueOf } from '../record.js';
-import type { Store } from '../engine/keyspace.js';
+import type { Keyspace } from '../engine/keyspace.js';
 import { timerBytes } from '../engine/keyspace.js';
+import type { Listener, Records } from '../records.js';
+import { bytesPerKey, listening } from '../records.js';
 import type {
   Check,
   Operation,
@@ -22,16 +23,16 @@ export const keysPerStep = 1000;
 type Refusal = Extract<TransactionAnswer, { type: 'leaseEnded' | 'overLimit' }>;
 
 export class Execution {
-  /** For watchers. A null value is a deletion. */
-  readonly changes: (readonly [Key, Uint8Array | null])[] = [];
-  private readonly undo: (readonly [OrderedMap, Key, StoredRecord | null])[] = [];
-  private undoKeyBytes = 0;
+  /** Of the keys. Empty unless the transaction is committed. */
+  readonly changes: Change[] = [];
+  private readonly timerChanges: Change[] = [];
+  private readonly changed = { records: 0, keyBytes: 0 };
   private readonly isReadOnly: boolean;
   private readonly read = { keys: 0, bytes: 0 };
   private readonly deleted = { keys: 0, bytes: 0 };
 
   constructor(
-    private readonly store: Store,
+    private readonly store: Keyspace,
     private readonly transaction: Transaction,
     private readonly revision: number,
     private readonly now: number,
@@ -44,43 +45,22 @@ export class Execution {
     const { store, transaction } = this;
     const check = transaction.checks.findIndex((each) => !holds(each, store));
     if (check >= 0) return { type: 'checkFailed', check };
-    const isPlain = this.isReadOnly || transaction.operations.every(isPlainWrite);
-    return isPlain ? this.runPlain() : this.runUndoably();
-  }
-
-  /** Its changes are known in advance, and none has to be undone. */
-  private runPlain(): TransactionAnswer {
-    const answer = this.runOperations();
-    if (answer.type !== 'committed') return answer;
-    this.transaction.operations.forEach((step, at) => {
-      if (step.type === 'put') this.changes.push([step.key, step.value]);
-      if (step.type === 'delete' && answer.results[at]?.count) this.changes.push([step.key, null]);
-    });
-    return answer;
-  }
-
-  private runUndoably(): TransactionAnswer {
-    const { keys, timers } = this.store;
-    const stops = [keys, timers].map((map) => {
-      const listener: Listener = (key, old, value) => {
-        // Only a value of the same length overwrites the bytes of a record.
-        const isOverwritten = old !== null && value?.length === valueOf(old).length;
-        this.undo.push([map, key, isOverwritten ? old.slice() : old]);
-        this.undoKeyBytes += key.length;
-        if (map === keys) this.changes.push([key, value]);
-      };
-      map.listeners.add(listener);
-      return () => map.listeners.delete(listener);
-    });
-    const answer = this.runOperations();
-    for (const stop of stops) stop();
+    if (this.isReadOnly) return this.runOperations();
+    const answer = listening(store.keys, this.noting(this.changes), () =>
+      listening(store.timers, this.noting(this.timerChanges), () => this.runOperations()),
+    );
     if (answer.type === 'committed') return answer;
-    for (const [map, key, old] of this.undo.reverse()) {
-      if (old === null) map.delete(key);
-      else map.set(fieldsOf(old));
-    }
-    this.changes.length = 0;
+    undo(store.keys, this.changes.splice(0));
+    undo(store.timers, this.timerChanges);
     return answer;
+  }
+
+  private noting(changes: Change[]): Listener {
+    return (key, old, value) => {
+      changes.push({ key, old, value });
+      this.changed.records += 1;
+      this.changed.keyBytes += key.length;
+    };
   }
 
   private runOperations(): TransactionAnswer {
@@ -123,7 +103,7 @@ export class Execution {
         return counted(0);
       case 'expire':
         // A key has a second record, for its deadline.
-        while (this.undo.length < 2 * keysPerStep && this.undoKeyBytes < 2 * limits.bytes) {
+        while (this.changed.records < 2 * keysPerStep && this.changed.keyBytes < 2 * limits.bytes) {
           if (!store.expireNext(now)) break;
         }
         return counted(0);
@@ -189,7 +169,7 @@ export class Execution {
   }
 }
 
-export function holds({ key, expected }: Check, store: Store): boolean {
+export function holds({ key, expected }: Check, store: Keyspace): boolean {
   const record = store.keys.get(key);
   if (record === null || expected === null) return record === expected;
   if (typeof expected === 'number') return revisionOf(record) === expected;
@@ -211,8 +191,11 @@ export function growthOf({ operations }: Transaction): number {
   return bytes;
 }
 
-function isPlainWrite(step: Operation): boolean {
-  return step.type === 'delete' || (step.type === 'put' && step.lease === 0);
+function undo(records: Records, changes: Change[]): void {
+  for (const { key, old } of changes.reverse()) {
+    if (old === null) records.delete(key);
+    else records.set(fieldsOf(old));
+  }
 }
 
 function counted(count: number): OperationResult {

@@ -1,6 +1,6 @@
 /** An `AppCluster` with seeded faults. */
 import type { SchedulerLike } from 'rxjs';
-import { pipe } from 'rxjs';
+import { lastValueFrom, pipe } from 'rxjs';
 import type { NodeId } from '../../../lib/position.js';
 import type { AppState } from '../../app/data/app-state.js';
 import type { App } from '../../app/define.js';
@@ -56,6 +56,10 @@ export class FaultyAppCluster<A extends App> extends AppCluster<A> {
     )();
   }
 
+  protected override get commitsEach(): boolean {
+    return true;
+  }
+
   private cutOff(id: NodeId): () => void {
     this.world.note(`${id} is cut off`);
     this.cut$.next([id]);
@@ -82,23 +86,17 @@ export class FaultyAppCluster<A extends App> extends AppCluster<A> {
           this.start(id);
           this.watch(id);
         };
-        node.ended.then(restart).catch((error: unknown) => onError(error, `node ${id}`));
+        lastValueFrom(node.tracker.status$, { defaultValue: null })
+          .then(restart)
+          .catch((error: unknown) => onError(error, `node ${id}`));
       }
     };
   }
 
   private watch(id: NodeId): void {
     const { note, onApplied, onError } = this.world;
-    const { runtime } = this.partsOf(id);
-    const { state } = runtime;
-    runtime.commitsEach = true;
-    const apply = state.apply.bind(state);
-    // The streams of a node show only the last state of a batch.
-    state.apply = (...args) => {
-      const applied = apply(...args);
-      onApplied(state);
-      return applied;
-    };
+    const { state } = this.partsOf(id).runtime;
+    state.store.commit$.subscribe(() => onApplied(state));
     this.node(id).isLeader$.subscribe({
       next: (isLeader) => {
         if (isLeader) note(`${id} leads`);
@@ -107,7 +105,7 @@ export class FaultyAppCluster<A extends App> extends AppCluster<A> {
     });
   }
 
-  private partsOf(id: NodeId): Sessions<Uint8Array> {
-    return this.sessions.get(id) as Sessions<Uint8Array>;
+  private partsOf(id: NodeId): Sessions {
+    return this.sessions.get(id) as Sessions;
   }
 }

@@ -136,8 +136,8 @@ class AppRun<A extends App> implements AppWorld {
 
   readonly onApplied = (state: AppState): void => {
     const { invariant } = this.options;
-    if (state.revision <= this.checkedRevision) return;
-    this.checkedRevision = state.revision;
+    if (state.store.revision <= this.checkedRevision) return;
+    this.checkedRevision = state.store.revision;
     if (invariant === undefined || this.endMs === null) return;
     try {
       const result = readOnce(state, invariant);

@@ -1,6 +1,7 @@
 /** Requests of clients, answers of nodes, and the batches of commands in the log. */
 import { DecodeError } from '../../../adapters/codec/values.js';
-import { KeyValueApplication } from '../../../adapters/store/store.js';
+import { keyValueMachine } from '../../../adapters/key-value/machine.js';
+import { Store as Keys } from '../../../adapters/store/store.js';
 import { encodeCommand } from '../../../adapters/store/commands.js';
 import { keyValueProtocol } from '../../store-protocol.js';
 import { packBatch, unpackBatch } from '../../../adapters/replica/requests/command-log.js';
@@ -69,7 +70,7 @@ const isIndex = (index: number): boolean => Number.isSafeInteger(index) && index
 
 /** Applies batches. */
 class Store {
-  private state = new ReplicatedState(new KeyValueApplication());
+  private state = new ReplicatedState(keyValueMachine(new Keys()));
   private changes = 0;
 
   apply(batch: Uint8Array): void {
@@ -77,12 +78,13 @@ class Store {
       this.changes += 1;
       outcomeOf(() => this.state.apply(item, { term: 1, index: this.changes, offset: 0 }), Error);
     }
-    if (this.changes % 100 === 0) this.state = new ReplicatedState(upgradedStore());
+    if (this.changes % 100 === 0)
+      this.state = new ReplicatedState(keyValueMachine(upgradedStore()));
   }
 }
 
 const store = new Store();
-const protocol = nodeProtocol((command) => new KeyValueApplication().validate(command));
+const protocol = nodeProtocol((command) => keyValueMachine(new Keys()).validate(command));
 
 export const requestsTarget: FuzzTarget<Uint8Array> = {
   ...forBytes,

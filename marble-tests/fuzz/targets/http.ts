@@ -58,7 +58,7 @@ export const httpTarget: FuzzTarget<HttpInput> = {
       changes += 1;
       return { type: 'done' };
     };
-    const [route] = storeRoutes(() => ({ ask: answer, isUpgraded: false, watch: () => null }));
+    const [route] = storeRoutes(() => ({ ask: answer, hasTransactions: false, watch: () => null }));
     const reply = await route.handle({
       ...{ who: anonymous(), method, rest: path.slice('/kv/'.length), query, headers },
       body: Buffer.from(body),

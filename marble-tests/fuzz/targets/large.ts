@@ -1,7 +1,8 @@
 /** Frames of a megabyte: decoding one must not cost much more than receiving it. */
 import { messageCodec } from '../../../adapters/codec/messages.js';
 import { byteCodec, DecodeError } from '../../../adapters/codec/values.js';
-import { KeyValueApplication } from '../../../adapters/store/store.js';
+import { keyValueMachine } from '../../../adapters/key-value/machine.js';
+import { Store } from '../../../adapters/store/store.js';
 import { nodeProtocol } from '../../../adapters/replica/protocol.js';
 import { decodeRequests } from '../../../adapters/rpc/protocol.js';
 import type { FuzzTarget } from '../target.js';
@@ -31,7 +32,7 @@ const valid = Buffer.concat([
 /** Some milliseconds are usual. Of the whole process, so the garbage collector counts, too. */
 const maxCpuMs = 1000;
 
-const application = new KeyValueApplication();
+const application = keyValueMachine(new Store());
 const protocol = nodeProtocol((command) => application.validate(command));
 const codec = messageCodec(byteCodec);
 

@@ -1,7 +1,8 @@
 /** Snapshots that a leader sends: their frames, the whole snapshot, and the state in it. */
 import { byteCodec, DecodeError, valueCodec } from '../../../adapters/codec/values.js';
 import { packSnapshot, unpackSnapshot } from '../../../adapters/codec/entries.js';
-import { KeyValueApplication } from '../../../adapters/store/store.js';
+import { keyValueMachine } from '../../../adapters/key-value/machine.js';
+import { Store } from '../../../adapters/store/store.js';
 import { ReplicatedState } from '../../../adapters/replica/state/replicated-state.js';
 import {
   SnapshotConnection,
@@ -21,7 +22,7 @@ const wholes = snapshots.map((each) => packSnapshot(each, byteCodec));
 const values = wholes.map((each) => new Unpackr({ useRecords: false }).unpack(each) as unknown);
 const states = await Promise.all(
   [0, 1, 2, 40].map((keys) => {
-    const application = keys === 2 ? upgradedStore() : new KeyValueApplication();
+    const application = keys === 2 ? upgradedStore() : new Store();
     for (let at = 0; at < keys; at += 1)
       application.change({
         type: 'put',
@@ -29,7 +30,7 @@ const states = await Promise.all(
         value: new Uint8Array(at),
         condition: null,
       });
-    const state = new ReplicatedState(application);
+    const state = new ReplicatedState(keyValueMachine(application));
     if (keys > 0) state.addresses.set('a', 'h:1');
     return inlined(state.snapshot());
   }),
@@ -61,7 +62,7 @@ export const statesTarget: FuzzTarget<Uint8Array> = {
   generate: (random) => mutateBytes(random, random.pick(states) ?? new Uint8Array(0)),
   async run(bytes) {
     try {
-      await new ReplicatedState(new KeyValueApplication()).restore(inlineSnapshots.read(bytes));
+      await new ReplicatedState(keyValueMachine(new Store())).restore(inlineSnapshots.read(bytes));
       return 'accepted';
     } catch (error) {
       if (error instanceof DecodeError) return 'refused';

@@ -1,0 +1,88 @@
+/** What an operator should know about the data of an app. Each text follows the id of the node. */
+import { allKeys, keyAfter, keyOf, withPrefix } from '../../store/index.js';
+import type { AppState } from './app-state.js';
+import { keepFailedMs } from './app-state.js';
+import type { MigrationFailure } from './indexes.js';
+import type { IndexLayout, TableLayout } from './layout.js';
+import { keyOfText, keyOfValue, timersTable } from './layout.js';
+
+const failureTexts: Record<MigrationFailure['kind'], string> = {
+  error: 'it has failed: see onError of the leader',
+  loop: 'it has run for too long: see onError of the leader',
+  crash: 'it has crashed its leaders: see onError of the leader',
+  full: 'the store has no room for it: raise maxStateBytes, or delete other records',
+};
+
+const maxNamedTables = 5;
+
+export function noticeOf(state: AppState): string | undefined {
+  const [byTime] = state.tables.get(timersTable)?.indexes as [IndexLayout];
+  const { start, end } = withPrefix(byTime.prefix + keyOfValue('failed'));
+  const anHourAgo = keyOfValue(state.now() - 3_600_000 + keepFailedMs);
+  const failed = state.store.derived.count({ start: start + anHourAgo, end });
+  const notices = migrationNotices(state);
+  const unknown = unknownTables(state).join(', ');
+  if (unknown !== '') {
+    notices.push(`has records of tables that its program lacks (${unknown}): define or drop them`);
+  }
+  if (failed > 0) notices.push(`has ${failed} failed among its timers and tasks in the last hour`);
+  for (const { name, indexes } of state.tables.values()) {
+    for (const index of indexes) {
+      const count = state.indexes.duplicates.get(index);
+      if (!count) continue;
+      const where = `the unique index ${name}.${index.name}`;
+      notices.push(`has ${count} duplicates in ${where}: change or delete them`);
+    }
+  }
+  return [state.store.notice, ...notices].filter(Boolean).join('; ') || undefined;
+}
+
+/** Why the node can't serve all tables now. */
+export function unreadinessOf(state: AppState): string | undefined {
+  return migrationNotices(state).join('; ') || undefined;
+}
+
+/** The program lacks a migration or a table of the data, or the data breaks a unique index. */
+export function isAtOddsWithData(state: AppState): boolean {
+  const lacksOne = [...state.tables.values()].some((table) => state.missingMigration(table));
+  return (
+    lacksOne ||
+    unknownTables(state).length > 0 ||
+    [...state.indexes.duplicates.values()].some(Boolean)
+  );
+}
+
+/** They name no key, because `/readyz` needs no certificate. */
+function migrationNotices(state: AppState): string[] {
+  return [...state.tables.values()].flatMap((table) => {
+    const obstacle = state.obstacleOf(table);
+    if (obstacle === null || state.missingMigration(table)) return obstacle ?? [];
+    const { done, total } = migratedOf(state, table);
+    const { next, failure } = state.progressOf(table);
+    const text = `${obstacle}: ${done} of ${total} records are done`;
+    if (failure !== undefined) return `${text}, and ${failureTexts[failure.kind]}`;
+    return next === null ? `${text}, and it begins when a node with this program leads` : text;
+  });
+}
+
+/** Reads one key of each table. */
+function unknownTables(state: AppState): string[] {
+  const found: string[] = [];
+  for (let start = withPrefix('$').end; found.length < maxNamedTables;) {
+    const record = state.store.loaded?.scan({ ...allKeys, start }).next().value;
+    if (record === undefined) break;
+    const key = keyOf(record);
+    const [name = ''] = key.split('/', 1);
+    if (!state.tables.has(name)) found.push(name.slice(0, 64).replace(/\W/g, '?'));
+    start = name === key ? keyAfter(key) : withPrefix(`${name}/`).end;
+  }
+  return found;
+}
+
+/** How many records the open migration has passed. */
+function migratedOf(state: AppState, table: TableLayout): { done: number; total: number } {
+  const all = withPrefix(table.prefix);
+  const end = table.prefix + keyOfText(state.progressOf(table).next ?? '');
+  const keys = state.store.loaded;
+  return { done: keys?.count({ ...all, end }) ?? 0, total: keys?.count(all) ?? 0 };
+}

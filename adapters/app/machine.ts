@@ -1,0 +1,83 @@
+/** An app as a machine. The leader runs its code, and the log has only the resulting writes. */
+import { auditTime, filter, merge, of, take, takeUntil, timer } from 'rxjs';
+import { CommandFailed } from '../errors.js';
+import { readableStore } from '../key-value/reads.js';
+import type { Machine, NodeView, Service } from '../replica/index.js';
+import { onEach, plainService } from '../replica/index.js';
+import { onlyCommands } from './data/app-state.js';
+import { isAtOddsWithData, noticeOf, unreadinessOf } from './data/notices.js';
+import { isAnnounced } from './leader/announcements.js';
+import { isCall } from './leader/calls.js';
+import type { Leader } from './leader/chain.js';
+import { Chain } from './leader/chain.js';
+import { Commands } from './leader/commands.js';
+import { expireOutcomes } from './leader/expiry.js';
+import { migrateTables } from './leader/migrations.js';
+import { rankByMigrations } from './leader/rank.js';
+import type { CallAs } from './leader/task-attempt.js';
+import { Timers } from './leader/timers.js';
+import type { Runtime } from './runtime.js';
+import { maxRunMs } from './runtime.js';
+
+const patienceMs = maxRunMs + 2000;
+
+export function appMachine(runtime: Runtime, callAs: CallAs): Machine {
+  const { state, warn } = runtime;
+  const readable = readableStore(state.store);
+  return {
+    ...readable,
+    validate: (command) => (isCall(command) ? null : onlyCommands),
+    start: (node) => serve(runtime, node, callAs),
+    status: () => ({
+      ...readable.status(),
+      notice: noticeOf(state),
+      unreadiness: unreadinessOf(state),
+      hasTables: true,
+    }),
+    warn,
+  };
+}
+
+function serve(runtime: Runtime, node: NodeView, callAs: CallAs): Service {
+  const { state, warn } = runtime;
+  const { id, tracker, scheduler } = node;
+  const chain = new Chain(runtime, leaderOf(node));
+  const commands = new Commands(runtime, chain, scheduler);
+  const mismatch$ = tracker.applied$.pipe(
+    auditTime(1000, scheduler),
+    filter(() => isAtOddsWithData(state)),
+    take(1),
+  );
+  return {
+    ...plainService(node),
+    write: ({ command }, receiver) => {
+      if (isCall(command)) commands.answer(command, receiver);
+      else receiver.reject(new CommandFailed(onlyCommands));
+    },
+    patienceMs: (term) => (isAnnounced(state, term) ? patienceMs : 0),
+    rank$: rankByMigrations(state, node),
+    duties: [
+      () => onEach(mismatch$, () => warn(`${id} ${noticeOf(state) ?? ''}`)),
+      () => onEach(tracker.whileLeader(of(0)), () => commands.onElected(node.lastPosition().term)),
+      () => expireOutcomes(state, node, chain),
+      () => migrateTables(runtime, node, chain),
+      () => new Timers(runtime, node, chain, callAs).run(),
+    ],
+  };
+}
+
+function leaderOf({ id, tracker, scheduler, log: { requests } }: NodeView): Leader {
+  const lost$ = merge(
+    tracker.leader$.pipe(filter((leader) => leader !== id)),
+    tracker.phase$.pipe(filter((phase) => phase === 'ended')),
+  );
+  return {
+    scheduler,
+    term: () =>
+      tracker.leader$.value === id && tracker.phase !== 'ended' ? tracker.current.term : null,
+    wait: (ms, work) =>
+      void timer(ms, scheduler).pipe(takeUntil(lost$)).subscribe({ complete: work }),
+    log: (command, receiver) => requests.dispatch({ requestId: null, command }, receiver),
+    confirm: (receiver) => requests.read(receiver),
+  };
+}

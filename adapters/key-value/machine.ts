@@ -1,0 +1,79 @@
+/** The key-value store as a machine: clients write its keys directly. */
+import { noop } from 'rxjs';
+import type { Machine, Service } from '../replica/machine.js';
+import { plainService } from '../replica/machine.js';
+import type { NodeView } from '../replica/node-view.js';
+import { holdWrites } from '../replica/requests/held-writes.js';
+import type { Store, Transaction } from '../store/index.js';
+import {
+  decodeTransaction,
+  expireKeys,
+  isReadOnly,
+  isTransaction,
+  OverdueGate,
+  validateEncoded,
+  validateTransaction,
+} from '../store/index.js';
+import { StoreAdmission } from './admission.js';
+import { appDataError, areKeysOfApp, isCommandOfApp, isWriteOfApp } from './app-data.js';
+import { readableStore } from './reads.js';
+
+export function keyValueMachine(store: Store, warn: Machine['warn'] = noop): Machine {
+  return {
+    ...readableStore(store),
+    apply: (command, at) => {
+      if (!store.hasTransactions && isCommandOfApp(command)) throw appDataError();
+      return store.apply(command, at, refuseWriteOfApp);
+    },
+    restore: (pieces) =>
+      store.restore(pieces, (keys) => {
+        if (areKeysOfApp(keys)) throw appDataError();
+      }),
+    validate,
+    start: (node) => serve(store, node),
+    warn,
+  };
+}
+
+function refuseWriteOfApp(transaction: Transaction): void {
+  if (isWriteOfApp(transaction)) throw appDataError();
+}
+
+function validate(bytes: Uint8Array): string | null {
+  if (!isTransaction(bytes)) return validateEncoded(bytes);
+  const transaction = decodeTransaction(bytes);
+  if (isReadOnly(transaction)) return 'a transaction that only reads must be sent as a query';
+  return validateTransaction(transaction);
+}
+
+/** A write waits for the entries of earlier leaders, then for overdue keys, and then needs room. */
+function serve(store: Store, node: NodeView): Service {
+  const plain = plainService(node);
+  const gate = new OverdueGate(store, node);
+  const admission = new StoreAdmission(store);
+  const isBehind = (): boolean =>
+    store.maxBytes < Infinity ? node.inherited() !== 'nothing' : node.inherited() === 'commands';
+  const write: Service['write'] = (request, receiver) =>
+    gate.write(request.command, receiver, (passed) => {
+      const admitted = node.isRepeated(request) ? passed : admission.admit(request.command, passed);
+      if (admitted !== null) plain.write(request, admitted);
+    });
+  const read: Service['read'] = (request, receiver) => {
+    const resolve = (): void => {
+      try {
+        // The node may have begun another term since the read was confirmed.
+        if (isBehind()) read(request, receiver);
+        else gate.read(request.query, request.isStructured === true, receiver);
+      } catch (error) {
+        receiver.reject(error);
+      }
+    };
+    plain.read(request, { resolve, reject: (error) => receiver.reject(error) });
+  };
+  return {
+    ...plain,
+    write: holdWrites(node, isBehind, write),
+    read,
+    duties: [() => node.tracker.whileLeader(gate.resume$), () => expireKeys(store, node)],
+  };
+}

@@ -1,0 +1,17 @@
+/** The codecs that nodes, clients and observers of a reducer share. */
+import type { Codec } from '../codec/values.js';
+import { valueCodec } from '../codec/values.js';
+
+/** Bytes for what is replicated. The default of each is `valueCodec()`, for plain values. */
+export interface ReplicaCodecs<Command, Result> {
+  readonly commands: Codec<Command>;
+  readonly results: Codec<Result>;
+  /** Only reads a snapshot that `rxraft/adapters/replica` wrote with this codec. */
+  readonly states?: Codec<unknown>;
+}
+
+export function codecsOf<Command, Result>(
+  codecs: Partial<ReplicaCodecs<Command, Result>> = {},
+): ReplicaCodecs<Command, Result> {
+  return { commands: valueCodec(), results: valueCodec(), ...codecs };
+}

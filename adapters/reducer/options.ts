@@ -1,0 +1,96 @@
+/** The interface of a replica, and its options. */
+import type { Observable } from 'rxjs';
+import type { NodeId } from '../../lib/position.js';
+import type { NodeHandle } from '../replica/handle.js';
+import type {
+  CommonOptions,
+  Devices,
+  NodeEndpoint,
+  NodeOptions,
+  ReadOptions,
+} from '../replica/options.js';
+import type { Store } from '../storage/store.js';
+import type { ReplicaCodecs } from './codecs.js';
+import type { Select } from './select.js';
+import type { VersionedReducer } from './state/versions.js';
+
+export interface DispatchOptions {
+  /**
+   * A text of 1 to 128 characters that no other command has, such as a UUID. The command is applied
+   * once, however often and on whichever node it is dispatched; each promise gets the first result.
+   * Set it only if the program repeats a command after its own restart. By default each call gets
+   * its own id, and is retried with that id for up to `timeoutMs` when a node is lost. The nodes
+   * drop an id after a day, or earlier beyond 10,000 ids or 16 MiB of results. A command that is
+   * repeated after that is applied again.
+   */
+  readonly requestId?: string;
+}
+
+/** A replicated reducer. Its functions need no `this`: `const { dispatch } = replica(…)`. */
+export interface Replica<State, Command, Result> extends NodeHandle {
+  /**
+   * The state now, and after each batch of commands, on every node; a follower is a little behind
+   * the leader. It begins when the node has `started`. Completes when the node has stopped, errors
+   * when something has ended it.
+   *
+   *     applied          -a--------bc----|
+   *     state$           sa--------c-----|
+   */
+  readonly state$: Observable<State>;
+  /** The newest value of `state$`. Await `started` first: until then it lacks the stored data. */
+  readonly state: State;
+  /**
+   * A part of the state, whenever it has changed: `select('users', id)`, or `select(selector)`.
+   * For many subscribers use keys, because each selector runs for each new state.
+   *
+   *     state$           s--s'--s"---|      s and s' have the same part
+   *     select           p------q----|
+   */
+  readonly select: Select<State>;
+  /**
+   * Proposes a command from any node, and resolves with the reducer's result when it is committed,
+   * durable and in the `state` of this node. It waits for a leader up to `timeoutMs`. Rejects with
+   * a RequestError, whose `outcome` is `notApplied` (NotLeader, Overloaded, NotApplied), `failed`
+   * (CommandFailed: the reducer threw, on all nodes alike), or `unknown` (OutcomeUnknown: no answer
+   * came in time, so read the state). The promise also works in virtual time if an operator such as
+   * `switchMap` subscribes to it.
+   */
+  readonly dispatch: (command: Command, options?: DispatchOptions) => Promise<Result>;
+  /**
+   * The same as a stream: one command for each subscription. Unsubscribing does not undo it.
+   *
+   *     dispatch$        ---(r|)
+   */
+  readonly dispatch$: (command: Command, options?: DispatchOptions) => Observable<Result>;
+  /** A part of the state, from any node. Rejects with a RequestError; a retry is always safe. */
+  readonly read: <Part>(selector: (state: State) => Part, options?: ReadOptions) => Promise<Part>;
+}
+
+export interface CustomReplica<State, Command, Result> extends Replica<State, Command, Result> {
+  /** Answers other nodes and clients, over a transport of your own. */
+  readonly requests: NodeEndpoint;
+}
+
+/** The options that every replica has, wherever it runs. */
+export interface ReducerOptions<State, Command, Result>
+  extends VersionedReducer<State, Command, Result>, CommonOptions {
+  /** Default: `valueCodec()` for each. Commands and results are plain structured values. */
+  readonly codecs?: Partial<ReplicaCodecs<Command, Result>>;
+}
+
+export interface CustomReplicaOptions<State, Command, Result>
+  extends
+    ReducerOptions<State, Command, Result>,
+    Pick<Devices, 'network'>,
+    Pick<NodeOptions, 'initialVoters' | 'clock' | 'connect' | 'scheduler'> {
+  /** The node closes it when it has stopped. It holds each snapshot as one byte array. */
+  readonly store: Store<Uint8Array, Uint8Array> | Promise<Store<Uint8Array, Uint8Array>>;
+  /**
+   * Set on all nodes, it lets a node whose store was lost return with its id: it votes only when it
+   * has the data of the others. The old process must have ended. A new cluster then begins when all
+   * its nodes run. It needs `connect` or a `channelNetwork`, and a store with `lostMark`, and does
+   * not run in a marble diagram. `contacts`: members that are not among `initialVoters`. Default
+   * false: an empty store can lose acknowledged writes.
+   */
+  readonly startRules?: boolean | { readonly contacts: readonly NodeId[] };
+}

@@ -1,0 +1,57 @@
+/** A reducer on a store and a network of the user. */
+import type { Observable } from 'rxjs';
+import { filter, map, merge, take } from 'rxjs';
+import { ConfigError } from '../../lib/config.js';
+import { startCustomNode } from '../replica/custom-node.js';
+import { onEach } from '../replica/duties/duty.js';
+import { notMemberNotice } from '../replica/duties/membership-check.js';
+import type { NodeView } from '../replica/node-view.js';
+import type { Store } from '../storage/store.js';
+import { replicaOn } from './handle.js';
+import type { ReducerMachine } from './machine.js';
+import type { CustomReplica, CustomReplicaOptions } from './options.js';
+import { withInlineSnapshot } from './state/first-snapshot.js';
+import { reducerMachine } from './machine.js';
+import { ofType } from '../../lib/selectors.js';
+
+/** Throws a ConfigError. */
+export function startCustomReplica<State, Command, Result>(
+  options: CustomReplicaOptions<State, Command, Result>,
+  Kind?: typeof ReducerMachine,
+): CustomReplica<State, Command, Result> {
+  for (const name of ['initialVoters', 'store', 'network'] as const) {
+    if (options[name] === undefined) throw new ConfigError(name, 'it is missing');
+  }
+  const { store } = options;
+  const machine = reducerMachine(options, null, Kind);
+  const readable = (opened: Store<Uint8Array, Uint8Array>): typeof opened => ({
+    ...opened,
+    recovered: withInlineSnapshot(opened.recovered),
+  });
+  const started = startCustomNode({
+    ...options,
+    machine,
+    store: () => ('storage' in store ? readable(store) : store.then(readable)),
+    duties: [(node) => onEach(faultsOf(node), (text) => machine.warn(text))],
+  });
+  // A spread would read `state` once, instead of copying its getter.
+  return Object.assign(replicaOn(started, machine), { requests: started.requests });
+}
+
+function faultsOf({ id, action$, tracker }: NodeView): Observable<string> {
+  const contradiction$ = action$.pipe(
+    ofType('dropped'),
+    filter(({ reason }) => reason === 'contradiction'),
+    take(1),
+    map(
+      ({ from }) =>
+        `acknowledged commands may be lost: ${from} is a second leader, or lacks entries ` +
+        `that ${id} has committed. Never reuse an id with an empty or older store`,
+    ),
+  );
+  const outside$ = tracker.isOutside$.pipe(
+    filter(Boolean),
+    map(() => `${id} ${notMemberNotice}`),
+  );
+  return merge(contradiction$, outside$);
+}

@@ -1,0 +1,22 @@
+/** What the node's own duties and requests see beyond `NodeView`. */
+import type { NodeId } from '../../../lib/position.js';
+import type { Machine } from '../machine.js';
+import type { NodeView } from '../node-view.js';
+import type { Connect } from '../peers.js';
+import type { ReplicatedState } from '../state/replicated-state.js';
+import type { StatusTracker } from '../status.js';
+import type { AddressBook } from './address-book.js';
+import type { MembershipChanger } from './membership.js';
+
+export interface OwnView<S = unknown> extends NodeView<S> {
+  readonly machine: Machine;
+  readonly initialVoters: readonly NodeId[];
+  readonly connect: Connect;
+  readonly replicated: Readonly<
+    Pick<ReplicatedState, 'addresses' | 'notes' | 'sessions' | 'hasData' | 'check$'>
+  >;
+  readonly addresses: Pick<AddressBook, 'known' | 'logMoves'>;
+  readonly membership: Pick<MembershipChanger, 'change' | 'changeAutomatically'>;
+  /** Takes what a duty finds out for the status. */
+  readonly report: Pick<StatusTracker, 'onLoaded' | 'onOutside' | 'onChecksum' | 'onUpgradeAwaits'>;
+}

@@ -1,0 +1,62 @@
+/**
+ * The formats that members exchange, and what a member must report before the others use one. Nodes
+ * of release 0.2 and later share a cluster during an upgrade.
+ */
+import type { NodeId } from '../../lib/position.js';
+import type { NodeStatus } from './node-status.js';
+
+/** A batch has the highest format of its items, so an older node stops instead of misreading it. */
+export const logFormats = {
+  commands: 1,
+  /** Addresses of members, and notes. */
+  addresses: 2,
+  /** Version switches and state checks. */
+  switches: 3,
+  /** The expiry of request ids. */
+  expiry: 4,
+  /** Release 0.3: revisions, transactions and expiry of keys; removals and batches of recipes. */
+  transactions: 5,
+} as const;
+
+export const newestLogFormat: number = Math.max(...Object.values(logFormats));
+
+/** Of the first piece of a snapshot. */
+export const snapshotFormats = {
+  plain: 1,
+  /** Has the version of the machine. */
+  versioned: 2,
+  /** Release 0.3: as `versioned`, and the log has activated `transactions`. */
+  upgraded: 3,
+} as const;
+
+/** Whether the node with this status can do something. */
+export type Ability = (status: Partial<NodeStatus>) => boolean;
+
+export const abilities = {
+  logFormat:
+    (format: number): Ability =>
+    ({ logFormat = 0 }) =>
+      logFormat >= format,
+  version:
+    (version: number): Ability =>
+    ({ reducer }) =>
+      (reducer?.newest ?? 1) >= version,
+  /** Release 0.3: keeps the notes when it changes the members. */
+  notes: ({ keepsNotes }: Partial<NodeStatus>): boolean => keepsNotes === true,
+  /** Release 0.4: accepts a `Last-Event-ID` with the mark of a history. */
+  eventMarks: ({ readsMarks }: Partial<NodeStatus>): boolean => readsMarks === true,
+};
+
+/** What every node of this release adds to its status. */
+export const ownAbilities: Pick<NodeStatus, 'logFormat' | 'keepsNotes'> = {
+  logFormat: newestLogFormat,
+  keepsNotes: true,
+};
+
+/** The status of each other member. Null: it does not answer. */
+export type Members = ReadonlyMap<NodeId, NodeStatus | null>;
+
+/** The members that lack an ability, or do not answer. Empty: the leader may use it. */
+export function lacking(members: Members, ability: Ability): NodeId[] {
+  return [...members].flatMap(([id, status]) => (status !== null && ability(status) ? [] : id));
+}

@@ -1,0 +1,27 @@
+/** What a node gets from its door. These parts exist before the store is open. */
+import type { Observable } from 'rxjs';
+import type { Adapters } from '../../lib/loop.js';
+import type { NodeTime } from '../clock/node-time.js';
+import type { AddressBook } from './duties/address-book.js';
+import type { NodeOptions } from './options.js';
+import type { Connect } from './peers.js';
+import type { RecentCommands } from './recent-commands.js';
+import type { ReplicatedState } from './state/replicated-state.js';
+import type { StatusTracker } from './status.js';
+
+/** `handOver`: a leader first passes on its role. `halt`: the loop ends at once. */
+export type StopMode = 'handOver' | 'halt';
+
+export interface NodeParts extends NodeTime {
+  readonly options: NodeOptions;
+  readonly clock: Adapters['clock'];
+  readonly tracker: StatusTracker;
+  readonly replicated: ReplicatedState;
+  readonly recent: RecentCommands;
+  readonly addresses: AddressBook;
+  readonly connect: Connect;
+  /** Emits when a follower waits for the newest commit index. */
+  readonly commitAwaited$: Observable<void>;
+  /** Replays the last request to stop. */
+  readonly stop$: Observable<StopMode>;
+}

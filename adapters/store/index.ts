@@ -1,0 +1,76 @@
+/** The face of the store. The key-value machine and apps import nothing else of this folder. */
+export type { Command, Condition } from './commands.js';
+export {
+  decodeCommand,
+  encodeCommand,
+  maxKeyBytes,
+  maxValueBytes,
+  readLength,
+  results,
+  validateCommand,
+  validateEncoded,
+  validateKey,
+} from './commands.js';
+export type { Change, KeyChange } from './commit.js';
+export { changesOf, changesUnder, decodeCommit } from './commit.js';
+export { atDeadlines, expireKeys } from './expiry/deadlines.js';
+export { OverdueGate } from './expiry/overdue.js';
+export { FrozenRange } from './frozen-range.js';
+export type { Key, Range } from './keys.js';
+export {
+  allKeys,
+  contains,
+  intersect,
+  keyAfter,
+  numberBytes,
+  numberKey,
+  onlyKey,
+  readNumber,
+  toBytes,
+  toKey,
+  withPrefix,
+  writeNumber,
+} from './keys.js';
+export type { Overlay } from './overlay.js';
+export { addedBy, newOverlay, scanWith } from './overlay.js';
+export type { Fields, StoredRecord } from './record.js';
+export {
+  expiryOf,
+  headBytes,
+  keyBytesOf,
+  keyOf,
+  noValue,
+  revisionOf,
+  toRecord,
+  valueOf,
+} from './record.js';
+export type { Records } from './records.js';
+export { bytesPerKey } from './records.js';
+export type { Derivation } from './store.js';
+export { Store } from './store.js';
+export {
+  answerOf,
+  decodeTransaction,
+  encodeTransaction,
+  isTransaction,
+  setTime,
+} from './transactions/encoding.js';
+export { growthOf } from './transactions/execution.js';
+export type {
+  Check,
+  Operation,
+  OperationResult,
+  StoredEntry,
+  Transaction,
+  TransactionAnswer,
+} from './transactions/transaction.js';
+export {
+  isReadOnly,
+  limits,
+  positionAfter,
+  rangesOf,
+  revisionAt,
+  stepName,
+  validateLength,
+  validateTransaction,
+} from './transactions/transaction.js';
