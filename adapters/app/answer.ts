@@ -1,5 +1,5 @@
 /** What a command or query has come to, and its text in a frame. */
-import { DecodeError } from '../codec/message-pack.js';
+import { DecodeError } from '../codec/values.js';
 import type { AppError, ErrorFields } from './errors.js';
 
 export type Answer =
@@ -19,7 +19,7 @@ const heads = {
 
 /**
  * The fields of its frame, each with a comma after it. Nodes also store and exchange the outcome of
- * a command as this text, so that nodes of 0.3 can repeat it.
+ * a command as this text, so that leaders of all releases can repeat it.
  */
 export function encodeAnswer(answer: Answer): string {
   if (answer.type === 'error') return `${heads.error}${JSON.stringify(answer.error)},`;

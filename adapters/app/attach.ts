@@ -24,7 +24,7 @@ import { WebSocketServer } from 'ws';
 import { ConfigError } from '../../lib/config.js';
 import { claimPath, reject } from '../network/websocket/upgrade.js';
 import { validateAllowedOrigin } from '../server/access.js';
-import { toJson } from '../server/text.js';
+import { toJson } from '../codec/text.js';
 import { closeCodes } from './frames.js';
 import type { Sessions } from './live/sessions.js';
 import { SocketPeer } from './live/socket.js';

@@ -7,7 +7,7 @@ import { AppError, codes } from './errors.js';
 import type { UserLimits } from './users.js';
 import { userLimitsOf } from './users.js';
 import { ConfigError } from '../../lib/config.js';
-import { stripControlChars } from '../server/text.js';
+import { stripControlChars } from '../codec/text.js';
 
 export interface RuntimeOptions {
   /** Receives the exceptions of the app's code, except for `Refused`. Default: `onWarning`. */

@@ -16,7 +16,7 @@ import type { BackupHead } from '../server/backup.js';
 import { BackupError, receiveBackup, verifyBackup, withBackup } from '../server/backup.js';
 import type { StoppedNode } from '../server/new-cluster.js';
 import { maxAfterIndex } from '../server/start-position.js';
-import { stripControlChars, table } from '../server/text.js';
+import { stripControlChars, table } from '../codec/text.js';
 import type { ClientFlags } from './client-commands.js';
 import { client, tlsOf } from './client-commands.js';
 import { InputError, UsageError } from './input.js';

@@ -7,7 +7,7 @@ import { nodeDialer, nodeTimeouts } from '../rpc/node-connection.js';
 import type { DialTls } from '../network/websocket/options.js';
 import { Certificates } from '../server/security/certificates.js';
 import { validateAddress } from '../server/listen.js';
-import { wrapped } from '../server/text.js';
+import { wrapped } from '../codec/text.js';
 import { UsageError } from './input.js';
 import { announceWait, forTerminal, outcomeOf, writeOutput } from './output.js';
 import type { Command } from 'commander';

@@ -9,7 +9,7 @@ import { UsageError } from './input.js';
 import { announceWait, outcomeOf } from './output.js';
 import type { StatusFlags } from './status.js';
 import { clusterReport, status } from './status.js';
-import { stripControlChars, table } from '../server/text.js';
+import { stripControlChars, table } from '../codec/text.js';
 import { addWatchCommand } from './watch-command.js';
 
 /** A snapshot of a large state takes minutes while clients write. */

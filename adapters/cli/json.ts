@@ -1,3 +1,3 @@
 /** Keys and values in JSON, as the command line reads and prints them. */
 export { type JsonBytes, jsonBytes } from '../key-value/json-bytes.js';
-export { toJson, toText } from '../server/text.js';
+export { toJson, toText } from '../codec/text.js';

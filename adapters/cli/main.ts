@@ -34,7 +34,7 @@ import {
   positiveInteger,
   startMembers,
 } from './node-options.js';
-import { stripControlCharsInLines, paintFor, wrapped } from '../server/text.js';
+import { stripControlCharsInLines, paintFor, wrapped } from '../codec/text.js';
 import { acceptLists, refuseRepeats } from './lists.js';
 import { keepOwnerOfData } from './sudo.js';
 

@@ -3,7 +3,7 @@ import { fromEvent, merge, ReplaySubject, take } from 'rxjs';
 import type { KeyValueEvent, KeyValueNodeOptions } from '../key-value/node.js';
 import { runNode } from '../key-value/node.js';
 import { describeEvent } from '../server/events.js';
-import { stripControlChars } from '../server/text.js';
+import { stripControlChars } from '../codec/text.js';
 
 /** Time limit of a graceful stop. */
 const stopMs = 1500;

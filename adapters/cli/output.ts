@@ -1,7 +1,7 @@
 /** Exit codes and messages of the client commands. */
 import { fstatSync, writeFileSync } from 'node:fs';
 import type { Answer, Request } from '../key-value/protocol.js';
-import { stripControlChars, printable, textOrBase64, toJson, wrapped } from '../server/text.js';
+import { stripControlChars, printable, textOrBase64, toJson, wrapped } from '../codec/text.js';
 import { maxKeyBytes } from '../store/index.js';
 
 export const exitCodes = { done: 0, refused: 1, usage: 2, unknown: 3 } as const;

@@ -6,7 +6,7 @@ import type { Command } from 'commander';
 import { errorMessage } from '../errors.js';
 import { interruptible } from '../server/interrupt.js';
 import type { Outcome, Rehearsal, RehearsalOptions } from '../reducer/checks/rehearsal.js';
-import { stripControlChars, table } from '../server/text.js';
+import { stripControlChars, table } from '../codec/text.js';
 import { InputError } from './input.js';
 import { exitCodes } from './output.js';
 

@@ -7,7 +7,7 @@ import { summaryOf, textOfMessage } from '../trace/turn-text.js';
 import type { ReplayedTurn } from '../trace/replay.js';
 import { errorMessage } from '../errors.js';
 import { utf16Decoder } from '../key-value/json-text.js';
-import { stripControlCharsInLines } from '../server/text.js';
+import { stripControlCharsInLines } from '../codec/text.js';
 import { InputError, readAll } from './input.js';
 import { openInput } from './lines.js';
 import { exitCodes } from './output.js';

@@ -21,8 +21,8 @@ import { child, Processes } from './child-process.js';
 import { pageServer } from './page-server.js';
 import { lineOf } from './node-process.js';
 import type { KeyValueEvent } from '../key-value/node.js';
-import type { Paint } from '../server/text.js';
-import { stripControlChars, table } from '../server/text.js';
+import type { Paint } from '../codec/text.js';
+import { stripControlChars, table } from '../codec/text.js';
 
 export interface StartOptions {
   /** The program that has the command `node`. */

@@ -11,7 +11,7 @@ import { client, tlsOf } from './client-commands.js';
 import { InputError, UsageError, keyOf } from './input.js';
 import { jsonBytes, toJson } from './json.js';
 import { announceWait, flushAndExit } from './output.js';
-import { stripControlChars, printable, printableWord } from '../server/text.js';
+import { stripControlChars, printable, printableWord } from '../codec/text.js';
 import type { Command } from 'commander';
 import { InvalidArgumentError } from 'commander';
 import { finalize, fromEvent, lastValueFrom, merge, takeUntil, tap } from 'rxjs';

@@ -1,25 +1,39 @@
-/**
- * Estimates the heap size of a value from its encoding. The value can be 2,000 times larger. The
- * weights are the worst known cases of V8 on 64 bits: uniform records need much less.
- */
+/** The weights of values in the heap, and their sum for a value that is still encoded. */
 import type { Limits } from './message-pack.js';
 import { Structure } from './message-pack.js';
 
-const weights = {
-  /** A reference, and a boxed number or the header of a text. */
-  value: 32,
-  container: 64,
-  /** A new key needs a hidden class, and another one when its object is frozen. */
-  key: 224,
-  bytesOrDate: 320,
-  /** An object with the key "1000" has an array with room for 1,500 references. */
-  arrayIndex: 12,
+/** In bytes, as measured on Node with 64 bits. A container's weight does not include its items. */
+export const weights = {
+  /** Each value has one, in addition to its own weight. */
+  reference: 8,
+  /** A bigint, or a number that is not a 32-bit integer. */
+  number: 16,
+  /** Without its characters. */
+  text: 20,
+  slice: 32,
+  array: 48,
+  record: 56,
+  date: 112,
+  /** Without its contents, which are off the heap. */
+  byteArray: 256,
+  collection: { record: 120, Map: 120, Set: 120, OrderedMap: 520, OrderedSet: 560, List: 350 },
+  entry: { record: 46, Map: 28, Set: 22, OrderedMap: 234, OrderedSet: 192, List: 6 },
+  /** A key of a record, unless another record begins with the same keys. */
+  newKey: 224,
+  /** A record with the key "1000" has room for all lower indices. */
+  index: 12,
 };
 
-/** For a higher index, V8 uses a hash table instead of a sparse array. */
-const maxSparseIndex = 5000;
+/** A record with a higher index has no room for the missing ones. */
+export const maxSparseIndex = 5000;
 
-/** Throws a DecodeError. The contents of long byte strings are off the heap and not counted. */
+/** Covers a reference with a number, a short bigint or an empty text. */
+const valueBytes = 2 * weights.reference + weights.number;
+
+/**
+ * Returns the worst case, which can be 2,000 times the length: each key counts as new.
+ * Throws a DecodeError.
+ */
 export function heapBytesOf(bytes: Uint8Array, limits: Limits): number {
   const estimate = new Estimate(bytes, limits);
   estimate.scan();
@@ -33,7 +47,7 @@ class Estimate extends Structure {
     const start = this.at;
     super.value(depth);
     const type = this.bytes[start] as number;
-    this.heapBytes += weights.value + ownBytes(type, this.at - start);
+    this.heapBytes += valueBytes + ownBytes(type, this.at - start);
   }
 
   protected override map(entries: number, depth: number): void {
@@ -45,7 +59,7 @@ class Estimate extends Structure {
       highestIndex = Math.max(highestIndex, this.keyAsArrayIndex(start));
       this.value(depth - 1);
     }
-    this.heapBytes += entries * weights.key + highestIndex * weights.arrayIndex;
+    this.heapBytes += entries * weights.newKey + highestIndex * weights.index;
   }
 
   /** The key from `start` to the current position as an index of a sparse array, or 0. */
@@ -76,9 +90,9 @@ function isText(type: number): boolean {
 function ownBytes(type: number, length: number): number {
   // One character beyond Latin-1 makes all characters take two bytes.
   if (isText(type)) return 2 * length;
-  if ((type >= 0x80 && type < 0xa0) || (type >= 0xdc && type < 0xe0)) return weights.container;
-  if (isBytes(type)) return weights.bytesOrDate;
+  if ((type >= 0x80 && type < 0xa0) || (type >= 0xdc && type < 0xe0)) return weights.record;
+  if (isBytes(type)) return weights.byteArray;
   // 0xd4 encodes `undefined`, which needs no heap.
   const isExtension = (type >= 0xc7 && type < 0xca) || (type >= 0xd5 && type < 0xd9);
-  return isExtension ? weights.bytesOrDate + length : 0;
+  return isExtension ? weights.date + length : 0;
 }

@@ -5,7 +5,10 @@ import type { ReducerMachine } from '../reducer/machine.js';
 import { reducerMachine } from '../reducer/machine.js';
 import type { StateMemory } from '../reducer/memory/heap-admission.js';
 import type { ReducerOptions } from '../reducer/options.js';
+import type { VersionedState } from '../reducer/state/versions.js';
 import { logFormats } from '../replica/formats.js';
+import type { Applied } from '../replica/machine.js';
+import type { CommandPosition } from '../state-machine/options.js';
 
 export * from '../reducer/custom-replica.js';
 export {
@@ -18,6 +21,10 @@ interface ReducerApplication<State, Command, Result> extends ReducerMachine<
   Command,
   Result
 > {
+  readonly versions: VersionedState<State, Command, Result> & {
+    isOldCommand(command: Command): boolean;
+  };
+  apply(bytes: Uint8Array, at: CommandPosition, hasCustomId?: boolean): Applied;
   readonly upgrade: { isDone: boolean; readonly isWanted: boolean; awaited: readonly NodeId[] };
 }
 
@@ -43,5 +50,8 @@ export function reducerApplication<State, Command, Result>(
     },
     awaited: [],
   };
-  return { application: Object.assign(machine, { upgrade }), codecs };
+  const versions = Object.assign(machine.versions, {
+    isOldCommand: (command: Command) => machine.versions.misreadCommand(command) !== null,
+  });
+  return { application: Object.assign(machine, { upgrade, versions }), codecs };
 }

@@ -1,7 +1,7 @@
 /** Lets clients read and watch the keys of a store, whichever machine writes them. */
 import type { Machine } from '../replica/machine.js';
 import { trustedReplay } from '../replica/machine.js';
-import { textOrBase64 } from '../server/text.js';
+import { textOrBase64 } from '../codec/text.js';
 import type { Store } from '../store/index.js';
 import { decodeCommand, decodeTransaction, isTransaction, toBytes } from '../store/index.js';
 import { decodeWatch, encodeValue, encodeWatchAnswer } from './protocol.js';

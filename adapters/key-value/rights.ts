@@ -3,7 +3,7 @@ import { textCodec } from '../codec/values.js';
 import type { NodeRequest } from '../replica/protocol.js';
 import type { Identity } from '../rpc/identity.js';
 import type { AuditLabels } from '../server/security/audit.js';
-import { printable, printableWord } from '../server/text.js';
+import { printable, printableWord } from '../codec/text.js';
 import type { Check, Operation, Range } from '../store/index.js';
 import {
   allKeys,

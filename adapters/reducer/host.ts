@@ -12,6 +12,7 @@ import { reducerMachine } from './machine.js';
 import { sharedStateSize } from './memory/heap.js';
 import type { Authorize } from '../server/security/rights.js';
 import { kindOf } from '../replica/protocol.js';
+import { StateLimit } from './memory/state-limit.js';
 import type { ReducerOptions, Replica } from './options.js';
 
 /** What a client may ask of a replica. */
@@ -34,8 +35,13 @@ export interface ReplicaOptions<State, Command, Result>
    */
   readonly authorize?: (who: Identity, request: ClientRequest<Command>) => boolean;
   /**
-   * Returns whether a command makes the state smaller. When the heap of the leader is nearly full,
-   * it accepts only such commands, and refuses others with a StateFull. Default: none is accepted.
+   * The limit of this replica's state, as its estimated memory. It can't raise the limit that all
+   * replicas of a process share, 40 % of the heap. Default: only that limit applies.
+   */
+  readonly maxStateBytes?: number;
+  /**
+   * Returns whether a command makes the state smaller. When the state is full, the leader accepts
+   * only such commands, and refuses others with a StateFull. Default: none is accepted.
    */
   readonly shrinksState?: (command: Command) => boolean;
 }
@@ -46,15 +52,22 @@ export function hostReplica<State, Command, Result>(
   Kind?: typeof ReducerMachine,
   httpListener?: HostOptions['httpListener'],
 ): Replica<State, Command, Result> {
-  const { cluster = 'replica' } = options;
+  const { cluster = 'replica', maxStateBytes } = options;
   const shared = hostOptionsOf(options, (text) => machine.warn(text));
   if (options.authorize !== undefined && options.certs === undefined) {
     throw new ConfigError('authorize', 'it needs certs: without them, clients have no names');
   }
-  const memory = { heap: sharedStateSize(), shrinksState: options.shrinksState };
+  const heap =
+    maxStateBytes === undefined
+      ? sharedStateSize()
+      : new StateLimit(sharedStateSize(), maxStateBytes, (): unknown => machine.versions.state);
+  const memory = { heap, shrinksState: options.shrinksState };
   const machine = reducerMachine(options, memory, Kind);
   const { codecs } = machine;
-  if (machine.isMeasurable) memory.heap.track(machine);
+  if (machine.isMeasurable) sharedStateSize().track(machine);
+  else if (maxStateBytes !== undefined) {
+    throw new ConfigError('maxStateBytes', "a state with codecs.states can't be measured");
+  }
   const hostOptions = {
     ...options,
     ...shared,

@@ -22,10 +22,9 @@ import type { ReducerOptions } from './options.js';
 import { ReducerFormat, withFormat } from './state/active-format.js';
 import type { VersionedReducer } from './state/versions.js';
 import { VersionedState } from './state/versions.js';
-import type { Budget } from '../replica/state/budget.js';
 import { budgetNotice } from '../replica/state/budget.js';
 import { decodeState } from './state/decode-state.js';
-import type { StateMemory } from './memory/heap-admission.js';
+import type { HeapBudget, StateMemory } from './memory/heap-admission.js';
 import { HeapAdmission } from './memory/heap-admission.js';
 import { ReplayCheck } from './checks/replay-check.js';
 import { afterFirstVersion, switchVersions } from './version-switch.js';
@@ -84,13 +83,13 @@ export class ReducerMachine<State, Command, Result> implements Machine {
     return true;
   }
 
-  get budget(): Budget | undefined {
+  get budget(): HeapBudget | undefined {
     return this.memory?.heap.budget();
   }
 
   get notice(): string | undefined {
-    const remedy = 'shrink the state, or raise --max-old-space-size';
-    return this.memory ? budgetNotice(this.memory.heap.budget(), remedy) : undefined;
+    const { budget } = this;
+    return budget && budgetNotice(budget, `shrink the state, or raise ${budget.setting}`);
   }
 
   apply(bytes: Uint8Array, at: CommandPosition): Applied {

@@ -13,7 +13,7 @@ import { parseAddress, validateAddress, validateNodeAddress } from './listen.js'
 import type { Meter } from './monitoring/open-telemetry.js';
 import type { HostOptions } from './options.js';
 import type { SecurityOptions } from './security/security.js';
-import { stripControlChars } from './text.js';
+import { stripControlChars } from '../codec/text.js';
 
 type Defaults = Required<Pick<HostOptions, 'listen' | 'initialVoters' | 'onEvent'>>;
 

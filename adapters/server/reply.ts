@@ -5,7 +5,7 @@ import type { NodeStatus } from '../replica/protocol.js';
 import type { EventStream } from './event-stream.js';
 import { streamHeaders } from './event-stream.js';
 import type { Target } from './request.js';
-import { stripControlChars, table } from './text.js';
+import { stripControlChars, table } from '../codec/text.js';
 
 export interface Reply {
   readonly status: number;

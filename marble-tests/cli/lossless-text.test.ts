@@ -7,7 +7,7 @@ import { linesOf } from '../../adapters/cli/watch-command.js';
 import { toNodeRequest } from '../../adapters/key-value/protocol.js';
 import { auditLabels } from '../../adapters/key-value/rights.js';
 import { AuditLog } from '../../adapters/server/security/audit.js';
-import { printable, stripControlChars } from '../../adapters/server/text.js';
+import { printable, stripControlChars } from '../../adapters/codec/text.js';
 import { newFolder } from '../storage/disk/history.js';
 
 function watched(key: Uint8Array | string, value: Uint8Array | string): string {

@@ -3,7 +3,7 @@ import { describe, expect, it, vi } from 'vitest';
 import type { Answer, Request } from '../../adapters/key-value/protocol.js';
 import type { Condition } from '../../adapters/store/commands.js';
 import { outcomeOf, announceWait } from '../../adapters/cli/output.js';
-import { paintFor, printable, table } from '../../adapters/server/text.js';
+import { paintFor, printable, table } from '../../adapters/codec/text.js';
 
 const key = Buffer.from('color');
 const value = new Uint8Array([0, 255]);

@@ -177,6 +177,11 @@ describe('a state with its own codec', () => {
     expect(itemsOf(await firstValueFrom(state$.pipe(skip(1))))).toEqual([1]);
   });
 
+  it('refuses maxStateBytes', async () => {
+    const limited = async () => start(() => ({ ...withClass(), maxStateBytes: 1e6 }));
+    await expect(limited()).rejects.toThrow("codecs.states can't be measured");
+  });
+
   it('stays out of the budget of the process, unlike a plain one', async () => {
     const track = vi.spyOn(sharedStateSize(), 'track');
     onTestFinished(() => track.mockRestore());

@@ -15,8 +15,12 @@ function start({ isFull = false, mayBeFull = false, commands = textCodec } = {})
   };
   const heap = {
     onCommand: vi.fn(),
-    budget: () => ({ bytes: isFull ? 11e6 : 0, maxBytes: 10e6 }),
-    mayBeFull,
+    budget: () => ({
+      bytes: isFull ? 11e6 : 0,
+      maxBytes: 10e6,
+      setting: '--max-old-space-size' as const,
+    }),
+    mayBeFull: () => mayBeFull,
     pendingLimitBytes: 8e6,
     maxCommandBytes: 5e6,
   };

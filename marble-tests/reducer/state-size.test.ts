@@ -44,7 +44,7 @@ it.each([
 ])('measures %s', (_, estimate, heap, buffers, piece, expected, warnings) => {
   const { size, state, measuredMB } = start(estimate, heap, buffers, piece);
   expect(measuredMB(1000)).toBe(expected);
-  expect(size.mayBeFull).toBe(false);
+  expect(size.mayBeFull()).toBe(false);
   expect(state.warn).toHaveBeenCalledTimes(warnings);
 });
 
@@ -63,7 +63,7 @@ it('does not count garbage or a new cache', () => {
   Object.assign(usage, { heap: 70e6, buffers: 900e6 });
   vi.advanceTimersByTime(1);
   size.budget();
-  expect(size.mayBeFull).toBe(false);
+  expect(size.mayBeFull()).toBe(false);
   expect(measuredMB()).toBe(20);
 });
 
@@ -122,9 +122,9 @@ it('counts commands as growth until a measurement that began after them has ende
   size.budget();
   size.onCommand(Array(15).fill(text));
   vi.runAllTimers();
-  expect(size.mayBeFull).toBe(true);
+  expect(size.mayBeFull()).toBe(true);
   expect(measuredMB(20)).toBe(20);
-  expect(size.mayBeFull).toBe(false);
+  expect(size.mayBeFull()).toBe(false);
 });
 
 it('limits pending commands to the free heap', () => {

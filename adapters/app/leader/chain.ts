@@ -78,7 +78,7 @@ export class Chain {
   }
 
   /**
-   * Resolves while `state.store.revision` is that of the transaction. Rejects as the log does, or with
+   * Resolves while `store.revision` is that of the transaction. Rejects as the log does, or with
    * the exception of the work.
    */
   run<T>(work: (draft: Draft) => T, receiver: Receiver<T>): void {

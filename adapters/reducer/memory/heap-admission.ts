@@ -9,11 +9,16 @@ import { PendingRequest } from '../../state-machine/pending.js';
 import type { Budget } from '../../replica/state/budget.js';
 import { fits, fullError } from '../../replica/state/budget.js';
 
+export interface HeapBudget extends Budget {
+  /** What raises the limit. */
+  readonly setting: 'maxStateBytes' | '--max-old-space-size';
+}
+
 export interface Heap {
   /** The size of the state when it was last measured. May start another measurement. */
-  budget(): Budget;
-  /** Whether the state may have outgrown its budget since then. */
-  readonly mayBeFull: boolean;
+  budget(): HeapBudget;
+  /** Whether the state may have outgrown its budget since then, or will with pending commands. */
+  mayBeFull(pendingBytes: number): boolean;
   /** Reports a decoded command, which the state may keep. */
   onCommand(command: unknown): void;
   /** The bytes that all pending commands may need when they are decoded. It varies. */
@@ -28,10 +33,12 @@ export interface StateMemory<Command> {
   readonly shrinksState: ((command: Command) => boolean) | undefined;
 }
 
-const moreMemory = 'give the nodes a higher --max-old-space-size';
+const raise = (setting: HeapBudget['setting']): string => `give the nodes a higher ${setting}`;
 
 export class HeapAdmission<Command> {
   private pendingBytes = 0;
+  /** The length of the pending commands. It covers their byte arrays, which are off the heap. */
+  private encodedBytes = 0;
 
   constructor(
     private readonly memory: StateMemory<Command>,
@@ -44,7 +51,10 @@ export class HeapAdmission<Command> {
     return this.tooLargeError(this.heapBytesOf(command))?.message ?? null;
   }
 
-  /** See `Application.admit`. */
+  /**
+   * Returns a receiver to use instead of `receiver`: settling it frees the reserved memory. Without
+   * room, rejects `receiver` and returns null.
+   */
   admit<T>(command: Uint8Array, receiver: Receiver<T>): Receiver<T> | null {
     const bytes = this.heapBytesOf(command);
     const budget = this.memory.heap.budget();
@@ -55,11 +65,12 @@ export class HeapAdmission<Command> {
       return null;
     }
     this.pendingBytes += bytes;
-    return new PendingRequest(this, bytes, receiver);
-  }
-
-  release(bytes: number): void {
-    this.pendingBytes -= bytes;
+    this.encodedBytes += command.length;
+    const release = (length: number): void => {
+      this.pendingBytes -= bytes;
+      this.encodedBytes -= length;
+    };
+    return new PendingRequest({ release }, command.length, receiver);
   }
 
   private heapBytesOf(command: Uint8Array): number {
@@ -76,7 +87,7 @@ export class HeapAdmission<Command> {
     if (bytes <= limit) return null;
     const text =
       `the decoded command may need ${Math.ceil(bytes / 1e6)} MB of heap, and the limit is ` +
-      `${Math.floor(limit / 1e6)} MB. Split it, or ${moreMemory}`;
+      `${Math.floor(limit / 1e6)} MB. Split it, or ${raise('--max-old-space-size')}`;
     return new CommandTooLarge(bytes, limit, text);
   }
 
@@ -88,12 +99,13 @@ export class HeapAdmission<Command> {
       : new Overloaded('the free heap of the leader; try later, or send a smaller command');
   }
 
-  private budgetError(budget: Budget, command: Uint8Array): Error | null {
-    const hasRoom = fits(budget) && !this.memory.heap.mayBeFull;
+  private budgetError(budget: HeapBudget, command: Uint8Array): Error | null {
+    const hasRoom =
+      fits(budget) && !this.memory.heap.mayBeFull(this.pendingBytes + this.encodedBytes);
     if (hasRoom || this.isAllowedWhenFull(command)) return null;
     if (fits(budget))
       return new Overloaded('the growth of the state until it is measured; try later');
-    const remedy = `Send commands for which shrinksState returns true, or ${moreMemory}`;
+    const remedy = `Send commands for which shrinksState returns true, or ${raise(budget.setting)}`;
     return fullError(budget, 'the state', remedy);
   }
 

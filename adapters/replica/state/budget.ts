@@ -10,7 +10,7 @@ export interface Budget {
 export function budgetNotice({ bytes, maxBytes }: Budget, remedy: string): string | undefined {
   const percent = Math.floor((100 * bytes) / maxBytes);
   if (percent < 80) return undefined;
-  return `uses ${percent} % of its ${Math.round(maxBytes / 1e6)} MB: ${remedy}`;
+  return `uses ${percent} % of its ${sizeText(maxBytes)}: ${remedy}`;
 }
 
 export function fits({ bytes, maxBytes }: Budget, addedBytes = 0): boolean {
@@ -18,5 +18,9 @@ export function fits({ bytes, maxBytes }: Budget, addedBytes = 0): boolean {
 }
 
 export function fullError({ maxBytes }: Budget, name: string, remedy: string): StateFull {
-  return new StateFull(`${name} is full: its limit is ${Math.round(maxBytes / 1e6)} MB. ${remedy}`);
+  return new StateFull(`${name} is full: its limit is ${sizeText(maxBytes)}. ${remedy}`);
+}
+
+function sizeText(bytes: number): string {
+  return bytes < 1e6 ? `${Math.round(bytes)} bytes` : `${Math.round(bytes / 1e6)} MB`;
 }

@@ -12,7 +12,7 @@ import type { Failure } from '../../rpc/protocol.js';
 import { isFailure } from '../../rpc/protocol.js';
 import type { TraceFile } from '../../trace/file.js';
 import { traceFile } from '../../trace/file.js';
-import { toJson } from '../text.js';
+import { toJson } from '../../codec/text.js';
 
 /** Describes requests and results for the audit log, without values. */
 export interface AuditLabels {

@@ -1,5 +1,5 @@
 /** Formats text for a terminal: colours, tables, and text without control characters. */
-import { textCodec } from '../codec/values.js';
+import { textCodec } from './values.js';
 
 export interface Paint {
   readonly bold: (text: string) => string;
