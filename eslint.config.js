@@ -57,6 +57,7 @@ const folders = [
   ['compat'],
   ['app'],
   ['key-value', 'recipes'],
+  ['store', 'reducer'],
   ['server'],
   ['replica'],
   ['rpc', 'trace'],
@@ -65,29 +66,62 @@ const folders = [
   ['codec', 'views'],
 ];
 
-/** For each folder, the folders that it must not import. */
-const importsGoDown = folders.flatMap((level, depth) =>
-  level.map((folder) => {
-    const above = [...folders.slice(0, depth).flat(), ...level.filter((each) => each !== folder)];
-    const names = ['cli', 'compat'].includes(folder) ? above : [...above, 'testing', 'lab'];
-    return {
-      files: [`adapters/${folder}/**/*.ts`],
-      rules: {
-        'no-restricted-imports': [
-          'error',
-          {
-            patterns: [
-              {
-                regex: `^(\\.\\./)+(${[...names, 'marble-tests', 'bench'].join('|')})/`,
-                message: 'Imports go down the list of folders in eslint.config.js, never up.',
-              },
-            ],
-          },
-        ],
-      },
-    };
-  }),
-);
+const refuse = (path, message) => ({ regex: `^(\\.\\./)+(${path})`, message });
+
+const diagrams = refuse('clock/diagram-end', 'Take a scheduler: see clock/node-time.ts.');
+
+/** What the files of a folder must not import. */
+function refusedIn(folder) {
+  const depth = folders.findIndex((level) => level.includes(folder));
+  const above = folders
+    .slice(0, depth + 1)
+    .flat()
+    .filter((each) => each !== folder);
+  const names = ['cli', 'compat'].includes(folder) ? above : [...above, 'testing', 'lab'];
+  const apart = { app: 'reducer|recipes', 'key-value': 'reducer', recipes: 'store' }[folder];
+  return [
+    refuse(
+      `(${[...names, 'marble-tests', 'bench'].join('|')})/`,
+      'Imports go down the list of folders in eslint.config.js, never up.',
+    ),
+    refuse('store/(?!index)', 'Use the face of the store: store/index.ts.'),
+    apart && refuse(`(${apart})/`, 'Reducers and the machines on the store share only the node.'),
+    folder === 'app' &&
+      refuse(
+        '(key-value|server|replica)/(?!(index|reads)\\.)|(rpc|trace|state-machine|storage)/',
+        'Apps use only the faces of the folders below them.',
+      ),
+    diagrams,
+  ].filter(Boolean);
+}
+
+const importsOf = (files, patterns) => ({
+  files: [`adapters/${files}.ts`],
+  rules: { 'no-restricted-imports': ['error', { patterns }] },
+});
+
+const importsGoDown = [
+  ...folders.flat().map((folder) => importsOf(`${folder}/**/*`, refusedIn(folder))),
+  // It is the network of diagrams, and the timers of its messages are those of the user's links.
+  importsOf(
+    'network/memory-network',
+    refusedIn('network').filter((each) => each !== diagrams),
+  ),
+  importsOf('testing/*-cluster', [
+    refuse('app/machine|replica/node\\.', 'Use the assembly that ships.'),
+  ]),
+];
+
+/** The table of formats, and the readers of old formats. Only they and `compat` name a release. */
+const releaseFiles = [
+  'compat/**/*',
+  'replica/formats',
+  '**/first-*',
+  'reducer/state/decode-state',
+  'app/leader/calls',
+  'cli/migrate-command',
+];
+const releaseNames = ['first release', 'release 0', 'releases 0', 'of 0.1', 'of 0.2', 'of 0.3'];
 
 export default defineConfig(
   { ignores: ['**/dist/', 'coverage/', 'data/'] },
@@ -165,6 +199,28 @@ export default defineConfig(
     },
   },
   ...importsGoDown,
+  {
+    files: ['adapters/**/*.ts'],
+    ignores: releaseFiles.map((name) => `adapters/${name}.ts`),
+    rules: { 'no-warning-comments': ['error', { terms: releaseNames, location: 'anywhere' }] },
+  },
+  {
+    files: ['adapters/replica/{machine,node-view,duties/own-view}.ts'],
+    rules: {
+      'no-restricted-syntax': [
+        'error',
+        ...plainModules,
+        {
+          selector: 'TSInterfaceDeclaration[id.name!=/^(Applied|MachineStatus)$/] [optional=true]',
+          message: 'A contract has no optional members: the node must not guess what it runs.',
+        },
+        {
+          selector: 'Identifier[name=/Subject$/]',
+          message: 'A duty gets Observables and functions.',
+        },
+      ],
+    },
+  },
   {
     // A wrapper exports all of today's module, and replaces some names.
     files: ['adapters/compat/**/*.ts'],

@@ -2,8 +2,12 @@
 import { readFileSync } from 'node:fs';
 
 const manifest = JSON.parse(readFileSync(new URL('package.json', import.meta.url), 'utf8'));
-// Without the deprecated paths and names of the first release.
-const entryPoints = Object.entries({ ...manifest.exports, '.': { types: './dist/lib/index.d.ts' } })
+// Without the deprecated paths and names of earlier releases.
+const entryPoints = Object.entries({
+  ...manifest.exports,
+  '.': { types: './dist/lib/index.d.ts' },
+  './replica/custom': { types: './dist/adapters/reducer/custom-replica.d.ts' },
+})
   .filter(([path, { types }]) => types !== undefined && !path.startsWith('./adapters/'))
   .map(([, target]) => target);
 

@@ -59,9 +59,12 @@ it('README.md links to each page of the manual', () => {
 });
 
 it('docs/ARCHITECTURE.md quotes the node and its duties as they are', () => {
-  const [node, duty] = read('docs/ARCHITECTURE.md').match(/(?<=```ts\n)[^]*?(?=```)/g) ?? [];
-  expect(node).toMatch(/^export function runNode[^]*\n}\n$/);
-  expect(read('adapters/replica/node.ts')).toContain(node);
+  const [node, machine, duty] =
+    read('docs/ARCHITECTURE.md').match(/(?<=```ts\n)[^]*?(?=```)/g) ?? [];
+  const codeOf = (text = 'missing'): string => text.replace(/\/\*\*[^]*?\*\/|\s+/g, '');
+  expect(node).toContain('loop(');
+  expect(codeOf(read('adapters/replica/node.ts'))).toContain(codeOf(node));
+  expect(codeOf(read('adapters/replica/machine.ts'))).toContain(codeOf(machine));
   expect(read('adapters/replica/duties/duty.ts')).toContain(duty);
 });
 

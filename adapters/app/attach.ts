@@ -23,7 +23,7 @@ import {
 import { WebSocketServer } from 'ws';
 import { ConfigError } from '../../lib/config.js';
 import { claimPath, reject } from '../network/websocket/upgrade.js';
-import { validateAllowedOrigin } from '../server/access.js';
+import { validateAllowedOrigin } from '../server/index.js';
 import { toJson } from '../codec/text.js';
 import { closeCodes } from './frames.js';
 import type { Sessions } from './live/sessions.js';

@@ -1,9 +1,7 @@
 /** The tables and timers of an app in the dashboard, as this node has them. */
 import { inspect } from 'node:util';
-import { cellOf, listing, maxRows, readableRanges } from '../key-value/dashboard-rows.js';
-import type { Identity } from '../rpc/identity.js';
-import type { DataTable } from '../server/dashboard/protocol.js';
-import type { PageAnswer, PageRequest } from '../server/dashboard/requests.js';
+import { cellOf, listing, maxRows, readableRanges } from '../key-value/index.js';
+import type { DataTable, Identity, PageAnswer, PageRequest } from '../server/index.js';
 import type { Range, StoredRecord } from '../store/index.js';
 import { contains, keyOf, toBytes, valueOf } from '../store/index.js';
 import type { AppState } from './data/app-state.js';

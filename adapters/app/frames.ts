@@ -44,7 +44,7 @@ export interface SubscribeFrame extends Named {
 
 /**
  * The first frame of `connect`. It ends the earlier connections of its page on this node, and asks
- * for `alive` frames, and for long frames in parts. A node of 0.3 answers with an error.
+ * for `alive` frames, and for long frames in parts. An older node answers with an error.
  */
 export interface HelloFrame {
   readonly id: FrameId;

@@ -4,12 +4,15 @@ import { resolve } from 'node:path';
 import type { Subscription } from 'rxjs';
 import { ConfigError } from '../../lib/config.js';
 import { crc32 } from '../codec/checksum.js';
-import { hostStore, storeSettingsOf } from '../key-value/host.js';
-import type { StoreNodeOptions } from '../key-value/options.js';
-import { refuseForeignOptions } from '../key-value/options.js';
-import { refuseKeys } from '../key-value/rights.js';
-import type { HostOptions } from '../server/options.js';
-import { hostOptionsOf } from '../server/program-options.js';
+import {
+  hostStore,
+  refuseForeignOptions,
+  refuseKeys,
+  storeSettingsOf,
+} from '../key-value/index.js';
+import type { StoreNodeOptions } from '../key-value/index.js';
+import type { HostOptions } from '../server/index.js';
+import { hostOptionsOf } from '../server/index.js';
 import type { AttachOptions } from './attach.js';
 import { attach } from './attach.js';
 import { answerPage } from './dashboard.js';
@@ -23,8 +26,7 @@ import { TaskWatchdog } from './task-watchdog.js';
 import { watchdogOf } from './watchdog.js';
 
 export { ConfigError } from '../../lib/config.js';
-export { ListenError } from '../server/listen.js';
-export { StoreError } from '../storage/store.js';
+export { ListenError, StoreError } from '../server/index.js';
 export type { AttachOptions } from './attach.js';
 export type { Change } from './live/changes.js';
 export type { LocalApp } from './local.js';

@@ -199,7 +199,7 @@ export class KeyvRxraft {
     return (await read(place)) ?? old;
   }
 
-  /** A shared adapter of release 0.3 stored all keys under its last namespace. */
+  /** An older shared adapter stored all keys under its last namespace. */
   private placesOf(key: string): [string] | [place: string, former: string] {
     const namespace = this.namespaceOf(key);
     const place = this.prefixOf(namespace) + key;

@@ -16,6 +16,7 @@ import {
   switchMap,
   timer,
 } from 'rxjs';
+import { cancellable } from '../clock/cancellable.js';
 import { CommandFailed } from '../errors.js';
 import { declareMisreads } from '../reducer/state/misread.js';
 import { firstFormats } from './first-formats.js';
@@ -29,7 +30,7 @@ import {
 } from './removal.js';
 import { requireNumbers, requireStorableName } from './slices.js';
 import type { ReplicaPart, Slice } from './slices.js';
-import { cancellable, whileLeader } from './while-leader.js';
+import { whileLeader } from './while-leader.js';
 
 /** For each job, the latest firings (scheduled runs) that were marked as done, oldest first. */
 export type Jobs = Readonly<Record<string, readonly number[]>>;

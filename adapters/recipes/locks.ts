@@ -7,6 +7,7 @@
  */
 import { ConfigError } from '../../lib/config.js';
 import { currentContext, keepContext } from '../clock/async-context.js';
+import { cancellable } from '../clock/cancellable.js';
 import { upkeepOf } from '../clock/node-time.js';
 import { maxDelayMs } from '../clock/turn-scheduler.js';
 import { withPurpose } from '../replica/requests/purpose.js';
@@ -21,7 +22,7 @@ import { isTicket, turns } from './lock-queue.js';
 import { sweepIfDue, sweepOwner } from './lock-sweep.js';
 import type { ReplicaPart, Slice } from './slices.js';
 import { pathOf, requireStorableName } from './slices.js';
-import { cancellable, endOf } from './while-leader.js';
+import { endOf } from './while-leader.js';
 import type { Observable, ObservableInput, ObservableNotification } from 'rxjs';
 import {
   EMPTY,

@@ -73,7 +73,7 @@ export function batchOf(updates: readonly RateUpdate[]): RateBatch {
 
 /**
  * Has the highest number of all removed windows. The first batch adds this entry. Without it, the
- * state is that of release 0.2.
+ * state is as before the upgrade of the log.
  */
 export function summaryOf(state: Rates): RateWindow | undefined {
   return state[removedName]?.windowMs === undefined ? undefined : state[removedName];

@@ -1,5 +1,6 @@
 /** Work on the leader only, and the operators that other recipes need, too. */
 import type { Term } from '../../lib/position.js';
+import { cancellable } from '../clock/cancellable.js';
 import { upkeepOf } from '../clock/node-time.js';
 import type { ReplicaPart } from './slices.js';
 import type { Observable, ObservableInput } from 'rxjs';
@@ -9,12 +10,10 @@ import {
   distinctUntilChanged,
   EMPTY,
   endWith,
-  from,
   ignoreElements,
   map,
   retry,
   switchMap,
-  tap,
   timer,
 } from 'rxjs';
 
@@ -64,14 +63,6 @@ export function whileLeader<T>(
 export function caughtUp({ read, scheduler }: Pick<AnyReplica, 'read' | 'scheduler'>) {
   const delay$ = timer(retryDelayMs, upkeepOf({ scheduler }));
   return defer(() => read(() => true)).pipe(retry({ delay: () => delay$ }));
-}
-
-/** Subscribes to the work. Aborts the signal when it is unsubscribed before the work has ended. */
-export function cancellable<T>(work: (signal: AbortSignal) => ObservableInput<T>): Observable<T> {
-  return defer(() => {
-    const controller = new AbortController();
-    return from(work(controller.signal)).pipe(tap({ unsubscribe: () => controller.abort() }));
-  });
 }
 
 /** Emits when the node has ended, for `takeUntil`. */

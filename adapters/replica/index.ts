@@ -1,4 +1,6 @@
 /** The face of the node, for the machines that run on it. */
+export { ownProgram } from '../rpc/admission.js';
+export type { Failure } from '../rpc/protocol.js';
 export { onEach } from './duties/duty.js';
 export { logFormats } from './formats.js';
 export type { NodeHandle } from './handle.js';
@@ -8,8 +10,7 @@ export { plainFormat, plainService } from './machine.js';
 export type { NodeView } from './node-view.js';
 export type { ReadOptions } from './options.js';
 export type { NodeAnswer } from './protocol.js';
-export type { StartedNode } from './replica-node.js';
-export { ReplicaNode } from './replica-node.js';
+export type { ReplicaNode, StartedNode } from './replica-node.js';
 export { isCount, randomInteger, validateRequestId } from './requests/command-log.js';
 export { budgetNotice } from './state/budget.js';
 export { digestOf } from './state/sessions.js';

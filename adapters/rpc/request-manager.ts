@@ -34,7 +34,7 @@ export class RequestManager<Request, Answer extends Typed> {
   isOpen = true;
   /** While the socket opens, requests stay unsent. */
   isHeld = false;
-  /** Nodes of release 0.2 never report their history. */
+  /** Nodes that keep no notes never report their history. */
   hasHistoryReport = false;
   /** Bytes of the requests that wait for the end of the turn. */
   pendingBytes = 0;

@@ -76,7 +76,7 @@ export { labMatchers, type LabMatchers } from '../lab/matchers.js';
 export type { Run } from '../lab/run/history.js';
 export type { Operation, Rule } from '../lab/run/plan.js';
 
-// Names of the first release.
+// Deprecated names.
 export { machineAcceptance, type MachineUnderTest } from '../compat/testing.js';
 export {
   /** @deprecated Use `Reproduction`. */

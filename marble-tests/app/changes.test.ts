@@ -1,12 +1,16 @@
 /** `changes$` emits each change, or ends with an error. */
 import { filter } from 'rxjs';
-import { describe, expect, it, vi } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { z } from 'zod';
 import type { AppError } from '../../adapters/app/index.js';
 import { defineApp, table } from '../../adapters/app/index.js';
 import type { LocalApp } from '../../adapters/app/local.js';
+import { startApp } from '../../adapters/app/node.js';
+import { askNode } from '../../adapters/server/ask-node.js';
 import type { MemoryDisk } from '../../adapters/storage/memory-store.js';
 import type { AppClusterOptions } from '../../adapters/testing/app-cluster.js';
+import { freeAddresses } from '../free-addresses.js';
+import { newFolder } from './served.js';
 import { SteppedCluster, upTo } from './stepped-cluster.js';
 
 const { command, app } = defineApp({
@@ -73,6 +77,22 @@ it('emits a change that was stored before a restart, and committed after it', as
   isMute = false;
   await set(cluster, 2);
   expect(seen).toEqual([1, 2]);
+});
+
+it('does not repeat the log that a node replays from its folder', async () => {
+  const [listen = ''] = await freeAddresses(1);
+  const options = { listen, folder: newFolder(), timeoutMs: 50_000 };
+  const before = startApp(shop, options);
+  await before.command.set(1);
+  await askNode(listen, { type: 'snapshot' }, 50_000);
+  await before.command.set(2);
+  await before.stop();
+  const node = startApp(shop, options);
+  onTestFinished(node.stop);
+  const seen = pricesOn(node);
+  await node.command.set(3);
+  await expect.poll(() => seen).toContain(3);
+  expect(seen).toEqual([3]);
 });
 
 describe('at a snapshot', () => {

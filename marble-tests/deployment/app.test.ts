@@ -1,10 +1,17 @@
 /** An app and its pages in a simulated deployment. */
 import { describe, expect, it } from 'vitest';
+import { shuffleDuties } from '../replica/shuffled-duties.js';
 import { appScenarios, simulateSeats } from './app-scenarios.js';
 import { seeds } from './seeds.js';
 
 describe.each(seeds)('an app with seed %i', (seed) => {
   it.each(appScenarios)('keeps commands, timers, tasks and queries right: %s', async (scenario) => {
     await expect(simulateSeats(scenario, seed)).resolves.toBeTypeOf('string');
+  });
+
+  it('does the same with its duties in any order', async () => {
+    const shuffled = shuffleDuties(seed);
+    await simulateSeats(appScenarios[seed % appScenarios.length] as never, seed);
+    expect(shuffled).toHaveBeenCalled();
   });
 });

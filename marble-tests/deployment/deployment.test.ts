@@ -3,6 +3,7 @@
  * instead, such as `1-100`.
  */
 import { describe, expect, it } from 'vitest';
+import { shuffleDuties } from '../replica/shuffled-duties.js';
 import { faults, simulateDeployment } from './scenarios.js';
 import { seeds } from './seeds.js';
 
@@ -18,5 +19,11 @@ describe.each(seeds)('a deployment with seed %i', (seed) => {
   it('takes the same steps in each run', async () => {
     const run = () => simulateDeployment(['a move of all nodes', 'a recovery from one node'], seed);
     expect(await run()).toBe(await run());
+  });
+
+  it('does the same with its duties in any order', async () => {
+    const shuffled = shuffleDuties(seed);
+    await simulateDeployment('mixed', seed);
+    expect(shuffled).toHaveBeenCalled();
   });
 });

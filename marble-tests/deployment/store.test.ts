@@ -6,6 +6,7 @@ import { keyValueClient } from '../../adapters/key-value/client.js';
 import { keyValueNode } from '../../adapters/key-value/embedded.js';
 import type { Store } from '../key-value/bank.js';
 import { Bank } from '../key-value/bank.js';
+import { shuffleDuties } from '../replica/shuffled-duties.js';
 import type { Cluster } from './cluster.js';
 import { ExpiringKeys } from './expiring-keys.js';
 import { seeds } from './seeds.js';
@@ -41,5 +42,11 @@ function storeWorkload(
 describe.each(seeds)('a store with seed %i', (seed) => {
   it.each([0, 1])('keeps sums, watches and deadlines under all faults, run %i', async (run) => {
     await expect(simulateWorkload(storeWorkload, seed, run)).resolves.toBeTypeOf('string');
+  });
+
+  it('does the same with its duties in any order', async () => {
+    const shuffled = shuffleDuties(seed);
+    await simulateWorkload(storeWorkload, seed, 0);
+    expect(shuffled).toHaveBeenCalled();
   });
 });

@@ -1,10 +1,12 @@
 /** Watches of keys: the changes from an index on, or the current values if those are gone. */
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import { encodeCommand } from '../../adapters/store/commands.js';
 import type { WatchAnswer } from '../../adapters/key-value/protocol.js';
 import { OrderedMap } from '../../adapters/store/engine/ordered-map.js';
 import { watchKeys } from '../../adapters/key-value/watch.js';
 import { RecentCommands } from '../../adapters/replica/recent-commands.js';
+import { FrozenRange } from '../../adapters/store/frozen-range.js';
+import { onlyKey } from '../../adapters/store/keys.js';
 
 const bytes = (text: string): Uint8Array => new Uint8Array(Buffer.from(text));
 
@@ -119,7 +121,8 @@ describe('a watch', () => {
       await watch.next();
       for (let read = 0; read < 4; read += 1) await watch.next();
       // All readers share one limit.
-      for (let reader = 0; reader < 128; reader += 1) store.values.listeners.add(() => undefined);
+      const readers = Array.from({ length: 128 }, () => new FrozenRange(store.values, onlyKey('')));
+      onTestFinished(() => readers.forEach((reader) => reader.release()));
       store.set(name, value);
       const readRest = async (): Promise<string> => {
         while (!(await next(watch)).endsWith('!'));

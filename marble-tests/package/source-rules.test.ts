@@ -211,6 +211,31 @@ describe('imports point one way', () => {
     expect(await refusals('adapters/codec/checksum.ts', text)).toContain('no-restricted-imports');
   });
 
+  it.each([
+    ['replica/peers', 'reducer/machine'],
+    ['replica/peers', 'store/index'],
+    ['server/join', 'key-value/machine'],
+    ['server/join', 'app/machine'],
+    ['reducer/select', 'compat/first-machine'],
+    ['key-value/lease', 'store/engine/page'],
+    ['key-value/lease', 'reducer/machine'],
+    ['app/slices', 'replica/status'],
+    ['app/slices', 'rpc/protocol'],
+    ['recipes/jobs', 'clock/diagram-end'],
+    ['testing/app-cluster', 'app/machine'],
+  ])('%s does not import %s', async (file, other) => {
+    const text = `import '../${other}.js';`;
+    expect(await refusals(`adapters/${file}.ts`, text)).toContain('no-restricted-imports');
+  });
+
+  it.each([
+    ['replica/machine', 'export interface Machine { query?(): void }', 'no-restricted-syntax'],
+    ['replica/node-view', "export type { Subject } from 'rxjs';", 'no-restricted-syntax'],
+    ['server/join', '// For nodes of release 0.2.', 'no-warning-comments'],
+  ])('%s must not have: %s', async (file, text, rule) => {
+    expect(await refusals(`adapters/${file}.ts`, text)).toContain(rule);
+  });
+
   it('adapters import neither tests nor measurements', () => {
     const wrong = sources('adapters').flatMap((file) =>
       imports(file).filter((name) => /^(marble-tests|bench|examples)\//.test(name)),

@@ -25,7 +25,7 @@ it.each(releases)('no change of a type breaks programs of $number', (release) =>
     file,
     current.entryPoints.get(path),
   ]);
-  const handles = ['Replica', 'ReplicaStatus', 'NodeView'];
+  const handles = ['Replica', 'ReplicaStatus'];
   // Only a protected member of `AppCluster` leads to this file.
   const changes = new TypeChanges(compile(files.map(sourceOf)), handles, ['app/live/sessions.ts']);
   const breaks = [...release.entryPoints].flatMap(([path, file]) =>

@@ -31,5 +31,10 @@ export function exportsOf(program: ts.Program, file: string): ReadonlyMap<string
 export const isOwn = (node: ts.Node): boolean =>
   !node.getSourceFile().fileName.includes('/node_modules/');
 
+/** The protected method of the test clusters that takes the node's inner contract. */
+const takesMachine = (node: ts.Node): boolean =>
+  ts.isMethodDeclaration(node) && ts.isIdentifier(node.name) && node.name.text === 'startNode';
+
 export const isPublic = (node: ts.Node): boolean =>
+  !takesMachine(node) &&
   !(ts.getCombinedModifierFlags(node as ts.Declaration) & ts.ModifierFlags.Private);

@@ -27,7 +27,7 @@ interface Command {
 }
 
 const maxPending = 10_000;
-/** Nodes of 0.3 do not name their limit. */
+/** For nodes that do not name their limit. */
 const defaultWindow = 256;
 const pauseMs = { minimum: 25, maximum: 500 };
 
@@ -100,7 +100,7 @@ export class Commands {
     if (frame.revision === 0 && error?.code === codes.unavailable) {
       if (!this.isPaused) this.onHeldUp(command, error);
       this.isPaused = true;
-      // A node of 0.3 would run the later commands.
+      // A node that names no limit has no stream, and would run the later commands.
       if (this.server && !this.server.pendingCommands) this.connection.reconnect(error.message);
     } else if (frame.revision === 0 && command.unanswered > 0 && !command.isCancelSent) {
       this.giveUp(command, error ?? new AppError(codes.full, 'the store is full'));

@@ -42,7 +42,7 @@ export class Connection {
   private failures = 0;
   /** The checks that may find nothing new. It grows, because a slow link looks silent. */
   private patience = 1;
-  /** A node of 0.3, or a proxy that buffers messages, is silent during an upload. */
+  /** A node without `alive` frames, or a proxy that buffers, is silent during an upload. */
   private mayUpload = false;
 
   constructor(

@@ -73,7 +73,7 @@ export class Commands {
       receiver.resolve(encodeOutcomes(all));
     };
     const reject = (error: unknown): void => {
-      // A node of 0.3 would not repeat the call. After a rejection, the forwarding does.
+      // A node without batches would not repeat the call. After a rejection, the forwarding does.
       if (!isUnavailable(error) || batch.seen === null) return receiver.reject(error);
       receiver.resolve(encodeOutcomes([{ answer: this.heldAnswer(batch, error), revision: 0 }]));
     };

@@ -18,7 +18,7 @@ const blockedMs = 300;
 /** A name is announced until it has run this often without one. */
 const quickRuns = 20;
 
-/** How many attempts in a row have had no outcome. Release 0.3 stores no `claim`. */
+/** How many attempts in a row have had no outcome. An older record has no `claim`. */
 export function lostAttempts({ claim, at, attempts, error }: Timer): number {
   if (claim?.until === at) return claim.lost + 1;
   return Number(attempts > 0 && error === undefined);

@@ -9,7 +9,7 @@ import {
   throwError,
   timeout,
 } from 'rxjs';
-import { cancellable } from '../../recipes/while-leader.js';
+import { cancellable } from '../../clock/cancellable.js';
 import type { TaskContext } from '../define.js';
 import type { Runtime, WatchedTask } from '../runtime.js';
 import { maxRunMs, slowMs, tooLongError } from '../runtime.js';

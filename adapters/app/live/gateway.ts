@@ -14,9 +14,8 @@ import {
 } from 'rxjs';
 import { promiseOf } from '../../clock/virtual-time.js';
 import { Overloaded } from '../../errors.js';
-import type { NodeAnswer, ReplicaNode } from '../../replica/index.js';
-import { ownProgram } from '../../rpc/admission.js';
-import type { Failure } from '../../rpc/protocol.js';
+import type { Failure, NodeAnswer, ReplicaNode } from '../../replica/index.js';
+import { ownProgram } from '../../replica/index.js';
 import { revisionAt, toKey } from '../../store/index.js';
 import type { AppState } from '../data/app-state.js';
 import { AppError, codes } from '../errors.js';
@@ -146,7 +145,7 @@ export class Gateway implements StreamHost {
     const isRefused = answer.type === 'refused';
     const code = isRefused && answer.reason === 'tooLarge' ? codes.limit : codes.unavailable;
     const { id } = this.node.options;
-    // A leader of 0.3 that migrates a table makes the forwarding wait, as if there were none.
+    // During a migration, a leader without batches makes the forwarding wait, as if there were none.
     const isHeldUp = isRefused && answer.reason === 'noLeader' && this.node.hasLeader;
     const obstacles = isHeldUp ? this.state.obstacles() : [];
     const cause =

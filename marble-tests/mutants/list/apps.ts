@@ -70,7 +70,7 @@ export const apps: readonly Mutant[] = [
     name: 'followers do not wait for announced work',
     failure: 'I1',
     file: 'adapters/replica/operators/patience.ts',
-    before: 'options.application.patienceMs?.(term) ?? 0',
+    before: 'options.patienceMs(term)',
     after: '0',
     scenario: { app: 'bad code on three nodes' },
   },

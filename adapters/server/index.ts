@@ -1,0 +1,9 @@
+/** The face of the port, for apps. It needs Node. */
+export type { Identity } from '../rpc/identity.js';
+export { StoreError } from '../storage/store.js';
+export { validateAllowedOrigin } from './access.js';
+export type { DataTable } from './dashboard/protocol.js';
+export type { PageAnswer, PageRequest } from './dashboard/requests.js';
+export { ListenError } from './listen.js';
+export type { HostOptions } from './options.js';
+export { hostOptionsOf } from './program-options.js';
