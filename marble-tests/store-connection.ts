@@ -1,5 +1,5 @@
 /** A connection to a node of the key-value store. */
-import type { Request, StoreAnswer } from '../adapters/key-value/protocol.js';
+import type { Request, StoreAnswer } from './store-protocol.js';
 import { keyValueProtocol } from './store-protocol.js';
 import type { Connection, ConnectOptions } from '../adapters/rpc/node-connection.js';
 import { connect as connectWith } from '../adapters/rpc/node-connection.js';

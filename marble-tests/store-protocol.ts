@@ -1,5 +1,5 @@
 /** Lets tests play clients and nodes with keys and values, instead of their bytes. */
-import type { Request, StoreAnswer } from '../adapters/key-value/protocol.js';
+import type * as store from '../adapters/key-value/protocol.js';
 import {
   encodeValue,
   encodeWatchAnswer,
@@ -10,9 +10,20 @@ import {
 } from '../adapters/key-value/protocol.js';
 import { results } from '../adapters/store/commands.js';
 import { encodeAnswer } from '../adapters/store/transactions/encoding.js';
-import type { NodeAnswer } from '../adapters/replica/protocol.js';
+import type { NodeAnswer, NodeRequest } from '../adapters/replica/protocol.js';
 import { nodeProtocol } from '../adapters/replica/protocol.js';
-import type { Protocol } from '../adapters/rpc/protocol.js';
+import type { Failure, Protocol } from '../adapters/rpc/protocol.js';
+
+const adminTypes = ['status', 'add', 'remove', 'snapshot', 'transfer'] as const;
+type AdminRequest = Extract<NodeRequest, { readonly type: (typeof adminTypes)[number] }>;
+
+/** Tests also administer a node on the connection that they use for keys. */
+export type Request = store.Request | AdminRequest;
+export type StoreAnswer =
+  | store.StoreAnswer
+  | Extract<NodeAnswer, { readonly type: 'status' | 'changeRefused' }>
+  | { readonly type: 'snapshot'; readonly index: number };
+export type Answer = StoreAnswer | Failure;
 
 const node = nodeProtocol();
 
@@ -23,12 +34,34 @@ export const keyValueProtocol: Protocol<Request, StoreAnswer> = {
   isRead: ({ type }) => !['command', 'add', 'remove', 'transfer'].includes(type),
   isRepeatable: (request) => request.type !== 'command' || (request.requestId ?? null) !== null,
   probe: { type: 'status' },
-  validate: validateRequest,
-  fieldsOfRequest: (request) => node.fieldsOfRequest(toNodeRequest(request)),
-  requestOf: (fields) => toStoreRequest(node.requestOf(fields)),
+  validate: (request) => (isAdmin(request) ? null : validateRequest(request)),
+  fieldsOfRequest: (request) =>
+    node.fieldsOfRequest(isAdmin(request) ? request : toNodeRequest(request)),
+  requestOf: (fields) => {
+    const request = node.requestOf(fields);
+    return isAdmin(request) ? request : toStoreRequest(request);
+  },
   fieldsOfAnswer: (answer) => node.fieldsOfAnswer(toNodeAnswer(answer)),
-  answerOf: (fields) => toStoreAnswer(node.answerOf(fields)),
+  answerOf: (fields) => fromNodeAnswer(node.answerOf(fields)),
 };
+
+export function isAdmin(request: Request | NodeRequest): request is AdminRequest {
+  return adminTypes.some((type) => type === request.type);
+}
+
+export function fromNodeAnswer(answer: NodeAnswer): StoreAnswer {
+  switch (answer.type) {
+    case 'membersChanged':
+      return { type: 'done' };
+    case 'snapshotTaken':
+      return { type: 'snapshot', index: answer.index };
+    case 'status':
+    case 'changeRefused':
+      return answer;
+    default:
+      return toStoreAnswer(answer);
+  }
+}
 
 function toNodeAnswer(answer: StoreAnswer): NodeAnswer {
   switch (answer.type) {

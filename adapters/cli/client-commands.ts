@@ -1,15 +1,12 @@
 /** Options and requests that the client commands share. */
-import type { Answer, Request } from '../key-value/protocol.js';
-import { askStore } from '../key-value/ask.js';
 import { ClusterClient } from '../replica/cluster-client.js';
 import type { Dialer } from '../rpc/connection.js';
 import { nodeDialer, nodeTimeouts } from '../rpc/node-connection.js';
 import type { DialTls } from '../network/websocket/options.js';
 import { Certificates } from '../server/security/certificates.js';
 import { validateAddress } from '../server/listen.js';
-import { wrapped } from '../codec/text.js';
 import { UsageError } from './input.js';
-import { announceWait, forTerminal, outcomeOf, writeOutput } from './output.js';
+import { announceWait } from './output.js';
 import type { Command } from 'commander';
 import { InvalidArgumentError, Option } from 'commander';
 
@@ -85,31 +82,15 @@ export function keyCommand(program: Command, name: string, description: string):
   });
 }
 
-const quorum = 'a leader and a majority of the nodes';
-
-/** What a slow request waits for, if not for a quorum. */
-const waitReasons: Partial<Record<Request['type'], string>> = {
-  add: 'the new node to catch up',
-  transfer: 'another node to take over',
-};
-
-/** Sends a request, prints the answer, and sets the exit code. */
-export async function ask(requested: Request, flags: ClientFlags): Promise<void> {
-  await report(requested, await requestWithFlags(requested, flags));
-}
-
-export function requestWithFlags(requested: Request, flags: ClientFlags): Promise<Answer> {
+/** Like `withCluster`, and says what a slow request waits for. */
+export function withClusterOf<T>(
+  flags: ClientFlags,
+  ask: (cluster: ClusterClient) => Promise<T>,
+  waitReason = 'a leader and a majority of the nodes',
+): Promise<T> {
   const options = { nodes: flags.nodes, timeoutMs: flags.timeout * 1000, tls: tlsOf(flags) };
-  const reason = waitReasons[requested.type] ?? quorum;
-  const endWait = announceWait(`Waiting up to ${flags.timeout} s for ${reason}.`);
-  return request(requested, options).finally(endWait);
-}
-
-export async function report(requested: Request, answer: Answer): Promise<void> {
-  const { exitCode, value, text } = outcomeOf(requested, answer);
-  if (value !== null) await writeOutput(process.stdout.isTTY ? forTerminal(value) : value);
-  if (text !== null) process.stderr.write(`${wrapped(text, process.stderr.columns)}\n`);
-  process.exitCode = exitCode;
+  const endWait = announceWait(`Waiting up to ${flags.timeout} s for ${waitReason}.`);
+  return withCluster(options, ask).finally(endWait);
 }
 
 export interface ClientOptions {
@@ -123,9 +104,12 @@ export interface ClientOptions {
   readonly dialer?: Dialer;
 }
 
-/** Asks each node once at most, to report at once that a cluster is down. Never rejects. */
-export function request(request: Request, options: ClientOptions): Promise<Answer> {
+/** Asks each node once at most, to report at once that a cluster is down. */
+export function withCluster<T>(
+  options: ClientOptions,
+  ask: (cluster: ClusterClient) => Promise<T>,
+): Promise<T> {
   const settings = { ...nodeTimeouts, dialer: nodeDialer(options), ...options, isOneRound: true };
   const cluster = new ClusterClient(options.nodes, settings);
-  return askStore(cluster, request).finally(() => cluster.close());
+  return ask(cluster).finally(() => cluster.close());
 }

@@ -1,16 +1,18 @@
 /** The commands for operators: status, membership, snapshots. */
 import type { Command } from 'commander';
 import { validateNodeId } from '../../lib/cluster-config.js';
+import type { NodeAnswer, NodeRequest } from '../replica/protocol.js';
+import type { Failure } from '../rpc/protocol.js';
+import { isFailure } from '../rpc/protocol.js';
 import { validateNodeAddress } from '../server/listen.js';
 import type { ClientFlags } from './client-commands.js';
-import { ask, client, request, tlsOf } from './client-commands.js';
-import type { Request } from '../key-value/protocol.js';
+import { client, tlsOf, withCluster, withClusterOf } from './client-commands.js';
 import { UsageError } from './input.js';
-import { announceWait, outcomeOf } from './output.js';
+import type { Outcome } from './output.js';
+import { announceWait, failureOutcome, outcome, report, unexpectedAnswer } from './output.js';
 import type { StatusFlags } from './status.js';
 import { clusterReport, status } from './status.js';
-import { stripControlChars, table } from '../codec/text.js';
-import { addWatchCommand } from './watch-command.js';
+import { printable, stripControlChars, table } from '../codec/text.js';
 
 /** A snapshot of a large state takes minutes while clients write. */
 const snapshotTimeoutSeconds = 300;
@@ -25,7 +27,7 @@ export function addClusterCommands(program: Command): void {
     .argument('<host:port>', 'the address at which the other nodes reach it')
     .action(async (id: string, address: string, flags: ClientFlags) => {
       refuse(validateNodeId(id) ?? validateNodeAddress(address));
-      await ask({ type: 'add', id, address }, flags);
+      await ask({ type: 'add', id, address }, flags, 'the new node to catch up');
     });
   client(program, 'remove', 'Remove a node from the cluster, even the leader. The node stops.')
     .argument('<id>')
@@ -37,7 +39,7 @@ export function addClusterCommands(program: Command): void {
     .argument('[id]', 'the node that is to lead (default: the most suitable voter)')
     .action(async (id: string | undefined, flags: ClientFlags) => {
       if (id !== undefined) refuse(validateNodeId(id));
-      await ask({ type: 'transfer', to: id ?? null }, flags);
+      await ask({ type: 'transfer', to: id ?? null }, flags, 'another node to take over');
       if (id !== undefined || process.exitCode !== 0) return;
       const { leader } = await clusterReport(flags.nodes, 500, tlsOf(flags));
       process.stderr.write(`${stripControlChars(leader ?? 'another node')} leads\n`);
@@ -56,19 +58,44 @@ export function addClusterCommands(program: Command): void {
     const { nodes } = await clusterReport(flags.nodes, Math.min(timeoutMs, 1500), tls);
     const lines = await Promise.all(
       nodes.map(async ({ id, address }) => {
-        const snapshot: Request = { type: 'snapshot' };
-        const outcome = outcomeOf(
-          snapshot,
-          await request(snapshot, { nodes: [address], timeoutMs, tls }),
-        );
-        if (outcome.exitCode !== 0) process.exitCode = outcome.exitCode;
-        return [id ?? '?', address, outcome.text ?? ''].map(stripControlChars);
+        const snapshot: NodeRequest = { type: 'snapshot' };
+        const options = { nodes: [address], timeoutMs, tls };
+        const answer = await withCluster(options, (cluster) => cluster.ask(snapshot));
+        const { exitCode, text } = adminOutcome(snapshot, answer);
+        if (exitCode !== 0) process.exitCode = exitCode;
+        return [id ?? '?', address, text ?? ''].map(stripControlChars);
       }),
     );
     endWait();
     process.stdout.write(`${table(lines)}\n`);
   });
-  addWatchCommand(program);
+}
+
+async function ask(request: NodeRequest, flags: ClientFlags, waitReason?: string): Promise<void> {
+  const answer = await withClusterOf(flags, (cluster) => cluster.ask(request), waitReason);
+  await report(adminOutcome(request, answer));
+}
+
+export function adminOutcome(request: NodeRequest, answer: NodeAnswer | Failure): Outcome {
+  const subject =
+    'id' in request ? `${request.type} ${printable(Buffer.from(request.id))}` : request.type;
+  if (isFailure(answer)) return failureOutcome(subject, answer, 'It is safe to try again');
+  switch (answer.type) {
+    case 'membersChanged':
+      return outcome('done', doneText(request));
+    case 'snapshotTaken':
+      return outcome('done', `snapshot up to entry ${answer.index}`);
+    case 'changeRefused':
+      return outcome('refused', `${subject}: ${answer.text}`);
+    default:
+      return adminOutcome(request, { type: 'unknown', text: unexpectedAnswer(answer.type) });
+  }
+}
+
+function doneText(request: NodeRequest): string | null {
+  if (request.type === 'add') return `${request.id} is a voter at ${request.address}`;
+  if (request.type === 'transfer') return request.to === null ? null : `${request.to} leads`;
+  return request.type === 'remove' ? `${request.id} is not a member any more` : null;
 }
 
 function refuse(error: string | null): void {

@@ -1,14 +1,20 @@
 /** The commands `put`, `get` and `delete`. */
 import type { Command } from 'commander';
 import { InvalidArgumentError, Option } from 'commander';
+import { printable } from '../codec/text.js';
 import { secondsToMs } from '../key-value/input.js';
+import type { Answer, Request } from '../key-value/protocol.js';
 import { changeRequest } from '../key-value/protocol.js';
 import type { Condition } from '../store/index.js';
-import { limits } from '../store/index.js';
-import { ask, keyCommand, report, requestWithFlags } from './client-commands.js';
+import { limits, maxKeyBytes } from '../store/index.js';
+import { keyCommand } from './client-commands.js';
 import { keyOf, UsageError, utf8Of, valueOf } from './input.js';
+import type { Outcome } from './output.js';
+import { failureOutcome, outcome, report, unexpectedAnswer } from './output.js';
 import type { KeyFlags } from './store.js';
-import { jsonKey, keyCount, withStore } from './store.js';
+import { jsonKey, keyCount, requestWithFlags, withStore } from './store.js';
+
+export type KeyRequest = Extract<Request, { readonly type: 'command' | 'get' }>;
 
 interface ChangeFlags extends KeyFlags {
   readonly if?: string;
@@ -70,7 +76,42 @@ async function put(
 ): Promise<void> {
   const command = { type: 'put', key, value, condition } as const;
   const request = changeRequest(command, { ttlMs: flags.ttl ?? 0 });
-  await report({ type: 'command', command }, await requestWithFlags(request, flags));
+  await report(keyOutcome({ type: 'command', command }, await requestWithFlags(request, flags)));
+}
+
+async function ask(request: KeyRequest, flags: KeyFlags): Promise<void> {
+  await report(keyOutcome(request, await requestWithFlags(request, flags)));
+}
+
+export function keyOutcome(request: KeyRequest, answer: Answer): Outcome {
+  const key = nameOf(request.type === 'get' ? request.key : request.command.key);
+  switch (answer.type) {
+    case 'done':
+    case 'committed':
+      return outcome('done');
+    case 'value':
+      return { ...outcome('done'), value: answer.value };
+    case 'missing':
+      return outcome('refused', `${key}: not found`);
+    case 'conflict':
+    case 'checkFailed':
+      return outcome('refused', `${key}: ${conflictOf(request)}; nothing was changed`);
+    case 'refused':
+    case 'unknown':
+      return failureOutcome(key, answer, 'Read the key to find out');
+    default:
+      return outcome('refused', `${key}: ${unexpectedAnswer(answer.type)}`);
+  }
+}
+
+/** A key above the limit names nothing in the store, and would bury the message. */
+function nameOf(key: Uint8Array): string {
+  return key.length > maxKeyBytes ? `${printable(key.subarray(0, 80))}…` : printable(key);
+}
+
+function conflictOf(request: Request): string {
+  const condition = request.type === 'command' ? request.command.condition : null;
+  return condition === 'absent' ? 'the key exists already' : 'the value is different or missing';
 }
 
 async function deleteRange(flags: ChangeFlags): Promise<void> {

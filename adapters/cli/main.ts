@@ -18,6 +18,7 @@ import { UsageError } from './input.js';
 import { addKeyCommands } from './key-commands.js';
 import { addListCommand } from './list-command.js';
 import { addTxnCommand } from './txn-command.js';
+import { addWatchCommand } from './watch-command.js';
 import { addExportCommand } from './export-command.js';
 import { addImportCommand } from './import-command.js';
 import { addLoginCommand } from './login-command.js';
@@ -232,6 +233,7 @@ async function main(): Promise<void> {
   addExportCommand(program);
   addImportCommand(program);
   addClusterCommands(program);
+  addWatchCommand(program);
   addBackupCommands(program);
   addMigrateCommand(program);
   addRehearseCommand(program);

@@ -1,8 +1,7 @@
 /** Exit codes and messages of the client commands. */
 import { fstatSync, writeFileSync } from 'node:fs';
-import type { Answer, Request } from '../key-value/protocol.js';
-import { stripControlChars, printable, textOrBase64, toJson, wrapped } from '../codec/text.js';
-import { maxKeyBytes } from '../store/index.js';
+import { stripControlChars, textOrBase64, toJson, wrapped } from '../codec/text.js';
+import type { Failure } from '../rpc/protocol.js';
 
 export const exitCodes = { done: 0, refused: 1, usage: 2, unknown: 3 } as const;
 
@@ -14,78 +13,26 @@ export interface Outcome {
   readonly text: string | null;
 }
 
-export function outcomeOf(request: Request, answer: Answer): Outcome {
-  const key = keyOf(request);
-  const refused = (text: string): Outcome => ({ exitCode: 1, value: null, text });
-  switch (answer.type) {
-    case 'done':
-    case 'committed': {
-      const text = doneText(request);
-      return { exitCode: exitCodes.done, value: null, text: text && stripControlChars(text) };
-    }
-    case 'value':
-      return { exitCode: exitCodes.done, value: answer.value, text: null };
-    case 'missing':
-      return refused(`${key}: not found`);
-    case 'conflict':
-    case 'checkFailed':
-      return refused(`${key}: ${conflictOf(request)}; nothing was changed`);
-    case 'refused':
-      return refused(`${key}: refused: ${stripControlChars(answer.text)}`);
-    case 'unknown': {
-      const hint = isKeyRequest(request) ? 'Read the key to find out' : 'It is safe to try again';
-      const text = `it may or may not have been done: ${stripControlChars(answer.text)}. ${hint}`;
-      return { exitCode: exitCodes.unknown, value: null, text: `${key}: ${text}` };
-    }
-    case 'changeRefused':
-      return refused(`${key}: ${stripControlChars(answer.text)}`);
-    case 'snapshot':
-      return {
-        exitCode: exitCodes.done,
-        value: null,
-        text: `snapshot up to entry ${answer.index}`,
-      };
-    default:
-      return refused(`${key}: the node sent an unexpected answer (${answer.type})`);
-  }
+export function outcome(kind: keyof typeof exitCodes, text: string | null = null): Outcome {
+  return { exitCode: exitCodes[kind], value: null, text: text && stripControlChars(text) };
 }
 
-function isKeyRequest({ type }: Request): boolean {
-  return type === 'command' || type === 'get';
+/** `hint` says what to do if the outcome is unknown. */
+export function failureOutcome(subject: string, { type, text }: Failure, hint: string): Outcome {
+  return type === 'refused'
+    ? outcome(type, `${subject}: refused: ${text}`)
+    : outcome(type, `${subject}: it may or may not have been done: ${text}. ${hint}`);
 }
 
-function doneText(request: Request): string | null {
-  if (request.type === 'add') return `${request.id} is a voter at ${request.address}`;
-  if (request.type === 'transfer') return request.to === null ? null : `${request.to} leads`;
-  return request.type === 'remove' ? `${request.id} is not a member any more` : null;
+export function unexpectedAnswer(type: string): string {
+  return `the node sent an unexpected answer (${type})`;
 }
 
-function keyOf(request: Request): string {
-  switch (request.type) {
-    case 'status':
-    case 'snapshot':
-    case 'transfer':
-    case 'transaction':
-      return request.type;
-    case 'get':
-    case 'watch':
-      return nameOf(request.key);
-    case 'command':
-      return nameOf(request.command.key);
-    case 'add':
-    case 'remove':
-      return `${request.type} ${printable(Buffer.from(request.id))}`;
-  }
-}
-
-/** A key above the limit names nothing in the store, and would bury the message. */
-function nameOf(key: Uint8Array): string {
-  return key.length > maxKeyBytes ? `${printable(key.subarray(0, 80))}…` : printable(key);
-}
-
-function conflictOf(request: Request): string {
-  const condition = request.type === 'command' ? request.command.condition : null;
-  return condition === 'absent' ? 'the key exists already' : 'the value is different or missing';
+/** Prints the outcome, and sets the exit code. */
+export async function report({ exitCode, value, text }: Outcome): Promise<void> {
+  if (value !== null) await writeOutput(process.stdout.isTTY ? forTerminal(value) : value);
+  if (text !== null) process.stderr.write(`${wrapped(text, process.stderr.columns)}\n`);
+  process.exitCode = exitCode;
 }
 
 /**

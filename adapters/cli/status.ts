@@ -4,7 +4,7 @@ import type { NodeId } from '../../lib/position.js';
 import type { DialTls } from '../network/websocket/options.js';
 import { isAccessFault } from '../rpc/node-connection.js';
 import { askStatus } from '../server/ask-node.js';
-import type { NodeStatus } from '../key-value/protocol.js';
+import type { NodeStatus } from '../replica/protocol.js';
 import { paintFor, stripControlChars, table, wrapped } from '../codec/text.js';
 import { isSameProcess } from '../server/monitoring/safety.js';
 import { isUnsafe, newestOf, verdictOf } from '../server/monitoring/verdict.js';

@@ -4,11 +4,12 @@ import { askStore, settleWith } from '../key-value/ask.js';
 import type { GetOptions, KeyValueStore } from '../key-value/client-types.js';
 import type { Transport } from '../key-value/methods.js';
 import { storeMethods } from '../key-value/methods.js';
+import type { Answer, Request } from '../key-value/protocol.js';
 import type { Entry, ListOptions } from '../key-value/typed-transactions.js';
 import { ClusterClient } from '../replica/cluster-client.js';
 import { nodeDialer, nodeTimeouts } from '../rpc/node-connection.js';
 import type { ClientFlags } from './client-commands.js';
-import { requestWithFlags, tlsOf } from './client-commands.js';
+import { tlsOf, withClusterOf } from './client-commands.js';
 import { keyOf } from './input.js';
 import type { JsonBytes } from './json.js';
 import { jsonBytes } from './json.js';
@@ -21,6 +22,10 @@ export interface KeyFlags extends ClientFlags {
 
 export function jsonKey(text: string, { hex }: KeyFlags): JsonBytes {
   return jsonBytes.decode(keyOf(text, hex === true));
+}
+
+export function requestWithFlags(request: Request, flags: ClientFlags): Promise<Answer> {
+  return withClusterOf(flags, (cluster) => askStore(cluster, request));
 }
 
 /** The first request fails at once if the cluster is down. Later ones wait for it to return. */

@@ -4,9 +4,8 @@
  */
 import type { LogIndex } from '../../lib/position.js';
 import { DecodeError, pack, unpackList } from '../codec/message-pack.js';
-import type { ChangeRefusalReason } from '../errors.js';
 import type { RequestId } from '../replica/requests/command-log.js';
-import type { NodeAnswer, NodeRequest, NodeStatus } from '../replica/protocol.js';
+import type { NodeAnswer, NodeRequest } from '../replica/protocol.js';
 import type { Failure } from '../rpc/protocol.js';
 import { isFailure } from '../rpc/protocol.js';
 import type { Command, KeyChange, Transaction, TransactionAnswer } from '../store/index.js';
@@ -25,8 +24,6 @@ import {
   validateKey,
   validateTransaction,
 } from '../store/index.js';
-
-export type { NodeStatus } from '../replica/protocol.js';
 
 /** Watches one key, or all that begin with it. */
 export interface WatchRequest {
@@ -48,8 +45,7 @@ export type Request =
   | { readonly type: 'get'; readonly key: Uint8Array; readonly stale: boolean }
   /** `stale` applies only if it writes nothing. */
   | { readonly type: 'transaction'; readonly transaction: Transaction; readonly stale?: boolean }
-  | WatchRequest
-  | Extract<NodeRequest, { readonly type: 'status' | 'add' | 'remove' | 'snapshot' | 'transfer' }>;
+  | WatchRequest;
 
 /** After a lost connection a client continues after the last index that it received. */
 export type WatchAnswer =
@@ -82,10 +78,6 @@ export type StoreAnswer =
   /** The condition does not hold, and nothing was changed. */
   | { readonly type: 'conflict' }
   | { readonly type: 'value'; readonly value: Uint8Array }
-  | { readonly type: 'status'; readonly status: NodeStatus }
-  | { readonly type: 'changeRefused'; readonly reason: ChangeRefusalReason; readonly text: string }
-  /** The disk has a snapshot up to this index. */
-  | { readonly type: 'snapshot'; readonly index: LogIndex }
   | TransactionAnswer
   | WatchAnswer;
 
@@ -99,7 +91,7 @@ const presentKey = 1;
 export function validateRequest(request: Request): string | null {
   if (request.type === 'command') return validateCommand(request.command);
   if (request.type === 'transaction') return validateTransaction(request.transaction);
-  return 'key' in request ? validateKey(request.key) : null;
+  return validateKey(request.key);
 }
 
 /** Only a put that expires needs a transaction, which a store lacks until its upgrade. */
@@ -133,8 +125,6 @@ export function toNodeRequest(request: Request): NodeRequest {
     }
     case 'watch':
       return { type: 'subscribe', query: encodeWatch(request) };
-    default:
-      return request;
   }
 }
 
@@ -152,12 +142,6 @@ export function toStoreRequest(request: NodeRequest): Request {
       return { type: 'get', key: request.query, stale: request.stale };
     case 'subscribe':
       return decodeWatch(request.query);
-    case 'status':
-    case 'snapshot':
-    case 'add':
-    case 'remove':
-    case 'transfer':
-      return request;
     default:
       throw new DecodeError(`the key-value store has no request ${request.type}`);
   }
@@ -181,13 +165,6 @@ export function toStoreAnswer(answer: NodeAnswer | Failure): Answer {
     }
     case 'reply':
       return decodeReply(answer.reply);
-    case 'membersChanged':
-      return { type: 'done' };
-    case 'snapshotTaken':
-      return { type: 'snapshot', index: answer.index };
-    case 'status':
-    case 'changeRefused':
-      return answer;
     default:
       throw new DecodeError(`the key-value store has no answer ${answer.type}`);
   }

@@ -46,7 +46,7 @@ function usedRanges(request: Request): Range[] {
   if (request.type === 'transaction') return rangesOf(request.transaction);
   if (request.type === 'watch') return [watchedRange(request)];
   const named = request.type === 'command' ? request.command : request;
-  return ['key' in named ? onlyKey(toKey(named.key)) : allKeys];
+  return [onlyKey(toKey(named.key))];
 }
 
 /** Without values, and without the ids of leases. */
@@ -58,7 +58,7 @@ export const auditLabels: AuditLabels = {
       return [...checks, ...operations].filter(isAudited).map(describeStep);
     }
     const named = asked.type === 'command' ? asked.command : asked;
-    return 'key' in named ? `${named.type} ${printable(named.key)}` : named.type;
+    return `${named.type} ${printable(named.key)}`;
   },
   result: (result) => {
     const { type } = toStoreAnswer({ type: 'result', result });

@@ -7,7 +7,7 @@ import { expect, it, onTestFinished, vi } from 'vitest';
 import { WebSocket } from 'ws';
 import { addBackupCommands } from '../../adapters/cli/backup-commands.js';
 import { makeCertificates } from '../../adapters/cli/certs-command.js';
-import { request } from '../../adapters/cli/client-commands.js';
+import { request } from '../cli/request.js';
 import type { DashboardFrame } from '../../adapters/server/dashboard/protocol.js';
 import { dashboardProtocol } from '../../adapters/server/dashboard/protocol.js';
 import { freeAddresses } from '../free-addresses.js';

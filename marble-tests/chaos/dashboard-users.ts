@@ -2,7 +2,7 @@
 import { appendFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { NodeStatus } from '../../adapters/key-value/protocol.js';
+import type { NodeStatus } from '../../adapters/replica/protocol.js';
 import type { Send } from '../../adapters/server/dashboard/page/connection.js';
 import type { Model } from '../../adapters/server/dashboard/page/model.js';
 import { isResponding } from '../../adapters/server/dashboard/page/model.js';

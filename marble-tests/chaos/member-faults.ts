@@ -1,5 +1,5 @@
 /** Adds and removes nodes during all other faults. */
-import type { Answer, Request } from '../../adapters/key-value/protocol.js';
+import type { Answer, Request } from '../store-protocol.js';
 import { connect } from '../store-connection.js';
 import type { Fault, FaultContext } from './fault.js';
 import type { ChaosCluster } from './chaos-cluster.js';

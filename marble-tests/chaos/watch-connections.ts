@@ -6,7 +6,7 @@ import type { ChildProcess } from 'node:child_process';
 import { WebSocket } from 'ws';
 import { RequestManager } from '../../adapters/rpc/request-manager.js';
 import { clientPath } from '../../adapters/rpc/protocol.js';
-import type { Answer, Request, StoreAnswer } from '../../adapters/key-value/protocol.js';
+import type { Answer, Request, StoreAnswer } from '../store-protocol.js';
 import type { KeyChange } from '../../adapters/store/commit.js';
 import { keyValueProtocol } from '../store-protocol.js';
 import type { WatchEvent as ClientEvent } from '../../adapters/key-value/client.js';

@@ -1,7 +1,7 @@
 /** Which answers and failures make the client ask the next node. */
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { request } from '../../adapters/cli/client-commands.js';
-import type { Answer, Request } from '../../adapters/key-value/protocol.js';
+import { request } from './request.js';
+import type { Answer, Request } from '../store-protocol.js';
 import { maxValueBytes } from '../../adapters/store/commands.js';
 import { keyValueProtocol } from '../store-protocol.js';
 import { scriptedSocket } from '../rpc/scripted-socket.js';

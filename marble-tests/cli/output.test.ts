@@ -1,13 +1,16 @@
 /** Exit codes, messages, and text that is safe for a terminal. */
 import { describe, expect, it, vi } from 'vitest';
-import type { Answer, Request } from '../../adapters/key-value/protocol.js';
+import type { Answer } from '../../adapters/key-value/protocol.js';
 import type { Condition } from '../../adapters/store/commands.js';
-import { outcomeOf, announceWait } from '../../adapters/cli/output.js';
+import { adminOutcome } from '../../adapters/cli/cluster-commands.js';
+import type { KeyRequest } from '../../adapters/cli/key-commands.js';
+import { keyOutcome } from '../../adapters/cli/key-commands.js';
+import { announceWait } from '../../adapters/cli/output.js';
 import { paintFor, printable, table } from '../../adapters/codec/text.js';
 
 const key = Buffer.from('color');
 const value = new Uint8Array([0, 255]);
-const put = (condition: Condition = null): Request => ({
+const put = (condition: Condition = null): KeyRequest => ({
   ...{ type: 'command', command: { type: 'put', key, value, condition } },
 });
 
@@ -24,7 +27,7 @@ describe('an answer', () => {
       'color: it may or may not have been done: lost. Read the key to find out',
     ],
   ])('%j has an exit code and a message', (answer, exitCode, text) => {
-    expect(outcomeOf(put(value), answer)).toEqual({
+    expect(keyOutcome(put(value), answer)).toEqual({
       ...{ exitCode, text, value: answer.type === 'value' ? value : null },
     });
   });
@@ -32,13 +35,22 @@ describe('an answer', () => {
   it.each<Answer>([
     { type: 'refused', reason: 'noLeader', text: 'no\u001b[2J' },
     { type: 'unknown', text: 'no\u001b[2J' },
-    { type: 'changeRefused', reason: 'unreachable', text: 'no\u001b[2J' },
   ])('%j is stripped of control characters', (answer) => {
-    expect(outcomeOf(put(value), answer).text).toContain('no\\u001b[2J');
+    expect(keyOutcome(put(value), answer).text).toContain('no\\u001b[2J');
+  });
+
+  it('that refuses a change is stripped of control characters', () => {
+    const answer = { type: 'changeRefused', reason: 'unreachable', text: 'no\u001b[2J' } as const;
+    expect(adminOutcome({ type: 'remove', id: 'n1' }, answer)).toMatchObject({
+      exitCode: 1,
+      text: 'remove n1: no\\u001b[2J',
+    });
   });
 
   it('says that the key exists if it should be absent', () => {
-    expect(outcomeOf(put('absent'), { type: 'conflict' }).text).toContain('the key exists already');
+    expect(keyOutcome(put('absent'), { type: 'conflict' }).text).toContain(
+      'the key exists already',
+    );
   });
 });
 

@@ -5,7 +5,7 @@ import type { AddressInfo } from 'node:net';
 import type { Subscription } from 'rxjs';
 import { afterEach, expect, it, onTestFinished, vi } from 'vitest';
 import { rpcServer } from '../../adapters/rpc/server.js';
-import type { NodeStatus } from '../../adapters/key-value/protocol.js';
+import type { NodeStatus } from '../../adapters/replica/protocol.js';
 import { keyValueProtocol } from '../store-protocol.js';
 import { clusterReport, status } from '../../adapters/cli/status.js';
 

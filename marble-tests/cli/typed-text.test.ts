@@ -3,7 +3,7 @@ import { Command } from 'commander';
 import { expect, it } from 'vitest';
 import { nodeList } from '../../adapters/cli/client-commands.js';
 import { acceptLists } from '../../adapters/cli/lists.js';
-import { outcomeOf } from '../../adapters/cli/output.js';
+import { adminOutcome } from '../../adapters/cli/cluster-commands.js';
 
 it.each([
   [['--nodes', 'a:1, b:2\nc:3,'], { nodes: ['a:1', 'b:2', 'c:3'] }],
@@ -19,5 +19,6 @@ it.each([
 
 it.each(['001b', '000a', '2028', '2029'])('escapes U+%s in a printed id', (code) => {
   const to = String.fromCharCode(parseInt(code, 16));
-  expect(outcomeOf({ type: 'transfer', to }, { type: 'done' }).text).toBe(`\\u${code} leads`);
+  const { text } = adminOutcome({ type: 'transfer', to }, { type: 'membersChanged' });
+  expect(text).toBe(`\\u${code} leads`);
 });

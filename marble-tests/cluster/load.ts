@@ -1,6 +1,6 @@
 /** Clients that write constantly, and check later that all acknowledged writes are still there. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Answer, Request } from '../../adapters/key-value/protocol.js';
+import type { Answer, Request } from '../store-protocol.js';
 import type { Condition } from '../../adapters/store/commands.js';
 import type { StoreConnection } from '../store-connection.js';
 import { connect } from '../store-connection.js';

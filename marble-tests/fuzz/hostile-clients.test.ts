@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { afterEach, expect, it } from 'vitest';
 import { WebSocket } from 'ws';
 import { byteCodec } from '../../adapters/codec/values.js';
-import type { Answer } from '../../adapters/key-value/protocol.js';
+import type { Answer } from '../store-protocol.js';
 import { keyValueProtocol } from '../store-protocol.js';
 import { messageCodec } from '../../adapters/codec/messages.js';
 import { decodeTransaction, isTransaction } from '../../adapters/store/transactions/encoding.js';

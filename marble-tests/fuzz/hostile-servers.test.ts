@@ -19,11 +19,15 @@ import { WebSocket } from 'ws';
 import { client } from '../../adapters/reducer/client.js';
 import { DecodeError } from '../../adapters/codec/values.js';
 import type { WebSocketClass } from '../../adapters/rpc/connection.js';
-import { request } from '../../adapters/cli/client-commands.js';
-import type { Request } from '../../adapters/key-value/protocol.js';
+import { withCluster } from '../../adapters/cli/client-commands.js';
+import { askStore } from '../../adapters/key-value/ask.js';
+import type { Request } from '../store-protocol.js';
+import { isAdmin } from '../store-protocol.js';
 import { nodeDialer } from '../../adapters/rpc/node-connection.js';
 import { watchThroughReconnects } from '../../adapters/key-value/watch-client.js';
-import { outcomeOf } from '../../adapters/cli/output.js';
+import { adminOutcome } from '../../adapters/cli/cluster-commands.js';
+import type { KeyRequest } from '../../adapters/cli/key-commands.js';
+import { keyOutcome } from '../../adapters/cli/key-commands.js';
 import { clusterReport, formatReport } from '../../adapters/cli/status.js';
 import { keyValueClient } from '../../adapters/key-value/client.js';
 import { RequestError } from '../../adapters/errors.js';
@@ -106,7 +110,11 @@ const requests: readonly Request[] = [
 async function command(address: string, number: number): Promise<void> {
   const send = requests[number % requests.length] ?? get('x');
   const nodes = [address, address];
-  const { exitCode, text } = outcomeOf(send, await request(send, { nodes, timeoutMs }));
+  const { exitCode, text } = await withCluster({ nodes, timeoutMs }, async (cluster) =>
+    isAdmin(send)
+      ? adminOutcome(send, await cluster.ask(send))
+      : keyOutcome(send as KeyRequest, await askStore(cluster, send)),
+  );
   expect([0, 1, 3]).toContain(exitCode);
   expect(text ?? '').not.toMatch(controlCharacters);
   if (number % requests.length !== 0) return;

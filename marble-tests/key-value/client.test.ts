@@ -10,7 +10,7 @@ import { rpcServer } from '../../adapters/rpc/server.js';
 import type { Failure } from '../../adapters/rpc/protocol.js';
 import type { RpcClientOptions } from '../../adapters/rpc/client.js';
 import { keyValueClient, StateFull } from '../../adapters/key-value/client.js';
-import type { Answer, Request, StoreAnswer } from '../../adapters/key-value/protocol.js';
+import type { Answer, Request, StoreAnswer } from '../store-protocol.js';
 import { keyValueProtocol as protocol } from '../store-protocol.js';
 import { maxKeyBytes } from '../../adapters/store/commands.js';
 import { Store } from '../../adapters/store/store.js';

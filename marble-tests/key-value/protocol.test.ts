@@ -5,7 +5,7 @@ import { describe, expect, it } from 'vitest';
 import { byteCodec, DecodeError } from '../../adapters/codec/values.js';
 import type { RpcRequest } from '../../adapters/rpc/protocol.js';
 import * as rpc from '../../adapters/rpc/protocol.js';
-import type { Answer, Request } from '../../adapters/key-value/protocol.js';
+import type { Answer, Request } from '../store-protocol.js';
 import { keyValueProtocol as protocol } from '../store-protocol.js';
 import { maxKeyBytes, maxValueBytes } from '../../adapters/store/commands.js';
 import { messageCodec } from '../../adapters/codec/messages.js';

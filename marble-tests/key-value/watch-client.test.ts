@@ -2,7 +2,8 @@
 import type { Observable } from 'rxjs';
 import { firstValueFrom, take, toArray } from 'rxjs';
 import { describe, expect, it } from 'vitest';
-import type { Answer, Request, WatchAnswer } from '../../adapters/key-value/protocol.js';
+import type { Answer, Request } from '../store-protocol.js';
+import type { WatchAnswer } from '../../adapters/key-value/protocol.js';
 import { keyValueProtocol } from '../store-protocol.js';
 import { scriptedSocket } from '../rpc/scripted-socket.js';
 import type { WatchSettings, Lost } from '../../adapters/key-value/watch-client.js';

@@ -15,7 +15,7 @@ import {
   Overloaded,
   Refused,
 } from '../../adapters/errors.js';
-import type { Answer, Request, StoreAnswer } from '../../adapters/key-value/protocol.js';
+import type { Answer, Request, StoreAnswer } from '../store-protocol.js';
 import { keyValueProtocol } from '../store-protocol.js';
 import type { Forwarding } from '../../adapters/rpc/forwarding.js';
 import { forwarding } from '../../adapters/rpc/forwarding.js';

@@ -5,7 +5,7 @@ import { VirtualTimeScheduler } from 'rxjs';
 import { ConnectionLost } from '../../adapters/errors.js';
 import { RequestManager } from '../../adapters/rpc/request-manager.js';
 import { decodeRequests, encodeAnswer, maxBatch } from '../../adapters/rpc/protocol.js';
-import type { Request, StoreAnswer } from '../../adapters/key-value/protocol.js';
+import type { Request, StoreAnswer } from '../store-protocol.js';
 import { keyValueProtocol as protocol } from '../store-protocol.js';
 import { maxValueBytes } from '../../adapters/store/commands.js';
 

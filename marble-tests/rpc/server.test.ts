@@ -20,7 +20,7 @@ import {
   encodeRequest as encode,
   maxBatch,
 } from '../../adapters/rpc/protocol.js';
-import type { Answer, Request, StoreAnswer } from '../../adapters/key-value/protocol.js';
+import type { Answer, Request, StoreAnswer } from '../store-protocol.js';
 import { keyValueProtocol as protocol } from '../store-protocol.js';
 import { maxKeyBytes } from '../../adapters/store/commands.js';
 import type { StoreConnection } from '../store-connection.js';

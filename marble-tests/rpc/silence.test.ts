@@ -3,7 +3,7 @@ import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { watchThroughReconnects } from '../../adapters/key-value/watch-client.js';
 import { nodeProtocol } from '../../adapters/replica/protocol.js';
 import { RpcClient } from '../../adapters/rpc/client.js';
-import type { Answer } from '../../adapters/key-value/protocol.js';
+import type { Answer } from '../store-protocol.js';
 import { keyValueProtocol } from '../store-protocol.js';
 import { scriptedSocket } from './scripted-socket.js';
 

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { ReplaySubject } from 'rxjs';
 import { afterAll, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
 import { WebSocket } from 'ws';
-import { request } from '../../adapters/cli/client-commands.js';
+import { request } from '../cli/request.js';
 import type { KeyValueClient, WatchEvent } from '../../adapters/key-value/client.js';
 import { keyValueClient } from '../../adapters/key-value/client.js';
 import { runNode } from '../../adapters/key-value/node.js';

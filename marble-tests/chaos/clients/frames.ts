@@ -1,5 +1,5 @@
 /** Requests on one WebSocket connection to one node. */
-import type { Answer, Request } from '../../../adapters/key-value/protocol.js';
+import type { Answer, Request } from '../../store-protocol.js';
 import type { StoreConnection } from '../../store-connection.js';
 import { connect } from '../../store-connection.js';
 import { get, put } from '../../cluster/load.js';

@@ -5,7 +5,7 @@ import { map, mergeMap } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import { DashboardFeed } from '../../../adapters/server/dashboard/feed.js';
 import type { DashboardFrame, StatusFrame } from '../../../adapters/server/dashboard/protocol.js';
-import type { NodeStatus } from '../../../adapters/key-value/protocol.js';
+import type { NodeStatus } from '../../../adapters/replica/protocol.js';
 import type { Action } from '../../../lib/action.js';
 import { clusterOf } from '../../../lib/cluster-config.js';
 import type { LogEntry } from '../../../lib/entries.js';
