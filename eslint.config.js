@@ -107,6 +107,10 @@ const importsGoDown = [
     'network/memory-network',
     refusedIn('network').filter((each) => each !== diagrams),
   ),
+  importsOf('cli/{cluster-commands,status,output,client-commands}', [
+    ...refusedIn('cli'),
+    refuse('(key-value|store)/', 'Administration works on any node: use the node protocol.'),
+  ]),
   importsOf('testing/*-cluster', [
     refuse('app/machine|replica/node\\.', 'Use the assembly that ships.'),
   ]),

@@ -221,6 +221,7 @@ describe('imports point one way', () => {
     ['key-value/lease', 'reducer/machine'],
     ['app/slices', 'replica/status'],
     ['app/slices', 'rpc/protocol'],
+    ['cli/status', 'key-value/protocol'],
     ['recipes/jobs', 'clock/diagram-end'],
     ['testing/app-cluster', 'app/machine'],
   ])('%s does not import %s', async (file, other) => {
