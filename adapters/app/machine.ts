@@ -1,9 +1,10 @@
 /** An app as a machine. The leader runs its code, and the log has only the resulting writes. */
 import { auditTime, filter, merge, of, take, takeUntil, timer } from 'rxjs';
 import { CommandFailed } from '../errors.js';
-import { readableStore } from '../key-value/reads.js';
+import { describeWrite, keyQueries, storeStatus } from '../key-value/reads.js';
 import type { Machine, NodeView, Service } from '../replica/index.js';
 import { onEach, plainService } from '../replica/index.js';
+import { stateOf } from '../store/index.js';
 import { onlyCommands } from './data/app-state.js';
 import { isAtOddsWithData, noticeOf, unreadinessOf } from './data/notices.js';
 import { isAnnounced } from './leader/announcements.js';
@@ -23,16 +24,17 @@ const patienceMs = maxRunMs + 2000;
 
 export function appMachine(runtime: Runtime, callAs: CallAs): Machine {
   const { state, warn } = runtime;
-  const readable = readableStore(state.store);
+  const { store } = state;
   return {
-    ...readable,
+    ...stateOf(store),
+    queries: keyQueries(store),
+    describe: describeWrite,
     validate: (command) => (isCall(command) ? null : onlyCommands),
     start: (node) => serve(runtime, node, callAs),
     status: () => ({
-      ...readable.status(),
+      ...storeStatus(store),
       notice: noticeOf(state),
       unreadiness: unreadinessOf(state),
-      hasTables: true,
     }),
     warn,
   };

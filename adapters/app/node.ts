@@ -78,6 +78,7 @@ export function startApp<A extends App>(app: A, options: AppOptions = {}): AppNo
       request.type === 'dispatch' && options.certs !== undefined
         ? onlyCommands
         : refuseKeys(who, request),
+    hasTables: true,
     onPageRequest: (request, _, who) => Promise.resolve(answerPage(runtime.state, request, who)),
   };
   const { local, sessions } = assembleApp<A>(runtime, (machine) =>

@@ -11,16 +11,18 @@ import {
   isReadOnly,
   isTransaction,
   OverdueGate,
+  stateOf,
   validateEncoded,
   validateTransaction,
 } from '../store/index.js';
 import { StoreAdmission } from './admission.js';
 import { appDataError, areKeysOfApp, isCommandOfApp, isWriteOfApp } from './app-data.js';
-import { readableStore } from './reads.js';
+import { describeWrite, keyQueries, storeStatus } from './reads.js';
 
 export function keyValueMachine(store: Store, warn: Machine['warn'] = noop): Machine {
   return {
-    ...readableStore(store),
+    ...stateOf(store),
+    // Both end the node at the data of an app.
     apply: (command, at) => {
       if (!store.hasTransactions && isCommandOfApp(command)) throw appDataError();
       return store.apply(command, at, refuseWriteOfApp);
@@ -30,7 +32,10 @@ export function keyValueMachine(store: Store, warn: Machine['warn'] = noop): Mac
         if (areKeysOfApp(keys)) throw appDataError();
       }),
     validate,
+    queries: keyQueries(store),
     start: (node) => serve(store, node),
+    status: () => storeStatus(store),
+    describe: describeWrite,
     warn,
   };
 }

@@ -62,7 +62,8 @@ export function replicaOn<State, Command, Result>(
       client.dispatch(bytes, requestId, decoding, purposeIn(how));
     }, scheduler);
   return {
-    ...{ ...handle, state$ },
+    ...handle,
+    state$,
     // Also after `state$` has ended.
     get state() {
       if (!node.tracker.isLoaded) readEarly ??= { state: versions.visible };

@@ -1,4 +1,5 @@
 /** The user's reducer as a machine. */
+import { filter, take } from 'rxjs';
 import { ConfigError } from '../../lib/config.js';
 import type { Receiver } from '../clock/virtual-time.js';
 import { checksumOf, crc32 } from '../codec/checksum.js';
@@ -8,6 +9,7 @@ import type { ImmutableCollection } from '../codec/immutable.js';
 import { findImmutable } from '../codec/immutable.js';
 import { encodePieces } from '../codec/pieces.js';
 import { errorMessage, ReducerVersionError } from '../errors.js';
+import { onEach } from '../replica/duties/duty.js';
 import type { Applied, Machine, MachineStatus, Pieces, Service } from '../replica/machine.js';
 import { plainService } from '../replica/machine.js';
 import type { NodeView } from '../replica/node-view.js';
@@ -123,10 +125,17 @@ export class ReducerMachine<State, Command, Result> implements Machine {
       if (admitted !== null) log(request, admitted);
     };
     const isBehind = (): boolean => this.memory !== null && node.inherited() !== 'nothing';
+    const replayed$ = node.tracker.applied$.pipe(
+      filter((index) => index >= node.stored.lastData),
+      take(1),
+    );
     return {
       ...plainService(node),
       write: holdWrites(node, isBehind, write),
-      duties: [() => switchVersions(node, versions)],
+      duties: [
+        () => switchVersions(node, versions),
+        () => onEach(replayed$, () => this.memory?.heap.onLoaded?.()),
+      ],
     };
   }
 
@@ -160,7 +169,10 @@ export class ReducerMachine<State, Command, Result> implements Machine {
     const { immutable, codecs, freezes } = this;
     const state = await decodeState(pieces, { immutable }, codecs.states, freezes);
     this.versions.requireReadable(state, version);
-    return () => this.versions.replace(state, version);
+    return () => {
+      this.versions.replace(state, version);
+      this.memory?.heap.onLoaded?.();
+    };
   }
 
   warn(text: string): void {

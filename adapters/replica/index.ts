@@ -6,7 +6,7 @@ export { logFormats } from './formats.js';
 export type { NodeHandle } from './handle.js';
 export { handleOf } from './handle.js';
 export type { Applied, Machine, MachineFormat, Pieces, Rank, Service } from './machine.js';
-export { plainFormat, plainService } from './machine.js';
+export { plainFormat, plainService, trustedReplay } from './machine.js';
 export type { NodeView } from './node-view.js';
 export type { ReadOptions } from './options.js';
 export type { NodeAnswer } from './protocol.js';

@@ -83,8 +83,6 @@ export interface MachineStatus extends Pick<
   readonly budget?: Budget | undefined;
   /** Why the node can't serve all of its data now. It follows the id of the node. */
   readonly unreadiness?: string | undefined;
-  /** The dashboard shows its keys as tables, and offers no writes. */
-  readonly hasTables?: boolean;
 }
 
 /** What a machine does on a running node. */

@@ -103,7 +103,7 @@ export class HostedNode implements StartedNode {
     }));
     const others = (this.others = new OtherNodes(options, this.security.tls, node, contacts));
     const report = (): StatusReport => node.report();
-    const feed = new DashboardFeed({ report, isApp: machine.status().hasTables === true });
+    const feed = new DashboardFeed({ report, isApp: options.hasTables === true });
     const metrics = (this.metrics = new NodeMetrics({
       known: report,
       resources: () => ({

@@ -70,6 +70,8 @@ export interface HostOptions
   readonly onPageRequest?:
     | ((request: PageRequest, node: RequestHandler, who: Identity) => Promise<PageAnswer>)
     | undefined;
+  /** The dashboard shows the keys as tables, and offers no writes. */
+  readonly hasTables?: boolean;
   /** Handles HTTP requests for all other paths. */
   readonly onRequest?: OnRequest | undefined;
   /** The limit for sending a snapshot to another node. Default 64 MiB per second. */

@@ -31,6 +31,7 @@ export {
   withPrefix,
   writeNumber,
 } from './keys.js';
+export { stateOf } from './machine-state.js';
 export type { Overlay } from './overlay.js';
 export { addedBy, newOverlay, scanWith } from './overlay.js';
 export type { Fields, StoredRecord } from './record.js';

@@ -88,19 +88,10 @@ export class AppWorkload implements Workload {
       for (const check of this.early ?? []) check();
       this.early = null;
     };
-    // A node asks for the obstacles of its app before it applies anything.
-    const states = new WeakMap<Store, AppState>();
-    const obstacleOf = Reflect.get(AppState.prototype, 'obstacleOf');
-    system.replace(AppState.prototype, {
-      obstacleOf(this: AppState, ...args: Parameters<typeof obstacleOf>) {
-        states.set(this.store, this);
-        return obstacleOf.call(this, ...args);
-      },
-    });
     const apply = Reflect.get(Store.prototype, 'apply');
     system.replace(Store.prototype, {
       apply(this: Store, ...args: Parameters<typeof apply>) {
-        const state = states.get(this) as AppState;
+        const state = stateAround(this);
         show(state, 0);
         const applied = apply.call(this, ...args);
         show(state, this.revision);
@@ -365,4 +356,14 @@ export class AppWorkload implements Workload {
       }
     };
   }
+}
+
+/** A node does not show its `AppState`. This one has the same store and indexes. */
+function stateAround(store: Store): AppState {
+  const indexes = Reflect.get(store, 'derivation') as object;
+  const tables: unknown = Reflect.get(indexes, 'tables');
+  return Object.setPrototypeOf(
+    { store, indexes, tables, now: store.now },
+    AppState.prototype,
+  ) as AppState;
 }

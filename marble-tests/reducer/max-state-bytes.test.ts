@@ -12,6 +12,8 @@ import { freeAddresses } from '../free-addresses.js';
 type List = Replica<unknown[], unknown, null>;
 
 const text = 'x'.repeat(10_000);
+/** Measuring this many texts takes several slices. */
+const many = 500_000;
 const patiently = { timeout: 20_000 };
 vi.setConfig({ testTimeout: 60_000 });
 
@@ -20,7 +22,10 @@ const running: List[] = [];
 
 /** Null empties the list, and a number adds that many texts. */
 function reducer(list: unknown[], command: unknown): { state: unknown[]; result: null } {
-  const added = typeof command === 'number' ? Array<unknown>(command).fill(text) : [command];
+  const added =
+    typeof command === 'number'
+      ? Array<unknown>(command).fill(command === many ? 'x' : text)
+      : [command];
   return { state: command === null ? [] : [...list, ...added], result: null };
 }
 
@@ -92,4 +97,19 @@ it('does not raise the limit of the process', async () => {
   const expected = { maxBytes: 30e6, setting: '--max-old-space-size' };
   await expect.poll(() => limit.budget(), patiently).toMatchObject(expected);
   await expect.poll(() => limit.mayBeFull(0), patiently).toBe(true);
+});
+
+it('takes the first command after a large state has shrunk', async () => {
+  const node = await start(95_000);
+  await node.dispatch(many);
+  await untilFull(node);
+  await node.dispatch(null);
+  await expect(node.dispatch(text)).resolves.toBeNull();
+});
+
+it('refuses the first command after a restart with a large state', async () => {
+  const before = await start(Infinity);
+  await before.dispatch(many);
+  await before.stop();
+  await expect((await start(95_000)).dispatch(text)).rejects.toThrow(StateFull);
 });

@@ -1,6 +1,9 @@
 /** What a snapshot has beside the state of the application. */
 import { expect, it } from 'vitest';
 import { keyValueMachine } from '../../adapters/key-value/machine.js';
+import { reducerMachine } from '../../adapters/reducer/machine.js';
+import { newestLogFormat } from '../../adapters/replica/formats.js';
+import { packBatch, unpackBatch } from '../../adapters/replica/requests/command-log.js';
 import { Store } from '../../adapters/store/store.js';
 import { ReplicatedState } from '../../adapters/replica/state/replicated-state.js';
 
@@ -12,4 +15,19 @@ it('a loaded snapshot replaces the addresses of the members', async () => {
   const replace = await loading.restore([...saved.snapshot()].map((piece) => piece.slice()));
   replace();
   expect([...loading.addresses]).toEqual([['a', 'new:1']]);
+});
+
+it.each([
+  ['store', () => keyValueMachine(new Store())],
+  [
+    'reducer',
+    () => reducerMachine({ id: 'a', initialState: 0, reducer: (state) => ({ state, result: 0 }) }),
+  ],
+])('the newest format survives a batch, and the snapshot of a %s', async (_, machine) => {
+  const [saved, loading] = [new ReplicatedState(machine()), new ReplicatedState(machine())];
+  for (const item of unpackBatch(packBatch([{ upgrade: newestLogFormat }]))) {
+    saved.apply(item, { term: 1, index: 1, offset: 0 });
+  }
+  (await loading.restore(saved.snapshot()))();
+  expect(loading.machine.format.active).toBe(newestLogFormat);
 });

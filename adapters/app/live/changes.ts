@@ -10,11 +10,12 @@ import {
   map,
   merge,
   mergeAll,
+  mergeMap,
   observeOn,
   takeUntil,
 } from 'rxjs';
 import { errorMessage } from '../../errors.js';
-import { changesUnder, revisionAt, valueOf } from '../../store/index.js';
+import { revisionAt, valueOf } from '../../store/index.js';
 import { textOfKey } from '../data/layout.js';
 import { decodeRow } from '../data/rows.js';
 import { AppError, codes } from '../errors.js';
@@ -42,13 +43,16 @@ export function changesOf(sessions: Sessions, name: string): Observable<Change<u
     const { prefix } = table;
     const changes$ = state.store.commit$.pipe(
       filter(({ revision }) => revision > revisionAt(node.replayedIndex)),
-      changesUnder(prefix),
-      map(({ key, old, value }) => ({
-        key: textOfKey(key.slice(prefix.length)),
-        before: decodeRow(table, old && valueOf(old)),
-        after: decodeRow(table, value),
-        revision: state.store.revision,
-      })),
+      mergeMap(({ revision, changes }) =>
+        changes
+          .filter(({ key }) => key.startsWith(prefix))
+          .map(({ key, old, value }) => ({
+            key: textOfKey(key.slice(prefix.length)),
+            before: decodeRow(table, old && valueOf(old)),
+            after: decodeRow(table, value),
+            revision,
+          })),
+      ),
       buffer(node.tracker.applied$),
       filter(({ length }) => length > 0),
       takeUntil(ended$),

@@ -145,7 +145,7 @@ export class Gateway implements StreamHost {
     const isRefused = answer.type === 'refused';
     const code = isRefused && answer.reason === 'tooLarge' ? codes.limit : codes.unavailable;
     const { id } = this.node.options;
-    // During a migration, a leader without batches makes the forwarding wait, as if there were none.
+    // A migrating leader without batches makes the forwarding wait, as if there were none.
     const isHeldUp = isRefused && answer.reason === 'noLeader' && this.node.hasLeader;
     const obstacles = isHeldUp ? this.state.obstacles() : [];
     const cause =

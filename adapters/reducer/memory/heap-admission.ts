@@ -21,6 +21,8 @@ export interface Heap {
   mayBeFull(pendingBytes: number): boolean;
   /** Reports a decoded command, which the state may keep. */
   onCommand(command: unknown): void;
+  /** Reports a state that came from a snapshot or from the stored log. */
+  onLoaded?(): void;
   /** The bytes that all pending commands may need when they are decoded. It varies. */
   readonly pendingLimitBytes: number;
   /** The bytes that one command may need in an empty heap. */

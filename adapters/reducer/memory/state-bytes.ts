@@ -1,6 +1,10 @@
 /**
  * Estimates the memory of a state after a restore from a snapshot, by adding up flat weights. A
  * value counts for each reference, because each becomes a copy.
+ *
+ * Only records have further rules. The same bytes take ten times more heap with keys that no other
+ * record has, and sixty times more with sparse indices. One weight would overfill the heap, or
+ * refuse usual states.
  */
 import { maxSparseIndex, weights } from '../../codec/heap-bytes.js';
 import { immutableTypeOf } from '../../codec/immutable.js';

@@ -3,8 +3,15 @@ import { ConfigError } from '../../../lib/config.js';
 import type { Heap, HeapBudget } from './heap-admission.js';
 import { StateMeter, tolerance } from './state-meter.js';
 
+/** If shrinking commands keep coming, a state counts as full again after this time. */
+const maxRecountMs = 3000;
+
 export class StateLimit implements Heap {
-  private readonly meter = new StateMeter();
+  private meter = new StateMeter();
+  /** False from the load of a state until it is measured. */
+  private isKnown = true;
+  /** When a full state was first seen to have changed. Null: its last measurement still holds. */
+  private changedAt: number | null = null;
 
   /** Throws a ConfigError. */
   constructor(
@@ -26,15 +33,15 @@ export class StateLimit implements Heap {
   /** That of the replica or of the process, whichever is fuller. */
   budget(): HeapBudget {
     const { meter, maxBytes } = this;
-    if (meter.isDue(this.bytes / maxBytes, this.highestBytes / maxBytes)) {
-      meter.measure(this.readState(), meter.size);
-    }
+    if (meter.isDue(this.bytes / maxBytes, this.highestBytes / maxBytes)) this.measure();
     const shared = this.process.budget();
-    if (shared.bytes / shared.maxBytes >= this.bytes / maxBytes) return shared;
-    return { bytes: this.bytes, maxBytes, setting: 'maxStateBytes' };
+    const bytes = this.mayHaveShrunk() ? maxBytes : this.bytes;
+    if (shared.bytes / shared.maxBytes >= bytes / maxBytes) return shared;
+    return { bytes, maxBytes, setting: 'maxStateBytes' };
   }
 
   mayBeFull(pendingBytes: number): boolean {
+    if (!this.isKnown || this.bytes > this.maxBytes) return true;
     const fill = (this.highestBytes + pendingBytes) / this.maxBytes;
     return fill > 1 + tolerance || this.process.mayBeFull(pendingBytes);
   }
@@ -42,6 +49,28 @@ export class StateLimit implements Heap {
   onCommand(command: unknown): void {
     this.meter.onCommand(command);
     this.process.onCommand(command);
+  }
+
+  onLoaded(): void {
+    this.meter = new StateMeter();
+    this.isKnown = false;
+    this.measure();
+  }
+
+  private measure(): void {
+    const { meter } = this;
+    meter.measure(this.readState(), meter.size, () => {
+      if (meter !== this.meter) return;
+      this.isKnown = true;
+      if (this.bytes <= this.maxBytes || meter.growth.heap === 0) this.changedAt = null;
+    });
+  }
+
+  /** Commands then wait for the next measurement, instead of being refused. */
+  private mayHaveShrunk(): boolean {
+    if (this.bytes <= this.maxBytes || this.meter.growth.heap === 0) return false;
+    this.changedAt ??= performance.now();
+    return performance.now() < this.changedAt + maxRecountMs;
   }
 
   private get bytes(): number {

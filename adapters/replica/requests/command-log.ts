@@ -63,7 +63,7 @@ export function sizeOfItem(item: LogItem): number {
 /**
  * Packs the format version, then two fields per item: `requestId, command`; `id, address`; `null,
  * version` for a switch; `null, null` for a check; `null, true` for an expiry; `null, false` for an
- * upgrade to the format of the batch.
+ * upgrade to `transactions`.
  */
 export function packBatch(items: readonly LogItem[]): Uint8Array {
   const fields: [number, ...unknown[]] = [logFormats.commands];
@@ -99,7 +99,7 @@ export function unpackBatch(batch: Uint8Array | undefined): readonly LogItem[] {
   }
   const items: LogItem[] = [];
   for (let at = 1; at < fields.length; at += 2) {
-    items.push(itemOf(fields[at], fields[at + 1], version));
+    items.push(itemOf(fields[at], fields[at + 1]));
   }
   return items;
 }
@@ -115,11 +115,11 @@ export function mayHaveAddresses(batch: Uint8Array | undefined): boolean {
   return version !== logFormats.commands;
 }
 
-function itemOf(first: unknown, second: unknown, format: number): LogItem {
+function itemOf(first: unknown, second: unknown): LogItem {
   if (first === null && isVersion(second)) return { version: second };
   if (first === null && second === null) return { check: true };
   if (first === null && second === true) return { expire: true };
-  if (first === null && second === false) return { upgrade: format };
+  if (first === null && second === false) return { upgrade: logFormats.transactions };
   if (second instanceof Uint8Array) return commandOf(first, second);
   return noteOf(first, second) ?? memberAddressOf(first, second);
 }

@@ -43,11 +43,22 @@ export class LeaderRequests {
           request,
           converting(receiver, () => replyTo(request, machine, log.appliedIndex)),
         );
-      default:
+      case 'readIndex':
+      // A node answers the following ones before they get here, unless a transport lacks them.
+      case 'status':
+      case 'snapshot':
+      case 'start':
+      case 'watch':
+      case 'subscribe':
+      case 'backup':
         return log.requests.read(
           converting<unknown, NodeAnswer>(receiver, () => {
             return { type: 'readIndex', index: log.appliedIndex };
           }),
+        );
+      default:
+        return receiver.reject(
+          new TypeError('unknown request', { cause: request satisfies never }),
         );
     }
   }

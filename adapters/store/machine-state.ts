@@ -1,0 +1,21 @@
+/** A store as the replicated state of a machine. */
+import type { Machine } from '../replica/index.js';
+import { trustedReplay } from '../replica/index.js';
+import type { Store } from './store.js';
+
+type State = Pick<
+  Machine,
+  'apply' | 'snapshot' | 'restore' | 'checksums' | 'fingerprint' | 'format' | 'replay'
+>;
+
+export function stateOf(store: Store): State {
+  return {
+    apply: (command, at) => store.apply(command, at),
+    snapshot: (reuseBuffer) => store.snapshot(reuseBuffer),
+    restore: (pieces) => store.restore(pieces),
+    checksums: () => store.checksums(),
+    fingerprint: () => null,
+    format: store.format,
+    replay: trustedReplay,
+  };
+}
