@@ -1,6 +1,6 @@
 /** Keys with a time to live or a lease. All simulated processes have the same clock. */
 import type { Observable } from 'rxjs';
-import { defer, EMPTY, merge, switchMap, takeUntil, tap, timer } from 'rxjs';
+import { defer, EMPTY, endWith, finalize, merge, switchMap, takeUntil, tap, timer } from 'rxjs';
 import type { Random } from '../../adapters/testing/simulation/faults.js';
 import type { Hold, Store } from '../key-value/bank.js';
 import { repeated } from '../key-value/bank.js';
@@ -74,13 +74,16 @@ export class ExpiringKeys {
     const exists$ = store
       .get$(key)
       .pipe(tap((value) => this.hold(value === '', `${key} is gone while its lease is held`)));
+    const use$ = (lease: { readonly id: number }): Observable<never> =>
+      store.put$(key, '', { lease }).pipe(
+        tap(() => this.deadlines.set(key, deadline)),
+        switchMap(() => repeated(exists$, 1000)),
+        finalize(() => this.deadlines.delete(key)),
+      );
     return store.lease$({ ttlMs }).pipe(
-      switchMap((lease) => store.put$(key, '', { lease })),
-      tap({
-        next: () => this.deadlines.set(key, deadline),
-        finalize: () => this.deadlines.delete(key),
-      }),
-      switchMap(() => repeated(exists$, 1000)),
+      // A node that stops releases the lease, and completes its stream.
+      endWith(null),
+      switchMap((lease) => (lease === null ? EMPTY : use$(lease))),
       takeUntil(timer(4000)),
     );
   }

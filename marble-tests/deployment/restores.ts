@@ -190,18 +190,30 @@ async function editReducer(cluster: Cluster): Promise<void> {
     (state) => ({ state, result: null }),
     (state, command, at) => reducer({ ...state, chain: state.chain + 1 }, command, at),
   );
+  // The recipes send commands of their own, also while the clients pause.
+  const lastIndex = Math.max(...cluster.members.map(({ status }) => status?.appliedIndex ?? 0));
+  let hasNewCommands = false;
+  const editOfOld: Code['reducer'] = (state, command, at) => {
+    hasNewCommands ||= at.index > lastIndex;
+    return (at.index > lastIndex ? reducer : edit)(state, command, at);
+  };
+  const compared = (state: typeof before): unknown =>
+    hasNewCommands ? [state?.count, state?.chain] : state;
   // A power loss can erase what the node has noted about the commands of its last seconds.
   for (const each of edited) cluster.end(each, random.oneOf('kill', 'stop'));
   await cluster.ended(...edited);
   for (const each of edited) {
-    cluster.start(each, { reducer: edit });
+    cluster.start(each, { reducer: editOfOld });
     each.expectedError = /version/;
   }
   await cluster.wait(4000);
   for (const { id, running: node, process } of edited) {
     if (node === null || !process.isAlive) continue;
     const state = await cluster.run(() => node.read((each) => each).catch(() => before), process);
-    cluster.hold(isDeepStrictEqual(state, before), `${id} serves the state of an edited reducer`);
+    cluster.hold(
+      isDeepStrictEqual(compared(state), compared(before)),
+      `${id} serves the state of an edited reducer`,
+    );
   }
   await cluster.down(...edited);
 }
