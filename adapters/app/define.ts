@@ -1,15 +1,20 @@
 /** Defines an app: its users, tables, commands, queries and tasks. */
 import type { ObservableInput } from 'rxjs';
 import { ConfigError } from '../../lib/config.js';
-import { maxDelayMs } from '../clock/turn-scheduler.js';
-import { isAlwaysAsync, isAsyncFunction } from './async-schemas.js';
-import type { InputOf, OutputOf, Schema } from './schema.js';
-import { asyncError, isSchema } from './schema.js';
-import type { Database, ReadOnlyDatabase, TableDefinitions } from './table.js';
+import type { Code, Guarded } from './guards.js';
+import { guarded } from './guards.js';
+import { proceduresOf, requireSchema } from './procedures.js';
+import type { AsJson, InputOf, OutputOf, Schema } from './schema.js';
+import type { Database, PageRequest, ReadOnlyDatabase, TableDefinitions } from './table.js';
 
 export interface QueryContext<User, Tables extends TableDefinitions> {
   readonly db: ReadOnlyDatabase<Tables>;
   readonly user: User;
+}
+
+export interface Paging {
+  /** For `selection.page`: the part of a list that `paged` asks for. Otherwise its first 20. */
+  readonly page: PageRequest;
 }
 
 export interface When {
@@ -27,9 +32,16 @@ export interface CommandContext<User, Tables extends TableDefinitions> {
   /** `Date.now()` of the leader. In a marble diagram, the virtual time. */
   readonly now: number;
   /** Runs a command or task later, for the same user, if this command is applied. */
-  readonly schedule: (when: When, name: string, input?: unknown) => void;
+  readonly schedule: {
+    <Args extends unknown[]>(
+      when: When,
+      procedure: Procedure<'command' | 'task', boolean, Args>,
+      ...input: NoInfer<Args>
+    ): void;
+    (when: When, name: string, input?: unknown): void;
+  };
   /** False: there is no such timer. A task that has begun runs on. */
-  readonly cancel: (name: string, key: string) => boolean;
+  readonly cancel: (name: string | Procedure<'command' | 'task'>, key: string) => boolean;
 }
 
 export interface TaskContext<User> {
@@ -40,8 +52,14 @@ export interface TaskContext<User> {
   readonly attempt: number;
   /** Aborted at the timeout, and when this node stops leading. */
   readonly signal: AbortSignal;
-  /** Runs a command, for example to store a result. */
-  readonly run: (name: string, input?: unknown) => Promise<unknown>;
+  /** Runs a command, for example to store a result, or reads a query once. */
+  readonly run: {
+    <Args extends unknown[], Result>(
+      procedure: Procedure<'command' | 'query', boolean, Args, Result>,
+      ...input: NoInfer<Args>
+    ): Promise<AsJson<Result>>;
+    (name: string, input?: unknown): Promise<unknown>;
+  };
 }
 
 export interface TaskOptions {
@@ -68,11 +86,18 @@ export interface Procedure<
   readonly input: Schema | null;
   readonly run: (context: object, input: unknown) => Result;
   readonly options: TaskOptions;
+  /** Of a presence: the table that gets the result of `run` as a record. */
+  readonly table?: string;
   /** Only a type. */
   readonly args?: Args;
 }
 
 export type Procedures = Readonly<Record<string, Procedure>>;
+
+/** Such as `{ cards: { list, move } }`, or a module that exports only procedures. */
+export interface Group {
+  readonly [name: string]: Procedure | Group;
+}
 
 type ArgsOf<Input> = undefined extends Input ? [input?: Input] : [input: Input];
 
@@ -82,6 +107,54 @@ export interface Define<K extends Kind, IsPublic extends boolean, Context> {
     run: (context: Context, input: OutputOf<S>) => Result,
   ): Procedure<K, IsPublic, ArgsOf<InputOf<S>>, Result>;
   <Result>(run: (context: Context) => Result): Procedure<K, IsPublic, [], Result>;
+}
+
+/** It throws a Refused, or returns nothing, or fields for the context. */
+type Additions = (object & { readonly then?: never }) | ReturnType<() => void>;
+
+/** `Needed`: what the guards take of the input. */
+export interface Guardable<K extends Kind, IsPublic extends boolean, Context, Needed = unknown> {
+  <S extends Schema<unknown, Needed>, Result>(
+    input: S,
+    run: (context: Context, input: OutputOf<S>) => Result,
+  ): Procedure<K, IsPublic, ArgsOf<InputOf<S>>, Result>;
+  <Result>(
+    run: WithoutInput<Needed, (context: Context) => Result>,
+  ): Procedure<K, IsPublic, [], Result>;
+  /** Returns a function like this one, whose procedures first pass the guard. */
+  readonly use: <Added extends Additions, Input = Needed>(
+    guard: (context: Context, input: Input) => Added,
+  ) => Guardable<K, IsPublic, Guarded<Context, Added>, Needed & Input>;
+}
+
+type WithoutInput<Needed, Run> = undefined extends Needed ? Run : never;
+
+/** The context for a guard or a helper. `ContextOf<typeof query>` fits commands, too. */
+export type ContextOf<D> = D extends {
+  readonly use: (guard: (context: infer Context, input: never) => never) => unknown;
+}
+  ? Omit<Context, keyof Paging>
+  : never;
+
+export interface DefinePresence<Tables extends TableDefinitions, Context, Needed = unknown> {
+  <Name extends keyof Tables & string, S extends Schema<unknown, Needed>>(
+    table: Name,
+    input: S,
+    record: (
+      context: Context & { readonly now: number },
+      input: OutputOf<S>,
+    ) => InputOf<Tables[Name]['schema']>,
+  ): Procedure<'query', true, ArgsOf<InputOf<S>>, string>;
+  <Name extends keyof Tables & string>(
+    table: Name,
+    record: WithoutInput<
+      Needed,
+      (context: Context & { readonly now: number }) => InputOf<Tables[Name]['schema']>
+    >,
+  ): Procedure<'query', true, [], string>;
+  readonly use: <Added extends Additions, Input = Needed>(
+    guard: (context: Context, input: Input) => Added,
+  ) => DefinePresence<Tables, Guarded<Context, Added>, Needed & Input>;
 }
 
 export interface AppSchema<U extends Schema, Tables extends TableDefinitions> {
@@ -103,26 +176,40 @@ export interface App<
   readonly procedures: P;
 }
 
+/** Its `procedures` have whole names, such as `cards.list`. */
+export interface GroupedApp<
+  U extends Schema,
+  Tables extends TableDefinitions,
+  G extends Group,
+> extends App<U, Tables> {
+  readonly groups: G;
+}
+
 export interface AppBuilder<U extends Schema, Tables extends TableDefinitions> {
   /**
    * Changes records, in one transaction on the leader. It may run more than once, and is applied
    * once. So it is synchronous, and schedules a task for any other effect.
    */
-  readonly command: Define<'command', true, CommandContext<OutputOf<U>, Tables>> & {
+  readonly command: Guardable<'command', true, CommandContext<OutputOf<U>, Tables>> & {
     /** For timers, tasks and the server. No page reaches it. */
-    readonly internal: Define<'command', false, CommandContext<OutputOf<U> | null, Tables>>;
+    readonly internal: Guardable<'command', false, CommandContext<OutputOf<U> | null, Tables>>;
   };
   /** Runs again when a record that it has read changes. It must depend on nothing else. */
-  readonly query: Define<'query', true, QueryContext<OutputOf<U>, Tables>> & {
-    readonly internal: Define<'query', false, QueryContext<OutputOf<U> | null, Tables>>;
+  readonly query: Guardable<'query', true, QueryContext<OutputOf<U>, Tables> & Paging> & {
+    readonly internal: Guardable<'query', false, QueryContext<OutputOf<U> | null, Tables> & Paging>;
   };
+  /** A query whose subscription keeps a record in the table. Its value is the key of that. */
+  readonly presence: DefinePresence<Tables, QueryContext<OutputOf<U>, Tables>>;
   /** Async work that a command schedules. It runs on the leader, at least once. */
   readonly task: <S extends Schema>(
     input: S,
     run: (context: TaskContext<OutputOf<U>>, input: OutputOf<S>) => ObservableInput<unknown>,
     options?: TaskOptions,
-  ) => Procedure<'task', false>;
-  readonly app: <P extends Procedures>(procedures: P) => App<U, Tables, P>;
+  ) => Procedure<'task', false, ArgsOf<InputOf<S>>>;
+  readonly app: {
+    <P extends Procedures>(procedures: P): App<U, Tables, P>;
+    <G extends Group>(groups: G): GroupedApp<U, Tables, G>;
+  };
 }
 
 /** Its functions throw a ConfigError for an invalid definition. */
@@ -133,65 +220,35 @@ export function defineApp<U extends Schema, Tables extends TableDefinitions>(
   if (typeof schema.tables !== 'object')
     throw new ConfigError('tables', 'give { name: table(schema) }');
   const both = (kind: Kind): unknown =>
-    Object.assign(definer(kind, true), { internal: definer(kind, false) });
-  const app = (procedures: Procedures): App<U, Tables> => {
-    for (const name of Object.keys(procedures)) validate(name, procedures);
-    return { ...schema, procedures };
-  };
+    Object.assign(guardable(definer(kind, true)), { internal: guardable(definer(kind, false)) });
+  const presence: Definer = (guards, table, ...rest) => ({
+    ...definer('query', true)(guards, ...rest),
+    table: typeof table === 'string' ? table : '',
+  });
   return {
     command: both('command'),
     query: both('query'),
-    task: definer('task', false),
-    app,
-  } as AppBuilder<U, Tables>;
+    presence: guardable(presence),
+    task: (...given: unknown[]) => definer('task', false)([], ...given),
+    app: (groups: Group) => ({
+      ...schema,
+      groups,
+      procedures: proceduresOf(groups, schema.tables),
+    }),
+  } as unknown as AppBuilder<U, Tables>;
 }
 
-function definer(kind: Kind, isPublic: boolean): object {
-  return (first: unknown, run?: unknown, options: TaskOptions = {}) => ({
-    ...{ kind, isPublic, options },
-    ...(run === undefined ? { input: null, run: first } : { input: first, run }),
+type Definer = (guards: readonly Code[], ...given: unknown[]) => object;
+
+function definer(kind: Kind, isPublic: boolean): Definer {
+  return (guards, first, second, options = {}) => {
+    const [input, body] = second === undefined ? [null, first] : [first, second];
+    return { kind, isPublic, options, input, run: guarded(guards, body as Code) };
+  };
+}
+
+function guardable(define: Definer, guards: readonly Code[] = []): object {
+  return Object.assign((...given: unknown[]) => define(guards, ...given), {
+    use: (guard: Code) => guardable(define, [...guards, guard]),
   });
-}
-
-function validate(name: string, procedures: Procedures): void {
-  requireName(name);
-  const { kind, input, run, options }: Partial<Procedure> = procedures[name] ?? {};
-  if (typeof run !== 'function') {
-    throw new ConfigError(name, 'make it with command, query or task: (schema, function)');
-  }
-  if (input !== null) requireSchema(name, input);
-  if (kind !== 'task' && isAsyncFunction(run)) {
-    throw new ConfigError(name, asyncError(`a ${kind ?? ''}`).message);
-  }
-  const { onFailed, ...numbers } = options ?? {};
-  if (onFailed !== undefined && procedures[onFailed]?.kind !== 'command') {
-    throw new ConfigError(`${name}.onFailed`, `there is no command ${onFailed}`);
-  }
-  for (const [field, number] of Object.entries(numbers)) {
-    if (!['attempts', 'backoffMs', 'timeoutMs'].includes(field)) {
-      throw new ConfigError(
-        `${name}.${field}`,
-        'a task has attempts, backoffMs, timeoutMs and onFailed',
-      );
-    }
-    if (number >= 1 && number <= maxDelayMs) continue;
-    throw new ConfigError(`${name}.${field}`, `give a number from 1 to ${maxDelayMs}`);
-  }
-}
-
-export function requireName(name: string): void {
-  // `await` and `JSON.stringify` would call these two.
-  if (/^[a-z][\w.-]{0,63}$/i.test(name) && name !== 'then' && name !== 'toJSON') return;
-  throw new ConfigError(name, 'choose another name: a letter, then up to 63 letters, digits or _');
-}
-
-export function requireSchema(name: string, schema: unknown): void {
-  if (!isSchema(schema)) throw new ConfigError(name, 'give a schema of zod, valibot or the like');
-  if (!isAlwaysAsync(schema)) return;
-  const remedy = 'use a synchronous one, as of zod or valibot, and do async checks in a task';
-  throw new ConfigError(name, `a schema must not be async: ${remedy}`);
-}
-
-export function procedureOf({ procedures }: App, name: string): Procedure | undefined {
-  return Object.hasOwn(procedures, name) ? procedures[name] : undefined;
 }

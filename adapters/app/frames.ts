@@ -1,5 +1,7 @@
 /** What a page and a node send each other, as JSON. */
 import type { ErrorFields } from './errors.js';
+import type { Patch } from './patch.js';
+import type { PageRequest } from './table.js';
 
 export type FrameId = string | number;
 
@@ -40,6 +42,22 @@ export interface SubscribeFrame extends Named {
   readonly type: 'subscribe';
   /** The connections that have closed while it was `running`. At two, the node refuses it. */
   readonly crashes?: number | undefined;
+  readonly page?: PageRequest | undefined;
+}
+
+export const pageSizes = { usual: 20, most: 1000 };
+
+export function isPageSize(size: number): boolean {
+  return Number.isInteger(size) && size >= 1 && size <= pageSizes.most;
+}
+
+/**
+ * Gets a `result` with the first values that show this command. Its outcome may come later: through
+ * the leader, or after a reconnect.
+ */
+export interface TrackFrame extends Readonly<Lane> {
+  readonly id: FrameId;
+  readonly type: 'track';
 }
 
 /**
@@ -52,6 +70,8 @@ export interface HelloFrame {
   readonly page: string;
   /** It grows with each connection. */
   readonly attempt: number;
+  /** The page takes a `patch` for its last value instead of a `value`. */
+  readonly patches?: boolean | undefined;
 }
 
 /** A sign of life. `busyMs`: the node may now be silent for this time. */
@@ -66,6 +86,9 @@ export type ClientFrame =
   | HelloFrame
   | CommandFrame
   | SubscribeFrame
+  | TrackFrame
+  /** Gets a `result` when the queries show all that is committed now. Only the last counts. */
+  | { readonly id: FrameId; readonly type: 'sync' }
   | { readonly id: FrameId; readonly type: 'unsubscribe' }
   /** The first one is answered after the subscriptions before it. */
   | { readonly id: FrameId; readonly type: 'ping' };
@@ -76,7 +99,7 @@ export type ServerFrame = {
   /** The next frame belongs to the same step. */
   readonly more?: true;
 } & (
-  | { readonly type: 'result' | 'next'; readonly value?: unknown }
+  | { readonly type: 'result' | 'next'; readonly value?: unknown; readonly patch?: Patch }
   /** `retry`: other queries of the user take the room that this one needs. */
   | { readonly type: 'error'; readonly error: ErrorFields; readonly retry?: true }
   /** `user`: a checksum of the user's id. */

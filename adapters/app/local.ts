@@ -1,5 +1,5 @@
 /** An app as the program of its node uses it. */
-import { Observable } from 'rxjs';
+import { first, Observable } from 'rxjs';
 import type { Observer } from 'rxjs';
 import { observablePromise } from '../clock/virtual-time.js';
 import type { Machine, NodeHandle, ReadOptions, StartedNode } from '../replica/index.js';
@@ -16,9 +16,10 @@ import type { Change } from './live/changes.js';
 import { changesOf } from './live/changes.js';
 import { Sessions } from './live/sessions.js';
 import { appMachine } from './machine.js';
+import { procedureOf } from './procedures.js';
 import type { Runtime } from './runtime.js';
 import type { InputOf } from './schema.js';
-import type { ReadOnlyDatabase, RowOf } from './table.js';
+import type { PageRequest, ReadOnlyDatabase, RowOf } from './table.js';
 import type { Caller } from './users.js';
 import { callerOf, serverFor } from './users.js';
 import { errorMessage } from '../errors.js';
@@ -55,8 +56,11 @@ export function assembleApp<A extends App>(
   start: (machine: Machine) => StartedNode,
 ): { readonly local: LocalApp<A>; readonly sessions: Sessions } {
   // A task is a client of its own node.
-  const callAs: CallAs = (user, name, input) =>
-    localCalls(sessions, serverFor(user)).command(name, input);
+  const callAs: CallAs = (user, name, input) => {
+    const calls = localCalls(sessions, serverFor(user));
+    if (procedureOf(runtime.app, name)?.kind !== 'query') return calls.command(name, input);
+    return observablePromise(calls.query(name, input).pipe(first()), node.scheduler);
+  };
   const { node, ended } = start(appMachine(runtime, callAs));
   const sessions = new Sessions(runtime, node);
   sessions.ended$.subscribe(() => runtime.taskWatcher?.close());
@@ -119,7 +123,12 @@ function localCalls(sessions: Sessions, caller: Caller): Calls {
     const cause = tracker.fault === null ? '' : `: ${errorMessage(tracker.fault)}`;
     return new AppError(codes.unavailable, `the node has stopped${cause}`);
   };
-  const ask = (type: 'command' | 'subscribe', name: string, input: unknown): Observable<unknown> =>
+  const ask = (
+    type: 'command' | 'subscribe',
+    name: string,
+    input: unknown,
+    page?: PageRequest,
+  ): Observable<unknown> =>
     new Observable((subscriber) => {
       if (tracker.phase === 'ended') return subscriber.error(endedError());
       const id = (lastId += 1);
@@ -128,7 +137,7 @@ function localCalls(sessions: Sessions, caller: Caller): Calls {
         observers.delete(id);
         session.receive({ id, type: 'unsubscribe' });
       });
-      session.receive({ id, type, name, input });
+      session.receive({ id, type, name, input, page });
       if (type === 'command') return;
       subscriber.add(
         ended$.subscribe(() =>
@@ -138,7 +147,7 @@ function localCalls(sessions: Sessions, caller: Caller): Calls {
     });
   return {
     command: (name, input) => observablePromise(ask('command', name, input), scheduler),
-    query: (name, input) => ask('subscribe', name, input),
+    query: (name, input, page) => ask('subscribe', name, input, page),
   };
 }
 

@@ -13,6 +13,7 @@ import type { Leader } from './leader/chain.js';
 import { Chain } from './leader/chain.js';
 import { Commands } from './leader/commands.js';
 import { expireOutcomes } from './leader/expiry.js';
+import { expireHolders } from './leader/holders.js';
 import { migrateTables } from './leader/migrations.js';
 import { rankByMigrations } from './leader/rank.js';
 import type { CallAs } from './leader/task-attempt.js';
@@ -62,6 +63,7 @@ function serve(runtime: Runtime, node: NodeView, callAs: CallAs): Service {
       () => onEach(mismatch$, () => warn(`${id} ${noticeOf(state) ?? ''}`)),
       () => onEach(tracker.whileLeader(of(0)), () => commands.onElected(node.lastPosition().term)),
       () => expireOutcomes(state, node, chain),
+      () => expireHolders(state, node, chain),
       () => migrateTables(runtime, node, chain),
       () => new Timers(runtime, node, chain, callAs).run(),
     ],

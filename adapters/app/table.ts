@@ -76,6 +76,24 @@ export interface Bounds<Value> {
   readonly prefix?: (Value & string) | undefined;
 }
 
+/** A part of a list. Its cursors are opaque. */
+export interface PageRequest {
+  /** From 1 to 1,000. */
+  readonly size: number;
+  /** Default: the start of the list. */
+  readonly after?: string | undefined;
+  /** Null: the end of the list. Default: after `size` records. */
+  readonly until?: string | null | undefined;
+}
+
+export interface Page<Item> {
+  /** A query may map and filter them: `{ ...page, items }`. */
+  items: Item[];
+  hasMore: boolean;
+  /** For `paged`. `count`: the records up to `end`. `splits`: where to cut a large page. */
+  cursors: { end: string | null; count: number; splits: string[] };
+}
+
 /** Records in the order of an index, and then of their keys. Each read returns new objects. */
 export interface Selection<Row, Next = string> {
   /** Limits the next field of the index, or else the key. */
@@ -87,6 +105,8 @@ export interface Selection<Row, Next = string> {
   keys(): string[];
   values(): Row[];
   entries(): [key: string, record: Row][];
+  /** The entries that the `page` of a query's context asks for. */
+  page(request: PageRequest): Page<[key: string, record: Row]>;
   first(): Row | undefined;
   count(): number;
 }

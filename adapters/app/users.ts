@@ -3,7 +3,7 @@ import { ConfigError } from '../../lib/config.js';
 import { valueCodec } from '../codec/values.js';
 import { freeze } from '../codec/freeze.js';
 import type { App, Kind, Procedure } from './define.js';
-import { procedureOf } from './define.js';
+import { procedureOf } from './procedures.js';
 import { AppError, codes } from './errors.js';
 import { parse } from './schema.js';
 

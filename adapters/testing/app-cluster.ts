@@ -2,8 +2,8 @@
 import type { Observable, SchedulerLike } from 'rxjs';
 import { asyncScheduler } from 'rxjs';
 import type { NodeId } from '../../lib/position.js';
-import type { Api, Calls } from '../app/client/api.js';
-import { apiOf, byName } from '../app/client/api.js';
+import type { Api, PageCalls, Target } from '../app/client/api.js';
+import { apiOf, targetOf } from '../app/client/api.js';
 import type { AppClient } from '../app/client/client.js';
 import { Client } from '../app/client/client.js';
 import type { Socket, SocketEvents } from '../app/client/connection.js';
@@ -73,10 +73,13 @@ export class AppCluster<A extends App> extends MemoryCluster<LocalApp<A> & Membe
       ...{ scheduler, now: wallClockOf(this.time), random: () => 1, timeoutMs: commandTimeoutMs },
     });
     this.clients.add(client);
-    const calls: Calls = {
-      command: (name, input) => client.command(name, input),
-      query: (name, input) =>
-        client.query(name, input).pipe(extendDiagramTo(() => this.nextTimer(), this.time)),
+    const extended = (source$: Observable<unknown>): Observable<unknown> =>
+      source$.pipe(extendDiagramTo(() => this.nextTimer(), this.time));
+    const calls: PageCalls = {
+      screen: client.screen,
+      command: (...call) => client.command(...call),
+      query: (...call) => extended(client.query(...call)),
+      watch: (...call) => extended(client.watch(...call)),
     };
     return {
       ...apiOf<A, true>(calls),
@@ -132,13 +135,10 @@ function nextTimer(state: AppState): number {
 function awaitingTimers(local: LocalApp<App>, state: AppState): LocalApp<App> {
   const extended = <T>(source$: Observable<T>): Observable<T> =>
     source$.pipe(extendDiagramTo(() => nextTimer(state), local.scheduler));
-  const withQueries = <T extends Api<App, boolean>>(api: T): T => ({
-    ...api,
-    query: byName((name, input) => {
-      const query = Reflect.get(api.query, name) as (input: unknown) => Observable<unknown>;
-      return extended(query(input));
-    }),
-  });
+  const withQueries = <T extends Api<App, boolean>>(api: T): T => {
+    const { calls } = targetOf(api.query) as Target;
+    return { ...api, ...apiOf({ ...calls, query: (...call) => extended(calls.query(...call)) }) };
+  };
   return {
     ...withQueries(local),
     as: (user) => withQueries(local.as(user)),

@@ -96,7 +96,7 @@ describe('slow queries', () => {
 
   it('run in slices, and still move together while the data keeps changing', async () => {
     const { cluster, slices, api } = await started();
-    const counts = upTo(30).map(() => seen(api.query.count(6)));
+    const counts = upTo(30).map((n) => seen(api.query.count(6 + n / 1e6)));
     for (let count = 0; count < 50; count += 1) {
       await cluster.settle(cluster.node('a').as('bob').command.add());
     }
@@ -104,7 +104,7 @@ describe('slow queries', () => {
     expect(new Set(counts.map(String)).size).toBe(1);
     expect(counts[0]?.length).toBeGreaterThan(3);
     expect(counts[0]?.at(-1)).toBe(51);
-    expect(Math.max(...slices)).toBe(12);
+    expect(Math.max(...slices)).toBeCloseTo(12);
   });
 
   it('are named in a warning', async () => {

@@ -2,13 +2,21 @@
 import type { Observable } from 'rxjs';
 import type { App, Kind, Procedure } from '../define.js';
 import type { AsJson } from '../schema.js';
+import type { PageRequest } from '../table.js';
+import type { Screen } from './screen.js';
 
-type Functions<A extends App, K extends Kind, IsPublic, P = A['procedures']> = {
+type GroupsOf<A extends App> = A extends { readonly groups: infer G } ? G : A['procedures'];
+
+type Functions<P, K extends Kind, IsPublic> = {
   readonly [
-    Name in keyof P as P[Name] extends { kind: K; isPublic: IsPublic } ? Name : never
+    Name in keyof P as P[Name] extends { kind: K; isPublic: IsPublic }
+      ? Name
+      : P[Name] extends { kind: Kind }
+        ? never
+        : Name
   ]: P[Name] extends Procedure<K, boolean, infer Args, infer Result>
     ? (...input: Args) => K extends 'query' ? Observable<AsJson<Result>> : Promise<AsJson<Result>>
-    : never;
+    : Functions<P[Name], K, IsPublic>;
 };
 
 export interface Api<A extends App, IsPublic extends boolean = true> {
@@ -16,32 +24,63 @@ export interface Api<A extends App, IsPublic extends boolean = true> {
    * Resolves when the command is committed, and the queries of this object show it. Rejects with a
    * Refused or another AppError.
    */
-  readonly command: Functions<A, 'command', IsPublic>;
+  readonly command: Functions<GroupsOf<A>, 'command', IsPublic>;
   /**
    * Emits the value now, and after each change of it. Errors with a Refused or another AppError.
    */
-  readonly query: Functions<A, 'query', IsPublic>;
+  readonly query: Functions<GroupsOf<A>, 'query', IsPublic>;
 }
 
 export interface Calls {
-  command(name: string, input: unknown): Promise<unknown>;
-  query(name: string, input: unknown): Observable<unknown>;
+  /** A page calls `onShown` in the step whose values show the command, and when that ends. */
+  command(name: string, input: unknown, onShown?: () => void): Promise<unknown>;
+  query(name: string, input: unknown, page?: PageRequest): Observable<unknown>;
 }
+
+export interface PageCalls extends Calls {
+  readonly screen: Screen;
+  /** For `screen.show`: the values of the node, which must not be changed, or `waiting`. */
+  watch(name: string, input: unknown, page?: PageRequest): Observable<unknown>;
+}
+
+export interface Target<C extends Calls = Calls> {
+  readonly kind: keyof Calls;
+  readonly name: string;
+  readonly calls: C;
+}
+
+/** The bundle of a server renderer may have its own copy of this module. */
+const target = Symbol.for('rxraft.target');
 
 export function apiOf<A extends App, IsPublic extends boolean>(calls: Calls): Api<A, IsPublic> {
-  return {
-    command: byName((name, input) => calls.command(name, input)),
-    query: byName((name, input) => calls.query(name, input)),
-  } as Api<A, IsPublic>;
+  return { command: byName(calls, 'command'), query: byName(calls, 'query') } as Api<A, IsPublic>;
 }
 
-/** A name always gives the same function, as the hooks of React need it. */
-export function byName(call: (name: string, input: unknown) => unknown): object {
-  return new Proxy(Object.create(null) as Record<string, unknown>, {
-    get: (known, name) => {
+/** Undefined: it is no command, query or group of an api. */
+export function targetOf(member: unknown): Target | undefined {
+  return (member as { [target]?: Target } | undefined)?.[target];
+}
+
+/** Throws a TypeError. `user`: the function that needs it. */
+export function pageTargetOf(member: unknown, kind: keyof Calls, user: string): Target<PageCalls> {
+  const found = targetOf(member);
+  if (found?.kind === kind && 'screen' in found.calls) return found as Target<PageCalls>;
+  throw new TypeError(`${user} needs a ${kind} of connect itself, such as api.${kind}.name`);
+}
+
+/**
+ * A name always gives the same function, as the hooks of React need it. A page does not know which
+ * names are groups, so each function is one, too.
+ */
+function byName(calls: Calls, kind: keyof Calls, name = ''): object {
+  const base: unknown = name ? (input: unknown) => calls[kind](name, input) : Object.create(null);
+  return new Proxy(base as Record<PropertyKey, unknown>, {
+    get: (known, key) => {
+      if (key === target) return { kind, name, calls };
       // Promises, JSON and frameworks look for such members.
-      if (typeof name !== 'string' || /^(then$|toJSON$|[^a-z])/i.test(name)) return undefined;
-      return (known[name] ??= (input: unknown) => call(name, input));
+      const isOther = typeof key !== 'string' || /^(then$|toJSON$|[^a-z])/i.test(key);
+      if (isOther || key in known || (name && key === 'prototype')) return known[key];
+      return (known[key] = byName(calls, kind, name ? `${name}.${key}` : key));
     },
   });
 }

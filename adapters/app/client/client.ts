@@ -1,16 +1,17 @@
 /** The commands and queries of a page, across its connections. */
-import type { SchedulerLike, Subscriber, Subscription } from 'rxjs';
+import type { SchedulerLike } from 'rxjs';
 import { BehaviorSubject, Observable } from 'rxjs';
 import { promiseOf } from '../../clock/virtual-time.js';
 import type { App } from '../define.js';
-import { AppError, codes, errorOf } from '../errors.js';
+import { AppError, codes } from '../errors.js';
 import type { Pong, ServerFrame } from '../frames.js';
-import { maxSubscribeBytes } from '../frames.js';
-import type { Api, Calls } from './api.js';
+import type { PageRequest } from '../table.js';
+import type { Api, PageCalls } from './api.js';
 import { Commands } from './commands.js';
 import type { ConnectionEvents, Dial } from './connection.js';
 import { Connection } from './connection.js';
-import { lengthError, textOf } from './frame-text.js';
+import { Queries } from './queries.js';
+import { Screen } from './screen.js';
 
 export type ConnectionStatus =
   /** `isRestored`: the data was replaced since the last connection, so it may lack writes. */
@@ -34,24 +35,10 @@ export interface ClientSettings {
   readonly timeoutMs: number;
 }
 
-interface Query {
-  readonly name: string;
-  readonly text: string;
-  readonly subscriber: Subscriber<unknown>;
-  last: { readonly value: unknown } | null;
-  /** The refusals for lack of room since its last value. */
-  shortages: number;
-  /** The nodes that may have crashed in it since its last value. */
-  crashes: number;
-  retry?: Subscription;
-}
-
-/** Two minutes in all. A node drops a dead connection within one. */
-const retries = { count: 32, minimumMs: 250, maximumMs: 4000 };
-
-export class Client implements Calls, ConnectionEvents {
+export class Client implements PageCalls, ConnectionEvents {
   readonly status$ = new BehaviorSubject<ConnectionStatus>({ type: 'connecting' });
-  private readonly queries = new Map<unknown, Query>();
+  readonly screen = new Screen();
+  private readonly queries: Queries;
   private readonly commands: Commands;
   private readonly connection: Connection;
   private lastId = 0;
@@ -63,28 +50,30 @@ export class Client implements Calls, ConnectionEvents {
   constructor(private readonly settings: ClientSettings) {
     this.connection = new Connection(settings.dial, this, settings.scheduler, settings.random);
     this.commands = new Commands(settings, this.connection);
+    this.queries = new Queries(this.connection, settings.scheduler);
   }
 
-  command(name: string, input: unknown): Promise<unknown> {
+  command(name: string, input: unknown, onShown?: () => void): Promise<unknown> {
     return promiseOf((receiver) => {
-      if (this.ended !== null) return receiver.reject(this.ended);
-      this.commands.add((this.lastId += 1), name, input, receiver);
+      const error =
+        this.ended ?? this.commands.add((this.lastId += 1), name, input, { receiver, onShown });
+      if (error === null) return;
+      onShown?.();
+      receiver.reject(error);
     }, this.settings.scheduler);
   }
 
-  query(name: string, input: unknown): Observable<unknown> {
+  query(name: string, input: unknown, page?: PageRequest): Observable<unknown> {
+    return this.screen.show(name, input, this.watch(name, input, page));
+  }
+
+  watch(name: string, input: unknown, page?: PageRequest): Observable<unknown> {
     return new Observable((subscriber) => {
-      const id = (this.lastId += 1);
-      const text = this.ended ?? textOf({ id, type: 'subscribe', name, input });
-      if (text instanceof AppError) return subscriber.error(text);
-      const tooLong = lengthError(text, maxSubscribeBytes);
-      if (tooLong !== null) return subscriber.error(tooLong);
-      this.queries.set(id, { name, text, subscriber, last: null, shortages: 0, crashes: 0 });
-      this.connection.send(text);
-      subscriber.add(() => {
-        this.queries.delete(id);
-        this.connection.send(JSON.stringify({ id, type: 'unsubscribe' }));
-      });
+      if (this.ended !== null) return subscriber.error(this.ended);
+      this.queries.add(
+        { id: (this.lastId += 1), type: 'subscribe', name, input, page },
+        subscriber,
+      );
     });
   }
 
@@ -94,27 +83,30 @@ export class Client implements Calls, ConnectionEvents {
   }
 
   greeting(): string[] {
-    for (const { retry } of this.queries.values()) retry?.unsubscribe();
-    return Array.from(this.queries.values(), ({ text, crashes }) =>
-      crashes === 0 ? text : `${text.slice(0, -1)},"crashes":${crashes}}`,
-    );
+    return [...this.commands.greeting(), ...this.queries.greeting()];
   }
 
   onCrash(name: string): void {
-    for (const query of this.queries.values()) if (query.name === name) query.crashes += 1;
+    this.queries.onCrash(name);
   }
 
+  /** The first frames may be of several steps, of which only the last has all queries. */
   onStep(frames: readonly ServerFrame[]): void {
     const isFirst = this.status$.value.type !== 'live';
-    // The first frames may be of several steps, of which only the last has all queries.
-    const newest = isFirst ? new Map(frames.map((frame) => [frame.id, frame])).values() : frames;
-    for (const frame of newest) {
-      if (frame.revision > 0) this.commands.seen = frame.revision;
-      if (this.queries.has(frame.id)) this.onValue(frame, isFirst);
-      else if (frame.type !== 'pong') this.commands.onAnswer(frame);
-      else if (isFirst && this.ended === null) this.onLive(frame);
-      else this.onHistory(frame);
-    }
+    let pong: Pong | undefined;
+    this.screen.step(() => {
+      for (const frame of frames) {
+        if (frame.revision > 0) this.commands.seen = frame.revision;
+        if (frame.type === 'pong') pong = frame;
+        else {
+          this.queries.onFrame(frame);
+          this.commands.onAnswer(frame);
+        }
+      }
+      if (isFirst) this.queries.onSynced();
+    });
+    if (pong && isFirst && this.ended === null) this.onLive(pong);
+    else if (pong) this.onHistory(pong);
   }
 
   onLost(reason: string, isFinal: boolean): void {
@@ -148,34 +140,11 @@ export class Client implements Calls, ConnectionEvents {
     return history !== (this.history ?? history);
   }
 
-  private onValue(frame: ServerFrame, mayRepeat: boolean): void {
-    const query = this.queries.get(frame.id) as Query;
-    const { shortages } = query;
-    if (frame.type === 'error' && frame.retry && shortages < retries.count) {
-      query.retry?.unsubscribe();
-      query.retry = this.settings.scheduler.schedule(
-        () => this.connection.send(query.text),
-        Math.min(retries.minimumMs * 2 ** query.shortages++, retries.maximumMs),
-      );
-      return query.subscriber.add(query.retry);
-    }
-    query.shortages = query.crashes = 0;
-    if (frame.type === 'error') return query.subscriber.error(errorOf(frame.error));
-    if (frame.type !== 'next') return;
-    const last = { value: frame.value };
-    if ((mayRepeat || shortages > 0) && JSON.stringify(query.last) === JSON.stringify(last)) return;
-    query.last = last;
-    query.subscriber.next(frame.value);
-  }
-
   private end(status: ConnectionStatus, error: AppError): void {
     if (this.ended !== null) return;
     this.ended = error;
     this.status$.next(status);
     this.commands.failAll(error);
-    for (const { subscriber } of this.queries.values()) {
-      if (status.type === 'closed') subscriber.complete();
-      else subscriber.error(error);
-    }
+    this.queries.end(status.type === 'closed' ? null : error);
   }
 }

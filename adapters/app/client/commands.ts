@@ -24,6 +24,8 @@ interface Command {
   /** The sendings that may have been applied. */
   unanswered: number;
   isCancelSent?: boolean;
+  /** See `Calls`. */
+  readonly onShown: (() => void) | undefined;
 }
 
 const maxPending = 10_000;
@@ -54,13 +56,19 @@ export class Commands {
     private readonly connection: Pick<Connection, 'send' | 'reconnect'>,
   ) {}
 
-  add(id: number, name: string, input: unknown, receiver: Receiver<unknown>): void {
+  /** Returns an error if it does not take the command. */
+  add(
+    id: number,
+    name: string,
+    input: unknown,
+    caller: Pick<Command, 'receiver' | 'onShown'>,
+  ): AppError | null {
     const { scheduler, timeoutMs, now } = this.settings;
     if (this.pending.size >= maxPending) {
-      return receiver.reject(new AppError(codes.limit, `${maxPending} commands are pending`));
+      return new AppError(codes.limit, `${maxPending} commands are pending`);
     }
     const text = textOf({ id, type: 'command', name, input });
-    if (text instanceof AppError) return receiver.reject(text);
+    if (text instanceof AppError) return text;
     const timer = scheduler.schedule(() => this.giveUp(command, this.timeoutError()), timeoutMs);
     const command: Command = {
       id,
@@ -68,12 +76,17 @@ export class Commands {
       timer,
       deadline: now() + timeoutMs,
       text,
-      receiver,
       unanswered: 0,
+      ...caller,
     };
     this.pending.set(id, command);
     this.unsent.add(command);
     this.sendMore();
+    return null;
+  }
+
+  greeting(): string[] {
+    return [...this.pending.values()].flatMap(trackTexts);
   }
 
   onLive(server: Pong): void {
@@ -91,6 +104,7 @@ export class Commands {
   }
 
   onAnswer(frame: Exclude<ServerFrame, Pong>): void {
+    if (frame.type === 'result') this.pending.get(-Number(frame.id))?.onShown?.();
     const command = this.pending.get(frame.id);
     if (command === undefined) return;
     this.sent.delete(command);
@@ -107,6 +121,7 @@ export class Commands {
       this.isPaused = true;
     } else {
       this.remove(command);
+      command.onShown?.();
       this.window += 1;
       this.refusals = 0;
       if (!this.isPaused) this.cause = '';
@@ -184,16 +199,18 @@ export class Commands {
     command.unanswered += 1;
     command.isCancelSent = command.receiver === null;
     this.sent.add(command);
-    this.connection.send(text);
+    for (const each of [...trackTexts(command), text]) this.connection.send(each);
   }
 
   private giveUp(command: Command, { code, message }: AppError): void {
-    const { id, lane, receiver, unanswered } = command;
+    const { id, lane, receiver, unanswered, onShown } = command;
     if (receiver === null) return;
     command.receiver = null;
     command.text = JSON.stringify({ id, type: 'command', name: cancelCall });
     if (lane !== null && unanswered > 0) lane.sequence += 1;
     else this.remove(command);
+    // Subscribers may send commands, which must not happen in the midst of `sendMore`.
+    if (onShown) this.settings.scheduler.schedule(onShown);
     receiver.reject(new AppError(code, message, unanswered > 0 ? 'unknown' : 'notApplied'));
   }
 
@@ -208,4 +225,9 @@ export class Commands {
     const text = `no answer within ${this.settings.timeoutMs} ms`;
     return new AppError(codes.unavailable, this.cause ? `${text}: ${this.cause}` : text);
   }
+}
+
+/** With another id than the command, because an older node answers with an error. */
+function trackTexts({ id, lane, onShown }: Command): string[] {
+  return lane && onShown ? [JSON.stringify({ id: -id, type: 'track', ...lane })] : [];
 }

@@ -1,16 +1,25 @@
 /** Connects a page to its app. */
+import { concat, EMPTY, NEVER, noop, of } from 'rxjs';
 import { currentScheduler } from '../../clock/turn-scheduler.js';
 import type { App } from '../define.js';
+import type { PageCalls } from './api.js';
 import type { AppClient } from './client.js';
 import { apiOf } from './api.js';
 import { Client } from './client.js';
 import type { Dial } from './connection.js';
+import { Screen } from './screen.js';
 
 export { AppError, Refused } from '../errors.js';
 export type { InputIssue } from '../errors.js';
 export type { ClientFrame, ServerFrame } from '../frames.js';
 export type { Api } from './api.js';
 export type { AppClient, ConnectionStatus } from './client.js';
+export type { OptimisticView } from './optimistic.js';
+export { optimistic } from './optimistic.js';
+export type { Paged, PagedOptions, PagedState } from './paged.js';
+export { paged } from './paged.js';
+export type { Preloaded } from './preload.js';
+export { preload } from './preload.js';
 
 export interface ConnectOptions {
   /** For a command with all its repetitions, up to half an hour. Default 30,000. */
@@ -25,7 +34,7 @@ const maxTimeoutMs = 1_800_000;
 /**
  * `url`: the path of `attach`, or the URLs of several nodes, which it tries in turn. The client
  * reconnects, subscribes again, and repeats its pending commands, which are applied once. Throws a
- * TypeError for invalid options.
+ * TypeError for invalid options. In a server render, a path gives a client that stays idle.
  *
  *     const api = connect<typeof seats>('/live');
  *     api.query.mine().subscribe(render);
@@ -36,6 +45,7 @@ export function connect<A extends App>(
   options: ConnectOptions = {},
 ): AppClient<A> {
   const { timeoutMs = 30_000, webSocket = globalThis.WebSocket } = options;
+  if (!globalThis.location && String(url)[0] === '/') return idleClient();
   const urls = [url].flat().map(socketUrl);
   if (urls.length === 0) throw new TypeError('connect needs at least one URL');
   if (typeof webSocket !== 'function') {
@@ -69,6 +79,24 @@ export function connect<A extends App>(
   };
 }
 
+function idleClient<A extends App>(): AppClient<A> {
+  const calls: PageCalls = {
+    screen: new Screen(),
+    watch: () => EMPTY,
+    query: () => EMPTY,
+    command: (_, __, onShown) => {
+      onShown?.();
+      return Promise.reject(urlError('a path'));
+    },
+  };
+  const status$ = concat(of({ type: 'connecting' } as const), NEVER);
+  return { ...apiOf<A, true>(calls), status$, close: noop };
+}
+
+function urlError(what: string): TypeError {
+  return new TypeError(`${what} is no URL: write it as in ws://localhost:3000/live`);
+}
+
 function socketUrl(text: string): string {
   try {
     const url = new URL(text, globalThis.location?.href).href.replace(/^http/, 'ws');
@@ -76,5 +104,5 @@ function socketUrl(text: string): string {
   } catch {
     // The same advice applies.
   }
-  throw new TypeError(`${JSON.stringify(text)} is no URL: write it as in ws://localhost:3000/live`);
+  throw urlError(JSON.stringify(text));
 }

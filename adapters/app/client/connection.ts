@@ -95,7 +95,9 @@ export class Connection {
         this.open = socket;
         silentChecks = -1;
         askedAt = this.scheduler.now();
-        socket.send(JSON.stringify({ id: 0, type: 'hello', page: this.page, attempt }));
+        socket.send(
+          JSON.stringify({ id: 0, type: 'hello', page: this.page, attempt, patches: true }),
+        );
         for (const text of [...this.events.greeting(), ping]) socket.send(text);
       },
       onText: (text) => {

@@ -12,8 +12,8 @@ import {
   withPrefix,
 } from '../../store/index.js';
 import { AppError, codes, Refused } from '../errors.js';
-import { parse } from '../schema.js';
-import type { Bounds, Selection, TableWriter } from '../table.js';
+import { firstIssues, parse } from '../schema.js';
+import type { Bounds, Page, PageRequest, Selection, TableWriter } from '../table.js';
 import { plainValues } from '../users.js';
 import type { IndexChange, IndexLayout, TableLayout } from './layout.js';
 import {
@@ -27,8 +27,9 @@ import {
   textOfKey,
   timersTable,
 } from './layout.js';
+import { pageOf } from './pages.js';
 import type { Reader } from './reader.js';
-import { copyOf, decodeRow, withDefaults } from './rows.js';
+import { copyOf, decodeRow, fieldOf, withDefaults } from './rows.js';
 import { InvalidRecord, UnknownFields } from './unknown-fields.js';
 
 const maxKeyBytes = 2048;
@@ -54,8 +55,8 @@ interface Source {
   readonly index: IndexLayout | null;
   /** With the values that the first fields of the index must have. */
   readonly prefix: Key;
-  /** A field follows the prefix, and not yet the key of the record. */
-  readonly hasField: boolean;
+  /** Those that follow the prefix, before the key of the record. */
+  readonly fields: readonly string[];
   /** The records that this run has read from the table. */
   readonly read: StoredRecord[];
 }
@@ -90,14 +91,20 @@ class Selected implements Selection<unknown, unknown> {
   }
 
   after(key: string, record?: object): Selected {
-    const { index, prefix, hasField } = this.#source;
-    if (index === null || !hasField) return this.#with({ after: prefix + keyOfText(key) });
+    const { index, prefix, fields, reader } = this.#source;
+    if (index === null || fields.length === 0)
+      return this.#with({ after: prefix + keyOfText(key) });
     if (record === undefined) throw new TypeError(`after(key, record): ${index.name} needs both`);
     const row = withDefaults(this.#source.table, record) as object;
-    const values = index.fields.map((field): unknown => Reflect.get(row, field));
-    return this.#with({
-      after: withValues(this.#source.reader, index.prefix, values) + keyOfText(key),
-    });
+    const valueAt = (field: string): unknown => Reflect.get(row, field);
+    const fixed = index.fields.slice(0, -fields.length).map(valueAt);
+    const start = fixed.includes(undefined) ? prefix : withValues(reader, index.prefix, fixed);
+    const lacking = fields.find(
+      (field) => valueAt(field) === undefined && !mayLack(this.#source, key, row, field),
+    );
+    if (lacking !== undefined)
+      throw new TypeError(`after(key, record): the record needs ${lacking}`);
+    return this.#with({ after: withValues(reader, start, fields.map(valueAt)) + keyOfText(key) });
   }
 
   take(count: number): Selected {
@@ -115,7 +122,16 @@ class Selected implements Selection<unknown, unknown> {
   }
 
   entries(): [string, unknown][] {
-    return this.#found().map((found) => [textOfKey(this.#idOf(found)), this.#recordOf(found)]);
+    return this.#found().map((found) => this.#entryOf(found));
+  }
+
+  page(request: PageRequest): Page<[string, unknown]> {
+    const { reader, prefix, table, fields } = this.#source;
+    const { isReversed, limit } = this.#window;
+    if (limit < Infinity) throw new TypeError('call page instead of take');
+    const order = [table.name, ...fields].join();
+    const page = pageOf({ reader, prefix, order, isReversed, range: this.#range() }, request);
+    return { ...page, items: page.items.map((found) => this.#entryOf(found)) };
   }
 
   first(): unknown {
@@ -143,6 +159,10 @@ class Selected implements Selection<unknown, unknown> {
     return this.#source.reader.list(this.#range(), this.#window.isReversed, this.#window.limit);
   }
 
+  #entryOf(found: StoredRecord): [string, unknown] {
+    return [textOfKey(this.#idOf(found)), this.#recordOf(found)];
+  }
+
   #idOf(found: StoredRecord): Key {
     const { index, table } = this.#source;
     return keyOf(found).slice(index === null ? table.prefix.length : revisionOf(found));
@@ -164,6 +184,16 @@ function readRow({ table, read }: Source, record: StoredRecord | null): unknown 
 
 function rowOf(table: TableLayout, record: StoredRecord | null): unknown {
   return decodeRow(table, record && valueOf(record));
+}
+
+/** False: the stored record has the field, and the schema requires it. */
+function mayLack({ table, reader }: Source, key: string, row: object, field: string): boolean {
+  const stored = rowOf(table, reader.peek(table.prefix + keyOfText(key)));
+  if (table.schema === null || fieldOf(stored, field) === undefined) return true;
+  const whole = { ...(stored as object), ...row, [field]: undefined };
+  const result = table.schema['~standard'].validate(whole);
+  const issues = 'issues' in result ? firstIssues(result.issues ?? []) : [];
+  return !issues.some(({ path }) => path[0] === field);
 }
 
 const dateInJson = /^\d{4}-\d\d-\d\dT[\d:]{8}\.\d{3}Z$/;
@@ -189,7 +219,8 @@ function keyOfArgument(value: unknown): Key {
 }
 
 /** A record that lacks the field is within no bounds. */
-function rangeOf({ reader, prefix, hasField }: Source, bound: string, value: unknown): Range {
+function rangeOf({ reader, prefix, fields }: Source, bound: string, value: unknown): Range {
+  const hasField = fields.length > 0;
   const lowest = hasField ? withPrefix(prefix + missingValue).end : prefix;
   const equal = hasField
     ? withPrefix(withValues(reader, prefix, [value]))
@@ -217,7 +248,7 @@ export class Table extends Selected implements TableWriter<unknown> {
   #unknownFields: UnknownFields | undefined;
 
   constructor(reader: Reader, table: TableLayout) {
-    const source = { reader, table, index: null, prefix: table.prefix, hasField: false, read: [] };
+    const source = { reader, table, index: null, prefix: table.prefix, fields: [], read: [] };
     super(source);
     this.#source = source;
     this.#reader = reader;
@@ -228,8 +259,8 @@ export class Table extends Selected implements TableWriter<unknown> {
           throw new TypeError(`${index.name} has only the fields ${index.fields.join(', ')}`);
         }
         const prefix = withValues(reader, index.prefix, values);
-        const hasField = values.length < index.fields.length;
-        return new Selected({ ...source, index, prefix, hasField });
+        const fields = index.fields.slice(values.length);
+        return new Selected({ ...source, index, prefix, fields });
       });
     }
   }

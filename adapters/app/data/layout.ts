@@ -7,7 +7,7 @@ import { textCodec } from '../../codec/values.js';
 import { errorMessage } from '../../errors.js';
 import type { Fields, Key, Range } from '../../store/index.js';
 import { noValue, numberKey, toBytes, toKey, withPrefix } from '../../store/index.js';
-import { requireName, requireSchema } from '../define.js';
+import { requireName, requireSchema } from '../procedures.js';
 import type { Schema } from '../schema.js';
 import type { IndexDefinition, Migration, TableDefinitions } from '../table.js';
 import { plainValues } from '../users.js';
@@ -25,6 +25,8 @@ export const ownKeys = {
   attempts: '$attempts/',
   /** The revisions by which outcomes expire. */
   ages: '$ages',
+  /** For each running node with records of presence: the tables that have them. */
+  holders: '$holders/',
   requests: '$requests/',
   migrations: '$migrations/',
 };

@@ -20,12 +20,14 @@ export class Reader implements Reads {
   /** The table whose migration has ended the run. */
   awaited: TableLayout | null = null;
   private maxCost = Infinity;
+  private name = '';
   private fault: AppError | null = null;
 
   constructor(readonly state: AppState) {}
 
   /** Runs code of the user. Catching a limit or a migration there does not make it succeed. */
   run<T>(name: string, maxCost: number, work: () => T): T {
+    this.name = name;
     this.maxCost = this.cost + maxCost;
     try {
       const result = synchronous(work(), name);
@@ -98,7 +100,8 @@ export class Reader implements Reads {
     if (this.isClosed) throw new TypeError('db is valid only until its command or query returns');
     this.cost += cost;
     if (this.cost <= this.maxCost) return;
-    this.fail(codes.limit, 'the limit userLimits.recordsRead is reached: use an index, or take()');
+    const text = `the limit userLimits.recordsRead is reached by ${this.name}`;
+    this.fail(codes.limit, `${text}: use an index, or take()`);
   }
 
   protected fail(code: string, message: string): never {

@@ -5,7 +5,7 @@ import { textCodec } from '../../codec/values.js';
 import type { Answer } from '../answer.js';
 import { failure } from '../answer.js';
 import { ownKeys } from '../data/layout.js';
-import { procedureOf } from '../define.js';
+import { procedureOf } from '../procedures.js';
 import { AppError, codes, isUnavailable, publicError } from '../errors.js';
 import { cancelCall } from '../frames.js';
 import type { Runtime } from '../runtime.js';
@@ -19,6 +19,8 @@ import type { Chain } from './chain.js';
 import { runCommand } from './context.js';
 import type { Draft } from './draft.js';
 import { isOutdated } from './expiry.js';
+import type { PresenceInput } from './holders.js';
+import { presenceCall, runPresence } from './holders.js';
 import type { Outcome } from './outcomes.js';
 import { hasOutcome, runOnce } from './outcomes.js';
 
@@ -94,7 +96,7 @@ export class Commands {
       const { name, owner, requestId, sequence } = call;
       const isRepeated =
         (call.isRepeated ?? this.mayBeRepeated(call)) &&
-        procedureOf(this.runtime.app, name) !== undefined &&
+        procedureOf(this.runtime.app, name.replace(presenceCall, '')) !== undefined &&
         !hasOutcome(draft, call);
       return {
         id: `${owner}\n${requestId}\n${sequence}`,
@@ -145,6 +147,11 @@ export class Commands {
       const [user, input] = [plainValues.decode(batch.user), plainValues.decode(work.call.input)];
       if (name === disconnectCall && isTrusted) {
         draft.put(ownKeys.disconnect, textCodec.encode(input as string));
+        return done;
+      }
+      if (name.startsWith(presenceCall) && isTrusted) {
+        const write = (): void => runPresence(app, draft, name, user, input as PresenceInput);
+        this.chain.attempt(work, () => draft.run('a presence', limits.recordsRead, write));
         return done;
       }
       const command = reachable(app, 'command', name, { user, isTrusted });

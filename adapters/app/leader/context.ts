@@ -4,7 +4,7 @@ import type { TableLayout } from '../data/layout.js';
 import { timersTable } from '../data/layout.js';
 import type { Reader } from '../data/reader.js';
 import type { App, Procedure, When } from '../define.js';
-import { procedureOf } from '../define.js';
+import { namesOf, procedureOf } from '../procedures.js';
 import { AppError, codes } from '../errors.js';
 import { randomId } from '../frames.js';
 import { parse, parseInput, synchronous } from '../schema.js';
@@ -52,15 +52,17 @@ export function runCommand(
     db: databaseOf(draft),
     user,
     now: draft.now,
-    schedule: (when: When, name: string, next?: unknown): void => {
+    schedule: (when: When, target: Procedure | string, next?: unknown): void => {
+      const [name] = namesOf(app, target);
       const { kind, input: schema, isPublic } = schedulable(app, name);
       if (isPublic && user === null) throw new TypeError(`schedule: ${name} needs a user`);
       if (schema) parse(schema, next, (issue) => new TypeError(`schedule ${name}: ${issue}`));
       setTimer(draft, when, { name, input: next, user, queue: kind === 'task' ? kind : 'command' });
     },
-    cancel: (name: string, key: string): boolean => {
-      schedulable(app, name);
-      return timersOf(draft).delete(timerKey(name, key));
+    cancel: (target: Procedure | string, key: string): boolean => {
+      const names = namesOf(app, target);
+      schedulable(app, names[0]);
+      return names.filter((name) => timersOf(draft).delete(timerKey(name, key))).length > 0;
     },
   };
   return synchronous(command.run(context, parseInput(command.input, input)), 'a command');

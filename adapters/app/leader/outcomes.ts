@@ -4,9 +4,10 @@
  */
 import { digestOf } from '../../replica/index.js';
 import type { Key } from '../../store/index.js';
-import { valueOf, withPrefix } from '../../store/index.js';
+import { revisionOf, valueOf, withPrefix } from '../../store/index.js';
 import type { Answer } from '../answer.js';
 import { decodeAnswer, encodeAnswer, failure } from '../answer.js';
+import type { AppState } from '../data/app-state.js';
 import { keyOfText, ownKeys } from '../data/layout.js';
 import { AppError, codes } from '../errors.js';
 import { cancelCall } from '../frames.js';
@@ -75,8 +76,18 @@ export function hasOutcome(draft: Draft, call: Call): boolean {
   return (storedAt(draft, prefixOf(call) + keyOfText(call.requestId))?.[0] ?? -1) >= call.sequence;
 }
 
+/** The revision at which this node has applied the call. Infinity: it has not. */
+export function outcomeRevision(
+  { store }: AppState,
+  call: Pick<Call, 'owner' | 'requestId' | 'sequence'>,
+): number {
+  const record = store.loaded?.get(prefixOf(call) + keyOfText(call.requestId));
+  const isStored = record && (decodeList(valueOf(record)) as Stored)[0] >= call.sequence;
+  return isStored ? revisionOf(record) : Infinity;
+}
+
 /** The owner is JSON, which has no line break. */
-function prefixOf({ owner }: Call): Key {
+function prefixOf({ owner }: Pick<Call, 'owner'>): Key {
   return `${ownKeys.requests}${keyOfText(owner)}\n`;
 }
 

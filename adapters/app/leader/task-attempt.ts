@@ -10,7 +10,8 @@ import {
   timeout,
 } from 'rxjs';
 import { cancellable } from '../../clock/cancellable.js';
-import type { TaskContext } from '../define.js';
+import type { Procedure } from '../define.js';
+import { namesOf } from '../procedures.js';
 import type { Runtime, WatchedTask } from '../runtime.js';
 import { maxRunMs, slowMs, tooLongError } from '../runtime.js';
 import { parseInput } from '../schema.js';
@@ -32,8 +33,9 @@ export function attemptTask(
   const watched: WatchedTask = { name: `task ${name}`, isAlone, fault: null };
   const work = (signal: AbortSignal): ObservableInput<unknown> => {
     const task = reachable(runtime.app, 'task', name, { user, isTrusted: true });
-    const run: TaskContext<unknown>['run'] = (command, input) => callAs(user, command, input);
-    const context: TaskContext<unknown> = { user, idempotencyKey, attempt, signal, run };
+    const run = (target: Procedure | string, input?: unknown): Promise<unknown> =>
+      callAs(user, namesOf(runtime.app, target)[0], input);
+    const context = { user, idempotencyKey, attempt, signal, run };
     const result = task.run(context, parseInput(task.input, timer.input));
     const isAsync =
       'then' in Object(result) ||

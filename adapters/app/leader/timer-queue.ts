@@ -9,7 +9,7 @@ import { keepFailedMs } from '../data/app-state.js';
 import { textOfKey, timersTable } from '../data/layout.js';
 import type { Reader } from '../data/reader.js';
 import type { App, TaskOptions } from '../define.js';
-import { procedureOf } from '../define.js';
+import { procedureOf } from '../procedures.js';
 import { AppError, codes, Refused } from '../errors.js';
 import { tooLongError } from '../runtime.js';
 import type { Selection } from '../table.js';

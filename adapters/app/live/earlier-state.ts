@@ -3,6 +3,7 @@ import type { Subscription } from 'rxjs';
 import type { Key, Overlay, Range, StoredRecord } from '../../store/index.js';
 import { addedBy, bytesPerKey, newOverlay, scanWith } from '../../store/index.js';
 import type { AppState } from '../data/app-state.js';
+import type { Reads } from '../data/reader.js';
 import { Reader } from '../data/reader.js';
 
 const maxBytes = 32 << 20;
@@ -23,6 +24,15 @@ export class EarlierState {
         if (this.bytes > maxBytes) return onFull();
       }
     });
+  }
+
+  hasReplaced({ keys, ranges }: Reads): boolean {
+    const { replaced } = this;
+    const isHit = ({ start, end }: Range): boolean => {
+      const [first] = replaced.entries(start);
+      return first !== undefined && first[0] < end;
+    };
+    return replaced.size > 0 && (ranges.some(isHit) || keys.some((key) => replaced.has(key)));
   }
 }
 

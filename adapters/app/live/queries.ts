@@ -1,69 +1,52 @@
-/** Runs stale queries in slices, and tells each one when something that it read changes. */
+/**
+ * Shares the time of a node among its stale queries. Cheap ones have one queue, which gets every
+ * second slice. Each costly name has its own, and those take turns.
+ */
 import type { SchedulerLike } from 'rxjs';
-import { failure } from '../answer.js';
+import { Subscription } from 'rxjs';
 import { isBookkeeping, ownKeys } from '../data/layout.js';
-import type { Reads } from '../data/reader.js';
-import { Reader } from '../data/reader.js';
-import { procedureOf } from '../define.js';
 import { AppError, codes } from '../errors.js';
+import { procedureOf } from '../procedures.js';
 import type { Runtime } from '../runtime.js';
-import { Dependencies } from './dependencies.js';
-import { EarlierReader, EarlierState } from './earlier-state.js';
-import type { QueryCall, QueryResult } from './evaluation.js';
-import { evaluate } from './evaluation.js';
-import type { TimedQuery } from './query-times.js';
+import { EarlierState } from './earlier-state.js';
+import { failed } from './evaluation.js';
 import { queryLimitsMs, QueryTimes } from './query-times.js';
+import { Rests } from './rests.js';
+import type { LiveQuery } from './results.js';
+import { Results } from './results.js';
+import type { Batch } from './round.js';
+import { Round } from './round.js';
 
-export interface LiveQuery extends QueryCall, TimedQuery {
-  /** The name and the encoded input. */
-  readonly call: string;
-  /** Called once after each run. */
-  readonly onStale: () => void;
-}
-
-/** Null: the query did not run, because those before it have read too much. */
-export type QueryResults = ReadonlyMap<LiveQuery, QueryResult | null>;
-
-/** Queries that must run at one revision. */
-export interface Batch {
-  /** Each query is removed when it has its result. */
-  readonly stale: Set<LiveQuery>;
-  /** The node is about to be silent for up to this time. */
-  onSlow(ms: number): void;
-  /** Just before a query runs. Null: other work follows. */
-  onRun(query: LiveQuery | null): void;
-  onDone(results: QueryResults, revision: number): void;
-}
-
-interface Run {
-  readonly queries: readonly LiveQuery[];
-  readonly results: (QueryResult | null)[];
-  readonly revision: number;
-  cost: number;
-  /** Set when it continues in a later slice. */
-  earlier?: EarlierState;
+interface Queue {
+  /** For the next round. */
+  waiting: Batch[];
+  round: Round | null;
 }
 
 /** A slice ends at the first of them. */
 const slice = { ms: 10, cost: 20_000 };
 
-/** The longest time for which a result is kept for other users. */
-const sharedMs = 100;
+/** The name of the queue for cheap queries. */
+const cheap = '';
+const maxPauseMs = 1000;
 const reportMs = 60_000;
 
 export class Queries {
   /** The end of the last slice that took a second or more. */
   blockedUntil = -Infinity;
-  private readonly dependencies = new Dependencies<LiveQuery>();
-  private readonly current = new Map<LiveQuery, Reads>();
-  /** The results at this state that did not use `user`. */
-  private readonly shared = new Map<string, QueryResult>();
-  /** Between slices, only the first one may have begun. */
-  private readonly batches = new Map<Batch, Run | null>();
+  private readonly results = new Results();
+  private readonly rests: Rests;
+  private readonly queues = new Map<string, Queue>();
+  private readonly queued = new Set<Batch>();
   private readonly times: QueryTimes;
+  /** By name, as an estimate for new subscriptions. */
+  private readonly lastMs = new Map<string, number>();
   private readonly crashReportedAt = new Map<string, number>();
+  private lastQueue = cheap;
+  /** Costly queues wait as long as the last slice has overrun, so that commands have the node. */
+  private pausedUntil = -Infinity;
+  private pause = Subscription.EMPTY;
   private isSliceDue = false;
-  private isClearingDue = false;
 
   constructor(
     private readonly runtime: Runtime,
@@ -72,20 +55,19 @@ export class Queries {
   ) {
     const { state } = runtime;
     this.times = new QueryTimes(scheduler);
+    this.rests = new Rests(scheduler, (batch) => this.enqueue(batch, this.queueFor(batch)));
     let usable = '';
     const onTables = (now: string): void => {
       usable = now;
-      this.shared.clear();
-      this.restart();
-      for (const query of this.current.keys()) this.invalidate(query);
+      this.queues.forEach(endRound);
+      this.results.invalidateAll();
     };
     state.store.dropped$.subscribe(() => onTables(''));
     state.store.commit$.subscribe(({ changes }) => {
       let isMigrating = false;
       for (const { key } of changes) {
         if (isBookkeeping(key)) continue;
-        if (this.shared.size > 0) this.shared.clear();
-        this.dependencies.forReadersOf(key, this.invalidate);
+        this.results.onChange(key);
         isMigrating ||= key.startsWith(ownKeys.migrations);
       }
       if (!isMigrating) return;
@@ -94,10 +76,9 @@ export class Queries {
     });
   }
 
-  /** A batch that waits already keeps its place. */
-  request(batch: Batch): void {
-    if (!this.batches.has(batch)) this.batches.set(batch, null);
-    this.sliceLater();
+  /** A batch that waits already keeps its place. `isAwaited`: another answer waits for it. */
+  request(batch: Batch, isAwaited: boolean): void {
+    if (!this.queued.has(batch)) this.rests.add(batch, isAwaited);
   }
 
   /** Any page can claim this, so a name is reported only once a minute. */
@@ -112,141 +93,134 @@ export class Queries {
     return error;
   }
 
-  forget(query: LiveQuery): void {
-    const reads = this.current.get(query);
-    if (reads !== undefined) this.dependencies.remove(query, reads);
-    this.current.delete(query);
+  forget(query: LiveQuery, batch: Batch): void {
+    this.results.release(query);
+    if (batch.stale.size === 0) this.rests.remove(batch);
   }
 
-  private readonly invalidate = (query: LiveQuery): void => {
-    this.forget(query);
-    query.onStale();
-  };
+  private queueFor({ stale }: Batch): string {
+    let [sum, most, costliest] = [0, 0, cheap];
+    for (const { name, held, tookMs } of stale) {
+      const ms = held.length > 0 ? tookMs : (this.lastMs.get(name) ?? 0);
+      sum += ms;
+      if (ms > most) [most, costliest] = [ms, name];
+    }
+    return sum > slice.ms ? costliest : cheap;
+  }
 
-  private restart(): void {
-    const [first] = this.batches;
-    if (first === undefined) return;
-    first[1]?.earlier?.recording.unsubscribe();
-    this.batches.set(first[0], null);
+  private enqueue(batch: Batch, name: string): void {
+    const queue = this.queues.get(name) ?? { waiting: [], round: null };
+    queue.waiting.push(batch);
+    this.queues.set(name, queue);
+    this.queued.add(batch);
+    this.sliceLater();
   }
 
   private sliceLater(): void {
-    if (this.isSliceDue || this.batches.size === 0) return;
+    if (this.isSliceDue || this.queues.size === 0) return;
     this.isSliceDue = true;
+    this.pause.unsubscribe();
     this.scheduler.schedule(() => {
       this.isSliceDue = false;
-      if (this.runtime.state.store.loaded === null) return this.turnAway();
-      this.runSlice();
-      this.finishSlice();
-      this.sliceLater();
+      if (this.runtime.state.store.loaded === null) this.turnAway();
+      else this.takeTurn();
     });
   }
 
   /** The sessions ask again when the snapshot is loaded. */
   private turnAway(): void {
-    this.restart();
-    for (const batch of this.batches.keys()) batch.onDone(new Map(), 0);
-    this.batches.clear();
+    this.queues.forEach(endRound);
+    this.queues.clear();
+    for (const batch of this.queued) batch.onDone(new Map(), 0);
+    this.queued.clear();
   }
 
-  /** The queries without a result. Give each one its result before taking the next. */
-  private *pending(): Generator<readonly [LiveQuery, Run, Batch], void> {
-    for (const [batch, begun] of this.batches) {
-      const revision = this.revision();
-      const run = begun ?? { queries: [...batch.stale], results: [], revision, cost: 0 };
-      this.batches.set(batch, run);
-      while (run.results.length < run.queries.length) {
-        const query = run.queries[run.results.length] as LiveQuery;
-        if (batch.stale.has(query)) yield [query, run, batch];
-        else run.results.push(null);
-      }
+  private takeTurn(): void {
+    const { queues, scheduler } = this;
+    const pauseMs = this.pausedUntil - scheduler.now();
+    const costly = pauseMs > 0 ? undefined : [...queues.keys()].find((name) => name !== cheap);
+    const name = this.lastQueue !== cheap && queues.has(cheap) ? cheap : (costly ?? cheap);
+    const queue = queues.get(name);
+    if (queue === undefined) {
+      const resume = (): void => {
+        this.pausedUntil = -Infinity;
+        this.sliceLater();
+      };
+      if (queues.size > 0) this.pause = scheduler.schedule(resume, pauseMs);
+      return;
     }
+    this.lastQueue = name;
+    const round = (queue.round ??= this.beginRound(queue, name === cheap ? slice.ms : Infinity));
+    this.runSlice(round);
+    this.finishSlice(queue, round);
+    queues.delete(name);
+    if (round.runs.size + queue.waiting.length > 0) queues.set(name, queue);
+    this.sliceLater();
   }
 
-  private runSlice(): void {
+  private beginRound({ waiting }: Queue, msPerName: number): Round {
+    const round = new Round(this.runtime, this.results, this.revision(), msPerName);
+    for (const batch of waiting.splice(0)) round.add(batch);
+    return round;
+  }
+
+  private runSlice(round: Round): void {
     const { runtime, scheduler, times } = this;
-    const [first] = this.pending();
+    const [first] = round.pending();
     if (first === undefined) return;
     const limitMs = times.limitMsOf(first[0]);
     const isSlow = limitMs === queryLimitsMs.slow;
     if (isSlow) this.announce(first[0], limitMs);
     const begin = scheduler.now();
-    let [, , current] = first;
+    let current = first[1].batch;
     const hasEnded = runtime.watchdog(() => {
       let cost = 0;
-      for (const [query, run, batch] of this.pending()) {
-        if (times.limitMsOf(query) !== limitMs) return;
-        if (batch !== current) current.onRun(null);
-        (current = batch).onRun(query);
-        const start = scheduler.now();
-        const result = this.resultOf(query, run);
-        run.results.push(result);
-        run.cost += result?.cost ?? 0;
-        cost += 1 + (result?.cost ?? 0);
-        query.tookMs = scheduler.now() - start;
-        if (isSlow || cost > slice.cost || start + query.tookMs - begin > slice.ms) return;
+      for (const [query, run] of round.pending()) {
+        if (times.limitMsOf(query) !== limitMs || (isSlow && query.name !== first[0].name)) return;
+        if (run.batch !== current) current.onRun(null);
+        (current = run.batch).onRun(query);
+        const before = run.cost;
+        round.advance(query, run, scheduler);
+        cost += 1 + run.cost - before;
+        if (cost > slice.cost || scheduler.now() - begin > slice.ms) return;
       }
     }, limitMs);
     current.onRun(null);
-    if (scheduler.now() - begin >= queryLimitsMs.usual) this.blockedUntil = scheduler.now();
-    const [stopped] = hasEnded ? [] : this.pending();
+    const end = scheduler.now();
+    const overrunMs = Math.min(end - begin - slice.ms, maxPauseMs);
+    // Cheap slices must not prolong a pause, or the costly queues would get no turn.
+    if (this.lastQueue !== cheap) this.pausedUntil = end + overrunMs;
+    if (end - begin >= queryLimitsMs.usual) this.blockedUntil = end;
+    const [stopped] = hasEnded ? [] : round.pending();
     const fault = stopped && times.onStopped(stopped[0], limitMs);
-    if (fault) stopped[1].results.push({ answer: failure(fault), reads: null, cost: 0, fault });
+    if (fault) stopped[1].results.push([failed(fault)]);
   }
 
   /** Pages without this query may leave for another node. */
   private announce({ name }: LiveQuery, ms: number): void {
-    for (const batch of this.batches.keys()) {
+    for (const batch of this.queued) {
       if ([...batch.stale].some((query) => query.name === name)) batch.onSlow(ms);
     }
   }
 
-  private resultOf(query: LiveQuery, { earlier, cost }: Run): QueryResult | null {
-    const { app, state, limits } = this.runtime;
-    const { isTrusted } = query.caller;
-    // Queries that fail get the limit once more, which bounds the work of a batch.
-    if (!isTrusted && cost > 2 * limits.recordsRead) return null;
-    if (earlier !== undefined && earlier.replaced.size > 0) {
-      return evaluate(app, query, new EarlierReader(state, earlier.replaced), limits.recordsRead);
+  private finishSlice(queue: Queue, round: Round): void {
+    const { app, state } = this.runtime;
+    for (const { batch, queries, results, leavesFor } of round.finish()) {
+      for (const { name, tookMs } of queries.slice(0, results.length)) {
+        if (procedureOf(app, name)) this.lastMs.set(name, tookMs);
+      }
+      if (leavesFor === undefined) this.queued.delete(batch);
+      else this.enqueue(batch, leavesFor);
     }
-    const known = isTrusted ? undefined : this.shared.get(query.call);
-    const result = known ?? evaluate(app, query, new Reader(state), limits.recordsRead);
-    if (result.isShared) this.shared.set(query.call, result);
-    return result;
+    if (round.runs.size === 0) endRound(queue);
+    else round.earlier ??= new EarlierState(state, () => endRound(queue));
   }
+}
 
-  private finishSlice(): void {
-    for (const [batch, run] of this.batches) {
-      if (run === null) break;
-      if (run.results.length === run.queries.length) this.finish(batch, run);
-      else run.earlier ??= new EarlierState(this.runtime.state, () => this.restart());
-    }
-    if (this.isClearingDue || this.shared.size === 0) return;
-    this.isClearingDue = true;
-    this.scheduler.schedule(() => {
-      this.isClearingDue = false;
-      this.shared.clear();
-    }, sharedMs);
-  }
-
-  private finish(batch: Batch, run: Run): void {
-    const { app, report, timed } = this.runtime;
-    const results = new Map<LiveQuery, QueryResult | null>();
-    this.batches.delete(batch);
-    run.queries.forEach((query, at) => {
-      const result = run.results[at] ?? null;
-      if (result && 'fault' in result) report(result.fault, `query ${query.name}`);
-      if (procedureOf(app, query.name)) timed(`query ${query.name}`, query.tookMs);
-      if (!batch.stale.delete(query)) return;
-      results.set(query, result);
-      if (!result?.reads) return;
-      this.current.set(query, result.reads);
-      this.dependencies.add(query, result.reads);
-    });
-    run.earlier?.recording.unsubscribe();
-    for (const key of run.earlier?.replaced.keys() ?? []) {
-      this.dependencies.forReadersOf(key, this.invalidate);
-    }
-    batch.onDone(results, run.revision);
-  }
+/** Its unfinished batches are the first of the next one. */
+function endRound(queue: Queue): void {
+  const { round, waiting } = queue;
+  round?.earlier?.recording.unsubscribe();
+  queue.waiting = [...Array.from(round?.runs ?? [], ({ batch }) => batch), ...waiting];
+  queue.round = null;
 }

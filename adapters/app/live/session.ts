@@ -23,13 +23,17 @@ import type { Runtime } from '../runtime.js';
 import type { Slices } from '../slices.js';
 import type { Caller } from '../users.js';
 import { limitError } from '../users.js';
+import type { Budget, ReadBudget } from './budgets.js';
 import { afterRefusal, unstored } from './command-stream.js';
 import type { Gateway } from './gateway.js';
 import { stallMs } from './gateway.js';
+import { Marks } from './marks.js';
 import type { Moves } from './moves.js';
 import { partsOf } from './parts.js';
+import type { Presence } from './presence.js';
 import type { Queries } from './queries.js';
 import { Subscriptions } from './subscriptions.js';
+import type { Update } from './updates.js';
 import type { RareWarning } from './warnings.js';
 
 /** The other end of a session. */
@@ -40,7 +44,10 @@ export interface Peer {
   close(code: number, reason: string): void;
 }
 
-export interface Usage extends Record<'subscriptions' | 'pendingCommands' | 'recordsRead', number> {
+export interface Usage {
+  readonly subscriptions: Budget;
+  readonly recordsRead: ReadBudget;
+  pendingCommands: number;
   readonly sessions: Set<Session>;
 }
 
@@ -49,6 +56,7 @@ export interface SessionHost {
   readonly gateway: Pick<Gateway, 'call' | 'confirm' | 'revision'>;
   readonly scheduler: SchedulerLike;
   readonly queries: Queries;
+  readonly presence: Presence;
   readonly node: Pick<ReplicaNode, 'tracker'>;
   readonly moves: Pick<Moves, 'take'>;
   readonly warn: RareWarning;
@@ -59,7 +67,7 @@ export interface SessionHost {
 
 export interface Reply {
   readonly id: FrameId | null;
-  readonly answer: Answer | Omit<Pong, 'id' | 'revision'>;
+  readonly answer: Answer | Update | Omit<Pong, 'id' | 'revision'>;
   readonly revision: number;
   readonly isShortage?: true;
 }
@@ -81,6 +89,7 @@ export class Session {
   hello: HelloFrame | null = null;
   /** Each counts as a pending command until it is sent. */
   private results: (Reply & { readonly since: number })[] = [];
+  private readonly marks: Marks;
   private pong: Reply | null = null;
   private greeting: 'none' | 'done' | (() => void) = 'none';
   private unansweredSince: number | null = null;
@@ -98,6 +107,7 @@ export class Session {
     private readonly usage: Usage,
   ) {
     this.subscriptions = new Subscriptions(host, this, caller, usage);
+    this.marks = new Marks(host, caller.id);
   }
 
   receive(frame: ClientFrame): void {
@@ -109,6 +119,8 @@ export class Session {
       else if (frame.type === 'subscribe') this.subscribe(frame);
       else if (frame.type === 'unsubscribe') this.subscriptions.remove(frame.id);
       else if (frame.type === 'ping') this.ping(frame.id);
+      else if (frame.type === 'sync') this.marks.sync(frame.id, () => this.wake());
+      else if (frame.type === 'track') this.marks.track(frame);
     } catch (error) {
       this.refuse(frame.id, publicError(error));
     }
@@ -148,6 +160,7 @@ export class Session {
     if (typeof this.greeting === 'function') this.greeting();
     this.awaitingRoom?.unsubscribe();
     this.subscriptions.close();
+    this.marks.close();
     this.usage.pendingCommands -= this.results.splice(0).length;
     this.host.behind.delete(this);
   }
@@ -222,14 +235,18 @@ export class Session {
   private readonly step = (): void => {
     if (this.isClosed || this.peer.isBusy) return;
     const now = this.host.scheduler.now();
-    const { replies, revision } = this.subscriptions.take();
+    const { gateway, runtime } = this.host;
+    const isAwaited = this.results.length > 0 || this.marks.synced !== null;
+    const { replies, revision } = this.subscriptions.take(isAwaited);
+    const applied = runtime.state.store.loaded === null ? 0 : gateway.revision;
     // The server can't move to another node, so it gets a result without its queries.
     const isDue = (each: (typeof this.results)[number]): boolean =>
-      each.revision <= revision || (this.caller.isTrusted && now - each.since >= stallMs);
+      each.revision <= revision ||
+      (this.caller.isTrusted && each.revision > applied && now - each.since >= stallMs);
     const due = this.results.filter(isDue);
     this.results = this.results.filter((each) => !isDue(each));
     this.usage.pendingCommands -= due.length;
-    const answers: Reply[] = [...replies, ...due];
+    const answers: Reply[] = [...replies, ...this.marks.take(revision, replies.length > 0), ...due];
     if (this.pong !== null && this.subscriptions.awaited.size === 0) {
       answers.push(this.pong);
       this.pong = null;
@@ -242,7 +259,7 @@ export class Session {
   private waitOrMove(now: number): void {
     const { gateway, behind, runtime, moves, queries } = this.host;
     const { isTrusted, id } = this.caller;
-    const { held, stale } = this.subscriptions;
+    const { held, stale, entered } = this.subscriptions;
     const [heldSince] = isTrusted ? [] : held.values();
     const ahead = this.results.find(({ revision }) => revision > gateway.revision);
     if (ahead && !isTrusted && now - Math.max(ahead.since, queries.blockedUntil) >= stallMs) {
@@ -252,7 +269,8 @@ export class Session {
       return this.peer.close(closeCodes.tryAgain, 'this node has other migrations than the data');
     }
     const isBehind =
-      this.results.length > 0 || (stale.size > 0 && runtime.state.store.loaded === null);
+      this.results.length + entered.size > 0 ||
+      (stale.size > 0 && runtime.state.store.loaded === null);
     if (isBehind) behind.add(this);
     else behind.delete(this);
     if (isBehind || heldSince !== undefined) this.recheckLater();
@@ -269,8 +287,7 @@ export class Session {
 
   private send(answers: readonly Reply[]): void {
     const frames = answers.map(({ id, answer, revision, isShortage }, at) => {
-      const fields =
-        answer.type === 'pong' ? `${JSON.stringify(answer).slice(1, -1)},` : encodeAnswer(answer);
+      const fields = fieldsOf(answer);
       const retry = isShortage ? ',"retry":true' : '';
       const more = at < answers.length - 1 ? ',"more":true' : '';
       return `{"id":${JSON.stringify(id)},${fields}"revision":${revision}${retry}${more}}`;
@@ -278,4 +295,9 @@ export class Session {
     this.unansweredSince = null;
     this.peer.send(this.hello === null ? frames : frames.flatMap(partsOf));
   }
+}
+
+function fieldsOf(answer: Reply['answer']): string {
+  if (answer.type === 'patch') return `"type":"next","patch":${answer.json},`;
+  return answer.type === 'pong' ? `${JSON.stringify(answer).slice(1, -1)},` : encodeAnswer(answer);
 }

@@ -10,8 +10,10 @@ import type { Runtime } from '../runtime.js';
 import { Slices } from '../slices.js';
 import type { Caller } from '../users.js';
 import { limitError } from '../users.js';
+import { Budget, ReadBudget } from './budgets.js';
 import { Gateway, stallMs } from './gateway.js';
 import { Moves } from './moves.js';
+import { Presence } from './presence.js';
 import { Queries } from './queries.js';
 import type { Peer, SessionHost, Usage } from './session.js';
 import { Session } from './session.js';
@@ -40,6 +42,7 @@ export class Sessions implements SessionHost {
   readonly gateway: Gateway;
   readonly scheduler: SchedulerLike;
   readonly queries: Queries;
+  readonly presence: Presence;
   readonly moves: Moves;
   readonly warn: RareWarning;
   readonly slices: Slices;
@@ -59,6 +62,7 @@ export class Sessions implements SessionHost {
     const gateway = (this.gateway = new Gateway(node, state));
     const scheduler = (this.scheduler = gateway.scheduler);
     this.queries = new Queries(runtime, scheduler, () => gateway.revision);
+    this.presence = new Presence(runtime, gateway, this.ended$);
     this.moves = new Moves(node, state);
     this.warn = rarely(runtime.warn, scheduler);
     this.slices = new Slices(scheduler);
@@ -133,7 +137,8 @@ export class Sessions implements SessionHost {
     if (lingering.has(id) || this.node.tracker.phase === 'ended') return;
     lingering.add(id);
     const isUsed = (): boolean =>
-      user.pendingCommands > 0 || user.framesUntil > scheduler.now() - burstMs;
+      user.pendingCommands + user.subscriptions.used > 0 ||
+      user.framesUntil > scheduler.now() - burstMs;
     const complete = (): void => {
       lingering.delete(id);
       if (user.sessions.size === 0) this.users.delete(id);
@@ -152,5 +157,10 @@ export class Sessions implements SessionHost {
 }
 
 function unused(): Usage {
-  return { sessions: new Set(), subscriptions: 0, pendingCommands: 0, recordsRead: 0 };
+  return {
+    sessions: new Set(),
+    subscriptions: new Budget(),
+    pendingCommands: 0,
+    recordsRead: new ReadBudget(),
+  };
 }

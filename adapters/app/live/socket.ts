@@ -5,7 +5,7 @@ import * as v from 'valibot';
 import type { WebSocket } from 'ws';
 import { validateRequestId } from '../../replica/index.js';
 import { AppError, codes } from '../errors.js';
-import { closeCodes, maxSubscribeBytes } from '../frames.js';
+import { closeCodes, isPageSize, maxSubscribeBytes } from '../frames.js';
 import type { Caller } from '../users.js';
 import { piecesOf } from './parts.js';
 import { aliveText } from './session.js';
@@ -16,18 +16,31 @@ import { burstMs } from './sessions.js';
 const id = v.union([v.pipe(v.number(), v.finite()), v.pipe(v.string(), v.maxLength(128))]);
 const count = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
 const named = { id, name: v.pipe(v.string(), v.maxLength(64)), input: v.optional(v.unknown()) };
+const requestId = v.custom<string>((text) => validateRequestId(text) === null);
+const page = v.object({
+  size: v.pipe(v.number(), v.check(isPageSize)),
+  after: v.optional(v.string()),
+  until: v.nullish(v.string()),
+});
 
 const frameSchema = v.variant('type', [
   v.object({
     ...{ ...named, type: v.literal('command') },
-    requestId: v.optional(v.custom<string>((text) => validateRequestId(text) === null)),
+    requestId: v.optional(requestId),
     sequence: v.optional(count),
     oldest: v.optional(id),
     withinMs: v.optional(count),
     seen: v.optional(count),
     again: v.optional(v.boolean()),
   }),
-  v.object({ ...named, type: v.literal('subscribe'), crashes: v.optional(count) }),
+  v.object({
+    ...named,
+    type: v.literal('subscribe'),
+    crashes: v.optional(count),
+    page: v.optional(page),
+  }),
+  v.object({ id, type: v.literal('track'), requestId, sequence: count }),
+  v.object({ id, type: v.literal('sync') }),
   v.object({ id, type: v.literal('unsubscribe') }),
   v.object({ id, type: v.literal('ping') }),
   v.object({
@@ -35,6 +48,7 @@ const frameSchema = v.variant('type', [
     type: v.literal('hello'),
     page: v.pipe(v.string(), v.maxLength(64)),
     attempt: count,
+    patches: v.optional(v.boolean()),
   }),
 ]);
 

@@ -1,21 +1,27 @@
 /** The live queries of one session, within the limits of its user. */
 import { Subscription } from 'rxjs';
 import { toKey } from '../../store/index.js';
-import type { Answer } from '../answer.js';
 import { failure } from '../answer.js';
+import { AppError } from '../errors.js';
 import type { FrameId, SubscribeFrame } from '../frames.js';
+import { pageSizes } from '../frames.js';
+import { procedureOf } from '../procedures.js';
 import type { Caller } from '../users.js';
 import { limitError, plainValues, reachable } from '../users.js';
+import type { Share } from './budgets.js';
 import type { QueryResult } from './evaluation.js';
 import { encodeInput } from './input.js';
-import type { Batch, LiveQuery, QueryResults } from './queries.js';
+import type { LiveQuery } from './results.js';
+import type { Batch, QueryResults } from './round.js';
 import type { Reply, Session, SessionHost, Usage } from './session.js';
+import type { Value } from './updates.js';
+import { updateOf } from './updates.js';
 
 interface Subscribed extends LiveQuery {
   readonly id: FrameId;
-  readonly cancel: () => void;
-  cost: number;
-  sent: Exclude<Answer, { type: 'error' }> | null;
+  readonly open: Subscription;
+  charged: QueryResult;
+  sent: Value | null;
 }
 
 /** With these frames, the queries show this revision. 0: they have to run first. */
@@ -24,6 +30,9 @@ interface Values {
   readonly revision: number;
 }
 
+type Limit = 'subscriptions' | 'recordsRead';
+
+const firstPage = { size: pageSizes.usual };
 const maxCrashes = 2;
 
 /** Other work may have ended the process, and is repeated at the same moment as the query. */
@@ -35,6 +44,8 @@ export class Subscriptions implements Batch {
   readonly held = new Map<Subscribed, number>();
   /** Those that the first pong waits for. */
   readonly awaited = new Set<Subscribed>();
+  /** The answers of presences. Each waits until the queries show its record. */
+  readonly entered = new Map<FrameId, Reply>();
   private readonly all = new Map<FrameId, Subscribed>();
   private running: string | undefined;
   private done: { readonly results: QueryResults; readonly revision: number } | null = null;
@@ -47,14 +58,17 @@ export class Subscriptions implements Batch {
   ) {}
 
   /** Returns the refusal at the limit. Throws an AppError. */
-  add({ id, name, input, crashes = 0 }: SubscribeFrame, isAwaited: boolean): Reply | null {
+  add(
+    { id, name, input, page = firstPage, crashes = 0 }: SubscribeFrame,
+    isAwaited: boolean,
+  ): Reply | null {
     const { caller, host, usage } = this;
     this.remove(id);
     if (crashes >= maxCrashes) {
       reachable(host.runtime.app, 'query', name, caller);
       throw host.queries.onCrashed(name);
     }
-    if (!caller.isTrusted && usage.subscriptions >= host.runtime.limits.subscriptions) {
+    if (!caller.isTrusted && usage.subscriptions.used >= host.runtime.limits.subscriptions) {
       return this.shortage(id, 'subscriptions', 0);
     }
     const encoded = encodeInput(input);
@@ -62,64 +76,61 @@ export class Subscriptions implements Batch {
       this.stale.add(query);
       this.session.wake();
     };
-    const start = new Subscription();
-    const startLater = (): void => start.add(host.scheduler.schedule(onStale, suspectDelayMs));
-    start.add(host.gateway.confirm(crashes > 0 ? startLater : onStale));
+    const open = new Subscription();
+    const startLater = (): void => open.add(host.scheduler.schedule(onStale, suspectDelayMs));
+    open.add(host.gateway.confirm(crashes > 0 ? startLater : onStale));
     const query: Subscribed = {
       id,
       name,
       caller,
       onStale,
-      cost: 0,
+      page,
+      open,
+      held: [],
+      charged: [],
       tookMs: 0,
       sent: null,
-      call: caller.isTrusted ? '' : JSON.stringify(name) + toKey(encoded),
+      call: JSON.stringify([name, page]) + toKey(encoded),
       input: () => plainValues.decode(encoded),
-      cancel: () => start.unsubscribe(),
     };
     this.all.set(id, query);
     if (isAwaited) this.awaited.add(query);
-    usage.subscriptions += 1;
+    const known = procedureOf(host.runtime.app, name) ? name : '';
+    usage.subscriptions.add(known, 1);
+    open.add(() => usage.subscriptions.add(known, -1));
     return null;
   }
 
   remove(id: FrameId): void {
     const query = this.all.get(id);
     if (query === undefined) return;
-    query.cancel();
-    this.host.queries.forget(query);
+    query.open.unsubscribe();
     this.all.delete(id);
-    this.stale.delete(query);
+    this.entered.delete(id);
+    if (this.stale.delete(query)) this.session.wake();
+    this.host.queries.forget(query, this);
     this.held.delete(query);
     if (this.awaited.delete(query)) this.session.wake();
-    this.usage.subscriptions -= 1;
-    this.usage.recordsRead -= query.cost;
+    this.usage.recordsRead.release(query.name, query.charged);
   }
 
   close(): void {
     for (const id of this.all.keys()) this.remove(id);
   }
 
-  /** The values that are ready. Without any, it asks for a run of the stale queries. */
-  take(): Values {
-    const { done, host, stale } = this;
-    this.done = null;
-    if (done === null) {
-      if (stale.size > 0 && host.runtime.state.store.loaded !== null) host.queries.request(this);
-      return { replies: [], revision: stale.size > 0 ? 0 : host.gateway.revision };
+  /**
+   * The values that are ready. Without any, it asks for a run of the stale queries. `isAwaited`:
+   * another answer waits for them.
+   */
+  take(isAwaited: boolean): Values {
+    const values = this.takeResults(isAwaited);
+    for (const [id, reply] of this.entered) {
+      if (reply.revision > values.revision) continue;
+      values.replies.push({ ...reply, revision: values.revision });
+      this.entered.delete(id);
+      if (reply.answer.type === 'error') this.remove(id);
     }
-    const { results } = done;
-    const revision = stale.size > 0 ? done.revision : host.gateway.revision;
-    if (stale.size > 0) this.session.wake();
-    const ran = ([...results.keys()] as Subscribed[]).filter(
-      (query) => this.all.get(query.id) === query,
-    );
-    for (const query of ran) {
-      this.usage.recordsRead -= query.cost;
-      query.cost = 0;
-    }
-    const replies = ran.flatMap((query) => this.replyTo(query, results.get(query), revision) ?? []);
-    return { replies, revision };
+    return values;
   }
 
   /** Only its page can tell that a query ends the process of one node after the other. */
@@ -138,46 +149,87 @@ export class Subscriptions implements Batch {
     this.session.wake();
   }
 
+  private takeResults(isAwaited: boolean): Values {
+    const { done, host, stale } = this;
+    this.done = null;
+    if (done === null) {
+      if (stale.size > 0 && host.runtime.state.store.loaded !== null) {
+        host.queries.request(this, isAwaited || [...stale].some(({ sent }) => sent === null));
+      }
+      return { replies: [], revision: stale.size > 0 ? 0 : host.gateway.revision };
+    }
+    const { results } = done;
+    const revision = stale.size > 0 ? done.revision : host.gateway.revision;
+    if (stale.size > 0) this.session.wake();
+    const ran = ([...results.keys()] as Subscribed[]).filter(
+      (query) => this.all.get(query.id) === query,
+    );
+    for (const query of ran) {
+      this.usage.recordsRead.release(query.name, query.charged);
+      query.charged = [];
+    }
+    const replies = ran.flatMap((query) => this.replyTo(query, results.get(query), revision) ?? []);
+    return { replies, revision };
+  }
+
   private replyTo(
     query: Subscribed,
     result: QueryResult | null | undefined,
     revision: number,
   ): Reply | null {
     const { host, usage, held } = this;
-    const { id } = query;
-    const room = host.runtime.limits.recordsRead - (this.caller.isTrusted ? 0 : usage.recordsRead);
-    if (!result || (result.reads && result.cost > room)) {
+    const { id, name } = query;
+    const room = host.runtime.limits.recordsRead - usage.recordsRead.used;
+    const last = result?.at(-1);
+    const answer = last?.answer;
+    if (answer?.type === 'error') {
       this.remove(id);
-      return this.shortage(id, 'recordsRead', revision);
+      return { id, answer, revision };
     }
-    const { answer, cost } = result;
-    usage.recordsRead += query.cost = cost;
+    if (!result || !last || (!this.caller.isTrusted && usage.recordsRead.growthBy(result) > room)) {
+      this.remove(id);
+      return this.shortage(id, 'recordsRead', revision, [name, last?.cost ?? 0]);
+    }
+    usage.recordsRead.take(name, (query.charged = result));
     this.awaited.delete(query);
-    if (answer === null) {
+    if (answer === undefined) {
       if (!held.has(query)) held.set(query, host.scheduler.now());
       return null;
     }
     held.delete(query);
-    if (answer.type === 'error') this.remove(id);
-    else if (query.sent !== null && query.sent.json === answer.json) return null;
-    else query.sent = answer;
-    return { id, answer, revision };
+    const { sent } = query;
+    query.sent = answer;
+    if (procedureOf(host.runtime.app, name)?.table !== undefined) {
+      if (sent === null) this.enter(query);
+      return null;
+    }
+    const begin = host.scheduler.now();
+    const update = updateOf(sent, answer, this.session.hello?.patches === true);
+    const ms = host.scheduler.now() - begin;
+    // Only the first page pays for the comparison. The others would add the noise of the clock.
+    if (ms > 1) last.tookMs += ms;
+    return update && { id, answer: update, revision };
   }
 
-  private shortage(id: FrameId, limit: 'subscriptions' | 'recordsRead', revision: number): Reply {
-    const error = limitError(this.host.runtime.limits, limit);
-    this.host.warn(limit, () => {
-      const shares = new Map<string, number>();
-      for (const { subscriptions } of this.usage.sessions) {
-        for (const { name, cost, sent } of subscriptions.all.values()) {
-          if (sent)
-            shares.set(name, (shares.get(name) ?? 0) + (limit === 'recordsRead' ? cost : 1));
-        }
-      }
-      const [most] = [...shares].sort((a, b) => b[1] - a[1]);
-      const cause = most ? `, and the query ${most[0]} takes ${most[1]}` : '';
-      return `${error.message} by the pages of one user${cause}: subscribe to less, or raise it`;
+  /** The guards of a presence have passed. */
+  private enter(query: Subscribed): void {
+    const { id, open } = query;
+    const outcome$ = this.host.presence.enter(this, query, this.usage.subscriptions);
+    const entered = outcome$.subscribe((outcome) => {
+      this.entered.set(id, { id, ...outcome });
+      this.session.wake();
     });
-    return { id, answer: failure(error), revision, isShortage: true };
+    open.add(entered);
+  }
+
+  /** `own`: what the refused query would take. */
+  private shortage(id: FrameId, limit: Limit, revision: number, own?: Share): Reply {
+    const { usage, host } = this;
+    const { code, message } = limitError(host.runtime.limits, limit);
+    const most = usage[limit].largest(own);
+    const cause = most ? `, and the query ${most[0]} takes ${most[1]}` : '';
+    const text = `${message} by the pages of one user${cause}: subscribe to less, or raise it`;
+    host.warn(limit, () => text);
+    return { id, answer: failure(new AppError(code, text)), revision, isShortage: true };
   }
 }

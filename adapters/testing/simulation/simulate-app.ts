@@ -1,7 +1,7 @@
 /** Runs an app and its users under seeded faults, in virtual time. */
 import { ConfigError } from '../../../lib/config.js';
-import type { Api } from '../../app/client/api.js';
-import { apiOf } from '../../app/client/api.js';
+import type { Api, Calls, Target } from '../../app/client/api.js';
+import { apiOf, targetOf } from '../../app/client/api.js';
 import type { AppState } from '../../app/data/app-state.js';
 import type { App } from '../../app/define.js';
 import type { OnError } from '../../app/errors.js';
@@ -176,23 +176,22 @@ class AppRun<A extends App> implements AppWorld {
   }
 
   private noting(page: Api<A>, user: string): Api<A> {
-    const call = (functions: object, name: string, input: unknown): never =>
-      (Reflect.get(functions, name) as (input: unknown) => never)(input);
-    const command = (name: string, input: unknown): Promise<unknown> => {
+    const { calls } = targetOf(page.query) as Target;
+    const command: Calls['command'] = (name, input, onShown) => {
       const text = `${user} ${name}(${textOf(input)})`;
       const onEnd = (how: 'resolved' | 'rejected', outcome: unknown): void => {
         this.report[how] += 1;
         this.note(`${text} ${how} ${textOf(outcome)}`);
       };
       this.note(text);
-      const result: Promise<unknown> = call(page.command, name, input);
+      const result = calls.command(name, input, onShown);
       result.then(
         (value) => onEnd('resolved', value),
         (error: unknown) => onEnd('rejected', error),
       );
       return result;
     };
-    return apiOf({ command, query: (name, input) => call(page.query, name, input) });
+    return apiOf({ ...calls, command });
   }
 
   private delay(ms: number): Promise<void> {

@@ -1,0 +1,187 @@
+/** A live list that loads page by page. */
+import type { Subscriber } from 'rxjs';
+import { map, Observable, ReplaySubject, share, Subscription } from 'rxjs';
+import { AppError, codes } from '../errors.js';
+import { isPageSize, pageSizes } from '../frames.js';
+import type { Page, PageRequest } from '../table.js';
+import { pageTargetOf } from './api.js';
+import { waiting } from './screen.js';
+
+export interface PagedOptions {
+  /** The records that each page begins with, up to 1,000. Default 20. */
+  readonly size?: number | undefined;
+}
+
+export interface PagedState<Item> {
+  readonly items: Item[];
+  readonly hasMore: boolean;
+  /** `more` was called, and its page has not arrived. */
+  readonly isLoading: boolean;
+}
+
+export interface Paged<Item> {
+  /** Begins when the first page has arrived. Its subscribers share the loaded pages. */
+  readonly state$: Observable<PagedState<Item>>;
+  /** Loads the next page. Does nothing while one is loading, or at the end. */
+  readonly more: () => void;
+}
+
+/**
+ * For a query that returns `selection.page(page)`. The items are always the start of the list at
+ * one revision, without a gap or a repeat. Throws a TypeError.
+ *
+ *     const comments = paged(api.query.comments.list, { card }, { size: 20 });
+ *     comments.state$.subscribe(render);
+ *     button.onclick = comments.more;
+ */
+export function paged<Args extends unknown[], Item>(
+  query: (...input: Args) => Observable<Page<Item>>,
+  input: NoInfer<Args>[0],
+  options: PagedOptions = {},
+): Paged<Item> {
+  const { name, calls } = pageTargetOf(query, 'query', 'paged');
+  const { screen } = calls;
+  const { size } = firstPage(options);
+  let pages: Pages | undefined;
+  const joined$ = new Observable((subscriber) => {
+    const own = (pages = new Pages(size, (page) => calls.watch(name, input, page), subscriber));
+    return screen.settled$.subscribe(() => own.settle());
+  });
+  const state$ = (screen.show(name, input, joined$) as Observable<PagedState<Item>>).pipe(
+    map(({ items, hasMore, isLoading }) => ({ items, hasMore, isLoading })),
+    share({ connector: () => new ReplaySubject(1) }),
+  );
+  return { state$, more: () => screen.step(() => pages?.more()) };
+}
+
+/** Throws a TypeError. */
+export function firstPage({ size = pageSizes.usual }: PagedOptions): PageRequest {
+  if (isPageSize(size)) return { size };
+  throw new TypeError(`size must be a whole number from 1 to ${pageSizes.most}`);
+}
+
+type Span = Omit<PageRequest, 'size'>;
+
+interface Part extends Span {
+  readonly subscription: Subscription;
+  /** Null: it has no current value. */
+  page: Page<unknown> | null;
+}
+
+interface Loaded extends Part {
+  readonly page: Page<unknown>;
+}
+
+/** Pins, splits and merges pages. Old ones stay live until all their successors have arrived. */
+class Pages {
+  private readonly parts = new Set<Part>();
+  private shown: Part[] = [];
+  private wanted: Part[] = [];
+  private isLoading = false;
+  private isChanged = false;
+
+  constructor(
+    private readonly size: number,
+    private readonly watch: (page: PageRequest) => Observable<unknown>,
+    private readonly subscriber: Subscriber<unknown>,
+  ) {
+    this.want([{}]);
+  }
+
+  more(): void {
+    const { shown, wanted, isLoading, subscriber } = this;
+    const after = wanted.at(-1)?.until;
+    if (subscriber.closed || isLoading || !shown.at(-1)?.page?.hasMore || !after) return;
+    this.want([...wanted, { after }]);
+    this.isLoading = true;
+    this.emit();
+  }
+
+  settle(): void {
+    if (!this.isChanged) return;
+    this.isChanged = false;
+    const arrived = gapless(this.wanted);
+    if (arrived !== null) {
+      this.shown = arrived;
+      this.isLoading = false;
+      this.want(spansAfter(arrived, this.size));
+    }
+    this.emit();
+  }
+
+  private emit(): void {
+    const pages = gapless(this.shown)?.map(({ page }) => page) ?? [];
+    const last = pages.at(-1);
+    if (last === undefined) return;
+    const items = pages.flatMap((page) => page.items);
+    this.subscriber.next({ items, hasMore: last.hasMore, isLoading: this.isLoading });
+  }
+
+  private want(spans: readonly Span[]): void {
+    const known = new Map(Array.from(this.parts, (part) => [keyOf(part), part]));
+    this.wanted = spans.map((span) => known.get(keyOf(span)) ?? this.open(span));
+    const used = new Set([...this.shown, ...this.wanted]);
+    for (const part of this.parts) if (!used.has(part)) part.subscription.unsubscribe();
+  }
+
+  private open({ after, until }: Span): Part {
+    const { subscriber, parts, size } = this;
+    const subscription = new Subscription(() => parts.delete(part));
+    const part: Part = { after, until, subscription, page: null };
+    parts.add(part);
+    subscriber.add(subscription);
+    const watching = this.watch({ size, after, until })
+      .pipe(map(asPage))
+      .subscribe({
+        next: (page) => {
+          part.page = page;
+          this.isChanged = true;
+        },
+        error: (error: unknown) => this.onError(part, error),
+        complete: () => subscriber.complete(),
+      });
+    subscription.add(watching);
+    return part;
+  }
+
+  /** After a change of its order, as by a deploy, the list begins again. */
+  private onError({ after, until }: Part, error: unknown): void {
+    const isInvalid = error instanceof AppError && error.code === codes.invalid;
+    if (!isInvalid || !(after ?? until)) return this.subscriber.error(error);
+    this.shown = [];
+    this.want([]);
+    this.want([{}]);
+  }
+}
+
+function asPage(value: unknown): Page<unknown> | null {
+  if (value === waiting) return null;
+  const page = value as Partial<Page<unknown>> | null;
+  if (Array.isArray(page?.items) && page.cursors) return page as Page<unknown>;
+  throw new TypeError('the query of paged must return selection.page(page), or { ...that, items }');
+}
+
+function keyOf({ after, until }: Span): string {
+  return JSON.stringify({ after, until });
+}
+
+/** Up to a page that a burst has ended early. Null: one of them has no value. */
+function gapless(parts: readonly Part[]): Loaded[] | null {
+  const cut = parts.findIndex(({ page, until }) => page && page.cursors.end !== until);
+  const first = parts.slice(0, cut < 0 ? undefined : cut + 1);
+  return first.every((part): part is Loaded => part.page !== null) ? first : null;
+}
+
+function spansAfter(parts: readonly Loaded[], size: number): Span[] {
+  const ends: (string | null)[] = [];
+  let lastCount = Infinity;
+  for (const { page } of parts) {
+    const { end, count, splits } = page.cursors;
+    const isMerged = lastCount + count <= size / 2;
+    if (isMerged) ends.pop();
+    lastCount = count + (isMerged ? lastCount : 0);
+    ends.push(...splits, page.hasMore ? end : null);
+    if (!page.hasMore) break;
+  }
+  return ends.map((until, at) => ({ after: ends[at - 1] ?? undefined, until }));
+}
