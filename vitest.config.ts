@@ -126,7 +126,7 @@ const slowFiles = [
     'linearizability/checker',
   ],
   ...['trace/{recorder,simulated,tampered,trace,volume}', 'lab/{incident,recording,rules}'],
-  'app/{hindered-queries,networks}',
+  'app/{fairness,hindered-queries,networks,optimistic,paging,presence}',
   'app/{attach,commands,migrations,operating,tables,timer-order,timers}',
   ...[
     'recipes/lock-turns',

@@ -2,6 +2,7 @@
 import { writeFileSync } from 'node:fs';
 import { Command, Option } from 'commander';
 import { appPart } from './app/part.js';
+import { boardPart } from './board/part.js';
 import { chart } from './chart.js';
 import { clusterPart, dispatchPart, nodesPart, readsPart, valuesPart } from './cluster/part.js';
 import { recordPart, selectPart } from './cluster/switched-parts.js';
@@ -35,7 +36,7 @@ interface Options {
 export const parts: readonly Part[] = [
   ...[corePart, operatorPart, clusterPart, readsPart, valuesPart, nodesPart],
   ...[dispatchPart, selectPart, recordPart, growthPart, startPart],
-  ...[storePart, appPart, transfersPart, sizePart, snapshotsPart, floodPart],
+  ...[storePart, appPart, boardPart, transfersPart, sizePart, snapshotsPart, floodPart],
 ];
 
 /** Throws an Error for an unknown name. */

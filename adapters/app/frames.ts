@@ -98,20 +98,27 @@ export type ServerFrame = {
   readonly revision: number;
   /** The next frame belongs to the same step. */
   readonly more?: true;
-} & (
-  | { readonly type: 'result' | 'next'; readonly value?: unknown; readonly patch?: Patch }
-  /** `retry`: other queries of the user take the room that this one needs. */
-  | { readonly type: 'error'; readonly error: ErrorFields; readonly retry?: true }
-  /** `user`: a checksum of the user's id. */
-  | {
-      readonly type: 'pong';
-      readonly user: number;
-      readonly frameBytes: number;
-      readonly pendingCommands?: number;
-      /** It changes with each restore. A new cluster has none for a moment. */
-      readonly history?: string;
-    }
-);
+} &
+  /** `waits`: a migration holds up this page of a list, so its last value is out of date. */
+  (
+    | {
+        readonly type: 'result' | 'next';
+        readonly value?: unknown;
+        readonly patch?: Patch;
+        readonly waits?: true;
+      }
+    /** `retry`: other queries of the user take the room that this one needs. */
+    | { readonly type: 'error'; readonly error: ErrorFields; readonly retry?: true }
+    /** `user`: a checksum of the user's id. */
+    | {
+        readonly type: 'pong';
+        readonly user: number;
+        readonly frameBytes: number;
+        readonly pendingCommands?: number;
+        /** It changes with each restore. A new cluster has none for a moment. */
+        readonly history?: string;
+      }
+  );
 
 export type Pong = Extract<ServerFrame, { type: 'pong' }>;
 

@@ -49,7 +49,7 @@ export class Client implements PageCalls, ConnectionEvents {
 
   constructor(private readonly settings: ClientSettings) {
     this.connection = new Connection(settings.dial, this, settings.scheduler, settings.random);
-    this.commands = new Commands(settings, this.connection);
+    this.commands = new Commands(settings, this.connection, this.screen);
     this.queries = new Queries(this.connection, settings.scheduler);
   }
 

@@ -11,6 +11,7 @@ import { cancelCall, Lanes } from '../frames.js';
 import type { ClientSettings } from './client.js';
 import type { Connection } from './connection.js';
 import { lengthError, textOf } from './frame-text.js';
+import type { Screen } from './screen.js';
 
 interface Command {
   readonly id: number;
@@ -54,6 +55,7 @@ export class Commands {
   constructor(
     private readonly settings: ClientSettings,
     private readonly connection: Pick<Connection, 'send' | 'reconnect'>,
+    private readonly screen: Screen,
   ) {}
 
   /** Returns an error if it does not take the command. */
@@ -135,11 +137,13 @@ export class Commands {
   /** `keepsUnsent`: those that no node may have applied go on. */
   failAll(error: AppError, keepsUnsent = false): void {
     this.onLost('');
-    for (const command of this.pending.values()) {
-      if (keepsUnsent && command.unanswered === 0) continue;
-      this.giveUp(command, error);
-      this.remove(command);
-    }
+    this.screen.step(() => {
+      for (const command of this.pending.values()) {
+        if (keepsUnsent && command.unanswered === 0) continue;
+        this.giveUp(command, error);
+        this.remove(command);
+      }
+    });
   }
 
   /** Gives it up a little early, so that the commands behind it still have time. */
@@ -193,8 +197,11 @@ export class Commands {
       `"oldest":${oldest.id},"seen":${this.seen}${within}${again}}`;
     const tooLong = command.receiver && lengthError(text, server.frameBytes);
     if (tooLong !== null) {
-      this.giveUp(command, tooLong);
-      return command.unanswered > 0 ? this.send(command, server) : undefined;
+      // A subscriber may send a command, which must not pass the cancellation.
+      return this.screen.step(() => {
+        this.giveUp(command, tooLong);
+        if (command.unanswered > 0) this.send(command, server);
+      });
     }
     command.unanswered += 1;
     command.isCancelSent = command.receiver === null;
@@ -209,8 +216,7 @@ export class Commands {
     command.text = JSON.stringify({ id, type: 'command', name: cancelCall });
     if (lane !== null && unanswered > 0) lane.sequence += 1;
     else this.remove(command);
-    // Subscribers may send commands, which must not happen in the midst of `sendMore`.
-    if (onShown) this.settings.scheduler.schedule(onShown);
+    onShown?.();
     receiver.reject(new AppError(code, message, unanswered > 0 ? 'unknown' : 'notApplied'));
   }
 

@@ -1,5 +1,5 @@
 /** Connects a page to its app. */
-import { concat, EMPTY, NEVER, noop, of } from 'rxjs';
+import { BehaviorSubject, EMPTY, noop } from 'rxjs';
 import { currentScheduler } from '../../clock/turn-scheduler.js';
 import type { App } from '../define.js';
 import type { PageCalls } from './api.js';
@@ -89,7 +89,7 @@ function idleClient<A extends App>(): AppClient<A> {
       return Promise.reject(urlError('a path'));
     },
   };
-  const status$ = concat(of({ type: 'connecting' } as const), NEVER);
+  const status$ = new BehaviorSubject({ type: 'connecting' } as const);
   return { ...apiOf<A, true>(calls), status$, close: noop };
 }
 

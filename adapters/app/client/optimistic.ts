@@ -14,11 +14,11 @@ export interface OptimisticView {
     query: Query<Args, Value>,
     ...input: NoInfer<Args>
   ): Value | undefined;
-  /** `change` runs again for each new value. It gets a copy, which it may change and return. */
+  /** `change` runs again for each new value. It returns a value, or changes its copy in place. */
   update<Args extends unknown[], Value>(
     query: Query<Args, Value>,
     input: NoInfer<Args>[0],
-    change: (value: Value) => NoInfer<Value>,
+    change: (value: Value) => NoInfer<Value> | undefined,
   ): void;
 }
 
@@ -125,7 +125,9 @@ function changed(first: unknown, updates: readonly Update[]): unknown {
   let json = jsonOf(first);
   for (const update of updates) {
     try {
-      json = jsonOf(update.change(valueOf(json) as never));
+      const copy = valueOf(json);
+      const result = update.change(copy as never);
+      json = jsonOf(result === undefined ? copy : result);
     } catch (error) {
       if (!update.isReported) console.error('rxraft: an optimistic update has failed', error);
       update.isReported = true;

@@ -100,7 +100,7 @@ export class Queries {
       query.shortages = query.crashes = 0;
       query.value = frame.patch
         ? applyPatch(query.value, frame.patch)
-        : reuse(query.value, frame.value);
+        : reuse(query.value, frame.waits ? waiting : frame.value);
     } else if (frame.retry && query.shortages < retries.count) {
       query.value = waiting;
       query.retry?.unsubscribe();

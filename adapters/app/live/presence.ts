@@ -61,7 +61,7 @@ export class Presence {
       takeUntil(ended$),
       share(),
     );
-    // The leader deletes the records of a node that it has not heard from.
+    // The leader deletes the records of a node whose renewals were late.
     store.commit$.subscribe(({ changes }) => {
       for (const { key, value } of this.places.size > 0 ? changes : []) {
         const place = value === null ? this.places.get(key) : undefined;

@@ -67,7 +67,7 @@ export interface SessionHost {
 
 export interface Reply {
   readonly id: FrameId | null;
-  readonly answer: Answer | Update | Omit<Pong, 'id' | 'revision'>;
+  readonly answer: Answer | Update | { readonly type: 'waits' } | Omit<Pong, 'id' | 'revision'>;
   readonly revision: number;
   readonly isShortage?: true;
 }
@@ -298,6 +298,7 @@ export class Session {
 }
 
 function fieldsOf(answer: Reply['answer']): string {
+  if (answer.type === 'waits') return '"type":"next","waits":true,';
   if (answer.type === 'patch') return `"type":"next","patch":${answer.json},`;
   return answer.type === 'pong' ? `${JSON.stringify(answer).slice(1, -1)},` : encodeAnswer(answer);
 }

@@ -192,19 +192,24 @@ export class Subscriptions implements Batch {
     }
     usage.recordsRead.take(name, (query.charged = result));
     this.awaited.delete(query);
+    const takesPatches = this.session.hello?.patches === true;
+    const isPresence = procedureOf(host.runtime.app, name)?.table !== undefined;
     if (answer === undefined) {
-      if (!held.has(query)) held.set(query, host.scheduler.now());
-      return null;
+      if (held.has(query)) return null;
+      held.set(query, host.scheduler.now());
+      if (!takesPatches || isPresence || query.page === firstPage) return null;
+      query.sent = null;
+      return { id, answer: { type: 'waits' }, revision };
     }
     held.delete(query);
     const { sent } = query;
     query.sent = answer;
-    if (procedureOf(host.runtime.app, name)?.table !== undefined) {
+    if (isPresence) {
       if (sent === null) this.enter(query);
       return null;
     }
     const begin = host.scheduler.now();
-    const update = updateOf(sent, answer, this.session.hello?.patches === true);
+    const update = updateOf(sent, answer, takesPatches);
     const ms = host.scheduler.now() - begin;
     // Only the first page pays for the comparison. The others would add the noise of the clock.
     if (ms > 1) last.tookMs += ms;
