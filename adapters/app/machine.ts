@@ -16,6 +16,7 @@ import { expireOutcomes } from './leader/expiry.js';
 import { expireHolders } from './leader/holders.js';
 import { migrateTables } from './leader/migrations.js';
 import { rankByMigrations } from './leader/rank.js';
+import { announceSlowQueries, patienceForQueries } from './leader/slow-queries.js';
 import type { CallAs } from './leader/task-attempt.js';
 import { Timers } from './leader/timers.js';
 import type { Runtime } from './runtime.js';
@@ -57,13 +58,14 @@ function serve(runtime: Runtime, node: NodeView, callAs: CallAs): Service {
       if (isCall(command)) commands.answer(command, receiver);
       else receiver.reject(new CommandFailed(onlyCommands));
     },
-    patienceMs: (term) => (isAnnounced(state, term) ? patienceMs : 0),
+    patienceMs: (term) => (isAnnounced(state, term) ? patienceMs : patienceForQueries(state, term)),
     rank$: rankByMigrations(state, node),
     duties: [
       () => onEach(mismatch$, () => warn(`${id} ${noticeOf(state) ?? ''}`)),
       () => onEach(tracker.whileLeader(of(0)), () => commands.onElected(node.lastPosition().term)),
       () => expireOutcomes(state, node, chain),
       () => expireHolders(state, node, chain),
+      () => announceSlowQueries(runtime, node, chain),
       () => migrateTables(runtime, node, chain),
       () => new Timers(runtime, node, chain, callAs).run(),
     ],

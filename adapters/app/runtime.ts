@@ -1,5 +1,6 @@
 /** What the parts of an app share on one node. */
 import type { Observable } from 'rxjs';
+import { Subject } from 'rxjs';
 import { AppState } from './data/app-state.js';
 import type { App } from './define.js';
 import type { OnError } from './errors.js';
@@ -60,6 +61,8 @@ export interface Runtime {
   readonly taskWatcher?: TaskWatcher | undefined;
   /** Warns of a slow run, once a minute for each name. `name`: such as `command hold`. */
   readonly timed: (name: string, ms: number) => void;
+  /** Emits when a query has blocked the node for half an election timeout. */
+  readonly slowQuery$: Subject<void>;
   /** Each command gets its own transaction, so that a simulation sees the state after it. */
   readonly commitsEach?: boolean | undefined;
 }
@@ -99,7 +102,19 @@ export function runtimeOf(app: App, options: RuntimeOptions, settings: RuntimeSe
   const limits = userLimitsOf(options.userLimits);
   const hasTasks = Object.values(app.procedures).some(({ kind }) => kind === 'task');
   const taskWatcher = hasTasks ? settings.watchTasks?.() : undefined;
-  return { app, state, limits, report, warn, watchdog, taskWatcher, timed, commitsEach };
+  const slowQuery$ = new Subject<void>();
+  return {
+    app,
+    state,
+    limits,
+    report,
+    warn,
+    watchdog,
+    taskWatcher,
+    timed,
+    slowQuery$,
+    commitsEach,
+  };
 }
 
 function runToEnd(work: () => void): boolean {

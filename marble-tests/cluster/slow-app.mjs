@@ -30,6 +30,7 @@ const { command, query, task, app } = defineApp({
     notes: table(z.number()),
   },
 });
+let leads = false;
 const brief = { attempts: 1, timeoutMs: fault === 'slow' ? 8000 : 2000 };
 const program = app({
   fill: command(({ db }) => db.counts.set('n', 0)),
@@ -38,6 +39,8 @@ const program = app({
   plan: command(z.string(), ({ schedule }, name) => schedule({ afterMs: 500 }, name, 0)),
   work: command(z.unknown(), ({ db }) => db.counts.set('n', work(db.counts.get('n')))),
   workView: query(() => work(0)),
+  // Nodes that all block at the same time would elect no other leader.
+  costly: query(({ db }) => block(leads ? 900 : 250) && db.notes.get('n')),
   finish: command(({ db }) => db.counts.set('n', 1)),
   workNow: task(
     z.number(),
@@ -64,5 +67,5 @@ const node = startApp(program, {
   onError: (error, source) =>
     print(`ERROR ${error.code ?? error.cause?.code} ${source}: ${error.message}`),
 });
-node.isLeader$.subscribe((isLeader) => isLeader && print('LEADS'));
+node.isLeader$.subscribe((isLeader) => (leads = isLeader) && print('LEADS'));
 node.attach(createServer().listen(port, '127.0.0.1'), { authenticate: () => 'ann' });

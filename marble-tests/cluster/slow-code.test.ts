@@ -80,6 +80,22 @@ it.concurrent(
   },
 );
 
+it('keeps its leader while a costly query blocks each node again and again', async (context) => {
+  const { command, urls, output, stop } = await supervise(3, 'slow');
+  const pages = urls.map((url) => connect(url, { webSocket: WebSocket }));
+  context.onTestFinished(() => [stop, ...pages.map(({ close }) => close)].forEach((end) => end()));
+  let values = 0;
+  for (const { query } of pages) {
+    (query as { costly: () => Observable<unknown> }).costly().subscribe(() => (values += 1));
+  }
+  const leadersAfter = async (count: number): Promise<number> => {
+    await until('values', () => command.note().then(() => values >= count), timeoutMs);
+    return output().split('LEADS').length;
+  };
+  const before = await leadersAfter(6);
+  context.expect(await leadersAfter(18)).toBe(before);
+});
+
 it.concurrent.for<[Fault, Kind, number]>([
   ['looping', 'command', 3],
   ['looping', 'timer', 5],

@@ -22,6 +22,8 @@ export const ownKeys = {
   announced: '$announced',
   /** The same, while it runs announced tasks. */
   tasks: '$tasks',
+  /** The same, while it has slow queries. */
+  queries: '$queries',
   attempts: '$attempts/',
   /** The revisions by which outcomes expire. */
   ages: '$ages',

@@ -190,6 +190,7 @@ export class Queries {
     const overrunMs = Math.min(end - begin - slice.ms, maxPauseMs);
     // Cheap slices must not prolong a pause, or the costly queues would get no turn.
     if (this.lastQueue !== cheap) this.pausedUntil = end + overrunMs;
+    if (end - begin >= queryLimitsMs.suspect) runtime.slowQuery$.next();
     if (end - begin >= queryLimitsMs.usual) this.blockedUntil = end;
     const [stopped] = hasEnded ? [] : round.pending();
     const fault = stopped && times.onStopped(stopped[0], limitMs);
