@@ -15,7 +15,7 @@ async function slowPage(cards = 0) {
     view.update(query.cards.keys, undefined, (keys) => [...keys, ...Object.keys(added)]);
     view.update(query.cards.list, true, ({ items }) => void items.unshift(...Object.keys(added)));
   });
-  const values = seen(query.cards.keys().pipe(map(String)));
+  const values = seen(query.cards.keys().pipe(map((keys) => keys.join())));
   await all.cluster.pass(3000);
   return { ...all, client, query, command, add, values };
 }

@@ -16,7 +16,9 @@ type Functions<P, K extends Kind, IsPublic> = {
         : Name
   ]: P[Name] extends Procedure<K, boolean, infer Args, infer Result>
     ? (...input: Args) => K extends 'query' ? Observable<AsJson<Result>> : Promise<AsJson<Result>>
-    : Functions<P[Name], K, IsPublic>;
+    : unknown extends P[Name]
+      ? never
+      : Functions<P[Name], K, IsPublic>;
 };
 
 export interface Api<A extends App, IsPublic extends boolean = true> {

@@ -45,7 +45,7 @@ export function optimistic<Args extends unknown[], Result>(
 ): (...input: Args) => Promise<Result> {
   const { name, calls } = pageTargetOf(command, 'command', 'optimistic');
   const { screen } = calls;
-  const overlay = (screen.overlay ??= new Overlay(screen)) as Overlay;
+  const overlay = (screen.overlay ??= new Overlay(screen));
   const keyAt = (query: unknown, input: unknown): string =>
     keyOf({ name: pageTargetOf(query, 'query', 'an optimistic update').name, input });
   return (...[input]) => {
@@ -65,7 +65,7 @@ export function optimistic<Args extends unknown[], Result>(
   };
 }
 
-class Overlay {
+export class Overlay {
   /** In the order of their commands. */
   private readonly updates = new Map<string, Set<Update>>();
   private readonly keys = new WeakMap<Shown, string>();

@@ -1,6 +1,7 @@
 /** What the subscribers of a page see. It changes in steps, and has the optimistic updates. */
 import { Observable, Subject } from 'rxjs';
 import { copyOf, reuse } from './identity.js';
+import type { Overlay } from './optimistic.js';
 
 /** Stands for a value that has not arrived, or that is older than those of the other queries. */
 export const waiting = Symbol();
@@ -20,7 +21,7 @@ export class Screen {
   /** Emits when a step has all its values. */
   readonly settled$ = new Subject<void>();
   /** Set by the first optimistic update, so that other pages need none of that code. */
-  overlay?: { apply(shown: Shown): unknown };
+  overlay?: Overlay;
   private isInStep = false;
 
   show(name: string, input: unknown, source$: Observable<unknown>): Observable<unknown> {

@@ -43,7 +43,8 @@ export class ReadBudget extends Budget {
   release(name: string, results: QueryResult): void {
     for (const result of results) {
       const charge = this.charges.get(result.key ?? result);
-      if (charge === undefined || (charge.holders -= 1) > 0) continue;
+      if (charge !== undefined) charge.holders -= 1;
+      if (charge?.holders !== 0) continue;
       this.charges.delete(result.key ?? result);
       this.add(name, -charge.cost);
     }
