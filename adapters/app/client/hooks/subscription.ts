@@ -1,0 +1,109 @@
+/** The subscription of a component. All hooks for queries use it. */
+import { useEffect, useMemo, useState } from 'react';
+import type { Observable, Subscription } from 'rxjs';
+import type { AppError } from '../../errors.js';
+import { targetOf } from '../api.js';
+
+export interface QueryState<Value> {
+  /** Undefined while it loads or is skipped, and after an error. */
+  readonly value: Value | undefined;
+  readonly error: AppError | undefined;
+  readonly isLoading: boolean;
+}
+
+/** Pass it as the input, and the hook does not subscribe. */
+export const skip: unique symbol = Symbol();
+
+/** The arguments of a query, of which any may be `skip`. */
+export type Skippable<Args extends unknown[]> =
+  | Args
+  | { [At in keyof Args]: Args[At] | typeof skip }
+  | [typeof skip | ([] extends Args ? undefined : never)];
+
+export type AnyQuery = (...input: never) => unknown;
+
+export function stateOf<Value>(
+  value?: Value,
+  error?: unknown,
+  isLoading = false,
+): QueryState<Value> {
+  return { value, error: error as AppError | undefined, isLoading };
+}
+
+/** Equal for inputs that are equal as JSON. Empty for a skipped query. */
+export function keyOf(input: readonly unknown[]): string {
+  return input.includes(skip) ? '' : JSON.stringify(input, withAnyNumber);
+}
+
+/** JSON throws for a bigint, and writes NaN as null. The query itself refuses both. */
+function withAnyNumber(_: string, value: unknown): unknown {
+  const isOdd = typeof value === 'bigint' || (typeof value === 'number' && !Number.isFinite(value));
+  return isOdd ? `${typeof value} ${String(value)}` : value;
+}
+
+/** Changes within one render, plus misses in a row. React itself stops at 25 changes. */
+const maxRepeats = 15;
+
+/**
+ * A miss is a first value whose render has another input already, as with `Date.now()`. Fast typing
+ * can miss too. So after these misses, the hook subscribes only when the input has rested.
+ */
+const undelayedMisses = 3;
+const delayMs = 100;
+
+/**
+ * Subscribes to `open()` for each `query` and `key`, and returns `initial()` until it emits. The
+ * state stays when the effect runs again: in StrictMode, in an Activity, and at a hot reload.
+ */
+export function useSubscription<Value>(
+  query: AnyQuery,
+  key: string,
+  open: () => Observable<Value>,
+  initial = (): QueryState<Value> => stateOf<Value>(undefined, undefined, key !== ''),
+): QueryState<Value> {
+  // Only a hot reload computes this again.
+  const code = useMemo(() => ({}), []);
+  const [own] = useState({ code, changes: 0, misses: 0 });
+  const [last, setLast] = useState(() => ({ query, key, state: initial() }));
+  if (typeof query !== 'function' || own.changes + own.misses > maxRepeats) {
+    throw new TypeError(
+      'useQuery needs the same function and an equal input when it renders again: write ' +
+        'useQuery(api.query.name, input)',
+    );
+  }
+  useEffect(() => {
+    own.code = code;
+    if (key === '') return;
+    let values = 0;
+    let subscription: Subscription | undefined;
+    const show = (state: QueryState<Value>): void => {
+      if (values++ === 0) own.misses += 1;
+      setLast({ query, key, state });
+    };
+    const subscribe = (): void => {
+      subscription = open().subscribe({
+        next: (value) => show(stateOf(value)),
+        error: (error: unknown) => show(stateOf<Value>(undefined, error)),
+      });
+    };
+    let timer: ReturnType<typeof setTimeout> | undefined;
+    if (own.misses > undelayedMisses) timer = setTimeout(subscribe, delayMs);
+    else subscribe();
+    return () => {
+      clearTimeout(timer);
+      subscription?.unsubscribe();
+    };
+  }, [query, key]);
+  if (last.query === query && last.key === key) {
+    own.changes = 0;
+    if (!last.state.isLoading) own.misses = 0;
+    return last.state;
+  }
+  // Otherwise, a new function of the same name may belong to the client of another user.
+  const isReloaded =
+    own.code !== code && last.key === key && targetOf(last.query)?.name === targetOf(query)?.name;
+  const state = isReloaded ? last.state : initial();
+  own.changes += 1;
+  setLast({ query, key, state });
+  return state;
+}

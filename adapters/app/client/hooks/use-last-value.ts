@@ -1,0 +1,15 @@
+import { useEffect, useRef } from 'react';
+import type { QueryState } from './subscription.js';
+
+/**
+ * Keeps the last value while a new input loads. An error or `skip` clears it.
+ *
+ *     const { value: hits, isLoading } = useLastValue(useQuery(api.query.search, text));
+ */
+export function useLastValue<State extends QueryState<unknown>>(state: State): State {
+  const last = useRef(state.value);
+  useEffect(() => {
+    if (!state.isLoading) last.current = state.value;
+  });
+  return state.isLoading ? { ...state, value: last.current } : state;
+}

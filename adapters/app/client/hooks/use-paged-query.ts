@@ -1,0 +1,85 @@
+import { useCallback, useEffect, useState } from 'react';
+import type { Observable } from 'rxjs';
+import { finalize, skipWhile } from 'rxjs';
+import type { Page } from '../../table.js';
+import type { Paged, PagedOptions } from '../paged.js';
+import { paged } from '../paged.js';
+import type { Preloaded } from '../preload.js';
+import type { QueryState, skip } from './subscription.js';
+import { keyOf, useSubscription } from './subscription.js';
+import { usePreloaded } from './use-preloaded-query.js';
+
+export interface PagedQueryOptions<Item> extends PagedOptions {
+  /** The first page, from `preload(query, input, { size })`. */
+  readonly preloaded?: Preloaded<Page<Item>> | undefined;
+}
+
+/** `value` has the items of all loaded pages. `isLoading` is about the first page. */
+export interface PagedQueryState<Item> extends QueryState<Item[]> {
+  readonly hasMore: boolean;
+  readonly isLoadingMore: boolean;
+  /** Loads the next page. It stays the same between renders. */
+  readonly more: () => void;
+}
+
+interface List<Item> {
+  readonly items: Item[];
+  readonly hasMore: boolean;
+  readonly isLoading?: boolean;
+}
+
+interface Progress {
+  shown: number;
+  /** Null until the subscription has caught up with the screen. */
+  more: (() => void) | null;
+  /** `more` was called before that. */
+  wantsMore: boolean;
+}
+
+/**
+ * Subscribes to `paged(query, input, { size })`. Another input or size begins at the first page.
+ *
+ *     const { value: comments = [], more } = usePagedQuery(api.query.comments, card, { size: 20 });
+ */
+export function usePagedQuery<Input, Item>(
+  query: (input: Input) => Observable<Page<Item>>,
+  input: NoInfer<Input> | typeof skip,
+  { size, preloaded }: PagedQueryOptions<NoInfer<Item>> = {},
+): PagedQueryState<Item> {
+  const [progress] = useState<Progress>({ shown: 0, more: null, wantsMore: false });
+  const live = useSubscription(query, keyOf([input, size]), () =>
+    resume(paged(query, input as Input, { size }), progress),
+  );
+  const { value, error, isLoading } = usePreloaded<List<Item>>(preloaded, query, input, live);
+  useEffect(() => {
+    progress.shown = value?.items.length ?? 0;
+  });
+  const more = useCallback((): void => {
+    if (progress.more !== null) progress.more();
+    else progress.wantsMore = progress.shown > 0;
+  }, [progress]);
+  return {
+    value: value?.items,
+    error,
+    isLoading,
+    hasMore: value?.hasMore ?? false,
+    isLoadingMore: value?.isLoading ?? false,
+    more,
+  };
+}
+
+/** Loads as many items as the screen has before it emits, so that a list does not shrink. */
+function resume<Item>(list: Paged<Item>, progress: Progress): Observable<List<Item>> {
+  return list.state$.pipe(
+    skipWhile(({ items, hasMore, isLoading }) => {
+      const isShort = hasMore && items.length < progress.shown + Number(progress.wantsMore);
+      if (!isShort) progress.more = list.more;
+      else if (!isLoading) list.more();
+      return isShort;
+    }),
+    finalize(() => {
+      progress.more = null;
+      progress.wantsMore = false;
+    }),
+  );
+}

@@ -1,0 +1,70 @@
+import { useEffect, useSyncExternalStore } from 'react';
+import type { Observable } from 'rxjs';
+import { targetOf } from '../api.js';
+import type { Preloaded } from '../preload.js';
+import type { AnyQuery, QueryState, Skippable } from './subscription.js';
+import { keyOf, stateOf } from './subscription.js';
+import { useQuery } from './use-query.js';
+
+interface Successor {
+  readonly query: AnyQuery;
+  readonly state: QueryState<unknown>;
+}
+
+/** What has replaced each preloaded value on the screen. On a server, it stays empty. */
+const successors = new WeakMap<object, Successor>();
+
+/**
+ * Like `useQuery`, but has the result of `preload` until the first live value arrives. It ignores
+ * that of another query or input.
+ *
+ *     const { value: seats } = usePreloadedQuery(loaderData.seats, api.query.row, 'A');
+ */
+export function usePreloadedQuery<Args extends unknown[], Value>(
+  preloaded: Preloaded<NoInfer<Value>> | undefined,
+  query: (...input: Args) => Observable<Value>,
+  ...input: Skippable<NoInfer<Args>>
+): QueryState<Value> {
+  return usePreloaded(preloaded, query, input[0], useQuery<Args, Value>(query, ...input));
+}
+
+/** Replaces `live` while it loads. A component that mounts again gets the last value shown. */
+export function usePreloaded<Value>(
+  preloaded: Preloaded<Value> | undefined,
+  query: AnyQuery,
+  input: unknown,
+  live: QueryState<Value>,
+): QueryState<Value> {
+  const isOwn =
+    preloaded !== undefined &&
+    preloaded.name === targetOf(query)?.name &&
+    sortedKeyOf(preloaded.input) === sortedKeyOf(input);
+  const isNeeded = isOwn && live.isLoading;
+  // A part of the page that hydrates late must first render what the server has rendered.
+  const successor = useSyncExternalStore(
+    ignoreChanges,
+    () => (isNeeded ? successors.get(preloaded) : undefined),
+    () => undefined,
+  );
+  useEffect(() => {
+    if (isOwn && !live.isLoading) successors.set(preloaded, { query, state: live });
+  }, [isOwn, preloaded, query, live]);
+  if (!isNeeded) return live;
+  if (successor === undefined) return stateOf(preloaded.value);
+  const isUsable = successor.query === query && successor.state.error === undefined;
+  return isUsable ? (successor.state as QueryState<Value>) : live;
+}
+
+function ignoreChanges(): () => void {
+  return () => undefined;
+}
+
+/** A loader and a component may write the fields of an input in different orders. */
+function sortedKeyOf(input: unknown): string {
+  const fields: string[] = [];
+  const plain: unknown = JSON.parse(keyOf([input]) || 'null', (field, value: unknown) => {
+    fields.push(field);
+    return value;
+  });
+  return JSON.stringify(plain, fields.sort());
+}

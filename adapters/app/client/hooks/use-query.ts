@@ -1,0 +1,16 @@
+import type { Observable } from 'rxjs';
+import type { QueryState, Skippable } from './subscription.js';
+import { keyOf, useSubscription } from './subscription.js';
+
+/**
+ * Subscribes while the component is mounted, and again when the input is another one as JSON.
+ * Queries that change together are rendered together. Pass the query itself, not a new function.
+ *
+ *     const { value: seats = [] } = useQuery(api.query.row, row ?? skip);
+ */
+export function useQuery<Args extends unknown[], Value>(
+  query: (...input: Args) => Observable<Value>,
+  ...input: Skippable<NoInfer<Args>>
+): QueryState<Value> {
+  return useSubscription(query, keyOf(input), () => query(...(input as Args)));
+}
