@@ -128,7 +128,7 @@ const releaseFiles = [
 const releaseNames = ['first release', 'release 0', 'releases 0', 'of 0.1', 'of 0.2', 'of 0.3'];
 
 export default defineConfig(
-  { ignores: ['**/dist/', 'coverage/', 'data/'] },
+  { ignores: ['**/dist/', '**/.react-router/', 'coverage/', 'data/'] },
   { linterOptions: { reportUnusedDisableDirectives: 'error' } },
   {
     rules: {
@@ -241,7 +241,7 @@ export default defineConfig(
   },
   { files: operatorFiles, rules: { 'no-restricted-imports': importsOfLib('^(?!rxjs$)[^.]') } },
   {
-    files: ['**/*.config.{js,ts}'],
+    files: ['**/*.config.{js,ts}', 'examples/board/app/*.{ts,tsx}'],
     rules: { 'no-restricted-syntax': 'off' },
   },
 );

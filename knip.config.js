@@ -16,6 +16,7 @@ export default {
     'marble-tests/browser/*.page.ts',
     'bench/transfers/postgres.ts',
     'examples/seats/{server.ts,page.tsx}',
+    'examples/board/{*.ts,app/*}',
     'marble-tests/mutants/hunt-process.ts',
     'marble-tests/releases/build-release.ts',
   ],

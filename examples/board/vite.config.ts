@@ -1,0 +1,11 @@
+import { reactRouter } from '@react-router/dev/vite';
+import { defineConfig } from 'vite';
+
+export default defineConfig({
+  plugins: [reactRouter()],
+  logLevel: 'warn',
+  cacheDir: 'dist/cache',
+  define: { SERVERS: process.env['SERVERS'] ?? '[]' },
+  // Otherwise, vite finds it during the first visit, and reloads that page.
+  optimizeDeps: { include: ['rxjs'] },
+});

@@ -1,0 +1,149 @@
+/** Runs a copy of the example `board`, and opens its pages over links that a test controls. */
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { cpSync, mkdtempSync, rmSync } from 'node:fs';
+import { basename, join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { fileURLToPath } from 'node:url';
+import type { Browser, JSHandle, Page, WebSocketRoute } from 'playwright';
+import { chromium as engine } from 'playwright';
+import { afterAll, beforeAll, expect, onTestFinished } from 'vitest';
+import { until } from '../cluster/cluster.js';
+import { freeAddresses } from '../free-addresses.js';
+import { chromium } from './chromium.js';
+
+const root = fileURLToPath(new URL('../../', import.meta.url));
+
+/** In each direction. */
+const latencyMs = 100;
+
+export class Example {
+  /** Within the package, so that the copy finds its imports. */
+  private readonly parent = mkdtempSync(join(root, 'dist/board-'));
+  readonly folder = join(this.parent, 'board');
+  private output = '';
+  private browser: Browser | undefined;
+  private stop: (() => Promise<unknown>) | undefined;
+
+  constructor(mode: 'dev' | 'built') {
+    beforeAll(() => this.start(mode), 180_000);
+    afterAll(async () => {
+      await this.browser?.close();
+      await this.stop?.();
+      rmSync(this.parent, { recursive: true, force: true, maxRetries: 20 });
+    });
+  }
+
+  leader(): { id: string; pid: number } {
+    const [, id = '', pid] = [...this.output.matchAll(/(\w) is the leader.* (\d+)/g)].at(-1) ?? [];
+    return { id, pid: Number(pid) };
+  }
+
+  urlOf(node: string): string {
+    return new RegExp(`${node} serves (\\S+)`).exec(this.output)?.[1] ?? '';
+  }
+
+  /** An empty tab. An error in its page or console fails the test. */
+  async tab(): Promise<Tab> {
+    const page = await (this.browser as Browser).newPage();
+    const errors: string[] = [];
+    page.setDefaultTimeout(60_000);
+    page.on('pageerror', ({ message }) => errors.push(message));
+    page.on('console', (line) => {
+      if (line.type() === 'error') errors.push(line.text());
+    });
+    onTestFinished(async () => {
+      await page.close();
+      expect(errors.filter((text) => !/^WebSocket connection to .*\/live/.test(text))).toEqual([]);
+    });
+    const tab = new Tab(page);
+    await page.routeWebSocket(/\/live$/, (socket) => tab.link(socket));
+    return tab;
+  }
+
+  async open(user: string, node = 'a'): Promise<Tab> {
+    const tab = await this.tab();
+    await tab.page.goto(`${this.urlOf(node)}/as/${user}`);
+    await tab.page.getByLabel('Viewers').getByText(user).waitFor();
+    return tab;
+  }
+
+  private async start(mode: 'dev' | 'built'): Promise<void> {
+    const filter = (path: string): boolean => basename(path) !== 'dist';
+    cpSync(join(root, 'examples/board'), this.folder, { recursive: true, filter });
+    cpSync(join(root, 'examples/nodes.mjs'), join(this.parent, 'nodes.mjs'));
+    this.browser = await engine.launch(chromium);
+    const ports = (await freeAddresses(6)).map((address) => address.split(':')[1]);
+    const env = { ...process.env, PORTS: ports.slice(0, 3).join(), PAGES: ports.slice(3).join() };
+    const child = spawn(process.execPath, [join(this.folder, 'start.mjs'), `--${mode}`], { env });
+    const closed = once(child, 'close');
+    this.stop = () => {
+      child.kill();
+      return closed;
+    };
+    child.stdout.on('data', (chunk: Buffer) => (this.output += chunk.toString()));
+    child.stderr.pipe(process.stderr);
+    const ids = mode === 'dev' ? ['a'] : ['a', 'b', 'c'];
+    const runs = (): boolean => ids.every((id) => this.urlOf(id)) && this.leader().id !== '';
+    await until('it runs', async () => runs() || child.exitCode !== null, 150_000);
+    expect(child.exitCode).toBeNull();
+  }
+}
+
+export class Tab {
+  sockets = 0;
+  private released = Promise.resolve();
+
+  constructor(readonly page: Page) {}
+
+  /** The page receives nothing until the result is called. */
+  holdAnswers(): () => void {
+    let release = (): void => undefined;
+    this.released = new Promise((resolve) => (release = resolve));
+    return release;
+  }
+
+  link(near: WebSocketRoute): void {
+    const far = near.connectToServer();
+    this.sockets += 1;
+    carry(near, far, () => undefined);
+    carry(far, near, () => this.released);
+  }
+
+  async drag(title: string, column: string): Promise<void> {
+    await this.page.getByText(title).dragTo(this.page.getByLabel(column));
+  }
+
+  async comment(text: string): Promise<void> {
+    await this.page.getByLabel('Comment').fill(text);
+    await this.page.keyboard.press('Enter');
+    await this.page.locator('ol').getByText(text).waitFor();
+  }
+
+  /** Records each change of the columns that have this card, and of the number of comments. */
+  watch(title: string): Promise<JSHandle<{ columns: string[]; comments: number[] }>> {
+    return this.page.evaluateHandle((text) => {
+      const seen = { columns: [] as string[], comments: [] as number[] };
+      const look = (): void => {
+        const columns = Array.from(document.querySelectorAll('[draggable]'))
+          .filter((card) => card.textContent === text)
+          .map((card) => card.parentElement?.ariaLabel)
+          .join();
+        const comments = document.querySelectorAll('ol li').length;
+        if (seen.columns.at(-1) !== columns) seen.columns.push(columns);
+        if (seen.comments.at(-1) !== comments) seen.comments.push(comments);
+      };
+      const all = { subtree: true, childList: true, characterData: true, attributes: true };
+      new MutationObserver(look).observe(document, all);
+      look();
+      return seen;
+    }, title);
+  }
+}
+
+function carry(from: WebSocketRoute, to: WebSocketRoute, gate: () => unknown): void {
+  let queue: Promise<unknown> = Promise.resolve();
+  from.onMessage((message) => {
+    queue = Promise.all([queue, sleep(latencyMs), gate()]).then(() => to.send(message));
+  });
+}
