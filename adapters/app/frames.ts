@@ -45,7 +45,8 @@ export interface SubscribeFrame extends Named {
   readonly page?: PageRequest | undefined;
 }
 
-export const pageSizes = { usual: 20, most: 1000 };
+/** `growth`: what a page, and a whole list, may gain beyond what was asked for. */
+export const pageSizes = { usual: 20, most: 1000, growth: 1000 };
 
 export function isPageSize(size: number): boolean {
   return Number.isInteger(size) && size >= 1 && size <= pageSizes.most;

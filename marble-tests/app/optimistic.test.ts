@@ -4,6 +4,7 @@ import { expect, it, onTestFinished, vi } from 'vitest';
 import { apiOf } from '../../adapters/app/client/api.js';
 import { optimistic, paged } from '../../adapters/app/client/connect.js';
 import { seen } from './slow-link.js';
+import { upTo } from './stepped-cluster.js';
 import type { tracker } from './tracker.js';
 import { started } from './tracker.js';
 
@@ -85,4 +86,21 @@ it('that throws is reported once, and hinders neither its command nor other upda
   await cluster.settle(both);
   expect(values).toEqual(['', 'x', 'other,x', 'other,x,y']);
   expect(log).toHaveBeenCalledOnce();
+});
+
+it('merges a burst, whose updates change in place what an earlier one has added', async () => {
+  const { cluster, put, query, command } = await slowPage();
+  const ranks = seen(query.cards.all().pipe(map((all) => all.at(-1)?.[1].rank)));
+  await cluster.pass(1000);
+  const card = { rank: 0, title: 'the card x' };
+  const raise = optimistic(command.cards.put, (view, { x }) =>
+    view.update(query.cards.all, undefined, (all) => {
+      if (x === 0) all.push(['x', card]);
+      else for (const [key, own] of all) own.rank += Number(key === 'x');
+    }),
+  );
+  const all = Promise.all(upTo(200).map((x) => raise({ x })));
+  await put({ other: -1 });
+  await cluster.settle(all);
+  expect(ranks).toEqual([undefined, ...upTo(8), 199, 199]);
 });

@@ -68,10 +68,33 @@ it('ends early, and without a gap, when thousands have come while it was away', 
   await cluster.pass(8000);
   await more();
   expect(states.at(-1)).toEqual({
-    items: Object.keys(ranks(2730)).reverse().slice(0, 2020),
+    items: Object.keys(ranks(2730)).reverse().slice(0, 1020),
     hasMore: true,
     isLoading: false,
   });
+});
+
+it.each([false, true])(
+  'grows by about 1,000 records without more(); reversed: %s',
+  async (isReversed) => {
+    const { put, states, more } = await listed(0, 20, isReversed);
+    for (const part of upTo(12)) await put(ranks(200, 200 * part));
+    const { items = [], hasMore } = states.at(-1) ?? {};
+    expect([Math.floor(items.length / 100), hasMore]).toEqual([10, true]);
+    await more();
+    const all = Object.keys(ranks(2400));
+    expect(states.at(-1)?.items).toEqual(
+      (isReversed ? all.reverse() : all).slice(0, items.length + 20),
+    );
+  },
+);
+
+it('ends at a page that has grown beyond a limit, and goes on from there', async () => {
+  const { put, states, more } = await listed(15, 10, false, { userLimits: { recordsRead: 100 } });
+  await more();
+  await put(ranks(200, 15));
+  await more();
+  expect(states.at(-1)).toMatchObject({ items: Object.keys(ranks(30)), hasMore: true });
 });
 
 it('begins again when a deploy changes its order', async () => {

@@ -1,6 +1,6 @@
 /** Records that last while a page subscribes. */
-import { Subject, switchMap } from 'rxjs';
-import { expect, it } from 'vitest';
+import { catchError, EMPTY, Subject, switchMap } from 'rxjs';
+import { expect, it, vi } from 'vitest';
 import { seen } from './slow-link.js';
 import { upTo } from './stepped-cluster.js';
 import { app, groups, started, tracker } from './tracker.js';
@@ -34,7 +34,8 @@ it('changes with its input, and keeps its key', async () => {
     at$.next(at);
     if (at % 100 === 99) await cluster.pass(1000);
   }
-  expect([viewers, new Set(keys).size]).toEqual([['', 'ann 99', 'ann 199', 'ann 299'], 1]);
+  const written = [0, 99, 100, 199, 200, 299].map((at) => `ann ${at}`);
+  expect([viewers, new Set(keys).size]).toEqual([['', ...written], 1]);
 });
 
 it('goes with a dead node, also in hundreds, and returns with the page', async () => {
@@ -91,4 +92,18 @@ it("can't be written by a command of a page", async () => {
   expect(await cluster.codeOf(cluster.page().command('$presence ', input))).toBe(
     'rxraft/not-found',
   );
+});
+
+it('follows its input beside a query that rests, and goes at a refusal', async () => {
+  const { cluster, api, viewers, setRole } = await watched();
+  const at$ = new Subject<number>();
+  seen(at$.pipe(switchMap((at) => api.query.here(at).pipe(catchError(() => EMPTY)))));
+  await cluster.pass(100);
+  vi.spyOn(cluster.sessionsOf('b').queries, 'request').mockReturnValue();
+  for (const at of upTo(40)) {
+    if (at === 30) await setRole('ann', 'banned');
+    at$.next(at);
+    await cluster.pass(100);
+  }
+  expect(viewers).toEqual(['', ...upTo(30).map((at) => `ann ${at}`), '']);
 });

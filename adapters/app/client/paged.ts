@@ -78,6 +78,8 @@ class Pages {
   private shown: Part[] = [];
   private wanted: Part[] = [];
   private isLoading = false;
+  /** The records that it had at the last `more`. */
+  private asked = 0;
   private isChanged = false;
 
   constructor(
@@ -93,6 +95,7 @@ class Pages {
     const after = wanted.at(-1)?.until;
     if (subscriber.closed || isLoading || !shown.at(-1)?.page?.hasMore || !after) return;
     this.want([...wanted, { after }]);
+    this.asked = shown.reduce((sum, { page }) => sum + (page?.cursors.count ?? 0), 0);
     this.isLoading = true;
     this.emit();
   }
@@ -104,7 +107,7 @@ class Pages {
     if (arrived !== null) {
       this.shown = arrived;
       this.isLoading = false;
-      this.want(spansAfter(arrived, this.size));
+      this.want(spansAfter(arrived, this.size, this.asked + this.size + pageSizes.growth));
     }
     this.emit();
   }
@@ -144,13 +147,25 @@ class Pages {
     return part;
   }
 
-  /** After a change of its order, as by a deploy, the list begins again. */
-  private onError({ after, until }: Part, error: unknown): void {
-    const isInvalid = error instanceof AppError && error.code === codes.invalid;
-    if (!isInvalid || !(after ?? until)) return this.subscriber.error(error);
+  /**
+   * After a change of its order, as by a deploy, the list begins again. A page that has grown
+   * beyond a limit becomes the last one, with its first size.
+   */
+  private onError(part: Part, error: unknown): void {
+    const { after, until } = part;
+    const code = error instanceof AppError && error.code;
+    const isNew = [part, ...this.shown].some(
+      (each) => each.after === after && each.until === undefined,
+    );
+    const isTooLarge = code === codes.limit && !isNew;
+    const isReordered = code === codes.invalid && (after ?? until);
+    if (!isTooLarge && !isReordered) return this.subscriber.error(error);
+    const list = this.shown.includes(part) ? this.shown : this.wanted;
+    const kept = isTooLarge ? list.slice(0, list.indexOf(part)) : [];
     this.shown = [];
-    this.want([]);
-    this.want([{}]);
+    // First, to make room.
+    this.want(kept);
+    this.want([...kept, isTooLarge ? { after } : {}]);
   }
 }
 
@@ -172,16 +187,19 @@ function gapless(parts: readonly Part[]): Loaded[] | null {
   return first.every((part): part is Loaded => part.page !== null) ? first : null;
 }
 
-function spansAfter(parts: readonly Loaded[], size: number): Span[] {
+/** They end soon after `room` records. */
+function spansAfter(parts: readonly Loaded[], size: number, room: number): Span[] {
   const ends: (string | null)[] = [];
-  let lastCount = Infinity;
+  let [lastCount, left] = [Infinity, room];
   for (const { page } of parts) {
     const { end, count, splits } = page.cursors;
     const isMerged = lastCount + count <= size / 2;
     if (isMerged) ends.pop();
     lastCount = count + (isMerged ? lastCount : 0);
-    ends.push(...splits, page.hasMore ? end : null);
-    if (!page.hasMore) break;
+    const own = [...splits, page.hasMore ? end : null];
+    ends.push(...own.slice(0, Math.ceil((own.length * left) / count)));
+    left -= count;
+    if (!page.hasMore || left <= 0) break;
   }
   return ends.map((until, at) => ({ after: ends[at - 1] ?? undefined, until }));
 }

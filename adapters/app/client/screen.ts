@@ -1,7 +1,7 @@
 /** What the subscribers of a page see. It changes in steps, and has the optimistic updates. */
 import { Observable, Subject } from 'rxjs';
 import { copyOf, reuse } from './identity.js';
-import type { Overlay } from './optimistic.js';
+import type { Overlay } from './overlay.js';
 
 /** Stands for a value that has not arrived, or that is older than those of the other queries. */
 export const waiting = Symbol();

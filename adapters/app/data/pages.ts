@@ -21,8 +21,6 @@ export interface List {
   readonly order: string;
 }
 
-/** A page that grows by more at once ends early. */
-const maxGrowth = 2000;
 const maxSplits = 8;
 /** Two cursors must fit into a frame. */
 const maxCursorBytes = 4096;
@@ -45,7 +43,7 @@ export function pageOf(list: List, request: PageRequest): Page<StoredRecord> {
     return list.reader.list(intersect(list.range, { start, end }), list.isReversed, limit);
   };
   // It repeats only between records whose indexed values are very long, and begin alike.
-  for (let limit = until === undefined ? size : size + maxGrowth; ; limit *= 2) {
+  for (let limit = until === undefined ? size : size + pageSizes.growth; ; limit *= 2) {
     const found = read(after, until, limit + 1);
     const isCut = found.length > limit;
     const end = isCut ? cursorBefore(list, found, limit) : (until ?? null);

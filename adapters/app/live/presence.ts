@@ -19,7 +19,7 @@ import type { Gateway } from './gateway.js';
 interface Visit {
   readonly input: Uint8Array;
   readonly subscriber: Subscriber<CallOutcome>;
-  isAnswered: boolean;
+  state: 'new' | 'written' | 'refused';
 }
 
 /** One record. It has one call under way at a time, so a burst of inputs writes only the last. */
@@ -33,6 +33,8 @@ interface Place {
   visit: Visit | null;
   /** The time in which the next subscription can take it over. */
   vacancy: Subscription;
+  /** A write was refused. Further inputs must not keep the old record. */
+  mustDelete: boolean;
   isDirty: boolean;
   isWriting: boolean;
 }
@@ -81,7 +83,7 @@ export class Presence {
       this.vacant.set(session, vacant);
       vacant.delete(place);
       place.vacancy.unsubscribe();
-      place.visit = { input: plainValues.encode(query.input()), subscriber, isAnswered: false };
+      place.visit = { input: plainValues.encode(query.input()), subscriber, state: 'new' };
       this.write(place);
       return () => {
         place.visit = null;
@@ -106,6 +108,7 @@ export class Presence {
       kept: this.renewing$.subscribe(),
       visit: null,
       vacancy: Subscription.EMPTY,
+      mustDelete: false,
       isDirty: false,
       isWriting: false,
     };
@@ -119,9 +122,11 @@ export class Presence {
   }
 
   private write(place: Place): void {
-    const { name, record, caller, visit } = place;
+    const { name, record, caller, mustDelete } = place;
+    const visit = mustDelete ? null : place.visit;
     place.isDirty = true;
-    if (place.isWriting || !place.vacancy.closed || place.kept.closed) return;
+    if (place.isWriting || place.kept.closed) return;
+    if (!mustDelete && (!place.vacancy.closed || visit?.state === 'refused')) return;
     place.isDirty = false;
     place.isWriting = true;
     const outcome$ = visit
@@ -139,10 +144,15 @@ export class Presence {
       place.isDirty = true;
       return void this.after(renewalMs, next);
     }
-    if (visit === null) return place.kept.unsubscribe();
-    if (answer.type === 'error') visit.subscriber.next({ answer, revision });
-    else if (!visit.isAnswered) {
-      visit.isAnswered = true;
+    place.mustDelete = answer.type === 'error';
+    place.isDirty ||= visit === null || place.mustDelete;
+    if (visit === null) {
+      if (place.visit === null && place.vacancy.closed) place.kept.unsubscribe();
+    } else if (place.mustDelete) {
+      visit.state = 'refused';
+      visit.subscriber.next({ answer, revision });
+    } else if (visit.state === 'new') {
+      visit.state = 'written';
       const json = JSON.stringify(place.record.key);
       visit.subscriber.next({ answer: { type: 'next', json }, revision });
     }

@@ -20,6 +20,7 @@ import { updateOf } from './updates.js';
 interface Subscribed extends LiveQuery {
   readonly id: FrameId;
   readonly open: Subscription;
+  readonly isPresence: boolean;
   charged: QueryResult;
   sent: Value | null;
 }
@@ -71,6 +72,9 @@ export class Subscriptions implements Batch {
     if (!caller.isTrusted && usage.subscriptions.used >= host.runtime.limits.subscriptions) {
       return this.shortage(id, 'subscriptions', 0);
     }
+    const procedure = procedureOf(host.runtime.app, name);
+    const isPresence = procedure?.table !== undefined;
+    if (isPresence) reachable(host.runtime.app, 'query', name, caller);
     const encoded = encodeInput(input);
     const onStale = (): void => {
       this.stale.add(query);
@@ -86,6 +90,7 @@ export class Subscriptions implements Batch {
       onStale,
       page,
       open,
+      isPresence,
       held: [],
       charged: [],
       tookMs: 0,
@@ -95,9 +100,10 @@ export class Subscriptions implements Batch {
     };
     this.all.set(id, query);
     if (isAwaited) this.awaited.add(query);
-    const known = procedureOf(host.runtime.app, name) ? name : '';
+    const known = procedure ? name : '';
     usage.subscriptions.add(known, 1);
     open.add(() => usage.subscriptions.add(known, -1));
+    if (isPresence) this.enter(query);
     return null;
   }
 
@@ -154,7 +160,10 @@ export class Subscriptions implements Batch {
     this.done = null;
     if (done === null) {
       if (stale.size > 0 && host.runtime.state.store.loaded !== null) {
-        host.queries.request(this, isAwaited || [...stale].some(({ sent }) => sent === null));
+        host.queries.request(
+          this,
+          isAwaited || [...stale].some(({ sent, isPresence }) => !sent && !isPresence),
+        );
       }
       return { replies: [], revision: stale.size > 0 ? 0 : host.gateway.revision };
     }
@@ -178,7 +187,7 @@ export class Subscriptions implements Batch {
     revision: number,
   ): Reply | null {
     const { host, usage, held } = this;
-    const { id, name } = query;
+    const { id, name, isPresence } = query;
     const room = host.runtime.limits.recordsRead - usage.recordsRead.used;
     const last = result?.at(-1);
     const answer = last?.answer;
@@ -193,7 +202,6 @@ export class Subscriptions implements Batch {
     usage.recordsRead.take(name, (query.charged = result));
     this.awaited.delete(query);
     const takesPatches = this.session.hello?.patches === true;
-    const isPresence = procedureOf(host.runtime.app, name)?.table !== undefined;
     if (answer === undefined) {
       if (held.has(query)) return null;
       held.set(query, host.scheduler.now());
@@ -204,10 +212,7 @@ export class Subscriptions implements Batch {
     held.delete(query);
     const { sent } = query;
     query.sent = answer;
-    if (isPresence) {
-      if (sent === null) this.enter(query);
-      return null;
-    }
+    if (isPresence) return null;
     const begin = host.scheduler.now();
     const update = updateOf(sent, answer, takesPatches);
     const ms = host.scheduler.now() - begin;
@@ -216,7 +221,7 @@ export class Subscriptions implements Batch {
     return update && { id, answer: update, revision };
   }
 
-  /** The guards of a presence have passed. */
+  /** The leader runs the guards for each write. Here they run only to notice a lost right. */
   private enter(query: Subscribed): void {
     const { id, open } = query;
     const outcome$ = this.host.presence.enter(this, query, this.usage.subscriptions);
