@@ -2,6 +2,7 @@
 import { z } from 'zod';
 import type { Database, ReadOnlyDatabase } from '../../adapters/app/index.js';
 import { defineApp, Refused, table } from '../../adapters/app/index.js';
+import { Account, boardGroup, boardTables } from './board-program.js';
 
 /** `id` names a call, and `ticket` one run of its command. */
 const Entry = z.object({
@@ -35,6 +36,7 @@ interface Program {
   /** What each migration of the table `files` does for a record. */
   readonly migrations: Readonly<Record<string, Behavior>>;
   readonly behave: (id: string, behavior: Behavior) => void;
+  readonly compute: (ms: number) => void;
   readonly sendMail: (ticket: string, idempotencyKey: string) => Promise<void>;
 }
 
@@ -60,6 +62,7 @@ function tablesOf({ isNew, migrations, behave }: Program) {
     return [name, behavior === 0 ? (names: string[]) => [...names, name] : migrate] as const;
   });
   return {
+    ...boardTables,
     seats: table(Entry, { indexes: { byOwner: ['owner'] } }),
     journal: table(Entry),
     cards: table(isNew ? Card : (OldCard as unknown as typeof Card)),
@@ -78,7 +81,7 @@ function stamp({ cards }: Database<Definitions>, last: string, isNew: boolean): 
 
 export function seatsApp(program: Program) {
   const { isNew, behave, sendMail } = program;
-  const { command, query, task, app } = defineApp({ user: z.string(), tables: tablesOf(program) });
+  const { command, query, task, app } = defineApp({ user: Account, tables: tablesOf(program) });
   const append = (db: Database<Definitions>, fields: Omit<Entry, 'ticket' | 'stamps'>): Receipt => {
     const entry = { ...fields, ticket: crypto.randomUUID(), stamps: stamp(db, fields.id, isNew) };
     const [place, held] = [lengthOf(db) + 1, db.seats.get(entry.seat)];
@@ -98,19 +101,20 @@ export function seatsApp(program: Program) {
     return receipt;
   });
   return app({
+    board: boardGroup(program.compute),
     hold: command(Call, ({ db, user, now, schedule }, { id, seat, afterMs }) => {
       const at = Math.ceil((now + afterMs) / gridMs) * gridMs;
-      const result = append(db, { kind: 'hold', id, seat, owner: user, at });
+      const result = append(db, { kind: 'hold', id, seat, owner: user.id, at });
       schedule({ at, key: seat }, 'expire', { id: result.ticket, seat, afterMs });
       if (result.place % 3 === 0) schedule({}, 'mail', result.ticket);
       return result;
     }),
     free: command(Call, ({ db, user, now, cancel }, { id, seat }) => {
       cancel('expire', seat);
-      return append(db, { kind: 'free', id, seat, owner: user, at: now });
+      return append(db, { kind: 'free', id, seat, owner: user.id, at: now });
     }),
     expire: command.internal(Call, ({ db, user, now }, { id, seat }) =>
-      append(db, { kind: 'expire', id, seat, owner: user ?? '', at: now }),
+      append(db, { kind: 'expire', id, seat, owner: user?.id ?? '', at: now }),
     ),
     mail: task(z.string(), ({ idempotencyKey }, ticket) => sendMail(ticket, idempotencyKey), {
       backoffMs: 20,
@@ -145,7 +149,7 @@ export function seatsApp(program: Program) {
     }),
     files: query(({ db }) => db.files.values()),
     progress: query(({ db }) => lengthOf(db)),
-    mine: query(({ db, user }) => db.seats.byOwner(user).keys()),
+    mine: query(({ db, user }) => db.seats.byOwner(user.id).keys()),
     front: query(({ db }) => db.seats.range({ lt: '3' }).keys()),
     first: query(({ db }) => db.seats.get('0')?.ticket ?? null),
   });

@@ -14,8 +14,8 @@ import {
   throwError,
   timer,
 } from 'rxjs';
-import { WebSocket } from 'ws';
-import type { Api, ClientFrame, ServerFrame } from '../../adapters/app/client/connect.js';
+import type { WebSocket } from 'ws';
+import type { Api } from '../../adapters/app/client/connect.js';
 import { connect } from '../../adapters/app/client/connect.js';
 import { Store } from '../../adapters/store/store.js';
 import { AppState } from '../../adapters/app/data/app-state.js';
@@ -27,13 +27,16 @@ import { callIds } from './app-ledger.js';
 import { Model, viewOf } from './app-model.js';
 import type { Behavior, Receipt, Seats, Tables } from './app-program.js';
 import { seatsApp } from './app-program.js';
+import { accounts, Board } from './board-workload.js';
 import type { Cluster, StartOptions } from './cluster.js';
 import type { Process } from './system.js';
+import { tappedSocket } from './tapped-socket.js';
 import type { User, Workload } from './workload.js';
 
 const queries = ['progress', 'mine', 'front', 'first'] as const;
 const pagePort = 80;
 const hostOf = (address: string): string => address.replace(/:.*/, '');
+const accountOf = (id: string) => accounts.find((each) => each.id === id) ?? { id };
 
 /** No fault lasts this long, so a page with this timeout gets each answer. */
 const patienceMs = 300_000;
@@ -67,6 +70,7 @@ export class AppWorkload implements Workload {
   readonly errors: string[] = [];
   readonly warnings: string[] = [];
   readonly model;
+  readonly board: Board;
   private isOpen = true;
   private readonly hold;
   private readonly processes = new Set<Process>();
@@ -82,9 +86,13 @@ export class AppWorkload implements Workload {
     const { system } = cluster;
     const hold = (this.hold = cluster.hold.bind(cluster));
     const model = (this.model = new Model(hold));
+    this.board = new Board(cluster, this.check.bind(this), this.isExcused.bind(this));
     const show = (state: AppState, revision: number): void => {
       if (!this.processes.has(system.current) || (revision === 0 && this.early === null)) return;
-      readOnce(state, (db: Tables) => model.onApplied(db, revision));
+      readOnce(state, (db: Tables) => {
+        model.onApplied(db, revision);
+        this.board.model.onApplied(db, revision);
+      });
       for (const check of this.early ?? []) check();
       this.early = null;
     };
@@ -110,7 +118,8 @@ export class AppWorkload implements Workload {
     const { sendMail, behave, migrations } = this;
     const isNew = members.some(({ process, version }) => process === current && version > 1);
     this.processes.add(current);
-    const node = startApp(seatsApp({ sendMail, behave, migrations, isNew }), {
+    const compute = system.compute.bind(system);
+    const node = startApp(seatsApp({ sendMail, behave, compute, migrations, isNew }), {
       ...options,
       ...(random.chance(0.3) && { timeoutMs: random.between(300, 1500) }),
       onError: (error, source) => current.isAlive && this.onError(`${source}: ${String(error)}`),
@@ -123,9 +132,13 @@ export class AppWorkload implements Workload {
     server.listen(pagePort, hostOf(node.address), () => undefined);
     node.attach(server, {
       authenticate: ({ url = '' }) =>
-        system.delay(this.authenticateMs).then(() => url.split('?')[1]),
+        system.delay(this.authenticateMs).then(() => accountOf(url.replace(/.*\?/, ''))),
     });
-    const user = this.userOf(this.callerOf(node.as(node.id), node.id, false), node.id, false);
+    const user = this.userOf(
+      this.callerOf(node.as({ id: node.id }), node.id, false),
+      node.id,
+      false,
+    );
     return { ...user, node, load$: merge(user.load$, this.watch(node)) };
   }
 
@@ -133,10 +146,12 @@ export class AppWorkload implements Workload {
   connect(addresses: readonly string[]): User {
     this.pages = [];
     this.offline.clear();
-    const pages = ['ann', 'ann', 'bob'].map((user, first) => {
-      const urls = [...addresses.slice(first), ...addresses.slice(0, first)].map(
+    const urlsOf = (user: string, first = 0): string[] =>
+      [...addresses.slice(first), ...addresses.slice(0, first)].map(
         (address) => `ws://${hostOf(address)}:${pagePort}/live?${user}`,
       );
+    const pages = ['ann', 'ann', 'bob'].map((user, first) => {
+      const urls = urlsOf(user, first);
       const isPatient = first < 2;
       const timeoutMs = isPatient ? patienceMs : this.cluster.random.oneOf(30, 200, 800);
       const api = connect<Seats>(urls, { timeoutMs, webSocket: this.checkingSocket(user) });
@@ -149,6 +164,7 @@ export class AppWorkload implements Workload {
       });
       return this.userOf(caller, user, true);
     });
+    pages.push(this.board.connect(urlsOf));
     return {
       load$: merge(...pages.map(({ load$ }) => load$)),
       isSettled: async () =>
@@ -159,7 +175,7 @@ export class AppWorkload implements Workload {
   quiesce(): void {
     const { system } = this.cluster;
     const { clockOffsetMs, now: begin } = system;
-    this.isOpen = false;
+    this.isOpen = this.board.isOpen = false;
     // The clocks of the nodes jump every 5 s, for timers that were postponed after lost leaders.
     system.clockOffsetMs = (process) =>
       clockOffsetMs(process) +
@@ -326,35 +342,23 @@ export class AppWorkload implements Workload {
         this.hold(got === wanted, `${user} sees ${got} at revision ${revision}, not ${wanted}`);
       });
     };
-    return class extends WebSocket {
-      private readonly names = new Map<unknown, string>();
-
-      constructor(url: string) {
-        super(url);
-        const values: Record<string, unknown> = {};
-        const revisions = new Set<number>();
-        const parts: string[] = [];
-        this.on('message', (data: Buffer) => {
-          const text = data.toString();
-          parts.push(text.replace(/^[+=]/, ''));
-          if (text.startsWith('+')) return;
-          const frame = JSON.parse(parts.splice(0).join('')) as ServerFrame;
-          if (frame.type === 'next' && this.names.get(frame.id) !== 'files') {
-            values[this.names.get(frame.id) ?? ''] = frame.value;
+    return tappedSocket(() => {
+      const names = new Map<unknown, string>();
+      const values: Record<string, unknown> = {};
+      return {
+        onSent: (frame) => frame.type === 'subscribe' && names.set(frame.id, frame.name),
+        onStep: (frames) => {
+          const revisions = new Set<number>();
+          for (const frame of frames) {
+            const name = names.get(frame.id) ?? '';
+            if (frame.type !== 'next' || name === 'files') continue;
+            values[name] = frame.value;
             revisions.add(frame.revision);
           }
-          if (frame.more || frame.id === null || this.readyState !== WebSocket.OPEN) return;
           for (const revision of revisions) onStep({ ...values }, revision);
-          revisions.clear();
-        });
-      }
-
-      override send(text: string): void {
-        const frame = JSON.parse(text) as ClientFrame;
-        if (frame.type === 'subscribe') this.names.set(frame.id, frame.name);
-        super.send(text);
-      }
-    };
+        },
+      };
+    });
   }
 }
 
