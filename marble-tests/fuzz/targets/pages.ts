@@ -1,8 +1,10 @@
 /** The frames of a page, on a new node for each input, while another user has a live query. */
+import { firstValueFrom } from 'rxjs';
 import { vi } from 'vitest';
 import { z } from 'zod';
 import type { ClientFrame, ServerFrame } from '../../../adapters/app/frames.js';
 import { defineApp, Refused, table } from '../../../adapters/app/index.js';
+import { applyPatch } from '../../../adapters/app/patch.js';
 import type { Random } from '../../../adapters/testing/simulation/faults.js';
 import { AttachedApp } from '../attached-app.js';
 import { texts } from '../dictionary.js';
@@ -27,6 +29,8 @@ const board = app({
   hidden: command.internal(unreachable),
   secrets: query.internal(unreachable),
   search: query(z.string(), ({ db }, prefix) => db.posts.byKey().range({ prefix }).keys()),
+  up: query(({ db, page }) => db.posts.page(page)),
+  down: query(({ db, page }) => db.posts.byKey().reverse().page(page)),
   all: query(({ db }) => ({
     count: db.counts.get('all'),
     posts: Object.fromEntries(db.posts.entries()),
@@ -46,31 +50,62 @@ const userLimits = {
   pendingCommands: 8,
 };
 
+/** One of each list. */
+async function validCursors(): Promise<string[]> {
+  const node = new AttachedApp(board, {});
+  const { command, query } = node.connect('ann');
+  const posts = Array.from({ length: 21 }, (_, at) => command.post({ key: `${at}`, body: null }));
+  await node.settle('the posts', Promise.all(posts));
+  const lists = [query.up(), query.down()].map((list$) => firstValueFrom(list$));
+  const pages = await node.settle('the lists', Promise.all(lists));
+  await node.settle('the end of the node', node.stop());
+  return pages.map(({ cursors }) => cursors.end ?? '');
+}
+
+const cursors = await validCursors();
+
+/** It may be of the other list, damaged within its encoding, or any text. */
+function anyCursor(random: Random): string | undefined {
+  const valid = random.pick(cursors) ?? '';
+  const damaged = Buffer.from(mutateBytes(random, Buffer.from(valid, 'base64'))).toString('base64');
+  return random.oneOf(undefined, undefined, valid, valid, damaged, random.pick(texts));
+}
+
 /** `Required` makes the compiler ask for each new field of a frame. */
 function validFrame(random: Random, id: number): Required<ClientFrame> {
   const text = random.pick(texts);
   const body = random.chance(0.1) ? '🎉'.repeat(random.below(9000)) : { [`${text}`]: [1, text] };
   const other = random.below(id + 1);
-  switch (random.below(10)) {
+  const lane = { requestId: `lane-${other}`, sequence: random.below(3) };
+  switch (random.below(14)) {
     case 0:
-      return { id, type: 'hello', page: 'page', attempt: other };
+      return { id, type: 'hello', page: 'page', attempt: other, patches: random.chance(0.8) };
     case 1:
       return { id, type: 'ping' };
     case 2:
       return { id: other, type: 'unsubscribe' };
     case 3:
+      return { id, type: 'sync' };
     case 4:
+      return { id, type: 'track', ...lane };
+    case 5:
+    case 6:
+    case 7:
       return {
         id,
         type: 'subscribe',
         name: random.pick(queries) ?? '',
         input: text,
         crashes: random.below(3),
+        page: {
+          size: random.oneOf(1, 2, 1000),
+          after: anyCursor(random),
+          until: random.oneOf(null, anyCursor(random)),
+        },
       };
     default: {
       const name = random.pick(commands) ?? '';
       const input = name === 'post' ? { key: random.pick(texts), body } : text;
-      const lane = { requestId: `lane-${other}`, sequence: random.below(3) };
       const order = { oldest: other, seen: random.below(50_000), again: random.chance(0.3) };
       return {
         id,
@@ -85,9 +120,19 @@ function validFrame(random: Random, id: number): Required<ClientFrame> {
   }
 }
 
-const queries = ['all', 'all', 'search', 'secrets'];
+const queries = ['all', 'all', 'search', 'secrets', 'up', 'down'];
 const commands = ['add', 'add', 'post', 'post', 'refuse', 'hidden', '$cancel', '$disconnect'];
-const optionalFields = ['requestId', 'sequence', 'oldest', 'seen', 'again', 'withinMs', 'crashes'];
+const optionalFields = [
+  'requestId',
+  'sequence',
+  'oldest',
+  'seen',
+  'again',
+  'withinMs',
+  'crashes',
+  'page',
+  'patches',
+];
 const kinds = ['binary', 'ping', 'pong', 'raw', 'wait', 'connect'] as const;
 
 interface Step {
@@ -145,6 +190,7 @@ class Page {
   private readonly messages: string[] = [];
   private readonly commands: z.infer<typeof Command>[] = [];
   private isGarbled = false;
+  private mayGetPatches = false;
 
   constructor(readonly link: Awaited<ReturnType<Node['open']>>) {
     const parts: string[] = [];
@@ -184,11 +230,25 @@ class Page {
     });
   }
 
+  /** Each patch must be asked for, and must fit the last value of its subscription. */
+  checkPatches(): void {
+    const values = new Map<unknown, unknown>();
+    for (const frame of this.frames) {
+      if (frame.type !== 'next') continue;
+      const { id, value, patch } = frame;
+      if (patch && !(this.mayGetPatches && values.has(id))) {
+        throw new Violation('a page gets a patch that it cannot apply');
+      }
+      values.set(id, patch ? applyPatch(values.get(id), patch) : value);
+    }
+  }
+
   send({ kind, bytes }: Step): void {
     const { socket, stream } = this.link;
     if (socket.readyState !== socket.OPEN) return;
     if (kind === 'ping' || kind === 'pong') return socket[kind](bytes.subarray(0, 125));
     this.isGarbled ||= kind === 'raw';
+    this.mayGetPatches ||= /"patches"\s*:\s*true/.test(String(bytes));
     this.commands.push(...commandsIn(bytes));
     if (kind === 'raw') stream.write(bytes);
     else socket.send(bytes, { binary: kind === 'binary' });
@@ -222,6 +282,7 @@ async function play(node: Node, steps: readonly Step[], faults: unknown[]): Prom
     throw new Violation(`${count - 1} commands were applied, and ${added.size} acknowledged`);
   }
   if (pages.some((page) => page.hasRunTwice)) throw new Violation('a repetition has run again');
+  for (const page of pages) page.checkPatches();
   const codes = frames.flatMap((frame) => (frame.type === 'error' ? frame.error.code : []));
   if (codes.includes('rxraft/internal')) throw new Violation('the node has thrown');
   if (Object.keys(Object.prototype).length > 0) throw new Violation('a prototype is polluted');
