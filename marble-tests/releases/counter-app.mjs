@@ -30,6 +30,9 @@ const counter = app({
     db.receipts.set(crypto.randomUUID(), { count });
   }),
   count: query(({ db }) => db.counts.get('all') ?? 0),
+  lines: query(({ db }) =>
+    Array.from({ length: db.counts.get('all') ?? 0 }, (_, at) => `line ${at}`),
+  ),
   receipts: query(({ db }) => db.receipts.byCount().count()),
 });
 

@@ -9,14 +9,24 @@ import { freeAddresses } from '../free-addresses.js';
 import { current, type Version } from './versions.js';
 import type { Workload } from './workloads.js';
 
-interface Page {
-  readonly command: { add(by: number): Promise<number> };
-  readonly query: Record<'count' | 'receipts', () => Observable<number>>;
+export interface Page {
+  readonly command: { readonly add: (by: number) => Promise<number> };
+  readonly query: Record<'count' | 'receipts', () => Observable<number>> & {
+    readonly lines: () => Observable<string[]>;
+  };
   close(): void;
 }
 
 const program = 'marble-tests/releases/counter-app.mjs';
 const urlOf = (address: string): string => `ws://127.0.0.2:${address.split(':')[1]}/live`;
+
+/** Starts one node. Resolves with its URL for pages. */
+export async function startCounter(version: Version): Promise<string> {
+  const [address = ''] = await freeAddresses(1);
+  version.start(['--id', 'a', '--data', temporaryFolder(), '--listen', address], program);
+  await untilReady([address]);
+  return urlOf(address);
+}
 
 /** In each step, three pages of the release and one of this version add 1 at the same time. */
 export async function appWorkload(release: Version): Promise<Workload> {
@@ -63,10 +73,8 @@ const conversation = [
 
 /** What a node answers to a page without a client library. Each line is one field of a frame. */
 export async function framesOf(version: Version): Promise<string[]> {
-  const [address = ''] = await freeAddresses(1);
-  version.start(['--id', 'a', '--data', temporaryFolder(), '--listen', address], program);
-  await untilReady([address]);
-  const socket = new WebSocket(urlOf(address));
+  const url = await startCounter(version);
+  const socket = new WebSocket(url);
   const messages = on(socket, 'message');
   await once(socket, 'open');
   const facts: string[] = [];
@@ -80,7 +88,7 @@ export async function framesOf(version: Version): Promise<string[]> {
     }
   }
   socket.terminate();
-  const [code] = (await once(new WebSocket(`${urlOf(address)}?guest`), 'close')) as [number];
+  const [code] = (await once(new WebSocket(`${url}?guest`), 'close')) as [number];
   return [...facts, `without a user: closed with ${code}`];
 }
 
