@@ -200,6 +200,8 @@ export class BoardPage {
       hold(ended.delete(key), `${what} keeps the optimistic note ${key}`);
       hold((model.addedAt.get(key) ?? Infinity) > this.revision, `${what} has ${key} twice`);
     }
+    // Closing rejects the pending commands, also those that are committed.
+    if (this.isClosed) return 0;
     for (const key of ended) if (!model.addedAt.has(key)) this.withdrawn.add(key);
     return Math.max(0, ...Array.from(ended, (key) => model.addedAt.get(key) ?? 0));
   }
