@@ -179,23 +179,25 @@ async function cutSnapshots(cluster: AppCluster): Promise<void> {
 }
 
 /** Lasts until the pages of the board have met each mechanism that they check. */
-async function busyBoard(cluster: AppCluster): Promise<void> {
+async function meetMechanisms(cluster: AppCluster): Promise<void> {
   const { board } = cluster.workload;
-  board.isBusy = true;
-  await cluster.wait(1000);
   for (const what of board.missing) {
     await cluster.until(what, () => !board.missing.has(what), 300_000);
   }
-  board.isBusy = false;
 }
 
 export const networkFaults = {
-  'a busy board': busyBoard,
   'jumping clocks': jumpClocks,
   'a slow link from the pages': (cluster: AppCluster) => slowPages(cluster, 'up'),
   'a slow link to the pages': (cluster: AppCluster) => slowPages(cluster, 'down'),
   'a slow link of a node': slowNode,
   'pages that are offline': goOffline,
+  'short terms': flap,
+  'delayed commands': delayCommands,
+};
+
+export const boardFaults = {
+  'each mechanism of the board': meetMechanisms,
   'short terms': flap,
   'delayed commands': delayCommands,
 };

@@ -1,7 +1,8 @@
 /** The simulated deployments of an app. A scenario and a seed determine the run. */
 import { codeFaults } from './app-code-faults.js';
-import { deployFaults, networkFaults } from './app-faults.js';
+import { boardFaults, deployFaults, networkFaults } from './app-faults.js';
 import { AppWorkload } from './app-workload.js';
+import type { Cluster } from './cluster.js';
 import type { Plan } from './workload.js';
 import { simulateWorkload, workloadFaults } from './workload.js';
 
@@ -14,6 +15,10 @@ const plans = {
   'bad code on one node': { faults: codeFaults, nodes: 1 },
   'bad code on three nodes': { faults: codeFaults, nodes: 3 },
   'bad code on five nodes': { faults: codeFaults, nodes: 5 },
+  'a busy board': {
+    faults: { ...boardFaults, 'overlapping faults': workloadFaults['overlapping faults'] },
+    nodes: 3,
+  },
 } satisfies Record<string, Plan<AppWorkload>>;
 
 export type AppScenario = keyof typeof plans;
@@ -23,5 +28,10 @@ export const appScenarios = Object.keys(plans) as AppScenario[];
 /** Resolves with the digest of the run. Rejects with the violation, and the events before it. */
 export function simulateSeats(scenario: AppScenario, seed: number): Promise<string> {
   const run = appScenarios.indexOf(scenario);
-  return simulateWorkload((cluster) => new AppWorkload(cluster), seed, run, plans[scenario]);
+  const workloadOf = (cluster: Cluster): AppWorkload => {
+    const workload = new AppWorkload(cluster);
+    workload.board.isBusy = scenario === 'a busy board';
+    return workload;
+  };
+  return simulateWorkload(workloadOf, seed, run, plans[scenario]);
 }

@@ -87,6 +87,7 @@ export class BoardPage {
           this.shown.set(own, { ...own, value });
           this.check({ ...own, value });
         }),
+        tap({ error: () => this.shown.has(own) && this.board.missing.delete('a revocation') }),
         finalize(() => this.shown.delete(own)),
       );
     });

@@ -28,6 +28,7 @@ export class Board {
     'a merge',
     'a late subscriber',
     'a refused insert',
+    'a revocation',
   ]);
   readonly hold;
   /** The users make only short pauses. */
