@@ -122,7 +122,7 @@ export class Board {
     return random.oneOf(
       () => put(some(0.2).map((key) => item(key))),
       () => remove(some(0.15)),
-      () => setRole([random.pick(accounts)?.id ?? '', random.oneOf('writer', 'reader', null)]),
+      () => setRole([random.pick(accounts)?.id ?? '', random.oneOf(null, 'writer', 'reader')]),
     )();
   }
 

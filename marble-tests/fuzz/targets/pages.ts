@@ -100,7 +100,7 @@ function validFrame(random: Random, id: number): Required<ClientFrame> {
         page: {
           size: random.oneOf(1, 2, 1000),
           after: anyCursor(random),
-          until: random.oneOf(null, anyCursor(random)),
+          until: random.chance(0.3) ? null : anyCursor(random),
         },
       };
     default: {
