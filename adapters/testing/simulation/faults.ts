@@ -119,6 +119,6 @@ export class Random {
   }
 
   oneOf<T>(first: T, ...others: readonly T[]): T {
-    return this.pick([first, ...others]) ?? first;
+    return this.pick([first, ...others]) as T;
   }
 }
