@@ -125,11 +125,16 @@ async function goOffline(cluster: AppCluster): Promise<void> {
 async function delayCommands(cluster: AppCluster): Promise<void> {
   const { sockets, client, workload, random } = cluster;
   const { givenUp } = workload;
+  const page = workload.hastyPage as Caller;
+  const call = () => workload.send(page, (id) => transfer(0, 0)(page.api.command, id));
   for (let round = 0; round < 4 || workload.givenUp === givenUp; round += 1) {
-    const member = cluster.any();
     cluster.hold(round < 100, 'no command is given up');
     await cluster.until('the pages are live', () => workload.offline.size === 0);
+    const own = cluster.members.find(({ host }) => host === workload.hosts.get('bob'));
+    const member = random.oneOf(own, own, undefined) ?? cluster.any();
     sockets.isCut = (from, to) => from === member.process && to !== client;
+    // Later commands reuse only some request ids of a burst. The others need their cancellations.
+    cluster.system.after(page.process, 0, () => void Array.from({ length: 20 }, call));
     await cluster.wait(random.between(300, 1200));
     if (client) sockets.reset(client);
     await cluster.wait(random.between(300, 1200));

@@ -62,6 +62,9 @@ export class AppWorkload implements Workload {
   migrations: Readonly<Record<string, Behavior>> = {};
   /** The pages with a long timeout. */
   pages: readonly Caller[] = [];
+  /** The page with a short timeout, and the host that each user has dialed last. */
+  hastyPage: Caller | undefined;
+  readonly hosts = new Map<string, string>();
   /** The terms that had a leader. */
   readonly terms = new Set<number>();
   /** The id of each run of slow, looping or crashing code. */
@@ -157,6 +160,7 @@ export class AppWorkload implements Workload {
       const api = connect<Seats>(urls, { timeoutMs, webSocket: this.checkingSocket(user) });
       const caller = this.callerOf(api, user, isPatient);
       if (isPatient) this.pages = [...this.pages, caller];
+      else this.hastyPage = caller;
       api.status$.subscribe((status) => {
         if (status.type === 'live') this.offline.delete(caller);
         else this.offline.add(caller);
@@ -342,7 +346,8 @@ export class AppWorkload implements Workload {
         this.hold(got === wanted, `${user} sees ${got} at revision ${revision}, not ${wanted}`);
       });
     };
-    return tappedSocket(() => {
+    return tappedSocket((url) => {
+      this.hosts.set(user, new URL(url).hostname);
       const names = new Map<unknown, string>();
       const values: Record<string, unknown> = {};
       return {

@@ -8,12 +8,13 @@ export interface Tap {
 }
 
 /** Calls `newTap` for each connection. */
-export function tappedSocket(newTap: () => Tap): new (url: string) => WebSocket {
+export function tappedSocket(newTap: (url: string) => Tap): new (url: string) => WebSocket {
   return class extends WebSocket {
-    private readonly tap = newTap();
+    private readonly tap: Tap;
 
     constructor(url: string) {
       super(url);
+      this.tap = newTap(url);
       const parts: string[] = [];
       const step: ServerFrame[] = [];
       this.on('message', (data: Buffer) => {

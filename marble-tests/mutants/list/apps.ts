@@ -40,7 +40,7 @@ export const apps: readonly Mutant[] = [
     file: 'adapters/app/client/commands.ts',
     before: 'lane !== null && unanswered > 0',
     after: 'false',
-    scenario: { app: 'bad clocks and networks' },
+    scenario: { app: 'a busy board' },
   },
   {
     name: 'a page reports a command that it has sent as not applied',
