@@ -161,6 +161,15 @@ function stepOf(random: Random, id: number): Step {
   };
 }
 
+/** After these steps, the page gets most changes as patches. */
+const opening = [
+  { id: 'hello', type: 'hello', page: 'page', attempt: 0, patches: true },
+  { id: 'post', type: 'command', name: 'post', input: { key: 'long', body: 'x'.repeat(200) } },
+  { id: 'all', type: 'subscribe', name: 'all' },
+]
+  .map((frame): Step => ({ kind: 'text', bytes: Buffer.from(JSON.stringify(frame)) }))
+  .concat(Array<Step>(10).fill({ kind: 'wait', bytes: Buffer.alloc(0) }));
+
 const Command = z.looseObject({
   type: z.literal('command'),
   id: z.number().or(z.string().max(128)),
@@ -270,15 +279,20 @@ async function play(node: Node, steps: readonly Step[], faults: unknown[]): Prom
   }
   await node.step();
   await node.until('an answer', () => pages.every((page) => !page.isIntact || page.isAnswered));
-  const isIntact = pages.every((page) => page.isIntact);
   const frames = pages.flatMap((page) => page.frames);
   const count = (await node.settle('the result of another user', witness.command.add())) ?? 0;
+  // The answer to another frame with the same id may have passed for that of a command.
+  await node.until('the result of an applied command', () => {
+    const results = [...resultsIn(pages.flatMap((page) => page.frames))];
+    const earlier = results.filter((result) => Number(result) < count);
+    return earlier.length === count - 1 || pages.some((page) => !page.isIntact);
+  });
   for (const { link } of pages) link.socket.terminate();
   await node.settle('the result on a new page', node.connect('ann').command.add());
   if (faults.length > 0) throw faults[0];
   if ((shown ?? 0) < count) throw new Violation('the query of another user is stale');
   const added = resultsIn(frames);
-  if (isIntact ? count - 1 !== added.size : count <= added.size) {
+  if (count <= added.size) {
     throw new Violation(`${count - 1} commands were applied, and ${added.size} acknowledged`);
   }
   if (pages.some((page) => page.hasRunTwice)) throw new Violation('a repetition has run again');
@@ -294,7 +308,8 @@ export const pagesTarget: FuzzTarget<readonly Step[]> = {
   weight: 1,
   generate(random) {
     const steps = Array.from({ length: random.between(1, 24) }, (_, id) => stepOf(random, id));
-    return [...steps, ...steps.filter(() => random.chance(0.3))];
+    const repeated = steps.filter(() => random.chance(0.3));
+    return [...(random.chance(0.2) ? opening : []), ...steps, ...repeated];
   },
   async run(steps) {
     const faults: unknown[] = [];
