@@ -136,3 +136,14 @@ it('a server render has an idle client, and preloads for a user', async () => {
   await setRole('ann', 'banned');
   expect(await cluster.codeOf(preload(list, true))).toBe('forbidden');
 });
+
+it('a later subscriber does not get a refusal from before its time', async () => {
+  const { cluster, setRole } = await started();
+  const page = cluster.page({ delayMs: 300 });
+  const first = seen(page.query('cards.all', undefined));
+  await cluster.pass(3000);
+  for (const role of ['banned', 'admin']) await setRole('ann', role);
+  const second = seen(page.query('cards.all', undefined));
+  await cluster.pass(3000);
+  expect([first, second]).toEqual([[[], 'forbidden'], [[]]]);
+});

@@ -109,9 +109,12 @@ export class Queries {
         Math.min(retries.minimumMs * 2 ** query.shortages++, retries.maximumMs),
       );
     } else {
-      // A subscriber may try again at once.
-      this.remove(query);
-      return query.subscribers.forEach((each) => each.error(errorOf(frame.error)));
+      const failed = [...query.subscribers].filter((each) => !this.joining.has(each));
+      query.value = waiting;
+      // The error may be older than those that are joining.
+      if (failed.length < query.subscribers.size) this.connection.send(query.text);
+      else this.remove(query);
+      return failed.forEach((each) => each.error(errorOf(frame.error)));
     }
     for (const each of query.subscribers) if (!this.joining.has(each)) each.next(query.value);
   }
