@@ -97,13 +97,14 @@ describe('slow queries', () => {
   it('run in slices, and still move together while the data keeps changing', async () => {
     const { cluster, slices, api } = await started();
     const counts = upTo(30).map((n) => seen(api.query.count(6 + n / 1e6)));
-    for (let count = 0; count < 50; count += 1) {
+    // Long enough for several rests.
+    for (let count = 0; count < 400; count += 1) {
       await cluster.settle(cluster.node('a').as('bob').command.add());
     }
     await cluster.settle(api.command.add());
     expect(new Set(counts.map(String)).size).toBe(1);
     expect(counts[0]?.length).toBeGreaterThan(3);
-    expect(counts[0]?.at(-1)).toBe(51);
+    expect(counts[0]?.at(-1)).toBe(401);
     expect(Math.max(...slices)).toBeCloseTo(12);
   });
 
