@@ -37,9 +37,8 @@ const maxRefusals = 100;
 
 export class AuditLog {
   private readonly file: TraceFile;
-  /** By client, since the last minute began. */
-  private readonly refusals = new Map<string, number>();
-  private minute = 0;
+  /** By client, the oldest first. The minute of a client begins with its first refusal. */
+  private readonly refusals = new Map<string, { readonly endsAt: number; count: number }>();
 
   /** Throws a ConfigError. */
   constructor(private readonly options: AuditOptions) {
@@ -62,12 +61,15 @@ export class AuditLog {
 
   private mayLogRefusal(name: string): boolean {
     const { refusals } = this;
-    const minute = Math.floor(performance.now() / 60_000);
-    if (minute !== this.minute) refusals.clear();
-    this.minute = minute;
-    const count = (refusals.get(name) ?? 0) + 1;
-    refusals.set(name, count);
-    return count <= maxRefusals;
+    const now = performance.now();
+    for (const [client, { endsAt }] of refusals) {
+      if (endsAt > now) break;
+      refusals.delete(client);
+    }
+    const minute = refusals.get(name) ?? { endsAt: now + 60_000, count: 0 };
+    refusals.set(name, minute);
+    minute.count += 1;
+    return minute.count <= maxRefusals;
   }
 
   close(): void {
