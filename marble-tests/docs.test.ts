@@ -73,24 +73,6 @@ it.each(['README.md', 'docs/OPERATING.md'])('%s installs the file that npm pack 
   expect(new Set(read(page).match(/rxraft-\S+\.tgz/g))).toEqual(new Set([`rxraft-${version}.tgz`]));
 });
 
-it('docs/KNOWN-FAILURES.md names existing tests for each failure', () => {
-  const rows = rowsOf(read('docs/KNOWN-FAILURES.md'));
-  const missing = rows.flatMap(([number, , tests = '']) => {
-    if (tests.startsWith('does not apply: ')) return [];
-    const references = [...tests.matchAll(/\]\(\.\.\/([^)]+)\)(?: `([^`]+)`)?/g)];
-    if (references.length === 0) return [`${number}: none`];
-    return references
-      .filter(([, file = '', title]) =>
-        title === undefined
-          ? !new RegExp(`\\b${number}\\b`).test(read(file))
-          : !read(file).replaceAll('\\', '').includes(title),
-      )
-      .map(([, file, title]) => `${number}: ${file}: ${title}`);
-  });
-  expect(rows.length).toBeGreaterThan(100);
-  expect(missing).toEqual([]);
-});
-
 describe('docs/RAFTBARE.md', () => {
   const text = read('docs/RAFTBARE.md');
 

@@ -1,6 +1,6 @@
 /**
  * Disks that are lost, or replaced by an older copy, while acknowledged writes depend on them. The
- * nodes print what "When a disk dies" in docs/OPERATING.md says.
+ * nodes print what "When a disk dies" in docs/RECOVERY.md says.
  */
 import {
   cpSync,
@@ -22,7 +22,7 @@ import { Load } from './load.js';
 afterEach(cleanUp);
 
 const manual = readFileSync(
-  fileURLToPath(new URL('../../docs/OPERATING.md', import.meta.url)),
+  fileURLToPath(new URL('../../docs/RECOVERY.md', import.meta.url)),
   'utf8',
 );
 

@@ -11,7 +11,7 @@ export interface NamedTest {
 export interface Mutant {
   /** What the changed program does. Unique. */
   readonly name: string;
-  /** What the removed code prevents: rows of docs/KNOWN-FAILURES.md, or defects S1 to S21. */
+  /** What the removed code prevents: rows of known-failures.test.ts, or defects S1 to S21. */
   readonly failure: string;
   /** Relative to the root of the project. */
   readonly file: string;

@@ -1,5 +1,5 @@
 /**
- * Known failures of the state machine (§5.3). The list of all of them is `docs/KNOWN-FAILURES.md`.
+ * Known failures of the state machine (§5.3). `../known-failures.test.ts` lists all of them.
  */
 import fc from 'fast-check';
 import { Subject } from 'rxjs';
