@@ -1,4 +1,4 @@
-/** Compiles the programs of docs/GUIDE.md and the pages that follow it, and runs them. */
+/** Compiles the programs of docs/REDUCERS.md and the pages that follow it, and runs them. */
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { filter, firstValueFrom, type Observable } from 'rxjs';
@@ -12,9 +12,7 @@ import { Snippets } from '../snippets.js';
 import { cleanUp, Run, temporaryFolder } from './cluster.js';
 
 const pages = [
-  'GUIDE',
   'REDUCERS',
-  'VERSIONS',
   'RECIPES',
   'CLIENTS',
   'KEY-VALUE',

@@ -58,7 +58,7 @@ beforeAll(async () => {
 afterAll(() => rmSync(project, { recursive: true }));
 
 it('runs under Jest in CommonJS, with the documented configuration', async () => {
-  const page = readFileSync(join(root, 'docs/FRAMEWORKS.md'), 'utf8');
+  const page = readFileSync(join(root, 'docs/IMPORTS.md'), 'utf8');
   for (const [, name = '', code = ''] of page.matchAll(/\/\/ (jest\S+)\n([^]*?)```/g))
     write(name, code);
   write(
