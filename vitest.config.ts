@@ -115,7 +115,7 @@ const ofRuntime = [
  * them, and `--mode quick` the others. Without a mode, any unit test can be run by its name.
  */
 const slowFiles = [
-  'app/{deploys,folders,records}',
+  'app/{dashboard,deploys,folders,records,statistics}',
   'server/{backup,histories,http,recovery}',
   'reducer/{custom-replica,deploy,heap,observe,replica}',
   ...['server/security/certificates', 'server/monitoring/faults', 'rpc/server'],

@@ -79,6 +79,7 @@ export function startApp<A extends App>(app: A, options: AppOptions = {}): AppNo
         ? onlyCommands
         : refuseKeys(who, request),
     hasTables: true,
+    procedures: () => runtime.statistics.figures(),
     onPageRequest: (request, _, who) => Promise.resolve(answerPage(runtime.state, request, who)),
   };
   const { local, sessions } = assembleApp<A>(runtime, (machine) =>

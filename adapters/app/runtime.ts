@@ -4,7 +4,9 @@ import { Subject } from 'rxjs';
 import { AppState } from './data/app-state.js';
 import type { App } from './define.js';
 import type { OnError } from './errors.js';
-import { AppError, codes } from './errors.js';
+import { AppError, codes, isUnavailable } from './errors.js';
+import type { Ending } from './statistics.js';
+import { Statistics } from './statistics.js';
 import type { UserLimits } from './users.js';
 import { userLimitsOf } from './users.js';
 import { ConfigError } from '../../lib/config.js';
@@ -53,6 +55,7 @@ export interface Runtime {
   readonly app: App;
   readonly state: AppState;
   readonly limits: UserLimits;
+  readonly statistics: Statistics;
   /** Never throws. */
   readonly report: OnError;
   readonly warn: (text: string) => void;
@@ -107,6 +110,7 @@ export function runtimeOf(app: App, options: RuntimeOptions, settings: RuntimeSe
     app,
     state,
     limits,
+    statistics: new Statistics(app, now),
     report,
     warn,
     watchdog,
@@ -131,6 +135,12 @@ export function tooLongError(name: string): AppError {
 /** Whether the developer has to act, and not the caller. */
 export function isFault(error: unknown): boolean {
   return !(error instanceof AppError) || error.code === codes.limit || error.code === codes.aborted;
+}
+
+export function endingOf(error: unknown): Ending {
+  if (isUnavailable(error)) return 'held';
+  const isFull = error instanceof AppError && error.code === codes.full;
+  return isFull || isFault(error) ? 'fault' : 'refusal';
 }
 
 /** The message may have text of a user, which must neither control a terminal nor forge a line. */

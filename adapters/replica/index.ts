@@ -14,3 +14,5 @@ export type { ReplicaNode, StartedNode } from './replica-node.js';
 export { isCount, randomInteger, validateRequestId } from './requests/command-log.js';
 export { budgetNotice } from './state/budget.js';
 export { digestOf } from './state/sessions.js';
+export type { Figures, ProcedureFigures } from './procedure-figures.js';
+export { sumOfFigures } from './procedure-figures.js';

@@ -103,9 +103,11 @@ export class HostedNode implements StartedNode {
     }));
     const others = (this.others = new OtherNodes(options, this.security.tls, node, contacts));
     const report = (): StatusReport => node.report();
-    const feed = new DashboardFeed({ report, isApp: options.hasTables === true });
+    const { procedures } = options;
+    const feed = new DashboardFeed({ report, procedures, isApp: options.hasTables === true });
     const metrics = (this.metrics = new NodeMetrics({
       known: report,
+      procedures,
       resources: () => ({
         warnings: this.warnings,
         budget: machine.status().budget,

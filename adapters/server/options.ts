@@ -3,6 +3,7 @@ import type { RequestListener } from 'node:http';
 import type { NodeId } from '../../lib/position.js';
 import type { NodeStatus } from '../replica/node-status.js';
 import type { NodeOptions } from '../replica/options.js';
+import type { ProcedureFigures } from '../replica/procedure-figures.js';
 import type { NodeAnswer, NodeRequest } from '../replica/protocol.js';
 import type { ReplicaNode } from '../replica/replica-node.js';
 import type { Identity } from '../rpc/identity.js';
@@ -72,6 +73,8 @@ export interface HostOptions
     | undefined;
   /** The dashboard shows the keys as tables, and offers no writes. */
   readonly hasTables?: boolean;
+  /** What an app has measured of its code. */
+  readonly procedures?: (() => readonly ProcedureFigures[]) | undefined;
   /** Handles HTTP requests for all other paths. */
   readonly onRequest?: OnRequest | undefined;
   /** The limit for sending a snapshot to another node. Default 64 MiB per second. */

@@ -21,6 +21,8 @@ export interface Work {
   readonly id: string;
   /** Such as `command hold`. */
   readonly name: string;
+  /** Such as `hold`, for the statistics. A migration has none. */
+  readonly procedure?: string;
   /** A leader may have been lost while it ran this. */
   readonly isRepeated: boolean;
 }

@@ -1,8 +1,10 @@
 /** Times the runs of the app's code on the leader, and decides which work must be announced. */
 import type { SchedulerLike } from 'rxjs';
+import type { Reader } from '../data/reader.js';
 import { AppError, codes } from '../errors.js';
 import type { Runtime } from '../runtime.js';
-import { maxRunMs, slowMs, tooLongError } from '../runtime.js';
+import { endingOf, maxRunMs, slowMs, tooLongError } from '../runtime.js';
+import type { Ending } from '../statistics.js';
 import type { Announcements, Work } from './announcements.js';
 
 const maxLostAttempts = 2;
@@ -30,22 +32,31 @@ export class Attempts {
   }
 
   /** Throws the exception of the code, or an AppError `aborted`. */
-  run<T>(work: Work, code: () => T): T {
+  run<T>(work: Work, code: () => T, reader: Reader | null): T {
+    const tally = this.runtime.statistics.of(work.procedure ?? '');
     if (this.stopped.size > 0 && this.stopped.has(work.id)) {
       this.announcements.onSlowRun(maxRunMs);
       throw tooLongError(work.name);
     }
     if ((this.announcements.lostAttempts(work) ?? 0) >= maxLostAttempts) {
       const advice = 'check whether it ends its process, or runs out of memory';
+      tally?.add('fault', 0);
       throw new AppError(codes.aborted, `two leaders were lost during ${work.name}: ${advice}`);
     }
     const begin = this.scheduler.now();
+    const cost = reader?.cost ?? 0;
+    let ending: Ending = 'result';
     this.running = work;
     try {
       return code();
+    } catch (error) {
+      ending = endingOf(error);
+      throw error;
     } finally {
       this.running = null;
-      this.onEnd(work, this.scheduler.now() - begin);
+      const ms = this.scheduler.now() - begin;
+      tally?.add(ms > maxRunMs ? 'fault' : ending, ms, (reader?.cost ?? 0) - cost);
+      this.onEnd(work, ms);
     }
   }
 
@@ -54,6 +65,7 @@ export class Attempts {
     const { running, stopped } = this;
     if (running === null) return;
     this.running = null;
+    this.runtime.statistics.of(running.procedure ?? '')?.add('fault', maxRunMs);
     this.slowNames.set(running.name, quickRuns);
     const [oldest] = stopped.add(running.id);
     if (stopped.size > maxStopped) stopped.delete(oldest as string);

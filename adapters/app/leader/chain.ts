@@ -106,7 +106,7 @@ export class Chain {
   attempt<T>(work: Work, code: () => T): T {
     const kept = this.draft?.writes.length;
     try {
-      return this.attempts.run(work, code);
+      return this.attempts.run(work, code, this.draft);
     } catch (error) {
       this.draft?.undo(kept);
       throw error;

@@ -101,6 +101,7 @@ export class Commands {
       return {
         id: `${owner}\n${requestId}\n${sequence}`,
         name: `command ${name}`,
+        procedure: name.replace(presenceCall, ''),
         isRepeated,
         call,
       };

@@ -6,15 +6,18 @@ import {
   Observable,
   observeOn,
   Subscription,
+  tap,
   throwError,
   timeout,
 } from 'rxjs';
 import { cancellable } from '../../clock/cancellable.js';
 import type { Procedure } from '../define.js';
+import { Refused } from '../errors.js';
 import { namesOf } from '../procedures.js';
 import type { Runtime, WatchedTask } from '../runtime.js';
 import { maxRunMs, slowMs, tooLongError } from '../runtime.js';
 import { parseInput } from '../schema.js';
+import type { Ending } from '../statistics.js';
 import { reachable } from '../users.js';
 import type { Timer } from './context.js';
 import { optionsOf } from './timer-queue.js';
@@ -57,6 +60,7 @@ interface Start {
   readonly name: string;
   readonly attempt$: Observable<never>;
   readonly subscriber: Subscriber<never>;
+  beganAt: number;
 }
 
 const sliceMs = 10;
@@ -74,15 +78,25 @@ export class TaskStarter {
     private readonly scheduler: SchedulerLike,
   ) {}
 
-  start(name: string, attempt$: Observable<never>): Observable<never> {
+  start(task: string, attempt$: Observable<never>): Observable<never> {
+    const { runtime, scheduler } = this;
+    let start: Start;
+    const count = (ending: Ending): void =>
+      runtime.statistics.of(task)?.add(ending, scheduler.now() - start.beganAt);
     const started$ = new Observable<never>((subscriber) => {
-      const start = { name, attempt$, subscriber };
+      start = { name: `task ${task}`, attempt$, subscriber, beganAt: 0 };
       this.waiting.add(start);
       if (this.next === null) this.schedule();
       return () => this.waiting.delete(start) && this.schedule();
     });
-    // What follows must not run under the watchdog.
-    return started$.pipe(observeOn(this.scheduler));
+    return started$.pipe(
+      tap({
+        complete: () => count('result'),
+        error: (error: unknown) => count(error instanceof Refused ? 'refusal' : 'fault'),
+      }),
+      // What follows must not run under the watchdog.
+      observeOn(scheduler),
+    );
   }
 
   private schedule(): void {
@@ -110,7 +124,7 @@ export class TaskStarter {
   private run(start: Start): void {
     const { runtime, scheduler } = this;
     const { name, attempt$, subscriber } = start;
-    const begin = scheduler.now();
+    const begin = (start.beganAt = scheduler.now());
     this.waiting.delete(start);
     const hasEnded = runtime.watchdog(() => void attempt$.subscribe(subscriber));
     const ms = scheduler.now() - begin;

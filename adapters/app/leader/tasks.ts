@@ -192,7 +192,7 @@ export class Tasks {
       return {};
     });
     return (isAnnounced ? wait(announceMs, node.scheduler) : of(0)).pipe(
-      switchMap(() => this.starter.start(`task ${timer.name}`, attempt$)),
+      switchMap(() => this.starter.start(timer.name, attempt$)),
       concatWith(remove$),
       catchError((error: unknown) => {
         const hasLooped = isAlone && error instanceof AppError && error.code === codes.aborted;

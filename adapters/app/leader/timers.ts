@@ -138,6 +138,7 @@ class DueCommands {
       return {
         id: `${id} ${attempts}`,
         name: `command ${name}`,
+        procedure: name,
         isRepeated: at <= this.began || aborts > 0,
         entry,
       };

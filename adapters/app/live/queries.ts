@@ -195,6 +195,8 @@ export class Queries {
     const [stopped] = hasEnded ? [] : round.pending();
     const fault = stopped && times.onStopped(stopped[0], limitMs);
     if (fault) stopped[1].results.push([failed(fault)]);
+    if (stopped)
+      runtime.statistics.ofQuery(stopped[0].name)?.add(fault ? 'fault' : 'result', limitMs);
   }
 
   /** Pages without this query may leave for another node. */

@@ -3,6 +3,7 @@ import type { TimestampProvider } from 'rxjs';
 import { Reader } from '../data/reader.js';
 import { procedureOf } from '../procedures.js';
 import type { Runtime } from '../runtime.js';
+import type { Ending } from '../statistics.js';
 import type { EarlierState } from './earlier-state.js';
 import { EarlierReader } from './earlier-state.js';
 import type { QueryResult, Result } from './evaluation.js';
@@ -75,8 +76,12 @@ export class Round implements Moment {
     else if (spentMs > this.msPerName) run.leavesFor = query.name;
     else {
       const begin = clock.now();
-      run.results.push(this.evaluate(query, run, clock, guards));
-      this.spentMs.set(query.name, spentMs + clock.now() - begin);
+      const { cost } = run;
+      const { result, isShared } = this.evaluate(query, run, clock, guards);
+      const ms = clock.now() - begin;
+      run.results.push(result);
+      this.spentMs.set(query.name, spentMs + ms);
+      runtime.statistics.ofQuery(query.name, isShared)?.add(endingOf(result), ms, run.cost - cost);
     }
   }
 
@@ -95,7 +100,7 @@ export class Round implements Moment {
     run: Run,
     clock: TimestampProvider,
     known?: Result,
-  ): QueryResult {
+  ): { readonly result: QueryResult; readonly isShared?: boolean } {
     const { runtime, results, earlier } = this;
     const { state } = runtime;
     const reader = earlier?.replaced.size
@@ -104,13 +109,13 @@ export class Round implements Moment {
     const evaluation = new Evaluation(runtime, clock, query, reader);
     const guards = known?.admission?.fields ? known : evaluation.runGuards();
     if (guards !== known) run.cost += guards.cost;
-    if (guards.admission === undefined) return [guards];
+    if (guards.admission === undefined) return { result: [guards] };
     const shared = results.find(query, guards.admission, this);
-    if (shared !== undefined) return [guards, shared];
+    if (shared !== undefined) return { result: [guards, shared], isShared: true };
     const body = evaluation.runBody(guards.admission, guards.cost);
     run.cost += body.cost;
     results.offer(query, body, this);
-    return [guards, body];
+    return { result: [guards, body] };
   }
 
   /** A batch that leaves keeps its results, so that its next round finds those that are valid. */
@@ -130,6 +135,13 @@ export class Round implements Moment {
     });
     if (leavesFor === undefined) batch.onDone(done, this.revision);
   }
+}
+
+function endingOf(result: QueryResult): Ending {
+  const last = result.at(-1);
+  if (last?.answer === undefined) return 'held';
+  if (last.answer.type !== 'error') return 'result';
+  return 'fault' in last ? 'fault' : 'refusal';
 }
 
 function isOver({ queries, results, leavesFor }: Run): boolean {

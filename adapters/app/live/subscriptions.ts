@@ -103,6 +103,7 @@ export class Subscriptions implements Batch {
     const known = procedure ? name : '';
     usage.subscriptions.add(known, 1);
     open.add(() => usage.subscriptions.add(known, -1));
+    open.add(host.runtime.statistics.addSubscriber(name));
     if (isPresence) this.enter(query);
     return null;
   }

@@ -17,12 +17,15 @@ import type { Batch } from '../../replica/operators/unloading.js';
 import { LoadMeter, noLoad, MessageGroups } from './summaries.js';
 import type { EventsFrame, DashboardEvent, Load, StatusFrame } from './protocol.js';
 import { origin } from '../../../lib/position.js';
+import type { ProcedureFigures } from '../../replica/procedure-figures.js';
 import type { StatusReport } from '../../replica/status-report.js';
 
 export interface DashboardFeedOptions {
   readonly report: () => StatusReport;
   /** Default false. */
   readonly isApp?: boolean;
+  /** What an app has measured of its code. */
+  readonly procedures?: (() => readonly ProcedureFigures[]) | undefined;
   /** Interval of the event frames. Every second one is followed by a status. Default 150. */
   readonly periodMs?: number;
   /** A monotonic clock in milliseconds. Default: `performance`, since 1970. */
@@ -31,6 +34,9 @@ export interface DashboardFeedOptions {
 
 /** Maximum number of role changes per frame; more are only counted. */
 const maxRoles = 32;
+
+/** Keeps a status far below the unread bytes that a page may have. */
+const maxProcedures = 500;
 
 const emptyLog = { last: origin, snapshot: 0, entries: [] };
 
@@ -50,7 +56,7 @@ export class DashboardFeed {
     this.shared$ = interval(periodMs).pipe(
       mergeMap((at) => [
         ...this.events(),
-        ...(at % 2 === 1 ? [this.statusFrame(this.load.take())] : []),
+        ...(at % 2 === 1 ? [this.statusFrame(this.load.take(), at % 6 === 5)] : []),
       ]),
       map((frame) => JSON.stringify(frame)),
       share(),
@@ -62,7 +68,7 @@ export class DashboardFeed {
     this.subscribers += 1;
     if (this.subscribers === 1) this.load.take();
     return this.shared$.pipe(
-      startWith(JSON.stringify(this.statusFrame(noLoad))),
+      startWith(JSON.stringify(this.statusFrame(noLoad, true))),
       finalize(() => {
         this.subscribers -= 1;
         if (this.subscribers === 0) this.reset();
@@ -119,13 +125,15 @@ export class DashboardFeed {
     this.messages.add('sent', this.now(), to, summaryOf(message));
   }
 
-  private statusFrame(load: Load): StatusFrame {
+  private statusFrame(load: Load, hasFigures: boolean): StatusFrame {
+    const procedures = hasFigures ? this.options.procedures?.() : undefined;
     const { status, config, log, peers } = this.options.report();
     const { id: node, cluster, pid, role, term, leader, ...rest } = status;
     const { commit, applied, keys, members, paused, writeMs, notice, health, history } = rest;
     return {
       ...{ type: 'status', canList: true, at: this.now(), node, cluster, pid, role, term, leader },
       ...(this.options.isApp === true && { isApp: true }),
+      ...(procedures && { procedures: busiest(procedures) }),
       ...(keys !== undefined && { keys }),
       ...{ commit, applied, members, config, log: log ?? emptyLog, paused, writeMs },
       ...{ peers, load, notice, health, history },
@@ -150,6 +158,13 @@ export class DashboardFeed {
     this.roles = [];
     this.omittedRoles = 0;
   }
+}
+
+function busiest(procedures: readonly ProcedureFigures[]): ProcedureFigures[] {
+  return procedures
+    .filter(({ total, subscribers }) => total.calls + (subscribers ?? 0) > 0)
+    .sort((a, b) => b.total.totalMs - a.total.totalMs)
+    .slice(0, maxProcedures);
 }
 
 /** Monotonic. Its start is the time of the system clock when the process started. */

@@ -11,6 +11,7 @@ import type { Role } from '../../../lib/action.js';
 import type { ClusterConfig } from '../../../lib/cluster-config.js';
 import type { LogIndex, NodeId, Term } from '../../../lib/position.js';
 import type { Health } from '../../replica/health.js';
+import type { ProcedureFigures } from '../../replica/procedure-figures.js';
 import type { MessageKind } from '../../views/message-kinds.js';
 import type { Progress } from '../../../lib/node.js';
 import type { LogTail } from '../../replica/log-tail.js';
@@ -53,6 +54,8 @@ export interface StatusFrame {
   /** The progress of the followers. Empty unless this node leads. */
   readonly peers: readonly Progress[];
   readonly load: Load;
+  /** The code of an app that has run on this node. Only the first and every third status has it. */
+  readonly procedures?: readonly ProcedureFigures[];
 }
 
 /** Client requests that this node has answered since the previous status. */

@@ -20,6 +20,8 @@ import type { Certificates } from '../security/certificates.js';
 import type { DiskSpace } from './disk-space.js';
 import type { Meter } from './open-telemetry.js';
 import { ReportedHistogram, reportTo } from './open-telemetry.js';
+import type { ProcedureFigures } from '../../replica/procedure-figures.js';
+import { addProcedureMetrics } from './procedure-metrics.js';
 import { RecentTimes, RoundTrips } from './recent-times.js';
 import type { StatusReport } from '../../replica/status-report.js';
 
@@ -37,6 +39,8 @@ interface Resources {
 export interface MetricsOptions {
   readonly resources: () => Resources;
   readonly known: () => Known;
+  /** What an app has measured of its code. */
+  readonly procedures?: (() => readonly ProcedureFigures[]) | undefined;
   /** Called for each read and write of a client, with its time. */
   readonly onAnswered?: (elapsedMs: number, isFailed: boolean) => void;
   /** Gets the metrics of the node, but not those of the process. Default: none. */
@@ -114,6 +118,7 @@ export class NodeMetrics {
     });
     this.addGauges();
     this.addWarnings();
+    if (options.procedures) addProcedureMetrics(this.registry, options.procedures);
     this.addIndex('server_proposals_committed_total', 'Committed log entries.', 'commit');
     this.addIndex('server_proposals_applied_total', 'Applied log entries.', 'applied');
   }

@@ -1,0 +1,95 @@
+/** Counts the runs of the app's code on one node. It sets no timer, and decides nothing. */
+import type { Figures, ProcedureFigures } from '../replica/index.js';
+import { sumOfFigures } from '../replica/index.js';
+import type { App } from './define.js';
+import { partsOf } from './guards.js';
+
+/** `held`: a migration has ended the run, and it will be repeated. */
+export type Ending = 'result' | 'refusal' | 'fault' | 'held';
+
+const periodMs = 300_000;
+
+export class Tally {
+  subscribers = 0;
+  private period = 0;
+  private current: Figures = sumOfFigures();
+  private previous: Figures = sumOfFigures();
+  private earlier: Figures = sumOfFigures();
+
+  constructor(
+    readonly kind: ProcedureFigures['kind'],
+    private readonly name: string,
+    private readonly now: () => number,
+  ) {}
+
+  add(ending: Ending, ms: number, recordsRead = 0): void {
+    if (ending === 'held') return;
+    this.advance();
+    const { current } = this;
+    current.calls += 1;
+    if (ending === 'refusal') current.refusals += 1;
+    else if (ending === 'fault') current.faults += 1;
+    current.totalMs += Math.max(ms, 0);
+    current.longestMs = Math.max(current.longestMs, ms);
+    current.recordsRead += recordsRead;
+  }
+
+  figures(): ProcedureFigures {
+    this.advance();
+    const { kind, name, earlier, previous, current } = this;
+    return {
+      kind,
+      name,
+      subscribers: kind === 'query' || kind === 'presence' ? this.subscribers : null,
+      // In the order of `advance`, or rounding could lower a counter, which looks like a restart.
+      total: sumOfFigures(earlier, previous, current),
+      recent: sumOfFigures(previous, current),
+    };
+  }
+
+  private advance(): void {
+    const period = Math.floor(this.now() / periodMs);
+    for (let steps = Math.min(Math.abs(period - this.period), 2); steps > 0; steps -= 1) {
+      this.earlier = sumOfFigures(this.earlier, this.previous);
+      this.previous = this.current;
+      this.current = sumOfFigures();
+    }
+    this.period = period;
+  }
+}
+
+/** It has only the names that the app defines, so callers can't add labels to the metrics. */
+export class Statistics {
+  private readonly procedures = new Map<string, Tally>();
+  private readonly guards = new Map<string, Tally>();
+
+  constructor(app: App, now: () => number) {
+    for (const [name, { kind, table, run }] of Object.entries(app.procedures)) {
+      this.procedures.set(name, new Tally(table === undefined ? kind : 'presence', name, now));
+      if (kind === 'query' && partsOf(run).guards.length > 0) {
+        this.guards.set(name, new Tally('guard', name, now));
+      }
+    }
+  }
+
+  of(name: string): Tally | undefined {
+    return this.procedures.get(name);
+  }
+
+  /** For a run on the node of a page. The leader runs the body of a presence. */
+  ofQuery(name: string, isShared = false): Tally | undefined {
+    const tally = this.of(name);
+    return tally?.kind === 'query' && !isShared ? tally : this.guards.get(name);
+  }
+
+  /** Counts a subscriber until the returned function is called. */
+  addSubscriber(name: string): () => void {
+    const tally = this.of(name) ?? { subscribers: 0 };
+    tally.subscribers += 1;
+    return () => void (tally.subscribers -= 1);
+  }
+
+  figures(): ProcedureFigures[] {
+    return [...this.procedures.values(), ...this.guards.values()].map((tally) => tally.figures());
+  }
+}
