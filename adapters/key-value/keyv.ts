@@ -23,6 +23,9 @@ const requestsAtOnce = 24;
  * Takes the addresses of the nodes, or a client or node whose keys and values are text. Give each
  * namespace its own adapter: a shared one can't `clear`. Adapters can share a client.
  *
+ * To share keys between Keyv 5 and 6, give both the same `namespace`, and version 5 `useKeyPrefix:
+ * false`. `setMany` and `deleteMany` are not atomic.
+ *
  *     const cache = new Keyv({ store: new KeyvRxraft(['127.0.0.1:7101', '127.0.0.1:7102']) });
  */
 export class KeyvRxraft {

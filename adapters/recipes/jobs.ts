@@ -140,6 +140,9 @@ type Work<T> = (firing: number, signal: AbortSignal) => ObservableInput<T>;
  * A failed run does not end the schedule. Completes and errors with `firing$` of the leader. Throws
  * a ConfigError for an invalid `catchUp`.
  *
+ * A number that jumps by more than 400, and by more than a hundredth, begins a new schedule without
+ * missed firings, as in a change from days to hours.
+ *
  *     firing$          --1---2--x    5-----6--     x: the leader is lost
  *     work             --1---2-------(345)-6--
  *

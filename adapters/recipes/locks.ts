@@ -77,6 +77,11 @@ export type LockCommand =
 /** The token, or null when another owner holds the lock. */
 export type LockResult = number | null;
 
+/**
+ * A reducer that wraps this one must pass on the commands and entries of waiters, whose names begin
+ * with `rxraft:`. Put `initialState` at most four records deep into yours, so that the node can
+ * hide those entries from reads and observers.
+ */
 export const locks: Slice<Locks, LockCommand, LockResult> = {
   initialState: {},
   reducer(state, command, { index, offset }) {

@@ -28,6 +28,10 @@ export interface RateOptions {
  * `dispatch` does. The function keeps its leased permits. For a limit per user, call `rateLease`
  * for each request, with `share: 1`.
  *
+ * Clocks may differ between nodes. Only a clock that is set between a save and a restart matters:
+ * set back, windows end late; set ahead, they end early once. Ended windows are removed only while
+ * a running node has called this function.
+ *
  *     calls            -1-2-3-4-|-5--     share 2, limit 3; |: the next window
  *     leases           -2---1-0-|-2--
  *     results          -t-t-t-f-|-t--

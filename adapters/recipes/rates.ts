@@ -79,6 +79,10 @@ export function summaryOf(state: Rates): RateWindow | undefined {
   return state[removedName]?.windowMs === undefined ? undefined : state[removedName];
 }
 
+/**
+ * A reducer that wraps this one must pass on the commands that save and remove windows, and not
+ * catch their errors. They have `want: 0`, and some have the key `__proto__`.
+ */
 export const rates: Slice<Rates, RateRequest, RateResult> = {
   initialState: {},
   reducer(state, request: RateBatch) {

@@ -42,8 +42,8 @@ afterAll(async () => {
   await cleanUp();
 });
 
-it('has eighteen programs that compile', () => {
-  expect(guide.programs).toHaveLength(18);
+it('has sixteen programs that compile', () => {
+  expect(guide.programs).toHaveLength(16);
   expect(guide.compileErrors()).toEqual([]);
 });
 

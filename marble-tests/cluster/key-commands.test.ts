@@ -9,7 +9,7 @@ import { Snippets } from '../snippets.js';
 import { cleanUp, Cluster, program, temporaryFolder } from './cluster.js';
 
 const page = new Snippets('docs/KEY-VALUE.md', 'key-value-page');
-const [clientText = '', nodeText = '', marbleText = '', keyvText = ''] = page.programs;
+const [clientText = '', nodeText = '', keyvText = ''] = page.programs;
 const { nodes } = await Cluster.start();
 const store = keyValueClient(nodes, { webSocket: WebSocket });
 const folder = temporaryFolder();
@@ -28,8 +28,6 @@ function shell(line: string, input = ''): [number | null, string] {
   const { status, stdout } = spawnSync('bash', ['-o', 'pipefail', '-c', script], options);
   return [status, stdout.toString().replace(/^(Exporting: .*|.* so far)\n/gm, '')];
 }
-
-await page.start(marbleText, 'marbles');
 
 it.each([
   ['client', clientText],

@@ -2,9 +2,7 @@
 import type { FunctionComponent } from 'react';
 import { createElement } from 'react';
 import { renderToString } from 'react-dom/server';
-import type { Observable } from 'rxjs';
-import { firstValueFrom, of, take, toArray } from 'rxjs';
-import { afterAll, expect, it, onTestFinished, vi } from 'vitest';
+import { afterAll, expect, it, onTestFinished } from 'vitest';
 import type { App, Procedure } from '../../adapters/app/index.js';
 import { AppCluster } from '../../adapters/testing/index.js';
 import { errorsOf, Snippets } from '../snippets.js';
@@ -66,15 +64,4 @@ it('renders a preloaded value, and keeps nothing for the next request', async ()
   const props = JSON.parse(JSON.stringify(await route.load({ as: () => api }, ann))) as object;
   expect(await render('rendered', 'Taken', props)).toBe('<p>A1</p>');
   expect(await render('rendered', 'Taken', {})).toBe('<p></p>');
-});
-
-it('does the same with Observables', async () => {
-  const api = await clientWithSeat();
-  vi.doMock(files.get('api') ?? '', () => ({ api }));
-  type Streams = Record<'loading' | 'kept' | 'hydrated', (input: unknown) => Observable<unknown>>;
-  const { loading, kept, hydrated } = await load<Streams>('streams');
-  const twoOf = (source$: Observable<unknown>) => firstValueFrom(source$.pipe(take(2), toArray()));
-  expect(await twoOf(loading(of('A')))).toEqual([undefined, ['A1']]);
-  expect(await twoOf(kept(of('', 'A')))).toEqual([undefined, ['A1']]);
-  expect(await twoOf(hydrated({ value: [] }))).toEqual([[], ['A1']]);
 });
