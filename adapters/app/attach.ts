@@ -13,6 +13,7 @@ import {
   of,
   Subject,
   Subscription,
+  take,
   tap,
   switchMap,
   takeUntil,
@@ -26,6 +27,7 @@ import { claimPath, reject } from '../network/websocket/upgrade.js';
 import { validateAllowedOrigin } from '../server/index.js';
 import { toJson } from '../codec/text.js';
 import { closeCodes } from './frames.js';
+import { loginsOfRequests } from './live/logins.js';
 import type { Sessions } from './live/sessions.js';
 import { SocketPeer } from './live/socket.js';
 import { rarely } from './live/warnings.js';
@@ -79,6 +81,22 @@ export function attach(
         use(peer);
       });
     };
+    const fail = (error: unknown): void => {
+      report(error, 'authenticate');
+      accept((peer) => peer.close(closeCodes.tryAgain, 'the server failed to check the login'));
+    };
+    const serve = (peer: SocketPeer, caller: Caller): void => {
+      const validUntil = loginsOfRequests.get(request);
+      const next = (): void => peer.close(closeCodes.disconnected, 'the login has changed');
+      // Check first: `serve` runs the frames that have waited, unless the peer is closed.
+      if (validUntil !== undefined) {
+        sessions.logins
+          .end$(validUntil, caller.user)
+          .pipe(take(1), takeUntil(fromEvent(stream, 'close')))
+          .subscribe({ next, error: fail });
+      }
+      peer.serve(caller);
+    };
     const refused$ = closing$.pipe(
       tap(() => accepted ?? reject(stream, '503 Service Unavailable: this node stops')),
     );
@@ -93,12 +111,9 @@ export function attach(
       .subscribe({
         next: (caller) =>
           accept((peer) =>
-            caller ? peer.serve(caller) : peer.close(closeCodes.unauthenticated, 'log in first'),
+            caller ? serve(peer, caller) : peer.close(closeCodes.unauthenticated, 'log in first'),
           ),
-        error: (error: unknown) => {
-          report(error, 'authenticate');
-          accept((peer) => peer.close(closeCodes.tryAgain, 'the server failed to check the login'));
-        },
+        error: fail,
       });
   };
   const release = claimPath(server, path, onUpgrade);

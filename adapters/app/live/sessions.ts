@@ -12,6 +12,7 @@ import type { Caller } from '../users.js';
 import { limitError } from '../users.js';
 import { Budget, ReadBudget } from './budgets.js';
 import { Gateway, stallMs } from './gateway.js';
+import { Logins } from './logins.js';
 import { Moves } from './moves.js';
 import { Presence } from './presence.js';
 import { Queries } from './queries.js';
@@ -43,6 +44,7 @@ export class Sessions implements SessionHost {
   readonly scheduler: SchedulerLike;
   readonly queries: Queries;
   readonly presence: Presence;
+  readonly logins: Logins;
   readonly moves: Moves;
   readonly warn: RareWarning;
   readonly slices: Slices;
@@ -63,6 +65,7 @@ export class Sessions implements SessionHost {
     const scheduler = (this.scheduler = gateway.scheduler);
     this.queries = new Queries(runtime, scheduler, () => gateway.revision);
     this.presence = new Presence(runtime, gateway, this.ended$);
+    this.logins = new Logins(state, scheduler);
     this.moves = new Moves(node, state);
     this.warn = rarely(runtime.warn, scheduler);
     this.slices = new Slices(scheduler);

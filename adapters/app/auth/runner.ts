@@ -1,0 +1,166 @@
+/** Runs operations from any node: reads there, and writes through commands. */
+import { AsyncResource } from 'node:async_hooks';
+import { setImmediate, setTimeout } from 'node:timers/promises';
+import type { ReadOptions } from '../../replica/index.js';
+import type { Target } from '../client/api.js';
+import { targetOf } from '../client/api.js';
+import { AppError, codes } from '../errors.js';
+import { plainValues } from '../users.js';
+import { equal } from './filter.js';
+import type { Models, Row } from './models.js';
+import type { Operation, Result, Writer } from './operations.js';
+import { apply, batchRecords, digestOf, isWrite } from './operations.js';
+import type { Sliced } from './search.js';
+import { find, findIds } from './search.js';
+
+/** What `startApp` returns, or a node of an `AppCluster`. */
+export interface LoginNode {
+  readonly command: object;
+  readonly read: <Part>(selector: (db: object) => Part, options?: ReadOptions) => Promise<Part>;
+}
+
+export type Run = (operation: Operation) => Promise<Result>;
+
+const maxAttempts = 20;
+const maxPauseMs = 500;
+
+export class Runner {
+  /** Better Auth keeps its transaction in the async context, which tasks must not inherit. */
+  private readonly outside = new AsyncResource('rxraft');
+
+  constructor(
+    private readonly node: LoginNode,
+    private readonly models: Models,
+  ) {}
+
+  readonly run: Run = (operation) => {
+    if (!isWrite(operation)) return this.read((writer) => apply(writer, operation));
+    if (operation.type === 'create') return this.write(operation);
+    return operation.limit === undefined ? this.writeAll(operation) : this.writeOne(operation);
+  };
+
+  /**
+   * Keeps the writes in memory. At the end, one command repeats all operations, and commits if each
+   * has the same result. Otherwise the work runs again.
+   */
+  async transaction<T>(work: (run: Run) => Promise<T>, attempt = 1): Promise<T> {
+    const writer = this.pendingWriter();
+    const steps: { operation: Operation; digest: string }[] = [];
+    let queue: Promise<unknown> = Promise.resolve();
+    let isOpen = true;
+    const step: Run = async (given) => {
+      const operation = structuredClone(given);
+      const result = await this.read(() => undoneOnError(writer, operation), writer);
+      steps.push({ operation, digest: digestOf(result) });
+      return structuredClone(result);
+    };
+    const value = await work((operation) => {
+      if (!isOpen) return this.run(operation);
+      const result = queue.then(() => step(operation));
+      queue = result.catch(() => undefined);
+      return result;
+    }).finally(() => (isOpen = false));
+    await queue;
+    try {
+      if (steps.some(({ operation }) => isWrite(operation))) await this.call('auth.commit', steps);
+      return value;
+    } catch (error) {
+      if (hasCode(error, codes.limit)) {
+        const text =
+          'a transaction of Better Auth must fit one command: change fewer records in it';
+        throw new AppError(codes.limit, `${text} (${error.message})`);
+      }
+      if (attempt === maxAttempts || !hasCode(error, 'conflict', 'duplicate')) throw error;
+      await setTimeout(Math.random() * Math.min(4 ** attempt, maxPauseMs));
+      return this.transaction(work, attempt + 1);
+    }
+  }
+
+  /** This node searches, so that the leader only checks the filter on one record. */
+  private async writeOne(operation: Operation): Promise<Result> {
+    for (;;) {
+      const [row] = await this.read((view) => find(view, operation));
+      if (row === undefined) return [];
+      const narrowed = { ...operation, where: [equal('id', row.id), ...operation.where] };
+      const rows = await this.write(narrowed).catch((error: unknown) => {
+        if (!hasCode(error, codes.limit)) throw error;
+        // The record may be too large for the result of a command.
+        return this.transaction((run) => run(narrowed));
+      });
+      if ((rows as Row[]).length > 0) return rows;
+    }
+  }
+
+  private async writeAll(operation: Operation): Promise<number> {
+    const ids = await this.read((view) => findIds(view, operation));
+    let [at, size, written] = [0, batchRecords, 0];
+    while (at < ids.length) {
+      const batch = { field: 'id', operator: 'in', value: ids.slice(at, at + size) } as const;
+      try {
+        written += Number(await this.write({ ...operation, where: [batch, ...operation.where] }));
+        at += size;
+      } catch (error) {
+        if (batch.value.length === 1 || !hasCode(error, codes.limit)) throw error;
+        size = Math.ceil(batch.value.length / 2);
+      }
+    }
+    return written;
+  }
+
+  private async write(operation: Operation): Promise<Result> {
+    const encoded = (await this.call('auth.write', operation)) as string;
+    return plainValues.decode(Buffer.from(encoded, 'base64')) as Result;
+  }
+
+  private call(name: string, input: unknown): Promise<unknown> {
+    const { calls } = targetOf(this.node.command) as Target;
+    return this.outside.runInAsyncScope(() => calls.command(name, input));
+  }
+
+  private async read<T>(
+    work: (writer: Writer) => Sliced<T>,
+    writer: Writer = this.pendingWriter(),
+  ): Promise<T> {
+    const slices = work(writer);
+    const next = (db: object): IteratorResult<void, T> => {
+      writer.db = db;
+      return slices.next();
+    };
+    for (let how: ReadOptions = {}; ; how = { consistency: 'stale' }) {
+      const step = await this.outside.runInAsyncScope(() => this.node.read(next, how));
+      if (step.done) return step.value;
+      await setImmediate();
+    }
+  }
+
+  private pendingWriter(): Required<Writer> {
+    const pending = new Map<string, Map<string, Row | null>>();
+    return {
+      db: {},
+      models: this.models,
+      pending,
+      batched: 0,
+      write: (model, id, row) =>
+        pending.set(model, (pending.get(model) ?? new Map<string, Row | null>()).set(id, row)),
+      defer: () => undefined,
+    };
+  }
+}
+
+/** A transaction may catch the error of an operation, and continue. */
+function* undoneOnError(writer: Required<Writer>, operation: Operation): Sliced<Result> {
+  const { pending, batched } = writer;
+  const before = [...pending].map(([model, rows]) => [model, new Map(rows)] as const);
+  try {
+    return yield* apply(writer, operation);
+  } catch (error) {
+    writer.batched = batched;
+    pending.clear();
+    for (const [model, rows] of before) pending.set(model, rows);
+    throw error;
+  }
+}
+
+function hasCode(error: unknown, ...known: string[]): error is AppError {
+  return error instanceof AppError && known.includes(error.code) && error.outcome !== 'unknown';
+}
