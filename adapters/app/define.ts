@@ -5,6 +5,7 @@ import type { Code, Guarded } from './guards.js';
 import { guarded } from './guards.js';
 import { proceduresOf, requireSchema } from './procedures.js';
 import type { AsJson, InputOf, OutputOf, Schema } from './schema.js';
+import { isSchema } from './schema.js';
 import type { Database, PageRequest, ReadOnlyDatabase, TableDefinitions } from './table.js';
 
 export interface QueryContext<User, Tables extends TableDefinitions> {
@@ -22,6 +23,10 @@ export interface When {
   readonly afterMs?: number;
   /** Instead of `afterMs`: a Date, or its milliseconds. */
   readonly at?: number | Date;
+  /** Instead of both: repeats it by a cron expression, until `cancel`. It needs a `key`. */
+  readonly cron?: string;
+  /** Of `cron`, such as `Europe/Berlin`. Default `UTC`. */
+  readonly timeZone?: string;
   /** Replaces the timer that has this name and key. Default: a new timer. */
   readonly key?: string;
 }
@@ -31,6 +36,8 @@ export interface CommandContext<User, Tables extends TableDefinitions> {
   readonly user: User;
   /** `Date.now()` of the leader. In a marble diagram, the virtual time. */
   readonly now: number;
+  /** In a run of a cron: the time of its firing, in milliseconds. */
+  readonly cronTime?: number | undefined;
   /** Runs a command or task later, for the same user, if this command is applied. */
   readonly schedule: {
     <Args extends unknown[]>(
@@ -50,6 +57,8 @@ export interface TaskContext<User> {
   readonly idempotencyKey: string;
   /** From 1. */
   readonly attempt: number;
+  /** In a run of a cron: the time of its firing, in milliseconds. */
+  readonly cronTime?: number | undefined;
   /** Aborted at the timeout, and when this node stops leading. */
   readonly signal: AbortSignal;
   /** Runs a command, for example to store a result, or reads a query once. */
@@ -88,6 +97,8 @@ export interface Procedure<
   readonly options: TaskOptions;
   /** Of a presence: the table that gets the result of `run` as a record. */
   readonly table?: string;
+  /** Set by `cron`. */
+  readonly cron?: { readonly expression: string; readonly timeZone: string };
   /** Only a type. */
   readonly args?: Args;
 }
@@ -201,11 +212,17 @@ export interface AppBuilder<U extends Schema, Tables extends TableDefinitions> {
   /** A query whose subscription keeps a record in the table. Its value is the key of that. */
   readonly presence: DefinePresence<Tables, QueryContext<OutputOf<U>, Tables>>;
   /** Async work that a command schedules. It runs on the leader, at least once. */
-  readonly task: <S extends Schema>(
-    input: S,
-    run: (context: TaskContext<OutputOf<U>>, input: OutputOf<S>) => ObservableInput<unknown>,
-    options?: TaskOptions,
-  ) => Procedure<'task', false, ArgsOf<InputOf<S>>>;
+  readonly task: {
+    (
+      run: (context: TaskContext<OutputOf<U>>) => ObservableInput<unknown>,
+      options?: TaskOptions,
+    ): Procedure<'task', false, []>;
+    <S extends Schema>(
+      input: S,
+      run: (context: TaskContext<OutputOf<U>>, input: OutputOf<S>) => ObservableInput<unknown>,
+      options?: TaskOptions,
+    ): Procedure<'task', false, ArgsOf<InputOf<S>>>;
+  };
   readonly app: {
     <P extends Procedures>(procedures: P): App<U, Tables, P>;
     <G extends Group>(groups: G): GroupedApp<U, Tables, G>;
@@ -229,7 +246,11 @@ export function defineApp<U extends Schema, Tables extends TableDefinitions>(
     command: both('command'),
     query: both('query'),
     presence: guardable(presence),
-    task: (...given: unknown[]) => definer('task', false)([], ...given),
+    task: (...given: unknown[]) =>
+      definer('task', false)(
+        [],
+        ...(typeof given[1] === 'function' || isSchema(given[0]) ? given : [null, ...given]),
+      ),
     app: (groups: Group) => ({
       ...schema,
       groups,

@@ -6,6 +6,8 @@
  *       └────────── the queries that read a changed key run again ◄────────┘
  */
 export { ConfigError } from '../../lib/config.js';
+export { cron } from './cron/cron.js';
+export type { CronOptions } from './cron/cron.js';
 export { defineApp } from './define.js';
 export type {
   App,

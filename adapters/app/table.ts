@@ -8,6 +8,13 @@ export type IndexValue = null | undefined | boolean | number | Date | string;
 type FieldOf<Row> = string &
   keyof { [Field in keyof Row as Row[Field] extends IndexValue ? Field : never]: unknown };
 
+type IndexList = readonly IndexValue[] | null | undefined;
+
+type ListOf<Row> = string &
+  keyof { [Field in keyof Row as Row[Field] extends IndexList ? Field : never]: unknown };
+
+type IndexOf<Row> = IndexDefinition<FieldOf<Row> | { readonly each: ListOf<Row> }>;
+
 type DeclaredOf<Row> = {
   [Field in keyof Row as string extends Field ? never : Field]: Row[Field];
 };
@@ -21,8 +28,11 @@ type WithDefaults<Row, Fields> = Row & {
   [Field in Fields & keyof Row]: Exclude<Row[Field], undefined>;
 };
 
-/** In a unique index, records that lack one of its fields do not collide. */
-export type IndexDefinition<Field extends string = string> =
+/**
+ * In a unique index, records that lack one of its fields do not collide. One field may be
+ * `{ each: 'tags' }`: a record then has an entry for each element of that list, up to 1,000.
+ */
+export type IndexDefinition<Field = string> =
   readonly Field[] | { readonly unique: readonly Field[] };
 
 /** Gets a record as it is stored: annotate its old type. Returns the new one, or null to delete. */
@@ -54,11 +64,11 @@ export type TableDefinitions = Readonly<Record<string, TableDefinition<Schema, o
  */
 export function table<
   S extends Schema,
-  const Indexes extends { [Name in keyof Indexes]: IndexDefinition<FieldOf<OutputOf<S>>> } = object,
+  const Indexes extends { [Name in keyof Indexes]: IndexOf<OutputOf<S>> } = object,
 >(schema: S, options?: TableOptions<S, Indexes>): TableDefinition<S, Indexes>;
 export function table<
   S extends Schema,
-  const Indexes extends { [Name in keyof Indexes]: IndexDefinition<FieldOf<OutputOf<S>>> } = object,
+  const Indexes extends { [Name in keyof Indexes]: IndexOf<OutputOf<S>> } = object,
   Defaulted extends keyof DeclaredOf<OutputOf<S>> = never,
 >(
   schema: S,
@@ -111,7 +121,11 @@ export interface Selection<Row, Next = string> {
   count(): number;
 }
 
-type Values<Row, Fields> = { -readonly [At in keyof Fields]: Row[Fields[At] & keyof Row] };
+type ValueOf<Row, Field> = Field extends { readonly each: infer List }
+  ? NonNullable<Extract<Row[List & keyof Row], readonly unknown[]>[number]>
+  : Row[Field & keyof Row];
+
+type Values<Row, Fields> = { -readonly [At in keyof Fields]: ValueOf<Row, Fields[At]> };
 
 /** Selects the records that have these values in the first fields of the index. */
 type Index<Row, All, Next = string> = All extends unknown[]

@@ -22,6 +22,7 @@ import { extendDiagramTo, inBackground } from '../clock/diagram-end.js';
 import { wallClockOf } from '../clock/turn-scheduler.js';
 import type { Member, MemoryClusterOptions } from './memory-cluster.js';
 import { MemoryCluster } from './memory-cluster.js';
+import { TimeOfDay } from './time-of-day.js';
 
 export interface AppClusterOptions extends MemoryClusterOptions, RuntimeOptions {
   /** Default: no limit. */
@@ -37,6 +38,7 @@ export class AppCluster<A extends App> extends MemoryCluster<LocalApp<A> & Membe
   protected readonly sessions: Map<NodeId, Sessions> = new Map();
   private readonly clients = new Set<Client>();
   private readonly time: SchedulerLike;
+  private readonly timeOfDay: TimeOfDay;
 
   constructor(
     private readonly app: A,
@@ -44,13 +46,15 @@ export class AppCluster<A extends App> extends MemoryCluster<LocalApp<A> & Membe
   ) {
     super(options);
     this.time = options.scheduler ?? asyncScheduler;
+    this.timeOfDay = new TimeOfDay(options.now ?? wallClockOf(this.time), this.time);
     for (const id of this.ids) this.start(id);
   }
 
   /** Starts a node again, after its `stop()`. `app`: another version of the app. */
   start<Version extends App = A>(id: NodeId, app?: Version): LocalApp<Version> {
     const { options } = this;
-    const { maxStateBytes = Infinity, now = wallClockOf(this.time) } = options;
+    const { maxStateBytes = Infinity } = options;
+    const { now } = this.timeOfDay;
     const settings = { maxStateBytes, warn: console.warn, now, commitsEach: this.commitsEach };
     const runtime = runtimeOf(app ?? this.app, options, settings);
     const { sessions, local: plain } = assembleApp(runtime, (machine) =>
@@ -87,6 +91,23 @@ export class AppCluster<A extends App> extends MemoryCluster<LocalApp<A> & Membe
       close: () => client.close(),
     };
   };
+
+  /**
+   * Moves the time of day on, and runs each timer, task and cron at its time on the way. It skips
+   * the heartbeats in between, so a week takes a moment. Rejects if the nodes have no leader.
+   */
+  readonly advance = (ms: number): Promise<void> =>
+    this.timeOfDay.advance(ms, () => {
+      const running = [...this.sessions].filter(([, { node }]) => node.tracker.phase !== 'ended');
+      const cut = running.filter(([id]) => this.cut$.value.includes(id));
+      const rest = running.filter((each) => !cut.includes(each));
+      const [id, sessions] = (cut.length > rest.length ? cut : rest)[0] ?? [];
+      if (id === undefined || !sessions) throw new Error('advance needs nodes that run');
+      return {
+        calls: (targetOf(this.node(id).command) as Target).calls,
+        state: sessions.runtime.state,
+      };
+    });
 
   /** Also closes the pages. */
   override stop(): Promise<void> {

@@ -1,35 +1,18 @@
-/** The `db` of commands and queries: tables and indexes as ranges of keys. */
-import type { Key, Range, StoredRecord } from '../../store/index.js';
-import {
-  allKeys,
-  intersect,
-  keyAfter,
-  keyOf,
-  maxValueBytes,
-  onlyKey,
-  revisionOf,
-  valueOf,
-  withPrefix,
-} from '../../store/index.js';
+/** The `db` of commands and queries. */
+import type { Key } from '../../store/index.js';
+import { maxValueBytes } from '../../store/index.js';
 import { AppError, codes, Refused } from '../errors.js';
-import { firstIssues, parse } from '../schema.js';
-import type { Bounds, Page, PageRequest, Selection, TableWriter } from '../table.js';
+import { parse } from '../schema.js';
+import type { TableWriter } from '../table.js';
 import { plainValues } from '../users.js';
-import type { IndexChange, IndexLayout, TableLayout } from './layout.js';
-import {
-  collisionsOf,
-  indexChanges,
-  keyOfText,
-  keyOfValue,
-  loneSurrogate,
-  missingValue,
-  startOfText,
-  textOfKey,
-  timersTable,
-} from './layout.js';
-import { pageOf } from './pages.js';
+import type { IndexChange } from './entries.js';
+import { collisionsOf, indexChanges, listWeightOf, requireShortLists } from './entries.js';
+import type { TableLayout } from './layout.js';
+import { keyOfText, loneSurrogate, timersTable } from './layout.js';
 import type { Reader } from './reader.js';
-import { copyOf, decodeRow, fieldOf, withDefaults } from './rows.js';
+import { copyOf, withDefaults } from './rows.js';
+import type { Source } from './selection.js';
+import { readRow, rowOf, Selected, withValues } from './selection.js';
 import { InvalidRecord, UnknownFields } from './unknown-fields.js';
 
 const maxKeyBytes = 2048;
@@ -47,196 +30,6 @@ export function databaseOf(reader: Reader): object {
       return (opened[name] = new Table(reader, layout));
     },
   });
-}
-
-interface Source {
-  readonly reader: Reader;
-  readonly table: TableLayout;
-  readonly index: IndexLayout | null;
-  /** With the values that the first fields of the index must have. */
-  readonly prefix: Key;
-  /** Those that follow the prefix, before the key of the record. */
-  readonly fields: readonly string[];
-  /** The records that this run has read from the table. */
-  readonly read: StoredRecord[];
-}
-
-interface Window {
-  readonly range: Range;
-  readonly isReversed: boolean;
-  readonly limit: number;
-  readonly after: Key | null;
-}
-
-const everything: Window = { range: allKeys, isReversed: false, limit: Infinity, after: null };
-
-/** The private members have a `#`, because the names of indexes become members, too. */
-class Selected implements Selection<unknown, unknown> {
-  readonly #source: Source;
-  readonly #window: Window;
-
-  constructor(source: Source, window = everything) {
-    this.#source = source;
-    this.#window = window;
-  }
-
-  range(bounds: Bounds<unknown>): Selected {
-    const given = Object.entries(bounds).filter(([, value]) => value !== undefined);
-    const ranges = given.map(([name, value]) => rangeOf(this.#source, name, value));
-    return this.#with({ range: ranges.reduce(intersect, this.#window.range) });
-  }
-
-  reverse(): Selected {
-    return this.#with({ isReversed: !this.#window.isReversed });
-  }
-
-  after(key: string, record?: object): Selected {
-    const { index, prefix, fields, reader } = this.#source;
-    if (index === null || fields.length === 0)
-      return this.#with({ after: prefix + keyOfText(key) });
-    if (record === undefined) throw new TypeError(`after(key, record): ${index.name} needs both`);
-    const row = withDefaults(this.#source.table, record) as object;
-    const valueAt = (field: string): unknown => Reflect.get(row, field);
-    const fixed = index.fields.slice(0, -fields.length).map(valueAt);
-    const start = fixed.includes(undefined) ? prefix : withValues(reader, index.prefix, fixed);
-    const lacking = fields.find(
-      (field) => valueAt(field) === undefined && !mayLack(this.#source, key, row, field),
-    );
-    if (lacking !== undefined)
-      throw new TypeError(`after(key, record): the record needs ${lacking}`);
-    return this.#with({ after: withValues(reader, start, fields.map(valueAt)) + keyOfText(key) });
-  }
-
-  take(count: number): Selected {
-    if (!(count >= 0)) throw new TypeError('take needs a number from 0');
-    const limit = Math.min(Math.floor(count), this.#window.limit);
-    return new Selected(this.#source, { ...this.#window, limit });
-  }
-
-  keys(): string[] {
-    return this.#found().map((found) => textOfKey(this.#idOf(found)));
-  }
-
-  values(): unknown[] {
-    return this.#found().map((found) => this.#recordOf(found));
-  }
-
-  entries(): [string, unknown][] {
-    return this.#found().map((found) => this.#entryOf(found));
-  }
-
-  page(request: PageRequest): Page<[string, unknown]> {
-    const { reader, prefix, table, fields } = this.#source;
-    const { isReversed, limit } = this.#window;
-    if (limit < Infinity) throw new TypeError('call page instead of take');
-    const order = [table.name, ...fields].join();
-    const page = pageOf({ reader, prefix, order, isReversed, range: this.#range() }, request);
-    return { ...page, items: page.items.map((found) => this.#entryOf(found)) };
-  }
-
-  first(): unknown {
-    return this.take(1).values()[0];
-  }
-
-  count(): number {
-    return Math.min(this.#source.reader.count(this.#range()), this.#window.limit);
-  }
-
-  #with(changed: Partial<Window>): Selected {
-    if (this.#window.limit < Infinity)
-      throw new TypeError('call take after range, reverse and after');
-    return new Selected(this.#source, { ...this.#window, ...changed });
-  }
-
-  #range(): Range {
-    const { range, after, isReversed } = this.#window;
-    const own = intersect(range, withPrefix(this.#source.prefix));
-    if (after === null) return own;
-    return intersect(own, isReversed ? { ...own, end: after } : { ...own, start: keyAfter(after) });
-  }
-
-  #found(): StoredRecord[] {
-    return this.#source.reader.list(this.#range(), this.#window.isReversed, this.#window.limit);
-  }
-
-  #entryOf(found: StoredRecord): [string, unknown] {
-    return [textOfKey(this.#idOf(found)), this.#recordOf(found)];
-  }
-
-  #idOf(found: StoredRecord): Key {
-    const { index, table } = this.#source;
-    return keyOf(found).slice(index === null ? table.prefix.length : revisionOf(found));
-  }
-
-  #recordOf(found: StoredRecord): unknown {
-    const { index, table, reader } = this.#source;
-    if (index === null) return readRow(this.#source, found);
-    // The entry and its record count as one.
-    reader.cost -= 1;
-    return readRow(this.#source, reader.get(table.prefix + this.#idOf(found)));
-  }
-}
-
-function readRow({ table, read }: Source, record: StoredRecord | null): unknown {
-  if (record !== null) read.push(record);
-  return rowOf(table, record);
-}
-
-function rowOf(table: TableLayout, record: StoredRecord | null): unknown {
-  return decodeRow(table, record && valueOf(record));
-}
-
-/** False: the stored record has the field, and the schema requires it. */
-function mayLack({ table, reader }: Source, key: string, row: object, field: string): boolean {
-  const stored = rowOf(table, reader.peek(table.prefix + keyOfText(key)));
-  if (table.schema === null || fieldOf(stored, field) === undefined) return true;
-  const whole = { ...(stored as object), ...row, [field]: undefined };
-  const result = table.schema['~standard'].validate(whole);
-  const issues = 'issues' in result ? firstIssues(result.issues ?? []) : [];
-  return !issues.some(({ path }) => path[0] === field);
-}
-
-const dateInJson = /^\d{4}-\d\d-\d\dT[\d:]{8}\.\d{3}Z$/;
-
-/** A page returns a date as text. Where the index has dates, such a text stands for its date. */
-function withValues(reader: Reader, start: Key, values: readonly unknown[]): Key {
-  return values.reduce((prefix: Key, value) => {
-    const isDate = typeof value === 'string' && dateInJson.test(value);
-    if (!isDate || Number.isNaN(Date.parse(value))) return prefix + keyOfArgument(value);
-    const dates = { start: prefix + keyOfValue(-Infinity), end: prefix + keyOfValue(Infinity) };
-    return (
-      prefix + keyOfArgument(reader.list(dates, false, 1).length > 0 ? new Date(value) : value)
-    );
-  }, start);
-}
-
-/** Throws a TypeError for a value that would select the records that lack the field. */
-function keyOfArgument(value: unknown): Key {
-  const key = keyOfValue(value);
-  if (key !== missingValue || value === null || value === undefined) return key;
-  const kind = typeof value === 'number' ? 'NaN' : typeof value;
-  throw new TypeError(`an index has no ${kind}: give a string, number, boolean, Date or null`);
-}
-
-/** A record that lacks the field is within no bounds. */
-function rangeOf({ reader, prefix, fields }: Source, bound: string, value: unknown): Range {
-  const hasField = fields.length > 0;
-  const lowest = hasField ? withPrefix(prefix + missingValue).end : prefix;
-  const equal = hasField
-    ? withPrefix(withValues(reader, prefix, [value]))
-    : onlyKey(prefix + keyOfText(value));
-  switch (bound) {
-    case 'gt':
-    case 'gte':
-      return { start: bound === 'gt' ? equal.end : equal.start, end: allKeys.end };
-    case 'lt':
-    case 'lte':
-      return { start: lowest, end: bound === 'lt' ? equal.start : equal.end };
-    case 'prefix':
-      return withPrefix(prefix + (hasField ? startOfText : keyOfText)(value as string));
-    default:
-      throw new TypeError(`a range has no ${bound}: use gt, gte, lt, lte or prefix`);
-  }
 }
 
 export class Table extends Selected implements TableWriter<unknown> {
@@ -316,10 +109,12 @@ export class Table extends Selected implements TableWriter<unknown> {
     const [reader, table] = [this.#reader, this.#layout];
     const key = table.prefix + id;
     this.#rows.delete(id);
+    requireShortLists(table, id, before, record);
     const changes = indexChanges(table, id, before, record);
     // Check first: the command may catch the refusal.
     const checked = table.isMigrating ? indexChanges(table, id, undefined, record) : changes;
     for (const change of checked) this.#requireUnique(change, record);
+    reader.countEntries?.(listWeightOf(changes));
     reader.write(key, value && { key, value, revision: 0, expiry: 0 });
     for (const { removed, added } of changes) {
       if (removed !== null) reader.write(removed.key, null);

@@ -2,8 +2,9 @@
 import type { Change, Derivation, Range, Records } from '../../store/index.js';
 import { valueOf } from '../../store/index.js';
 import { plainValues } from '../users.js';
+import { collisionsOf, indexChanges } from './entries.js';
 import type { IndexLayout, TableLayout } from './layout.js';
-import { collisionsOf, indexChanges, isBookkeeping, ownKeys } from './layout.js';
+import { isBookkeeping, ownKeys } from './layout.js';
 import { decodeRow } from './rows.js';
 
 export interface MigrationProgress {

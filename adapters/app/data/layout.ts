@@ -5,13 +5,13 @@
 import { ConfigError } from '../../../lib/config.js';
 import { textCodec } from '../../codec/values.js';
 import { errorMessage } from '../../errors.js';
-import type { Fields, Key, Range } from '../../store/index.js';
-import { noValue, numberKey, toBytes, toKey, withPrefix } from '../../store/index.js';
+import type { Key } from '../../store/index.js';
+import { numberKey, toBytes, toKey } from '../../store/index.js';
 import { requireName, requireSchema } from '../procedures.js';
 import type { Schema } from '../schema.js';
 import type { IndexDefinition, Migration, TableDefinitions } from '../table.js';
 import { plainValues } from '../users.js';
-import { hasFields } from './rows.js';
+import { fieldOf, hasFields } from './rows.js';
 
 export const ownKeys = {
   /** The id of the last transaction. */
@@ -39,6 +39,8 @@ export interface IndexLayout {
   readonly name: string;
   readonly prefix: Key;
   readonly fields: readonly string[];
+  /** The one of them that has an entry for each of its elements. */
+  readonly list?: string | undefined;
   readonly isUnique: boolean;
 }
 
@@ -69,7 +71,7 @@ export function layoutOf(tables: TableDefinitions): ReadonlyMap<string, TableLay
     if (!Array.isArray(fields) || fields.length === 0) {
       throw new ConfigError(name, "an index is ['field', …] or { unique: ['field', …] }");
     }
-    return { name, prefix: `#${(indexCount += 1)}/`, fields: fields.map(String), isUnique };
+    return { name, prefix: `#${(indexCount += 1)}/`, isUnique, ...fieldsOf(name, fields) };
   };
   for (const [name, { schema, migrations, indexes, ...rest }] of Object.entries(tables)) {
     requireSchema(`table(${name})`, schema);
@@ -91,6 +93,15 @@ export function layoutOf(tables: TableDefinitions): ReadonlyMap<string, TableLay
       },
     ]),
   );
+}
+
+function fieldsOf(index: string, given: readonly unknown[]): Pick<IndexLayout, 'fields' | 'list'> {
+  const fields = given.map((field) => String(hasFields(field) ? fieldOf(field, 'each') : field));
+  const lists = given.filter(hasFields);
+  if (lists.length === 0) return { fields };
+  const list = fieldOf(lists[0], 'each');
+  if (lists.length === 1 && typeof list === 'string') return { fields, list };
+  throw new ConfigError(index, "an index has at most one list, written as { each: 'field' }");
 }
 
 function defaultsOf(table: string, given: unknown = {}): TableLayout['defaults'] {
@@ -140,44 +151,6 @@ export function keyOfValue(value: unknown): Key {
 
 export function startOfText(text: string): Key {
   return `\x06${keyOfText(text).replaceAll('\0', '\0\xff')}`;
-}
-
-/** Stored records may be of an earlier shape. */
-function indexedValues({ fields }: IndexLayout, record: unknown): Key[] {
-  return fields.map((field) => keyOfValue((record as Record<string, unknown> | null)?.[field]));
-}
-
-/** The entry of a record in an index. Its revision is where the key of the record begins. */
-export function indexEntry(index: IndexLayout, id: Key, record: unknown): Fields {
-  const start = index.prefix + indexedValues(index, record).join('');
-  return { key: start + id, value: noValue, revision: start.length, expiry: 0 };
-}
-
-/** The entries that collide with this entry of a record. Null: none can. */
-export function collisionsOf(index: IndexLayout, entry: Fields, record: unknown): Range | null {
-  if (!index.isUnique || indexedValues(index, record).includes(missingValue)) return null;
-  return withPrefix(entry.key.slice(0, entry.revision));
-}
-
-export interface IndexChange {
-  readonly index: IndexLayout;
-  readonly removed: Fields | null;
-  readonly added: Fields | null;
-}
-
-/** Undefined: there is no record. */
-export function indexChanges(
-  table: TableLayout,
-  id: Key,
-  before: unknown,
-  after: unknown,
-): IndexChange[] {
-  const changes = table.indexes.map((index) => ({
-    index,
-    removed: before === undefined ? null : indexEntry(index, id, before),
-    added: after === undefined ? null : indexEntry(index, id, after),
-  }));
-  return changes.filter(({ removed, added }) => removed?.key !== added?.key);
 }
 
 /** Each command writes such keys, and no query reads them. */

@@ -12,7 +12,7 @@ import { keyOfText } from './layout.js';
 import type { Reader } from './reader.js';
 
 export interface List {
-  readonly reader: Reader;
+  readonly reader: Pick<Reader, 'list'>;
   readonly range: Range;
   readonly isReversed: boolean;
   /** Of all its keys. Cursors leave it out, because a deploy may renumber the indexes. */

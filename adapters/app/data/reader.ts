@@ -59,13 +59,18 @@ export class Reader implements Reads {
     return this.find(key);
   }
 
-  list(range: Range, isReversed: boolean, limit: number): StoredRecord[] {
+  list(
+    range: Range,
+    isReversed: boolean,
+    limit: number,
+    isWanted?: (record: StoredRecord) => boolean,
+  ): StoredRecord[] {
     const records: StoredRecord[] = [];
     let read = range;
     this.charge(1);
     for (const record of limit === 0 ? [] : this.scan(range, isReversed)) {
       this.charge(1 + (record.length >> 10));
-      if (records.push(record) < limit) continue;
+      if (isWanted?.(record) === false || records.push(record) < limit) continue;
       // Changes beyond the last record do not affect the result.
       const last = keyOf(record);
       read = isReversed ? { ...range, start: last } : { ...range, end: keyAfter(last) };
@@ -81,6 +86,9 @@ export class Reader implements Reads {
     this.ranges.push(range);
     return count;
   }
+
+  /** Before a write, with what it changes in indexes on lists. */
+  countEntries?(weight: number): void;
 
   /** Without `fields`, deletes the key. */
   write(key: Key, fields: Fields | null): void {

@@ -1,4 +1,6 @@
 /** Runs the code of a command, and keeps the timers that it sets. */
+import type { Calendar } from '../cron/calendar.js';
+import { calendarOf, nextFiring } from '../cron/calendar.js';
 import { databaseOf, Table } from '../data/database.js';
 import type { TableLayout } from '../data/layout.js';
 import { timersTable } from '../data/layout.js';
@@ -18,7 +20,7 @@ export interface Timer {
   readonly name: string;
   readonly input: unknown;
   readonly user: unknown;
-  readonly queue: 'command' | 'task' | 'failed';
+  readonly queue: 'command' | 'task' | 'failed' | 'cron';
   /** The next attempt. For a failed one: its removal. */
   readonly at: number;
   /** Among the timers that were set for the same time. */
@@ -30,9 +32,27 @@ export interface Timer {
   readonly aborts?: number;
   /** Of a task that runs, valid while `until` is `at`. `lost`: attempts in a row without an end. */
   readonly claim?: { readonly until: number; readonly lost: number };
+  /** In the queue `cron`, which leaders without crons ignore. Each firing sets another timer. */
+  readonly cron?: Repetition;
+  /** The firing that has set this timer. */
+  readonly cronTime?: number;
 }
 
+export interface Repetition extends Calendar {
+  /** By the program, and not by a command. */
+  readonly isDeclared: boolean;
+  /** For its timers, if the program of the leader lacks the name. */
+  readonly queue: 'command' | 'task';
+  /** The times of firings. `at` differs from `next` while the cron has an error. */
+  readonly last: number;
+  readonly next: number;
+}
+
+type Call = Pick<Timer, 'name' | 'input' | 'user' | 'cronTime'> & Pick<Repetition, 'queue'>;
+
 const maxTimerBytes = 256 << 10;
+/** A firing further in the future came from a wrong date, which must not suspend its cron. */
+const maxSkewMs = 86_400_000;
 
 type Timers = TableReader<Timer, { byTime: ['queue', 'at', 'order'] }> & TableWriter<Timer>;
 
@@ -46,18 +66,21 @@ export function runCommand(
   app: App,
   draft: Draft,
   command: Procedure,
-  { user, input }: Pick<Timer, 'user' | 'input'>,
+  { user, input, cronTime }: Pick<Timer, 'user' | 'input' | 'cronTime'>,
 ): unknown {
   const context = {
     db: databaseOf(draft),
     user,
     now: draft.now,
+    cronTime,
     schedule: (when: When, target: Procedure | string, next?: unknown): void => {
       const [name] = namesOf(app, target);
       const { kind, input: schema, isPublic } = schedulable(app, name);
       if (isPublic && user === null) throw new TypeError(`schedule: ${name} needs a user`);
       if (schema) parse(schema, next, (issue) => new TypeError(`schedule ${name}: ${issue}`));
-      setTimer(draft, when, { name, input: next, user, queue: kind === 'task' ? kind : 'command' });
+      const call: Call = { name, input: next, user, queue: kind === 'task' ? kind : 'command' };
+      if (when.cron === undefined) setTimer(draft, when, call);
+      else scheduleCron(draft, when, call);
     },
     cancel: (target: Procedure | string, key: string): boolean => {
       const names = namesOf(app, target);
@@ -68,11 +91,7 @@ export function runCommand(
   return synchronous(command.run(context, parseInput(command.input, input)), 'a command');
 }
 
-export function setTimer(
-  draft: Draft,
-  when: When,
-  timer: Pick<Timer, 'name' | 'input' | 'user' | 'queue'>,
-): void {
+export function setTimer(draft: Draft, when: When, timer: Call): void {
   const id = randomId();
   const { afterMs, at: time, key = id, ...rest } = when;
   const at = time instanceof Date ? time.getTime() : (time ?? draft.now + (afterMs ?? 0));
@@ -80,6 +99,40 @@ export function setTimer(
   if (typeof when !== 'object' || when instanceof Date || !isClear || !Number.isFinite(at)) {
     throw new TypeError('schedule takes { afterMs, key } or { at, key }, with a finite time');
   }
+  requireSmall(timer);
+  const timers = timersOf(draft);
+  const order = (timers.byTime(timer.queue, at).reverse().first()?.order ?? 0) + 1;
+  timers.set(timerKey(timer.name, key), { ...timer, id, at, order, attempts: 0 });
+}
+
+function scheduleCron(draft: Draft, { cron, timeZone, key, ...rest }: When, call: Call): void {
+  if (key === undefined || Object.keys(rest).length > 0) {
+    throw new TypeError('schedule takes { cron, timeZone, key }: cancel needs the key to end it');
+  }
+  const calendar = calendarOf(cron, timeZone, (cause) => new TypeError(`schedule: ${cause}`));
+  requireSmall(call);
+  setCron(draft, timerKey(call.name, key), { ...calendar, isDeclared: false }, call);
+}
+
+/** Of the cron that it replaces, it keeps a firing that is due, and repeats none. */
+export function setCron(
+  draft: Draft,
+  key: string,
+  calendar: Calendar & Pick<Repetition, 'isDeclared'>,
+  call: Call,
+): void {
+  const timers = timersOf(draft);
+  const old = timers.get(key);
+  const { last = 0, next: planned = Infinity } = old?.cron ?? {};
+  const isAhead = last > draft.now && last < draft.now + maxSkewMs;
+  const next = planned <= draft.now ? planned : nextFiring(calendar, isAhead ? last : draft.now);
+  if (next === null) return void timers.delete(key);
+  const id = old?.cron ? old.id : randomId();
+  const cron = { ...calendar, queue: call.queue, last, next };
+  timers.set(key, { ...call, id, queue: 'cron', at: next, order: 0, attempts: 0, cron });
+}
+
+function requireSmall(timer: Call): void {
   // A failure adds to the record, and may copy it.
   if (plainValues.encode([timer.input, timer.user]).length > maxTimerBytes) {
     throw new AppError(
@@ -87,9 +140,6 @@ export function setTimer(
       `a timer has at most ${maxTimerBytes} bytes: give it the key of a record`,
     );
   }
-  const timers = timersOf(draft);
-  const order = (timers.byTime(timer.queue, at).reverse().first()?.order ?? 0) + 1;
-  timers.set(timerKey(timer.name, key), { ...timer, id, at, order, attempts: 0 });
 }
 
 function timerKey(name: string, key: unknown): string {

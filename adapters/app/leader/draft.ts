@@ -36,6 +36,8 @@ interface Written {
   bytes: number;
   /** The bytes of the replaced writes. */
   again: number;
+  /** The changes in indexes on lists. */
+  entries: number;
 }
 
 /** A job begins no further run beyond this. With the largest run, it still fits a transaction. */
@@ -43,6 +45,9 @@ const large = { writes: 300, bytes: 128 << 10 };
 
 /** They leave room in a transaction of the store for the records of rxraft. */
 const maxWritten = { records: 1000, bytes: 1536 << 10 };
+
+/** Each node applies them in one step. */
+const maxListEntries = 20_000;
 
 /** A replaced write stays in memory until the commit, and counts `rewriteBytes` beyond its size. */
 const maxRewrittenBytes = 64 << 20;
@@ -82,7 +87,7 @@ export class Draft extends Reader {
   override run<T>(name: string, maxCost: number, work: () => T): T {
     const { length } = this.writes;
     const { bytes, room } = this;
-    this.written = { last: new Map(), bytes: 0, again: 0 };
+    this.written = { last: new Map(), bytes: 0, again: 0, entries: 0 };
     try {
       const result = super.run(name, maxCost, work);
       if (this.bytes - bytes <= room || this.growth(length) <= Math.max(room, 0)) return result;
@@ -108,6 +113,16 @@ export class Draft extends Reader {
     pending.set(key, write);
     this.loggedBytes += write.size;
     if (fields !== null) this.bytes += bytesPerKey + write.size;
+  }
+
+  override countEntries(weight: number): void {
+    const { written } = this;
+    if (written === null || weight === 0) return;
+    written.entries += weight;
+    // One record can always be deleted.
+    if (written.entries <= Math.max(maxListEntries, weight)) return;
+    const rule = `a command changes at most ${maxListEntries} entries in indexes on lists`;
+    this.fail(codes.limit, `${rule}: schedule another one for the rest`);
   }
 
   put(key: Key, value: Uint8Array): void {

@@ -31,14 +31,14 @@ export function attemptTask(
   callAs: CallAs,
   scheduler: SchedulerLike,
 ): Observable<never> {
-  const { id: idempotencyKey, name, user, attempts: attempt } = timer;
+  const { id: idempotencyKey, name, user, attempts: attempt, cronTime } = timer;
   const { timeoutMs } = optionsOf(runtime.app, timer);
   const watched: WatchedTask = { name: `task ${name}`, isAlone, fault: null };
   const work = (signal: AbortSignal): ObservableInput<unknown> => {
     const task = reachable(runtime.app, 'task', name, { user, isTrusted: true });
     const run = (target: Procedure | string, input?: unknown): Promise<unknown> =>
       callAs(user, namesOf(runtime.app, target)[0], input);
-    const context = { user, idempotencyKey, attempt, signal, run };
+    const context = { user, idempotencyKey, attempt, cronTime, signal, run };
     const result = task.run(context, parseInput(task.input, timer.input));
     const isAsync =
       'then' in Object(result) ||

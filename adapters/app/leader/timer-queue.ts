@@ -106,7 +106,8 @@ export function commit<T>(
 /** Sets the next attempt. A refusal and a loop end the timer. */
 export function recordFailure(app: App, draft: Draft, entry: Entry, error: unknown): Failure {
   const [key, timer] = entry;
-  const { id, name, input, user, order, attempts, queue } = timer;
+  const { id, name, input, user, order, attempts, queue, cronTime } = timer;
+  const firing = cronTime === undefined ? {} : { cronTime };
   const { attempts: allowed, backoffMs, onFailed } = optionsOf(app, timer);
   const isAborted = error instanceof AppError && error.code === codes.aborted;
   const aborts = (timer.aborts ?? 0) + Number(isAborted);
@@ -127,13 +128,15 @@ export function recordFailure(app: App, draft: Draft, entry: Entry, error: unkno
     order,
     attempts,
     aborts,
+    ...firing,
     queue: isLast ? 'failed' : queue,
     at: draft.now + (isLast ? keepFailedMs : pauseMs),
     error: errorMessage(error)
       .slice(0, 200)
       .replace(/\p{Surrogate}/gu, ''),
   });
-  if (isLast && onFailed) setTimer(draft, {}, { name: onFailed, input, user, queue: 'command' });
+  if (isLast && onFailed)
+    setTimer(draft, {}, { ...firing, name: onFailed, input, user, queue: 'command' });
   const total = attempts < allowed ? ` of ${allowed}` : '';
   const which = isLast ? 'last attempt' : `attempt ${attempts}${total}`;
   return [error, `${queue} ${name} (${which})`];

@@ -1,9 +1,10 @@
-/** Runs the commands that are due in batches, on the leader, and the tasks beside them. */
+/** Runs the commands that are due in batches, on the leader, and tasks and crons beside them. */
 import type { Observable } from 'rxjs';
 import { merge, startWith, switchMap, tap } from 'rxjs';
 import type { NodeView } from '../../replica/index.js';
 import { onEach } from '../../replica/index.js';
 import { atDeadlines } from '../../store/index.js';
+import { fireCrons } from '../cron/firings.js';
 import type { AppState } from '../data/app-state.js';
 import { Reader } from '../data/reader.js';
 import { isUnavailable, Refused } from '../errors.js';
@@ -48,6 +49,7 @@ export class Timers {
       merge(
         new DueCommands(runtime, node, chain).run(),
         new Tasks(runtime, node, chain, callAs).run(),
+        fireCrons(runtime, node, chain),
       );
     return node.tracker.whileLeader(
       runtime.state.store.dropped$.pipe(startWith(0), switchMap(serve)),

@@ -1,0 +1,143 @@
+/**
+ * Fires the crons, on the leader. One transaction sets the timer of a firing and moves its cron to
+ * the next one, so no failover repeats or loses a firing.
+ */
+import type { Observable } from 'rxjs';
+import { concat, EMPTY, ignoreElements, merge, retry, tap, timer as wait } from 'rxjs';
+import { errorMessage } from '../../errors.js';
+import type { NodeView } from '../../replica/index.js';
+import { onEach } from '../../replica/index.js';
+import { atDeadlines } from '../../store/index.js';
+import { Reader } from '../data/reader.js';
+import type { App, Procedure } from '../define.js';
+import { AppError, codes } from '../errors.js';
+import type { Chain } from '../leader/chain.js';
+import type { Repetition, Timer } from '../leader/context.js';
+import { setCron, setTimer, timersOf } from '../leader/context.js';
+import type { Draft } from '../leader/draft.js';
+import type { Entry, Failure } from '../leader/timer-queue.js';
+import { commit, pageOf, queueOf, timerChanges } from '../leader/timer-queue.js';
+import { namesOf, procedureOf } from '../procedures.js';
+import type { Runtime } from '../runtime.js';
+import { nextFiring } from './calendar.js';
+
+/** The keys of other timers begin with a letter. */
+const declared = { prefix: '$cron/' };
+
+/** Of the firings that are later than this, only the first one runs. */
+const catchUpMs = 300_000;
+/** During a deploy, the next leader may declare it again. */
+const keepUndeclaredMs = 86_400_000;
+const undeclared = 'the program of the leader does not declare it';
+/** The timers of one cron, with the failed ones. */
+const maxOpenFirings = 1000;
+const retryMs = { log: 100, calendar: 60_000 };
+
+/** For one term of a leader. */
+export function fireCrons(runtime: Runtime, node: NodeView, chain: Chain): Observable<never> {
+  const { app, state, report } = runtime;
+  const { scheduler } = node;
+  const hasDeclared =
+    Object.values(app.procedures).some(({ cron }) => cron) ||
+    (state.store.loaded !== null && timersOf(new Reader(state)).range(declared).count() > 0);
+  const declare$ = commit(chain, scheduler, (draft) => declare(app, draft)).pipe(
+    retry({ delay: () => wait(retryMs.log, scheduler) }),
+    ignoreElements(),
+  );
+  const fire$ = commit(chain, scheduler, (draft) => fireDue(app, chain, draft)).pipe(
+    tap((failures) => failures.forEach((failure) => report(...failure))),
+  );
+  let due: number | null = null;
+  const next = (): number =>
+    state.store.loaded === null
+      ? Infinity
+      : (due ??= queueOf(new Reader(state), 'cron').first()?.at ?? Infinity);
+  return merge(
+    onEach(timerChanges(state), () => (due = null)),
+    concat(
+      hasDeclared ? declare$ : EMPTY,
+      atDeadlines(node, { now: state.now, next, onDue: () => fire$ }),
+    ),
+  );
+}
+
+/** A procedure with two names, as during a rename, fires under its first one. */
+function calendarIn(app: App, name: string): Procedure['cron'] {
+  const procedure = procedureOf(app, name);
+  return procedure?.cron && namesOf(app, procedure)[0] === name ? procedure.cron : undefined;
+}
+
+function declare(app: App, draft: Draft): void {
+  for (const name of Object.keys(app.procedures)) {
+    const calendar = calendarIn(app, name);
+    if (calendar === undefined) continue;
+    const call = { name, input: undefined, user: null, queue: queueIn(app, name) ?? 'command' };
+    setCron(draft, declared.prefix + name, { ...calendar, isDeclared: true }, call);
+  }
+  for (const entry of timersOf(draft).range(declared).entries()) {
+    const [, { name, error }] = entry;
+    if (!calendarIn(app, name) && error !== undeclared) retire(draft, entry);
+  }
+}
+
+function queueIn(app: App, name: string): Repetition['queue'] | undefined {
+  const kind = procedureOf(app, name)?.kind;
+  return kind === 'query' ? undefined : kind;
+}
+
+function retire(draft: Draft, [key, timer]: Entry): void {
+  if (timer.error === undeclared) timersOf(draft).delete(key);
+  else timersOf(draft).set(key, { ...timer, at: draft.now + keepUndeclaredMs, error: undeclared });
+}
+
+function fireDue(app: App, chain: Chain, draft: Draft): Failure[] {
+  const failures: Failure[] = [];
+  const due = pageOf(draft, queueOf(draft, 'cron').range({ lte: draft.now }));
+  const works = due.map((entry) => ({
+    id: entry[1].id,
+    name: `cron ${entry[1].name}`,
+    isRepeated: false,
+    entry,
+  }));
+  for (const { name, entry } of chain.admit(draft, works)) {
+    const [key, timer] = entry;
+    try {
+      if (timer.cron?.isDeclared && !calendarIn(app, timer.name)) retire(draft, entry);
+      else if (!fire(app, draft, entry)) failures.push([backlogError(), name]);
+    } catch (cause) {
+      // This version of Node may lack the time zone. The other crons must go on.
+      const error = errorMessage(cause).slice(0, 200);
+      timersOf(draft).set(key, { ...timer, at: draft.now + retryMs.calendar, error });
+      failures.push([cause, name]);
+    }
+  }
+  return failures;
+}
+
+/** False: the firing was skipped. */
+function fire(app: App, draft: Draft, [key, timer]: Entry): boolean {
+  const { id, name, input, user } = timer;
+  const cron = timer.cron as Repetition;
+  const cronTime = cron.next;
+  const next = nextFiring(cron, Math.max(cronTime, draft.now - catchUpMs));
+  const timers = timersOf(draft);
+  const moved = { id, name, input, user, queue: 'cron', order: 0, attempts: 0 } as const;
+  if (next === null) timers.delete(key);
+  else timers.set(key, { ...moved, at: next, cron: { ...cron, last: cronTime, next } });
+  if (!makeRoom(draft, timer)) return false;
+  const when = { key: `${id}@${new Date(cronTime).toISOString()}` };
+  setTimer(draft, when, { name, input, user, cronTime, queue: queueIn(app, name) ?? cron.queue });
+  return true;
+}
+
+function makeRoom(draft: Draft, { name, id }: Timer): boolean {
+  const open = timersOf(draft).range({ prefix: `${name}/${id}@` });
+  if (open.count() < maxOpenFirings) return true;
+  const [oldest] = open.take(1).entries();
+  return oldest?.[1].queue === 'failed' && timersOf(draft).delete(oldest[0]);
+}
+
+function backlogError(): AppError {
+  const cause = `a firing is skipped, because ${maxOpenFirings} earlier ones are not done`;
+  return new AppError(codes.limit, `${cause}: correct their error, or fire less often`);
+}

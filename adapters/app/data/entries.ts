@@ -1,0 +1,111 @@
+/** The entries that a record has in an index. Stored records may be of an earlier shape. */
+import type { Fields, Key, Range } from '../../store/index.js';
+import { noValue, withPrefix } from '../../store/index.js';
+import { AppError, codes } from '../errors.js';
+import type { IndexLayout, TableLayout } from './layout.js';
+import { keyOfValue, missingValue } from './layout.js';
+
+export interface IndexChange {
+  readonly index: IndexLayout;
+  readonly removed: Fields | null;
+  readonly added: Fields | null;
+}
+
+/** Of one record in an index on a list. */
+const maxEntries = 1000;
+/** A longer entry counts once for each of these. */
+const entryBytes = 256;
+
+function valueAt(record: unknown, field: string): unknown {
+  return (record as Record<string, unknown> | null)?.[field];
+}
+
+/** In no order. The revision of an entry is where the key of the record begins. */
+export function entriesOf(index: IndexLayout, id: Key, record: unknown): Fields[] {
+  if (record === undefined) return [];
+  let starts = [index.prefix];
+  for (const field of index.fields) {
+    const value = valueAt(record, field);
+    const [first = ''] = starts;
+    const key = keyOfValue(value);
+    starts =
+      field === index.list
+        ? elementsOf(value).map((element) => first + element)
+        : starts.map((start) => start + key);
+  }
+  return starts.map((start) => ({
+    key: start + id,
+    value: noValue,
+    revision: start.length,
+    expiry: 0,
+  }));
+}
+
+function elementsOf(list: unknown): Key[] {
+  const keys = new Set(Array.isArray(list) ? list.map(keyOfValue) : []);
+  keys.delete(missingValue);
+  return [...keys];
+}
+
+/** The entries that collide with this entry of a record. Null: none can. */
+export function collisionsOf(index: IndexLayout, entry: Fields, record: unknown): Range | null {
+  const isMissing = (field: string): boolean =>
+    field !== index.list && keyOfValue(valueAt(record, field)) === missingValue;
+  if (!index.isUnique || index.fields.some(isMissing)) return null;
+  return withPrefix(entry.key.slice(0, entry.revision));
+}
+
+/** Undefined: there is no record. */
+export function indexChanges(
+  table: TableLayout,
+  id: Key,
+  before: unknown,
+  after: unknown,
+): IndexChange[] {
+  const changes: IndexChange[] = [];
+  for (const index of table.indexes) {
+    const [old, next] = [entriesOf(index, id, before), entriesOf(index, id, after)];
+    const [removed, added] = [without(old, next), without(next, old)];
+    for (let at = 0; at < Math.max(removed.length, added.length); at += 1) {
+      changes.push({ index, removed: removed[at] ?? null, added: added[at] ?? null });
+    }
+  }
+  return changes;
+}
+
+function without(entries: readonly Fields[], others: readonly Fields[]): Fields[] {
+  if (others.length <= 1) return entries.filter(({ key }) => key !== others[0]?.key);
+  const keys = new Set(others.map(({ key }) => key));
+  return entries.filter(({ key }) => !keys.has(key));
+}
+
+function weightOf(entries: readonly (Fields | null)[]): number {
+  return entries.reduce((sum, entry) => sum + Math.ceil((entry?.key.length ?? 0) / entryBytes), 0);
+}
+
+/** Throws an AppError. A list that was too long before it had the index may stay so. */
+export function requireShortLists(
+  table: TableLayout,
+  id: Key,
+  before: unknown,
+  after: unknown,
+): void {
+  for (const index of table.indexes) {
+    if (index.list === undefined) continue;
+    const weight = weightOf(entriesOf(index, id, after));
+    if (weight <= maxEntries || weight <= weightOf(entriesOf(index, id, before))) continue;
+    const text =
+      `a record has at most ${maxEntries} entries of ${entryBytes} bytes in the index ` +
+      `${table.name}.${index.name}: shorten the list ${index.list}`;
+    throw new AppError(codes.limit, text);
+  }
+}
+
+/** What the changes of one record count in indexes on lists. */
+export function listWeightOf(changes: readonly IndexChange[]): number {
+  let weight = 0;
+  for (const { index, removed, added } of changes) {
+    if (index.list !== undefined) weight += weightOf([removed, added]);
+  }
+  return weight;
+}

@@ -1,0 +1,253 @@
+/** Reads tables and indexes as ranges of keys. */
+import type { Key, Range, StoredRecord } from '../../store/index.js';
+import {
+  allKeys,
+  contains,
+  intersect,
+  keyAfter,
+  keyOf,
+  onlyKey,
+  revisionOf,
+  valueOf,
+  withPrefix,
+} from '../../store/index.js';
+import { firstIssues } from '../schema.js';
+import type { Bounds, Page, PageRequest, Selection } from '../table.js';
+import { entriesOf } from './entries.js';
+import type { IndexLayout, TableLayout } from './layout.js';
+import { keyOfText, keyOfValue, missingValue, startOfText, textOfKey } from './layout.js';
+import { pageOf } from './pages.js';
+import type { Reader } from './reader.js';
+import { decodeRow, fieldOf, withDefaults } from './rows.js';
+
+export interface Source {
+  readonly reader: Reader;
+  readonly table: TableLayout;
+  readonly index: IndexLayout | null;
+  /** With the values that the first fields of the index must have. */
+  readonly prefix: Key;
+  /** Those that follow the prefix, before the key of the record. */
+  readonly fields: readonly string[];
+  /** The records that this run has read from the table. */
+  readonly read: StoredRecord[];
+}
+
+interface Window {
+  readonly range: Range;
+  readonly isReversed: boolean;
+  readonly limit: number;
+  /** The entries of a record, in their order. */
+  readonly after: readonly Key[];
+}
+
+const everything: Window = { range: allKeys, isReversed: false, limit: Infinity, after: [] };
+
+/** The private members have a `#`, because the names of indexes become members, too. */
+export class Selected implements Selection<unknown, unknown> {
+  readonly #source: Source;
+  readonly #window: Window;
+
+  constructor(source: Source, window = everything) {
+    this.#source = source;
+    this.#window = window;
+  }
+
+  range(bounds: Bounds<unknown>): Selected {
+    const given = Object.entries(bounds).filter(([, value]) => value !== undefined);
+    const ranges = given.map(([name, value]) => rangeOf(this.#source, name, value));
+    return this.#with({ range: ranges.reduce(intersect, this.#window.range) });
+  }
+
+  reverse(): Selected {
+    return this.#with({ isReversed: !this.#window.isReversed });
+  }
+
+  after(key: string, record?: object): Selected {
+    const { index, prefix, fields, reader } = this.#source;
+    if (index === null || fields.length === 0)
+      return this.#with({ after: [prefix + keyOfText(key)] });
+    if (record === undefined) throw new TypeError(`after(key, record): ${index.name} needs both`);
+    const row = withDefaults(this.#source.table, record) as object;
+    const valueAt = (field: string): unknown => Reflect.get(row, field);
+    const fixed = index.fields.slice(0, -fields.length).map(valueAt);
+    const isWhole = index.list === undefined && !fixed.includes(undefined);
+    const start = isWhole ? withValues(reader, index.prefix, fixed) : prefix;
+    const lacking = fields.find(
+      (field) => valueAt(field) === undefined && !mayLack(this.#source, key, row, field),
+    );
+    if (lacking !== undefined)
+      throw new TypeError(`after(key, record): the record needs ${lacking}`);
+    const list = this.#openList();
+    const elements =
+      list === undefined
+        ? []
+        : [valueAt(list)].flat().filter((each) => keyOfValue(each) !== missingValue);
+    if (list !== undefined && elements.length === 0)
+      throw new TypeError(`after(key, record): the record needs ${list}`);
+    const entryWith = (element?: unknown): Key => {
+      const values = fields.map((field) => (field === list ? element : valueAt(field)));
+      return withValues(reader, start, values) + keyOfText(key);
+    };
+    return this.#with({
+      after: list === undefined ? [entryWith()] : elements.map(entryWith).sort(),
+    });
+  }
+
+  take(count: number): Selected {
+    if (!(count >= 0)) throw new TypeError('take needs a number from 0');
+    const limit = Math.min(Math.floor(count), this.#window.limit);
+    return new Selected(this.#source, { ...this.#window, limit });
+  }
+
+  keys(): string[] {
+    return this.#found().map((found) => textOfKey(this.#idOf(found)));
+  }
+
+  values(): unknown[] {
+    return this.#found().map((found) => this.#recordOf(found));
+  }
+
+  entries(): [string, unknown][] {
+    return this.#found().map((found) => this.#entryOf(found));
+  }
+
+  page(request: PageRequest): Page<[string, unknown]> {
+    const { prefix, table, fields } = this.#source;
+    const reader = this.#distinct();
+    const { isReversed, limit } = this.#window;
+    if (limit < Infinity) throw new TypeError('call page instead of take');
+    const order = [table.name, ...fields].join();
+    const page = pageOf({ reader, prefix, order, isReversed, range: this.#range() }, request);
+    return { ...page, items: page.items.map((found) => this.#entryOf(found)) };
+  }
+
+  first(): unknown {
+    return this.take(1).values()[0];
+  }
+
+  count(): number {
+    if (this.#openList() !== undefined) return this.#found().length;
+    return Math.min(this.#source.reader.count(this.#range()), this.#window.limit);
+  }
+
+  #with(changed: Partial<Window>): Selected {
+    if (this.#window.limit < Infinity)
+      throw new TypeError('call take after range, reverse and after');
+    return new Selected(this.#source, { ...this.#window, ...changed });
+  }
+
+  #range(): Range {
+    const { range, after: entries, isReversed } = this.#window;
+    const own = intersect(range, withPrefix(this.#source.prefix));
+    const after = entries.find((entry) => contains(own, entry)) ?? entries[0];
+    if (after === undefined) return own;
+    return intersect(own, isReversed ? { ...own, end: after } : { ...own, start: keyAfter(after) });
+  }
+
+  /** The list of the index, unless the selection has only one of its elements. */
+  #openList(): string | undefined {
+    const { index, fields } = this.#source;
+    return fields.find((field) => field === index?.list);
+  }
+
+  /** Lists a record only at its lowest entry in the whole selection, so one page has it. */
+  #distinct(): Pick<Reader, 'list'> {
+    const { reader, table, index, prefix } = this.#source;
+    if (index === null || this.#openList() === undefined) return reader;
+    const whole = intersect(this.#window.range, withPrefix(prefix));
+    const lowest = new Map<Key, Key | undefined>();
+    const isLowest = (found: StoredRecord): boolean => {
+      const id = this.#idOf(found);
+      if (!lowest.has(id)) {
+        const row = rowOf(table, reader.get(table.prefix + id));
+        const keys = entriesOf(index, id, row).map(({ key }) => key);
+        lowest.set(id, keys.filter((key) => contains(whole, key)).sort()[0]);
+      }
+      return lowest.get(id) === keyOf(found);
+    };
+    return { list: (range, isReversed, limit) => reader.list(range, isReversed, limit, isLowest) };
+  }
+
+  #found(): StoredRecord[] {
+    return this.#distinct().list(this.#range(), this.#window.isReversed, this.#window.limit);
+  }
+
+  #entryOf(found: StoredRecord): [string, unknown] {
+    return [textOfKey(this.#idOf(found)), this.#recordOf(found)];
+  }
+
+  #idOf(found: StoredRecord): Key {
+    const { index, table } = this.#source;
+    return keyOf(found).slice(index === null ? table.prefix.length : revisionOf(found));
+  }
+
+  #recordOf(found: StoredRecord): unknown {
+    const { index, table, reader } = this.#source;
+    if (index === null) return readRow(this.#source, found);
+    // The entry and its record count as one.
+    reader.cost -= 1;
+    return readRow(this.#source, reader.get(table.prefix + this.#idOf(found)));
+  }
+}
+
+export function readRow({ table, read }: Source, record: StoredRecord | null): unknown {
+  if (record !== null) read.push(record);
+  return rowOf(table, record);
+}
+
+export function rowOf(table: TableLayout, record: StoredRecord | null): unknown {
+  return decodeRow(table, record && valueOf(record));
+}
+
+/** False: the stored record has the field, and the schema requires it. */
+function mayLack({ table, reader }: Source, key: string, row: object, field: string): boolean {
+  const stored = rowOf(table, reader.peek(table.prefix + keyOfText(key)));
+  if (table.schema === null || fieldOf(stored, field) === undefined) return true;
+  const whole = { ...(stored as object), ...row, [field]: undefined };
+  const result = table.schema['~standard'].validate(whole);
+  const issues = 'issues' in result ? firstIssues(result.issues ?? []) : [];
+  return !issues.some(({ path }) => path[0] === field);
+}
+
+const dateInJson = /^\d{4}-\d\d-\d\dT[\d:]{8}\.\d{3}Z$/;
+
+/** A page returns a date as text. Where the index has dates, such a text stands for its date. */
+export function withValues(reader: Reader, start: Key, values: readonly unknown[]): Key {
+  return values.reduce((prefix: Key, value) => {
+    const isDate = typeof value === 'string' && dateInJson.test(value);
+    if (!isDate || Number.isNaN(Date.parse(value))) return prefix + keyOfArgument(value);
+    const dates = { start: prefix + keyOfValue(-Infinity), end: prefix + keyOfValue(Infinity) };
+    return (
+      prefix + keyOfArgument(reader.list(dates, false, 1).length > 0 ? new Date(value) : value)
+    );
+  }, start);
+}
+
+/** Throws a TypeError for a value that would select the records that lack the field. */
+function keyOfArgument(value: unknown): Key {
+  const key = keyOfValue(value);
+  if (key !== missingValue || value === null || value === undefined) return key;
+  const kind = typeof value === 'number' ? 'NaN' : typeof value;
+  throw new TypeError(`an index has no ${kind}: give a string, number, boolean, Date or null`);
+}
+
+/** A record that lacks the field is within no bounds. */
+function rangeOf({ reader, prefix, fields }: Source, bound: string, value: unknown): Range {
+  const hasField = fields.length > 0;
+  const lowest = hasField ? withPrefix(prefix + missingValue).end : prefix;
+  const equal = hasField
+    ? withPrefix(withValues(reader, prefix, [value]))
+    : onlyKey(prefix + keyOfText(value));
+  switch (bound) {
+    case 'gt':
+    case 'gte':
+      return { start: bound === 'gt' ? equal.end : equal.start, end: allKeys.end };
+    case 'lt':
+    case 'lte':
+      return { start: lowest, end: bound === 'lt' ? equal.start : equal.end };
+    case 'prefix':
+      return withPrefix(prefix + (hasField ? startOfText : keyOfText)(value as string));
+    default:
+      throw new TypeError(`a range has no ${bound}: use gt, gte, lt, lte or prefix`);
+  }
+}
