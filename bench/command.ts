@@ -3,6 +3,7 @@ import { writeFileSync } from 'node:fs';
 import { Command, Option } from 'commander';
 import { appPart } from './app/part.js';
 import { boardPart } from './board/part.js';
+import { capacityPart } from './capacity/part.js';
 import { chart } from './chart.js';
 import { clusterPart, dispatchPart, nodesPart, readsPart, valuesPart } from './cluster/part.js';
 import { recordPart, selectPart } from './cluster/switched-parts.js';
@@ -36,7 +37,16 @@ interface Options {
 export const parts: readonly Part[] = [
   ...[corePart, operatorPart, clusterPart, readsPart, valuesPart, nodesPart],
   ...[dispatchPart, selectPart, recordPart, growthPart, startPart],
-  ...[storePart, appPart, boardPart, transfersPart, sizePart, snapshotsPart, floodPart],
+  ...[
+    storePart,
+    appPart,
+    boardPart,
+    transfersPart,
+    capacityPart,
+    sizePart,
+    snapshotsPart,
+    floodPart,
+  ],
 ];
 
 /** Throws an Error for an unknown name. */
