@@ -96,7 +96,7 @@ function localApp<A extends App>(sessions: Sessions, ended: Promise<void>): Loca
 }
 
 /** Uses the frames of a page, so that the server gets the same values in the same order. */
-function localCalls(sessions: Sessions, caller: Caller): Calls {
+export function localCalls(sessions: Sessions, caller: Caller): Calls {
   const {
     node: { scheduler, tracker },
     runtime,

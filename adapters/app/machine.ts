@@ -35,6 +35,7 @@ export function appMachine(runtime: Runtime, callAs: CallAs): Machine {
     start: (node) => serve(runtime, node, callAs),
     status: () => ({
       ...storeStatus(store),
+      isApp: true,
       notice: noticeOf(state),
       unreadiness: unreadinessOf(state),
     }),

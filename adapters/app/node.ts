@@ -1,9 +1,7 @@
 /** Runs an app on Node, with a disk and a port. */
 import type { Server } from 'node:http';
-import { resolve } from 'node:path';
 import type { Subscription } from 'rxjs';
 import { ConfigError } from '../../lib/config.js';
-import { crc32 } from '../codec/checksum.js';
 import {
   hostStore,
   refuseForeignOptions,
@@ -11,12 +9,16 @@ import {
   storeSettingsOf,
 } from '../key-value/index.js';
 import type { StoreNodeOptions } from '../key-value/index.js';
-import type { HostOptions } from '../server/index.js';
+import type { HostOptions, Identity } from '../server/index.js';
 import { hostOptionsOf } from '../server/index.js';
+import type { Audit } from './admin/admin.js';
+import { Admin } from './admin/admin.js';
+import { adminRoute } from './admin/route.js';
 import type { AttachOptions } from './attach.js';
 import { attach } from './attach.js';
 import { answerPage } from './dashboard.js';
 import { onlyCommands } from './data/app-state.js';
+import { defaultAddress } from './default-address.js';
 import type { App } from './define.js';
 import type { LocalApp, UserOf } from './local.js';
 import { assembleApp } from './local.js';
@@ -70,6 +72,8 @@ export function startApp<A extends App>(app: A, options: AppOptions = {}): AppNo
     watchTasks: () => new TaskWatchdog(warn),
   });
   const named = { ...options, id, cluster, folder, nodes };
+  let audit: Audit;
+  const adminOf = (who: Identity): Admin => new Admin(sessions, audit, who);
   const hostOptions: HostOptions = {
     ...named,
     ...hostOptionsOf(named, warn),
@@ -79,20 +83,18 @@ export function startApp<A extends App>(app: A, options: AppOptions = {}): AppNo
         ? onlyCommands
         : refuseKeys(who, request),
     hasTables: true,
+    routes: () => [adminRoute(adminOf)],
     procedures: () => runtime.statistics.figures(),
     onPageRequest: (request, _, who) => Promise.resolve(answerPage(runtime.state, request, who)),
   };
-  const { local, sessions } = assembleApp<A>(runtime, (machine) =>
-    hostStore(hostOptions, runtime.state.store, machine),
-  );
+  const { local, sessions } = assembleApp<A>(runtime, (machine) => {
+    const host = hostStore(hostOptions, runtime.state.store, machine);
+    audit = (who, what, outcome) => host.security.recordLine(who, what, outcome);
+    return host;
+  });
   return {
     ...local,
     address: nodes[id] as string,
     attach: (server, how) => attach(sessions, server, how),
   };
-}
-
-/** The same after a restart, and rarely that of another app. Systems assign higher ports. */
-function defaultAddress(folder: string): string {
-  return `127.0.0.1:${12_000 + (crc32(Buffer.from(resolve(folder))) % 8000)}`;
 }

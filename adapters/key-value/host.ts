@@ -52,7 +52,7 @@ export function hostStore(options: HostOptions, store: Store, machine: Machine):
       snapshotEvery: { ...snapshotAfter, ...options.snapshotEvery },
       authorize: options.authorize ?? refuseKeys,
       describe: auditLabels,
-      routes: (host) => routesOf(host, store),
+      routes: (host) => [...routesOf(host, store), ...(options.routes?.(host) ?? [])],
       onPageRequest:
         options.onPageRequest ??
         ((request, node, who) => answerPage(request, askAs(who, node, store), who)),

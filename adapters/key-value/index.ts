@@ -1,6 +1,7 @@
 /** The port of a store, for apps: operators read and export their keys there. It needs Node. */
 export { cellOf, listing, maxRows, readableRanges } from './dashboard-rows.js';
 export { hostStore, storeSettingsOf } from './host.js';
+export { maxJsonBytes, parseJson } from './json-text.js';
 export type { StoreNodeOptions } from './options.js';
 export { refuseForeignOptions } from './options.js';
 export { refuseKeys } from './rights.js';

@@ -51,6 +51,8 @@ const nodeStatus = v.object({
   keepsNotes: v.optional(v.boolean()),
   /** A store accepts a `Last-Event-ID` with the mark of a history. */
   readsMarks: v.optional(v.boolean()),
+  /** It runs an app, and serves its records to the command line. */
+  isApp: v.optional(v.boolean()),
 });
 
 /**

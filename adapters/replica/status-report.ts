@@ -39,7 +39,7 @@ export function nodeStatusOf(node: NodeParts, running: RunningNode | null): Node
     const address = addresses.addressOf(each);
     if (address !== undefined) members.set(each, address);
   }
-  const { keys, bytes, reducer, readsMarks } = options.machine.status();
+  const { keys, bytes, reducer, readsMarks, isApp } = options.machine.status();
   const { active, wanted } = options.machine.format;
   return {
     ...{ ...own, id, address: members.get(id) ?? own.address, role, term, commit, applied },
@@ -52,5 +52,6 @@ export function nodeStatusOf(node: NodeParts, running: RunningNode | null): Node
     ...(active < wanted && { upgradeAwaits: [...tracker.upgradeAwaits] }),
     ...ownAbilities,
     ...(readsMarks && { readsMarks }),
+    ...(isApp && { isApp }),
   };
 }

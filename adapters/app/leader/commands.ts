@@ -2,6 +2,8 @@
 import type { SchedulerLike } from 'rxjs';
 import type { Receiver } from '../../clock/virtual-time.js';
 import { textCodec } from '../../codec/values.js';
+import type { Edit } from '../admin/edits.js';
+import { editCall, runEdits } from '../admin/edits.js';
 import type { Answer } from '../answer.js';
 import { failure } from '../answer.js';
 import { ownKeys } from '../data/layout.js';
@@ -96,7 +98,8 @@ export class Commands {
       const { name, owner, requestId, sequence } = call;
       const isRepeated =
         (call.isRepeated ?? this.mayBeRepeated(call)) &&
-        procedureOf(this.runtime.app, name.replace(presenceCall, '')) !== undefined &&
+        (procedureOf(this.runtime.app, name.replace(presenceCall, '')) !== undefined ||
+          (name === editCall && isOfProgram(batch) && call.isRepeated === true)) &&
         !hasOutcome(draft, call);
       return {
         id: `${owner}\n${requestId}\n${sequence}`,
@@ -154,6 +157,12 @@ export class Commands {
         const write = (): void => runPresence(app, draft, name, user, input as PresenceInput);
         this.chain.attempt(work, () => draft.run('a presence', limits.recordsRead, write));
         return done;
+      }
+      if (name === editCall && isOfProgram(batch)) {
+        const edits = input as Edit<Uint8Array>[];
+        return resultOf(
+          this.chain.attempt(work, () => runEdits(app, draft, edits, this.scheduler)),
+        );
       }
       const command = reachable(app, 'command', name, { user, isTrusted });
       if (work.call.isRepeated === null) this.prove(work.call);

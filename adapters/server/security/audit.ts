@@ -52,11 +52,12 @@ export class AuditLog {
   record(who: Identity, request: NodeRequest, answer: NodeAnswer | Failure | null): void {
     const outcome = answer === null ? 'begun' : outcomeOf(answer, this.options.describe);
     if (kindOf(request).isAudited !== true && outcome !== 'forbidden') return;
-    const { name, role, address: from } = who;
-    for (const what of [this.describe(request)].flat()) {
-      if (outcome === 'forbidden' && !this.mayLogRefusal(name)) return;
-      this.write({ who: name, role, from, what: shortened(what), outcome });
-    }
+    for (const what of [this.describe(request)].flat()) this.recordLine(who, what, outcome);
+  }
+
+  recordLine({ name, role, address: from }: Identity, what: string, outcome: string): void {
+    if (outcome === 'forbidden' && !this.mayLogRefusal(name)) return;
+    this.write({ who: name, role, from, what: shortened(what), outcome });
   }
 
   private mayLogRefusal(name: string): boolean {

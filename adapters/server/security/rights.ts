@@ -44,6 +44,6 @@ export function refuseRequest(
   }
 }
 
-function includes(role: AccessRole, other: AccessRole): boolean {
+export function includes(role: AccessRole, other: AccessRole): boolean {
   return accessRoles.indexOf(role) >= accessRoles.indexOf(other);
 }

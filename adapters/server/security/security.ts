@@ -156,6 +156,15 @@ export class Security {
     }
   }
 
+  /** The same for what a machine does outside of the node protocol. */
+  recordLine(who: Identity, what: string, outcome: string): void {
+    try {
+      this.audit?.recordLine(who, what, outcome);
+    } catch {
+      // See `record`.
+    }
+  }
+
   /** Reads renewed files while it is subscribed. Emits nothing. */
   renewal$(server: Server): Observable<never> {
     if (this.tls === undefined) return EMPTY;

@@ -1,0 +1,256 @@
+/**
+ * What an operator may do with an app, with the rights and the audit log of the store. The command
+ * line and the dashboard both use it. Records are texts: see `record-text.ts`.
+ */
+import { firstValueFrom, throwError, timeout } from 'rxjs';
+import { toText } from '../../codec/text.js';
+import { errorMessage } from '../../errors.js';
+import type { ReadOptions } from '../../replica/index.js';
+import type { Identity } from '../../server/index.js';
+import { includesRole } from '../../server/index.js';
+import type { Range } from '../../store/index.js';
+import { maxValueBytes, withPrefix } from '../../store/index.js';
+import { keyOfText, loneSurrogate, timersTable } from '../data/layout.js';
+import { readTables } from '../data/read.js';
+import { AppError, codes, errorOf, publicError } from '../errors.js';
+import type { Lane } from '../frames.js';
+import type { Sessions } from '../live/sessions.js';
+import { localCalls } from '../local.js';
+import { procedureOf } from '../procedures.js';
+import type { Caller } from '../users.js';
+import { callerOf, plainValues, serverFor } from '../users.js';
+import type { Edit, Edited, EditOptions } from './edits.js';
+import { editCall, maxEdits } from './edits.js';
+import { adminCodes, noSuchTable } from './errors.js';
+import type { ExportedRows, ListOptions, Row, Rows, TableSummary } from './reads.js';
+import { exportRows, firstRows, listRows, rangesOf, summariesOf } from './reads.js';
+import { parseRecord } from './record-text.js';
+
+export type Audit = (who: Identity, what: string, outcome: string) => void;
+
+export interface Run {
+  readonly name: string;
+  readonly input?: string | undefined;
+  readonly user?: string | undefined;
+}
+
+/** Each method rejects with an AppError. Reads are linearizable by default. */
+export class Admin {
+  constructor(
+    private readonly sessions: Sessions,
+    private readonly audit: Audit,
+    readonly who: Identity,
+  ) {}
+
+  /** Those that the operator may read, with that of the timers. */
+  tables(how?: ReadOptions): Promise<TableSummary[]> {
+    return this.read(how, () => summariesOf(this.sessions.runtime.state, this.who));
+  }
+
+  /** Null: there is no such record. */
+  async get(table: string, key: string, how?: ReadOptions): Promise<Row | null> {
+    const { runtime } = this.sessions;
+    const path = `${table}/${key}`;
+    this.require('read', path, `get ${toText(path)}`);
+    return this.read(how, () => {
+      this.requireTable(table);
+      const stored = runtime.state.store.keys.get(keyOfText(path));
+      return stored && (firstRows(runtime, [stored])[0] as Row);
+    });
+  }
+
+  /** A page of the readable records whose `TABLE/KEY` has this prefix. */
+  list(prefix: string, how: ListOptions & ReadOptions = {}): Promise<Rows> {
+    return this.read(how, () => listRows(this.sessions.runtime, this.ranges('list', prefix), how));
+  }
+
+  /** All such records, at one revision. It needs the right to all of them. */
+  async *export(prefix: string): AsyncGenerator<ExportedRows> {
+    const what = `export ${toText(prefix)}`;
+    this.require('read', prefix, what);
+    const ranges = await this.read({}, () => this.ranges('export', prefix));
+    this.audit(this.who, what, 'begun');
+    yield* exportRows(this.sessions.runtime, ranges, this.sessions.gateway.revision);
+  }
+
+  /** Replaces the whole record. */
+  set(table: string, key: string, record: string, how?: EditOptions): Promise<void> {
+    return this.editOne({ ...how, type: 'set', table, key, record });
+  }
+
+  delete(table: string, key: string, how?: EditOptions): Promise<void> {
+    return this.editOne({ ...how, type: 'delete', table, key });
+  }
+
+  /** Runs a timer or a failed task now. `key`: in the table of timers, `NAME/KEY`. */
+  retry(key: string): Promise<void> {
+    return this.editOne({ type: 'retry', table: timersTable, key });
+  }
+
+  cancel(key: string): Promise<void> {
+    return this.editOne({ type: 'cancel', table: timersTable, key });
+  }
+
+  /** Applies the first edits. With `lane`, it may be repeated on any node, and applies once. */
+  async edit(edits: readonly Edit<string>[], lane?: Lane): Promise<Edited> {
+    const sent: Edit<Uint8Array>[] = [];
+    let bytes = 0;
+    for (const edit of edits.slice(0, maxEdits.count)) {
+      try {
+        const encoded = this.encode(edit);
+        sent.push(encoded);
+        bytes += edit.key.length + (encoded.type === 'set' ? encoded.record.length : 0);
+        if (bytes > maxEdits.bytes) break;
+      } catch (error) {
+        if (sent.length > 0) break;
+        this.record([edit], outcomeOf(error));
+        return { count: 0, error: publicError(error).toJSON() };
+      }
+    }
+    try {
+      const { count, error } = (await this.call(serverFor(null), editCall, sent, lane)) as Edited;
+      this.record(sent.slice(0, count), 'done');
+      if (error) this.record(sent.slice(count, count + 1), outcomeOf(errorOf(error)));
+      return { count, error };
+    } catch (cause) {
+      const text = 'the leader runs an older rxraft: upgrade it, or move it with rxraft transfer';
+      const isOld = publicError(cause).code === codes.notFound;
+      const error = isOld ? new AppError(adminCodes.oldLeader, text) : cause;
+      this.record(sent, outcomeOf(error));
+      throw error;
+    }
+  }
+
+  /** Runs a command, or a query once. Their code can use any table, so it needs all keys. */
+  async run({ name, input, user }: Run, lane?: Lane): Promise<unknown> {
+    const { app } = this.sessions.runtime;
+    const { kind, isPublic, input: schema } = procedureOf(app, name) ?? {};
+    let what = `run ${toText(name)}`;
+    this.require(kind === 'command' ? 'admin' : 'read', '', what);
+    try {
+      if (kind !== 'command' && kind !== 'query') throw this.noSuchProcedure(name);
+      const caller = this.callerOf(user);
+      if (user !== undefined) what += ` as ${caller.id}`;
+      else if (isPublic) throw new AppError(codes.unauthenticated, 'it needs a user');
+      if (schema === null && input !== undefined)
+        throw new AppError(codes.invalid, 'it has no input');
+      const value = input === undefined ? undefined : parseRecord(input);
+      const result = await (kind === 'command'
+        ? this.call(caller, name, value, lane)
+        : this.query(caller, name, value));
+      this.audit(this.who, what, 'done');
+      return result;
+    } catch (error) {
+      this.audit(this.who, what, outcomeOf(error));
+      throw error;
+    }
+  }
+
+  private async editOne(edit: Edit<string>): Promise<void> {
+    const { error } = await this.edit([edit]);
+    if (error) throw errorOf(error);
+  }
+
+  private encode(edit: Edit<string>): Edit<Uint8Array> {
+    const path = `${edit.table}/${edit.key}`;
+    const refusal = this.refuse('write', path);
+    if (refusal !== null) throw refusal;
+    if (loneSurrogate.test(path)) throw new AppError(codes.invalid, 'the key has a lone surrogate');
+    if (edit.type !== 'set') return edit;
+    const record = plainValues.encode(parseRecord(edit.record));
+    if (record.length <= maxValueBytes) return { ...edit, record };
+    throw new AppError(codes.limit, `a record has at most ${maxValueBytes} bytes`);
+  }
+
+  private record(edits: readonly Edit<unknown>[], outcome: string): void {
+    for (const { type, table, key } of edits) {
+      this.audit(this.who, `${type} ${toText(`${table}/${key}`)}`, outcome);
+    }
+  }
+
+  /** Each operator has a stream and request ids apart from those of the program and its users. */
+  private call(caller: Caller, name: string, input: unknown, lane?: Lane): Promise<unknown> {
+    const operator = { ...caller, id: `operator ${JSON.stringify(this.who.name)}` };
+    const frame = { ...lane, id: 0, type: 'command', name, input } as const;
+    return new Promise((resolve, reject) => {
+      const shortage = this.sessions.gateway.call(this, operator, frame, ({ answer }) => {
+        if (answer.type === 'error') reject(errorOf(answer.error));
+        else resolve(answer.json === undefined ? undefined : JSON.parse(answer.json));
+      });
+      if (shortage !== null) reject(new AppError(codes.unavailable, shortage.message));
+    });
+  }
+
+  private query(caller: Caller, name: string, input: unknown): Promise<unknown> {
+    const late = new AppError(codes.unavailable, 'the query waits for a leader or a migration');
+    const value$ = localCalls(this.sessions, caller).query(name, input);
+    const first = this.sessions.node.timeoutMs;
+    return firstValueFrom(value$.pipe(timeout({ first, with: () => throwError(() => late) })));
+  }
+
+  private callerOf(user: string | undefined): Caller {
+    if (user === undefined) return serverFor(null);
+    try {
+      return callerOf(this.sessions.runtime.app, parseRecord(user), true);
+    } catch (error) {
+      throw new AppError(codes.invalid, errorMessage(error));
+    }
+  }
+
+  private noSuchProcedure(name: string): AppError {
+    const names = Object.entries(this.sessions.runtime.app.procedures)
+      .filter(([, { kind }]) => kind === 'command' || kind === 'query')
+      .map(([each]) => each);
+    const text = `there is no command or query ${JSON.stringify(name.slice(0, 64))}`;
+    return new AppError(codes.notFound, `${text}: the app has ${names.join(', ')}`);
+  }
+
+  private async read<T>(how: ReadOptions | undefined, select: () => T): Promise<T> {
+    const { node, runtime } = this.sessions;
+    try {
+      return await readTables(node, runtime.state, select, how);
+    } catch (error) {
+      throw error instanceof AppError
+        ? error
+        : new AppError(codes.unavailable, errorMessage(error));
+    }
+  }
+
+  private ranges(verb: string, prefix: string): Range[] {
+    const ranges = rangesOf(prefix, this.who);
+    if (ranges.length === 0) this.require('read', prefix, `${verb} ${toText(prefix)}`);
+    if (prefix.includes('/')) this.requireTable(prefix.slice(0, prefix.indexOf('/')));
+    return ranges;
+  }
+
+  /** The records of a table that the app no longer defines can still be read. */
+  private requireTable(name: string): void {
+    const { state } = this.sessions.runtime;
+    if (state.tables.has(name)) return;
+    const isEmpty = state.store.keys.count(withPrefix(keyOfText(`${name}/`))) === 0;
+    if (isEmpty || name.startsWith('$')) throw noSuchTable(state, name);
+  }
+
+  private require(role: Identity['role'], path: string, what: string): void {
+    const refusal = this.refuse(role, path);
+    if (refusal === null) return;
+    this.audit(this.who, what, 'forbidden');
+    throw refusal;
+  }
+
+  private refuse(needed: Identity['role'], path: string): AppError | null {
+    const { name, role, prefixes } = this.who;
+    const forbid = (text: string): AppError =>
+      new AppError(adminCodes.forbidden, `${name} ${text}`);
+    if (!includesRole(role, needed))
+      return forbid(`has the role ${role}, and this needs ${needed}`);
+    if (prefixes.length === 0 || prefixes.some((prefix) => path.startsWith(prefix))) return null;
+    return forbid(`may use only keys that begin with ${prefixes.join(' or ')}`);
+  }
+}
+
+/** For the audit log. The code of a `Refused` may have data of a user. */
+function outcomeOf(error: unknown): string {
+  const { code, outcome } = publicError(error);
+  return outcome === 'unknown' ? outcome : (/^rxraft\/(.*)/.exec(code)?.[1] ?? 'refused');
+}

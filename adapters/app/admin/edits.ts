@@ -1,0 +1,133 @@
+/** Runs the writes of an operator on the leader, as one call among the commands. */
+import type { SchedulerLike } from 'rxjs';
+import type { StoredRecord } from '../../store/index.js';
+import { revisionOf } from '../../store/index.js';
+import { decodeRecord } from '../data/app-state.js';
+import { Table } from '../data/database.js';
+import type { TableLayout } from '../data/layout.js';
+import { keyOfText, timersTable } from '../data/layout.js';
+import type { App } from '../define.js';
+import type { ErrorFields } from '../errors.js';
+import { AppError, codes } from '../errors.js';
+import type { Timer } from '../leader/context.js';
+import { timersOf } from '../leader/context.js';
+import type { Draft } from '../leader/draft.js';
+import { procedureOf } from '../procedures.js';
+import { plainValues } from '../users.js';
+import { checkedRecord } from './checks.js';
+import { adminCodes, noSuchTable } from './errors.js';
+
+/** The name of the call. Its input is a list of edits. */
+export const editCall = '$edit';
+
+/** With the earlier calls of a batch, they still fit a transaction. */
+export const maxEdits = { count: 500, bytes: 256 << 10, ms: 15 };
+
+export interface EditOptions {
+  /** Only if the record still has this revision. 0: only if there is no record. */
+  readonly ifRevision?: number | undefined;
+  /** Stores fields that the schema does not know. Default: only those that are stored already. */
+  readonly keepsUnknown?: boolean | undefined;
+}
+
+export type Edit<Record> = EditOptions & { readonly table: string; readonly key: string } & (
+    | { readonly type: 'set'; readonly record: Record }
+    | { readonly type: 'delete' | 'retry' | 'cancel' }
+  );
+
+export interface Edited {
+  /** The first edits are applied, this many. Without an error, send the others again. */
+  readonly count: number;
+  /** Why the next one was refused. */
+  readonly error?: ErrorFields | undefined;
+}
+
+export function runEdits(
+  app: App,
+  draft: Draft,
+  edits: readonly Edit<Uint8Array>[],
+  clock: SchedulerLike,
+): Edited {
+  const end = clock.now() + maxEdits.ms;
+  let count = 0;
+  for (const edit of edits) {
+    try {
+      draft.run('an edit', Infinity, () => runEdit(app, draft, edit));
+    } catch (error) {
+      if (error instanceof AppError) return { count, error: error.toJSON() };
+      throw error;
+    }
+    count += 1;
+    if (count === maxEdits.count || draft.loggedBytes > maxEdits.bytes || clock.now() > end) break;
+  }
+  return { count };
+}
+
+function runEdit(app: App, draft: Draft, edit: Edit<Uint8Array>): void {
+  const table = draft.state.tables.get(edit.table);
+  if (table === undefined) throw noSuchTable(draft.state, edit.table);
+  const stored = draft.peek(table.prefix + keyOfText(edit.key));
+  requireRevision(stored, edit);
+  if ((table.name === timersTable) !== (edit.type === 'retry' || edit.type === 'cancel')) {
+    throw new AppError(codes.invalid, 'use retry or cancel for a timer, and only for a timer');
+  }
+  if (edit.type === 'set') return set(draft, table, edit, decodeRecord(stored));
+  if (stored === null) throw new AppError(adminCodes.missing, 'not found');
+  if (edit.type === 'retry') retry(app, draft, edit.key, decodeRecord(stored) as Timer);
+  else if (edit.type === 'cancel') cancel(draft, edit.key, decodeRecord(stored) as Timer);
+  // Also during a migration, which may be failing at this record.
+  else new Table(draft, table).delete(edit.key);
+}
+
+/** A record that is not applied yet has the revision 0, and so matches none. */
+function requireRevision(stored: StoredRecord | null, { ifRevision }: EditOptions): void {
+  if (ifRevision === 0 && stored !== null) throw conflict('the record exists already');
+  if (ifRevision && (stored === null || revisionOf(stored) !== ifRevision)) {
+    throw conflict('the record has changed since it was read: read it again');
+  }
+}
+
+function set(
+  draft: Draft,
+  table: TableLayout,
+  edit: Edit<Uint8Array> & { readonly type: 'set' },
+  before: unknown,
+): void {
+  const obstacle = draft.state.obstacleOf(table);
+  if (obstacle !== null) throw conflict(`the leader ${obstacle}`);
+  const known = edit.keepsUnknown ? plainValues.decode(edit.record) : before;
+  const record = checkedRecord(table, plainValues.decode(edit.record), known);
+  if (record === undefined) throw new AppError(codes.invalid, "a record can't be undefined");
+  // With its schema, the table would bring back the unknown fields that were left out.
+  new Table(draft, { ...table, schema: null }).set(edit.key, record);
+}
+
+/** It keeps its id, which is the idempotency key of a task. A failed one gets all its attempts. */
+function retry(app: App, draft: Draft, key: string, timer: Timer): void {
+  if ((timer.queue as string) === 'cron')
+    throw conflict("a cron can't be retried: it runs at its next time");
+  const queue = procedureOf(app, timer.name)?.kind;
+  if (queue !== 'command' && queue !== 'task') {
+    throw conflict(`the leader has no command or task ${timer.name}: deploy it, or cancel this`);
+  }
+  if (timer.claim?.until === timer.at && timer.at > draft.now) {
+    throw conflict('the task is running: wait for the end of this attempt');
+  }
+  const timers = timersOf(draft);
+  const order = (timers.byTime(queue, draft.now).reverse().first()?.order ?? 0) + 1;
+  const next = { ...timer, queue, at: draft.now, order };
+  if (timer.queue !== 'failed') return timers.set(key, next);
+  delete next.error;
+  timers.set(key, { ...next, attempts: 0, aborts: 0 });
+}
+
+function cancel(draft: Draft, key: string, timer: Timer): void {
+  if ((timer as { cron?: { isDeclared: boolean } }).cron?.isDeclared) {
+    throw conflict('the app declares this cron: remove it from the code, and deploy');
+  }
+  timersOf(draft).delete(key);
+}
+
+function conflict(text: string): AppError {
+  return new AppError(adminCodes.conflict, text);
+}

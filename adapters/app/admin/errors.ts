@@ -1,0 +1,23 @@
+/** The refusals that only operators get. */
+import type { AppState } from '../data/app-state.js';
+import { timersTable } from '../data/layout.js';
+import { AppError } from '../errors.js';
+
+export const adminCodes = {
+  /** The role or the key prefixes of the operator do not allow it. */
+  forbidden: 'rxraft/forbidden',
+  /** There is no such table, record or timer. */
+  missing: 'rxraft/missing',
+  /** The record has changed since it was read, or its state does not allow it now. */
+  conflict: 'rxraft/conflict',
+  /** The schema would drop a field. */
+  unknownField: 'rxraft/unknown-field',
+  /** The leader runs a release without these operations. */
+  oldLeader: 'rxraft/old-leader',
+} as const;
+
+export function noSuchTable({ tables }: AppState, name: string): AppError {
+  const names = [...tables.keys()].filter((each) => each !== timersTable).join(', ');
+  const text = `there is no table ${JSON.stringify(name.slice(0, 64))}: the app has ${names}`;
+  return new AppError(adminCodes.missing, text);
+}

@@ -1,0 +1,179 @@
+/** Reads records for an operator, as this node has them, whether they fit their schema or not. */
+import { setImmediate } from 'node:timers/promises';
+import { readableRanges } from '../../key-value/index.js';
+import type { Identity } from '../../server/index.js';
+import type { Range, StoredRecord } from '../../store/index.js';
+import {
+  allKeys,
+  FrozenRange,
+  intersect,
+  keyAfter,
+  keyOf,
+  revisionOf,
+  withPrefix,
+} from '../../store/index.js';
+import type { AppState } from '../data/app-state.js';
+import { decodeRecord } from '../data/app-state.js';
+import { keyOfText, textOfKey, timersTable } from '../data/layout.js';
+import { withDefaults } from '../data/rows.js';
+import { AppError, codes } from '../errors.js';
+import type { Runtime } from '../runtime.js';
+import { tooLongError } from '../runtime.js';
+import { faultOf } from './checks.js';
+import { adminCodes } from './errors.js';
+import { recordText } from './record-text.js';
+
+export interface TableSummary {
+  readonly name: string;
+  /** Of the records that the operator may read. */
+  readonly count: number;
+  readonly indexes: readonly {
+    readonly name: string;
+    readonly fields: readonly string[];
+    readonly isUnique: boolean;
+  }[];
+}
+
+export interface Row {
+  readonly table: string;
+  readonly key: string;
+  /** Its `recordText`, with the defaults of the table. */
+  readonly record: string;
+  readonly revision: number;
+  /** How it breaks the schema. */
+  readonly fault: string | null;
+}
+
+export interface ListOptions {
+  /** The `TABLE/KEY` of the last row of the previous page. */
+  readonly after?: string | undefined;
+  readonly isReversed?: boolean | undefined;
+  readonly limit?: number | undefined;
+}
+
+export interface Rows {
+  /** Empty: there are no more. */
+  readonly rows: readonly Row[];
+  /** Of all pages. */
+  readonly total: number;
+}
+
+export interface ExportedRows extends Rows {
+  readonly revision: number;
+}
+
+const page = { rows: 500, bytes: 256 << 10, ms: 10 };
+
+/** The old records that all exports and watches of a node keep while writes replace them. */
+const maxKeptBytes = 128 << 20;
+
+/** For a prefix of `TABLE/KEY`. Timers are included only if it names their table. */
+export function rangesOf(prefix: string, who: Identity): Range[] {
+  const tables = { start: withPrefix('$').end, end: allKeys.end };
+  return readableRanges(prefix, who)
+    .map((range) => (prefix.startsWith(`${timersTable}/`) ? range : intersect(range, tables)))
+    .filter(({ start, end }) => start < end);
+}
+
+export function summariesOf(state: AppState, who: Identity): TableSummary[] {
+  return [...state.tables.values()].flatMap((table) => {
+    const ranges = rangesOf(table.prefix, who);
+    const indexes = table.indexes.map(({ name, fields, isUnique }) => ({ name, fields, isUnique }));
+    return ranges.length === 0 ? [] : { name: table.name, count: countOf(state, ranges), indexes };
+  });
+}
+
+export function listRows(runtime: Runtime, ranges: readonly Range[], how: ListOptions): Rows {
+  const { state } = runtime;
+  const { after, isReversed = false, limit = page.rows } = how;
+  const key = keyOfText(after ?? '');
+  const rest = isReversed ? { ...allKeys, end: key } : { ...allKeys, start: keyAfter(key) };
+  function* records(): Generator<StoredRecord> {
+    for (const range of isReversed ? [...ranges].reverse() : ranges) {
+      yield* state.store.keys.scan(after ? intersect(range, rest) : range, isReversed);
+    }
+  }
+  const rows = firstRows(runtime, records(), Math.min(limit, page.rows));
+  return { rows, total: countOf(state, ranges) };
+}
+
+/** Yields the records of one revision in slices, and then an empty page. Throws an AppError. */
+export async function* exportRows(
+  runtime: Runtime,
+  ranges: readonly Range[],
+  revision: number,
+): AsyncGenerator<ExportedRows> {
+  const { state } = runtime;
+  requireOneShape(state, ranges);
+  const { keys } = state.store;
+  const total = countOf(state, ranges);
+  const frozen = ranges.map((range) => new FrozenRange(keys, range, maxKeptBytes));
+  const release = (): void => frozen.forEach((range) => range.release());
+  const dropped = state.store.dropped$.subscribe(release);
+  try {
+    for (const range of frozen) {
+      for (let records = nextOf(range); records.length > 0;) {
+        const rows = firstRows(runtime, records);
+        yield { rows, total, revision };
+        await setImmediate();
+        records = rows.length < records.length ? records.slice(rows.length) : nextOf(range);
+      }
+    }
+    yield { rows: [], total, revision };
+  } finally {
+    dropped.unsubscribe();
+    release();
+  }
+}
+
+function nextOf(range: FrozenRange): StoredRecord[] {
+  try {
+    return range.isRead ? [] : range.next(page.rows).map((record) => record.slice());
+  } catch {
+    throw new AppError(codes.limit, 'too much has changed since the export began: start it again');
+  }
+}
+
+function requireOneShape(state: AppState, ranges: readonly Range[]): void {
+  for (const [name, { next }] of state.indexes.progress) {
+    const own = ranges.map((range) => intersect(range, withPrefix(`${name}/`)));
+    if (next === null || own.every(({ start, end }) => start >= end)) continue;
+    const text = `a migration has changed only a part of ${name}: wait for it, or take a backup`;
+    throw new AppError(adminCodes.conflict, text);
+  }
+}
+
+/** As many as fit into a slice, and at least one. */
+export function firstRows(
+  { state, watchdog }: Runtime,
+  records: Iterable<StoredRecord>,
+  limit: number = page.rows,
+): Row[] {
+  const rows: Row[] = [];
+  const hasEnded = watchdog(() => {
+    const end = performance.now() + page.ms;
+    let bytes = 0;
+    for (const record of records) {
+      rows.push(rowOf(state, record));
+      bytes += record.length;
+      if (rows.length >= limit || bytes > page.bytes || performance.now() > end) return;
+    }
+  });
+  if (!hasEnded) throw tooLongError('the schema of a table');
+  return rows;
+}
+
+/** Records outlast the definition of their table. */
+function rowOf(state: AppState, stored: StoredRecord): Row {
+  const path = textOfKey(keyOf(stored));
+  const table = path.slice(0, path.indexOf('/'));
+  const layout = state.tables.get(table);
+  const value = layout ? withDefaults(layout, decodeRecord(stored)) : decodeRecord(stored);
+  const record = recordText(value);
+  const fault = layout ? faultOf(layout, value) : 'the app does not define this table';
+  return { table, key: path.slice(table.length + 1), record, revision: revisionOf(stored), fault };
+}
+
+function countOf({ store }: AppState, ranges: readonly Range[]): number {
+  return ranges.reduce((sum, range) => sum + store.keys.count(range), 0);
+}

@@ -1,0 +1,104 @@
+/**
+ * Records as JSON, without loss. A value that JSON lacks is an object with one field, such as
+ * `{"$date":"2030-01-31T08:00:00.000Z"}`. An object that looks like that gets one more `$`.
+ */
+import { stripControlCharsInLines } from '../../codec/text.js';
+import { validateValue } from '../../codec/values.js';
+import { errorMessage } from '../../errors.js';
+import { AppError, codes } from '../errors.js';
+import { textOfPath } from '../json.js';
+
+type Path = readonly (string | number)[];
+
+export const tagExamples = {
+  $date: '{"$date":"2030-01-31T08:00:00Z"}',
+  $bytes: '{"$bytes":"aGk="}, in base64',
+  $bigint: '{"$bigint":"12"}',
+  $number: '{"$number":"NaN"}, or with Infinity or -Infinity',
+  $undefined: '{"$undefined":true}',
+};
+
+const tagLike = /^\$+(date|bytes|bigint|number|undefined)$/;
+const isoDate = /^((?:[+-]\d\d)?\d{4}-\d\d-\d\d)(T[\d:.]+(Z|[+-]\d\d:\d\d))?$/;
+
+/** That of `plainValues`. */
+const maxDepth = 64;
+
+/** It has no character that controls a terminal. Without `indent`, it is one line. */
+export function recordText(record: unknown, indent = 0): string {
+  return stripControlCharsInLines(JSON.stringify(toTagged(record), null, indent));
+}
+
+/** Throws an AppError. */
+export function parseRecord(text: string): unknown {
+  try {
+    return fromTagged(JSON.parse(text));
+  } catch (error) {
+    throw error instanceof AppError ? error : invalid([], `it is not JSON: ${errorMessage(error)}`);
+  }
+}
+
+function toTagged(value: unknown): unknown {
+  if (value === undefined) return { $undefined: true };
+  if (typeof value === 'bigint') return { $bigint: String(value) };
+  if (typeof value === 'number' && !Number.isFinite(value)) return { $number: String(value) };
+  if (typeof value !== 'object' || value === null) return value;
+  if (value instanceof Date) return { $date: value.toISOString() };
+  if (value instanceof Uint8Array) return { $bytes: Buffer.from(value).toString('base64') };
+  if (Array.isArray(value)) return value.map(toTagged);
+  const fields = Object.entries(value);
+  const escape = tagOf(fields) === null ? '' : '$';
+  return Object.fromEntries(fields.map(([name, part]) => [escape + name, toTagged(part)]));
+}
+
+/** The record for parsed JSON. Throws an AppError that names the field. */
+export function fromTagged(json: unknown, path: Path = []): unknown {
+  if (json === Infinity || json === -Infinity) throw invalid(path, 'the number is too large');
+  if (typeof json !== 'object' || json === null) return storable(json, path);
+  const fields = Array.isArray(json) ? [] : Object.entries(json);
+  const tag = tagOf(fields);
+  if (tag !== null && tag in tagExamples) {
+    return storable(valueOfTag(tag as keyof typeof tagExamples, fields[0]?.[1], path), path);
+  }
+  if (path.length === maxDepth) throw invalid([], `it is nested over ${maxDepth} deep`);
+  if (Array.isArray(json)) return json.map((item, at) => fromTagged(item, [...path, at]));
+  if (Object.hasOwn(json, '__proto__')) throw invalid(path, "a field can't be named __proto__");
+  return Object.fromEntries(
+    fields.map(([name, part]) => [
+      storable(tag === null ? name : name.slice(1), path),
+      fromTagged(part, [...path, name]),
+    ]),
+  );
+}
+
+function tagOf([first, second]: readonly (readonly [string, unknown])[]): string | null {
+  return first !== undefined && second === undefined && tagLike.test(first[0]) ? first[0] : null;
+}
+
+function valueOfTag(tag: keyof typeof tagExamples, text: unknown, path: Path): unknown {
+  if (tag === '$undefined' && text === true) return undefined;
+  if (typeof text === 'string') {
+    if (tag === '$bigint' && /^-?\d{1,2500}$/.test(text)) return BigInt(text);
+    if (tag === '$number' && /^(NaN|-?Infinity)$/.test(text)) return Number(text);
+    if (tag === '$date' && isDate(text)) return new Date(text);
+    const bytes = tag === '$bytes' ? Buffer.from(text, 'base64') : null;
+    if (bytes?.toString('base64') === text) return new Uint8Array(bytes);
+  }
+  throw invalid(path, `the ${tag} is invalid: write it as ${tagExamples[tag]}`);
+}
+
+/** `Date` alone takes the 30th of February, and reads a time without a zone as a local one. */
+function isDate(text: string): boolean {
+  const [, day] = isoDate.exec(text) ?? [];
+  return day !== undefined && new Date(day).getUTCDate() === Number(day.slice(-2));
+}
+
+function storable<T>(value: T, path: Path): T {
+  const fault = validateValue(value, 0);
+  if (fault === null) return value;
+  throw invalid(path, `${fault} can't be stored`);
+}
+
+function invalid(path: Path, text: string): AppError {
+  return new AppError(codes.invalid, path.length === 0 ? text : `${textOfPath(path)}: ${text}`);
+}

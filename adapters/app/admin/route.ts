@@ -1,0 +1,114 @@
+/** The path on a node's own port at which the command line reaches `Admin`. */
+import * as v from 'valibot';
+import { errorMessage } from '../../errors.js';
+import { maxJsonBytes, parseJson } from '../../key-value/index.js';
+import type { Identity, Reply, Route, ServerEvent } from '../../server/index.js';
+import { jsonReply } from '../../server/index.js';
+import { AppError, codes } from '../errors.js';
+import type { Admin } from './admin.js';
+import type { Edited } from './edits.js';
+import { adminCodes } from './errors.js';
+import type { ExportedRows, Row, Rows, TableSummary } from './reads.js';
+
+const count = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
+const text = v.optional(v.string());
+const consistency = v.exactOptional(v.picklist(['linearizable', 'stale']));
+const requestId = v.pipe(v.string(), v.regex(/^[\w-]{1,64}$/));
+const lane = v.optional(v.strictObject({ requestId, sequence: count }));
+const place = { table: v.string(), key: v.string() };
+const target = { ...place, ifRevision: v.optional(count), keepsUnknown: v.optional(v.boolean()) };
+const edit = v.variant('type', [
+  v.strictObject({ type: v.literal('set'), ...target, record: v.string() }),
+  v.strictObject({ type: v.picklist(['delete', 'retry', 'cancel']), ...target }),
+]);
+
+const requestSchema = v.variant('type', [
+  v.strictObject({ type: v.literal('tables'), consistency }),
+  v.strictObject({ type: v.literal('get'), ...place, consistency }),
+  v.strictObject({
+    type: v.literal('list'),
+    prefix: v.string(),
+    after: text,
+    isReversed: v.optional(v.boolean()),
+    limit: v.optional(count),
+    consistency,
+  }),
+  v.strictObject({ type: v.literal('export'), prefix: v.string() }),
+  v.strictObject({ type: v.literal('edit'), edits: v.pipe(v.array(edit), v.nonEmpty()), lane }),
+  v.strictObject({ type: v.literal('run'), name: v.string(), input: text, user: text, lane }),
+]);
+
+export type AdminRequest = v.InferOutput<typeof requestSchema>;
+
+/** A reply is `{ result }` or `{ error }`. An export has one as an event for each page. */
+export interface AdminResults {
+  readonly tables: readonly TableSummary[];
+  readonly get: Row | null;
+  readonly list: Rows;
+  readonly export: ExportedRows;
+  readonly edit: Edited;
+  readonly run: unknown;
+}
+
+const statuses = new Map<string, number>([
+  [adminCodes.forbidden, 403],
+  [codes.internal, 500],
+  [codes.unavailable, 503],
+]);
+
+export function adminRoute(adminOf: (who: Identity) => Admin): Route {
+  return {
+    path: '/app',
+    methods: ['POST'],
+    maxBodyBytes: maxJsonBytes,
+    handle: async ({ who, body }) => {
+      try {
+        return await replyTo(adminOf(who), requestOf(body));
+      } catch (cause) {
+        const error = asAppError(cause);
+        const status = error.outcome === 'unknown' ? 504 : (statuses.get(error.code) ?? 400);
+        return jsonReply(status, { error });
+      }
+    },
+  };
+}
+
+function requestOf(body: Uint8Array): AdminRequest {
+  try {
+    return v.parse(requestSchema, parseJson(Buffer.from(body).toString()), { abortEarly: true });
+  } catch (error) {
+    throw new AppError(codes.invalid, `the request is invalid: ${errorMessage(error)}`);
+  }
+}
+
+async function replyTo(admin: Admin, request: AdminRequest): Promise<Reply> {
+  const reply = (result: unknown): Reply => jsonReply(200, { result });
+  switch (request.type) {
+    case 'tables':
+      return reply(await admin.tables(request));
+    case 'get':
+      return reply(await admin.get(request.table, request.key, request));
+    case 'list':
+      return reply(await admin.list(request.prefix, request));
+    case 'edit':
+      return { ...reply(await admin.edit(request.edits, request.lane)), hasChanged: true };
+    case 'run':
+      return { ...reply(await admin.run(request, request.lane)), hasChanged: true };
+    case 'export': {
+      const events = eventsOf(admin.export(request.prefix));
+      return { status: 200, stream: { events, controller: new AbortController() } };
+    }
+  }
+}
+
+async function* eventsOf(pages: AsyncIterable<Rows>): AsyncGenerator<ServerEvent> {
+  try {
+    for await (const result of pages) yield { id: null, data: { result } };
+  } catch (error) {
+    yield { id: null, data: { error: asAppError(error) } };
+  }
+}
+
+function asAppError(error: unknown): AppError {
+  return error instanceof AppError ? error : new AppError(codes.internal, errorMessage(error));
+}
