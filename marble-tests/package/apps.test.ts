@@ -1,8 +1,10 @@
 /** Compiles the files in the guide to apps, and runs them on real nodes. */
 import { mkdtempSync, rmSync } from 'node:fs';
-import type { Server } from 'node:http';
+import type { RequestListener } from 'node:http';
+import { createServer } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import express from 'express';
 import type { FastifyInstance } from 'fastify';
 import type { Observable } from 'rxjs';
 import { filter, firstValueFrom } from 'rxjs';
@@ -10,6 +12,7 @@ import { afterAll, beforeEach, describe, expect, it, onTestFinished, vi } from '
 import { WebSocket } from 'ws';
 import type { App, Procedure } from '../../adapters/app/index.js';
 import type { AppNode } from '../../adapters/app/node.js';
+import { startApp } from '../../adapters/app/node.js';
 import { AppCluster } from '../../adapters/testing/index.js';
 import { freeAddresses } from '../free-addresses.js';
 import { errorsOf, Snippets } from '../snippets.js';
@@ -17,10 +20,9 @@ import { errorsOf, Snippets } from '../snippets.js';
 type Guide = App<
   App['user'],
   App['tables'],
-  Record<'hold' | 'pay' | 'join', Procedure<'command', true>> &
-    Record<'mine' | 'progress', Procedure<'query', true>>
+  Record<'hold' | 'pay' | 'join' | 'add', Procedure<'command', true>> &
+    Record<'mine' | 'progress' | 'tagged' | 'search', Procedure<'query', true>>
 >;
-type Served = { node: AppNode<Guide>; server: Server };
 
 const guide = new Snippets(['docs/APPS.md', 'docs/APP-SERVERS.md', 'docs/APP-PAGES.md'], 'apps');
 const ports = (await freeAddresses(4)).map((address) => address.split(':')[1] ?? '');
@@ -47,8 +49,10 @@ class AnnsSocket extends WebSocket {
   }
 }
 
-async function serve(name: string): Promise<AppNode<Guide>> {
-  const { node, server } = await load<Served>(name);
+async function serve(routes?: RequestListener): Promise<AppNode<Guide>> {
+  const node = startApp((await load<{ seats: Guide }>('seats')).seats);
+  const server = createServer(routes).listen(Number(ports[0]), '127.0.0.1');
+  node.attach(server, { authenticate: ({ headers }) => ({ id: headers.cookie }) });
   onTestFinished(async () => {
     await node.stop();
     server.close();
@@ -64,7 +68,7 @@ it('compiles', () => {
 });
 
 describe('its own test', async () => {
-  await load('seats.test');
+  await load('reports.test');
 });
 
 it('runs a task', async () => {
@@ -75,6 +79,19 @@ it('runs a task', async () => {
   expect(await firstValueFrom(query.progress().pipe(filter((each) => each !== 'pending')))).toBe(
     'sent',
   );
+});
+
+it('finds posts by a tag, and by the start of a word', async () => {
+  const cluster = new AppCluster((await load<{ posts: Guide }>('posts')).posts);
+  onTestFinished(() => cluster.stop());
+  const { command, query } = cluster.connect(ann);
+  const [first, second] = [
+    { text: 'Über Übungen', tags: ['a'] },
+    { text: 'Raft', tags: ['a', 'b'] },
+  ];
+  await Promise.all([command.add(first), command.add(second)]);
+  expect(await firstValueFrom(query.search('ÜB'))).toMatchObject([first]);
+  expect(await firstValueFrom(query.tagged('b'))).toMatchObject([second]);
 });
 
 describe('in an empty folder', () => {
@@ -95,7 +112,12 @@ describe('in an empty folder', () => {
   it('starts one node, which grows to three with its data', async () => {
     await load('try');
     expect(logged.at(-1)).toEqual(['A1']);
-    const { start } = await load<{ start: (id: string) => AppNode<Guide> }>('three');
+    const { seats } = await load<{ seats: Guide }>('seats');
+    const nodes = Object.fromEntries(
+      ['a', 'b', 'c'].map((id, at) => [id, `127.0.0.1:${ports[at + 1]}`]),
+    );
+    const start = (id: string) =>
+      startApp(seats, { id, nodes, initialVoters: id === 'a' ? ['a'] : [] });
     const [a, b, c] = [start('a'), start('b'), start('c')];
     onTestFinished(async () => {
       await Promise.all([a, b, c].map((node) => node.stop()));
@@ -107,7 +129,7 @@ describe('in an empty folder', () => {
   });
 
   it('serves rxjs/webSocket with node:http, also after a disconnect', async () => {
-    const node = await serve('http');
+    const node = await serve();
     const { mine, hold } = await plain();
     const subscription = mine().subscribe(console.log);
     onTestFinished(() => subscription.unsubscribe());
@@ -119,7 +141,7 @@ describe('in an empty folder', () => {
   });
 
   it('serves connect with Express, and streams the sales', async () => {
-    const node = await serve('express');
+    const node = await serve(express());
     const { sales } = await load<{ sales: (node: unknown) => Observable<string> }>('sales');
     const sold = firstValueFrom(sales(node));
     await node.as(ann).command.hold('A1');
