@@ -11,14 +11,7 @@ import { freeAddresses } from '../free-addresses.js';
 import { Snippets } from '../snippets.js';
 import { cleanUp, Run, temporaryFolder } from './cluster.js';
 
-const pages = [
-  'REDUCERS',
-  'RECIPES',
-  'CLIENTS',
-  'KEY-VALUE',
-  'BROWSERS',
-  'OPERATOR',
-];
+const pages = ['REDUCERS', 'RECIPES', 'CLIENTS', 'KEY-VALUE', 'BROWSERS', 'OPERATOR'];
 const guide = new Snippets(
   pages.map((page) => `docs/${page}.md`),
   'guide',

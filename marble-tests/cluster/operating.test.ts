@@ -10,7 +10,7 @@ import { freeAddresses } from '../free-addresses.js';
 import { cleanUp, Cluster, program, Run, temporaryFolder, until } from './cluster.js';
 
 const root = fileURLToPath(new URL('../../', import.meta.url));
-const pages = ['OPERATING', 'SECURITY', 'MONITORING', 'RECOVERY', 'KEY-VALUE', 'HTTP', 'LIMITS'];
+const pages = ['OPERATING', 'SECURITY', 'MONITORING', 'RECOVERY', 'KEY-VALUE', 'LIMITS'];
 const manual = pages.map((page) => readFileSync(`${root}docs/${page}.md`, 'utf8')).join('\n');
 
 afterAll(cleanUp);

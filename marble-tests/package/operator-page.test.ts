@@ -17,7 +17,7 @@ import type { Adapters } from '../../lib/index.js';
 import { Snippets } from '../snippets.js';
 
 const page = new Snippets('docs/OPERATOR.md', 'operator');
-const [bare = '', compose = '', diagram = '', store = '', network = ''] = page.programs;
+const [compose = '', diagram = '', bare = '', store = '', network = ''] = page.programs;
 
 afterAll(() => page.remove());
 
