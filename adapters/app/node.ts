@@ -13,10 +13,11 @@ import type { HostOptions, Identity } from '../server/index.js';
 import { hostOptionsOf } from '../server/index.js';
 import type { Audit } from './admin/admin.js';
 import { Admin } from './admin/admin.js';
+import { answerApp } from './admin/dashboard/answers.js';
+import { answerPage } from './admin/dashboard/listing.js';
 import { adminRoute } from './admin/route.js';
 import type { AttachOptions } from './attach.js';
 import { attach } from './attach.js';
-import { answerPage } from './dashboard.js';
 import { onlyCommands } from './data/app-state.js';
 import { defaultAddress } from './default-address.js';
 import type { App } from './define.js';
@@ -82,7 +83,7 @@ export function startApp<A extends App>(app: A, options: AppOptions = {}): AppNo
       request.type === 'dispatch' && options.certs !== undefined
         ? onlyCommands
         : refuseKeys(who, request),
-    hasTables: true,
+    onAppRequest: (request, who) => answerApp(runtime.state, adminOf(who), request),
     routes: () => [adminRoute(adminOf)],
     procedures: () => runtime.statistics.figures(),
     onPageRequest: (request, _, who) => Promise.resolve(answerPage(runtime.state, request, who)),

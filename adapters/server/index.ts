@@ -2,10 +2,11 @@
 export type { Identity } from '../rpc/identity.js';
 export { StoreError } from '../storage/store.js';
 export { validateAllowedOrigin } from './access.js';
-export type { DataTable } from './dashboard/protocol.js';
-export type { PageAnswer, PageRequest } from './dashboard/requests.js';
 export type { ServerEvent } from './event-stream.js';
 export type { Route } from './http.js';
+export type { Cursor, DataTable, Sheet, SheetRow } from './dashboard/protocol.js';
+export { maxAppFrameBytes } from './dashboard/protocol.js';
+export type { AppRequest, BrowseRequest, PageAnswer, PageRequest } from './dashboard/requests.js';
 export { ListenError } from './listen.js';
 export type { HostOptions } from './options.js';
 export { hostOptionsOf } from './program-options.js';

@@ -8,7 +8,7 @@ import type { NodeAnswer, NodeRequest } from '../replica/protocol.js';
 import type { ReplicaNode } from '../replica/replica-node.js';
 import type { Identity } from '../rpc/identity.js';
 import type { Failure } from '../rpc/protocol.js';
-import type { PageAnswer, PageRequest } from './dashboard/requests.js';
+import type { AppRequest, PageAnswer, PageRequest } from './dashboard/requests.js';
 import type { HostEvent } from './events.js';
 import type { OnRequest, Route } from './http.js';
 import type { Meter } from './monitoring/open-telemetry.js';
@@ -71,8 +71,8 @@ export interface HostOptions
   readonly onPageRequest?:
     | ((request: PageRequest, node: RequestHandler, who: Identity) => Promise<PageAnswer>)
     | undefined;
-  /** The dashboard shows the keys as tables, and offers no writes. */
-  readonly hasTables?: boolean;
+  /** Answers those about tables and timers. With it, the dashboard is that of an app. */
+  readonly onAppRequest?: ((request: AppRequest, who: Identity) => Promise<PageAnswer>) | undefined;
   /** What an app has measured of its code. */
   readonly procedures?: (() => readonly ProcedureFigures[]) | undefined;
   /** Handles HTTP requests for all other paths. */

@@ -31,7 +31,7 @@ interface Host extends RouteHost {
 /** Returns a function that closes the server and its connections. */
 export function servePort(server: Server, host: Host, options: HostOptions): () => Promise<void> {
   const { id, origins = [], hosts = [], listen } = options;
-  const { httpListener, onRequest, onPageRequest } = options;
+  const { httpListener, onRequest, onPageRequest, onAppRequest } = options;
   const { node, security, metrics, others } = host;
   const { handshakes, identify, login, tls } = security;
   if (tls !== undefined) handshakes.protect(server);
@@ -105,6 +105,7 @@ export function servePort(server: Server, host: Host, options: HostOptions): () 
       answer: (request, who) =>
         onPageRequest?.(request, request.type === 'list' ? unmeasured : host, who) ??
         Promise.resolve({ outcome: 'refused', text: 'this program is not a key-value store' }),
+      answerApp: onAppRequest,
     }),
     metrics.watch(node.scheduler),
     security.renewal$(server),

@@ -30,6 +30,8 @@ export interface StatusFrame {
   readonly canList?: boolean;
   /** Only the commands of the app change the data. */
   readonly isApp?: boolean;
+  /** It takes each `AppRequest`. An older node of an app closes the connection at one. */
+  readonly canBrowse?: boolean;
   readonly at: number;
   readonly node: NodeId;
   readonly cluster: string;
@@ -119,7 +121,49 @@ export interface AnswerFrame {
   readonly text: string;
   /** The answer to `list`. */
   readonly tables?: readonly DataTable[];
+  /** The answer to `browse`. It is also there if the search is refused. */
+  readonly sheet?: Sheet;
+  /** Of the record that `open` has returned as `text`. A write must name it. */
+  readonly revision?: number;
+  /** How that record breaks its schema. */
+  readonly fault?: string;
 }
+
+/** One page of a table of an app. */
+export interface Sheet {
+  /** Those that the client may read, with the timers. */
+  readonly tables: readonly TableSummary[];
+  /** The timers in each queue. Null: the client may not read all of them. */
+  readonly queues: Readonly<Record<string, number>> | null;
+  readonly canWrite: boolean;
+  readonly columns: readonly string[];
+  readonly rows: readonly SheetRow[];
+  /** The number of all rows that match. Null: counting them would take long. */
+  readonly total: number | null;
+  /** The `after` of the next page. Null: this is the last. */
+  readonly next: Cursor | null;
+}
+
+export interface TableSummary {
+  readonly name: string;
+  readonly count: number;
+  readonly indexes: readonly { readonly name: string; readonly fields: readonly string[] }[];
+}
+
+export interface SheetRow {
+  readonly key: string;
+  readonly cells: readonly string[];
+  /** What an operator can do with this timer. */
+  readonly actions?: readonly ('retry' | 'cancel')[];
+}
+
+/** The key of a row, and the start of its place in the order. */
+export interface Cursor {
+  readonly key: string;
+  readonly place: string;
+}
+
+export const timersName = '$timers';
 
 /** The page shows each cell as text. The node limits the rows and their length. */
 export interface DataTable {
@@ -159,3 +203,6 @@ export interface ControlRequest {
 
 /** A longer request closes its connection. */
 export const maxRequestBytes = 64 << 10;
+
+/** The same on the node of an app, where a request or an answer can have a whole record. */
+export const maxAppFrameBytes = 2 << 20;

@@ -14,9 +14,9 @@ import type { DialTls } from '../../network/websocket/options.js';
 import { acceptSockets } from '../../network/websocket/upgrade.js';
 import type { Identity } from '../../rpc/identity.js';
 import { anonymous, unidentified } from '../../rpc/identity.js';
-import { dashboardPath, dashboardProtocol } from './protocol.js';
-import type { DashboardRequest, PageAnswer, PageRequest } from './requests.js';
-import { maxRequestBytes, parseDashboardRequest } from './requests.js';
+import { dashboardPath, dashboardProtocol, maxAppFrameBytes } from './protocol.js';
+import type { AppRequest, DashboardRequest, PageAnswer, PageRequest } from './requests.js';
+import { isAppRequest, maxRequestBytes, parseDashboardRequest } from './requests.js';
 
 /** Limits for dashboard pages. */
 export interface DashboardLimits {
@@ -24,7 +24,7 @@ export interface DashboardLimits {
   readonly pages: number;
   /** Pending requests of one page. Beyond the limit, new ones are refused. Default 256. */
   readonly requests: number;
-  /** Unread bytes of one page. Beyond the limit it is disconnected. Default 1 MiB. */
+  /** Unread bytes of one page, before it is disconnected. Default 1 MiB, and 3 for an app. */
   readonly unreadBytes: number;
 }
 
@@ -36,6 +36,8 @@ export interface DashboardServerOptions {
   readonly frame$: (id: NodeId | null) => Observable<string>;
   /** Answers requests for keys. Never rejects. */
   readonly answer: (request: PageRequest, who: Identity) => Promise<PageAnswer>;
+  /** The same for the tables and timers of an app. Default: they are refused. */
+  readonly answerApp?: ((request: AppRequest, who: Identity) => Promise<PageAnswer>) | undefined;
   /** Who has opened the page. Null refuses it. Default: no check. */
   readonly identify?: (request: IncomingMessage) => Identity | null;
   /** Returns why a web page may not connect, or null if it may. */
@@ -57,9 +59,11 @@ export function dashboardServer(
   server: Server,
   options: DashboardServerOptions,
 ): Observable<never> {
-  const limits = { ...defaultLimits, ...options.limits };
+  const recordBytes = options.answerApp ? maxAppFrameBytes : 0;
+  const unreadBytes = defaultLimits.unreadBytes + recordBytes;
+  const limits = { ...defaultLimits, unreadBytes, ...options.limits };
   const socket$ = acceptSockets(server, {
-    ...{ path: dashboardPath, maxPayload: maxRequestBytes },
+    ...{ path: dashboardPath, maxPayload: Math.max(maxRequestBytes, recordBytes) },
     ...{ maxSockets: limits.pages, refuse: (request) => refusalOf(request, options) },
     identify: options.identify,
   });
@@ -87,6 +91,10 @@ function refusalOf(
     return `400 Bad Request: this node uses the protocol ${dashboardProtocol}. Reload the page`;
   }
   return null;
+}
+
+function refuseApp(): Promise<PageAnswer> {
+  return Promise.resolve({ outcome: 'refused', text: 'this program is not an app' });
 }
 
 /** The frames of another node. Completes when it can't be reached, or is lost. */
@@ -147,13 +155,15 @@ class Page {
   }
 
   private async handle({ id, ...request }: DashboardRequest): Promise<void> {
-    const { answer } = this.options;
+    const { answer, answerApp = refuseApp } = this.options;
     if (this.pending >= this.limits.requests) {
       return this.reply(id, { outcome: 'refused', text: 'too many requests of this page at once' });
     }
-    const weight = request.type === 'list' ? listWeight : 1;
+    const weight = request.type === 'list' || isAppRequest(request) ? listWeight : 1;
     this.pending += weight;
-    const outcome = await answer(request, this.who);
+    const outcome = await (isAppRequest(request)
+      ? answerApp(request, this.who)
+      : answer(request, this.who));
     this.pending -= weight;
     this.reply(id, outcome);
   }

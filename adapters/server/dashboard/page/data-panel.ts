@@ -21,7 +21,7 @@ export class DataPanel {
   readonly refreshing$: Observable<Listing> = this.prefix$.pipe(
     switchMap((prefix) =>
       timer(typingMs, refreshMs).pipe(
-        filter(() => this.model.isKeyValueStore && document.visibilityState === 'visible'),
+        filter(() => this.model.hasList && document.visibilityState === 'visible'),
         exhaustMap(() => this.list(prefix)),
       ),
     ),

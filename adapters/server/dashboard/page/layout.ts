@@ -10,6 +10,7 @@ import { storyView } from '../../../views/story.js';
 import { logo, timeView } from '../../../views/time.js';
 import type { NodeReport } from '../../monitoring/verdict.js';
 import { verdictOf } from '../../monitoring/verdict.js';
+import type { AppViews } from './app/views.js';
 import { curves } from './charts.js';
 import type { DataPanel } from './data-panel.js';
 import type { KeyValueForm } from './key-value-form.js';
@@ -23,6 +24,7 @@ export interface PageOptions extends NodesOptions {
   readonly diagram: HTMLElement;
   readonly form: KeyValueForm;
   readonly data: DataPanel;
+  readonly app: AppViews;
   /** See `ConnectionOptions`. */
   readonly secureHost: string | null;
 }
@@ -30,7 +32,7 @@ export interface PageOptions extends NodesOptions {
 const hint = html`<span class="hint">A line is a node, a colour is a term. Drag to go back.</span>`;
 
 export function page(options: PageOptions): TemplateResult {
-  const { model, player, diagram, form, data, secureHost } = options;
+  const { model, player, diagram, form, data, app, secureHost } = options;
   const { run, moment, samples } = player;
   const cluster = clusterAt(run, moment);
   const end = player.isPlaying ? 'now' : timeText(run, moment, 1000);
@@ -49,7 +51,8 @@ export function page(options: PageOptions): TemplateResult {
         ${player.isPlaying ? nothing : html`<mark>Paused</mark>`}
       </p>
     </header>
-    <main>
+    ${app.template}
+    <main ?hidden=${app.isShown}>
       ${timeView(player, diagram, hint)} ${model.canPut ? form.template : nothing}
       <section class="now" aria-label="Cluster">
         <h2>Cluster</h2>
@@ -61,7 +64,7 @@ export function page(options: PageOptions): TemplateResult {
           ${logsView(cluster, moment, { countsCopies: false })}
         </section>
       </div>
-      ${storyView(player, moment)} ${model.isKeyValueStore ? data.template : nothing}
+      ${storyView(player, moment)} ${model.hasList ? data.template : nothing}
       <section class="curves" aria-label="The last minute">
         ${guard([samples, moment], () => curves(samples, moment, end))}
       </section>

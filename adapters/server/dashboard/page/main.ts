@@ -2,6 +2,7 @@
 import { render } from 'lit/html.js';
 import { animationFrames, BehaviorSubject, defer, interval, merge, retry, tap, timer } from 'rxjs';
 import { diagramView } from '../../../views/time.js';
+import { AppViews } from './app/views.js';
 import { sampleMs } from './charts.js';
 import { control } from './connection.js';
 import { DataPanel } from './data-panel.js';
@@ -25,6 +26,7 @@ const player = new LivePlayer(model, draw);
 const diagram = document.createElement('div');
 const requests = new Requests(model, event$);
 const data = new DataPanel(requests, model);
+const app = new AppViews(requests, model, draw);
 const form = new KeyValueForm(requests, model.timeline, draw);
 const { frame$, send } = control();
 let processes: NodesOptions['processes'] = null;
@@ -38,6 +40,7 @@ function draw(): void {
     diagram,
     form,
     data,
+    app,
     secureHost,
     processes,
     isControlLost,
@@ -72,11 +75,13 @@ const moving$ = animationFrames().pipe(
   tap(() => {
     if (!player.isPlaying) return;
     player.advance();
-    render(diagramView(player), diagram);
+    if (!app.isShown) render(diagramView(player), diagram);
   }),
 );
 const sampling$ = interval(sampleMs).pipe(tap(() => model.samples.take(performance.now())));
 
-addEventListener('keydown', (event) => player.onKey(event));
-const asking$ = merge(form.writing$, data.refreshing$);
+addEventListener('keydown', (event) => {
+  if (!app.isShown) player.onKey(event);
+});
+const asking$ = merge(form.writing$, data.refreshing$, app.refreshing$);
 merge(event$, firstMembers$, asking$, control$, sampling$, drawing$, moving$).subscribe();

@@ -31,6 +31,8 @@ export interface Member {
   isUnresponsive: boolean;
   /** The last status of a node with another history. Only the verdict uses it. */
   foreignStatus: StatusFrame | null;
+  /** The last figures of its app. The timeline does not keep them. */
+  procedures?: StatusFrame['procedures'];
 }
 
 /** Is the last status of this node current? */
@@ -143,6 +145,20 @@ export class Model {
     return this.leader ?? this.responding[0] ?? null;
   }
 
+  /** The same among the nodes that take the requests about an app. */
+  get appTarget(): Member | null {
+    return [this.leader, ...this.responding].find((node) => node?.status?.canBrowse) ?? null;
+  }
+
+  get canBrowse(): boolean {
+    return [...this.nodes.values()].some(({ status }) => status?.canBrowse);
+  }
+
+  /** The plain list is for key-value stores, and for apps that have only older nodes. */
+  get hasList(): boolean {
+    return this.isKeyValueStore && !this.canBrowse;
+  }
+
   /** Programs other than the key-value store report no number of keys. */
   get isKeyValueStore(): boolean {
     return [...this.nodes.values()].some(({ status }) => status !== null && 'keys' in status);
@@ -169,8 +185,10 @@ export class Model {
     if (frame.type === 'events') return timeline.onEvents(node.id, frame.events);
     // Only a status ends this: until then the last one is outdated.
     node.isUnresponsive = false;
-    node.status = frame;
+    const { procedures = node.procedures, ...status } = frame;
+    node.procedures = status.canBrowse ? procedures : undefined;
+    node.status = status;
     this.samples.onLoad(node.id, frame.load);
-    timeline.onStatus(node.id, frame);
+    timeline.onStatus(node.id, status);
   }
 }

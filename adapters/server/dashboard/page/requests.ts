@@ -17,10 +17,10 @@ import {
 } from 'rxjs';
 import { ofType } from '../../../../lib/selectors.js';
 import type { DashboardFrame } from '../protocol.js';
-import { maxRequestBytes } from '../protocol.js';
-import type { PageAnswer, PageRequest } from '../requests.js';
+import { maxAppFrameBytes, maxRequestBytes } from '../protocol.js';
+import type { AppRequest, PageAnswer, PageRequest } from '../requests.js';
 import type { ConnectionEvent } from './connection.js';
-import type { Model } from './model.js';
+import type { Member, Model } from './model.js';
 
 export interface Outcome extends PageAnswer {
   /** The node that got the request, or empty. */
@@ -44,19 +44,30 @@ export class Requests {
 
   /** Sends a request. Emits one outcome, also after a failure, and completes. */
   request(asked: PageRequest): Observable<Outcome> {
+    return this.send(asked, () => this.model.requestTarget, [maxRequestBytes, 'rxraft put --file']);
+  }
+
+  /** The same for the tables and timers of an app. */
+  askApp(asked: AppRequest): Observable<Outcome> {
+    return this.send(asked, () => this.model.appTarget, [maxAppFrameBytes, 'the command line']);
+  }
+
+  private send(
+    asked: PageRequest | AppRequest,
+    target: () => Member | null,
+    [maxBytes, remedy]: readonly [number, string],
+  ): Observable<Outcome> {
     return defer(() => {
       const begin = performance.now();
       const id = (this.ids += 1);
-      const node = this.model.requestTarget;
+      const node = target();
       const end = (outcome: Outcome['outcome'], text: string): Outcome => ({
         ...{ outcome, text, node: node?.id ?? '' },
         elapsedMs: performance.now() - begin,
       });
       if (node === null || node.send === null) return of(end('refused', 'no node responds'));
-      if (new TextEncoder().encode(JSON.stringify({ ...asked, id })).length > maxRequestBytes) {
-        return of(
-          end('refused', `this page sends at most ${maxRequestBytes} bytes: use rxraft put --file`),
-        );
+      if (new TextEncoder().encode(JSON.stringify({ ...asked, id })).length > maxBytes) {
+        return of(end('refused', `this page sends at most ${maxBytes} bytes: use ${remedy}`));
       }
       const answer$ = this.event$.pipe(
         ofType<ConnectionEvent, 'frame'>('frame'),
@@ -64,7 +75,7 @@ export class Requests {
         map(({ frame }) => frame),
         ofType<DashboardFrame, 'answer'>('answer'),
         filter((frame) => frame.id === id),
-        map(({ outcome, text, tables }) => ({ ...end(outcome, text), ...(tables && { tables }) })),
+        map((answer) => ({ ...answer, ...end(answer.outcome, answer.text) })),
       );
       const lost$ = this.event$.pipe(
         ofType<ConnectionEvent, 'down'>('down'),

@@ -1,15 +1,15 @@
-/** The tables and timers of an app in the dashboard, as this node has them. */
+/** Answers `list` with the start of all tables, for the dashboards that older nodes serve. */
 import { inspect } from 'node:util';
-import { cellOf, listing, maxRows, readableRanges } from '../key-value/index.js';
-import type { DataTable, Identity, PageAnswer, PageRequest } from '../server/index.js';
-import type { Range, StoredRecord } from '../store/index.js';
-import { contains, keyOf, toBytes, valueOf } from '../store/index.js';
-import type { AppState } from './data/app-state.js';
-import { decodeRecord, onlyCommands } from './data/app-state.js';
-import { keyOfText, timersTable } from './data/layout.js';
-import { Reader } from './data/reader.js';
-import type { Timer } from './leader/context.js';
-import { timersOf } from './leader/context.js';
+import { cellOf, listing, maxRows, readableRanges } from '../../../key-value/index.js';
+import type { DataTable, Identity, PageAnswer, PageRequest } from '../../../server/index.js';
+import type { Range, StoredRecord } from '../../../store/index.js';
+import { contains, keyOf, toBytes, valueOf } from '../../../store/index.js';
+import type { AppState } from '../../data/app-state.js';
+import { decodeRecord, onlyCommands } from '../../data/app-state.js';
+import { keyOfText, timersTable } from '../../data/layout.js';
+import { Reader } from '../../data/reader.js';
+import type { Timer } from '../../leader/context.js';
+import { timersOf } from '../../leader/context.js';
 
 /** These limit the work of a request, which each page repeats every second. */
 const maxDecodedBytes = 16 << 10;

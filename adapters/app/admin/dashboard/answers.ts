@@ -1,0 +1,48 @@
+/** Answers the dashboard's requests. It reads this node's state, so it also works without a leader. */
+import { errorMessage } from '../../../errors.js';
+import type { AppRequest, PageAnswer } from '../../../server/index.js';
+import { maxAppFrameBytes } from '../../../server/index.js';
+import type { AppState } from '../../data/app-state.js';
+import { AppError } from '../../errors.js';
+import type { Admin } from '../admin.js';
+import type { Row } from '../reads.js';
+import { parseRecord, recordText } from '../record-text.js';
+import { browse } from './browse.js';
+
+/** Leaves room for the key, and for the edit. */
+const maxShownBytes = maxAppFrameBytes - (64 << 10);
+const maxIndentedLength = 128 << 10;
+
+/** Never rejects. */
+export async function answerApp(state: AppState, admin: Admin, request: AppRequest): Promise<PageAnswer> {
+  try {
+    switch (request.type) {
+      case 'browse':
+        return browse(state, request, admin.who);
+      case 'open':
+        return opened(await admin.get(request.table, request.key, { consistency: 'stale' }));
+      case 'save':
+        await admin.set(request.table, request.key, request.json, { ifRevision: request.revision });
+        break;
+      case 'delete':
+        await admin.delete(request.table, request.key, { ifRevision: request.revision });
+        break;
+      case 'retry':
+      case 'cancel':
+        await admin[request.type](request.key);
+    }
+    return { outcome: 'done', text: '' };
+  } catch (error) {
+    const isUnknown = error instanceof AppError && error.outcome === 'unknown';
+    return { outcome: isUnknown ? 'unknown' : 'refused', text: errorMessage(error).slice(0, 2000) };
+  }
+}
+
+function opened(row: Row | null): PageAnswer {
+  if (row === null) return { outcome: 'missing', text: '', revision: 0 };
+  const { record, revision, fault } = row;
+  const indented = record.length > maxIndentedLength ? [] : [recordText(parseRecord(record), 2)];
+  const text = [...indented, record].find((each) => Buffer.byteLength(JSON.stringify(each)) <= maxShownBytes);
+  if (text !== undefined) return { outcome: 'value', text, revision, ...(fault && { fault }) };
+  return { outcome: 'refused', text: 'the record is too large for this page: use rxraft get' };
+}

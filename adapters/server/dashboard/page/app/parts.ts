@@ -1,0 +1,89 @@
+/** What the views of tables and timers share. All data is rendered as text. */
+import { live } from 'lit/directives/live.js';
+import { repeat } from 'lit/directives/repeat.js';
+import type { TemplateResult } from 'lit/html.js';
+import { html, nothing } from 'lit/html.js';
+import type { SheetRow } from '../../protocol.js';
+import type { Outcome } from '../requests.js';
+import type { Pager } from './pager.js';
+import type { RecordDialog } from './record-dialog.js';
+
+export function countText(count: number): string {
+  return count.toLocaleString('en');
+}
+
+export function typedText({ target }: Event): string {
+  return (target as HTMLInputElement).value;
+}
+
+export function failureText({ outcome, text }: Outcome): string {
+  return outcome === 'unknown' ? `The change may or may not have been made: ${text}` : text;
+}
+
+export function choice(
+  name: string,
+  count: number,
+  isCurrent: boolean,
+  onClick: () => void,
+): TemplateResult {
+  return html`<button aria-current=${isCurrent} @click=${onClick}>
+    <span>${name}</span> <small>${countText(count)}</small>
+  </button>`;
+}
+
+export function searchField(pager: Pager, label: string, field = 0): TemplateResult {
+  return html`<label>
+    ${label}
+    <input
+      type="search"
+      spellcheck="false"
+      autocapitalize="off"
+      maxlength="2048"
+      .value=${live(pager.search.values[field] ?? '')}
+      @input=${(event: Event) => pager.type(field, typedText(event))}
+    />
+  </label>`;
+}
+
+export function rowsView(
+  pager: Pager,
+  dialog: RecordDialog,
+  actionsOf?: (row: SheetRow) => unknown,
+): TemplateResult {
+  const { sheet, outcome, search, cursors } = pager;
+  const { columns = [], rows = [], total = null, next = null } = sheet ?? {};
+  const rowView = (row: SheetRow): TemplateResult =>
+    html`<tr>
+      <th scope="row">
+        <button class="link" @click=${() => dialog.open(search.table, row.key)}>
+          ${row.key || '""'}
+        </button>
+      </th>
+      ${row.cells.map((cell) => html`<td title=${cell}>${cell}</td>`)}
+      ${actionsOf ? html`<td class="actions">${actionsOf(row)}</td>` : nothing}
+    </tr>`;
+  const table = html`<div class="sheet" tabindex="0" role="group" aria-label="Rows">
+    <table>
+      <thead>
+        <tr>
+          ${['key', ...columns].map((column) => html`<th scope="col">${column}</th>`)}
+          ${actionsOf ? html`<th scope="col" aria-label="actions"></th>` : nothing}
+        </tr>
+      </thead>
+      <tbody>
+        ${repeat(rows, ({ key }) => key, rowView)}
+      </tbody>
+    </table>
+  </div>`;
+  const none = next ? 'The search continues on the next page.' : 'There is nothing here.';
+  const count = total === null ? '' : ` · ${rows.length} of ${countText(total)}`;
+  return html`<p role="status" class=${outcome?.outcome === 'done' ? 'note' : 'alarm'}>
+      ${outcome?.text}
+    </p>
+    ${rows.length > 0 ? table : html`<p class="empty">${outcome ? none : 'Loading …'}</p>`}
+    <div class="bar">
+      <small>Page ${cursors.length + 1}${count}</small>
+      <button ?disabled=${cursors.length === 0} @click=${() => pager.previous()}>Previous</button>
+      <button ?disabled=${next === null} @click=${() => pager.next()}>Next</button>
+    </div>`;
+}

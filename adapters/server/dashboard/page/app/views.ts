@@ -1,0 +1,76 @@
+/** The tabs of an app's dashboard. The address of the page keeps the choice. */
+import type { TemplateResult } from 'lit/html.js';
+import { html, nothing } from 'lit/html.js';
+import type { Observable } from 'rxjs';
+import { timersName } from '../../protocol.js';
+import type { Model } from '../model.js';
+import type { Requests } from '../requests.js';
+import { CodeView } from './code-view.js';
+import { Pager } from './pager.js';
+import { countText } from './parts.js';
+import { RecordDialog } from './record-dialog.js';
+import { tablesView } from './tables-view.js';
+import { TimersView } from './timers-view.js';
+
+const tabs = ['Cluster', 'Tables', 'Timers', 'Code'] as const;
+type Tab = (typeof tabs)[number];
+
+export class AppViews {
+  /** Keeps the rows current while it is subscribed. */
+  readonly refreshing$: Observable<unknown>;
+  private tab: Tab = 'Cluster';
+  private readonly pager: Pager;
+  private readonly dialog: RecordDialog;
+  private readonly timers: TimersView;
+  private readonly code: CodeView;
+
+  constructor(
+    requests: Requests,
+    private readonly model: Model,
+    private readonly draw: () => void,
+  ) {
+    this.pager = new Pager(requests, model, draw);
+    this.dialog = new RecordDialog(requests, this.pager, draw);
+    this.timers = new TimersView(requests, this.pager, this.dialog);
+    this.code = new CodeView(model);
+    this.refreshing$ = this.pager.refreshing$;
+    const asked = new URLSearchParams(location.search).get('view');
+    this.select(tabs.find((tab) => tab.toLowerCase() === asked) ?? 'Cluster');
+  }
+
+  /** One of these views has the place of the cluster's. */
+  get isShown(): boolean {
+    return this.model.canBrowse && this.tab !== 'Cluster';
+  }
+
+  get template(): TemplateResult {
+    const views = html`<nav class="tabs" aria-label="Views">
+        ${tabs.map((tab) => this.button(tab))}
+      </nav>
+      ${this.isShown ? html`<main class="app">${this.view()}</main>` : nothing}`;
+    return html`${this.model.canBrowse ? views : nothing} ${this.dialog.template}`;
+  }
+
+  private button(tab: Tab): TemplateResult {
+    const failed = tab === 'Timers' ? this.pager.sheet?.queues?.['failed'] : 0;
+    const onClick = (): void => {
+      history.replaceState(null, '', `?view=${tab.toLowerCase()}${location.hash}`);
+      this.select(tab);
+      this.draw();
+    };
+    return html`<button aria-current=${tab === this.tab} @click=${onClick}>
+      ${tab} ${failed ? html`<small class="alarm">${countText(failed)} failed</small>` : nothing}
+    </button>`;
+  }
+
+  private select(tab: Tab): void {
+    this.tab = tab;
+    if (tab === 'Tables') this.pager.showLastTable();
+    else this.pager.show(tab === 'Timers' ? timersName : '');
+  }
+
+  private view(): TemplateResult {
+    if (this.tab === 'Tables') return tablesView(this.pager, this.dialog);
+    return this.tab === 'Timers' ? this.timers.template : this.code.template;
+  }
+}
