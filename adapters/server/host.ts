@@ -104,7 +104,11 @@ export class HostedNode implements StartedNode {
     const others = (this.others = new OtherNodes(options, this.security.tls, node, contacts));
     const report = (): StatusReport => node.report();
     const { procedures } = options;
-    const feed = new DashboardFeed({ report, procedures, isApp: options.onAppRequest !== undefined });
+    const feed = new DashboardFeed({
+      report,
+      procedures,
+      isApp: options.onAppRequest !== undefined,
+    });
     const metrics = (this.metrics = new NodeMetrics({
       known: report,
       procedures,

@@ -14,7 +14,11 @@ const maxShownBytes = maxAppFrameBytes - (64 << 10);
 const maxIndentedLength = 128 << 10;
 
 /** Never rejects. */
-export async function answerApp(state: AppState, admin: Admin, request: AppRequest): Promise<PageAnswer> {
+export async function answerApp(
+  state: AppState,
+  admin: Admin,
+  request: AppRequest,
+): Promise<PageAnswer> {
   try {
     switch (request.type) {
       case 'browse':
@@ -42,7 +46,9 @@ function opened(row: Row | null): PageAnswer {
   if (row === null) return { outcome: 'missing', text: '', revision: 0 };
   const { record, revision, fault } = row;
   const indented = record.length > maxIndentedLength ? [] : [recordText(parseRecord(record), 2)];
-  const text = [...indented, record].find((each) => Buffer.byteLength(JSON.stringify(each)) <= maxShownBytes);
+  const text = [...indented, record].find(
+    (each) => Buffer.byteLength(JSON.stringify(each)) <= maxShownBytes,
+  );
   if (text !== undefined) return { outcome: 'value', text, revision, ...(fault && { fault }) };
   return { outcome: 'refused', text: 'the record is too large for this page: use rxraft get' };
 }

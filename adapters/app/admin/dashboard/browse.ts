@@ -31,7 +31,8 @@ const maxPlaceLength = 4096;
 
 /** Throws an AppError. */
 export function browse(state: AppState, request: BrowseRequest, who: Identity): PageAnswer {
-  if (state.store.loaded === null) throw new AppError(codes.unavailable, 'the node is loading its data');
+  if (state.store.loaded === null)
+    throw new AppError(codes.unavailable, 'the node is loading its data');
   const sheet: Sheet = {
     tables: summariesOf(state, who),
     queues: mayReadAll(who, timersTable) ? queuesOf(state) : null,
@@ -47,8 +48,11 @@ export function browse(state: AppState, request: BrowseRequest, who: Identity): 
     const search = searchOf(state, request, who);
     const { table, ranges, hasRepeats } = search;
     const { entries, next } = readPage(state, search, request);
-    const cells = table.name === timersTable ? timerCells(entries, state.now()) : recordCells(table, entries);
-    const total = hasRepeats ? null : ranges.reduce((sum, range) => sum + state.mapOf(range.start).count(range), 0);
+    const cells =
+      table.name === timersTable ? timerCells(entries, state.now()) : recordCells(table, entries);
+    const total = hasRepeats
+      ? null
+      : ranges.reduce((sum, range) => sum + state.mapOf(range.start).count(range), 0);
     return { outcome: 'done', text, sheet: { ...sheet, ...cells, total, next } };
   } catch (error) {
     if (error instanceof AppError) return { outcome: 'refused', text: error.message, sheet };
@@ -79,13 +83,18 @@ function searchOf(state: AppState, request: BrowseRequest, who: Identity): Searc
     throw invalid(`an index needs the right to all of ${table.prefix}: search by key`);
   }
   const index = table.indexes.find(({ name }) => name === request.index);
-  if (index === undefined) throw invalid(`this node has no index ${request.index} of ${table.name}`);
+  if (index === undefined)
+    throw invalid(`this node has no index ${request.index} of ${table.name}`);
   const { range, fixedFields } = searchIndex(state.store.derived, index, request.values);
   const hasRepeats = index.list !== undefined && index.fields.includes(index.list, fixedFields);
   return { table, index, ranges: [range], hasRepeats };
 }
 
-function readPage(state: AppState, search: Search, request: BrowseRequest): { entries: Entry[]; next: Cursor | null } {
+function readPage(
+  state: AppState,
+  search: Search,
+  request: BrowseRequest,
+): { entries: Entry[]; next: Cursor | null } {
   const { table, index, hasRepeats } = search;
   const { length: prefixLength } = (index ?? table).prefix;
   const entries: Entry[] = [];
@@ -109,7 +118,11 @@ function readPage(state: AppState, search: Search, request: BrowseRequest): { en
   return { entries, next: null };
 }
 
-function* scan(state: AppState, search: Search, { after, isReversed }: BrowseRequest): Generator<StoredRecord> {
+function* scan(
+  state: AppState,
+  search: Search,
+  { after, isReversed }: BrowseRequest,
+): Generator<StoredRecord> {
   const { ranges } = search;
   const place = after && wholePlace(state, search, after);
   const rest = place === null ? {} : isReversed ? { end: place } : { start: keyAfter(place) };
@@ -127,5 +140,7 @@ function wholePlace(state: AppState, search: Search, { key, place }: Cursor): Ke
 /** The keys of a record's entries in the index. */
 function placesOf({ store }: AppState, { table, index }: Search, id: Key): Key[] {
   if (index === null) return [];
-  return entriesOf(index, id, rowOf(table, store.keys.get(table.prefix + id))).map(({ key }) => key);
+  return entriesOf(index, id, rowOf(table, store.keys.get(table.prefix + id))).map(
+    ({ key }) => key,
+  );
 }

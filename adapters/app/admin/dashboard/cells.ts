@@ -65,7 +65,8 @@ function cellOf(value: unknown): string {
   let text = '';
   for (const piece of typeof value === 'string' ? [value] : piecesOf(value)) {
     text += stripControlChars(piece.slice(0, maxCellLength + 1).replaceAll('\n', ' '));
-    if (text.length > maxCellLength) return `${text.slice(0, maxCellLength).replace(/\p{Cs}$/u, '')}…`;
+    if (text.length > maxCellLength)
+      return `${text.slice(0, maxCellLength).replace(/\p{Cs}$/u, '')}…`;
   }
   return text;
 }

@@ -17,10 +17,15 @@ export interface Found {
 const dayMs = 86_400_000;
 
 /** Throws an AppError. */
-export function searchIndex(entries: Records, index: IndexLayout, values: readonly string[]): Found {
+export function searchIndex(
+  entries: Records,
+  index: IndexLayout,
+  values: readonly string[],
+): Found {
   const typed = values.slice(0, index.fields.length);
   while (typed.at(-1) === '') typed.pop();
-  const hasAny = (range: Range): boolean => range.start < range.end && entries.scan(range).next().done !== true;
+  const hasAny = (range: Range): boolean =>
+    range.start < range.end && entries.scan(range).next().done !== true;
   let range = withPrefix(index.prefix);
   for (const [at, text] of typed.entries()) {
     if (text === '') {

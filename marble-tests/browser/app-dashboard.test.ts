@@ -1,0 +1,154 @@
+/** The dashboard of an app in Chromium. The nodes run from the source, with the built page. */
+import type { Browser, Page } from 'playwright';
+import { chromium as driver } from 'playwright';
+import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
+import type { DeskNode } from '../app/desk.js';
+import { markup, sendMail, startDesks, ticket, tickets } from '../app/desk.js';
+import { chromium } from './chromium.js';
+import { faint } from './contrast.js';
+
+vi.mock('../../adapters/server/dashboard/embedded.js', () =>
+  vi.importActual('../../dist/adapters/server/dashboard/embedded.js'),
+);
+
+let browser: Browser;
+beforeAll(async () => void (browser = await driver.launch(chromium)));
+afterAll(() => browser.close());
+
+/** The frames of the `older` nodes lack the new fields, and they close at a new request. */
+async function open({ address }: DeskNode, view: string, older: readonly DeskNode[] = []) {
+  const page = await browser.newPage({ viewport: { width: 1280, height: 720 } });
+  const errors: Error[] = [];
+  page.setDefaultTimeout(60_000);
+  page.on('pageerror', (error) => errors.push(error));
+  page.on('dialog', (dialog) => void dialog.accept());
+  onTestFinished(async () => {
+    await page.close();
+    expect(errors).toEqual([]);
+  });
+  for (const node of older) {
+    await page.routeWebSocket(`ws://${node.address}/live`, (socket) => {
+      const server = socket.connectToServer();
+      server.onMessage((text) => {
+        const frame = JSON.parse(String(text)) as object;
+        socket.send(JSON.stringify({ ...frame, canBrowse: undefined, procedures: undefined }));
+      });
+      socket.onMessage((text) => (text.includes('"list"') ? server.send(text) : socket.close()));
+    });
+  }
+  await page.goto(`http://${address}/dashboard/?view=${view}`);
+  return {
+    page,
+    press: (name: string | RegExp) => page.getByRole('button', { name, exact: true }).click(),
+    keys: () => page.locator('.app tbody th').allInnerTexts(),
+  };
+}
+
+async function expectReadable(page: Page): Promise<void> {
+  for (const width of [360, 1280]) {
+    await page.setViewportSize({ width, height: 720 });
+    expect(await page.evaluate('document.documentElement.scrollWidth')).toBe(width);
+  }
+  expect(await page.evaluate(faint)).toEqual([]);
+  expect(await page.locator('img').count()).toBe(0);
+}
+
+it('pages and searches a table, and shows markup as text', async () => {
+  const [node] = await startDesks(['a']);
+  await node.command.put(tickets(60, (at) => ({ points: at, tags: ['bug'], due: new Date(at) })));
+  await node.command.put({ [markup]: ticket({ title: markup, points: 99 }) });
+  const { page, press, keys } = await open(node, '');
+  await press('Tables');
+  await page.getByText('50 of 61').waitFor();
+  await press('Next');
+  await expect.poll(keys).toHaveLength(11);
+  await press('Previous');
+  await expect.poll(keys).toHaveLength(50);
+  await page.getByLabel('Key begins with').fill('t102');
+  await expect.poll(keys).toHaveLength(10);
+  await page.getByLabel('Search by').selectOption('byState');
+  await page.getByLabel('isOpen').fill('true');
+  await page.getByLabel('points').pressSequentially('> 57');
+  await press('Last first');
+  await expect.poll(keys).toEqual([markup, 't1059', 't1058']);
+  await expectReadable(page);
+  await press('others 0');
+  await press('New record');
+  await page.getByLabel('Key', { exact: true }).fill('new');
+  await page.getByLabel('JSON').fill('{"$bytes":"aGk="}');
+  await press('Save');
+  await page.getByRole('cell', { name: '2 bytes' }).waitFor();
+  await press('new');
+  await press('Delete');
+  await expect.poll(keys).toEqual([]);
+});
+
+it('keeps an edit through refreshes, an error of the schema and a concurrent change', async () => {
+  const [node] = await startDesks(['a']);
+  const due = new Date(5);
+  await node.command.put({ k: ticket({ due }) });
+  const { page, press } = await open(node, 'tables');
+  const stored = () => node.read((db) => db.tickets.get('k'));
+  await press('k');
+  const field = page.getByLabel('JSON');
+  const json = await field.inputValue();
+  await field.fill(json.replace('true', '"yes"'));
+  await press('Save');
+  await page.getByText(/breaks the schema.*isOpen/).waitFor();
+  await field.fill(json.replace('Paper jam', 'mine').slice(0, -1));
+  await node.command.put({ k: ticket({ title: 'theirs' }) });
+  await page.getByText('theirs').waitFor();
+  await page.keyboard.type('}');
+  await press('Save');
+  await page.locator('pre', { hasText: 'theirs' }).waitFor();
+  expect(await stored()).toMatchObject({ title: 'theirs' });
+  await expectReadable(page);
+  await press('Save mine anyway');
+  await expect.poll(stored).toEqual(ticket({ title: 'mine', due }));
+});
+
+it('retries a failed task, and cancels a timer, but no declared cron', async () => {
+  const [node] = await startDesks(['a']);
+  await node.command.remind();
+  const { page, press, keys } = await open(node, 'code');
+  await press('Timers 1 failed');
+  await page.getByText('cron 0 8 29 2 * (Europe/Berlin)').waitFor();
+  await expectReadable(page);
+  await press('Failed 1');
+  await expect.poll(keys).toEqual(['mail/now']);
+  sendMail.mockResolvedValueOnce(undefined);
+  await press('Retry');
+  await press('All 2');
+  expect(sendMail).toHaveBeenCalledTimes(2);
+  await press('Cancel');
+  await expect.poll(keys).toEqual([expect.stringMatching('yearly')]);
+});
+
+it('has on top a slow query that runs only on a follower, and names a missing node', async () => {
+  const nodes = await startDesks(['a', 'b', 'c']);
+  const [a, , c] = nodes;
+  for (let round = 0; round < 10; round += 1) await a.command.put(tickets(20, () => ({})));
+  await a.command.remind();
+  for (const node of nodes) node.as('ann').query.count().subscribe({ error: vi.fn() });
+  c?.as('ann').query.crawl().subscribe({ error: vi.fn() });
+  const { page, press } = await open(a, 'code');
+  const top = () => page.locator('.app tbody tr').first().innerText();
+  await expect.poll(top).toMatch(/^crawl query.*on c.*\s21\s+1$/s);
+  await expectReadable(page);
+  await press('subscribers');
+  await expect.poll(top).toMatch(/^count query.*\s3$/s);
+  await c?.stop();
+  await page.getByText('c does not respond, so its figures are missing').waitFor();
+});
+
+it('avoids an older leader, and shows the plain list if all nodes are older', async () => {
+  const nodes = await startDesks(['a', 'b']);
+  const [a] = nodes;
+  await a.command.put({ k: ticket() });
+  const mixed = await open(a, 'tables', [a]);
+  await expect.poll(mixed.keys).toEqual(['k']);
+  await mixed.press('Code');
+  await mixed.page.getByText('a has no figures: upgrade it').waitFor();
+  const { page } = await open(a, 'tables', nodes);
+  await page.locator('.data').getByText('Paper jam').waitFor();
+});
