@@ -1,18 +1,21 @@
 /** The command `export`: writes keys as JSON Lines, page by page. */
 import type { Command } from 'commander';
-import { errorMessage } from '../errors.js';
+import { exportRecords } from './app/export.js';
+import { isApp, rawHelp } from './app/find-app.js';
 import { keyCommand } from './client-commands.js';
+import { writeExport } from './export-output.js';
+import { UsageError } from './input.js';
 import type { JsonBytes } from './json.js';
 import { toJson } from './json.js';
-import { writeOutput } from './output.js';
-import { withProgress } from './progress.js';
 import type { JsonStore, KeyFlags } from './store.js';
 import { jsonKey, keyCount, pagesOf, withStore } from './store.js';
-import { isStandardOutput, writeOutputFile } from '../server/output-file.js';
 
 const help = `
 It reads page by page, so under writes it does not show
 one moment of the store. A backup does.
+
+The records of an app are of one revision. For one table:
+  $ rxraft export cards cards.jsonl
 `;
 
 export function addExportCommand(program: Command): void {
@@ -20,9 +23,17 @@ export function addExportCommand(program: Command): void {
     .argument('[file]', '- is standard output', '-')
     .option('--prefix <text>', 'only the keys that begin with this')
     .option('--hex', 'the prefix is given in hexadecimal')
+    .option('--raw', rawHelp)
     .addHelpText('after', help)
-    .action((file: string, flags: KeyFlags & { readonly prefix?: string }) =>
-      withStore(flags, (store) => exportKeys(store, jsonKey(flags.prefix ?? '', flags), file)),
+    .allowExcessArguments()
+    .action(
+      async (file: string, flags: KeyFlags & { readonly prefix?: string }, { args }: Command) => {
+        if (args.length <= 2 && (await isApp(flags))) return exportRecords([file, args[1]], flags);
+        if (args.length > 1) throw new UsageError('too many arguments: give one file');
+        await withStore(flags, (store) =>
+          exportKeys(store, jsonKey(flags.prefix ?? '', flags), file),
+        );
+      },
     );
 }
 
@@ -35,26 +46,6 @@ async function exportKeys(store: JsonStore, prefix: JsonBytes, file: string): Pr
       done += entries.length;
     }
   }
-  const isOutput = isStandardOutput(file);
-  await withProgress(
-    isOutput ? print(pieces()) : save(pieces(), file),
-    () => `Exporting: ${done.toLocaleString('en-US')} of ${total}`,
-    process.stderr.isTTY && !(isOutput && process.stdout.isTTY),
-  ).catch((cause: unknown) => {
-    const name = isOutput ? 'standard output' : file;
-    throw new Error(`the export to ${name} has failed: ${errorMessage(cause)}`, { cause });
-  });
+  await writeExport(pieces(), file, () => `${done.toLocaleString('en-US')} of ${total}`);
   process.stderr.write(`Exported ${keyCount(done)}.\n`);
-}
-
-async function print(pieces: AsyncIterable<string>): Promise<void> {
-  for await (const piece of pieces) {
-    if (!(await writeOutput(piece))) throw new Error('the output ended before the last key');
-  }
-}
-
-function save(pieces: AsyncIterable<string>, file: string): Promise<void> {
-  return writeOutputFile(file, async (write) => {
-    for await (const piece of pieces) write(Buffer.from(piece));
-  });
 }

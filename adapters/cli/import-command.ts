@@ -7,9 +7,11 @@ import { parseJson } from '../key-value/json-text.js';
 import type { TransactionOperation } from '../key-value/typed-transactions.js';
 import { TypedTransactions } from '../key-value/typed-transactions.js';
 import { limits, validateTransaction } from '../store/index.js';
+import { isApp, keepUnknownHelp } from './app/find-app.js';
+import { importRecords } from './app/import.js';
 import type { ClientFlags } from './client-commands.js';
 import { keyCommand } from './client-commands.js';
-import { InputError } from './input.js';
+import { InputError, UsageError } from './input.js';
 import type { JsonBytes } from './json.js';
 import { jsonBytes } from './json.js';
 import { openInput, readLines } from './lines.js';
@@ -37,19 +39,30 @@ const rowSchema = v.strictObject(
 );
 type Row = v.InferOutput<typeof rowSchema>;
 
+const help = `
+For an app, a line has "table", "key" and "record".
+It needs no "table" if you name that:
+  $ rxraft import cards cards.jsonl
+`;
+
 const typed = new TypedTransactions({ keys: jsonBytes, values: jsonBytes });
 
 export function addImportCommand(program: Command): void {
   keyCommand(program, 'import', 'Put the keys of an export. Other keys stay.')
     .argument('[file]', 'lines like {"key":"a","value":"1"}; - is standard input', '-')
-    .action((file: string, flags: ClientFlags) =>
-      withStore(flags, async (store) => {
+    .option('--keep-unknown', keepUnknownHelp)
+    .addHelpText('after', help)
+    .allowExcessArguments()
+    .action(async (file: string, flags: ClientFlags, { args }: Command) => {
+      if (args.length <= 2 && (await isApp(flags))) return importRecords([file, args[1]], flags);
+      if (args.length > 1) throw new UsageError('too many arguments: give one file');
+      await withStore(flags, async (store) => {
         const job = new Import(store);
         const isInPlace = process.stderr.isTTY && !(file === '-' && process.stdin.isTTY);
         await withProgress(job.run(openInput(file)), () => `${job.summary} so far`, isInPlace);
         process.stderr.write(`${job.summary}.\n`);
-      }),
-    );
+      });
+    });
 }
 
 export class Import {

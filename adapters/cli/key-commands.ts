@@ -7,8 +7,10 @@ import type { Answer, Request } from '../key-value/protocol.js';
 import { changeRequest } from '../key-value/protocol.js';
 import type { Condition } from '../store/index.js';
 import { limits, maxKeyBytes } from '../store/index.js';
+import { askIsApp, isApp, keepUnknownHelp, rawHelp } from './app/find-app.js';
+import { deleteRecord, getRecord, setRecord } from './app/records.js';
 import { keyCommand } from './client-commands.js';
-import { keyOf, UsageError, utf8Of, valueOf } from './input.js';
+import { InputError, keyOf, UsageError, utf8Of, valueOf } from './input.js';
 import type { Outcome } from './output.js';
 import { failureOutcome, outcome, report, unexpectedAnswer } from './output.js';
 import type { KeyFlags } from './store.js';
@@ -27,27 +29,36 @@ interface ChangeFlags extends KeyFlags {
 }
 
 export function addKeyCommands(program: Command): void {
-  keyCommand(program, 'put', 'Set the value of a key.')
-    .argument('<key>', 'text of at most 64 KiB')
+  keyCommand(program, 'put', 'Set the value of a key, or a record as JSON.')
+    .alias('set')
+    .argument('<key>', 'text of at most 64 KiB; of an app: TABLE/KEY')
     .argument('[value]', 'text of at most 1 MiB; - reads it from standard input')
     .option('--file <path>', 'read the value from a file')
     .option('--ttl <seconds>', 'delete the key after this time', parseTtlMs)
     .option('--if <value>', 'only if the current value equals this one (compare and set)')
     .option('--if-absent', 'only if the key does not exist')
+    .option('--keep-unknown', keepUnknownHelp)
     .option('--hex', 'the key is given in hexadecimal')
     .action(async (name: string, text: string | undefined, flags: ChangeFlags) => {
       const key = keyOf(name, flags.hex === true);
       const condition = conditionOf(flags);
       const value = await valueOf({ text, file: flags.file, stdin: process.stdin });
-      await put(key, value, condition, flags);
+      await byKind(key, flags, {
+        app: () => setRecord(name, value, flags),
+        store: () => put(key, value, condition, flags),
+      });
     });
   keyCommand(program, 'get', 'Print the value of a key, byte for byte.')
-    .argument('<key>')
+    .argument('<key>', 'of an app: TABLE/KEY, whose record is printed as JSON')
+    .option('--raw', rawHelp)
     .option('--stale', 'read from one node without asking a majority; may be outdated')
     .option('--hex', 'the key is given in hexadecimal')
     .action(async (name: string, flags: KeyFlags & { readonly stale?: true }) => {
       const key = keyOf(name, flags.hex === true);
-      await ask({ type: 'get', key, stale: flags.stale === true }, flags);
+      await byKind(key, flags, {
+        app: () => getRecord(name, flags),
+        store: () => ask({ type: 'get', key, stale: flags.stale === true }, flags),
+      });
     });
   keyCommand(program, 'delete', 'Delete a key, or all keys with a prefix.')
     .argument('[key]')
@@ -64,8 +75,22 @@ export function addKeyCommands(program: Command): void {
       if (name === undefined) return deleteRange(flags);
       const key = keyOf(name, flags.hex === true);
       const condition = conditionOf(flags);
-      await ask({ type: 'command', command: { type: 'delete', key, condition } }, flags);
+      await byKind(key, flags, {
+        app: () => deleteRecord(name, flags),
+        store: () => ask({ type: 'command', command: { type: 'delete', key, condition } }, flags),
+      });
     });
+}
+
+/** Asks what the cluster runs, and does the work for that. */
+async function byKind(
+  key: Uint8Array,
+  flags: KeyFlags,
+  work: Record<'app' | 'store', () => Promise<void>>,
+): Promise<void> {
+  const answer = key.length <= maxKeyBytes && (await askIsApp(flags));
+  if (typeof answer === 'boolean') await (answer ? work.app() : work.store());
+  else await report(outcome('refused', `${nameOf(key)}: refused: ${answer.text}`));
 }
 
 async function put(
@@ -118,6 +143,9 @@ async function deleteRange(flags: ChangeFlags): Promise<void> {
   // An unset variable of the shell must not delete the whole store.
   if (flags.prefix === '') throw new UsageError('the prefix is empty: use --all for all keys');
   const range = flags.all ? { all: flags.all } : { prefix: jsonKey(flags.prefix ?? '', flags) };
+  if (await isApp(flags)) {
+    throw new InputError('this is an app: delete one TABLE/KEY, or many in a command or migration');
+  }
   const count = await withStore(flags, (store) => store.deleteRange(range));
   process.stderr.write(`Deleted ${keyCount(count)}.\n`);
 }

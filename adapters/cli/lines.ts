@@ -12,7 +12,10 @@ export function openInput(file: string): AsyncIterable<Buffer> {
 }
 
 /** Yields each line, trimmed. Throws an InputError instead of an invalid one. */
-export async function* readLines(input: AsyncIterable<Buffer>): AsyncGenerator<string> {
+export async function* readLines(
+  input: AsyncIterable<Buffer>,
+  maxBytes: number = maxJsonBytes,
+): AsyncGenerator<string> {
   let rest = '';
   let isAfterReturn = false;
   for await (const chunk of asUtf8(input)) {
@@ -21,7 +24,7 @@ export async function* readLines(input: AsyncIterable<Buffer>): AsyncGenerator<s
     isAfterReturn = chunk.at(-1) === 0x0d;
     const [first = '', ...others] = text.split(/\r\n?|\n/);
     rest += first;
-    if (rest.length > maxJsonBytes) throw new InputError(`it has over ${maxJsonBytes} bytes`);
+    if (rest.length > maxBytes) throw new InputError(`it has over ${maxBytes} bytes`);
     for (const next of others) {
       yield decoded(rest);
       rest = next;

@@ -2,6 +2,9 @@
 import type { Command } from 'commander';
 import { Option } from 'commander';
 import type { Entry } from '../key-value/typed-transactions.js';
+import { isApp, rawHelp } from './app/find-app.js';
+import type { ListFlags } from './app/records.js';
+import { listRecords } from './app/records.js';
 import { keyCommand } from './client-commands.js';
 import type { JsonBytes } from './json.js';
 import { toJson, toText } from './json.js';
@@ -9,15 +12,6 @@ import { positiveInteger } from './node-options.js';
 import { writeOutput } from './output.js';
 import type { JsonStore, KeyFlags } from './store.js';
 import { jsonKey, pagesOf, withStore } from './store.js';
-
-interface ListFlags extends KeyFlags {
-  readonly limit?: number;
-  readonly reverse?: true;
-  readonly count?: true;
-  readonly values?: true;
-  readonly json?: true;
-  readonly stale?: true;
-}
 
 export function addListCommand(program: Command): void {
   keyCommand(program, 'list', 'Print keys in order, one per line.')
@@ -29,9 +23,12 @@ export function addListCommand(program: Command): void {
     .addOption(new Option('--count', 'print only their number').conflicts(['values', 'limit']))
     .option('--stale', 'read from one node without asking a majority; may be outdated')
     .option('--hex', 'the prefix is given in hexadecimal')
-    .action((prefix: string | undefined, flags: ListFlags) =>
-      withStore(flags, (store) => list(store, jsonKey(prefix ?? '', flags), flags)),
-    );
+    .option('--raw', rawHelp)
+    .action(async (prefix: string | undefined, flags: ListFlags & KeyFlags) => {
+      const key = jsonKey(prefix ?? '', flags);
+      if (await isApp(flags)) return listRecords(prefix ?? '', flags);
+      await withStore(flags, (store) => list(store, key, flags));
+    });
 }
 
 async function list(store: JsonStore, prefix: JsonBytes, flags: ListFlags): Promise<void> {

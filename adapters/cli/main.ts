@@ -10,6 +10,8 @@ import { Command, CommanderError, InvalidArgumentError } from 'commander';
 import { fromEvent, merge, ReplaySubject, take } from 'rxjs';
 import { addSimulateCommand } from '../testing/campaign/command.js';
 import { errorMessage, OutcomeUnknown } from '../errors.js';
+import { addAppCommands } from './app/commands.js';
+import { preferLocalApp } from './app/find-app.js';
 import { addBackupCommands } from './backup-commands.js';
 import { defaultPorts, nodeList } from './client-commands.js';
 import { addCertsCommand } from './certs-command.js';
@@ -171,6 +173,7 @@ const examples = `Examples:
   $ rxraft put picture --file cat.png
   $ rxraft put user/1 ann --ttl 60    expires in a minute
   $ rxraft list user/ --values
+  $ rxraft tables                     of an app
   $ rxraft status
   $ rxraft add n4 127.0.0.1:7104      n4 runs with --join
   $ rxraft remove n2
@@ -196,7 +199,9 @@ function argumentsOf(program: Command): string[] {
   const { argv } = process;
   const [help, name] = argv.slice(2);
   if (help !== 'help' || name === undefined || name.startsWith('-')) return argv;
-  const isCommand = program.commands.some((command) => command.name() === name);
+  const isCommand = program.commands.some((command) =>
+    [command.name(), command.alias()].includes(name),
+  );
   return isCommand ? argv : [...argv.slice(0, 2), ...argv.slice(3)];
 }
 
@@ -232,6 +237,7 @@ async function main(): Promise<void> {
   addTxnCommand(program);
   addExportCommand(program);
   addImportCommand(program);
+  addAppCommands(program);
   addClusterCommands(program);
   addWatchCommand(program);
   addBackupCommands(program);
@@ -245,6 +251,7 @@ async function main(): Promise<void> {
   program.commands.forEach(acceptLists);
   program.commands.forEach(refuseRepeats);
   program.hook('preAction', (_, command) => keepOwnerOfData(command));
+  program.hook('preAction', (_, command) => preferLocalApp(command));
   try {
     await program.parseAsync(argumentsOf(program));
   } catch (error) {

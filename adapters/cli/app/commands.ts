@@ -1,0 +1,86 @@
+/** The commands that only apps have: `tables`, `run`, `retry` and `cancel`. */
+import type { Command } from 'commander';
+import type { TableSummary } from '../../app/admin/reads.js';
+import { timersTable } from '../../app/data/layout.js';
+import { AppError } from '../../app/errors.js';
+import { stripControlChars, stripControlCharsInLines, table, toJson } from '../../codec/text.js';
+import { textOf } from '../../key-value/json-text.js';
+import type { ClientFlags } from '../client-commands.js';
+import { client, keyCommand } from '../client-commands.js';
+import { InputError, valueOf } from '../input.js';
+import { writeOutput } from '../output.js';
+import { AdminClient } from './admin-client.js';
+import { applyEdit } from './records.js';
+import { recordOf, refusalOf } from './text.js';
+
+interface RunFlags extends ClientFlags {
+  readonly as?: string;
+  readonly file?: string;
+}
+
+const timerCommands = [
+  ['retry', 'Run a timer or a failed task of an app now.'],
+  ['cancel', 'Remove a timer or a failed task of an app.'],
+] as const;
+
+export function addAppCommands(program: Command): void {
+  client(program, 'tables', 'Print the tables of an app.')
+    .option('--json', 'print a line of JSON for each')
+    .action(printTables);
+  keyCommand(program, 'run', 'Run a command or query of an app.')
+    .argument('<name>', 'such as cards.move')
+    .argument('[input]', 'JSON, or a plain text; - reads it from standard input')
+    .option('--as <user>', 'the user as JSON; internal ones need none')
+    .option('--file <path>', 'read the input from a file')
+    .action(run);
+  for (const [type, description] of timerCommands) {
+    keyCommand(program, type, description)
+      .argument('<timer>', `NAME/KEY: see rxraft list '${timersTable}/'`)
+      .action((name: string, flags: ClientFlags) =>
+        applyEdit({ type, table: timersTable, key: name.replace(/^\$timers\//, '') }, flags),
+      );
+  }
+}
+
+async function printTables(flags: ClientFlags & { readonly json?: true }): Promise<void> {
+  const admin = new AdminClient(flags);
+  const tables = await admin.ask({ type: 'tables' });
+  if (flags.json) {
+    await writeOutput(tables.map((each) => `${toJson(each)}\n`).join(''));
+    return;
+  }
+  await writeOutput(`${table([['table', 'records', 'indexes'], ...tables.map(cellsOf)])}\n`);
+  process.stderr.write(`\nDashboard: ${admin.url}/\n`);
+}
+
+function cellsOf({ name, count, indexes }: TableSummary): string[] {
+  const texts = indexes.map(
+    (index) => `${index.isUnique ? 'unique ' : ''}${index.name}(${index.fields.join(', ')})`,
+  );
+  return [name, count.toLocaleString('en-US'), texts.join(', ') || '-'].map(stripControlChars);
+}
+
+async function run(name: string, text: string | undefined, flags: RunFlags): Promise<void> {
+  const { file, as } = flags;
+  const hasInput = text !== undefined || file !== undefined;
+  const bytes = hasInput ? await valueOf({ text, file, stdin: process.stdin }) : undefined;
+  const input = bytes && jsonOrText(textOf(bytes).replace(/\r?\n$/, ''), 'the input');
+  const user = as === undefined ? undefined : jsonOrText(as, '--as');
+  try {
+    const result = await new AdminClient(flags).ask({ type: 'run', name, input, user });
+    if (result === undefined) return;
+    const json = JSON.stringify(result, null, process.stdout.isTTY ? 2 : 0);
+    await writeOutput(`${stripControlCharsInLines(json)}\n`);
+  } catch (cause) {
+    if (!(cause instanceof AppError)) throw cause;
+    const isBare = /^-?[\d.]+$/.test(input ?? '') && /input is invalid.*string/.test(cause.message);
+    const hint = isBare ? `. Write a text as '"${input ?? ''}"'` : '';
+    throw new InputError(`${name}: ${refusalOf(cause)}${hint}`, { cause });
+  }
+}
+
+/** A shell removes the quotes of a text. Broken JSON must not pass as one. */
+function jsonOrText(text: string, name: string): string {
+  const isJson = /^\s*(['"]?[[{]|"|(true|false|null|-?(0|[1-9]\d*)(\.\d+)?)\s*$)/.test(text);
+  return isJson ? recordOf(text, name) : toJson(text);
+}

@@ -1,0 +1,50 @@
+/** What `export` does with an app: it writes the records of one revision as JSON Lines. */
+import type { Row } from '../../app/admin/reads.js';
+import { isStandardOutput } from '../../server/output-file.js';
+import type { ClientFlags } from '../client-commands.js';
+import { writeExport } from '../export-output.js';
+import { UsageError } from '../input.js';
+import { AdminClient } from './admin-client.js';
+import { faultLine, lineOf, recordCount } from './text.js';
+
+const maxNamedFaults = 20;
+
+/** Reads `[table] [file]`. A single word without a dot or a slash is a table. */
+export async function exportRecords(
+  [first, second]: readonly [string, string | undefined],
+  flags: ClientFlags & { readonly prefix?: string },
+): Promise<void> {
+  const client = new AdminClient(flags);
+  const hasTable =
+    second !== undefined ||
+    /^[$a-z][\w-]*\/?$/i.test(first) ||
+    (await client.ask({ type: 'tables' })).some(({ name }) => name === first);
+  const file = hasTable ? (second ?? '-') : first;
+  if (hasTable && flags.prefix !== undefined) {
+    throw new UsageError('give a table or --prefix TABLE/KEY, and write a file as ./NAME');
+  }
+  const prefix = hasTable ? first.replace(/\/?$/, '/') : (flags.prefix ?? '');
+  const seen = { done: 0, total: 0, revision: 0, faults: 0 };
+  const named: string[] = [];
+  async function* pieces(): AsyncGenerator<string> {
+    for await (const { rows, total, revision } of client.export(prefix)) {
+      yield rows.map(lineOf).join('');
+      const bad: Row[] = rows.filter(({ fault }) => fault !== null);
+      named.push(...bad.slice(0, maxNamedFaults - named.length).map(faultLine));
+      seen.faults += bad.length;
+      Object.assign(seen, { done: seen.done + rows.length, total, revision });
+    }
+  }
+  const progress = (): string =>
+    `${seen.done.toLocaleString('en-US')} of ${recordCount(seen.total)}`;
+  await writeExport(pieces(), file, progress);
+  const target = isStandardOutput(file) ? '' : ` to ${file}`;
+  process.stderr.write(
+    `Exported ${recordCount(seen.done)} at revision ${seen.revision}${target}.\n`,
+  );
+  if (seen.faults === 0) return;
+  const rest = seen.faults > named.length ? '…\n' : '';
+  process.stderr.write(
+    `An import would refuse ${recordCount(seen.faults)}:\n${named.join('')}${rest}`,
+  );
+}

@@ -1,0 +1,49 @@
+/** Finds out whether a command is for an app, and where its default node listens. */
+import { existsSync } from 'node:fs';
+import type { Command } from 'commander';
+import { defaultAddress } from '../../app/default-address.js';
+import type { Failure } from '../../rpc/protocol.js';
+import { failureError, isFailure } from '../../rpc/protocol.js';
+import { askStatus } from '../../server/ask-node.js';
+import type { ClientFlags } from '../client-commands.js';
+import { tlsOf, withClusterOf } from '../client-commands.js';
+
+interface RawFlags extends ClientFlags {
+  readonly raw?: true;
+  readonly hex?: true;
+}
+
+export const rawHelp = 'of an app: the stored bytes instead of JSON';
+export const keepUnknownHelp = 'of an app: also store fields that the schema lacks';
+
+const defaultFolder = './data/a';
+const onlyForApps = ['tables', 'run', 'retry', 'cancel'];
+const probeMs = 1500;
+
+/** Without `--nodes`, chooses the app of this folder. A store on the default ports comes first. */
+export async function preferLocalApp(command: Command, folder = defaultFolder): Promise<void> {
+  if (command.getOptionValueSource('nodes') !== 'default' || !existsSync(folder)) return;
+  const flags = command.opts<ClientFlags>();
+  const address = defaultAddress(folder);
+  if (!onlyForApps.includes(command.name())) {
+    const own = await askStatus(address, probeMs, undefined, tlsOf(flags));
+    if (own instanceof Error || !own.isApp) return;
+    const asked = flags.nodes.map((each) => askStatus(each, probeMs, undefined, tlsOf(flags)));
+    if ((await Promise.all(asked)).some((status) => !(status instanceof Error))) return;
+  }
+  command.setOptionValue('nodes', [address]);
+}
+
+/** Whether the keys of a command name records. With `--raw` and `--hex`, they name bytes. */
+export async function askIsApp(flags: RawFlags): Promise<boolean | Failure> {
+  if (flags.raw ?? flags.hex) return false;
+  const answer = await withClusterOf(flags, (cluster) => cluster.ask({ type: 'status' }));
+  return isFailure(answer) ? answer : answer.type === 'status' && answer.status.isApp === true;
+}
+
+/** Rejects with a RequestError. */
+export async function isApp(flags: RawFlags): Promise<boolean> {
+  const answer = await askIsApp(flags);
+  if (typeof answer === 'boolean') return answer;
+  throw failureError(answer, null);
+}

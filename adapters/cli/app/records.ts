@@ -1,0 +1,86 @@
+/** What `get`, `put`, `delete` and `list` do with the records of an app. */
+import { isDeepStrictEqual } from 'node:util';
+import type { Edit } from '../../app/admin/edits.js';
+import type { Row } from '../../app/admin/reads.js';
+import { parseRecord, recordText } from '../../app/admin/record-text.js';
+import { textOf } from '../../key-value/json-text.js';
+import type { ClientFlags } from '../client-commands.js';
+import { InputError, UsageError } from '../input.js';
+import { writeOutput } from '../output.js';
+import { AdminClient } from './admin-client.js';
+import type { Place } from './text.js';
+import { faultLine, lineOf, pathOf, placeOf, recordOf, refusalOf } from './text.js';
+
+interface ReadFlags extends ClientFlags {
+  readonly stale?: true;
+}
+
+interface EditFlags extends ClientFlags {
+  readonly if?: string;
+  readonly ifAbsent?: true;
+  readonly keepUnknown?: true;
+  readonly ttl?: number;
+}
+
+export interface ListFlags extends ReadFlags {
+  readonly limit?: number;
+  readonly reverse?: true;
+  readonly count?: true;
+  readonly values?: true;
+  readonly json?: true;
+}
+
+export async function getRecord(path: string, flags: ReadFlags): Promise<void> {
+  const row = await rowAt(new AdminClient(flags), placeOf(path), flags);
+  await writeOutput(`${recordText(parseRecord(row.record), process.stdout.isTTY ? 2 : 0)}\n`);
+  if (row.fault !== null) process.stderr.write(faultLine(row));
+}
+
+export async function setRecord(path: string, value: Uint8Array, flags: EditFlags): Promise<void> {
+  if (flags.ttl !== undefined) throw new UsageError('--ttl: records do not expire: use a timer');
+  const place = placeOf(path);
+  const record = recordOf(textOf(value), 'the record');
+  await applyEdit({ type: 'set', ...place, record, keepsUnknown: flags.keepUnknown }, flags);
+}
+
+export function deleteRecord(path: string, flags: EditFlags): Promise<void> {
+  return applyEdit({ type: 'delete', ...placeOf(path) }, flags);
+}
+
+export async function applyEdit(edit: Edit<string>, flags: EditFlags): Promise<void> {
+  const client = new AdminClient(flags);
+  let ifRevision = flags.ifAbsent ? 0 : undefined;
+  if (flags.if !== undefined) {
+    const expected = parseRecord(recordOf(flags.if, '--if'));
+    const { record, revision } = await rowAt(client, edit, flags);
+    if (!isDeepStrictEqual(parseRecord(record), expected)) {
+      throw new InputError(`${pathOf(edit)}: the record is different; nothing was changed`);
+    }
+    ifRevision = revision;
+  }
+  const { error } = await client.ask({ type: 'edit', edits: [{ ...edit, ifRevision }] });
+  if (error) throw new InputError(`${pathOf(edit)}: ${refusalOf(error)}`);
+}
+
+export async function listRecords(prefix: string, flags: ListFlags): Promise<void> {
+  const client = new AdminClient(flags);
+  const consistency = flags.stale ? 'stale' : 'linearizable';
+  const request = { type: 'list', prefix, consistency, isReversed: flags.reverse } as const;
+  const plain = (row: Row): string => `${pathOf(row)}${flags.values ? `\t${row.record}` : ''}\n`;
+  let after: string | undefined;
+  for (let limit = flags.limit ?? Number.MAX_SAFE_INTEGER; limit > 0;) {
+    const { rows, total } = await client.ask({ ...request, after, limit });
+    if (flags.count) return void (await writeOutput(`${total}\n`));
+    const last = rows.at(-1);
+    if (!last || !(await writeOutput(rows.map(flags.json ? lineOf : plain).join('')))) return;
+    after = `${last.table}/${last.key}`;
+    limit -= rows.length;
+  }
+}
+
+async function rowAt(client: AdminClient, { table, key }: Place, flags: ReadFlags): Promise<Row> {
+  const consistency = flags.stale ? 'stale' : 'linearizable';
+  const row = await client.ask({ type: 'get', table, key, consistency });
+  if (row === null) throw new InputError(`${pathOf({ table, key })}: not found`);
+  return row;
+}

@@ -1,0 +1,71 @@
+/** Records and refusals, as people type and read them. */
+import { adminCodes } from '../../app/admin/errors.js';
+import type { Row } from '../../app/admin/reads.js';
+import { fromTagged, recordText, tagExamples } from '../../app/admin/record-text.js';
+import type { ErrorFields } from '../../app/errors.js';
+import { codes } from '../../app/errors.js';
+import { stripControlChars, toText } from '../../codec/text.js';
+import { errorMessage } from '../../errors.js';
+import { TooLarge } from '../../key-value/input.js';
+import { parseJson } from '../../key-value/json-text.js';
+import { InputError, UsageError } from '../input.js';
+
+export type Place = Pick<Row, 'table' | 'key'>;
+
+/** Throws a UsageError. */
+export function placeOf(path: string): Place {
+  const at = path.indexOf('/');
+  if (at > 0) return { table: path.slice(0, at), key: path.slice(at + 1) };
+  throw new UsageError('this is an app: name a record as TABLE/KEY. See rxraft tables, and list');
+}
+
+export function pathOf({ table, key }: Place): string {
+  return toText(`${table}/${key}`);
+}
+
+export function recordCount(count: number): string {
+  return `${count.toLocaleString('en-US')} ${count === 1 ? 'record' : 'records'}`;
+}
+
+/** Like `parseJson`, without its limit of items. Throws a SyntaxError. */
+export function readJson(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch (error) {
+    try {
+      return parseJson(text);
+    } catch (second) {
+      throw second instanceof TooLarge ? error : second;
+    }
+  }
+}
+
+/** The text that a node takes. Throws an InputError. */
+export function recordOf(text: string, name: string): string {
+  try {
+    return recordText(fromTagged(readJson(text)));
+  } catch (cause) {
+    const fault = cause instanceof SyntaxError ? 'is not JSON' : 'is invalid';
+    throw new InputError(`${name} ${fault}: ${errorMessage(cause)}`, { cause });
+  }
+}
+
+/** One line, with what to type instead. */
+export function refusalOf({ code, message }: Pick<ErrorFields, 'code' | 'message'>): string {
+  const text = stripControlChars(message);
+  if (code === adminCodes.unknownField) return `${text}. --keep-unknown stores unknown fields`;
+  if (code === codes.unauthenticated) return `${text}: give one as in --as '{"id":"ann"}'`;
+  if (code === codes.invalid && /(expected|must be a) date/i.test(text)) {
+    return `${text}. Write a date as ${tagExamples.$date}`;
+  }
+  return code.startsWith('rxraft/') || code === message ? text : `${text} (${toText(code)})`;
+}
+
+export function faultLine(row: Row): string {
+  return `${pathOf(row)}: ${stripControlChars(row.fault ?? '')}\n`;
+}
+
+/** A line of an export. */
+export function lineOf({ table, key, record }: Row): string {
+  return `{"table":${recordText(table)},"key":${recordText(key)},"record":${record}}\n`;
+}
