@@ -127,7 +127,7 @@ const slowFiles = [
   ],
   ...['trace/{recorder,simulated,tampered,trace,volume}', 'lab/{incident,recording,rules}'],
   'app/{fairness,hindered-queries,networks,optimistic,paging,presence}',
-  'app/{attach,commands,cron,list-indexes,migrations,operating,tables,timer-order,timers}',
+  'app/{admin,attach,commands,cron,list-indexes,migrations,operating,tables,timer-order,timers}',
   ...[
     'recipes/lock-turns',
     'cli/certs-command',

@@ -28,9 +28,8 @@ interface ChangeFlags extends KeyFlags {
   readonly all?: true;
 }
 
-export function addKeyCommands(program: Command): void {
-  keyCommand(program, 'put', 'Set the value of a key, or a record as JSON.')
-    .alias('set')
+function definePut(command: Command): void {
+  command
     .argument('<key>', 'text of at most 64 KiB; of an app: TABLE/KEY')
     .argument('[value]', 'text of at most 1 MiB; - reads it from standard input')
     .option('--file <path>', 'read the value from a file')
@@ -48,6 +47,11 @@ export function addKeyCommands(program: Command): void {
         store: () => put(key, value, condition, flags),
       });
     });
+}
+
+export function addKeyCommands(program: Command): void {
+  definePut(keyCommand(program, 'put', 'Set the value of a key, or a record as JSON.'));
+  definePut(keyCommand(program, 'set', 'The same as put.'));
   keyCommand(program, 'get', 'Print the value of a key, byte for byte.')
     .argument('<key>', 'of an app: TABLE/KEY, whose record is printed as JSON')
     .option('--raw', rawHelp)

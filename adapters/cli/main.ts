@@ -199,9 +199,7 @@ function argumentsOf(program: Command): string[] {
   const { argv } = process;
   const [help, name] = argv.slice(2);
   if (help !== 'help' || name === undefined || name.startsWith('-')) return argv;
-  const isCommand = program.commands.some((command) =>
-    [command.name(), command.alias()].includes(name),
-  );
+  const isCommand = program.commands.some((command) => command.name() === name);
   return isCommand ? argv : [...argv.slice(0, 2), ...argv.slice(3)];
 }
 

@@ -104,8 +104,7 @@ function set(
 
 /** It keeps its id, which is the idempotency key of a task. A failed one gets all its attempts. */
 function retry(app: App, draft: Draft, key: string, timer: Timer): void {
-  if ((timer.queue as string) === 'cron')
-    throw conflict("a cron can't be retried: it runs at its next time");
+  if (timer.queue === 'cron') throw conflict("a cron can't be retried: it runs at its next time");
   const queue = procedureOf(app, timer.name)?.kind;
   if (queue !== 'command' && queue !== 'task') {
     throw conflict(`the leader has no command or task ${timer.name}: deploy it, or cancel this`);
@@ -122,7 +121,7 @@ function retry(app: App, draft: Draft, key: string, timer: Timer): void {
 }
 
 function cancel(draft: Draft, key: string, timer: Timer): void {
-  if ((timer as { cron?: { isDeclared: boolean } }).cron?.isDeclared) {
+  if (timer.cron?.isDeclared) {
     throw conflict('the app declares this cron: remove it from the code, and deploy');
   }
   timersOf(draft).delete(key);

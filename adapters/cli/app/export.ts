@@ -1,5 +1,4 @@
 /** What `export` does with an app: it writes the records of one revision as JSON Lines. */
-import type { Row } from '../../app/admin/reads.js';
 import { isStandardOutput } from '../../server/output-file.js';
 import type { ClientFlags } from '../client-commands.js';
 import { writeExport } from '../export-output.js';
@@ -29,7 +28,7 @@ export async function exportRecords(
   async function* pieces(): AsyncGenerator<string> {
     for await (const { rows, total, revision } of client.export(prefix)) {
       yield rows.map(lineOf).join('');
-      const bad: Row[] = rows.filter(({ fault }) => fault !== null);
+      const bad = rows.filter(({ fault }) => fault !== null);
       named.push(...bad.slice(0, maxNamedFaults - named.length).map(faultLine));
       seen.faults += bad.length;
       Object.assign(seen, { done: seen.done + rows.length, total, revision });

@@ -38,7 +38,11 @@ export async function preferLocalApp(command: Command, folder = defaultFolder): 
 export async function askIsApp(flags: RawFlags): Promise<boolean | Failure> {
   if (flags.raw ?? flags.hex) return false;
   const answer = await withClusterOf(flags, (cluster) => cluster.ask({ type: 'status' }));
-  return isFailure(answer) ? answer : answer.type === 'status' && answer.status.isApp === true;
+  if (answer.type !== 'status') return isFailure(answer) && answer;
+  // The command itself begins at this node, so that it does not wait for a frozen one again.
+  const at = Math.max(flags.nodes.indexOf(answer.status.address), 0);
+  Object.assign(flags, { nodes: [...flags.nodes.slice(at), ...flags.nodes.slice(0, at)] });
+  return answer.status.isApp === true;
 }
 
 /** Rejects with a RequestError. */

@@ -1,0 +1,46 @@
+import fc from 'fast-check';
+import { expect, it } from 'vitest';
+import { parseRecord, recordText } from '../../adapters/app/admin/record-text.js';
+import { plainValues } from '../../adapters/app/users.js';
+
+const field = fc.constantFrom('a', '', '$date', '$$date', '$bytes', '$undefined', '$x', 'toJSON');
+const { value } = fc.letrec((tie) => ({
+  value: fc.oneof(
+    { maxDepth: 4 },
+    fc.constantFrom(null, undefined, true, NaN, Infinity, -Infinity),
+    fc.double(),
+    fc.bigInt(),
+    fc.string({ unit: 'binary' }),
+    fc.date({ noInvalidDate: true }),
+    fc.uint8Array(),
+    fc.array(tie('value')),
+    fc.dictionary(field, tie('value'), { maxKeys: 2 }),
+  ),
+}));
+
+it('each stored value returns from its text', () => {
+  const property = fc.property(value, (given) => {
+    const stored = plainValues.decode(plainValues.encode(given));
+    expect(parseRecord(recordText(stored))).toStrictEqual(stored);
+  });
+  fc.assert(property, { numRuns: 500 });
+});
+
+it('escapes what would control a terminal', () => {
+  expect(recordText('\u009b\u202e\n')).toBe('"\\u009b\\u202e\\n"');
+});
+
+it.each([
+  ['{"at":{"$date":"2030-02-30"}}', 'at: the $date is invalid'],
+  ['{"at":{"$date":"2030-01-01T08:00"}}', 'at: the $date is invalid'],
+  ['{"at":{"$date":"2030-01-01T25:00Z"}}', 'at: an invalid date'],
+  ['{"file":{"$bytes":"a!"}}', 'file: the $bytes is invalid'],
+  ['{"n":{"$bigint":""}}', 'n: the $bigint is invalid'],
+  ['{"n":1e999}', 'n: the number is too large'],
+  ['{"text":"\\ud800"}', 'text: a lone surrogate'],
+  ['{"__proto__":1}', '__proto__'],
+  ['['.repeat(65) + ']'.repeat(65), 'nested'],
+  ['{a:1}', 'not JSON'],
+])('refuses %s', (text, message) => {
+  expect(() => parseRecord(text)).toThrow(message);
+});

@@ -1,0 +1,50 @@
+/** The command line against an app, as docs/APP-OPERATING.md has it. */
+import { execFile } from 'node:child_process';
+import { readFileSync } from 'node:fs';
+import { promisify } from 'node:util';
+import { afterAll, beforeAll, expect, it } from 'vitest';
+import { Snippets } from '../snippets.js';
+import { cleanUp, program, Run, temporaryFolder } from './cluster.js';
+
+const snippets = new Snippets('docs/APPS.md', 'app-commands');
+const folder = temporaryFolder();
+const env = { RXRAFT_NODES: '' };
+const seat = '{"owner":"bob","since":0,"isPaid":true}';
+
+beforeAll(async () => {
+  const main = `import { startApp } from 'rxraft/app/node';
+    await startApp(seats).started;
+    console.log('started');`;
+  const app = snippets.compile(`${snippets.programs[0]}\n${main}`, 'main');
+  await new Run([], { program: app, folder }).waitForOutput(/started/);
+  const { stderr } = await new Run(['tables'], { folder }).ended;
+  env.RXRAFT_NODES = new URL(stderr.replace('Dashboard:', '')).host;
+});
+
+afterAll(() => cleanUp().finally(() => snippets.remove()));
+
+it('runs the commands of the manual', async () => {
+  const page = readFileSync(new URL('../../docs/APP-OPERATING.md', import.meta.url), 'utf8');
+  const script = `rxraft() { node "${program}" "$@"; }\n${/```sh\n([^`]*)/.exec(page)?.[1]}`;
+  const options = { cwd: folder, env: { ...process.env, ...env } };
+  const { stdout, stderr } = await promisify(execFile)('sh', ['-ec', script], options);
+  expect(stdout).toMatch(/^seats +0 +byOwner\(owner, since\)$/m);
+  expect(stdout).toMatch(/^\{"owner":"ann",/m);
+  expect(stdout).toContain(`seats/A2\t${seat}\n$timers/release/A1\t`);
+  expect(stderr).toMatch(/Exported 2 records at revision [1-9].*\nImported 2 records/);
+});
+
+it.each([
+  ['import seats', 0, 'Imported 1 record.'],
+  ['list seats/ --reverse --limit 1 --json', 0, `{"table":"seats","key":"B1","record":${seat}}`],
+  [`put seats/B1 ${seat} --if {}`, 1, 'the record is different'],
+  [`delete seats/B1 --if ${seat}`, 0, /^$/],
+  ['get seats', 2, 'TABLE/KEY'],
+  ['export seat', 1, 'the app has seats'],
+  ['run mine', 1, '--as'],
+])('rxraft %s exits with %i', async (line, code, output) => {
+  const input = Buffer.from(`\ufeff\r\n{"key":"B1","record":${seat}}\r\n`, 'utf16le');
+  const run = new Run(line.split(' '), { folder, env, input });
+  expect((await run.ended).code).toBe(code);
+  expect(run.output).toMatch(output);
+});
