@@ -4,6 +4,11 @@ import { cpSync, existsSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join, resolve } from 'node:path';
 
+// The build of a container has no documents.
+const hasDocs = existsSync('docs');
+const scripts = hasDocs ? ['build', 'reference'] : ['build'];
+const outputs = hasDocs ? ['dist', 'docs/reference', 'llms.txt'] : ['dist'];
+
 /**
  * Bun gives a package from git none of its build tools. They go into a copy, because here they
  * would hide the project's own rxjs and React.
@@ -14,8 +19,9 @@ function buildWithBun() {
     for (const name of readdirSync('.')) {
       if (name !== 'node_modules') cpSync(name, join(cwd, name), { recursive: true });
     }
-    execSync('bun install --ignore-scripts && bun run build', { cwd, stdio: 'inherit' });
-    cpSync(join(cwd, 'dist'), 'dist', { recursive: true });
+    execSync('bun install --ignore-scripts', { cwd, stdio: 'inherit' });
+    for (const script of scripts) execSync(`bun run ${script}`, { cwd, stdio: 'inherit' });
+    for (const output of outputs) cpSync(join(cwd, output), output, { recursive: true });
   } finally {
     rmSync(cwd, { recursive: true, force: true });
   }
@@ -27,4 +33,4 @@ if (process.env.npm_command === 'exec' && existsSync('dist/adapters/cli/main.js'
 // Only Bun runs this in the installed package. Its variables may be those of npx.
 if (basename(resolve('..')) === 'node_modules' && !existsSync('node_modules/typescript'))
   buildWithBun();
-else execSync('npm run build', { stdio: 'inherit' });
+else for (const script of scripts) execSync(`npm run ${script}`, { stdio: 'inherit' });

@@ -34,6 +34,7 @@ export { table } from './table.js';
 export type {
   Bounds,
   Database,
+  IndexDefinition,
   Migration,
   Page,
   PageRequest,

@@ -39,6 +39,7 @@ export type {
 } from './typed-transactions.js';
 export { DecodeError } from '../codec/values.js';
 export type { Outcome } from '../errors.js';
+export type { RpcClientOptions } from '../rpc/client.js';
 export {
   CommandFailed,
   LeaseEnded,

@@ -21,6 +21,7 @@ export {
   Overloaded,
 } from '../errors.js';
 export type { Outcome } from '../errors.js';
+export type { ReplicaCodecs } from './codecs.js';
 export type { Observed, ObserveOptions, ObserverStatus } from './observe.js';
 export { observe } from './observe.js';
 

@@ -27,6 +27,7 @@ export {
   Refused,
 } from '../errors.js';
 export type { Outcome } from '../errors.js';
+export type { SnapshotPolicy } from './options.js';
 export type {
   ApplyCheck,
   CommandPosition,

@@ -1,5 +1,5 @@
 /** Checks the published package: its files, imports, types and documentation. */
-import { execFileSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
 import {
   mkdirSync,
   mkdtempSync,
@@ -24,6 +24,8 @@ interface Manifest {
 
 const manifest = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as Manifest;
 
+const read = (file: string): string => readFileSync(join(root, file), 'utf8');
+
 /** Runs a tool, expects success, and returns its output. */
 function run(program: string, ...output: string[]): string {
   const path = join(root, 'node_modules/.bin', program);
@@ -38,6 +40,7 @@ function run(program: string, ...output: string[]): string {
 }
 
 describe('the package', () => {
+  const generated = spawnSync('node', ['docs/reference.mjs'], { cwd: root, encoding: 'utf8' });
   const [pack] = JSON.parse(
     execFileSync('npm', ['pack', '--dry-run', '--json', '--ignore-scripts'], {
       cwd: root,
@@ -68,7 +71,7 @@ describe('the package', () => {
 
   it('includes the manual and what it links to, except tests, benchmarks and the film', () => {
     const targets = paths
-      .filter((path) => path.endsWith('.md'))
+      .filter((path) => path.endsWith('.md') || path === 'llms.txt')
       .flatMap((page) => {
         const text = readFileSync(join(root, page), 'utf8');
         const links = text.match(/(?<=\]\(|<img src=")(?!https?:)[^)"#]+/g) ?? [];
@@ -80,6 +83,40 @@ describe('the package', () => {
       .filter((target) => !paths.some((path) => `${path}/`.startsWith(join(target, '/'))));
     expect(missing).toEqual([]);
     expect(pack.size).toBeLessThan(3e6);
+  });
+
+  it('includes an llms.txt that lists each page of the manual and each import path', () => {
+    expect(paths).toContain('llms.txt');
+    const text = read('llms.txt');
+    expect(text).toMatch(/^# rxraft\n\n> .+\n\n.+\n(\n## .+\n\n(- \[.+\]\(\S+\): .+\n)+)+$/);
+    const pages = paths.filter((path) => /^docs\/[^/]+\.md$/.test(path));
+    const imports = Object.keys(manifest.exports).filter((path) => !/adapters|\.json/.test(path));
+    const links = [...pages, ...imports.map((path) => `[rxraft${path.slice(1)}](docs/reference/`)];
+    expect(links.filter((link) => !text.includes(link))).toEqual([]);
+  });
+
+  it('includes a reference with signatures and the comments of options', () => {
+    expect(generated).toMatchObject({ status: 0, stdout: '', stderr: '' });
+    expect(read('docs/reference/rxraft.md')).toContain('input$:');
+    expect(read('docs/reference/rxraft.app.node.md')).toMatch(
+      /function startApp[^]*`certs\?`.*The folder with the certificates/,
+    );
+  });
+
+  it('has a reference whose links lead to headings', () => {
+    const pages = paths.filter((path) => path.startsWith('docs/reference/'));
+    const anchors = new Set(
+      pages.flatMap((page) =>
+        (read(page).match(/(?<=<a id=")[^"]+/g) ?? []).map((id) => `${page}#${id}`),
+      ),
+    );
+    const links = pages.flatMap((page) =>
+      (read(page).match(/(?<=\]\()[\w.-]*#[^)]+/g) ?? []).map((link) =>
+        link.startsWith('#') ? page + link : join(dirname(page), link),
+      ),
+    );
+    expect(links.length).toBeGreaterThan(500);
+    expect(links.filter((link) => !anchors.has(link))).toEqual([]);
   });
 });
 
@@ -112,22 +149,5 @@ describe('the declarations', () => {
     expect(declarations).toContain('lib/index.d.ts');
     const texts = declarations.map((file) => readFileSync(join(root, 'dist', file), 'utf8'));
     expect(texts.flatMap((text) => text.match(/.*Uint8Array<.*/g) ?? [])).toEqual([]);
-  });
-});
-
-describe('the reference', () => {
-  it('has no broken links', () => {
-    const folder = mkdtempSync(join(tmpdir(), 'rxraft-reference-'));
-    run(
-      'typedoc',
-      '--disableSources',
-      '--treatWarningsAsErrors',
-      '--logLevel',
-      'Warn',
-      '--out',
-      folder,
-    );
-    expect(readFileSync(join(folder, 'functions/lib.raft.html'), 'utf8')).toContain('input$:');
-    rmSync(folder, { recursive: true, force: true });
   });
 });

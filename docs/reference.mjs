@@ -1,0 +1,116 @@
+/**
+ * `npm run reference`: writes a page for each import path into `docs/reference`, from the doc
+ * comments, and `llms.txt` in the form of https://llmstxt.org.
+ */
+import { readFileSync, writeFileSync } from 'node:fs';
+import { Application, ReflectionKind } from 'typedoc';
+
+const read = (file) => readFileSync(file, 'utf8');
+const manifest = JSON.parse(read('package.json'));
+
+/** Without the deprecated paths and names of earlier releases. */
+const imports = Object.entries({
+  ...manifest.exports,
+  '.': { types: './dist/lib/index.d.ts' },
+  './replica/custom': { types: './dist/adapters/reducer/custom-replica.d.ts' },
+})
+  .filter(([path, { types }]) => types !== undefined && !path.startsWith('./adapters/'))
+  .map(([path, { types }]) => ({
+    name: manifest.name + path.slice(1),
+    source: types.replace(/^\.\/dist\/(.*)\.d\.ts$/, '$1.ts'),
+  }));
+
+const typedoc = await Application.bootstrapWithPlugins({
+  plugin: ['typedoc-plugin-markdown'],
+  logLevel: 'Warn',
+  entryPoints: imports.map(({ source }) => source),
+  tsconfig: 'tsconfig.build.json',
+  out: 'docs/reference',
+  readme: 'none',
+  router: 'module',
+  flattenOutputFiles: true,
+  // `npm run types` checks the types.
+  skipErrorChecking: true,
+  disableSources: true,
+  excludeProtected: true,
+  excludeExternals: true,
+  hidePageHeader: true,
+  hideBreadcrumbs: true,
+  useHTMLAnchors: true,
+  useCodeBlocks: true,
+  expandObjects: true,
+  expandParameters: true,
+  parametersFormat: 'table',
+  interfacePropertiesFormat: 'table',
+  classPropertiesFormat: 'table',
+  typeAliasPropertiesFormat: 'table',
+  typeDeclarationFormat: 'table',
+  propertyMembersFormat: 'table',
+  tableColumnSettings: {
+    hideDefaults: true,
+    hideInherited: true,
+    hideModifiers: true,
+    hideOverrides: true,
+  },
+  groupOrder: ['Functions', 'Variables', 'Classes', '*'],
+  validation: { notExported: false, invalidLink: true },
+});
+const project = await typedoc.convert();
+if (!project) process.exit(1);
+const modules = project.children.toSorted((a, b) => a.id - b.id);
+imports.forEach(({ name }, at) => (modules[at].name = name));
+typedoc.validate(project);
+await typedoc.generateOutputs(project);
+if (typedoc.logger.hasErrors()) process.exit(1);
+
+/** The first paragraph of prose, on one line and without links. */
+function openingOf(page) {
+  const paragraphs = page.split(/\n{2,}/);
+  const prose = paragraphs.find((text) => /^(\w|`|\[|\*\*)/.test(text)) ?? '';
+  return prose
+    .replace(/\[([^\]]*)\]\([^)]*\)|\*\*/g, '$1')
+    .replace(/\s+/g, ' ')
+    .trim();
+}
+
+function pageLine(file) {
+  const page = read(file).replace(/^```[^]*?^```/gm, '');
+  const [title, ...sections] = page.match(/(?<=^##? ).*/gm);
+  const [sentence] = openingOf(page.split(/^## /m)[0])
+    .replace(/:$/, '.')
+    .split(/(?<=\.) /);
+  const notes = `${sentence} ${sections.length > 0 ? `Sections: ${sections.join('; ')}` : ''}`;
+  return `- [${title}](${file}): ${notes.trim()}`;
+}
+
+function importLine({ name, children }) {
+  const values = children.filter((child) =>
+    (child.tryGetTargetReflectionDeep?.() ?? child).kindOf(
+      ReflectionKind.SomeValue | ReflectionKind.Class,
+    ),
+  );
+  const names = values.filter((child) => !child.isDeprecated()).map((child) => child.name);
+  return `- [${name}](docs/reference/${name.replaceAll('/', '.')}.md): ${names.sort().join(', ')}`;
+}
+
+const pagesIn = (text) => [...new Set(text.match(/(?<=\]\()[\w/-]+\.md/g))];
+const readme = read('README.md');
+const manual = readme.split(/^## /m).find((section) => section.startsWith('Manual'));
+// A group begins with its name in bold.
+const groups = [...manual.matchAll(/\*\*(.+?):?\*\*([^*]*)/g)].map(([, title, links]) => [
+  title,
+  pagesIn(links).map(pageLine),
+]);
+const others = pagesIn(readme).filter((page) => !manual.includes(page));
+const sections = [
+  ...groups,
+  ['API reference', modules.map(importLine)],
+  ['Optional', others.map(pageLine)],
+].filter(([, lines]) => lines.length > 0);
+const parts = [
+  `# ${manifest.name}`,
+  `> ${openingOf(readme)}`,
+  `This is version ${manifest.version}. The [README](README.md) shows how to install it.`,
+  ...sections.map(([title, lines]) => `## ${title}\n\n${lines.join('\n')}`),
+];
+writeFileSync('llms.txt', `${parts.join('\n\n')}\n`);
