@@ -96,7 +96,7 @@ const browserProjects = [
 const withoutEffect =
   process.env['STRYKER_MUTATOR_WORKER'] === undefined
     ? []
-    : ['marble-tests/*.test.ts', 'marble-tests/!(lib|determinism)/**'];
+    : ['marble-tests/*.test.ts', 'marble-tests/!(lib|determinism)/**', 'examples/**'];
 
 /**
  * `--mode runtime`: the unit tests of sockets, files and memory, which depend on Node's version.
@@ -153,7 +153,10 @@ function suiteOf(mode: string) {
   }
   if (slowSuites.includes(mode)) return { include, ...slowOptions };
   return {
-    include: { runtime: ofRuntime, slow: slowFiles }[mode] ?? ['marble-tests/**/*.test.ts'],
+    include: { runtime: ofRuntime, slow: slowFiles }[mode] ?? [
+      'marble-tests/**/*.test.ts',
+      'examples/*/*.test.ts',
+    ],
     exclude: [
       ...slowSuites.map((suite) => `marble-tests/${suite}/**`),
       ...withoutEffect,

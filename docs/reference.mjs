@@ -2,7 +2,7 @@
  * `npm run reference`: writes a page for each import path into `docs/reference`, from the doc
  * comments, and `llms.txt` in the form of https://llmstxt.org.
  */
-import { readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { Application, ReflectionKind } from 'typedoc';
 
 const read = (file) => readFileSync(file, 'utf8');
@@ -93,7 +93,8 @@ function importLine({ name, children }) {
   return `- [${name}](docs/reference/${name.replaceAll('/', '.')}.md): ${names.sort().join(', ')}`;
 }
 
-const pagesIn = (text) => [...new Set(text.match(/(?<=\]\()[\w/-]+\.md/g))];
+/** A broken link fails the tests of the documents, but not an installation. */
+const pagesIn = (text) => [...new Set(text.match(/(?<=\]\()[\w/-]+\.md/g))].filter(existsSync);
 const readme = read('README.md');
 const manual = readme.split(/^## /m).find((section) => section.startsWith('Manual'));
 // A group begins with its name in bold.

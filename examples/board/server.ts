@@ -1,18 +1,20 @@
 /** One process: React Router on Express, with a node of the app. */
-import type { IncomingMessage } from 'node:http';
 import { createServer } from 'node:http';
 import { createRequestHandler } from '@react-router/express';
+import { betterAuth } from 'better-auth';
+import { toNodeHandler } from 'better-auth/node';
 import express from 'express';
 import type { ServerBuild } from 'react-router';
 import { filter } from 'rxjs';
 import type { Api } from 'rxraft/app/client';
 import { startApp } from 'rxraft/app/node';
-import { boards } from './board.js';
+import { defineLogin } from 'rxraft/better-auth';
+import type { User } from './model/base.js';
+import { model } from './model/index.js';
 
 declare module 'react-router' {
   interface AppLoadContext {
-    readonly user: string;
-    readonly api: Api<typeof boards>;
+    readonly session: { user: User; api: Api<typeof model> } | null;
   }
 }
 
@@ -24,12 +26,13 @@ const { id, nodes, folder, port, origins } = JSON.parse(process.argv[2] ?? '') a
   origins: string[];
 };
 
-/** The example trusts a name in a cookie. A real app checks its session here. */
-function authenticate({ headers }: IncomingMessage): { id: string } {
-  return { id: /\buser=(\w+)/.exec(headers.cookie ?? '')?.[1] ?? 'ann' };
-}
+const url = `http://127.0.0.1:${port}`;
+const login = defineLogin({ emailAndPassword: { enabled: true } });
+const node = startApp(login.addTo(model), { id, nodes, folder });
+// It reads its secret from BETTER_AUTH_SECRET.
+const auth = betterAuth({ ...login.options, baseURL: url, database: login.database(node) });
+const authenticate = login.authenticate(auth);
 
-const node = startApp(boards, { id, nodes, folder });
 const web = express();
 const server = createServer(web);
 node.attach(server, { authenticate, origins });
@@ -47,20 +50,30 @@ async function serveAssets(): Promise<() => Promise<ServerBuild>> {
   return () => vite.ssrLoadModule('virtual:react-router/server-build') as Promise<ServerBuild>;
 }
 
-web.get('/as/:user', ({ params }, response) => response.cookie('user', params.user).redirect('/'));
+// A login holds for one host name.
+web.use((request, response, next) =>
+  request.hostname === 'localhost' ? response.redirect(url + request.url) : next(),
+);
+const handleAuth = toNodeHandler(auth);
+web.all('/api/auth/*path', (request, response) => {
+  // Better Auth limits logins by this header. Behind a proxy, set `trust proxy` of Express.
+  request.headers['x-forwarded-for'] = request.ip;
+  return handleAuth(request, response);
+});
 web.use(
   createRequestHandler({
     build: await serveAssets(),
-    getLoadContext: (request) => {
-      const user = authenticate(request);
-      return { user: user.id, api: node.as(user) };
+    getLoadContext: async (request) => {
+      const user = await authenticate(request);
+      return { session: user && { user, api: node.as(user) } };
     },
   }),
 );
 
 await node.started;
-await node.command.seed();
 node.isLeader$.pipe(filter(Boolean)).subscribe(() => {
   console.log(`${id} is the leader. Kill it, and go on dragging:  kill -9 ${process.pid}`);
 });
-server.listen(port, '127.0.0.1', () => console.log(`${id} serves http://127.0.0.1:${port}`));
+server.listen(port, '127.0.0.1', () =>
+  console.log(`${id} serves ${url} and its dashboard http://${node.address}`),
+);

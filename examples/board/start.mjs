@@ -3,6 +3,7 @@
  * killed process again. With `-- --dev`, it runs one process with hot reload.
  */
 import { fork } from 'node:child_process';
+import { randomBytes } from 'node:crypto';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -19,6 +20,8 @@ const pages = ports.map((port) => `http://127.0.0.1:${port}`);
 
 process.chdir(import.meta.dirname);
 process.env.NODE_ENV = isDev ? 'development' : 'production';
+// All processes need the same secret. This one lasts as long as the data.
+process.env.BETTER_AUTH_SECRET ??= randomBytes(32).toString('hex');
 process.env.SERVERS = JSON.stringify(pages.map((page) => `${page}/live`));
 
 await build({
@@ -66,4 +69,4 @@ function end() {
 
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, end);
 ids.forEach(start);
-console.log('You are ann. In a private window, open /as/bob, or /as/cy, who may not move cards.');
+console.log('Open a page below, and sign up. For a second user, open a private window.');

@@ -6,6 +6,6 @@ export default defineConfig({
   logLevel: 'warn',
   cacheDir: 'dist/cache',
   define: { SERVERS: process.env['SERVERS'] ?? '[]' },
-  // Otherwise, vite finds it during the first visit, and reloads that page.
-  optimizeDeps: { include: ['rxjs'] },
+  // Otherwise, vite finds them during the first visit, and reloads that page.
+  optimizeDeps: { include: ['rxjs', 'better-auth/client'] },
 });

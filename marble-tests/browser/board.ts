@@ -7,7 +7,11 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import type { Browser, JSHandle, Page, WebSocketRoute } from 'playwright';
 import { chromium as engine } from 'playwright';
+import type { AppClient } from 'rxraft/app/client';
+import { connect } from 'rxraft/app/client';
 import { afterAll, beforeAll, expect, onTestFinished } from 'vitest';
+import { WebSocket } from 'ws';
+import type { model } from '../../examples/board/model/index.js';
 import { until } from '../cluster/cluster.js';
 import { freeAddresses } from '../free-addresses.js';
 import { chromium } from './chromium.js';
@@ -21,7 +25,10 @@ export class Example {
   /** Within the package, so that the copy finds its imports. */
   private readonly parent = mkdtempSync(join(root, 'dist/board-'));
   readonly folder = join(this.parent, 'board');
-  private output = '';
+  output = '';
+  /** The board of ann, bob and cy, and its card with twelve comments. */
+  readonly paths = { board: '', card: '' };
+  readonly cookies = new Map<string, string>();
   private browser: Browser | undefined;
   private stop: (() => Promise<unknown>) | undefined;
 
@@ -43,14 +50,17 @@ export class Example {
     return new RegExp(`${node} serves (\\S+)`).exec(this.output)?.[1] ?? '';
   }
 
-  /** An empty tab. An error in its page or console fails the test. */
-  async tab(): Promise<Tab> {
+  /** An empty tab, with the session of a user. An error in its page or console fails the test. */
+  async tab(user = ''): Promise<Tab> {
     const page = await (this.browser as Browser).newPage();
+    const [name, value] = this.cookies.get(user)?.split('=') ?? [];
+    if (name && value) await page.context().addCookies([{ name, value, url: this.urlOf('a') }]);
     const errors: string[] = [];
     page.setDefaultTimeout(60_000);
     page.on('pageerror', ({ message }) => errors.push(message));
     page.on('console', (line) => {
-      if (line.type() === 'error') errors.push(line.text());
+      const isWrongPassword = line.location().url.includes('/sign-in/') && /401/.test(line.text());
+      if (line.type() === 'error' && !isWrongPassword) errors.push(line.text());
     });
     onTestFinished(async () => {
       await page.close();
@@ -61,10 +71,10 @@ export class Example {
     return tab;
   }
 
-  async open(user: string, node = 'a'): Promise<Tab> {
-    const tab = await this.tab();
-    await tab.page.goto(`${this.urlOf(node)}/as/${user}`);
-    await tab.page.getByLabel('Viewers').getByText(user).waitFor();
+  async open(user: string, node = 'a', path = this.paths.card): Promise<Tab> {
+    const tab = await this.tab(user);
+    await tab.page.goto(this.urlOf(node) + path);
+    await tab.page.getByLabel('Online').getByText(user).waitFor();
     return tab;
   }
 
@@ -87,6 +97,48 @@ export class Example {
     const runs = (): boolean => ids.every((id) => this.urlOf(id)) && this.leader().id !== '';
     await until('it runs', async () => runs() || child.exitCode !== null, 150_000);
     expect(child.exitCode).toBeNull();
+    await this.fill();
+  }
+
+  private async signUp(name: string): Promise<AppClient<typeof model>> {
+    const origin = this.urlOf('a');
+    const response = await fetch(`${origin}/api/auth/sign-up/email`, {
+      method: 'POST',
+      headers: { origin, 'content-type': 'application/json' },
+      body: JSON.stringify({ name, email: `${name}@example.com`, password: crypto.randomUUID() }),
+    });
+    expect(response.status, await response.text()).toBe(200);
+    const cookie = response.headers.get('set-cookie')?.split(';')[0] ?? '';
+    this.cookies.set(name, cookie);
+    class WithCookie extends WebSocket {
+      constructor(url: string) {
+        super(url, { headers: { cookie } });
+      }
+    }
+    return connect<typeof model>(`${origin}/live`, { webSocket: WithCookie });
+  }
+
+  private async fill(): Promise<void> {
+    const [ann, bob, cy] = await Promise.all([
+      this.signUp('ann'),
+      this.signUp('bob'),
+      this.signUp('cy'),
+    ]);
+    const { boards, cards, invitations } = ann.command;
+    const board = await boards.create('Launch');
+    await invitations.send({ board, email: 'bob@example.com', role: 'editor' });
+    await invitations.send({ board, email: 'cy@example.com', role: 'reader' });
+    for (const { command } of [bob, cy]) await command.invitations.accept({ board });
+    const id = await cards.add({ board, column: 'To do', title: 'Write the manual' });
+    await cards.add({ board, column: 'To do', title: 'Draw a logo' });
+    await cards.add({ board, column: 'To do', title: 'Test a failover' });
+    await cards.add({ board, column: 'Done', title: 'Pick a name' });
+    for (let at = 1; at <= 12; at += 1) {
+      await bob.command.comments.add({ board, id, text: `Chapter ${at} is ready.` });
+    }
+    for (const client of [ann, bob, cy]) client.close();
+    this.paths.board = `/boards/${board}`;
+    this.paths.card = `/boards/${board}?card=${id}`;
   }
 }
 
@@ -111,12 +163,16 @@ export class Tab {
   }
 
   async drag(title: string, column: string): Promise<void> {
-    await this.page.getByText(title).dragTo(this.page.getByLabel(column));
+    await this.page.locator('article', { hasText: title }).dragTo(this.page.getByLabel(column));
+  }
+
+  async enter(label: string, text: string): Promise<void> {
+    await this.page.getByLabel(label).first().fill(text);
+    await this.page.keyboard.press('Enter');
   }
 
   async comment(text: string): Promise<void> {
-    await this.page.getByLabel('Comment').fill(text);
-    await this.page.keyboard.press('Enter');
+    await this.enter('Write a comment', text);
     await this.page.locator('ol').getByText(text).waitFor();
   }
 
@@ -125,7 +181,7 @@ export class Tab {
     return this.page.evaluateHandle((text) => {
       const seen = { columns: [] as string[], comments: [] as number[] };
       const look = (): void => {
-        const columns = Array.from(document.querySelectorAll('[draggable]'))
+        const columns = Array.from(document.querySelectorAll('article'))
           .filter((card) => card.textContent === text)
           .map((card) => card.parentElement?.ariaLabel)
           .join();

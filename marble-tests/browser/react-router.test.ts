@@ -12,27 +12,36 @@ function edit(name: string, change: (text: string) => string): void {
 }
 
 it('renders on the server what each user may see', async () => {
-  const pages = ['ann', 'cy', 'dan'].map(async (user) => {
-    const response = await fetch(example.urlOf('a'), { headers: { cookie: `user=${user}` } });
+  const { card } = example.paths;
+  const visits = [
+    ['ann', card],
+    ['cy', card],
+    ['ann', '/boards/other'],
+    ['nobody', card],
+  ] as const;
+  const pages = visits.map(async ([user, path]) => {
+    const headers = { cookie: example.cookies.get(user) ?? '' };
+    const response = await fetch(example.urlOf('a') + path, { headers, redirect: 'manual' });
     const html = await response.text();
-    const texts = ['editor', 'reader', '>Draw a logo<', '>Chapter 12 is ready.<'];
+    const texts = ['Add a card', '>Draw a logo<', '>Chapter 12 is ready.<'];
     return [response.status, ...texts.map((text) => html.includes(text))];
   });
   expect(await Promise.all(pages)).toEqual([
-    [200, true, false, true, true],
-    [200, false, true, true, true],
-    [403, false, false, false, false],
+    [200, true, true, true],
+    [200, false, true, true],
+    [403, false, false, false],
+    [302, false, false, false],
   ]);
 });
 
 it('hydrates with the values of the server, and goes live without going back', async () => {
   const bob = await example.open('bob');
-  const ann = await example.tab();
+  const ann = await example.tab('ann');
   let runScripts = (): void => undefined;
   const mayRun = new Promise<void>((resolve) => (runScripts = resolve));
   await ann.page.route(/entry\.client/, (route) => mayRun.then(() => route.continue()));
   const release = ann.holdAnswers();
-  await ann.page.goto(example.urlOf('a'), { waitUntil: 'commit' });
+  await ann.page.goto(example.urlOf('a') + example.paths.card, { waitUntil: 'commit' });
   await ann.page.getByText('Older').waitFor();
   const seen = await ann.watch('Draw a logo');
   const rendered = await ann.page.getByText('Pick a name').evaluateHandle((card) => card);
@@ -44,7 +53,7 @@ it('hydrates with the values of the server, and goes live without going back', a
   expect(await seen.jsonValue()).toEqual({ columns: ['To do'], comments: [5] });
   release();
   await ann.page.getByText('Moved').waitFor();
-  await ann.page.getByLabel('Viewers').getByText('ann').waitFor();
+  await ann.page.getByLabel('Online').getByText('ann').waitFor();
   expect(await seen.jsonValue()).toEqual({ columns: ['To do', 'Done'], comments: [5] });
   expect(await rendered.evaluate((card) => card.isConnected)).toBe(true);
 });
@@ -58,8 +67,10 @@ it('keeps values and loaded pages through hot reloads of a component and of the 
   // A full reload would destroy this handle.
   const seen = await ann.watch('Pick a name');
 
-  edit('page.tsx', (text) => text.replace('>Launch<', '>Edited<'));
+  edit('comments.tsx', (text) => text.replace('>Comments<', '>Edited<'));
   await ann.page.getByText('Edited').waitFor();
+  edit('board.tsx', (text) => text.replace('Search words', 'Find words'));
+  await ann.page.getByPlaceholder('Find words').waitFor();
   await ann.comment('After the component');
 
   const release = ann.holdAnswers();

@@ -1,3 +1,6 @@
-import { index } from '@react-router/dev/routes';
+import { index, layout, route } from '@react-router/dev/routes';
 
-export default [index('page.tsx')];
+export default [
+  route('login', 'login.tsx'),
+  layout('frame.tsx', [index('home.tsx'), route('boards/:board', 'board.tsx')]),
+];
