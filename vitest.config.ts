@@ -126,6 +126,7 @@ const slowFiles = [
     'linearizability/checker',
   ],
   ...['trace/{recorder,simulated,tampered,trace,volume}', 'lab/{incident,recording,rules}'],
+  'app/{login,login-tables}',
   'app/{fairness,hindered-queries,networks,optimistic,paging,presence}',
   'app/{admin,attach,commands,cron,list-indexes,migrations,operating,tables,timer-order,timers}',
   ...[

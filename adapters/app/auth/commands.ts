@@ -2,13 +2,12 @@
 import * as v from 'valibot';
 import type { CommandContext, Procedures } from '../define.js';
 import { defineApp } from '../define.js';
-import { Refused } from '../errors.js';
 import type { TableDefinitions } from '../table.js';
 import { plainValues } from '../users.js';
 import type { Models } from './models.js';
 import { byIndex, tableOf } from './models.js';
 import type { Operation, Writer } from './operations.js';
-import { apply, applyInBatches, digestOf, operationSchema } from './operations.js';
+import { apply, applyInBatches, operationSchema, replay } from './operations.js';
 import type { Sliced } from './search.js';
 
 type Context = CommandContext<unknown, TableDefinitions>;
@@ -30,13 +29,7 @@ export function commandsOf(models: Models): Procedures {
       return Buffer.from(plainValues.encode(result)).toString('base64');
     }),
     'auth.commit': internal(steps, (context, all) =>
-      run(context, models, function* (writer) {
-        for (const { operation, digest } of all) {
-          if (digestOf(yield* apply(writer, operation)) === digest) continue;
-          const text = `other requests keep changing auth.${operation.model}: try again`;
-          throw new Refused('conflict', text);
-        }
-      }),
+      run(context, models, (writer) => replay(writer, all)),
     ),
     'auth.cascade': internal(operationSchema, (context, operation) =>
       run(context, models, (writer) => applyInBatches(writer, operation)),

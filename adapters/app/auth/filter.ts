@@ -54,7 +54,8 @@ function meets(row: Row, { field, value, operator, mode }: Condition): boolean {
     return mode === 'insensitive' && typeof each === 'string' ? each.toLowerCase() : each;
   };
   const [own, given] = [normal(row[field] ?? null), normal(value)];
-  const isListed = (): boolean => [value].flat().some((each) => normal(each) === own);
+  const isListed = (): boolean =>
+    Array.isArray(value) && value.some((each) => normal(each) === own);
   const areTexts = typeof own === 'string' && typeof given === 'string';
   switch (operator) {
     case 'eq':

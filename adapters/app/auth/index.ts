@@ -12,6 +12,7 @@ import { authenticate } from './authenticate.js';
 import { commandsOf } from './commands.js';
 import type { Row } from './models.js';
 import { byIndex, modelsOf, tableOf, tablesOf } from './models.js';
+import { failurePlugin } from './plugin.js';
 import type { LoginNode } from './runner.js';
 import { Runner } from './runner.js';
 
@@ -24,7 +25,7 @@ export type LoginUser<Options extends BetterAuthOptions> =
   Auth<Options>['$Infer']['Session']['user'];
 
 export interface Login<Options extends BetterAuthOptions> {
-  /** To spread into those of `betterAuth`. */
+  /** To spread into those of `betterAuth`. Do not replace its `plugins`: one is rxraft's. */
   readonly options: Options;
   /** Returns the app with the tables and internal commands `auth.*`. Its type hides them. */
   readonly addTo: <A extends App>(app: A) => A;
@@ -65,7 +66,7 @@ export function defineLogin<Options extends BetterAuthOptions>(options: Options)
   const userOf = (row: Row | undefined): LoginUser<Options> | undefined =>
     row && (Object.fromEntries(Object.entries(row).filter(isReturned)) as LoginUser<Options>);
   return {
-    options,
+    options: { ...options, plugins: [failurePlugin(), ...(options.plugins ?? [])] },
     addTo: (app) => ({
       ...app,
       tables: joined(app?.tables, tablesOf(models)),

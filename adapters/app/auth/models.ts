@@ -4,6 +4,7 @@ import type { DBFieldAttribute } from 'better-auth/db';
 import { getAuthTables } from 'better-auth/db';
 import * as v from 'valibot';
 import { ConfigError } from '../../../lib/config.js';
+import type { Schema } from '../schema.js';
 import type { Selection, TableDefinition, TableReader, TableWriter } from '../table.js';
 
 export type Fields = Readonly<Record<string, unknown>>;
@@ -17,6 +18,7 @@ export interface Index {
 export interface Model {
   readonly fields: Readonly<Record<string, DBFieldAttribute>>;
   readonly indexes: readonly Index[];
+  readonly schema: Schema;
 }
 
 /** Models and fields have their default names, so renaming them in the options moves no data. */
@@ -30,6 +32,7 @@ const searched: Readonly<Record<string, string>> = {
   session: 'expiresAt',
   account: 'accountId',
   verification: 'expiresAt',
+  walletAddress: 'address',
   rateLimit: 'lastRequest',
 };
 
@@ -50,6 +53,7 @@ export function modelsOf(options: BetterAuthOptions): Models {
   if (options.secondaryStorage !== undefined) {
     throw new ConfigError('secondaryStorage', 'remove it: a logout there would not end any page');
   }
+  const core = getAuthTables({});
   const models: Record<string, Model> = {};
   for (const [model, { fields, indexes = [] }] of Object.entries(getAuthTables(options))) {
     const all: Index[] = indexes.map((each) => ({ fields: each.fields, isUnique: !!each.unique }));
@@ -62,28 +66,32 @@ export function modelsOf(options: BetterAuthOptions): Models {
       if (isIndexed && field !== 'id') all.push({ fields: [field], isUnique: unique });
     }
     // Of two indexes with one name, the table keeps the last.
-    models[model] = { fields, indexes: all.sort((a, b) => +a.isUnique - +b.isUnique) };
+    all.sort((a, b) => +a.isUnique - +b.isUnique);
+    models[model] = { fields, indexes: all, schema: schemaOf(fields, core[model]?.fields) };
   }
   return models;
 }
 
+function schemaOf(fields: Model['fields'], core: Model['fields'] = {}): Schema {
+  const entries: v.ObjectEntries = { id: v.string() };
+  for (const [field, { type, required }] of Object.entries(fields)) {
+    const schema = schemas[Array.isArray(type) ? 'string' : type] ?? v.unknown();
+    // Records from before a plugin lack its fields, and must stay writable.
+    const isRequired = required && field in core;
+    entries[field] ??= isRequired ? schema : v.nullish(schema);
+  }
+  return v.looseObject(entries);
+}
+
 export function tablesOf(models: Models): Record<string, TableDefinition> {
-  const core = getAuthTables({});
   const tables: Record<string, TableDefinition> = {};
-  for (const [model, { fields, indexes }] of Object.entries(models)) {
-    const entries: v.ObjectEntries = { id: v.string() };
-    for (const [field, { type, required }] of Object.entries(fields)) {
-      const schema = schemas[Array.isArray(type) ? 'string' : type] ?? v.unknown();
-      // Records from before a plugin lack its fields, and must stay writable.
-      const isRequired = required && core[model]?.fields[field] !== undefined;
-      entries[field] ??= isRequired ? schema : v.nullish(schema);
-    }
+  for (const [model, { schema, indexes }] of Object.entries(models)) {
     const named = indexes.map(
       (each) =>
         [indexName(each.fields), each.isUnique ? { unique: each.fields } : each.fields] as const,
     );
     tables[`auth.${model}`] = {
-      schema: v.looseObject(entries),
+      schema,
       indexes: Object.fromEntries(named),
       migrations: {},
     };

@@ -2,6 +2,7 @@
 import { createHash } from 'node:crypto';
 import * as v from 'valibot';
 import { Refused } from '../errors.js';
+import { invalidInput, parse } from '../schema.js';
 import { conditionSchema, equal } from './filter.js';
 import type { Fields, Row } from './models.js';
 import type { Search, Sliced, View } from './search.js';
@@ -61,6 +62,21 @@ export function* apply(writer: Writer, operation: Operation): Sliced<Result> {
   return limit === undefined ? rows.length : rows;
 }
 
+/** An operation of a transaction, with the digest of its result. */
+export interface Step {
+  readonly operation: Operation;
+  readonly digest: string;
+}
+
+/** Throws a Refused with the code `conflict` if a result has changed. */
+export function* replay(writer: Writer, steps: readonly Step[]): Sliced<void> {
+  for (const { operation, digest } of steps) {
+    if (digestOf(yield* apply(writer, operation)) === digest) continue;
+    const text = `other requests keep changing auth.${operation.model}: try again`;
+    throw new Refused('conflict', text);
+  }
+}
+
 /** Writes as many matches as the command has room for. A written record must no longer match. */
 export function* applyInBatches(writer: Writer, operation: Operation): Sliced<void> {
   for (;;) {
@@ -72,12 +88,14 @@ export function* applyInBatches(writer: Writer, operation: Operation): Sliced<vo
   }
 }
 
-/** Checks the unique fields itself, because an open transaction does not write to the table. */
+/** Checks the record itself, because an open transaction does not write to the table. */
 function* put(writer: Writer, model: string, old: Row | null, row: Row): Sliced<void> {
   if (old !== null && old.id !== row.id) {
     throw new Refused('unsupported', `the id of a ${model} can't change: create another record`);
   }
-  const unique = writer.models[model]?.indexes.filter(({ isUnique }) => isUnique) ?? [];
+  const { schema, indexes = [] } = writer.models[model] ?? {};
+  if (schema) parse(schema, row, (text) => invalidInput(`auth.${model}: ${text}`));
+  const unique = indexes.filter(({ isUnique }) => isUnique);
   for (const fields of [['id'], ...unique.map((index) => index.fields)]) {
     const isKept = fields.every((field) => row[field] === old?.[field]);
     if (isKept || fields.some((field) => (row[field] ?? null) === null)) continue;

@@ -8,8 +8,8 @@ import { AppError, codes } from '../errors.js';
 import { plainValues } from '../users.js';
 import { equal } from './filter.js';
 import type { Models, Row } from './models.js';
-import type { Operation, Result, Writer } from './operations.js';
-import { apply, batchRecords, digestOf, isWrite } from './operations.js';
+import type { Operation, Result, Step, Writer } from './operations.js';
+import { apply, batchRecords, digestOf, isWrite, replay } from './operations.js';
 import type { Sliced } from './search.js';
 import { find, findIds } from './search.js';
 
@@ -45,7 +45,7 @@ export class Runner {
    */
   async transaction<T>(work: (run: Run) => Promise<T>, attempt = 1): Promise<T> {
     const writer = this.pendingWriter();
-    const steps: { operation: Operation; digest: string }[] = [];
+    const steps: Step[] = [];
     let queue: Promise<unknown> = Promise.resolve();
     let isOpen = true;
     const step: Run = async (given) => {
@@ -54,16 +54,20 @@ export class Runner {
       steps.push({ operation, digest: digestOf(result) });
       return structuredClone(result);
     };
-    const value = await work((operation) => {
+    const working = work((operation) => {
       if (!isOpen) return this.run(operation);
       const result = queue.then(() => step(operation));
       queue = result.catch(() => undefined);
       return result;
     }).finally(() => (isOpen = false));
+    const [{ status }] = await Promise.allSettled([working]);
     await queue;
     try {
-      if (steps.some(({ operation }) => isWrite(operation))) await this.call('auth.commit', steps);
-      return value;
+      // A concurrent write may have caused the failure.
+      if (status === 'rejected' && steps.length > 0)
+        await this.read((fresh) => replay(fresh, steps));
+      else if (steps.some(({ operation }) => isWrite(operation)))
+        await this.call('auth.commit', steps);
     } catch (error) {
       if (hasCode(error, codes.limit)) {
         const text =
@@ -74,6 +78,7 @@ export class Runner {
       await setTimeout(Math.random() * Math.min(4 ** attempt, maxPauseMs));
       return this.transaction(work, attempt + 1);
     }
+    return working;
   }
 
   /** This node searches, so that the leader only checks the filter on one record. */

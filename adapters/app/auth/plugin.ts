@@ -1,0 +1,45 @@
+/** Corrects the answers of Better Auth's routes when the cluster fails or a commit is refused. */
+import type { BetterAuthPlugin } from 'better-auth';
+import { createAuthMiddleware, isAPIError } from 'better-auth/api';
+
+/**
+ * Better Auth ignores errors while it reads or deletes a session. Without a leader, it would answer
+ * 401, or confirm a logout that has not happened.
+ */
+export function failurePlugin(): BetterAuthPlugin {
+  /** By the `findSession` of a request, because other hooks may copy its context. */
+  const failures = new WeakMap<object, unknown>();
+  const before = createAuthMiddleware(async ({ context }) => {
+    const inner = context.internalAdapter;
+    const fail = (error: unknown): never => {
+      if (!isAPIError(error)) failures.set(findSession, error);
+      throw error;
+    };
+    const findSession: typeof inner.findSession = (...given) =>
+      inner.findSession(...given).catch(fail);
+    const deleteSession: typeof inner.deleteSession = async (token) => {
+      if (failures.has(findSession)) throw failures.get(findSession);
+      await inner.deleteSession(token).catch(fail);
+      // It deletes nothing, without an error, if its own read has failed.
+      if (await findSession(token)) await inner.deleteSession(token).catch(fail);
+    };
+    context.internalAdapter = { ...inner, findSession, deleteSession };
+  });
+  const after = createAuthMiddleware(async ({ context }) => {
+    const { internalAdapter, returned, newSession, responseHeaders } = context;
+    const key: object = Reflect.get(internalAdapter, 'findSession');
+    if (failures.has(key)) throw failures.get(key);
+    if (!newSession || !isAPIError(returned) || returned.statusCode < 400) return;
+    if (await internalAdapter.findSession(newSession.session.token)) return;
+    // A sign-up sets its cookies before the commit, and a cookie cache would accept them.
+    for (const headers of [responseHeaders, returned.headers]) {
+      if (headers instanceof Headers) headers.delete('set-cookie');
+    }
+    context.setNewSession(null);
+  });
+  const matcher = (): boolean => true;
+  return {
+    id: 'rxraft',
+    hooks: { before: [{ matcher, handler: before }], after: [{ matcher, handler: after }] },
+  };
+}
