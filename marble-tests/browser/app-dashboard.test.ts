@@ -128,7 +128,6 @@ it('has on top a slow query that runs only on a follower, and names a missing no
   const nodes = await startDesks(['a', 'b', 'c']);
   const [a, , c] = nodes;
   for (let round = 0; round < 10; round += 1) await a.command.put(tickets(20, () => ({})));
-  await a.command.remind();
   for (const node of nodes) node.as('ann').query.count().subscribe({ error: vi.fn() });
   c?.as('ann').query.crawl().subscribe({ error: vi.fn() });
   const { page, press } = await open(a, 'code');
@@ -139,6 +138,8 @@ it('has on top a slow query that runs only on a follower, and names a missing no
   await expect.poll(top).toMatch(/^count query.*\s3$/s);
   await c?.stop();
   await page.getByText('c does not respond, so its figures are missing').waitFor();
+  await press('Cluster');
+  await page.locator('.diagram .message').first().waitFor({ state: 'attached' });
 });
 
 it('avoids an older leader, and shows the plain list if all nodes are older', async () => {

@@ -56,7 +56,7 @@ export interface StatusFrame {
   /** The progress of the followers. Empty unless this node leads. */
   readonly peers: readonly Progress[];
   readonly load: Load;
-  /** The code of an app that has run on this node. Only the first and every third status has it. */
+  /** The code of an app that has run on this node. In the first and every third status. */
   readonly procedures?: readonly ProcedureFigures[];
 }
 

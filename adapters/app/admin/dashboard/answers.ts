@@ -1,4 +1,4 @@
-/** Answers the dashboard's requests. It reads this node's state, so it also works without a leader. */
+/** Answers the dashboard's requests. Reads use this node's state, and need no leader. */
 import { errorMessage } from '../../../errors.js';
 import type { AppRequest, PageAnswer } from '../../../server/index.js';
 import { maxAppFrameBytes } from '../../../server/index.js';

@@ -25,7 +25,7 @@ interface Search {
 }
 
 /** A page ends at the first of them. Each open dashboard repeats this work every second. */
-const page = { rows: 50, bytes: 512 << 10, entries: 5000 };
+const page = { rows: 50, bytes: 512 << 10, entries: 2500 };
 /** A value in an index can be as long as a record. */
 const maxPlaceLength = 4096;
 

@@ -43,16 +43,8 @@ export function page(options: PageOptions): TemplateResult {
       ? `No connection to ${secureHost}: if this lasts, get a new link with rxraft login.`
       : verdictOf(reports);
   const spoken = player.isPlaying && nodesAt(run, moment).length > 0 ? verdict : '';
-  return html`<header>
-      ${logo}
-      <h1>rxraft</h1>
-      <p id="headline">
-        ${headline(player, reports, verdict)}
-        ${player.isPlaying ? nothing : html`<mark>Paused</mark>`}
-      </p>
-    </header>
-    ${app.template}
-    <main ?hidden=${app.isShown}>
+  const clusterView = (): TemplateResult =>
+    html`<main>
       ${timeView(player, diagram, hint)} ${model.canPut ? form.template : nothing}
       <section class="now" aria-label="Cluster">
         <h2>Cluster</h2>
@@ -68,7 +60,16 @@ export function page(options: PageOptions): TemplateResult {
       <section class="curves" aria-label="The last minute">
         ${guard([samples, moment], () => curves(samples, moment, end))}
       </section>
-    </main>
+    </main>`;
+  return html`<header>
+      ${logo}
+      <h1>rxraft</h1>
+      <p id="headline">
+        ${headline(player, reports, verdict)}
+        ${player.isPlaying ? nothing : html`<mark>Paused</mark>`}
+      </p>
+    </header>
+    ${app.template} ${app.isShown ? nothing : clusterView()}
     <p class="hidden" role="status">${guard([withoutMeasurements(spoken)], () => spoken)}</p>`;
 }
 

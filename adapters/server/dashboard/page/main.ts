@@ -47,7 +47,7 @@ function draw(): void {
     send,
   };
   render(page(options), document.getElementById('page') ?? document.body);
-  render(diagramView(player), diagram);
+  if (!app.isShown) render(diagramView(player), diagram);
   document.title = model.leader === null ? 'rxraft' : `${model.leader.id} leads · rxraft`;
 }
 

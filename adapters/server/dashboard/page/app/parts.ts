@@ -67,7 +67,7 @@ export function rowsView(
       <thead>
         <tr>
           ${['key', ...columns].map((column) => html`<th scope="col">${column}</th>`)}
-          ${actionsOf ? html`<th scope="col" aria-label="actions"></th>` : nothing}
+          ${actionsOf ? html`<th scope="col" class="actions" aria-label="actions"></th>` : nothing}
         </tr>
       </thead>
       <tbody>
