@@ -92,16 +92,19 @@ export class RecordDialog {
       >
         ${label}
       </button>`;
+    const keyField = html`<label
+      >Key <input maxlength="2048" ?readonly=${isBusy} @input=${onKey}
+    /></label>`;
+    const restart = html`<button @click=${() => begin(edit, other)}>Edit the stored one</button>`;
     return html`<h2>${table} / <b>${isNew ? 'new record' : key}</b></h2>
-      ${isNew ? html`<label>Key <input maxlength="2048" ?readonly=${isBusy} @input=${onKey} /></label>` : nothing}
-      ${base && keyed(base, text)} ${canWrite ? hint : nothing}
+      ${isNew ? keyField : nothing} ${base && keyed(base, text)} ${canWrite ? hint : nothing}
       ${base === null && error === '' ? html`<p class="empty">Loading …</p>` : nothing}
       <p role="alert" class="alarm">${error}</p>
       ${other?.json ? html`<pre tabindex="0">${other.json}</pre>` : nothing}
       <div class="bar">
         ${canWrite && !isNew ? button('delete', 'alarm', 'Delete') : nothing}
         <button class="last" @click=${() => this.mayClose() && this.close()}>Close</button>
-        ${other?.json && !isNew ? html`<button @click=${() => begin(edit, other)}>Edit the stored one</button>` : nothing}
+        ${other?.json && !isNew ? restart : nothing}
         ${canWrite ? button('save', 'strong', other ? 'Save mine anyway' : 'Save') : nothing}
       </div>`;
   }

@@ -22,9 +22,10 @@ export function tablesView(pager: Pager, dialog: RecordDialog): TemplateResult {
   const create = html`<button class="last" @click=${() => dialog.create(table)}>
     New record
   </button>`;
-  return html`<nav class="choices" aria-label="Tables">
-      ${tables.map(({ name, count }) => choice(name, count, name === table, () => pager.show(name)))}
-    </nav>
+  const choices = tables.map(({ name, count }) =>
+    choice(name, count, name === table, () => pager.show(name)),
+  );
+  return html`<nav class="choices" aria-label="Tables">${choices}</nav>
     <section aria-label="Records">
       <div class="bar">
         <label>
