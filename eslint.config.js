@@ -244,4 +244,9 @@ export default defineConfig(
     files: ['**/*.config.{js,ts}', 'examples/board/app/*.{ts,tsx}'],
     rules: { 'no-restricted-syntax': 'off' },
   },
+  {
+    // A loader of React Router redirects or refuses by throwing a Response.
+    files: ['examples/board/app/*.{ts,tsx}'],
+    rules: { '@typescript-eslint/only-throw-error': ['error', { allow: ['Response'] }] },
+  },
 );

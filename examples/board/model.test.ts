@@ -122,7 +122,7 @@ it(
       map(({ items }) => items.map(([, { text }]) => text).join('')),
       distinctUntilChanged(),
     );
-    m.cold('          1s 123--4----').subscribe(
+    m.cold<string>('  1s 123--4----').subscribe(
       (text) => void cy.command.comments.add({ ...card, text }),
     );
     m.cold('          1s -------m--').subscribe(list.more);
