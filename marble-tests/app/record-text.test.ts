@@ -26,6 +26,10 @@ it('each stored value returns from its text', () => {
   fc.assert(property, { numRuns: 500 });
 });
 
+it.each(['1970-01-01', '1970-01-01 00:00:00Z', '1970-01-01T05:30+0530'])('reads %s', ($date) => {
+  expect(parseRecord(JSON.stringify({ $date }))).toEqual(new Date(0));
+});
+
 it('escapes what would control a terminal', () => {
   expect(recordText('\u009b\u202e\n')).toBe('"\\u009b\\u202e\\n"');
 });
@@ -40,6 +44,7 @@ it.each([
   ['{"text":"\\ud800"}', 'text: a lone surrogate'],
   ['{"__proto__":1}', '__proto__'],
   ['['.repeat(65) + ']'.repeat(65), 'nested'],
+  ['{"id":12345678901234567891}', 'would be rounded'],
   ['{a:1}', 'not JSON'],
 ])('refuses %s', (text, message) => {
   expect(() => parseRecord(text)).toThrow(message);

@@ -19,7 +19,7 @@ export const tagExamples = {
 };
 
 const tagLike = /^\$+(date|bytes|bigint|number|undefined)$/;
-const isoDate = /^((?:[+-]\d\d)?\d{4}-\d\d-\d\d)(T[\d:.]+(Z|[+-]\d\d:\d\d))?$/;
+const isoDate = /^((?:[+-]\d\d)?\d{4}-\d\d-\d\d)([T ][\d:.]+(Z|[+-]\d\d:?\d\d))?$/;
 
 /** That of `plainValues`. */
 const maxDepth = 64;
@@ -32,9 +32,21 @@ export function recordText(record: unknown, indent = 0): string {
 /** Throws an AppError. */
 export function parseRecord(text: string): unknown {
   try {
-    return fromTagged(JSON.parse(text));
+    const json: unknown = JSON.parse(text);
+    requireExactIntegers(text);
+    return fromTagged(json);
   } catch (error) {
     throw error instanceof AppError ? error : invalid([], `it is not JSON: ${errorMessage(error)}`);
+  }
+}
+
+/** `JSON.parse` would round a long id. The text must be valid JSON. Throws an AppError. */
+export function requireExactIntegers(text: string): void {
+  if (!/\d{16}/.test(text)) return;
+  for (const [token] of text.replace(/\\./g, '').matchAll(/"[^"]*"|\d[\d.e+-]*/gi)) {
+    if (!/^\d{16,}$/.test(token) || String(Number(token)) === token) continue;
+    const remedy = `put it in quotes, or write it as ${tagExamples.$bigint}`;
+    throw invalid([], `the number ${token.slice(0, 40)} would be rounded: ${remedy}`);
   }
 }
 
@@ -80,7 +92,7 @@ function valueOfTag(tag: keyof typeof tagExamples, text: unknown, path: Path): u
   if (typeof text === 'string') {
     if (tag === '$bigint' && /^-?\d{1,2500}$/.test(text)) return BigInt(text);
     if (tag === '$number' && /^(NaN|-?Infinity)$/.test(text)) return Number(text);
-    if (tag === '$date' && isDate(text)) return new Date(text);
+    if (tag === '$date' && isDate(text)) return new Date(text.replace(' ', 'T'));
     const bytes = tag === '$bytes' ? Buffer.from(text, 'base64') : null;
     if (bytes?.toString('base64') === text) return new Uint8Array(bytes);
   }

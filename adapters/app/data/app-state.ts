@@ -14,7 +14,8 @@ export const keepFailedMs = 7 * 86_400_000;
 const notMigrated: MigrationProgress = { names: [], next: null };
 
 /** Any other write would bypass the schemas, the unique indexes and the chain of transactions. */
-export const onlyCommands = 'this node runs an app: only its commands change its data';
+export const onlyCommands =
+  'this node runs an app: only its commands and rxraft set change its data';
 
 export class AppState {
   readonly tables: ReadonlyMap<string, TableLayout>;

@@ -1,8 +1,10 @@
 /** What `export` does with an app: it writes the records of one revision as JSON Lines. */
+import { adminCodes } from '../../app/admin/errors.js';
+import { AppError } from '../../app/errors.js';
 import { isStandardOutput } from '../../server/output-file.js';
 import type { ClientFlags } from '../client-commands.js';
 import { writeExport } from '../export-output.js';
-import { UsageError } from '../input.js';
+import { InputError, UsageError } from '../input.js';
 import { AdminClient } from './admin-client.js';
 import { faultLine, lineOf, recordCount } from './text.js';
 
@@ -36,7 +38,12 @@ export async function exportRecords(
   }
   const progress = (): string =>
     `${seen.done.toLocaleString('en-US')} of ${recordCount(seen.total)}`;
-  await writeExport(pieces(), file, progress);
+  await writeExport(pieces(), file, progress).catch((error: unknown) => {
+    const { cause } = error as Error;
+    if (!(cause instanceof AppError) || cause.code !== adminCodes.missing) throw error;
+    const hint = hasTable && second === undefined ? `. For a file, write ./${first}` : '';
+    throw new InputError(cause.message + hint, { cause });
+  });
   const target = isStandardOutput(file) ? '' : ` to ${file}`;
   process.stderr.write(
     `Exported ${recordCount(seen.done)} at revision ${seen.revision}${target}.\n`,

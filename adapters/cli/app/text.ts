@@ -1,7 +1,12 @@
 /** Records and refusals, as people type and read them. */
 import { adminCodes } from '../../app/admin/errors.js';
 import type { Row } from '../../app/admin/reads.js';
-import { fromTagged, recordText, tagExamples } from '../../app/admin/record-text.js';
+import {
+  fromTagged,
+  recordText,
+  requireExactIntegers,
+  tagExamples,
+} from '../../app/admin/record-text.js';
 import type { ErrorFields } from '../../app/errors.js';
 import { codes } from '../../app/errors.js';
 import { stripControlChars, toText } from '../../codec/text.js';
@@ -27,17 +32,20 @@ export function recordCount(count: number): string {
   return `${count.toLocaleString('en-US')} ${count === 1 ? 'record' : 'records'}`;
 }
 
-/** Like `parseJson`, without its limit of items. Throws a SyntaxError. */
+/** Like `parseJson`, without its limit of items. Throws a SyntaxError or an AppError. */
 export function readJson(text: string): unknown {
+  let json: unknown;
   try {
-    return JSON.parse(text);
+    json = JSON.parse(text);
   } catch (error) {
     try {
-      return parseJson(text);
+      json = parseJson(text);
     } catch (second) {
       throw second instanceof TooLarge ? error : second;
     }
   }
+  requireExactIntegers(text);
+  return json;
 }
 
 /** The text that a node takes. Throws an InputError. */
