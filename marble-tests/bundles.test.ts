@@ -30,6 +30,7 @@ const nodeOnly = [
   './replica',
   './key-value/node',
   './app/node',
+  './better-auth',
   './certificates',
   './trace/file',
   './network/websocket',

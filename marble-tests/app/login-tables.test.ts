@@ -22,7 +22,12 @@ const sessionAt = (at: number) => ({
   updatedAt: new Date(),
 });
 
-function fill(adapter: DBAdapter, model: string, length: number, make: (at: number) => object) {
+function fill(
+  adapter: Pick<DBAdapter, 'create'>,
+  model: string,
+  length: number,
+  make: (at: number) => object,
+) {
   return times(length, (at) =>
     adapter.create({ model, data: { id: `${at}`, ...make(at) }, forceAllowId: true }),
   );

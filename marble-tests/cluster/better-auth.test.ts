@@ -31,7 +31,7 @@ let turn = 0;
 
 const stop = () => Promise.all(nodes.map((node) => node.stop()));
 
-/** Restarts the nodes on their folders for a new table or field. Earlier ones stay, to save time. */
+/** Restarts the nodes for a new table or field. Earlier ones stay, to save time. */
 async function deploy(options: BetterAuthOptions): Promise<void> {
   for (const [model, { fields }] of Object.entries(getAuthTables(options))) {
     schema[model] = { fields: { ...schema[model]?.fields, ...fields } };

@@ -64,7 +64,7 @@ export function defineLogin<Options extends BetterAuthOptions>(options: Options)
     return field === undefined ? name === 'id' : field.returned !== false;
   };
   const userOf = (row: Row | undefined): LoginUser<Options> | undefined =>
-    row && (Object.fromEntries(Object.entries(row).filter(isReturned)) as LoginUser<Options>);
+    row && Object.fromEntries(Object.entries(row).filter(isReturned));
   return {
     options: { ...options, plugins: [failurePlugin(), ...(options.plugins ?? [])] },
     addTo: (app) => ({
