@@ -134,7 +134,8 @@ describe('the declarations', () => {
     for (const name of ['dist', 'package.json']) {
       symlinkSync(join(root, name), join(folder, 'node_modules/rxraft', name));
     }
-    const names = Object.keys(exports).filter((path) => !path.endsWith('.json'));
+    // The declarations of Better Auth itself import bun:sqlite, and so need skipLibCheck.
+    const names = Object.keys(exports).filter((path) => !/\.json|better-auth/.test(path));
     const lines = names.map((path, at) => `export * as d${at} from 'rxraft${path.slice(1)}';`);
     const program = join(folder, 'program.mts');
     writeFileSync(program, lines.join('\n'));
