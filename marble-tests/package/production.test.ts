@@ -25,10 +25,11 @@ let deletions = 0;
 const bucket = createServer((request, response) => {
   const [key = '', query] = (request.url ?? '').split('?');
   void text(request).then((body) => {
+    if (request.method === 'DELETE') deletions += 1;
     if (!(query ?? request.headers.authorization)?.includes('Signature=')) response.writeHead(403);
     else if (request.method === 'PUT') objects.set(key, body);
     else if (request.method === 'GET') response.write(objects.get(key) ?? '');
-    else if ((deletions += 1) === 1) response.writeHead(503);
+    else if (deletions === 1) response.writeHead(503);
     else objects.delete(key);
     response.end();
   });
