@@ -77,7 +77,7 @@ describe('the package', () => {
         const links = text.match(/(?<=\]\(|<img src=")(?!https?:)[^)"#]+/g) ?? [];
         return links.map((link) => join(dirname(page), link));
       });
-    expect(targets).toContain('examples/monitoring/alerts.yml');
+    expect(targets).toContain('examples/monitoring');
     const missing = targets
       .filter((target) => !/^(marble-tests|bench|docs\/live\.webp)/.test(target))
       .filter((target) => !paths.some((path) => `${path}/`.startsWith(join(target, '/'))));
