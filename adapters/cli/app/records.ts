@@ -70,7 +70,10 @@ export async function listRecords(prefix: string, flags: ListFlags): Promise<voi
   let after: string | undefined;
   for (let limit = flags.limit ?? Number.MAX_SAFE_INTEGER; limit > 0;) {
     const { rows, total } = await client.ask({ ...request, after, limit });
-    if (flags.count) return void (await writeOutput(`${total}\n`));
+    if (flags.count) {
+      await writeOutput(`${total}\n`);
+      return;
+    }
     const last = rows.at(-1);
     if (!last || !(await writeOutput(rows.map(flags.json ? lineOf : plain).join('')))) return;
     after = `${last.table}/${last.key}`;
