@@ -178,7 +178,7 @@ try {
   readFileSync(from('../dist/adapters/server/dashboard/page/page.js'));
   await film(await record());
   develop('%04d.png', 'live.webp', 60);
-  develop('lab.png', 'lab.webp', 90);
+  develop('lab.png', 'lab.webp', 70);
 } finally {
   rmSync(folder, { recursive: true, force: true, maxRetries: 20, retryDelay: 100 });
 }
