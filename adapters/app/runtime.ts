@@ -98,7 +98,10 @@ export function runtimeOf(app: App, options: RuntimeOptions, settings: RuntimeSe
   const timed = (name: string, ms: number): void => {
     if (ms < slowMs || Math.abs(now() - (warnedAt.get(name) ?? -Infinity)) < warningMs) return;
     warnedAt.set(name, now());
-    const advice = `split it, or compute in a worker thread. It fails after ${maxRunMs} ms`;
+    const remedy = name.startsWith('query ')
+      ? 'read fewer records, with an index or take()'
+      : 'split it, or compute in a worker thread';
+    const advice = `${remedy}. It fails after ${maxRunMs} ms`;
     warn(`${name} is slow, and has blocked its node for ${Math.round(ms)} ms: ${advice}`);
   };
   const state = new AppState(app, maxStateBytes, now);

@@ -21,7 +21,7 @@ export interface UserLimits {
   readonly pendingCommands: number;
   /** By one command, or by all live queries. A record counts once for each KiB. Default 50,000. */
   readonly recordsRead: number;
-  /** In the cluster, each for one to two hours. Fewer for long results. Default 100,000. */
+  /** In the cluster, each for about an hour. Fewer for long results. Default 100,000. */
   readonly requestIds: number;
 }
 

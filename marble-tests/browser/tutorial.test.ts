@@ -104,5 +104,6 @@ it('leads to a live page with a login, a test, and three nodes', { timeout: 600_
   await ann.getByText('Remove').last().click();
   await notesOf(bob).not.toContain('milk');
   await ann.goto(dashboardUrl);
-  await expect.poll(() => ann.locator('body').innerText()).toContain('notes');
+  await ann.getByText('Tables', { exact: true }).click();
+  await ann.getByText('tea', { exact: true }).waitFor();
 });

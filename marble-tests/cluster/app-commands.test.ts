@@ -40,7 +40,8 @@ it.each([
   [`put seats/B1 ${seat} --if {}`, 1, 'the record is different'],
   [`delete seats/B1 --if ${seat}`, 0, /^$/],
   ['get seats', 2, 'TABLE/KEY'],
-  ['export seat', 1, 'the app has seats'],
+  ['export seat out.jsonl', 1, 'the app has seats'],
+  ['export nightly', 0, /of all tables at revision \d+ to nightly/],
   ['run mine', 1, '--as'],
 ])('rxraft %s exits with %i', async (line, code, output) => {
   const input = Buffer.from(`\ufeff\r\n{"key":"B1","record":${seat}}\r\n`, 'utf16le');

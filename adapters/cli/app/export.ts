@@ -10,7 +10,7 @@ import { faultLine, lineOf, recordCount } from './text.js';
 
 const maxNamedFaults = 20;
 
-/** Reads `[table] [file]`. A single word without a dot or a slash is a table. */
+/** Reads `[table] [file]`. A single word is a file, as for a store, unless it names a table. */
 export async function exportRecords(
   [first, second]: readonly [string, string | undefined],
   flags: ClientFlags & { readonly prefix?: string },
@@ -18,7 +18,7 @@ export async function exportRecords(
   const client = new AdminClient(flags);
   const hasTable =
     second !== undefined ||
-    /^[$a-z][\w-]*\/?$/i.test(first) ||
+    first.endsWith('/') ||
     (await client.ask({ type: 'tables' })).some(({ name }) => name === first);
   const file = hasTable ? (second ?? '-') : first;
   if (hasTable && flags.prefix !== undefined) {
@@ -41,12 +41,12 @@ export async function exportRecords(
   await writeExport(pieces(), file, progress).catch((error: unknown) => {
     const { cause } = error as Error;
     if (!(cause instanceof AppError) || cause.code !== adminCodes.missing) throw error;
-    const hint = hasTable && second === undefined ? `. For a file, write ./${first}` : '';
-    throw new InputError(cause.message + hint, { cause });
+    throw new InputError(cause.message, { cause });
   });
   const target = isStandardOutput(file) ? '' : ` to ${file}`;
+  const scope = prefix === '' ? ' of all tables' : '';
   process.stderr.write(
-    `Exported ${recordCount(seen.done)} at revision ${seen.revision}${target}.\n`,
+    `Exported ${recordCount(seen.done)}${scope} at revision ${seen.revision}${target}.\n`,
   );
   if (seen.faults === 0) return;
   const rest = seen.faults > named.length ? '…\n' : '';

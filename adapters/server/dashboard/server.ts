@@ -63,7 +63,8 @@ export function dashboardServer(
   const unreadBytes = defaultLimits.unreadBytes + recordBytes;
   const limits = { ...defaultLimits, unreadBytes, ...options.limits };
   const socket$ = acceptSockets(server, {
-    ...{ path: dashboardPath, maxPayload: Math.max(maxRequestBytes, recordBytes) },
+    path: dashboardPath,
+    maxPayload: Math.max(maxRequestBytes, recordBytes),
     ...{ maxSockets: limits.pages, refuse: (request) => refusalOf(request, options) },
     identify: options.identify,
   });
