@@ -228,7 +228,7 @@ function diagramOf(scheduler: SchedulerLike): Diagram | null {
  * Within `TestScheduler.run`, `asyncScheduler` counts from 0 and passes its work to the
  * TestScheduler. RxJS does not export which one that is, so this intercepts one call.
  */
-function runningTestScheduler(): SchedulerLike | null {
+export function runningTestScheduler(): SchedulerLike | null {
   if (Date.now() > 0 && asyncScheduler.now() > Date.now() / 2) return null;
   const found: SchedulerLike[] = [];
   const prototype: Partial<SchedulerLike> = VirtualTimeScheduler.prototype;

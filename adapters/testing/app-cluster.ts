@@ -46,7 +46,7 @@ export class AppCluster<A extends App> extends MemoryCluster<LocalApp<A> & Membe
   ) {
     super(options);
     this.time = options.scheduler ?? asyncScheduler;
-    this.timeOfDay = new TimeOfDay(options.now ?? wallClockOf(this.time), this.time);
+    this.timeOfDay = new TimeOfDay(options);
     for (const id of this.ids) this.start(id);
   }
 
@@ -54,11 +54,11 @@ export class AppCluster<A extends App> extends MemoryCluster<LocalApp<A> & Membe
   start<Version extends App = A>(id: NodeId, app?: Version): LocalApp<Version> {
     const { options } = this;
     const { maxStateBytes = Infinity } = options;
-    const { now } = this.timeOfDay;
+    const { now, scheduler } = this.timeOfDay;
     const settings = { maxStateBytes, warn: console.warn, now, commitsEach: this.commitsEach };
     const runtime = runtimeOf(app ?? this.app, options, settings);
     const { sessions, local: plain } = assembleApp(runtime, (machine) =>
-      this.startNode(id, options, machine),
+      this.startNode(id, { ...options, scheduler }, machine),
     );
     const local: unknown = awaitingTimers(plain, runtime.state);
     this.sessions.set(id, sessions);
@@ -94,7 +94,7 @@ export class AppCluster<A extends App> extends MemoryCluster<LocalApp<A> & Membe
 
   /**
    * Moves the time of day on, and runs each timer, task and cron at its time on the way. It skips
-   * the heartbeats in between, so a week takes a moment. Rejects if the nodes have no leader.
+   * the heartbeats in between, so a week takes seconds. Rejects if the nodes have no leader.
    */
   readonly advance = (ms: number): Promise<void> =>
     this.timeOfDay.advance(ms, () => {

@@ -51,6 +51,7 @@ it.each([
   ['30 2,14 * * *', 'Europe/Berlin', '2027-10-31', day, '31T00:30 31T13:30'],
   ['30 * * * *', 'Europe/Berlin', '2027-03-28', 3 * hour, '28T00:30 28T01:30 28T02:30'],
   ['30 * * * *', 'Europe/Berlin', '2027-10-31', 3 * hour, '31T00:30 31T01:30 31T02:30'],
+  ['0 */2 * * *', 'Europe/Berlin', '2027-03-28', 4 * hour, '28T02:00 28T04:00'],
   ['30 1 * * *', 'America/New_York', '2027-11-07', 2 * day, '07T05:30 08T06:30'],
   ['0 9 * * SAT,SUN', 'Asia/Kolkata', '2027-01-01', 7 * day, '02T03:30 03T03:30'],
   ['0 0 0 2 1 * 2027', 'UTC', '2027-01-01', 800 * day, '02T00:00'],
@@ -167,11 +168,34 @@ it('a command starts, replaces and cancels the cron of its user', async () => {
   const { cluster, clock, after, ann } = start(plain);
   await cluster.settle(ann.start({ cron: '0 8 * * *', key: 'ann' }));
   clock.now += 8 * hour;
+  await cluster.settle(ann.start({ cron: '0 8 * * *', key: 'ann' }));
+  await after(0);
   await cluster.settle(ann.start({ cron: '0 8 * * *', timeZone: 'Asia/Tokyo', key: 'ann' }));
   cluster.cut$.next(['a']);
   await after(day);
   expect(await cluster.settle(ann.end())).toBe(true);
   expect(await after(7 * day)).toEqual(['ann 01T08:00', 'ann 01T23:00']);
+});
+
+it('the cron of a user waits while the program lacks its command', async () => {
+  const { cluster, after, ann, timers } = start(plain);
+  await cluster.settle(ann.start({ cron: '@daily', key: 'ann' }));
+  await cluster.deploy(app(others));
+  await after(2 * day + hour);
+  expect([timers(), ...cluster.reported]).toEqual([
+    1,
+    expect.stringMatching(/^cron note: .*deploy/),
+  ]);
+  await cluster.deploy(plain);
+  expect(await after(day)).toEqual(['ann 02T00:00', 'ann 04T00:00']);
+});
+
+it('a new expression does not fire at a time that the old one has missed', async () => {
+  const { cluster, clock, after } = start(every('* * * * *'));
+  await after(0);
+  await cluster.deploy(every('@daily'));
+  clock.now += hour;
+  expect(await after(day)).toEqual(['02T00:00']);
 });
 
 it('500 crons of the same minute fire once each', async () => {

@@ -31,7 +31,7 @@ const keepUndeclaredMs = 86_400_000;
 const undeclared = 'the program of the leader does not declare it';
 /** The timers of one cron, with the failed ones. */
 const maxOpenFirings = 1000;
-const retryMs = { log: 100, calendar: 60_000 };
+const retryMs = { log: 100, least: 60_000, most: 3_600_000 };
 
 /** For one term of a leader. */
 export function fireCrons(runtime: Runtime, node: NodeView, chain: Chain): Observable<never> {
@@ -71,7 +71,7 @@ function declare(app: App, draft: Draft): void {
   for (const name of Object.keys(app.procedures)) {
     const calendar = calendarIn(app, name);
     if (calendar === undefined) continue;
-    const call = { name, input: undefined, user: null, queue: queueIn(app, name) ?? 'command' };
+    const call = { name, input: undefined, user: null, queue: queueIn(app, name) };
     setCron(draft, declared.prefix + name, { ...calendar, isDeclared: true }, call);
   }
   for (const entry of timersOf(draft).range(declared).entries()) {
@@ -80,9 +80,12 @@ function declare(app: App, draft: Draft): void {
   }
 }
 
-function queueIn(app: App, name: string): Repetition['queue'] | undefined {
+/** Throws an AppError. */
+function queueIn(app: App, name: string): Timer['queue'] {
   const kind = procedureOf(app, name)?.kind;
-  return kind === 'query' ? undefined : kind;
+  if (kind === 'command' || kind === 'task') return kind;
+  const text = `the leader has no command or task ${name}: deploy it, or cancel this cron`;
+  throw new AppError(codes.notFound, text);
 }
 
 function retire(draft: Draft, [key, timer]: Entry): void {
@@ -105,10 +108,12 @@ function fireDue(app: App, chain: Chain, draft: Draft): Failure[] {
       if (timer.cron?.isDeclared && !calendarIn(app, timer.name)) retire(draft, entry);
       else if (!fire(app, draft, entry)) failures.push([backlogError(), name]);
     } catch (cause) {
-      // This version of Node may lack the time zone. The other crons must go on.
+      // This leader lacks the name or the time zone. The cron is data, so it only waits.
       const error = errorMessage(cause).slice(0, 200);
-      timersOf(draft).set(key, { ...timer, at: draft.now + retryMs.calendar, error });
-      failures.push([cause, name]);
+      const lateMs = draft.now - (timer.cron as Repetition).next;
+      const pauseMs = Math.min(Math.max(lateMs, retryMs.least), retryMs.most);
+      timersOf(draft).set(key, { ...timer, at: draft.now + pauseMs, error });
+      if (error !== timer.error) failures.push([cause, name]);
     }
   }
   return failures;
@@ -118,6 +123,7 @@ function fireDue(app: App, chain: Chain, draft: Draft): Failure[] {
 function fire(app: App, draft: Draft, [key, timer]: Entry): boolean {
   const { id, name, input, user } = timer;
   const cron = timer.cron as Repetition;
+  const queue = queueIn(app, name);
   const cronTime = cron.next;
   const next = nextFiring(cron, Math.max(cronTime, draft.now - catchUpMs));
   const timers = timersOf(draft);
@@ -126,7 +132,7 @@ function fire(app: App, draft: Draft, [key, timer]: Entry): boolean {
   else timers.set(key, { ...moved, at: next, cron: { ...cron, last: cronTime, next } });
   if (!makeRoom(draft, timer)) return false;
   const when = { key: `${id}@${new Date(cronTime).toISOString()}` };
-  setTimer(draft, when, { name, input, user, cronTime, queue: queueIn(app, name) ?? cron.queue });
+  setTimer(draft, when, { name, input, user, cronTime, queue });
   return true;
 }
 

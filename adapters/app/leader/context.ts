@@ -41,14 +41,12 @@ export interface Timer {
 export interface Repetition extends Calendar {
   /** By the program, and not by a command. */
   readonly isDeclared: boolean;
-  /** For its timers, if the program of the leader lacks the name. */
-  readonly queue: 'command' | 'task';
   /** The times of firings. `at` differs from `next` while the cron has an error. */
   readonly last: number;
   readonly next: number;
 }
 
-type Call = Pick<Timer, 'name' | 'input' | 'user' | 'cronTime'> & Pick<Repetition, 'queue'>;
+type Call = Pick<Timer, 'name' | 'input' | 'user' | 'queue' | 'cronTime'>;
 
 const maxTimerBytes = 256 << 10;
 /** A firing further in the future came from a wrong date, which must not suspend its cron. */
@@ -114,7 +112,7 @@ function scheduleCron(draft: Draft, { cron, timeZone, key, ...rest }: When, call
   setCron(draft, timerKey(call.name, key), { ...calendar, isDeclared: false }, call);
 }
 
-/** Of the cron that it replaces, it keeps a firing that is due, and repeats none. */
+/** Continues where the cron that it replaces has stopped, so no firing is lost or repeated. */
 export function setCron(
   draft: Draft,
   key: string,
@@ -125,10 +123,10 @@ export function setCron(
   const old = timers.get(key);
   const { last = 0, next: planned = Infinity } = old?.cron ?? {};
   const isAhead = last > draft.now && last < draft.now + maxSkewMs;
-  const next = planned <= draft.now ? planned : nextFiring(calendar, isAhead ? last : draft.now);
+  const next = nextFiring(calendar, isAhead ? last : Math.min(planned - 1, draft.now));
   if (next === null) return void timers.delete(key);
   const id = old?.cron ? old.id : randomId();
-  const cron = { ...calendar, queue: call.queue, last, next };
+  const cron = { ...calendar, last, next };
   timers.set(key, { ...call, id, queue: 'cron', at: next, order: 0, attempts: 0, cron });
 }
 
