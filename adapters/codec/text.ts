@@ -1,6 +1,9 @@
 /** Formats text for a terminal: colours, tables, and text without control characters. */
 import { textCodec } from './values.js';
 
+/** The dashboard compiles this file without the types of Node. */
+declare const process: { readonly env: { readonly NO_COLOR?: string } };
+
 export interface Paint {
   readonly bold: (text: string) => string;
   readonly dim: (text: string) => string;

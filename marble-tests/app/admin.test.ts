@@ -90,7 +90,9 @@ it('a write passes the schema, the unique indexes and its condition', async () =
   const { set, get, edit, node } = await open();
   expect(await set('1', { title: 'a' }, { ifRevision: 0 })).toBe('done');
   expect(await set('1', { title: 'b' }, { ifRevision: 0 })).toMatch('exists already');
-  expect(await set('2', { title: 'a' })).toMatch('another record has this title');
+  expect(await set('2', { title: 'a' })).toMatch(
+    /another record has this title: change or delete \w+\/1 first/,
+  );
   expect(await set('2', { title: 2 })).toMatch('breaks the schema: title');
   expect(await set('2', { title: 'b', items: [{ id: 1, di: 2 }] })).toMatch('field items[].di');
   expect(await set('2', { title: 'x'.repeat(1 << 20) })).toMatch('at most');

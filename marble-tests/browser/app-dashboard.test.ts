@@ -74,11 +74,11 @@ it('pages and searches a table, and shows markup as text', async () => {
   await expectReadable(page);
   await press('others 0');
   await press('New record');
-  await page.getByLabel('Key', { exact: true }).fill('new');
+  await page.getByLabel('Key', { exact: true }).fill(' new\u202e');
   await page.getByLabel('JSON').fill('{"$bytes":"aGk="}');
   await press('Save');
   await page.getByRole('cell', { name: '2 bytes' }).waitFor();
-  await press('new');
+  await press('" new\\u202e"');
   await press('Delete');
   await expect.poll(keys).toEqual([]);
 });

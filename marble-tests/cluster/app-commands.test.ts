@@ -39,6 +39,8 @@ it.each([
   ['list seats/ --reverse --limit 1 --json', 0, `{"table":"seats","key":"B1","record":${seat}}`],
   [`put seats/B1 ${seat} --if {}`, 1, 'the record is different'],
   [`delete seats/B1 --if ${seat}`, 0, /^$/],
+  [`set "seats/\\u0000" ${seat}`, 0, /^$/],
+  ['list seats/ --limit 1', 0, '"seats/\\u0000"'],
   ['get seats', 2, 'TABLE/KEY'],
   ['export seat out.jsonl', 1, 'the app has seats'],
   ['export nightly', 0, /of all tables at revision \d+ to nightly/],

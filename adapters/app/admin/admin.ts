@@ -12,6 +12,7 @@ import type { Range } from '../../store/index.js';
 import { maxValueBytes, withPrefix } from '../../store/index.js';
 import { keyOfText, loneSurrogate, timersTable } from '../data/layout.js';
 import { readTables } from '../data/read.js';
+import type { ErrorFields } from '../errors.js';
 import { AppError, codes, errorOf, publicError } from '../errors.js';
 import type { Lane } from '../frames.js';
 import type { Sessions } from '../live/sessions.js';
@@ -111,7 +112,7 @@ export class Admin {
       const { count, error } = (await this.call(serverFor(null), editCall, sent, lane)) as Edited;
       this.record(sent.slice(0, count), 'done');
       if (error) this.record(sent.slice(count, count + 1), outcomeOf(errorOf(error)));
-      return { count, error };
+      return { count, error: error && this.withRival(error) };
     } catch (cause) {
       const text = 'the leader runs an older rxraft: upgrade it, or move it with rxraft transfer';
       const isOld = publicError(cause).code === codes.notFound;
@@ -144,6 +145,12 @@ export class Admin {
       this.audit(this.who, what, outcomeOf(error));
       throw error;
     }
+  }
+
+  /** Names the other record of a duplicate, if the operator may read it. */
+  private withRival({ data: path, ...error }: ErrorFields): ErrorFields {
+    if (typeof path !== 'string' || this.refuse('read', path) !== null) return error;
+    return { ...error, message: `${error.message}: change or delete ${toText(path)} first` };
   }
 
   private async editOne(edit: Edit<string>): Promise<void> {

@@ -1,14 +1,15 @@
 /** Runs the writes of an operator on the leader, as one call among the commands. */
 import type { SchedulerLike } from 'rxjs';
 import type { StoredRecord } from '../../store/index.js';
-import { revisionOf } from '../../store/index.js';
+import { keyOf, revisionOf } from '../../store/index.js';
 import { decodeRecord } from '../data/app-state.js';
 import { Table } from '../data/database.js';
+import { collisionsOf, indexChanges } from '../data/entries.js';
 import type { TableLayout } from '../data/layout.js';
-import { keyOfText, timersTable } from '../data/layout.js';
+import { keyOfText, textOfKey, timersTable } from '../data/layout.js';
 import type { App } from '../define.js';
 import type { ErrorFields } from '../errors.js';
-import { AppError, codes } from '../errors.js';
+import { AppError, codes, Refused } from '../errors.js';
 import type { Timer } from '../leader/context.js';
 import { timersOf } from '../leader/context.js';
 import type { Draft } from '../leader/draft.js';
@@ -99,7 +100,27 @@ function set(
   const record = checkedRecord(table, plainValues.decode(edit.record), known);
   if (record === undefined) throw new AppError(codes.invalid, "a record can't be undefined");
   // With its schema, the table would bring back the unknown fields that were left out.
-  new Table(draft, { ...table, schema: null }).set(edit.key, record);
+  try {
+    new Table(draft, { ...table, schema: null }).set(edit.key, record);
+  } catch (error) {
+    if (!(error instanceof Refused)) throw error;
+    throw new Refused(error.code, error.message, rivalOf(draft, table, edit.key, record));
+  }
+}
+
+/** `TABLE/KEY` of a record that has a unique value of this one. */
+function rivalOf(
+  draft: Draft,
+  table: TableLayout,
+  key: string,
+  record: unknown,
+): string | undefined {
+  for (const { index, added } of indexChanges(table, keyOfText(key), undefined, record)) {
+    const same = added && collisionsOf(index, added, record);
+    const rival = same && draft.list(same, false, 2).find((entry) => keyOf(entry) !== added.key);
+    if (rival) return textOfKey(table.prefix + keyOf(rival).slice(revisionOf(rival)));
+  }
+  return undefined;
 }
 
 /** It keeps its id, which is the idempotency key of a task. A failed one gets all its attempts. */

@@ -17,8 +17,9 @@ import { InputError, UsageError } from '../input.js';
 
 export type Place = Pick<Row, 'table' | 'key'>;
 
-/** Throws a UsageError. */
-export function placeOf(path: string): Place {
+/** Also reads the quoted form of `pathOf`. Throws a UsageError or an InputError. */
+export function placeOf(text: string): Place {
+  const path = text.startsWith('"') ? (JSON.parse(recordOf(text, 'the key')) as string) : text;
   const at = path.indexOf('/');
   if (at > 0) return { table: path.slice(0, at), key: path.slice(at + 1) };
   throw new UsageError('this is an app: name a record as TABLE/KEY. See rxraft tables, and list');

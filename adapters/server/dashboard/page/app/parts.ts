@@ -3,6 +3,7 @@ import { live } from 'lit/directives/live.js';
 import { repeat } from 'lit/directives/repeat.js';
 import type { TemplateResult } from 'lit/html.js';
 import { html, nothing } from 'lit/html.js';
+import { toJson, toText } from '../../../../codec/text.js';
 import type { SheetRow } from '../../protocol.js';
 import type { Outcome } from '../requests.js';
 import type { Pager } from './pager.js';
@@ -56,7 +57,7 @@ export function rowsView(
     html`<tr>
       <th scope="row">
         <button class="link" @click=${() => dialog.open(search.table, row.key)}>
-          ${row.key || '""'}
+          ${keyLabel(row.key)}
         </button>
       </th>
       ${row.cells.map((cell) => html`<td title=${cell}>${cell}</td>`)}
@@ -86,4 +87,9 @@ export function rowsView(
       <button ?disabled=${cursors.length === 0} @click=${() => pager.previous()}>Previous</button>
       <button ?disabled=${next === null} @click=${() => pager.next()}>Next</button>
     </div>`;
+}
+
+/** Quotes a key of which a part would not show. */
+export function keyLabel(key: string): string {
+  return /^$|^\s|\s$|\s\s/.test(key) ? toJson(key) : toText(key);
 }

@@ -6,7 +6,7 @@ import { firstValueFrom } from 'rxjs';
 import { timersName } from '../../protocol.js';
 import type { Outcome, Requests } from '../requests.js';
 import type { Pager } from './pager.js';
-import { failureText, typedText } from './parts.js';
+import { failureText, keyLabel, typedText } from './parts.js';
 
 interface Stored {
   /** 0: there is no record. */
@@ -96,7 +96,7 @@ export class RecordDialog {
       >Key <input maxlength="2048" ?readonly=${isBusy} @input=${onKey}
     /></label>`;
     const restart = html`<button @click=${() => begin(edit, other)}>Edit the stored one</button>`;
-    return html`<h2>${table} / <b>${isNew ? 'new record' : key}</b></h2>
+    return html`<h2>${table} / <b>${isNew ? 'new record' : keyLabel(key)}</b></h2>
       ${isNew ? keyField : nothing} ${base && keyed(base, text)} ${canWrite ? hint : nothing}
       ${base === null && error === '' ? html`<p class="empty">Loading …</p>` : nothing}
       <p role="alert" class="alarm">${error}</p>
@@ -113,7 +113,7 @@ export class RecordDialog {
     const { table, key, json } = edit;
     const revision = (edit.other ?? edit.base)?.revision ?? 0;
     if (edit.isNew && key === '') return void (edit.error = 'Give the record a key.');
-    if (type === 'delete' && !confirm(`Delete ${key} from ${table}?`)) return;
+    if (type === 'delete' && !confirm(`Delete ${keyLabel(key)} from ${table}?`)) return;
     edit.isBusy = true;
     edit.error = '';
     this.draw();
