@@ -7,6 +7,10 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { WebSocketServer } from 'ws';
+import { nodeProtocol } from '../../../adapters/replica/protocol.js';
+import type { NodeStatus } from '../../../';
+import { decodeRequests, encodeAnswer } from '../../../adapters/rpc/protocol.js';
+import { askStatus } from '../../../adapters/server/ask-node.js';
 import { program, until } from '../../cluster/cluster.js';
 import { DashboardChecker } from '../../views/checker.js';
 import { ChaosCluster } from '../chaos-cluster.js';
@@ -38,6 +42,15 @@ function connect(kind: ClientInterface, ...nodes: string[]): ClientConnection {
 afterEach(() => {
   connection?.disconnect();
   connection = null;
+});
+
+let status: NodeStatus;
+
+beforeAll(async () => {
+  const cluster = await ChaosCluster.open(1, 1);
+  await until('it leads', async () => cluster.leader !== null);
+  status = (await askStatus(cluster.addresses[0] ?? '', 30_000)) as NodeStatus;
+  await cluster.close(false);
 });
 
 describe('a running node', () => {
@@ -94,6 +107,7 @@ let address: string;
 
 /**
  * A server that calls `onRequest` for HTTP requests, and closes a WebSocket after its first frame.
+ * It answers the request for the status, which the command line sends before a write.
  */
 async function listen(onRequest: Parameters<typeof createServer>[1]): Promise<void> {
   requests = [];
@@ -104,6 +118,10 @@ async function listen(onRequest: Parameters<typeof createServer>[1]): Promise<vo
   const sockets = new WebSocketServer({ server });
   sockets.on('connection', (socket) => {
     socket.on('message', (data: Buffer) => {
+      const asked = decodeRequests(nodeProtocol(), data)[0]?.asked;
+      if (asked?.request.type === 'status') {
+        return socket.send(encodeAnswer(nodeProtocol(), asked.id, { type: 'status', status }));
+      }
       // The first byte of a batch has the number of its requests.
       requests.push((data[0] ?? 0) & 0x0f);
       socket.terminate();
