@@ -8,8 +8,8 @@ const sourceOf = (target) => target.replace('./dist/', '').replace(/\.js$/, '.ts
 export default {
   // Installed on the system: for docs/picture.mjs, and for tests of certificates.
   ignoreBinaries: ['ffmpeg', 'openssl'],
-  // Run as programs, by marble-tests/package, or loaded by name in docs/reference.mjs.
-  ignoreDependencies: ['@arethetypeswrong/cli', 'publint', 'typedoc-plugin-markdown'],
+  // Run as programs, by marble-tests/package, or loaded by docs/reference.mjs and PRODUCTION.md.
+  ignoreDependencies: ['@arethetypeswrong/cli', 'publint', 'typedoc-plugin-markdown', 'aws4fetch'],
   entry: [
     ...[...targets, ...Object.values(manifest.bin)].map(sourceOf).filter((f) => f.endsWith('.ts')),
     'marble-tests/**/*.test.ts',

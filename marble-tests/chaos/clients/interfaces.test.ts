@@ -8,7 +8,7 @@ import type { AddressInfo } from 'node:net';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { WebSocketServer } from 'ws';
 import { nodeProtocol } from '../../../adapters/replica/protocol.js';
-import type { NodeStatus } from '../../../';
+import type { NodeStatus } from '../../../adapters/replica/protocol.js';
 import { decodeRequests, encodeAnswer } from '../../../adapters/rpc/protocol.js';
 import { askStatus } from '../../../adapters/server/ask-node.js';
 import { program, until } from '../../cluster/cluster.js';
