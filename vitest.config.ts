@@ -8,7 +8,7 @@ import { chromium } from './marble-tests/browser/chromium.js';
 /** Suites that use processes or browsers, or take long. Each is a folder. `--mode` selects one. */
 const slowSuites = [
   ...['cluster', 'chaos', 'evidence', 'browser', 'fuzz', 'package'],
-  ...['mutants', 'deployment', 'releases'],
+  ...['mutants', 'deployment', 'releases', 'on-disk'],
 ];
 
 const source = (file: string): string => fileURLToPath(new URL(file, import.meta.url));
