@@ -51,6 +51,7 @@ interface NodeFlags {
   readonly cluster?: string;
   readonly snapshotEvery?: number;
   readonly maxState?: number;
+  readonly onDisk?: true;
   readonly allowOrigin?: string;
 }
 
@@ -73,6 +74,7 @@ function addServerOptions(command: Command): void {
       'log entries after which a snapshot is due (10,000)',
       positiveInteger,
     )
+    .option('--on-disk', 'keep the keys on disk instead of in memory (needs Node 22.13)')
     .option('--max-state <MB>', 'memory for keys and values (half of the heap)', positiveInteger)
     .option('--allow-origin <origin,…>', 'other web pages that may read and write');
 }
@@ -99,6 +101,7 @@ function addServerCommands(program: Command): void {
       const nodeArgs = ['--cluster', cluster];
       if (snapshotEvery !== undefined) nodeArgs.push('--snapshot-every', String(snapshotEvery));
       if (maxState !== undefined) nodeArgs.push('--max-state', String(maxState));
+      if (flags.onDisk) nodeArgs.push('--on-disk');
       process.exitCode = await start({
         program: fileURLToPath(import.meta.url),
         data: resolve(flags.data),

@@ -58,6 +58,7 @@ export interface NodeFlags extends TraceFlags {
   readonly snapshotRate?: number;
   readonly priority?: Priority;
   readonly maxState?: number;
+  readonly onDisk?: true;
   readonly insecure?: true;
   readonly certs?: string;
   readonly tokens?: string;
@@ -103,6 +104,7 @@ export function nodeOptions(given: NodeFlags, host = hostname()): KeyValueNodeOp
     ...(snapshotRate === undefined ? {} : { maxSnapshotBytesPerSecond: snapshotRate * 2 ** 20 }),
     ...(priority === undefined ? {} : { priority }),
     ...(maxState === undefined ? {} : { maxStateBytes: maxState * 1e6 }),
+    ...(flags.onDisk && { onDisk: true }),
     ...(certs === undefined ? {} : { certs: resolve(certs) }),
     ...(tokens === undefined ? {} : { tokens: resolve(tokens) }),
     ...(audit === undefined ? {} : { audit: resolve(audit) }),

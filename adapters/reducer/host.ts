@@ -53,6 +53,10 @@ export function hostReplica<State, Command, Result>(
   httpListener?: HostOptions['httpListener'],
 ): Replica<State, Command, Result> {
   const { cluster = 'replica', maxStateBytes } = options;
+  if (Reflect.get(options, 'onDisk') !== undefined) {
+    const text = 'the state of a reducer is in memory: remove it, or use startApp or keyValueNode';
+    throw new ConfigError('onDisk', text);
+  }
   const shared = hostOptionsOf(options, (text) => machine.warn(text));
   if (options.authorize !== undefined && options.certs === undefined) {
     throw new ConfigError('authorize', 'it needs certs: without them, clients have no names');
