@@ -36,8 +36,8 @@ export function appMachine(runtime: Runtime, callAs: CallAs): Machine {
     status: () => ({
       ...storeStatus(store),
       isApp: true,
-      notice: noticeOf(state),
-      unreadiness: unreadinessOf(state),
+      notice: state.ifLoaded(() => noticeOf(state)),
+      unreadiness: state.ifLoaded(() => unreadinessOf(state)),
     }),
     warn,
   };

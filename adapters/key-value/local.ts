@@ -1,6 +1,7 @@
 /** The store on a node of this process. It needs no promise, so it also runs in virtual time. */
 import type { Observable } from 'rxjs';
 import {
+  catchError,
   concat,
   defer,
   distinctUntilChanged,
@@ -126,14 +127,20 @@ function watchLocally(
     repeat(),
   );
   const lost$ = of<Lost>({ type: 'lost', cause: 'this node knows no leader' });
+  const answers$ = concat(watching$, changes$).pipe(
+    map((answer) => named(answer, request, node.tracker.history$.value)),
+    // The file of the current values is damaged, or a snapshot has replaced it.
+    catchError((error: unknown) => {
+      if (error instanceof NotApplied) return of<Lost>({ type: 'lost', cause: error.message });
+      throw error;
+    }),
+    repeat({ delay: () => timer(retryMs, scheduler) }),
+  );
   return tracker.status$.pipe(
     map(() => node.hasLeader),
     distinctUntilChanged(),
     switchMap((hasLeader, count) => {
-      if (hasLeader)
-        return concat(watching$, changes$).pipe(
-          map((answer) => named(answer, request, node.tracker.history$.value)),
-        );
+      if (hasLeader) return answers$;
       return count === 0 ? EMPTY : lost$;
     }),
   );

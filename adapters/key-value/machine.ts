@@ -77,7 +77,7 @@ function serve(store: Store, node: NodeView): Service {
   };
   return {
     ...plain,
-    write: holdWrites(node, isBehind, write),
+    write: holdWrites(node, () => store.loaded === null || isBehind(), write),
     read,
     duties: [() => node.tracker.whileLeader(gate.resume$), () => expireKeys(store, node)],
   };

@@ -71,7 +71,13 @@ export class Admin {
     this.require('read', prefix, what);
     const ranges = await this.read({}, () => this.ranges('export', prefix));
     this.audit(this.who, what, 'begun');
-    yield* exportRows(this.sessions.runtime, ranges, this.sessions.gateway.revision);
+    const { runtime, gateway } = this.sessions;
+    try {
+      yield* exportRows(runtime, ranges, gateway.revision);
+    } catch (error) {
+      runtime.state.requireLoaded();
+      throw error;
+    }
   }
 
   /** Replaces the whole record. */

@@ -122,14 +122,19 @@ export class Runner {
     return this.outside.runInAsyncScope(() => calls.command(name, input));
   }
 
-  private async read<T>(
-    work: (writer: Writer) => Sliced<T>,
-    writer: Writer = this.pendingWriter(),
-  ): Promise<T> {
-    const slices = work(writer);
+  private async read<T>(work: (writer: Writer) => Sliced<T>, given?: Writer): Promise<T> {
+    let writer = given ?? this.pendingWriter();
+    let slices = work(writer);
     const next = (db: object): IteratorResult<void, T> => {
       writer.db = db;
-      return slices.next();
+      try {
+        return slices.next();
+      } catch (error) {
+        // The node may call this again when it has the data, but the error has ended the generator.
+        writer = given ?? this.pendingWriter();
+        slices = work(writer);
+        throw error;
+      }
     };
     for (let how: ReadOptions = {}; ; how = { consistency: 'stale' }) {
       const step = await this.outside.runInAsyncScope(() => this.node.read(next, how));

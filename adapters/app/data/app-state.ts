@@ -2,6 +2,7 @@
 import type { Key, Records, StoredRecord } from '../../store/index.js';
 import { Store, valueOf } from '../../store/index.js';
 import type { App } from '../define.js';
+import { AppError, codes } from '../errors.js';
 import { plainValues } from '../users.js';
 import type { MigrationProgress } from './indexes.js';
 import { Indexes } from './indexes.js';
@@ -36,6 +37,25 @@ export class AppState {
     return isIndexKey(key) ? this.store.derived : this.store.keys;
   }
 
+  /**
+   * Call it after work that may catch exceptions. A failed read of a file unloads the store, and so
+   * voids that work.
+   */
+  requireLoaded(): void {
+    if (this.store.loaded === null) throw loadingError();
+  }
+
+  /** Undefined: the store is not loaded, or this read has found its file damaged. */
+  ifLoaded<T>(read: (keys: Records) => T): T | undefined {
+    const keys = this.store.loaded;
+    try {
+      return keys === null ? undefined : read(keys);
+    } catch (error) {
+      if (this.store.loaded === null) return undefined;
+      throw error;
+    }
+  }
+
   progressOf({ name }: TableLayout): MigrationProgress {
     return this.indexes.progress.get(name) ?? notMigrated;
   }
@@ -63,8 +83,13 @@ export class AppState {
 
   /** One for each table that can't be used now. */
   obstacles(): string[] {
+    if (this.store.loaded === null) return ['is loading its data'];
     return [...this.tables.values()].flatMap((table) => this.obstacleOf(table) ?? []);
   }
+}
+
+export function loadingError(): AppError {
+  return new AppError(codes.unavailable, 'the node is loading its data');
 }
 
 export function decodeRecord(record: StoredRecord | null): unknown {

@@ -24,16 +24,17 @@ export function readTables<Part>(
     try {
       return receiver.resolve(readOnce(state, selector, reader));
     } catch (error) {
-      if (reader.awaited === null) return receiver.reject(error);
+      if (reader.awaited === null && state.store.loaded !== null) return receiver.reject(error);
     }
     const table = reader.awaited;
-    const isUsable = (): boolean => state.store.loaded !== null && state.obstacleOf(table) === null;
+    const isUsable = (): boolean =>
+      state.store.loaded !== null && (table === null || state.obstacleOf(table) === null);
     const late$ = timer(Math.min(deadline - scheduler.now(), timeoutMs), scheduler);
     merge(tracker.applied$.pipe(filter(isUsable)), late$, node.stop$)
       .pipe(take(1), observeOn(scheduler))
       .subscribe(() => {
         if (isUsable()) return select(receiver);
-        const cause = unreadinessOf(state) ?? 'is loading a snapshot';
+        const cause = state.ifLoaded(() => unreadinessOf(state)) ?? 'is loading its data';
         receiver.reject(new AppError(codes.unavailable, `${id} ${cause}`));
       });
   };

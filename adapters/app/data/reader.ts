@@ -30,10 +30,13 @@ export class Reader implements Reads {
     this.name = name;
     this.maxCost = this.cost + maxCost;
     try {
+      this.state.requireLoaded();
       const result = synchronous(work(), name);
+      this.state.requireLoaded();
       if (this.fault !== null) throw this.fault;
       return result;
     } catch (error) {
+      this.state.requireLoaded();
       throw this.fault ?? error;
     } finally {
       this.maxCost = Infinity;

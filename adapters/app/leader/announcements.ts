@@ -45,8 +45,9 @@ const retryMs = 100;
 const restShare = 1 / 4;
 
 /** Whether the leader of this term has asked for time. */
-export function isAnnounced({ store }: AppState, term: number): boolean {
-  const hasTerm = (key: Key): boolean => decodeRecord(store.loaded?.get(key) ?? null) === term;
+export function isAnnounced(state: AppState, term: number): boolean {
+  const hasTerm = (key: Key): boolean =>
+    state.ifLoaded((keys) => decodeRecord(keys.get(key))) === term;
   return hasTerm(ownKeys.announced) || hasTerm(ownKeys.tasks);
 }
 

@@ -9,6 +9,7 @@ import type { SchedulerLike } from 'rxjs';
 import type { Receiver } from '../../clock/virtual-time.js';
 import { CommandTooLarge, NotLeader, OutcomeUnknown } from '../../errors.js';
 import { answerOf } from '../../store/index.js';
+import { loadingError } from '../data/app-state.js';
 import type { Runtime } from '../runtime.js';
 import { slowMs } from '../runtime.js';
 import type { Work } from './announcements.js';
@@ -148,15 +149,19 @@ export class Chain {
 
   /** The watchdog may stop this anywhere, so it calls neither the log nor a receiver. */
   private runJobs({ begin, done, failed }: Slice): void {
+    const { state } = this.runtime;
     for (const job of this.jobs) {
       try {
-        const branch = (this.branch ??= new Branch(this.runtime.state));
+        state.requireLoaded();
+        const branch = (this.branch ??= new Branch(state));
         const draft = (this.draft = branch.newDraft());
-        done.push({ job, draft, result: job.work(draft) });
+        const result = job.work(draft);
+        state.requireLoaded();
+        done.push({ job, draft, result });
         branch.keep(draft);
       } catch (error) {
         this.draft?.undo();
-        failed.push([job, error]);
+        failed.push([job, state.store.loaded === null ? loadingError() : error]);
       }
       this.closeDraft();
       if (this.leader.scheduler.now() - begin > sliceMs) return;

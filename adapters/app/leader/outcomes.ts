@@ -78,10 +78,10 @@ export function hasOutcome(draft: Draft, call: Call): boolean {
 
 /** The revision at which this node has applied the call. Infinity: it has not. */
 export function outcomeRevision(
-  { store }: AppState,
+  state: AppState,
   call: Pick<Call, 'owner' | 'requestId' | 'sequence'>,
 ): number {
-  const record = store.loaded?.get(prefixOf(call) + keyOfText(call.requestId));
+  const record = state.ifLoaded((keys) => keys.get(prefixOf(call) + keyOfText(call.requestId)));
   const isStored = record && (decodeList(valueOf(record)) as Stored)[0] >= call.sequence;
   return isStored ? revisionOf(record) : Infinity;
 }

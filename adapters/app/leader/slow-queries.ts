@@ -26,8 +26,9 @@ const patienceMs = 1500;
 const standsMs = 600_000;
 const retryMs = 1000;
 
-export function patienceForQueries({ store }: AppState, term: number): number {
-  return decodeRecord(store.loaded?.get(ownKeys.queries) ?? null) === term ? patienceMs : 0;
+export function patienceForQueries(state: AppState, term: number): number {
+  const announced = state.ifLoaded((keys) => decodeRecord(keys.get(ownKeys.queries)));
+  return announced === term ? patienceMs : 0;
 }
 
 export function announceSlowQueries(

@@ -32,7 +32,7 @@ export type { CallAs };
 
 /** Infinity: the queue is empty. */
 export function nextDue(state: AppState, queue: Timer['queue'], cursor: Cursor = null): number {
-  return (state.store.loaded && queueOf(new Reader(state), queue, cursor).first()?.at) ?? Infinity;
+  return state.ifLoaded(() => queueOf(new Reader(state), queue, cursor).first()?.at) ?? Infinity;
 }
 
 export class Timers {

@@ -152,6 +152,7 @@ export class Queries {
     this.lastQueue = name;
     const round = (queue.round ??= this.beginRound(queue, name === cheap ? slice.ms : Infinity));
     this.runSlice(round);
+    if (this.runtime.state.store.loaded === null) return this.turnAway();
     this.finishSlice(queue, round);
     queues.delete(name);
     if (round.runs.size + queue.waiting.length > 0) queues.set(name, queue);

@@ -247,6 +247,10 @@ export class Session {
     this.results = this.results.filter((each) => !isDue(each));
     this.usage.pendingCommands -= due.length;
     const answers: Reply[] = [...replies, ...this.marks.take(revision, replies.length > 0), ...due];
+    // Without its marks, a page would add optimistic updates to values that already have them.
+    if (replies.length > 0 && !this.caller.isTrusted && runtime.state.store.loaded === null) {
+      return this.peer.close(closeCodes.tryAgain, 'this node is loading its data');
+    }
     if (this.pong !== null && this.subscriptions.awaited.size === 0) {
       answers.push(this.pong);
       this.pong = null;

@@ -134,8 +134,9 @@ export class OverdueGate {
     for (const { reject } of waiting) reject(new NotLeader(this.node.tracker.leader$.value));
   }
 
+  /** Throws a NotApplied while the deadlines are not loaded. */
   private isDue(at: number): boolean {
-    const next = this.store.nextDeadline;
+    const next = this.store.keyspace.nextDeadline;
     // The clock may have been set back since.
     return next <= at && next <= this.store.now();
   }

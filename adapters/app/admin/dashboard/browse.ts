@@ -31,8 +31,7 @@ const maxPlaceLength = 4096;
 
 /** Throws an AppError. */
 export function browse(state: AppState, request: BrowseRequest, who: Identity): PageAnswer {
-  if (state.store.loaded === null)
-    throw new AppError(codes.unavailable, 'the node is loading its data');
+  state.requireLoaded();
   const sheet: Sheet = {
     tables: summariesOf(state, who),
     queues: mayReadAll(who, timersTable) ? queuesOf(state) : null,

@@ -20,11 +20,14 @@ const timerColumns = ['key', 'due', 'attempts', 'error', 'input'];
 /** The prefix of the request is that of the keys in each table. Rights name `TABLE/KEY`. */
 export function answerPage(state: AppState, request: PageRequest, who: Identity): PageAnswer {
   if (request.type !== 'list') return { outcome: 'refused', text: onlyCommands };
-  if (state.store.loaded === null)
-    return { outcome: 'refused', text: 'the node is loading its data' };
+  const answer = state.ifLoaded(() => listTables(state, request.prefix, who));
+  return answer ?? { outcome: 'refused', text: 'the node is loading its data' };
+}
+
+function listTables(state: AppState, keyPrefix: string, who: Identity): PageAnswer {
   const reader = new Reader(state);
   const tables = [...state.tables.values()].flatMap(({ name, prefix }): DataTable[] => {
-    const ranges = readableRanges(prefix + request.prefix, who);
+    const ranges = readableRanges(prefix + keyPrefix, who);
     if (ranges.length === 0) return [];
     const total = ranges.reduce((sum, range) => sum + reader.count(range), 0);
     const records = ranges.flatMap((range) => reader.list(range, false, maxRows)).slice(0, maxRows);
