@@ -1,5 +1,5 @@
 /** An app as a machine. The leader runs its code, and the log has only the resulting writes. */
-import { auditTime, filter, merge, of, take, takeUntil, timer } from 'rxjs';
+import { auditTime, EMPTY, filter, merge, of, switchMap, take, takeUntil, timer } from 'rxjs';
 import { CommandFailed } from '../errors.js';
 import { describeWrite, keyQueries, storeStatus } from '../key-value/reads.js';
 import type { Machine, NodeView, Service } from '../replica/index.js';
@@ -14,7 +14,7 @@ import { Chain } from './leader/chain.js';
 import { Commands } from './leader/commands.js';
 import { expireOutcomes } from './leader/expiry.js';
 import { expireHolders } from './leader/holders.js';
-import { migrateTables } from './leader/migrations.js';
+import { migrateTables, progressMs } from './leader/migrations.js';
 import { rankByMigrations } from './leader/rank.js';
 import { announceSlowQueries, patienceForQueries } from './leader/slow-queries.js';
 import type { CallAs } from './leader/task-attempt.js';
@@ -46,12 +46,16 @@ export function appMachine(runtime: Runtime, callAs: CallAs): Machine {
 function serve(runtime: Runtime, node: NodeView, callAs: CallAs): Service {
   const { state, warn } = runtime;
   const { id, tracker, scheduler } = node;
+  const { filling, fillingChanged$ } = state.indexes;
   const chain = new Chain(runtime, leaderOf(node));
   const commands = new Commands(runtime, chain, scheduler);
-  const mismatch$ = tracker.applied$.pipe(
+  const mismatch$ = merge(tracker.applied$, fillingChanged$).pipe(
     auditTime(1000, scheduler),
     filter(() => isAtOddsWithData(state)),
     take(1),
+  );
+  const stillFilling$ = merge(of(0), fillingChanged$, state.store.dropped$).pipe(
+    switchMap(() => (filling.size > 0 ? timer(progressMs, progressMs, scheduler) : EMPTY)),
   );
   return {
     ...plainService(node),
@@ -63,6 +67,7 @@ function serve(runtime: Runtime, node: NodeView, callAs: CallAs): Service {
     rank$: rankByMigrations(state, node),
     duties: [
       () => onEach(mismatch$, () => warn(`${id} ${noticeOf(state) ?? ''}`)),
+      () => onEach(stillFilling$, () => warn(`${id} ${unreadinessOf(state) ?? ''}`)),
       () => onEach(tracker.whileLeader(of(0)), () => commands.onElected(node.lastPosition().term)),
       () => expireOutcomes(state, node, chain),
       () => expireHolders(state, node, chain),

@@ -195,7 +195,8 @@ export class Admin {
   }
 
   private query(caller: Caller, name: string, input: unknown): Promise<unknown> {
-    const late = new AppError(codes.unavailable, 'the query waits for a leader or a migration');
+    const text = 'the query waits for a leader or a migration, or for a new index';
+    const late = new AppError(codes.unavailable, text);
     const value$ = localCalls(this.sessions, caller).query(name, input);
     const first = this.sessions.node.timeoutMs;
     return firstValueFrom(value$.pipe(timeout({ first, with: () => throwError(() => late) })));

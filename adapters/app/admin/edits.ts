@@ -9,7 +9,7 @@ import type { TableLayout } from '../data/layout.js';
 import { keyOfText, textOfKey, timersTable } from '../data/layout.js';
 import type { App } from '../define.js';
 import type { ErrorFields } from '../errors.js';
-import { AppError, codes, Refused } from '../errors.js';
+import { AppError, codes, isUnavailable, Refused } from '../errors.js';
 import type { Timer } from '../leader/context.js';
 import { timersOf } from '../leader/context.js';
 import type { Draft } from '../leader/draft.js';
@@ -55,8 +55,11 @@ export function runEdits(
     try {
       draft.run('an edit', Infinity, () => runEdit(app, draft, edit));
     } catch (error) {
-      if (error instanceof AppError) return { count, error: error.toJSON() };
-      throw error;
+      if (!(error instanceof AppError)) throw error;
+      if (!isUnavailable(error)) return { count, error: error.toJSON() };
+      // The edit needs a new index. As the first of a call, it waits like a command.
+      if (count === 0) throw error;
+      break;
     }
     count += 1;
     if (count === maxEdits.count || draft.loggedBytes > maxEdits.bytes || clock.now() > end) break;
@@ -116,6 +119,7 @@ function rivalOf(
   record: unknown,
 ): string | undefined {
   for (const { index, added } of indexChanges(table, keyOfText(key), undefined, record)) {
+    if (draft.state.indexes.filling.has(index)) continue;
     const same = added && collisionsOf(index, added, record);
     const rival = same && draft.list(same, false, 2).find((entry) => keyOf(entry) !== added.key);
     if (rival) return textOfKey(table.prefix + keyOf(rival).slice(revisionOf(rival)));

@@ -6,7 +6,7 @@ import { AppError, codes } from '../errors.js';
 import { plainValues } from '../users.js';
 import type { MigrationProgress } from './indexes.js';
 import { Indexes } from './indexes.js';
-import type { TableLayout } from './layout.js';
+import type { IndexLayout, TableLayout } from './layout.js';
 import { isIndexKey, layoutOf } from './layout.js';
 
 /** A failed timer is due for its removal after this time. */
@@ -81,11 +81,23 @@ export class AppState {
     return open === undefined ? null : `waits for the migration ${open} of ${table.name}`;
   }
 
-  /** One for each table that can't be used now. */
+  /** One for each table and each index that can't be used now. */
   obstacles(): string[] {
     if (this.store.loaded === null) return ['is loading its data'];
-    return [...this.tables.values()].flatMap((table) => this.obstacleOf(table) ?? []);
+    return [...this.tables.values()].flatMap((table) => [
+      ...[this.obstacleOf(table) ?? []].flat(),
+      ...this.fillingOf(table).map((index) => fillText(table, index)),
+    ]);
   }
+
+  /** The indexes of the table that are not complete. */
+  fillingOf({ indexes }: TableLayout): IndexLayout[] {
+    return indexes.filter((index) => this.indexes.filling.has(index));
+  }
+}
+
+export function fillText(table: TableLayout, index: IndexLayout): string {
+  return `fills the index ${table.name}.${index.name}`;
 }
 
 export function loadingError(): AppError {

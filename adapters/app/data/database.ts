@@ -51,6 +51,7 @@ export class Table extends Selected implements TableWriter<unknown> {
         if (values.length > index.fields.length) {
           throw new TypeError(`${index.name} has only the fields ${index.fields.join(', ')}`);
         }
+        reader.requireFilled(index);
         const prefix = withValues(reader, index.prefix, values);
         const fields = index.fields.slice(values.length);
         return new Selected({ ...source, index, prefix, fields });
@@ -125,6 +126,7 @@ export class Table extends Selected implements TableWriter<unknown> {
   #requireUnique({ index, added }: IndexChange, record: unknown): void {
     const same = added && collisionsOf(index, added, record);
     if (added === null || same === null) return;
+    this.#reader.requireFilled(index);
     const range = this.#layout.isMigrating ? { ...same, end: added.key } : same;
     if (this.#reader.list(range, false, 1).length === 0) return;
     throw new Refused('duplicate', `another record has this ${index.fields.join(' and ')}`);

@@ -41,7 +41,7 @@ export function entriesOf(index: IndexLayout, id: Key, record: unknown): Fields[
   }));
 }
 
-function elementsOf(list: unknown): Key[] {
+export function elementsOf(list: unknown): Key[] {
   const keys = new Set(Array.isArray(list) ? list.map(keyOfValue) : []);
   keys.delete(missingValue);
   return [...keys];

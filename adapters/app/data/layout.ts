@@ -37,7 +37,8 @@ export const timersTable = '$timers';
 
 export interface IndexLayout {
   readonly name: string;
-  readonly prefix: Key;
+  /** Do not keep it: on disk, it changes when the node opens its file. */
+  prefix: Key;
   readonly fields: readonly string[];
   /** The one of them that has an entry for each of its elements. */
   readonly list?: string | undefined;
@@ -71,7 +72,7 @@ export function layoutOf(tables: TableDefinitions): ReadonlyMap<string, TableLay
     if (!Array.isArray(fields) || fields.length === 0) {
       throw new ConfigError(name, "an index is ['field', …] or { unique: ['field', …] }");
     }
-    return { name, prefix: `#${(indexCount += 1)}/`, isUnique, ...fieldsOf(name, fields) };
+    return { name, prefix: indexPrefix((indexCount += 1)), isUnique, ...fieldsOf(name, fields) };
   };
   for (const [name, { schema, migrations, indexes, ...rest }] of Object.entries(tables)) {
     requireSchema(`table(${name})`, schema);
@@ -112,6 +113,10 @@ function defaultsOf(table: string, given: unknown = {}): TableLayout['defaults']
     throw new ConfigError(`defaults of ${table}`, `${errorMessage(error)}. Give plain values`);
   }
   throw new ConfigError(`defaults of ${table}`, 'give an object, such as { cents: 2500 }');
+}
+
+export function indexPrefix(number: number): Key {
+  return `#${number}/`;
 }
 
 export function isIndexKey(key: Key): boolean {

@@ -1,7 +1,8 @@
 /** What an operator should know about the data of an app. Each text follows the id of the node. */
+import type { Key } from '../../store/index.js';
 import { allKeys, keyAfter, keyOf, withPrefix } from '../../store/index.js';
 import type { AppState } from './app-state.js';
-import { keepFailedMs } from './app-state.js';
+import { fillText, keepFailedMs } from './app-state.js';
 import type { MigrationFailure } from './indexes.js';
 import type { IndexLayout, TableLayout } from './layout.js';
 import { keyOfText, keyOfValue, timersTable } from './layout.js';
@@ -20,7 +21,7 @@ export function noticeOf(state: AppState): string | undefined {
   const { start, end } = withPrefix(byTime.prefix + keyOfValue('failed'));
   const anHourAgo = keyOfValue(state.now() - 3_600_000 + keepFailedMs);
   const failed = state.store.derived.count({ start: start + anHourAgo, end });
-  const notices = migrationNotices(state);
+  const notices = [...fillNotices(state), ...migrationNotices(state)];
   const unknown = unknownTables(state).join(', ');
   if (unknown !== '') {
     notices.push(`has records of tables that its program lacks (${unknown}): define or drop them`);
@@ -28,7 +29,7 @@ export function noticeOf(state: AppState): string | undefined {
   if (failed > 0) notices.push(`has ${failed} failed among its timers and tasks in the last hour`);
   for (const { name, indexes } of state.tables.values()) {
     for (const index of indexes) {
-      const count = state.indexes.duplicates.get(index);
+      const count = duplicatesOf(state, index);
       if (!count) continue;
       const where = `the unique index ${name}.${index.name}`;
       notices.push(`has ${count} duplicates in ${where}: change or delete them`);
@@ -39,7 +40,7 @@ export function noticeOf(state: AppState): string | undefined {
 
 /** Why the node can't serve all tables now. */
 export function unreadinessOf(state: AppState): string | undefined {
-  return migrationNotices(state).join('; ') || undefined;
+  return [...fillNotices(state), ...migrationNotices(state)].join('; ') || undefined;
 }
 
 /** The program lacks a migration or a table of the data, or the data breaks a unique index. */
@@ -48,8 +49,20 @@ export function isAtOddsWithData(state: AppState): boolean {
   return (
     lacksOne ||
     unknownTables(state).length > 0 ||
-    [...state.indexes.duplicates.values()].some(Boolean)
+    [...state.indexes.duplicates.keys()].some((index) => duplicatesOf(state, index) > 0)
   );
+}
+
+/** Their number is not known before the index is complete. */
+function duplicatesOf({ indexes }: AppState, index: IndexLayout): number {
+  return indexes.filling.has(index) ? 0 : (indexes.duplicates.get(index) ?? 0);
+}
+
+function fillNotices(state: AppState): string[] {
+  const notices = [...state.indexes.filling].map(
+    ([index, { table, next }]) => `${fillText(table, index)}: ${doneBefore(state, table, next)}`,
+  );
+  return notices.sort();
 }
 
 /** They name no key, because `/readyz` needs no certificate. */
@@ -57,11 +70,11 @@ function migrationNotices(state: AppState): string[] {
   return [...state.tables.values()].flatMap((table) => {
     const obstacle = state.obstacleOf(table);
     if (obstacle === null || state.missingMigration(table)) return obstacle ?? [];
-    const { done, total } = migratedOf(state, table);
     const { next, failure } = state.progressOf(table);
-    const text = `${obstacle}: ${done} of ${total} records are done`;
+    const text = `${obstacle}: ${doneBefore(state, table, table.prefix + keyOfText(next ?? ''))}`;
     if (failure !== undefined) return `${text}, and ${failureTexts[failure.kind]}`;
-    return next === null ? `${text}, and it begins when a node with this program leads` : text;
+    if (next !== null || state.indexes.filling.size > 0) return text;
+    return `${text}, and it begins when a node with this program leads`;
   });
 }
 
@@ -79,10 +92,8 @@ function unknownTables(state: AppState): string[] {
   return found;
 }
 
-/** How many records the open migration has passed. */
-function migratedOf(state: AppState, table: TableLayout): { done: number; total: number } {
+function doneBefore(state: AppState, table: TableLayout, end: Key): string {
   const all = withPrefix(table.prefix);
-  const end = table.prefix + keyOfText(state.progressOf(table).next ?? '');
   const keys = state.store.loaded;
-  return { done: keys?.count({ ...all, end }) ?? 0, total: keys?.count(all) ?? 0 };
+  return `${keys?.count({ ...all, end }) ?? 0} of ${keys?.count(all) ?? 0} records are done`;
 }

@@ -9,7 +9,7 @@ import { databaseOf } from './database.js';
 import { unreadinessOf } from './notices.js';
 import { Reader } from './reader.js';
 
-/** If the selector uses a table that is being migrated, it runs again after the migration. */
+/** If the selector has to wait for a migration or a new index, it runs again after that. */
 export function readTables<Part>(
   node: ReplicaNode,
   state: AppState,
@@ -26,11 +26,11 @@ export function readTables<Part>(
     } catch (error) {
       if (reader.awaited === null && state.store.loaded !== null) return receiver.reject(error);
     }
-    const table = reader.awaited;
-    const isUsable = (): boolean =>
-      state.store.loaded !== null && (table === null || state.obstacleOf(table) === null);
+    const { awaited } = reader;
+    const isUsable = (): boolean => state.store.loaded !== null && (awaited?.() ?? true);
     const late$ = timer(Math.min(deadline - scheduler.now(), timeoutMs), scheduler);
-    merge(tracker.applied$.pipe(filter(isUsable)), late$, node.stop$)
+    const changed$ = merge(tracker.applied$, state.indexes.fillingChanged$);
+    merge(changed$.pipe(filter(isUsable)), late$, node.stop$)
       .pipe(take(1), observeOn(scheduler))
       .subscribe(() => {
         if (isUsable()) return select(receiver);

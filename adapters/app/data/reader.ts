@@ -4,7 +4,7 @@ import { keyAfter, keyOf } from '../../store/index.js';
 import { AppError, codes } from '../errors.js';
 import { synchronous } from '../schema.js';
 import type { AppState } from './app-state.js';
-import type { TableLayout } from './layout.js';
+import type { IndexLayout, TableLayout } from './layout.js';
 
 export interface Reads {
   readonly keys: readonly Key[];
@@ -17,8 +17,8 @@ export class Reader implements Reads {
   /** What counts towards `recordsRead`. */
   cost = 0;
   isClosed = false;
-  /** The table whose migration has ended the run. */
-  awaited: TableLayout | null = null;
+  /** Set if a migration or a new index has ended the run. It says whether that is complete. */
+  awaited: (() => boolean) | null = null;
   private maxCost = Infinity;
   private name = '';
   private fault: AppError | null = null;
@@ -46,8 +46,15 @@ export class Reader implements Reads {
 
   requireUsable(table: TableLayout): void {
     if (this.state.obstacleOf(table) === null) return;
-    this.awaited = table;
+    this.awaited = () => this.state.obstacleOf(table) === null;
     this.fail(codes.unavailable, 'the data is being migrated: try again later');
+  }
+
+  requireFilled(index: IndexLayout): void {
+    const { filling } = this.state.indexes;
+    if (!filling.has(index)) return;
+    this.awaited = () => !filling.has(index);
+    this.fail(codes.unavailable, 'a new index is being filled: try again later');
   }
 
   get(key: Key): StoredRecord | null {

@@ -1,5 +1,6 @@
 /** Records as the code of an app gets them. */
 import { isRecord } from '../../codec/realms.js';
+import type { StoredRecord } from '../../store/index.js';
 import { plainValues } from '../users.js';
 import type { TableLayout } from './layout.js';
 
@@ -7,6 +8,21 @@ export type Fields = Record<string, unknown>;
 
 export function hasFields(value: unknown): value is Fields {
   return typeof value === 'object' && value !== null && isRecord(value);
+}
+
+/** Ends with the record that reaches a limit. On disk, a scan reads each record as a whole. */
+export function* firstRecords(
+  records: Iterable<StoredRecord>,
+  maxCount: number,
+  maxBytes: number,
+): Generator<StoredRecord, void> {
+  let [count, bytes] = [0, 0];
+  for (const record of records) {
+    yield record;
+    count += 1;
+    bytes += record.length;
+    if (count >= maxCount || bytes >= maxBytes) return;
+  }
 }
 
 /** With the defaults of the table. Undefined: there is no record. */

@@ -19,7 +19,7 @@ import { announcedBytes, migrateBatch, recordsPerBatch } from './migration-batch
 const pauseMs = { shortest: 1000, afterError: 10_000, first: 60_000, longest: 3_600_000 };
 /** In a full store, it also ends when this part of the budget has become free. */
 const freedShare = 0.01;
-const progressMs = 10_000;
+export const progressMs = 10_000;
 
 export function migrateTables(runtime: Runtime, node: NodeView, chain: Chain): Observable<never> {
   const { state } = runtime;
@@ -53,6 +53,7 @@ class Migrator {
       promiseOf((receiver) => chain.run((draft) => this.migrate(draft), receiver), node.scheduler);
     return atDeadlines(node, {
       next: () => (this.isOpen() ? 0 : Infinity),
+      changed$: this.runtime.state.indexes.fillingChanged$,
       now: this.runtime.state.now,
       onDue: () => from(step()).pipe(switchMap((result) => this.onResult(result))),
     });
@@ -60,6 +61,8 @@ class Migrator {
 
   private isOpen(): boolean {
     const { state } = this.runtime;
+    // A batch checks the unique indexes.
+    if (state.fillingOf(this.table).some(({ isUnique }) => isUnique)) return false;
     return state.openMigration(this.table) !== undefined && !state.missingMigration(this.table);
   }
 

@@ -1,9 +1,10 @@
 /**
  * Lets a node lead whose program fits the data. Only a leader migrates, and a node is not ready
  * before that. Under an old leader, a rolling deploy would never get past its first node.
+ * A node that fills an index leads only if no other can. It needs no leader to complete that.
  */
 import type { Observable } from 'rxjs';
-import { distinctUntilChanged, map, startWith, switchMap, timer } from 'rxjs';
+import { distinctUntilChanged, map, merge, startWith, switchMap, timer } from 'rxjs';
 import type { NodeView, Rank } from '../../replica/index.js';
 import { revisionAt, revisionOf } from '../../store/index.js';
 import type { AppState } from '../data/app-state.js';
@@ -18,18 +19,22 @@ export function rankByMigrations(state: AppState, node: NodeView): Observable<Ra
   const { tracker, scheduler } = node;
   const tables = [...state.tables.values()];
   const startRevision = revisionAt(node.stored.lastData);
+  const { filling, fillingChanged$ } = state.indexes;
+  let current: Rank = 'usual';
   const rankNow = (): Rank => {
+    if (filling.size > 0) return 'last';
     if (tables.some((table) => state.missingMigration(table))) return 'last';
     const open = tables.filter((table) => state.openMigration(table));
     if (open.length === 0) return 'usual';
     return open.every((table) => couldNotBegin(state, table, startRevision)) ? 'last' : 'first';
   };
-  return tracker.applied$.pipe(
+  return merge(tracker.applied$, fillingChanged$).pipe(
     map(() => ({ rank: rankNow(), leads: tracker.current.role === 'leader' })),
     distinctUntilChanged((a, b) => a.rank === b.rank && a.leads === b.leads),
     switchMap(({ rank, leads }) => {
       const { rise, fall } = leads ? delaysMs.leader : delaysMs.other;
-      return timer(rank === 'first' ? rise : fall, scheduler).pipe(map(() => rank));
+      const rises = rank === 'first' || (leads && current === 'last');
+      return timer(rises ? rise : fall, scheduler).pipe(map(() => (current = rank)));
     }),
     startWith<Rank>('usual'),
   );

@@ -68,7 +68,7 @@ interface Batch {
  * migration holds up stay unchanged at the start of the queue, and batches continue after them.
  */
 class DueCommands {
-  /** The last held timer, while the tables `blocked` are unusable. */
+  /** The last held timer, while the tables and indexes `blocked` are unusable. */
   private held: Cursor = null;
   private blocked = '';
   /** Just before the earliest timer that was set since the last batch began. */
@@ -92,7 +92,12 @@ class DueCommands {
     const remove$ = commit(chain, node.scheduler, removeFailed);
     return merge(
       onEach(timerChanges(state), ([, timer]) => this.onChange(timer)),
-      atDeadlines(node, { now, next: () => this.next('command'), onDue: () => this.runBatch() }),
+      atDeadlines(node, {
+        now,
+        next: () => this.next('command'),
+        changed$: state.indexes.fillingChanged$,
+        onDue: () => this.runBatch(),
+      }),
       atDeadlines(node, { now, next: () => this.next('failed'), onDue: () => remove$ }),
     );
   }
@@ -173,8 +178,7 @@ class DueCommands {
 }
 
 function blockedTables(state: AppState): string {
-  const blocked = [...state.tables.values()].filter((table) => state.obstacleOf(table) !== null);
-  return blocked.map(({ name }) => name).join();
+  return state.obstacles().join();
 }
 
 function removeFailed(draft: Draft): void {

@@ -63,6 +63,7 @@ export class Queries {
       this.results.invalidateAll();
     };
     state.store.dropped$.subscribe(() => onTables(''));
+    state.indexes.fillingChanged$.subscribe(() => onTables(usable));
     state.store.commit$.subscribe(({ changes }) => {
       let isMigrating = false;
       for (const { key } of changes) {

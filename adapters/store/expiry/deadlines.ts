@@ -3,9 +3,11 @@ import type { Observable, ObservableInput } from 'rxjs';
 import {
   defer,
   distinctUntilChanged,
+  EMPTY,
   first,
   ignoreElements,
   map,
+  merge,
   NEVER,
   repeat,
   retry,
@@ -20,6 +22,8 @@ import { encodeTransaction } from '../transactions/encoding.js';
 export interface Deadlines {
   /** Read after each change of the state. Infinity: there is none. */
   readonly next: () => number;
+  /** Emits when `next` may have changed without a log entry. */
+  readonly changed$?: Observable<unknown>;
   readonly now: () => number;
   /** Handles some of those that are due. After an error, it is called again. */
   readonly onDue: () => ObservableInput<unknown>;
@@ -34,13 +38,13 @@ export function atDeadlines(
   { tracker, scheduler }: NodeView,
   deadlines: Deadlines,
 ): Observable<never> {
-  const { next, now, onDue } = deadlines;
+  const { next, now, onDue, changed$ = EMPTY } = deadlines;
   const reached$ = (deadline: number): Observable<unknown> =>
     defer(() => timer(Math.min(Math.max(deadline - now(), 0), clockCheckMs), scheduler)).pipe(
       repeat(),
       first(() => now() >= deadline),
     );
-  const steps$ = tracker.applied$.pipe(
+  const steps$ = merge(tracker.applied$, changed$).pipe(
     startWith(0),
     map(() => next()),
     // Changes must not postpone what is due.

@@ -7,6 +7,7 @@ import type { AppState } from '../../data/app-state.js';
 import { entriesOf } from '../../data/entries.js';
 import type { IndexLayout, TableLayout } from '../../data/layout.js';
 import { keyOfText, textOfKey, timersTable } from '../../data/layout.js';
+import { unreadinessOf } from '../../data/notices.js';
 import { Reader } from '../../data/reader.js';
 import { rowOf } from '../../data/selection.js';
 import { AppError, codes } from '../../errors.js';
@@ -84,6 +85,9 @@ function searchOf(state: AppState, request: BrowseRequest, who: Identity): Searc
   const index = table.indexes.find(({ name }) => name === request.index);
   if (index === undefined)
     throw invalid(`this node has no index ${request.index} of ${table.name}`);
+  if (state.indexes.filling.has(index)) {
+    throw new AppError(codes.unavailable, `this node ${unreadinessOf(state) ?? ''}`);
+  }
   const { range, fixedFields } = searchIndex(state.store.derived, index, request.values);
   const hasRepeats = index.list !== undefined && index.fields.includes(index.list, fixedFields);
   return { table, index, ranges: [range], hasRepeats };
