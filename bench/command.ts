@@ -11,6 +11,8 @@ import { corePart } from './core/part.js';
 import { floodPart } from './flood/part.js';
 import { growthPart } from './growth/part.js';
 import { describeMachine, machineInfo, watchStealTime } from './machine.js';
+import { largePart } from './on-disk/large-part.js';
+import { restartPart } from './on-disk/restart-part.js';
 import { operatorPart } from './operator/part.js';
 import type { Part } from './part.js';
 import { Reporter } from './reporter.js';
@@ -43,6 +45,8 @@ export const parts: readonly Part[] = [
     boardPart,
     transfersPart,
     capacityPart,
+    restartPart,
+    largePart,
     sizePart,
     snapshotsPart,
     floodPart,
@@ -67,7 +71,10 @@ export function command(): Command {
     .option('--json', 'print the results as JSON', false)
     .option('--peers', 'also measure noraft and etcd, if installed', false)
     .addOption(new Option('--rounds <number>', 'the number of measured rounds').argParser(roundsOf))
-    .option('--states <states...>', 'for size and snapshots: KEYSxVALUE_BYTES, as in 5000x1000')
+    .option(
+      '--states <states...>',
+      'for size, snapshots, restart and large: KEYSxVALUE_BYTES, as in 5000x1000',
+    )
     .option('--svg <file>', 'write a chart to this file')
     .addHelpText('after', `\nParts:\n${listed}`)
     .action(async (names: string[], options: Options) => run(partsNamed(names), options));

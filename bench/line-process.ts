@@ -10,12 +10,18 @@ export interface LineProcess {
   stop(): void;
 }
 
+export interface RunningProcess extends LineProcess {
+  readonly pid: number;
+  /** Resolves when the process has ended. */
+  kill(signal: NodeJS.Signals): Promise<unknown>;
+}
+
 interface PendingRound {
   readonly resolve: (answer: readonly number[]) => void;
   readonly reject: (error: Error) => void;
 }
 
-export function lineProcess(command: string, args: readonly string[]): LineProcess {
+export function lineProcess(command: string, args: readonly string[]): RunningProcess {
   const child = spawn(command, args, { stdio: ['pipe', 'pipe', 'inherit'] });
   const pending: PendingRound[] = [];
   let ended: Error | null = null;
@@ -31,7 +37,13 @@ export function lineProcess(command: string, args: readonly string[]): LineProce
     if (/^\d+(\.\d+)?( \d+(\.\d+)?)*$/.test(line)) round?.resolve(line.split(' ').map(Number));
     else round?.reject(new Error(`${command} answered ${JSON.stringify(line)}`));
   });
+  const closed = new Promise((resolve) => child.once('close', resolve));
   return {
+    pid: child.pid ?? 0,
+    kill: (signal) => {
+      child.kill(signal);
+      return closed;
+    },
     ask: (line) =>
       new Promise((resolve, reject) => {
         if (ended !== null) {

@@ -6,7 +6,7 @@ export interface Context {
   readonly effort: Effort;
   /** Whether to measure noraft and etcd, too. */
   readonly peers: boolean;
-  /** The states that the parts `size` and `snapshots` measure, as `KEYSxBYTES`. */
+  /** The states of the parts `size`, `snapshots`, `restart` and `large`, as `KEYSxBYTES`. */
   readonly states?: readonly string[] | undefined;
   /** Reports the progress. */
   readonly progress: (text: string) => void;

@@ -39,7 +39,7 @@ export function nodeProcess(command: string, args: readonly string[]): NodeProce
     pid,
     ended,
     cpuMs: () => cpuMsOf(pid),
-    peakMB: () => peakMBOf(pid),
+    peakMB: () => memoryMBOf(pid, 'VmHWM'),
     kill: () => {
       killed = true;
       child.kill('SIGKILL');
@@ -61,9 +61,11 @@ function cpuMsOf(pid: number): number {
   }
 }
 
-function peakMBOf(pid: number): number {
+/** `RssAnon` leaves out mapped files. NaN if the system does not report it. */
+export function memoryMBOf(pid: number, field: 'VmHWM' | 'RssAnon'): number {
   try {
-    const [, kB] = /VmHWM:\s*(\d+)/.exec(readFileSync(`/proc/${pid}/status`, 'utf8')) ?? [];
+    const status = readFileSync(`/proc/${pid}/status`, 'utf8');
+    const [, kB] = new RegExp(`${field}:\\s*(\\d+)`).exec(status) ?? [];
     return (Number(kB) * 1024) / 1e6;
   } catch {
     return NaN;

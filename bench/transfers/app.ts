@@ -2,8 +2,8 @@
 import { createServer } from 'node:http';
 import { z } from 'zod';
 import { defineApp, table } from '../../adapters/app/index.js';
+import type { AppOptions } from '../../adapters/app/node.js';
 import { startApp } from '../../adapters/app/node.js';
-import type { ServerOptions } from './bank.js';
 import { Account, accounts, blockSize, keysOfBlock, startBalance, Transfer } from './bank.js';
 
 const { command, app } = defineApp({ user: z.string(), tables: { accounts: table(Account) } });
@@ -26,7 +26,7 @@ export const bankApp = app({
 });
 
 /** Without a port, the node only replicates. */
-export async function serveApp(options: ServerOptions, port: number | null): Promise<void> {
+export async function serveApp(options: AppOptions, port: number | null): Promise<void> {
   const userLimits = { framesPerSecond: 1e6 };
   const node = startApp(bankApp, { ...options, userLimits, timeoutMs: 60_000 });
   if (port === null) return node.started;

@@ -43,7 +43,7 @@ export class Contender {
     for (let user = 0; user < maxConnections; user += 1) {
       const own = `${url.href}?${user}`;
       this.pages.push(
-        kind === 'app'
+        kind === 'app' || kind === 'appOnDisk'
           ? connect<typeof bankApp>(own, { webSocket: WebSocket })
           : await plainPage(own),
       );

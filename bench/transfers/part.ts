@@ -16,6 +16,12 @@ const cases = [
   { name: 'one client', skew: 0, clients: 1, seconds: 1 },
 ];
 
+/** Tables on disk should reach 0.6 of the rate in memory. */
+const aims: Partial<Record<Contender['kind'], Pick<Row, 'aim'>>> = {
+  byHand: { aim: { of: 'ratio', least: 0.5 } },
+  appOnDisk: { aim: { of: 'ratio', most: 1 / 0.6 } },
+};
+
 export const transfersPart: Part = {
   name: 'transfers',
   about: 'an app on three nodes moves money between 100,000 accounts, beside Postgres and SQLite',
@@ -43,9 +49,10 @@ function contenders({ note }: Context): Contender[] {
   if (process.env['RXRAFT_BENCH_POSTGRES']) all.push(new Contender('Postgres', 'postgres'));
   else note('Postgres is left out: set RXRAFT_BENCH_POSTGRES to the URL of a database.');
   if (isBuiltin('node:sqlite')) {
+    all.push(new Contender('app on disk, three nodes', 'appOnDisk', 3));
     all.push(new Contender('SQLite, a commit a command', 'sqlite'));
     all.push(new Contender('SQLite, a commit a turn', 'sqlitePerTurn'));
-  } else note('SQLite is left out: it needs Node 22.13.');
+  } else note('SQLite and tables on disk are left out: they need Node 22.13.');
   return all;
 }
 
@@ -71,7 +78,7 @@ async function measure(
   );
   return all.slice(1).map((other, at) => {
     const more = { p99Ms, baselineP99Ms: otherP99Ms[at] ?? NaN };
-    const aim = other.kind === 'byHand' && { aim: { of: 'ratio', least: 0.5 } as const };
+    const aim = aims[other.kind];
     const baseline = { name: other.name, values: others[at] ?? [] };
     return rowOf({ part: 'transfers', case: name, unit: 'perSecond', more, ...aim }, own, baseline);
   });

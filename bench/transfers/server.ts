@@ -7,7 +7,7 @@ import { postgresBank } from './postgres.js';
 import { sqliteBank } from './sqlite.js';
 
 export interface Server extends ServerOptions {
-  readonly kind: 'app' | 'byHand' | 'postgres' | 'sqlite' | 'sqlitePerTurn';
+  readonly kind: 'app' | 'appOnDisk' | 'byHand' | 'postgres' | 'sqlite' | 'sqlitePerTurn';
   /** For pages. Null on a follower. */
   readonly port: number | null;
 }
@@ -20,8 +20,8 @@ const banks = {
   sqlitePerTurn: () => sqliteBank(options.folder, 'turn'),
 };
 
-if (kind === 'app') {
-  await serveApp(options, port);
+if (kind === 'app' || kind === 'appOnDisk') {
+  await serveApp({ ...options, onDisk: kind === 'appOnDisk' }, port);
 } else {
   const bank = await banks[kind]();
   if (port !== null) serveBank(bank, port);
