@@ -72,8 +72,27 @@ export function addClusterCommands(program: Command): void {
 }
 
 async function ask(request: NodeRequest, flags: ClientFlags, waitReason?: string): Promise<void> {
-  const answer = await withClusterOf(flags, (cluster) => cluster.ask(request), waitReason);
+  const answer = await withClusterOf(
+    flags,
+    (cluster) => askUntilCaughtUp(() => cluster.ask(request), flags.timeout * 1000),
+    waitReason,
+  );
   await report(adminOutcome(request, answer));
+}
+
+/** The leader waits only some seconds for a new node. Asks again if the timeout allows that. */
+export async function askUntilCaughtUp(
+  askOnce: () => Promise<NodeAnswer | Failure>,
+  timeoutMs: number,
+  now: () => number = () => performance.now(),
+): Promise<NodeAnswer | Failure> {
+  const deadline = now() + timeoutMs;
+  for (;;) {
+    const begin = now();
+    const answer = await askOnce();
+    const isBehind = answer.type === 'changeRefused' && answer.reason === 'notCaughtUp';
+    if (!isBehind || deadline - now() < now() - begin) return answer;
+  }
 }
 
 export function adminOutcome(request: NodeRequest, answer: NodeAnswer | Failure): Outcome {

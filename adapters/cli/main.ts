@@ -31,6 +31,7 @@ import { addRehearseCommand } from './rehearse-command.js';
 import { flushAndExit, exitCodes, reportPartialWrites } from './output.js';
 import {
   clusterName,
+  megabytes,
   nodeOptions,
   originsOf,
   integerAtLeast,
@@ -75,7 +76,11 @@ function addServerOptions(command: Command): void {
       positiveInteger,
     )
     .option('--on-disk', 'keep the keys on disk instead of in memory (needs Node 22.13)')
-    .option('--max-state <MB>', 'memory for keys and values (half of the heap)', positiveInteger)
+    .option(
+      '--max-state <MB>',
+      'limit of keys and values, also as 50GB (half of the heap; on disk, a sixth of the space)',
+      megabytes,
+    )
     .option('--allow-origin <origin,…>', 'other web pages that may read and write');
 }
 

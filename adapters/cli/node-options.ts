@@ -225,6 +225,14 @@ export function peersOf(text: string): Members {
 /** Parses an option. Throws the InvalidArgumentError that commander prints. */
 export const positiveInteger = integerAtLeast(1);
 
+/** Parses a size such as `500`, `500MB`, `1.5GB` or `2TB` into whole megabytes. */
+export function megabytes(text: string): number {
+  const [, number, unit = 'M'] = /^(\d+|\d+\.\d+(?= ?[GT])) ?(?:([MGT])B)?$/i.exec(text) ?? [];
+  const size = Math.round(Number(number) * 1000 ** 'MGT'.indexOf(unit.toUpperCase()));
+  if (size >= 1 && Number.isSafeInteger(size)) return size;
+  throw new InvalidArgumentError('It must be a whole number of at least 1, or a size like 50GB.');
+}
+
 export function integerAtLeast(least: number): (text: string) => number {
   return (text) => {
     const number = Number(text);

@@ -4,7 +4,12 @@ import { describe, expect, it } from 'vitest';
 import { isLoopback } from '../../adapters/rpc/address.js';
 import { parseAddress, validateAddress } from '../../adapters/server/listen.js';
 import { UsageError } from '../../adapters/cli/input.js';
-import { clusterName, nodeOptions, startMembers } from '../../adapters/cli/node-options.js';
+import {
+  clusterName,
+  megabytes,
+  nodeOptions,
+  startMembers,
+} from '../../adapters/cli/node-options.js';
 
 describe('an address', () => {
   it.each([
@@ -28,6 +33,19 @@ describe('an address', () => {
   ])('is not %j', (text) => {
     expect(validateAddress(text)).toContain('is not an address: write HOST:PORT');
     expect(() => parseAddress(text)).toThrow(RangeError);
+  });
+});
+
+describe('a size', () => {
+  it.each([
+    ['500', 500],
+    ['500MB', 500],
+    ['1.5GB', 1500],
+    ['2 tb', 2e6],
+  ])('%s has %d MB', (text, size) => expect(megabytes(text)).toBe(size));
+
+  it.each(['', '0', '0GB', '-1', '1.5', 'GB', '1GiB', '1e3'])('is not %j', (text) => {
+    expect(() => megabytes(text)).toThrow('a size like 50GB');
   });
 });
 

@@ -22,5 +22,7 @@ export function fullError({ maxBytes }: Budget, name: string, remedy: string): S
 }
 
 function sizeText(bytes: number): string {
+  if (bytes >= 1e12) return `${Number((bytes / 1e12).toFixed(2))} TB`;
+  if (bytes >= 1e10) return `${Math.round(bytes / 1e9)} GB`;
   return bytes < 1e6 ? `${Math.round(bytes)} bytes` : `${Math.round(bytes / 1e6)} MB`;
 }
