@@ -7,7 +7,6 @@ import type { Readable } from 'node:stream';
 import type { Command } from 'commander';
 import { InvalidArgumentError } from 'commander';
 import { uniqueNodes, validateNodeId } from '../../lib/cluster-config.js';
-import { positionedEntries } from '../../lib/entries.js';
 import type { LogIndex, NodeId } from '../../lib/position.js';
 import { isCommandOfApp, isSnapshotOfApp } from '../key-value/app-data.js';
 import { maxNameLength } from '../network/network.js';
@@ -161,7 +160,7 @@ async function recover(
 }
 
 async function hasRunApp({ state }: StoppedNode): Promise<boolean> {
-  for (const { entry } of positionedEntries(state.entries)) {
+  for await (const { entry } of state.entries) {
     const items = entry.type === 'command' ? unpackBatch(entry.command) : [];
     if (items.some((item) => 'command' in item && isCommandOfApp(item.command))) return true;
   }

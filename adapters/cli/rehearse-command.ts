@@ -3,6 +3,7 @@ import { resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { inspect } from 'node:util';
 import type { Command } from 'commander';
+import type { PositionedEntry } from '../../lib/entries.js';
 import { errorMessage } from '../errors.js';
 import { interruptible } from '../server/interrupt.js';
 import type { Outcome, Rehearsal, RehearsalOptions } from '../reducer/checks/rehearsal.js';
@@ -33,7 +34,9 @@ export function addRehearseCommand(program: Command): void {
             signal.throwIfAborted();
             pieces.push(new Uint8Array(piece));
           }
-          return { ...node.state, pieces };
+          const entries: PositionedEntry<Uint8Array>[] = [];
+          for await (const entry of node.state.entries) entries.push(entry);
+          return { pieces, entries };
         }),
       );
       const rehearsal = await rehearse(state, options);

@@ -9,10 +9,9 @@ import { join } from 'node:path';
 import { lastValueFrom, of } from 'rxjs';
 import type { ClusterConfig } from '../../lib/cluster-config.js';
 import { clusterOf } from '../../lib/cluster-config.js';
-import type { LogEntries } from '../../lib/entries.js';
+import type { PositionedEntry } from '../../lib/entries.js';
 import type { LogIndex, LogPosition, NodeId, Term } from '../../lib/position.js';
 import { writeSnapshot } from '../codec/snapshot-store.js';
-import type { Codec } from '../codec/values.js';
 import { byteCodec } from '../codec/values.js';
 import type { Pieces } from '../replica/machine.js';
 import { historyNote } from '../replica/state/notes.js';
@@ -29,6 +28,7 @@ import {
   storeFile,
   syncFolder,
 } from '../storage/disk/folder.js';
+import { lengthsOnly, streamEntries } from '../storage/disk/log-stream.js';
 import { recoverLog } from '../storage/disk/log-recovery.js';
 import { SnapshotFiles } from '../storage/disk/snapshot-files.js';
 import { StoreError } from '../storage/store.js';
@@ -157,8 +157,12 @@ export interface StoppedNode {
   /** The newest members that its log has. */
   readonly config: ClusterConfig;
   readonly writtenAt: Date;
-  /** The snapshot, and the entries after it. */
-  readonly state: { readonly pieces: Pieces; readonly entries: LogEntries<Bytes> };
+  /** The snapshot at `position`, and the entries after it. Both are read on demand. */
+  readonly state: {
+    readonly position: LogPosition;
+    readonly pieces: Pieces;
+    readonly entries: AsyncIterable<PositionedEntry<Bytes>>;
+  };
 }
 
 /**
@@ -168,7 +172,6 @@ export interface StoppedNode {
 export async function withStoppedNode<T>(
   folder: string,
   use: (node: StoppedNode) => Promise<T>,
-  commands: Codec<Uint8Array> = byteCodec,
 ): Promise<T> {
   const owner = await ownerOf(folder);
   if (owner === null) throw noData(folder);
@@ -176,9 +179,9 @@ export async function withStoppedNode<T>(
   try {
     const segment = (await segmentsIn(folder)).at(-1) ?? 0;
     const { mtime: writtenAt } = await stat(segmentPath(folder, segment));
-    const place = { ...owner, folder, commands };
+    const place = { ...owner, folder, commands: lengthsOnly };
     const { number } = await readAcknowledged(folder);
-    const { content } = await recoverLog(place, number);
+    const { content, reader } = await recoverLog(place, number);
     const { snapshot, last } = content;
     const entries = content.log.entries();
     const config = entries.configs.at(-1)?.config ?? snapshot?.config;
@@ -186,7 +189,12 @@ export async function withStoppedNode<T>(
     const pieces = snapshot ? new SnapshotFiles(folder).read(snapshot.data) : initialSnapshot;
     const { cluster, node: id } = owner;
     const term = content.head?.currentTerm ?? last.term;
-    return await use({ id, cluster, last, term, config, writtenAt, state: { pieces, entries } });
+    const state = {
+      position: entries.prevPosition,
+      pieces,
+      entries: streamEntries(entries, reader),
+    };
+    return await use({ id, cluster, last, term, config, writtenAt, state });
   } finally {
     await lock.release();
   }

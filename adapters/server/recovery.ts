@@ -9,7 +9,6 @@ import { join } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
 import { asyncScheduler } from 'rxjs';
 import * as v from 'valibot';
-import { positionedEntries } from '../../lib/entries.js';
 import { ReducerVersionError } from '../errors.js';
 import type { Machine } from '../replica/machine.js';
 import { unpackBatch } from '../replica/requests/command-log.js';
@@ -111,9 +110,9 @@ async function replay(node: StoppedNode, machine: Machine): Promise<ReplicatedSt
   const { pieces, entries } = node.state;
   const state = new ReplicatedState(machine);
   (await state.restore(pieces))();
-  machine.replay.onRestored(entries.prevPosition.index);
+  machine.replay.onRestored(node.state.position.index);
   let resumedAt = performance.now();
-  for (const { position, entry } of positionedEntries(entries)) {
+  for await (const { position, entry } of entries) {
     const items = entry.type === 'command' ? unpackBatch(entry.command) : [];
     for (const [offset, item] of items.entries()) {
       try {

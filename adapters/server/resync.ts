@@ -18,11 +18,7 @@ export async function setDataAside(folder: string): Promise<string> {
   await rejectUnmigrated(folder);
   const names = existsSync(folder) ? await readdir(folder) : [];
   if (!names.some((name) => /^(log-|snapshot-|acknowledged)/.test(name))) throw noData(folder);
-  const nothing = new Uint8Array();
-  const withoutCommands = { encode: () => nothing, decode: () => nothing };
-  const node = await withStoppedNode(folder, async (each) => each, withoutCommands).catch(
-    () => null,
-  );
+  const node = await withStoppedNode(folder, async (each) => each).catch(() => null);
   if (node?.config.voters.includes(node.id) === true && node.config.voters.length < 3) {
     const text = 'the cluster has no majority without this node, so it must keep its data';
     throw new StoreError('failed', folder, text);

@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import { codecsOf } from '../../adapters/reducer/codecs.js';
 import type { LogEntries } from '../../lib/entries.js';
-import { appendEntries, emptyEntries } from '../../lib/entries.js';
+import { appendEntries, emptyEntries, positionedEntries } from '../../lib/entries.js';
 import { formatRehearsal } from '../../adapters/cli/rehearse-command.js';
 import type { LogItem } from '../../adapters/replica/requests/command-log.js';
 import { packBatch } from '../../adapters/replica/requests/command-log.js';
@@ -36,7 +36,7 @@ async function compare(
   }
   const pieces = [...new ReplicatedState(application).snapshot()];
   const options = { version: 2, initialState: 0, reducer: reducer as never, previous, ...more };
-  return rehearse({ pieces, entries }, options);
+  return rehearse({ pieces, entries: [...positionedEntries(entries)] }, options);
 }
 
 describe('a rehearsal', () => {

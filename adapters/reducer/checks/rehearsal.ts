@@ -3,7 +3,7 @@
  * newest one. So a new reducer can be compared with the old one before it is deployed.
  */
 import { ConfigError } from '../../../lib/config.js';
-import { positionedEntries } from '../../../lib/entries.js';
+import type { PositionedEntry } from '../../../lib/entries.js';
 import type { LogIndex } from '../../../lib/position.js';
 import { checksumOf } from '../../codec/checksum.js';
 import { errorMessage, ReducerVersionError } from '../../errors.js';
@@ -15,7 +15,7 @@ import { unpackBatch } from '../../replica/requests/command-log.js';
 import { ReplicatedState } from '../../replica/state/replicated-state.js';
 import type { CommandPosition } from '../../state-machine/options.js';
 import type { VersionedReducer } from '../state/versions.js';
-import type { StoppedNode } from '../../server/new-cluster.js';
+import type { Pieces } from '../../replica/machine.js';
 
 export interface RehearsalOptions extends VersionedReducer<unknown, unknown, unknown> {
   readonly codecs?: Partial<ReplicaCodecs<unknown, unknown>>;
@@ -56,11 +56,11 @@ interface Step {
  * ReducerVersionError if it lacks a version that the log needs, or if `migrate` throws.
  */
 export async function rehearse(
-  { pieces, entries }: StoppedNode['state'],
+  { pieces, entries }: { pieces: Pieces; entries: readonly PositionedEntry<Uint8Array>[] },
   options: RehearsalOptions,
 ): Promise<Rehearsal> {
   const steps: Step[] = [];
-  for (const { position, entry } of positionedEntries(entries)) {
+  for (const { position, entry } of entries) {
     if (entry.type !== 'command') continue;
     for (const [offset, item] of unpackBatch(entry.command).entries()) {
       steps.push({ item, at: { ...position, offset } });
@@ -106,7 +106,7 @@ class Comparison {
   }
 
   /** `switches`: the versions that the log activates after the snapshot. */
-  async restore(pieces: StoppedNode['state']['pieces'], switches: number[]): Promise<void> {
+  async restore(pieces: Pieces, switches: number[]): Promise<void> {
     for (const state of this.states) (await state.restore(pieces))();
     const { active, newest } = this.after.versions;
     if (active === newest || switches.includes(newest)) {

@@ -208,7 +208,8 @@ export class SnapshotFiles implements SnapshotStore<SnapshotFile> {
 class FileWriter implements SnapshotWriter<SnapshotFile> {
   private readonly path: string;
   private readonly hash = createHash('sha256');
-  private readonly rows: Buffer[] = [];
+  /** The length and the checksum of each piece. A buffer for each would take 200 bytes. */
+  private readonly cells: number[] = [];
   private file: FileHandle | null = null;
   private bytes = 0;
   private synced = 0;
@@ -240,11 +241,10 @@ class FileWriter implements SnapshotWriter<SnapshotFile> {
   }
 
   async write(piece: Uint8Array): Promise<void> {
-    const row = Buffer.alloc(rowBytes);
-    row.writeUInt32BE(piece.length);
-    row.writeUInt32BE(crc32(piece), 4);
-    this.hash.update(row.subarray(0, 4)).update(piece);
-    this.rows.push(row);
+    const length = Buffer.alloc(4);
+    length.writeUInt32BE(piece.length);
+    this.hash.update(length).update(piece);
+    this.cells.push(piece.length, crc32(piece));
     await this.attempt(async (file) => {
       await writeWhole(file, piece, this.bytes);
       this.bytes += piece.length;
@@ -257,10 +257,11 @@ class FileWriter implements SnapshotWriter<SnapshotFile> {
   }
 
   async finish(): Promise<SnapshotFile> {
-    const { bytes, rows } = this;
-    const table = Buffer.concat([...rows, Buffer.alloc(4)]);
+    const { bytes, cells } = this;
+    const table = Buffer.alloc(4 * cells.length + 4);
+    cells.forEach((cell, at) => table.writeUInt32BE(cell, 4 * at));
     table.writeUInt32BE(crc32(table.subarray(0, -4)), table.length - 4);
-    const snapshot = { digest: this.hash.digest('hex'), pieces: rows.length, bytes };
+    const snapshot = { digest: this.hash.digest('hex'), pieces: cells.length / 2, bytes };
     await this.attempt(async (file) => {
       await writeWhole(file, table, bytes);
       await file.sync();
