@@ -127,6 +127,7 @@ const slowFiles = [
   ],
   ...['trace/{recorder,simulated,tampered,trace,volume}', 'lab/{incident,recording,rules}'],
   'app/{login,login-tables}',
+  'app/{filling,large-records,stored-indexes}',
   'app/{fairness,hindered-queries,networks,optimistic,paging,presence}',
   'app/{admin,attach,commands,cron,list-indexes,migrations,operating,tables,timer-order,timers}',
   ...[

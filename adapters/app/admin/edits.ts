@@ -7,6 +7,7 @@ import { Table } from '../data/database.js';
 import { collisionsOf, indexChanges } from '../data/entries.js';
 import type { TableLayout } from '../data/layout.js';
 import { keyOfText, textOfKey, timersTable } from '../data/layout.js';
+import { stepBytes } from '../data/reader.js';
 import type { App } from '../define.js';
 import type { ErrorFields } from '../errors.js';
 import { AppError, codes, isUnavailable, Refused } from '../errors.js';
@@ -51,7 +52,10 @@ export function runEdits(
 ): Edited {
   const end = clock.now() + maxEdits.ms;
   let count = 0;
+  let readBytes = 0;
   for (const edit of edits) {
+    if (readBytes > stepBytes) break;
+    readBytes += draft.peek(keyOfText(`${edit.table}/${edit.key}`))?.length ?? 0;
     try {
       draft.run('an edit', Infinity, () => runEdit(app, draft, edit));
     } catch (error) {

@@ -5,6 +5,10 @@ import { AppError, codes } from '../errors.js';
 import { synchronous } from '../schema.js';
 import type { AppState } from './app-state.js';
 import type { IndexLayout, TableLayout } from './layout.js';
+import { firstRecords } from './rows.js';
+
+/** A step of rxraft's own work reads no further record beyond this. */
+export const stepBytes: number = 2 << 20;
 
 export interface Reads {
   readonly keys: readonly Key[];
@@ -88,6 +92,11 @@ export class Reader implements Reads {
     }
     this.ranges.push(read);
     return records;
+  }
+
+  /** For a step of rxraft's own work. It has fewer records than the limit if they are large. */
+  listSome(range: Range, limit: number): StoredRecord[] {
+    return [...firstRecords(this.scan(range, false), limit, stepBytes)];
   }
 
   count(range: Range): number {

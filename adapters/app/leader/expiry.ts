@@ -70,7 +70,7 @@ function deleteSome(draft: Draft, range: Range): Range | null {
   const mark = marksOf(draft)[maxAge.outcome];
   if (mark === undefined) return null;
   let last = null;
-  for (const record of draft.list(range, false, recordsPerStep)) {
+  for (const record of draft.listSome(range, recordsPerStep)) {
     last = record;
     // A record that is not applied yet has the revision 0.
     if (revisionOf(record) > 0 && revisionOf(record) <= mark) draft.write(keyOf(record), null);

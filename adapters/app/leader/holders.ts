@@ -116,7 +116,7 @@ function deleteSome(draft: Draft, key: Key, revision: number): boolean {
   if (own === null || revisionOf(own) !== revision) return false;
   for (const table of tablesOf(draft, key)) {
     const range = withPrefix(`${table}/${key.slice(ownKeys.holders.length)}.`);
-    const keys = draft.list(range, false, recordsPerStep).map(keyOf);
+    const keys = draft.listSome(range, recordsPerStep).map(keyOf);
     for (const each of keys) {
       if (!draft.isLarge) deleteRecord(draft, table, textOfKey(each.slice(table.length + 1)));
     }

@@ -4,12 +4,12 @@
  */
 import { errorMessage } from '../../errors.js';
 import { digestOf } from '../../replica/index.js';
-import { bytesPerKey, headBytes, toBytes, withPrefix } from '../../store/index.js';
+import { bytesPerKey, headBytes, keyOf, toBytes, withPrefix } from '../../store/index.js';
 import { decodeRecord } from '../data/app-state.js';
 import { Table } from '../data/database.js';
 import type { MigrationFailure, MigrationProgress } from '../data/indexes.js';
 import type { TableLayout } from '../data/layout.js';
-import { keyOfText, ownKeys } from '../data/layout.js';
+import { keyOfText, ownKeys, textOfKey } from '../data/layout.js';
 import type { Reader } from '../data/reader.js';
 import { AppError, codes } from '../errors.js';
 import { tooLongError } from '../runtime.js';
@@ -72,9 +72,11 @@ export function migrateBatch(
   }
 
   const table = new Table(draft, layoutAfter(layout, place));
-  const rest = table.range({ gte: next ?? '' });
-  const keys = rest.take(maxRecords + 1).keys();
-  const works = keys.slice(0, maxRecords).map((key) => {
+  const { prefix } = layout;
+  const keys = draft
+    .listSome({ ...withPrefix(prefix), start: prefix + keyOfText(next ?? '') }, maxRecords)
+    .map((record) => textOfKey(keyOf(record).slice(prefix.length)));
+  const works = keys.map((key) => {
     const id = `m ${code} ${digestOfText(layout.prefix + key)}`;
     return { id, name, isRepeated: isAnnounced, key };
   });
@@ -93,19 +95,21 @@ export function migrateBatch(
     }
     records += 1;
   }
+  const last = keys[records - 1];
+  const rest = last === undefined ? table.take(0) : table.after(last);
 
   // Before the first batch is stored, the old program can still return. So that one looks ahead.
   const looksAhead = next === null && records >= minSample;
   if (looksAhead || draft.room < 0) {
     const growth = draft.growth();
-    const left = keys.length > records ? table.range({ gte: keys[records] }).count() : 0;
+    const left = rest.count();
     const expected = growth * (1 + left / records);
     const free = draft.freeBytes + announcedBytes(draft);
     if ((looksAhead ? expected : growth) > Math.max(free, 0)) {
       return fail('full', keys[0] ?? '', fullError(draft.state.store.maxBytes - free + expected));
     }
   }
-  store({ names: [...names.slice(0, place), own], next: keys[records] ?? null });
+  store({ names: [...names.slice(0, place), own], next: rest.take(1).keys()[0] ?? null });
   return { records };
 }
 

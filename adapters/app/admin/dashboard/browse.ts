@@ -8,7 +8,7 @@ import { entriesOf } from '../../data/entries.js';
 import type { IndexLayout, TableLayout } from '../../data/layout.js';
 import { keyOfText, textOfKey, timersTable } from '../../data/layout.js';
 import { unreadinessOf } from '../../data/notices.js';
-import { Reader } from '../../data/reader.js';
+import { Reader, stepBytes } from '../../data/reader.js';
 import { rowOf } from '../../data/selection.js';
 import { AppError, codes } from '../../errors.js';
 import { queueOf } from '../../leader/timer-queue.js';
@@ -101,11 +101,11 @@ function readPage(
   const { table, index, hasRepeats } = search;
   const { length: prefixLength } = (index ?? table).prefix;
   const entries: Entry[] = [];
-  const spent = { bytes: 0, entries: 0 };
+  const spent = { bytes: 0, entries: 0, read: 0 };
   let next: Cursor | null = null;
   for (const found of scan(state, search, request)) {
     const isFull = entries.length === page.rows || spent.bytes > page.bytes;
-    if (isFull || spent.entries > page.entries) return { entries, next };
+    if (isFull || spent.entries > page.entries || spent.read > stepBytes) return { entries, next };
     const place = keyOf(found);
     const id = place.slice(index === null ? prefixLength : revisionOf(found));
     const stored = state.store.keys.get(table.prefix + id) as StoredRecord;
@@ -114,6 +114,7 @@ function readPage(
     next = { key, place: place.slice(prefixLength, prefixLength + maxPlaceLength) };
     spent.bytes += place.length + (hasRepeats ? stored.length : decodedBytes(table, stored));
     const places = hasRepeats ? placesOf(state, search, id) : [place];
+    spent.read += stored.length;
     spent.entries += places.length;
     const matches = places.filter((each) => search.ranges.some((range) => contains(range, each)));
     if (matches.sort().at(request.isReversed ? -1 : 0) === place) entries.push([key, stored]);

@@ -30,7 +30,7 @@ function listTables(state: AppState, keyPrefix: string, who: Identity): PageAnsw
     const ranges = readableRanges(prefix + keyPrefix, who);
     if (ranges.length === 0) return [];
     const total = ranges.reduce((sum, range) => sum + reader.count(range), 0);
-    const records = ranges.flatMap((range) => reader.list(range, false, maxRows)).slice(0, maxRows);
+    const records = ranges.flatMap((range) => reader.listSome(range, maxRows)).slice(0, maxRows);
     if (name !== timersTable) {
       return [{ name, columns: ['key', 'record'], rows: records.map(recordRow), total }];
     }
