@@ -64,9 +64,10 @@ export function startApp<A extends App>(app: A, options: AppOptions = {}): AppNo
   }
   const { id = 'a', cluster = 'app', folder = `./data/${id}` } = options;
   const { nodes = { [id]: options.listen ?? defaultAddress(folder) } } = options;
-  const { maxStateBytes, warn } = storeSettingsOf(options);
+  const { maxStateBytes, warn, openFile } = storeSettingsOf({ ...options, folder });
   const runtime = runtimeOf(app, options, {
     maxStateBytes,
+    openFile,
     warn,
     now: () => Date.now(),
     watchdog: watchdogOf(),

@@ -1,6 +1,7 @@
 /** What the parts of an app share on one node. */
 import type { Observable } from 'rxjs';
 import { Subject } from 'rxjs';
+import type { OpenPageFile } from '../store/index.js';
 import { AppState } from './data/app-state.js';
 import type { App } from './define.js';
 import type { OnError } from './errors.js';
@@ -72,6 +73,8 @@ export interface Runtime {
 
 export interface RuntimeSettings extends Pick<Runtime, 'commitsEach'> {
   readonly maxStateBytes: number;
+  /** Default: the records are in memory. */
+  readonly openFile?: OpenPageFile | undefined;
   readonly warn: (text: string) => void;
   readonly now: () => number;
   /** Default: work is never stopped. */
@@ -104,7 +107,7 @@ export function runtimeOf(app: App, options: RuntimeOptions, settings: RuntimeSe
     const advice = `${remedy}. It fails after ${maxRunMs} ms`;
     warn(`${name} is slow, and has blocked its node for ${Math.round(ms)} ms: ${advice}`);
   };
-  const state = new AppState(app, maxStateBytes, now);
+  const state = new AppState(app, maxStateBytes, now, settings.openFile);
   const limits = userLimitsOf(options.userLimits);
   const hasTasks = Object.values(app.procedures).some(({ kind }) => kind === 'task');
   const taskWatcher = hasTasks ? settings.watchTasks?.() : undefined;

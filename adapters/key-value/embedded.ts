@@ -1,7 +1,7 @@
 /** A node of the key-value store in your own process. */
 import { handleOf } from '../replica/handle.js';
 import { hostOptionsOf } from '../server/program-options.js';
-import { Store } from '../store/index.js';
+import { createStore } from '../store/index.js';
 import { hostStore, storeSettingsOf } from './host.js';
 import type { KeyValueNode } from './local.js';
 import { localTransport } from './local.js';
@@ -28,8 +28,8 @@ export function keyValueNode<Key = string, Value = string>(
   options: StoreNodeOptions & Partial<KeyValueCodecs<Key, Value>>,
 ): KeyValueNode<Key, Value> {
   refuseForeignOptions(options);
-  const { maxStateBytes, warn } = storeSettingsOf(options);
-  const store = new Store({ maxStateBytes });
+  const { maxStateBytes, warn, openFile } = storeSettingsOf(options);
+  const store = createStore({ maxStateBytes, openFile });
   const { cluster = 'rxraft' } = options;
   const hostOptions = { ...options, ...hostOptionsOf(options, warn), cluster };
   const host = hostStore(hostOptions, store, keyValueMachine(store, warn));

@@ -6,7 +6,8 @@ import type { Identity } from '../rpc/identity.js';
 import { HostedNode } from '../server/host.js';
 import type { Route } from '../server/http.js';
 import type { HostOptions, RequestHandler, RouteHost } from '../server/options.js';
-import type { Store } from '../store/index.js';
+import { sqliteFile } from '../storage/disk/sqlite-file.js';
+import type { OpenPageFile, Store } from '../store/index.js';
 import { askStore } from './ask.js';
 import { answerPage } from './dashboard.js';
 import { markSupport } from './http/event-id.js';
@@ -32,13 +33,16 @@ function defaultStateBytes(): number {
 
 /** Adds the defaults. Throws a ConfigError. */
 export function storeSettingsOf(options: {
+  readonly folder: string;
+  readonly onDisk?: boolean | undefined;
   readonly maxStateBytes?: number;
   readonly onWarning?: ((text: string) => void) | undefined;
-}): { maxStateBytes: number; warn: (text: string) => void } {
-  const { maxStateBytes = defaultStateBytes() } = options;
+}): { maxStateBytes: number; warn: (text: string) => void; openFile: OpenPageFile | undefined } {
+  const openFile = options.onDisk ? sqliteFile(options.folder) : undefined;
+  const { maxStateBytes = openFile ? Infinity : defaultStateBytes() } = options;
   if (!(maxStateBytes > 0)) throw new ConfigError('maxStateBytes', 'give a number above 0');
   const warn = options.onWarning ?? ((text: string) => console.warn(`rxraft: ${text}`));
-  return { maxStateBytes, warn };
+  return { maxStateBytes, warn, openFile };
 }
 
 /**

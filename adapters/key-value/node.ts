@@ -5,7 +5,7 @@ import type { NodeId } from '../../lib/position.js';
 import type { HostEvent } from '../server/events.js';
 import type { HostOptions } from '../server/options.js';
 import type { SecurityOptions } from '../server/security/security.js';
-import { Store } from '../store/index.js';
+import { createStore } from '../store/index.js';
 import type { TraceFile, TraceFileOptions } from '../trace/file.js';
 import { traceFile } from '../trace/file.js';
 import { hostStore, storeSettingsOf } from './host.js';
@@ -35,6 +35,8 @@ export interface KeyValueNodeOptions
    * not. Default: half of the memory that this process may use for JavaScript.
    */
   readonly maxStateBytes?: number;
+  /** Keeps the keys in a file in `folder`, not in memory. Default false. */
+  readonly onDisk?: boolean;
   /** Writes each event of the protocol to a file. */
   readonly trace?: Omit<TraceFileOptions, 'onEnded'>;
   /** Records the node in a file, for `rxraft replay` and the lab. */
@@ -75,7 +77,7 @@ export async function runNode(
   const [trace, record] = [options.trace, options.record].map(
     (file) => file && new LazyTraceFile(file, onEnded),
   );
-  const store = new Store(storeSettingsOf(options));
+  const store = createStore(storeSettingsOf(options));
   const host = hostStore(
     {
       ...options,

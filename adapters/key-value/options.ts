@@ -12,6 +12,8 @@ type OfReducer =
 export interface StoreNodeOptions extends ProgramOptions {
   /** The limit of all keys and values. Default: half of the limit of the heap. */
   readonly maxStateBytes?: number;
+  /** Keeps the records in a file in `folder`, not in memory. Needs Node 22.13. Default false. */
+  readonly onDisk?: boolean;
 }
 
 type Inner = keyof HostOptions | keyof NodeOptions | 'store' | 'network';

@@ -16,3 +16,6 @@ export { budgetNotice } from './state/budget.js';
 export { digestOf } from './state/sessions.js';
 export type { Figures, ProcedureFigures } from './procedure-figures.js';
 export { sumOfFigures } from './procedure-figures.js';
+export { Pace } from './file/pace.js';
+export type { StateFile } from './file/state-file.js';
+export { FileFault } from './file/state-file.js';

@@ -10,6 +10,7 @@ import type { Fingerprint } from '../codec/fingerprint.js';
 import type { ApplyCheck, CommandPosition } from '../state-machine/options.js';
 import type { ReplayMarkStore } from '../storage/replay-marks.js';
 import type { Duty } from './duties/duty.js';
+import type { StateFile } from './file/state-file.js';
 import type { NodeStatus } from './node-status.js';
 import type { NodeView } from './node-view.js';
 import type { QueryRequest } from './protocol.js';
@@ -42,6 +43,8 @@ export interface Machine {
   fingerprint(): Fingerprint | null;
   readonly format: MachineFormat;
   readonly replay: Replay;
+  /** Default: the state is in memory, and each start loads snapshot and log. */
+  readonly file?: StateFile | undefined;
 
   /** Says what is wrong with a command that comes from a client, or null. */
   validate(command: Uint8Array): string | null;

@@ -12,6 +12,8 @@ import { priorities } from './duties/loading.js';
 import { MembershipChanger } from './duties/membership.js';
 import { ownDuties } from './duties/own-duties.js';
 import type { OwnView } from './duties/own-view.js';
+import type { Checkpoint } from './file/checkpoint.js';
+import type { FiledState } from './file/filed-state.js';
 import type { NodeParts } from './node-parts.js';
 import type { NodeView } from './node-view.js';
 import type { Consensus, Core } from './operators/core.js';
@@ -41,18 +43,24 @@ export interface RunningNode {
   readonly stored: StoredIndexes;
   readonly saved: Pick<SavedState<unknown>, 'isLoading' | 'loaded'>;
   readonly snapshots: Pick<Snapshots<unknown, unknown>, 'take'>;
+  readonly filed: Pick<FiledState<unknown>, 'finish'> | undefined;
 }
 
-export function buildNode<S>(parts: NodeParts, devices: Devices<S>): RunningNode {
+export function buildNode<S>(
+  parts: NodeParts,
+  devices: Devices<S>,
+  checkpoint: Checkpoint | null,
+): RunningNode {
   const { options, tracker, addresses, scheduler, upkeep, stop$ } = parts;
   const { store, network, duties } = devices;
   const { recovered, reader } = store;
-  const { log, saved, snapshots, storage, adapter, progress$ } = nodeState(parts, store);
+  const state = nodeState(parts, store, checkpoint);
+  const { log, filed, saved, snapshots, storage, adapter, progress$ } = state;
   const priority = reader ? startPriority(tracker.current.priority, recovered) : options.priority;
   const core = coreOf(
     { ...options, priority },
     store,
-    () => log.appliedIndex,
+    () => Math.min(log.appliedIndex, filed?.keeper.neededIndex ?? Infinity),
     parts.commitAwaited$,
   );
   const stored = storedIndexes(recovered);
@@ -66,7 +74,8 @@ export function buildNode<S>(parts: NodeParts, devices: Devices<S>): RunningNode
     input$: input$.asObservable(),
     action$: action$.asObservable(),
   };
-  const service = options.machine.start(node);
+  const started = options.machine.start(node);
+  const service = filed?.serve(started, () => core.node.log) ?? started;
   const patience = new Patience({ ...options, patienceMs: service.patienceMs }, tracker, scheduler);
   const priority$ = new Subject<Input<Batch, S>>();
   const setPriority = (next: Priority): void =>
@@ -108,7 +117,7 @@ export function buildNode<S>(parts: NodeParts, devices: Devices<S>): RunningNode
     ]),
   );
   const leader = new LeaderRequests(node, service, log.transferLeadership);
-  return { run$, leader, patience, core: core.node, log, stored, saved, snapshots };
+  return { run$, leader, patience, core: core.node, log, stored, saved, snapshots, filed };
 }
 
 function viewOf<S>(

@@ -114,9 +114,9 @@ export class ReplicaNode {
 
   /** Resolves when the node has stopped and its store is closed. Rejects with what ended it. */
   start<S>(open: OpenDevices<S>): Promise<void> {
-    return withStore(this.parts, open, (devices) => {
-      this.running = buildNode(this.parts, devices);
-      return this.running.run$;
+    return withStore(this.parts, open, (devices, checkpoint) => {
+      this.running = buildNode(this.parts, devices, checkpoint);
+      return this.running;
     });
   }
 

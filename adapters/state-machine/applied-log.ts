@@ -27,6 +27,9 @@ const maxStepMs = 5;
 /** Added to each command's size when the log is compared with the last snapshot. */
 const commandBytes = 200;
 
+/** A reducer throws it for a command that a later `restore` will have applied. */
+export class Interrupted extends OutcomeUnknown {}
+
 export class AppliedLog<State, Command, Result, Batch, Data> {
   applied: LogPosition = origin;
   readonly applied$ = new Subject<LogIndex>();
@@ -39,6 +42,7 @@ export class AppliedLog<State, Command, Result, Batch, Data> {
   private isSnapshotPostponed = false;
   private isLoading = false;
   private lastSnapshotBytes = 0;
+  private restoredIndex: LogIndex = 0;
   private readonly eventLoop = currentScheduler();
   /** Actions that wait for a load of entries or of a snapshot. Null if no action has to wait. */
   private postponed: Action<Batch, Data>[] | null = null;
@@ -108,6 +112,9 @@ export class AppliedLog<State, Command, Result, Batch, Data> {
         break;
       case 'accepted':
         proposals.onAccepted(action.proposal, action.firstPosition);
+        // A `restore` overtakes postponed actions.
+        if (action.firstPosition.index <= this.restoredIndex)
+          proposals.onRestored(this.restoredIndex);
         break;
       case 'rejected':
         proposals.onRejected(action.proposal, action.reason, action.leaderId);
@@ -208,7 +215,7 @@ export class AppliedLog<State, Command, Result, Batch, Data> {
     } catch (error) {
       // Other nodes can apply the command, so this one must not go on without it.
       if (error instanceof ReducerVersionError) throw error;
-      request?.reject(new CommandFailed(error));
+      request?.reject(error instanceof Interrupted ? error : new CommandFailed(error));
     }
   }
 
@@ -225,7 +232,7 @@ export class AppliedLog<State, Command, Result, Batch, Data> {
       () => `a snapshot at ${position.index} is behind ${this.applied.index}`,
     );
     this.lastSnapshotBytes = this.settings.sizeOfSnapshot(data);
-    this.whenLoaded(this.settings.load(data), (state) => this.onLoaded(position, state));
+    this.whenLoaded(this.settings.load(data), (state) => this.onLoaded(position, state, data));
   }
 
   /** Postpones all actions until the value is loaded and used. */
@@ -274,10 +281,13 @@ export class AppliedLog<State, Command, Result, Batch, Data> {
     }
   }
 
-  private onLoaded(position: LogPosition, state: State): void {
+  private onLoaded(position: LogPosition, state: State, data: Data): void {
+    const { entries, bytes } = this.settings.backlogOf(data);
     this.state = state;
     this.applied = position;
-    this.entriesSinceSnapshot = this.commandsSinceSnapshot = this.bytesSinceSnapshot = 0;
+    this.restoredIndex = position.index;
+    this.entriesSinceSnapshot = this.commandsSinceSnapshot = entries;
+    this.bytesSinceSnapshot = bytes;
     this.requests.proposals.onRestored(position.index);
     this.state$.next(state);
     this.settings.check?.onRestored(position.index);
@@ -287,6 +297,7 @@ export class AppliedLog<State, Command, Result, Batch, Data> {
 
   private snapshotIsDue(): boolean {
     const { entries, commands, bytes, ms } = this.settings.snapshotEvery;
+    if (this.entriesSinceSnapshot >= Math.max(entries, this.settings.maxLogEntries)) return true;
     const logBytes = this.bytesSinceSnapshot + this.commandsSinceSnapshot * commandBytes;
     const quarter = this.lastSnapshotBytes / 4;
     if (logBytes < quarter) return false;

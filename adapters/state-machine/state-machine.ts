@@ -96,6 +96,8 @@ export interface StateMachine<State, Command, Result, Batch = readonly Command[]
   readonly state: State;
   /** The index of the last log entry that is applied to the state. */
   readonly appliedIndex: LogIndex;
+  /** The same, with its term. */
+  readonly appliedPosition: LogPosition;
   /** Each change of `appliedIndex`, after `state$`. Completes when the node stops. */
   readonly appliedIndex$: Observable<LogIndex>;
 }
@@ -161,6 +163,9 @@ export function stateMachine<
     },
     get appliedIndex() {
       return log.applied.index;
+    },
+    get appliedPosition() {
+      return log.applied;
     },
     appliedIndex$: log.applied$.asObservable(),
   };

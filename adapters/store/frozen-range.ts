@@ -11,7 +11,7 @@ import { keyOf } from './record.js';
 import { newTree } from './engine/tree.js';
 import type { Listener, Records } from './records.js';
 
-const stepBytes = 256 << 10;
+export const stepBytes = 256 << 10;
 
 /** The memory of a kept record, without its bytes. */
 const keptOverheadBytes = 256;
@@ -62,8 +62,12 @@ export class FrozenRange {
     this.kept.clear();
   }
 
+  needs(key: Key): boolean {
+    return contains(this.rest, key) && !this.kept.has(key);
+  }
+
   onChange(key: Key, old: StoredRecord | null): void {
-    if (!contains(this.rest, key) || this.kept.has(key)) return;
+    if (!this.needs(key)) return;
     this.kept.set(key, { record: old && old.slice() });
     this.keptBytes += memoryOf(key, old);
     const count = (this.map && readers.get(this.map)?.size) ?? 0;
@@ -90,9 +94,11 @@ function memoryOf(key: Key, record: StoredRecord | null): number {
 
 /** A generator that was never started can't release its range. */
 function weakListener(reference: WeakRef<FrozenRange>, map: Records): Listener {
-  return function listener(key, old) {
+  const listener: Listener = (key, old) => {
     const range = reference.deref();
     if (range === undefined) removeReader(map, listener);
     else range.onChange(key, old);
   };
+  const needsValue = (key: Key): boolean => reference.deref()?.needs(key) === true;
+  return Object.assign(listener, { needsValue });
 }

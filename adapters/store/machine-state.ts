@@ -5,7 +5,7 @@ import type { Store } from './store.js';
 
 type State = Pick<
   Machine,
-  'apply' | 'snapshot' | 'restore' | 'checksums' | 'fingerprint' | 'format' | 'replay'
+  'apply' | 'snapshot' | 'restore' | 'checksums' | 'fingerprint' | 'format' | 'replay' | 'file'
 >;
 
 export function stateOf(store: Store): State {
@@ -17,5 +17,6 @@ export function stateOf(store: Store): State {
     fingerprint: () => null,
     format: store.format,
     replay: trustedReplay,
+    file: store.file,
   };
 }

@@ -19,10 +19,27 @@ export interface Records {
   /** Nothing may change while this is read. */
   scan(range: Range, isReversed?: boolean): Generator<StoredRecord, void>;
   count(range: Range): number;
+  readonly heads: Heads;
+  /** All records as they are now, without keeping old ones in memory. Default: a `FrozenRange`. */
+  freeze?(): Frozen;
+}
+
+/** Reads records without loading long values. Only their key, revision and expiry are valid. */
+export type Heads = Pick<Records, 'get' | 'scan'>;
+
+/** Records as they were at one moment. */
+export interface Frozen {
+  readonly isRead: boolean;
+  next(maxCount: number): StoredRecord[];
+  release(): void;
 }
 
 /** Called before a change, with the record that it replaces. That record stays valid. */
-export type Listener = (key: Key, old: StoredRecord | null, value: Uint8Array | null) => void;
+export interface Listener {
+  (key: Key, old: StoredRecord | null, value: Uint8Array | null): void;
+  /** False: `old` may be one of the `Heads`. Default true. */
+  readonly needsValue?: (key: Key) => boolean;
+}
 
 /** What a record counts beyond its key and value. */
 export const bytesPerKey = 32;

@@ -9,13 +9,14 @@ import { Subject } from 'rxjs';
 import type { LogIndex } from '../../lib/position.js';
 import { DecodeError } from '../codec/values.js';
 import { NotApplied } from '../errors.js';
-import type { Applied, MachineFormat, Pieces } from '../replica/index.js';
+import type { Applied, MachineFormat, Pieces, StateFile } from '../replica/index.js';
 import { budgetNotice, logFormats, plainFormat } from '../replica/index.js';
 import type { CommandPosition } from '../state-machine/options.js';
 import type { Command, Result } from './commands.js';
 import { decodeCommand, results } from './commands.js';
 import type { Change, Commit } from './commit.js';
 import { encodeCommit } from './commit.js';
+import type { Key } from './keys.js';
 import { toKey } from './keys.js';
 import { OrderedMap } from './engine/ordered-map.js';
 import { valueOf } from './record.js';
@@ -44,6 +45,14 @@ export interface Derivation {
   follow(change: Change, derived: Records): void;
   /** A snapshot begins to replace the state. */
   clear(): void;
+  /** On disk: what the file keeps beside the derived records, as a value for JSON. */
+  save?(): unknown;
+  /** On disk: continues with what an earlier run has saved. It must not read records. */
+  resume?(saved: unknown): void;
+  /** On disk: a short step of the work that `resume` has left. False: there was none. */
+  work?(keys: Records, derived: Records): boolean;
+  /** On disk: the derived keys that `follow` would change. */
+  keysOf?(change: Change): Key[];
 }
 
 const applied = Object.fromEntries(
@@ -54,7 +63,9 @@ const applied = Object.fromEntries(
 ) as Record<Result, Applied>;
 
 export class Store {
-  readonly maxBytes: number;
+  /** Undefined: the records are in memory. */
+  readonly file: StateFile | undefined;
+  maxBytes: number;
   readonly now: () => number;
   readonly format: MachineFormat;
   /** Of the write that was applied last. */
@@ -62,16 +73,18 @@ export class Store {
   /** What the `derivation` has written. */
   derived: Records = new OrderedMap();
   private readonly committed$ = new Subject<Commit>();
-  private readonly restoring$ = new Subject<void>();
+  protected readonly restoring$ = new Subject<void>();
   /** Emits right after each write that has changed keys. */
   readonly commit$: Observable<Commit> = this.committed$.asObservable();
   /** Emits when a snapshot begins to replace the state. No commit describes that. */
   readonly dropped$: Observable<void> = this.restoring$.asObservable();
   /** Null while a snapshot is being loaded. */
-  private current: Keyspace | null = emptyKeyspace();
+  protected current: Keyspace | null = emptyKeyspace();
   /** The budget and the status use these numbers while a snapshot is being loaded. */
-  private dropped = { size: 0, bytes: 0 };
-  private readonly derivation: Derivation | undefined;
+  protected dropped = { size: 0, bytes: 0 };
+  protected readonly derivation: Derivation | undefined;
+  /** True while old commands are applied again, whose commits must not be repeated. */
+  protected isSilent = false;
 
   constructor(options: StoreOptions = {}) {
     const { transactions } = logFormats;
@@ -131,7 +144,8 @@ export class Store {
     if (!isTransaction(bytes)) return applied[this.change(decodeCommand(bytes), revision)];
     const transaction = decodeTransaction(bytes);
     check?.(transaction);
-    const execution = new Execution(this.keyspace, transaction, revision, timeOf(bytes));
+    const { keyspace, isFollowed } = this;
+    const execution = new Execution(keyspace, transaction, revision, timeOf(bytes), isFollowed);
     const result = encodeAnswer(execution.run());
     const { changes } = execution;
     this.publish(revision, changes);
@@ -176,7 +190,7 @@ export class Store {
     return snapshotPieces(this.keyspace, this.hasTransactions, reuseBuffer);
   }
 
-  checksums(): Iterable<number> {
+  checksums(): Iterable<number | null> {
     return sumOfChecksums(this.keyspace, this.hasTransactions);
   }
 
@@ -186,9 +200,8 @@ export class Store {
    */
   async restore(pieces: Pieces, check?: (keys: Records) => void): Promise<() => void> {
     const { derivation, format } = this;
-    this.dropped = { size: this.size, bytes: this.bytes };
-    this.current = null;
-    const derived = (this.derived = new OrderedMap());
+    this.hide();
+    const { derived } = this;
     derivation?.clear();
     this.restoring$.next();
     const keyspace = emptyKeyspace();
@@ -202,6 +215,12 @@ export class Store {
       this.current = keyspace;
       format.active = hasTransactions ? logFormats.transactions : 0;
     };
+  }
+
+  protected hide(): void {
+    this.dropped = { size: this.size, bytes: this.bytes };
+    this.current = null;
+    this.derived = new OrderedMap();
   }
 
   private get isFollowed(): boolean {
@@ -219,7 +238,7 @@ export class Store {
         for (const change of written) derivation?.follow(change, derived);
       },
     );
-    this.committed$.next({ revision, changes });
+    if (!this.isSilent) this.committed$.next({ revision, changes });
   }
 }
 

@@ -6,7 +6,7 @@ import { allKeys, withPrefix } from '../../adapters/store/keys.js';
 import type { Overlay } from '../../adapters/store/overlay.js';
 import { scanWith } from '../../adapters/store/overlay.js';
 import type { Fields } from '../../adapters/store/record.js';
-import { fieldsOf, toRecord } from '../../adapters/store/record.js';
+import { fieldsOf, keyOf, toRecord } from '../../adapters/store/record.js';
 import { newTree } from '../../adapters/store/engine/tree.js';
 import type { Records } from '../../adapters/store/records.js';
 import { bytesPerKey } from '../../adapters/store/records.js';
@@ -35,78 +35,89 @@ export function fill(map: Records, count: number, length = 0): Records {
   return map;
 }
 
-export function recordsAcceptance(create: () => Records): void {
+/** `commit` moves the records to where they last. */
+export function recordsAcceptance(create: () => Records, commit?: () => Promise<void>): void {
   it.each([
     [1, [1, 20]],
     [2, [1, 20, 600, 3000]],
     [3, [...Array<number>(30).fill(50), 20_000, 40_000, 80_000, mebibyte]],
-  ])('equals a sorted Map, also frozen and with an overlay, with seed %i', (seed, lengths) => {
-    const random = randomOf(seed);
-    const below = (end: number): number => Math.floor(random() * end);
-    const anyKey = (length = below(9) === 0 ? below(5) : 5): string =>
-      Array.from({ length }, () => '\0a\xfe\xff'[below(4)]).join('');
-    const [map, model] = [create(), new Map<string, Fields>()];
-    const readers: { frozen: FrozenRange; seen: string[]; expected: string[] }[] = [];
-    for (let step = 0; step < 8000; step += 1) {
-      const key = anyKey();
-      const [record, old] = [map.get(key), model.get(key)];
-      expect(record && show(fieldsOf(record))).toBe(old ? show(old) : null);
-      // The map grows and shrinks in turns.
-      if (below(20) < (step % 4000 < 1500 ? 2 : 19))
-        expect(map.delete(key)).toBe(model.delete(key));
-      else {
-        const next = fields(key, below(lengths[below(lengths.length)] ?? 0), step);
-        model.set(key, next);
-        map.set(next);
+  ])(
+    'equals a sorted Map, also frozen and with an overlay, with seed %i',
+    async (seed, lengths) => {
+      const random = randomOf(seed);
+      const below = (end: number): number => Math.floor(random() * end);
+      const anyKey = (length = below(9) === 0 ? below(5) : 5): string =>
+        Array.from({ length }, () => '\0a\xfe\xff'[below(4)]).join('');
+      const [map, model] = [create(), new Map<string, Fields>()];
+      const readers: { frozen: FrozenRange; seen: string[]; expected: string[] }[] = [];
+      for (let step = 0; step < 8000; step += 1) {
+        const key = anyKey();
+        const [record, old] = [map.get(key), model.get(key)];
+        expect(record && show(fieldsOf(record))).toBe(old ? show(old) : null);
+        // The map grows and shrinks in turns.
+        if (below(20) < (step % 4000 < 1500 ? 2 : 19))
+          expect(map.delete(key)).toBe(model.delete(key));
+        else {
+          const next = fields(key, below(lengths[below(lengths.length)] ?? 0), step);
+          model.set(key, next);
+          map.set(next);
+        }
+        const reader = readers[below(readers.length)];
+        if (reader?.frozen.isRead === false)
+          reader.seen.push(...shown(reader.frozen.next(1 + below(9))));
+        if (step % 80 !== 0) continue;
+        await commit?.();
+        const range = below(2) ? withPrefix(anyKey(below(3))) : { start: anyKey(), end: anyKey() };
+        const expected = within(model, range);
+        expect(shown(map.scan(range))).toEqual(expected);
+        expect(shown(map.scan(range, true)).reverse()).toEqual(expected);
+        const heads = Array.from(map.heads.scan(range), keyOf);
+        expect(heads).toEqual(Array.from(map.scan(range), keyOf));
+        expect(map.count(range)).toBe(expected.length);
+        readers.push({ frozen: new FrozenRange(map, range), seen: [], expected });
+        const overlay: Overlay = newTree();
+        const changed = new Map(model);
+        for (const each of [
+          range.start,
+          range.end,
+          ...Array.from({ length: below(80) }, () => anyKey()),
+        ]) {
+          const next = below(2) ? fields(each) : null;
+          overlay.set(each, { record: next && toRecord(next) });
+          if (next === null) changed.delete(each);
+          else changed.set(each, next);
+        }
+        expect(shown(scanWith(overlay, map, range))).toEqual(within(changed, range));
+        expect(shown(scanWith(overlay, map, range, true)).reverse()).toEqual(
+          within(changed, range),
+        );
       }
-      const reader = readers[below(readers.length)];
-      if (reader?.frozen.isRead === false)
-        reader.seen.push(...shown(reader.frozen.next(1 + below(9))));
-      if (step % 80 !== 0) continue;
-      const range = below(2) ? withPrefix(anyKey(below(3))) : { start: anyKey(), end: anyKey() };
-      const expected = within(model, range);
-      expect(shown(map.scan(range))).toEqual(expected);
-      expect(shown(map.scan(range, true)).reverse()).toEqual(expected);
-      expect(map.count(range)).toBe(expected.length);
-      readers.push({ frozen: new FrozenRange(map, range), seen: [], expected });
-      const overlay: Overlay = newTree();
-      const changed = new Map(model);
-      for (const each of [
-        range.start,
-        range.end,
-        ...Array.from({ length: below(80) }, () => anyKey()),
-      ]) {
-        const next = below(2) ? fields(each) : null;
-        overlay.set(each, { record: next && toRecord(next) });
-        if (next === null) changed.delete(each);
-        else changed.set(each, next);
+      for (const { frozen, seen, expected } of readers) {
+        while (!frozen.isRead) seen.push(...shown(frozen.next(100)));
+        expect(seen).toEqual(expected);
       }
-      expect(shown(scanWith(overlay, map, range))).toEqual(within(changed, range));
-      expect(shown(scanWith(overlay, map, range, true)).reverse()).toEqual(within(changed, range));
-    }
-    for (const { frozen, seen, expected } of readers) {
-      while (!frozen.isRead) seen.push(...shown(frozen.next(100)));
-      expect(seen).toEqual(expected);
-    }
-    let bytes = 0;
-    for (const { key, value } of model.values()) bytes += bytesPerKey + key.length + value.length;
-    expect([map.size, map.bytes, map.listeners.size]).toEqual([model.size, bytes, 0]);
-  });
+      let bytes = 0;
+      for (const { key, value } of model.values()) bytes += bytesPerKey + key.length + value.length;
+      expect([map.size, map.bytes, map.listeners.size]).toEqual([model.size, bytes, 0]);
+    },
+  );
 
-  it('keeps values of each length apart', () => {
+  it('keeps values of each length apart', async () => {
     const map = create();
     const all = Array.from({ length: 2100 }, (_, length) => fields(name(length), length, length));
     for (const each of [...all, ...all]) map.set(each);
+    await commit?.();
     expect(shown(map.scan(allKeys))).toEqual(all.map(show));
   });
 
-  it('takes the empty key, the longest key and value, and the largest numbers', () => {
+  it('takes the empty key, the longest key and value, and the largest numbers', async () => {
     const map = create();
     const all = [
       { ...fields(''), expiry: -(2 ** 52) },
       { ...fields('\xff'.repeat(64 << 10), mebibyte), revision: 2 ** 53 - 1, expiry: 2 ** 52 },
     ];
     for (const each of all) map.set(each);
+    await commit?.();
     const differences = Array.from(map.scan(allKeys), (record, at) =>
       Buffer.compare(record, toRecord(all[at] as Fields)),
     );

@@ -1,6 +1,6 @@
 /** The store of an app, with what each node derives from it. No code of the user runs here. */
-import type { Key, Records, StoredRecord } from '../../store/index.js';
-import { Store, valueOf } from '../../store/index.js';
+import type { Key, OpenPageFile, Records, Store, StoredRecord } from '../../store/index.js';
+import { createStore, valueOf } from '../../store/index.js';
 import type { App } from '../define.js';
 import { AppError, codes } from '../errors.js';
 import { plainValues } from '../users.js';
@@ -25,10 +25,16 @@ export class AppState {
   readonly now: () => number;
 
   /** Throws a ConfigError. */
-  constructor(app: App, maxStateBytes: number, now: () => number) {
+  constructor(app: App, maxStateBytes: number, now: () => number, openFile?: OpenPageFile) {
     this.tables = layoutOf(app.tables);
     this.indexes = new Indexes(this.tables);
-    this.store = new Store({ maxStateBytes, now, hasTransactions: true, derivation: this.indexes });
+    this.store = createStore({
+      openFile,
+      maxStateBytes,
+      now,
+      hasTransactions: true,
+      derivation: this.indexes,
+    });
     this.now = now;
   }
 

@@ -1,18 +1,20 @@
-import type { Observable } from 'rxjs';
 import { defer, ignoreElements, lastValueFrom } from 'rxjs';
+import type { Checkpoint } from '../file/checkpoint.js';
+import { openStateFile } from '../file/checkpoint.js';
 import type { NodeParts } from '../node-parts.js';
+import type { RunningNode } from '../node.js';
 import type { Devices, OpenDevices } from '../options.js';
 
 /**
- * Opens the store, subscribes to the result of `run`, and closes the store when that has ended.
+ * Opens the store, runs the node that `build` returns, and closes the store when that has ended.
  * With a synchronous store it subscribes synchronously.
  */
 export async function withStore<S>(
   { options, scheduler, tracker, recent }: NodeParts,
   open: OpenDevices<S>,
-  run: (devices: Devices<S>) => Observable<unknown>,
+  build: (devices: Devices<S>, checkpoint: Checkpoint | null) => RunningNode,
 ): Promise<void> {
-  const { replay } = options.machine;
+  const { replay, file } = options.machine;
   const fail = (error: unknown): never => {
     tracker.fault ??= error instanceof Error ? error : new Error(String(error));
     throw error;
@@ -22,13 +24,16 @@ export async function withStore<S>(
     const devices = opening instanceof Promise ? await opening : opening;
     if (devices === null) return;
     const { store } = devices;
+    let node: RunningNode | undefined;
     try {
+      const checkpoint = file ? await openStateFile(file, store, options) : null;
       replay.open(store.marks, scheduler);
-      const end$ = defer(() => run(devices)).pipe(ignoreElements());
+      const end$ = defer(() => (node = build(devices, checkpoint)).run$).pipe(ignoreElements());
       await lastValueFrom(end$, { defaultValue: null }).catch(fail);
     } finally {
       tracker.phase$.next('ended');
       await replay.close();
+      if (file) await Promise.resolve(node?.filed?.finish()).finally(() => file.close());
       await store.close();
     }
   } catch (error) {

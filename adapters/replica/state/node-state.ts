@@ -2,11 +2,15 @@
 import type { Observable } from 'rxjs';
 import { identity, pipe } from 'rxjs';
 import type { Adapters } from '../../../lib/loop.js';
-import type { LogIndex } from '../../../lib/position.js';
+import type { LogIndex, LogPosition } from '../../../lib/position.js';
 import { stateMachineSettings } from '../../state-machine/options.js';
 import type { StateMachine } from '../../state-machine/state-machine.js';
 import { stateMachine } from '../../state-machine/state-machine.js';
 import { onEach } from '../duties/duty.js';
+import type { Checkpoint } from '../file/checkpoint.js';
+import type { Resumption } from '../file/file-keeper.js';
+import type { FiledState } from '../file/filed-state.js';
+import { filedState } from '../file/filed-state.js';
 import type { NodeParts } from '../node-parts.js';
 import type { Batch } from '../operators/unloading.js';
 import { loadEntriesToApply, unloadWaitingEntries } from '../operators/unloading.js';
@@ -20,7 +24,9 @@ import { SavedState, Snapshots } from './snapshots.js';
 type Bytes = Uint8Array;
 
 export interface NodeState<S> {
-  readonly log: StateMachine<ReplicatedState, LogItem, Bytes, Batch, S>;
+  readonly log: StateMachine<ReplicatedState, LogItem, Bytes, Batch, S | Resumption<S>>;
+  /** Undefined: the state is in memory. */
+  readonly filed: FiledState<S> | undefined;
   readonly saved: SavedState<S>;
   readonly snapshots: Snapshots<Bytes, S>;
   readonly storage: Adapters<Batch, S>['storage'];
@@ -38,32 +44,42 @@ export function validateStateOptions({ limits, snapshotEvery }: NodeOptions): vo
   });
 }
 
-export function nodeState<S>(parts: NodeParts, store: ReplicaStore<S>): NodeState<S> {
+export function nodeState<S>(
+  parts: NodeParts,
+  store: ReplicaStore<S>,
+  checkpoint: Checkpoint | null,
+): NodeState<S> {
   const { options, scheduler, tracker, replicated, recent } = parts;
   const { machine, limits, snapshotEvery } = options;
-  const saved = new SavedState(replicated, store.snapshots, (fault) => {
+  const saved = new SavedState(replicated, store.snapshots, (fault, isPassing) => {
     if (tracker.phase === 'ended') return;
-    tracker.onSnapshot(fault);
+    if (isPassing !== true) tracker.onSnapshot(fault);
     if (fault !== null) snapshots.onFailed(fault);
   });
-  const log = stateMachine<ReplicatedState, LogItem, Bytes, Batch, S>({
+  const { file } = machine;
+  const applied = (): LogPosition => log.appliedPosition;
+  const filed = file && filedState(parts, file, store, saved, checkpoint, applied);
+  const log = stateMachine<ReplicatedState, LogItem, Bytes, Batch, S | Resumption<S>>({
     reducer: (state, item, at) => ({ state, result: state.apply(item, at) }),
     initialState: replicated,
     pack: packBatch,
     unpack: (batch) => unpackBatch(batch as Bytes),
     loadEntries: (entries) => loadEntriesToApply(entries, store.reader),
     save: () => saved.save(),
-    load: (snapshot) => saved.load(snapshot).then(() => replicated),
+    load: (snapshot) => saved.load(snapshot as S).then(() => replicated),
     check: machine.replay,
     sizeOf: sizeOfItem,
-    sizeOfSnapshot: (snapshot) => saved.sizeOf(snapshot),
+    sizeOfSnapshot: (snapshot) => saved.sizeOf(snapshot as S),
+    ...filed?.options,
     ...(limits && { limits }),
     ...(snapshotEvery !== undefined && { snapshotEvery }),
     ...(options.scheduler !== null && { scheduler }),
   });
   // A loaded snapshot replaces the state here, so that state, index and recent commands match.
   log.state$.subscribe(() => {
-    if (saved.replace()) recent.reset(log.appliedIndex);
+    if (!saved.replace()) return;
+    recent.reset(log.appliedIndex);
+    filed?.keeper.onReplaced();
   });
   const snapshots: Snapshots<Bytes, S> = new Snapshots({ stateMachine: log, store });
   const onApplied = (index: LogIndex): void => {
@@ -75,6 +91,7 @@ export function nodeState<S>(parts: NodeParts, store: ReplicaStore<S>): NodeStat
   };
   return {
     log,
+    filed,
     saved,
     snapshots,
     progress$: onEach(log.appliedIndex$, onApplied),
@@ -82,7 +99,9 @@ export function nodeState<S>(parts: NodeParts, store: ReplicaStore<S>): NodeStat
     storage: snapshots.storage as NodeState<S>['storage'],
     adapter: pipe(
       store.reader ? unloadWaitingEntries(() => log.appliedIndex) : identity,
+      filed?.keeper.rewrite ?? identity,
+      // The cast is safe: `save` never returns a Resumption.
       log.adapter,
-    ),
+    ) as NodeState<S>['adapter'],
   };
 }

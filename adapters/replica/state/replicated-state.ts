@@ -4,13 +4,14 @@
  */
 import type { Observable } from 'rxjs';
 import { Subject } from 'rxjs';
+import type { PositionedEntry } from '../../../lib/entries.js';
 import type { LogIndex, NodeId } from '../../../lib/position.js';
 import { DecodeError } from '../../codec/message-pack.js';
-import { errorMessage } from '../../errors.js';
+import { errorMessage, ReducerVersionError } from '../../errors.js';
 import type { CommandPosition } from '../../state-machine/options.js';
 import type { Applied, Machine, Pieces } from '../machine.js';
 import type { LoggedCommand, LogItem, RequestId } from '../requests/command-log.js';
-import { parseRequestId } from '../requests/command-log.js';
+import { parseRequestId, unpackBatch } from '../requests/command-log.js';
 import { RecentCommands } from '../recent-commands.js';
 import { applyNote, historyNote } from './notes.js';
 import { digestOf, SessionTable } from './sessions.js';
@@ -55,6 +56,19 @@ export class ReplicatedState {
     }
   }
 
+  /** Applies an entry whose results no client awaits. Throws what would end a node. */
+  replay({ position, entry }: PositionedEntry<Uint8Array>): void {
+    const items = entry.type === 'command' ? unpackBatch(entry.command) : [];
+    for (const [offset, item] of items.entries()) {
+      try {
+        this.apply(item, { term: position.term, index: position.index, offset });
+      } catch (error) {
+        // Any other error refuses the command, as it does on each node.
+        if (error instanceof ReducerVersionError) throw error;
+      }
+    }
+  }
+
   /** Whether the visible state is known to have this command, which the leader has applied. */
   hasApplied(requestId: RequestId): boolean {
     if (this.machine.replay.isPending) return false;
@@ -72,6 +86,11 @@ export class ReplicatedState {
    * pieces of the machine. In the second format its version is before the ids.
    */
   snapshot(reuseBuffer = false): Iterable<Uint8Array> {
+    return concat(this.ownPieces(), this.machine.snapshot(reuseBuffer));
+  }
+
+  /** A snapshot without the pieces of the machine. */
+  ownPieces(): Iterable<Uint8Array> {
     const sessions = this.sessions.pieces();
     const { addresses, notes, machine } = this;
     const head = packHead({
@@ -80,15 +99,15 @@ export class ReplicatedState {
       addresses,
       notes,
     });
-    return concat([head], sessions, machine.snapshot(reuseBuffer));
+    return concat([head], sessions);
   }
 
   /**
    * Reads a snapshot, and resolves with a function that replaces the state. Rejects with a
    * DecodeError or a ReducerVersionError, which ends the node: it must not go on with a part of
-   * the state.
+   * the state. `resume`: shows the state of a machine that needs no pieces.
    */
-  async restore(pieces: Pieces): Promise<() => void> {
+  async restore(pieces: Pieces, resume?: () => void): Promise<() => void> {
     const rest = inOrder(pieces);
     const next = async (): Promise<Uint8Array> => {
       const { done, value } = await rest.next();
@@ -99,7 +118,7 @@ export class ReplicatedState {
       const { addresses, notes, sessionPieces, ...head } = headOf(await next());
       const sessions = new SessionTable();
       for (let left = sessionPieces; left > 0; left -= 1) sessions.restore(await next());
-      const replace = await this.machine.restore(rest, head.version);
+      const replace = resume ?? (await this.machine.restore(rest, head.version));
       return () => {
         replace();
         this.machine.format.onRestored(head);
@@ -159,6 +178,6 @@ async function* inOrder(pieces: Pieces): AsyncGenerator<Uint8Array, void> {
   yield* pieces;
 }
 
-function* concat<T>(...parts: readonly Iterable<T>[]): Generator<T> {
+export function* concat<T>(...parts: readonly Iterable<T>[]): Generator<T> {
   for (const part of parts) yield* part;
 }

@@ -6,6 +6,7 @@ import { writeSnapshot } from '../../codec/snapshot-store.js';
 import { errorMessage, NotApplied, OutcomeUnknown } from '../../errors.js';
 import type { StateMachine } from '../../state-machine/state-machine.js';
 import type { Store } from '../../storage/store.js';
+import { FileFault } from '../file/state-file.js';
 import type { ReplicaStore } from '../options.js';
 import type { ReplicatedState } from './replicated-state.js';
 import { headOf } from './snapshot-head.js';
@@ -17,13 +18,14 @@ export class SavedState<S> {
   private readonly loaded$ = new BehaviorSubject<number | null>(null);
   /** Emits once, when no snapshot is being loaded. */
   readonly ready$ = this.loaded$.pipe(first((loaded) => loaded === null));
+  readonly isLoading$ = this.loaded$.pipe(map((loaded) => loaded !== null));
   private replaceState: (() => void) | null = null;
 
   constructor(
     private readonly state: ReplicatedState,
     private readonly store: SnapshotStore<S>,
     /** Called after each attempt to save, with the reason if it failed, or else null. */
-    private readonly onSaved: (fault: string | null) => void,
+    private readonly onSaved: (fault: string | null, isPassing?: boolean) => void,
   ) {}
 
   get isLoading(): boolean {
@@ -46,15 +48,24 @@ export class SavedState<S> {
       this.onSaved(null);
       return snapshot;
     } catch (error) {
-      this.onSaved(errorMessage(error));
+      this.onSaved(errorMessage(error), error instanceof FileFault);
       return undefined;
     }
   }
 
   /** Reads a snapshot. Call `replace` next. */
-  async load(snapshot: S): Promise<void> {
+  load(snapshot: S): Promise<void> {
+    return this.loadWith(() => this.state.restore(this.read(snapshot)));
+  }
+
+  async loadWith(restore: () => Promise<() => void>): Promise<void> {
+    this.onLost();
+    this.replaceState = await restore();
+  }
+
+  /** The state counts as loading until the next `replace`. */
+  onLost(): void {
     this.loaded$.next(0);
-    this.replaceState = await this.state.restore(this.read(snapshot));
   }
 
   /** Replaces the state with the loaded snapshot. Returns false if there is none. */
@@ -70,7 +81,7 @@ export class SavedState<S> {
     return this.store.describe(snapshot).bytes;
   }
 
-  private async *read(snapshot: S): AsyncGenerator<Uint8Array, void> {
+  async *read(snapshot: S): AsyncGenerator<Uint8Array, void> {
     const bytes = this.sizeOf(snapshot);
     let read = 0;
     for await (const piece of this.store.read(snapshot)) {

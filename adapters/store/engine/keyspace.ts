@@ -49,7 +49,7 @@ export class Keyspace {
   }
 
   delete(key: Key): boolean {
-    const record = this.timers.size === 0 ? null : this.keys.get(key);
+    const record = this.timers.size === 0 ? null : this.keys.heads.get(key);
     if (record !== null) this.moveTimer(key, expiryOf(record), 0);
     return this.keys.delete(key);
   }
@@ -98,6 +98,29 @@ export class Keyspace {
     return true;
   }
 
+  /** The keys that `expireNext` would delete, in that order. */
+  *dueKeys(now: number): Generator<Key, void> {
+    for (const timer of this.timers.scan(deadlines)) {
+      if (expiryOf(timer) > now) return;
+      const name = keyOf(timer).slice(nameBytes);
+      yield* name.startsWith(kinds.lease) ? this.keysIn(name) : [name.slice(1)];
+    }
+  }
+
+  leasedKeys(lease: number): Key[] {
+    return this.keysIn(leaseName(lease));
+  }
+
+  /** Reads what a change of this key would read. */
+  touch(key: Key): void {
+    const head = this.keys.heads.get(key);
+    if (head !== null && expiryOf(head) !== 0) this.timers.get(timerName(key, expiryOf(head)));
+  }
+
+  private keysIn(name: Key): Key[] {
+    return Array.from(this.timers.scan(membersOf(name)), (each) => keyOf(each).slice(nameBytes));
+  }
+
   private firstDeadline(): StoredRecord | null {
     return this.timers.size === 0 ? null : (this.timers.scan(deadlines).next().value ?? null);
   }
@@ -114,8 +137,7 @@ export class Keyspace {
 
   private endLease(name: Key): void {
     this.removeLease(name);
-    const members = Array.from(this.timers.scan(membersOf(name)), keyOf);
-    for (const member of members) this.delete(member.slice(nameBytes));
+    for (const key of this.keysIn(name)) this.delete(key);
   }
 
   /** Leaves its keys. Returns its deadline, or 0. */

@@ -4,7 +4,7 @@
  */
 import type { Key, Range } from '../keys.js';
 import { keyAfter } from '../keys.js';
-import type { Listener, Records } from '../records.js';
+import type { Heads, Listener, Records } from '../records.js';
 import { bytesPerKey } from '../records.js';
 import { fitsInPage, Page, slotBytes, totalBytes } from './page.js';
 import type { Fields, StoredRecord } from '../record.js';
@@ -23,6 +23,10 @@ export class OrderedMap implements Records {
 
   get bytes(): number {
     return this.recordBytes + this.size * (bytesPerKey - headBytes);
+  }
+
+  get heads(): Heads {
+    return this;
   }
 
   get(key: Key): StoredRecord | null {

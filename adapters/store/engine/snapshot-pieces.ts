@@ -7,6 +7,7 @@ import { allKeys, toKey } from '../keys.js';
 import { totalBytes } from './page.js';
 import type { Fields, StoredRecord } from '../record.js';
 import { fieldsOf, headBytes, keyBytesOf, sizeAt, valueOf } from '../record.js';
+import type { Frozen, Records } from '../records.js';
 import type { Keyspace } from './keyspace.js';
 import { firstRevision } from './keyspace.js';
 
@@ -42,13 +43,17 @@ export function sumOfChecksums(store: Keyspace, isUpgraded: boolean): Iterable<n
   return runningSums(stepsOf(freeze(store, isUpgraded), recordsPerStep.checksum));
 }
 
-function freeze({ keys, timers }: Keyspace, isUpgraded: boolean): Map<number, FrozenRange> {
-  const frozen = new FrozenRange(keys, allKeys);
+function freeze({ keys, timers }: Keyspace, isUpgraded: boolean): Map<number, Frozen> {
+  const frozen = frozenOf(keys);
   if (!isUpgraded) return new Map([[formats.plain, frozen]]);
-  return new Map([[formats.keys, frozen]]).set(formats.timers, new FrozenRange(timers, allKeys));
+  return new Map([[formats.keys, frozen]]).set(formats.timers, frozenOf(timers));
 }
 
-function* stepsOf(ranges: Map<number, FrozenRange>, count: number): Generator<Step> {
+function frozenOf(records: Records): Frozen {
+  return records.freeze?.() ?? new FrozenRange(records, allKeys);
+}
+
+function* stepsOf(ranges: Map<number, Frozen>, count: number): Generator<Step> {
   try {
     for (const [format, range] of ranges) while (!range.isRead) yield [format, range.next(count)];
   } finally {
@@ -95,6 +100,16 @@ function* encodePieces(steps: Iterable<Step>, reuseBuffer: boolean): Generator<U
 
 /** Adds the records of a piece. Returns whether its store was upgraded. Throws a DecodeError. */
 export function readPiece(store: Keyspace, piece: Uint8Array): boolean {
+  for (const records = readRecords(store, piece); records.next().done !== true;);
+  return isUpgradedPiece(piece);
+}
+
+export function isUpgradedPiece([format]: Uint8Array): boolean {
+  return format !== formats.plain;
+}
+
+/** Adds the records of a piece, and yields after each. Throws a DecodeError. */
+export function* readRecords(store: Keyspace, piece: Uint8Array): Generator<void, void> {
   // `subarray` is slower on a Buffer.
   const bytes = new Uint8Array(piece.buffer, piece.byteOffset, piece.length);
   const [format = 0] = bytes;
@@ -110,8 +125,8 @@ export function readPiece(store: Keyspace, piece: Uint8Array): boolean {
     const { size } = map;
     map.set(isPlain ? plainFields(record) : fieldsOf(record));
     if (map.size === size) throw unreadable(format);
+    yield;
   }
-  return !isPlain;
 }
 
 function plainFields(record: Uint8Array): Fields {

@@ -149,7 +149,7 @@ export class OverdueGate {
   /** Removes all overdue keys and leases that the request would see. Null: too much work. */
   private removalsFor({ transaction, at }: Request): Transaction[] | null {
     if (!this.isDue(at)) return [];
-    const { keys } = this.store.keyspace;
+    const keys = this.store.keys.heads;
     const removals = new Map<string | number, Transaction>();
     const removesLease = (lease: number): boolean => {
       if (!this.hasEnded(lease, at)) return false;

@@ -28,14 +28,17 @@ export class Execution {
   private readonly timerChanges: Change[] = [];
   private readonly changed = { records: 0, keyBytes: 0 };
   private readonly isReadOnly: boolean;
+  private mayBeUndone: boolean | undefined;
   private readonly read = { keys: 0, bytes: 0 };
   private readonly deleted = { keys: 0, bytes: 0 };
 
+  /** `isFollowed`: `changes` needs the old values. */
   constructor(
     private readonly store: Keyspace,
     private readonly transaction: Transaction,
     private readonly revision: number,
     private readonly now: number,
+    private readonly isFollowed = true,
   ) {
     this.isReadOnly = isReadOnly(transaction);
   }
@@ -56,11 +59,18 @@ export class Execution {
   }
 
   private noting(changes: Change[]): Listener {
-    return (key, old, value) => {
+    const listener: Listener = (key, old, value) => {
       changes.push({ key, old, value });
       this.changed.records += 1;
       this.changed.keyBytes += key.length;
     };
+    return Object.assign(listener, { needsValue: () => this.needsOldValues() });
+  }
+
+  private needsOldValues(): boolean {
+    return (
+      this.isFollowed || (this.mayBeUndone ??= this.transaction.operations.some(mayRefuseLate))
+    );
   }
 
   private runOperations(): TransactionAnswer {
@@ -151,7 +161,7 @@ export class Execution {
     const { deleted, store } = this;
     const keys: Key[] = [];
     let hasMore = false;
-    for (const record of store.keys.scan(range)) {
+    for (const record of store.keys.heads.scan(range)) {
       const key = keyOf(record);
       deleted.keys += 1;
       deleted.bytes += key.length;
@@ -170,7 +180,8 @@ export class Execution {
 }
 
 export function holds({ key, expected }: Check, store: Keyspace): boolean {
-  const record = store.keys.get(key);
+  const hasValue = expected !== null && typeof expected !== 'number';
+  const record = (hasValue ? store.keys : store.keys.heads).get(key);
   if (record === null || expected === null) return record === expected;
   if (typeof expected === 'number') return revisionOf(record) === expected;
   const value = valueOf(record);
@@ -189,6 +200,11 @@ export function growthOf({ operations }: Transaction): number {
     if (step.ttlMs > 0 || step.lease > 0) bytes += timerBytes.key + step.key.length;
   }
   return bytes;
+}
+
+/** Whether a step can refuse its transaction after that has changed keys. */
+function mayRefuseLate(step: Operation, place: number): boolean {
+  return step.type === 'put' ? step.lease > 0 : step.type !== 'delete' && place > 0;
 }
 
 function undo(records: Records, changes: Change[]): void {

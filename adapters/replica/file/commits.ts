@@ -1,0 +1,80 @@
+/** Decides when the file of a machine is written, and holds entries back while it has no room. */
+import type { Observable, SchedulerLike } from 'rxjs';
+import { defer, exhaustMap, ignoreElements, merge, repeat, timer } from 'rxjs';
+import type { LogEntries } from '../../../lib/entries.js';
+import type { LogPosition } from '../../../lib/position.js';
+import type { Batch } from '../operators/unloading.js';
+import type { ReplicatedState } from '../state/replicated-state.js';
+import { checkpointOf, packCheckpoint } from './checkpoint.js';
+import { readAhead } from './entry-steps.js';
+import { Pace } from './pace.js';
+import type { StateFile } from './state-file.js';
+import { FileFault } from './state-file.js';
+
+type Entries = LogEntries<Batch>;
+
+/** A start after a crash applies the entries of about this time again. */
+const commitMs = 1000;
+
+export class Commits {
+  private committed: LogPosition | null = null;
+  private readonly pace = new Pace();
+
+  /** `applied`: null unless the state is exactly that of a position. */
+  constructor(
+    private readonly file: StateFile,
+    private readonly state: ReplicatedState,
+    private readonly applied: () => LogPosition | null,
+  ) {}
+
+  /** Commits regularly, and does the background work of the file once `resumed$` emits. */
+  duty(resumed$: Observable<unknown>, scheduler: SchedulerLike): Observable<never> {
+    return merge(
+      defer(() => this.flush()).pipe(repeat({ delay: () => timer(commitMs, scheduler) })),
+      resumed$.pipe(exhaustMap(() => this.work().catch(ignoreFileFault))),
+    ).pipe(ignoreElements());
+  }
+
+  /** Resolves when the file has all that is applied. Call it between entries. */
+  async flush(): Promise<void> {
+    const position = this.applied();
+    if (position === null) return;
+    if (position === this.committed && !this.file.isChanged) return this.file.settled();
+    await this.file.commit(this.checkpointAt(position));
+  }
+
+  /** Returns the entries, or a promise of them if they have to wait. */
+  admit(entries: Entries): Entries | Promise<Entries> {
+    const { file, pace } = this;
+    const prepare = (): Entries | Promise<Entries> =>
+      readAhead(file, entries, pace)?.then(() => entries) ?? entries;
+    if (!file.isFull && !pace.isBlocking()) return prepare();
+    return this.rest().catch(ignoreFileFault).then(prepare);
+  }
+
+  private async work(): Promise<void> {
+    const pace = new Pace();
+    // The state is shown after the event that starts this.
+    await Promise.resolve();
+    while (this.applied() !== null && this.file.work()) {
+      if (pace.isDue || this.file.isFull) await this.rest(pace);
+    }
+  }
+
+  private async rest(pace = this.pace): Promise<void> {
+    const position = this.applied();
+    if (position !== null && this.file.isFull)
+      await this.file.makeRoom(this.checkpointAt(position));
+    await pace.pause();
+  }
+
+  private checkpointAt(position: LogPosition): Iterable<Uint8Array> {
+    this.committed = position;
+    return packCheckpoint(checkpointOf(this.state, position));
+  }
+}
+
+/** `fault$` has reported its cause. */
+function ignoreFileFault(error: unknown): void {
+  if (!(error instanceof FileFault)) throw error;
+}

@@ -1,0 +1,106 @@
+/** What a node does differently when its machine keeps the state in a file. */
+import { combineLatest, defer, map, observeOn, startWith } from 'rxjs';
+import type { LogEntries } from '../../../lib/entries.js';
+import type { LogView } from '../../../lib/node.js';
+import type { LogPosition } from '../../../lib/position.js';
+import type { StateMachineOptions } from '../../state-machine/options.js';
+import type { Duty } from '../duties/duty.js';
+import type { Service } from '../machine.js';
+import type { NodeParts } from '../node-parts.js';
+import type { NodeView } from '../node-view.js';
+import type { Batch } from '../operators/unloading.js';
+import { loadEntriesToApply } from '../operators/unloading.js';
+import type { ReplicaStore } from '../options.js';
+import type { LogItem } from '../requests/command-log.js';
+import type { ReplicatedState } from '../state/replicated-state.js';
+import type { SavedState } from '../state/snapshots.js';
+import type { Checkpoint } from './checkpoint.js';
+import { Commits } from './commits.js';
+import { FileKeeper, Resumption } from './file-keeper.js';
+import type { StateFile } from './state-file.js';
+
+type Options<S> = StateMachineOptions<
+  ReplicatedState,
+  LogItem,
+  Uint8Array,
+  Batch,
+  S | Resumption<S>
+>;
+
+/** Each entry of the log takes memory, and time at a start. */
+const maxLogEntries = 200_000;
+
+export interface FiledState<S> {
+  readonly keeper: FileKeeper<S>;
+  /** They replace those of the state machine. */
+  readonly options: Partial<Options<S>>;
+  /** Adds the duties of the file, and lets the machine's own survive a rebuild. */
+  serve(service: Service, log: () => LogView<Batch>): Service;
+  /** The last commit, when the node has ended. */
+  finish(): Promise<void>;
+}
+
+export function filedState<S>(
+  parts: NodeParts,
+  file: StateFile,
+  store: ReplicaStore<S>,
+  saved: SavedState<S>,
+  checkpoint: Checkpoint | null,
+  applied: () => LogPosition,
+): FiledState<S> {
+  const { replicated, upkeep } = parts;
+  const keeper = new FileKeeper(parts, file, store, saved, checkpoint);
+  const commits = new Commits(file, replicated, () =>
+    keeper.phase === 'ready' ? applied() : null,
+  );
+  const admit = (entries: LogEntries<Batch>): ReturnType<Commits['admit']> =>
+    commits.admit(entries);
+  return {
+    keeper,
+    finish: () => {
+      const flushed = commits.flush();
+      keeper.phase = 'ended';
+      return flushed;
+    },
+    options: {
+      maxLogEntries,
+      reducer: (state, item, at) => ({ state, result: keeper.apply(item, at) }),
+      loadEntries: (entries) => {
+        const loaded = loadEntriesToApply(entries, store.reader);
+        return loaded instanceof Promise ? loaded.then(admit) : admit(loaded);
+      },
+      save: async () => {
+        const snapshot = await saved.save();
+        // A file that is older than the snapshot would have to be rebuilt.
+        await commits.flush();
+        return snapshot;
+      },
+      load: (data) => keeper.load(data).then(() => replicated),
+      sizeOfSnapshot: (data) => {
+        const snapshot = data instanceof Resumption ? data.snapshot : data;
+        return snapshot === null ? 0 : saved.sizeOf(snapshot);
+      },
+      backlogOf: (data) => (data instanceof Resumption ? data.backlog : { entries: 0, bytes: 0 }),
+    },
+    serve: (service, log) => {
+      const rank$ = service.rank$.pipe(keeper.surviving());
+      // A fault can come in the middle of any work, so the core learns of it later.
+      const isLoading$ = saved.isLoading$.pipe(observeOn(upkeep), startWith(false));
+      const surviving =
+        (duty: Duty): Duty =>
+        (node) =>
+          defer(() => duty(node)).pipe(keeper.surviving());
+      return {
+        ...service,
+        rank$: combineLatest([rank$, isLoading$]).pipe(
+          map(([rank, isLoading]) => (isLoading ? 'last' : rank)),
+        ),
+        duties: [
+          (node) => keeper.duty(node as NodeView<S>, log),
+          () => commits.duty(saved.ready$, upkeep),
+          ...service.duties.map(surviving),
+        ],
+      };
+    },
+  };
+}

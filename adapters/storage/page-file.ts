@@ -1,0 +1,27 @@
+/**
+ * The contract for a file of numbered pages, in which a store keeps its records. All methods fail
+ * with a StoreError. After one with the reason 'damaged', a fresh file may work.
+ */
+export interface PageFile {
+  /** The pages that earlier runs have retired, but not freed. */
+  readonly retired: readonly number[];
+  /** The caller owns the bytes, and verifies them. Null: there is no such page. */
+  read(id: number): Uint8Array | null;
+  /**
+   * Stores all of the batch or nothing, and takes its buffers. One write runs at a time. A power
+   * loss may undo the last ones.
+   */
+  write(batch: PageBatch): Promise<void>;
+  close(): Promise<void>;
+}
+
+/** Its parts take effect in this order. */
+export interface PageBatch {
+  readonly pages: ReadonlyMap<number, Uint8Array>;
+  /** Only a running snapshot still reads these. */
+  readonly retired: readonly number[];
+  readonly freed: readonly number[];
+}
+
+/** `isFresh`: deletes the old file first. A missing file is created. */
+export type OpenPageFile = (isFresh: boolean) => Promise<PageFile>;

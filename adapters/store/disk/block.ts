@@ -1,0 +1,191 @@
+/**
+ * The content of one page of the file: `is inner: 1 byte, count: 2`, and then items in the order of
+ * their keys. An item is `is link: 1 byte` and a record. The value of a link is
+ * `id of a page: 6 bytes, its checksum: 4, amount: 6`.
+ *
+ * An inner block has only links, whose amount counts the records below. Its first link also takes
+ * all lower keys. In a leaf, a link stands for a long record, and the amount is its length.
+ */
+import type { Key } from '../keys.js';
+import type { Fields, StoredRecord } from '../record.js';
+import { compareAt, keyOf, sizeAt, sizeOf, writeRecord } from '../record.js';
+
+/** Fills a page of SQLite. A row that keeps its length is overwritten in place. */
+export const blockBytes = 4056;
+
+const firstItemAt = 3;
+const linkBytes = 16;
+
+export interface Link {
+  readonly id: number;
+  readonly checksum: number;
+  readonly amount: number;
+}
+
+export function itemOf(fields: Fields): Uint8Array {
+  const item = new Uint8Array(1 + sizeOf(fields));
+  writeRecord(item, 1, fields);
+  return item;
+}
+
+export function linkItem(key: Key, link: Link, revision = 0, expiry = 0): Uint8Array {
+  const item = itemOf({ key, value: new Uint8Array(linkBytes), revision, expiry });
+  item[0] = 1;
+  writeLink(item, item.length, link);
+  return item;
+}
+
+export class Block {
+  /** Null: it has changed since the checksum in its link was made. */
+  checksum: number | null = null;
+  /** Where each item begins, and where the last one ends. */
+  private readonly offsets = [firstItemAt];
+
+  constructor(
+    readonly id: number,
+    private bytes: Uint8Array,
+  ) {
+    let at = firstItemAt;
+    for (let left = readInteger(bytes, 1, 2); left > 0; left -= 1) {
+      this.offsets.push((at += 1 + sizeAt(bytes, at + 1)));
+    }
+  }
+
+  static of(id: number, isInner: boolean, items: readonly Uint8Array[]): Block {
+    const block = new Block(id, new Uint8Array(blockBytes).fill(Number(isInner), 0, 1));
+    for (const item of items) block.splice(block.count, 0, item);
+    return block;
+  }
+
+  get isInner(): boolean {
+    return this.bytes[0] === 1;
+  }
+
+  get count(): number {
+    return this.offsets.length - 1;
+  }
+
+  get usedBytes(): number {
+    return this.offsetOf(this.count);
+  }
+
+  /** What the file stores. */
+  get page(): Uint8Array {
+    return this.bytes.subarray(0, Math.max(this.usedBytes, blockBytes));
+  }
+
+  /** The number of items before this key. The first `low` ones count in any case. */
+  placeOf(key: Key, low = 0): number {
+    let place = low;
+    for (let high = this.count; place < high;) {
+      const middle = (place + high) >> 1;
+      if (compareAt(this.bytes, this.offsetOf(middle) + 1, key) < 0) place = middle + 1;
+      else high = middle;
+    }
+    return place;
+  }
+
+  /** In an inner block: the place of the link that leads to this key. */
+  wayTo(key: Key): number {
+    const place = this.placeOf(key, 1);
+    return this.has(place, key) ? place : place - 1;
+  }
+
+  has(place: number, key: Key): boolean {
+    return place < this.count && compareAt(this.bytes, this.offsetOf(place) + 1, key) === 0;
+  }
+
+  key(place: number): Key {
+    return keyOf(this.record(place));
+  }
+
+  record(place: number): StoredRecord {
+    return this.bytes.subarray(this.offsetOf(place) + 1, this.offsetOf(place + 1));
+  }
+
+  items(from = 0): Uint8Array[] {
+    const starts = this.offsets.slice(from, -1);
+    return starts.map((start, at) => this.bytes.subarray(start, this.offsetOf(from + at + 1)));
+  }
+
+  isLink(place: number): boolean {
+    return this.bytes[this.offsetOf(place)] === 1;
+  }
+
+  link(place: number): Link {
+    const { bytes } = this;
+    const at = this.offsetOf(place + 1) - linkBytes;
+    return {
+      id: readInteger(bytes, at, 6),
+      checksum: readInteger(bytes, at + 6, 4),
+      amount: readInteger(bytes, at + 10, 6),
+    };
+  }
+
+  setLink(place: number, link: Link): void {
+    writeLink(this.bytes, this.offsetOf(place + 1), link);
+  }
+
+  /** Counts the records in and below the items before this place. */
+  recordsBefore(place: number): number {
+    if (!this.isInner) return place;
+    let records = 0;
+    for (let each = 0; each < place; each += 1) records += this.link(each).amount;
+    return records;
+  }
+
+  /** The place that divides its bytes in halves. */
+  get middle(): number {
+    const half = this.usedBytes / 2;
+    return this.offsets.findIndex((offset) => offset >= half);
+  }
+
+  /** Removes items, and copies one into their place. */
+  splice(place: number, removed: number, item?: Uint8Array): void {
+    const { offsets, usedBytes } = this;
+    const [start, end] = [this.offsetOf(place), this.offsetOf(place + removed)];
+    const growth = (item?.length ?? 0) - (end - start);
+    if (usedBytes + growth > this.bytes.length) {
+      const old = this.bytes;
+      this.bytes = new Uint8Array(usedBytes + growth);
+      this.bytes.set(old);
+    }
+    const { bytes } = this;
+    if (growth !== 0) bytes.copyWithin(end + growth, end, usedBytes);
+    if (growth < 0) bytes.fill(0, usedBytes + growth, usedBytes);
+    for (let each = place + removed; each < offsets.length && growth !== 0; each += 1) {
+      offsets[each] = this.offsetOf(each) + growth;
+    }
+    if (item === undefined) offsets.splice(place, removed);
+    else {
+      bytes.set(item, start);
+      if (removed !== 1) offsets.splice(place, removed, start);
+    }
+    writeInteger(bytes, 1, 2, this.count);
+    if (bytes.length > this.usedBytes + 2 * blockBytes) this.bytes = this.page.slice();
+  }
+
+  private offsetOf(place: number): number {
+    return this.offsets[place] as number;
+  }
+}
+
+function writeLink(bytes: Uint8Array, end: number, { id, checksum, amount }: Link): void {
+  const at = end - linkBytes;
+  writeInteger(bytes, at, 6, id);
+  writeInteger(bytes, at + 6, 4, checksum);
+  writeInteger(bytes, at + 10, 6, amount);
+}
+
+function readInteger(bytes: Uint8Array, at: number, length: number): number {
+  let value = 0;
+  for (let each = at; each < at + length; each += 1) value = value * 256 + (bytes[each] as number);
+  return value;
+}
+
+function writeInteger(bytes: Uint8Array, at: number, length: number, value: number): void {
+  for (let each = at + length - 1, rest = value; each >= at; each -= 1) {
+    bytes[each] = rest;
+    rest = Math.floor(rest / 256);
+  }
+}

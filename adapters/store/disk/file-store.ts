@@ -1,0 +1,239 @@
+/** A store whose records are in a file. */
+import type { Observable } from 'rxjs';
+import { Subject } from 'rxjs';
+import type { Pieces, StateFile } from '../../replica/index.js';
+import { FileFault, logFormats, Pace } from '../../replica/index.js';
+import type { OpenPageFile } from '../../storage/page-file.js';
+import { Keyspace } from '../engine/keyspace.js';
+import { isUpgradedPiece, readRecords } from '../engine/snapshot-pieces.js';
+import type { Listener, Records } from '../records.js';
+import type { StoreOptions } from '../store.js';
+import { Store } from '../store.js';
+import type { FileHead } from './file-head.js';
+import { headPage, headPiece, readHead } from './file-head.js';
+import { PagedRecords } from './paged-records.js';
+import { headId, Pages } from './pages.js';
+import { readAhead } from './read-ahead.js';
+
+interface Content {
+  readonly pages: Pages;
+  readonly trees: readonly PagedRecords[];
+  readonly keyspace: Keyspace;
+  readonly derived: Records;
+  /** Of a file that an earlier run has written. */
+  readonly head: FileHead | undefined;
+}
+
+/** Without `openFile`, the records are in memory. */
+export function createStore(
+  options: StoreOptions & { readonly openFile?: OpenPageFile | undefined },
+): Store {
+  return options.openFile ? new FileStore(options, options.openFile) : new Store(options);
+}
+
+export class FileStore extends Store implements StateFile {
+  override readonly file: StateFile = this;
+  private readonly failed$ = new Subject<unknown>();
+  readonly fault$: Observable<unknown> = this.failed$.asObservable();
+  private readonly firstFormat = this.format.active;
+  private content: Content | null = null;
+  /** Opening and closing run one after the other. */
+  private replaced: Promise<unknown> = Promise.resolve();
+  private isClosed = false;
+
+  constructor(
+    options: StoreOptions,
+    private readonly openFile: OpenPageFile,
+  ) {
+    super(options);
+  }
+
+  get isChanged(): boolean {
+    return this.content?.pages.isChanged ?? false;
+  }
+
+  get isFull(): boolean {
+    return this.content?.pages.isFull ?? false;
+  }
+
+  get isSlow(): boolean {
+    return this.content?.pages.isSlow ?? false;
+  }
+
+  open(): Promise<readonly Uint8Array[] | string> {
+    this.isClosed = false;
+    return this.afterClosing(async () => {
+      const file = await this.openFile(false);
+      try {
+        const page = file.read(headId);
+        if (page === null) return 'is missing or incomplete';
+        const [head, checkpoint = []] = (await readHead(page)) ?? [];
+        if (head === undefined) return 'is of another version of rxraft';
+        if ('derivation' in head !== (this.derivation !== undefined))
+          return 'is of another program';
+        this.content = contentOf(new Pages(file, this.onFault, head.nextId), head);
+        return checkpoint;
+      } finally {
+        if (this.content === null) await file.close();
+      }
+    });
+  }
+
+  async clear(): Promise<void> {
+    await this.beginFile();
+    this.format.active = this.firstFormat;
+    this.show();
+  }
+
+  resume(): void {
+    const { head } = this.opened;
+    this.hide();
+    this.restoring$.next();
+    if (head !== undefined) {
+      this.format.active = head.activeFormat;
+      this.derivation?.resume?.(head.derivation);
+    }
+    this.show();
+  }
+
+  override async restore(pieces: Pieces, check?: (keys: Records) => void): Promise<() => void> {
+    this.hide();
+    this.restoring$.next();
+    const { keyspace, derived } = await this.beginFile();
+    const derive: Listener = (key, old, value) =>
+      this.derivation?.follow({ key, old, value }, derived);
+    const pace = new Pace();
+    let format = this.firstFormat;
+    keyspace.keys.listeners.add(derive);
+    for await (const piece of pieces) {
+      format = isUpgradedPiece(piece) ? logFormats.transactions : 0;
+      for (const records = readRecords(keyspace, piece); records.next().done !== true;) {
+        if (this.isFull) await this.makeRoom();
+        if (pace.isDue) await pace.pause();
+      }
+    }
+    keyspace.keys.listeners.delete(derive);
+    check?.(keyspace.keys);
+    return () => {
+      this.format.active = format;
+      this.show();
+    };
+  }
+
+  override checksums(): Iterable<number | null> {
+    return this.loaded === null ? [null] : nullAtFault(super.checksums());
+  }
+
+  unseen(work: () => void): void {
+    const { revision, dropped } = this;
+    this.show();
+    this.isSilent = true;
+    try {
+      work();
+      if (this.loaded === null) throw new FileFault();
+    } finally {
+      this.isSilent = false;
+      this.hide();
+      this.revision = revision;
+      this.dropped = dropped;
+    }
+  }
+
+  commit(checkpoint?: Iterable<Uint8Array>): Promise<void> {
+    const { pages, trees } = this.opened;
+    const first = headPiece({
+      trees: trees.map((tree) => tree.seal()),
+      nextId: pages.nextId,
+      activeFormat: this.format.active,
+      derivation: this.derivation && (this.derivation.save?.() ?? null),
+    });
+    if (checkpoint === undefined) return pages.commit(null);
+    return pages.commit(async () => {
+      const [pieces, pace] = [[first], new Pace()];
+      for (const piece of checkpoint) {
+        pieces.push(piece);
+        if (pace.isDue) await pace.pause();
+      }
+      return headPage(pieces);
+    });
+  }
+
+  async makeRoom(checkpoint?: Iterable<Uint8Array>): Promise<void> {
+    // Code that goes on after the error of a command must not miss a fault.
+    this.opened.pages.requireIntact();
+    if (!this.isFull) return;
+    const earlier = this.settled();
+    void this.commit(checkpoint);
+    await earlier;
+  }
+
+  settled(): Promise<void> {
+    return this.opened.pages.settled();
+  }
+
+  readAhead(command: Uint8Array): Iterable<unknown> {
+    return readAhead(command, this.opened, this.derivation);
+  }
+
+  work(): boolean {
+    return this.derivation?.work?.(this.keys, this.derived) ?? false;
+  }
+
+  close(): Promise<void> {
+    this.isClosed = true;
+    this.hide();
+    return this.afterClosing(() => Promise.resolve());
+  }
+
+  private get opened(): Content {
+    if (this.content === null) throw new FileFault();
+    return this.content;
+  }
+
+  private readonly onFault = (error: unknown): void => {
+    this.hide();
+    this.failed$.next(error);
+  };
+
+  private show(): void {
+    this.current = this.opened.keyspace;
+    this.derived = this.opened.derived;
+  }
+
+  private beginFile(): Promise<Content> {
+    this.derivation?.clear();
+    return this.afterClosing(async () => {
+      // Another process may have the folder by now.
+      if (this.isClosed) throw new FileFault();
+      return (this.content = contentOf(new Pages(await this.openFile(true), this.onFault)));
+    });
+  }
+
+  private afterClosing<T>(next: () => Promise<T>): Promise<T> {
+    const result = this.replaced.then(async () => {
+      const { content } = this;
+      this.content = null;
+      await content?.pages.close();
+      return next();
+    });
+    this.replaced = result.catch(() => undefined);
+    return result;
+  }
+}
+
+function contentOf(pages: Pages, head?: FileHead): Content {
+  const treeAt = (place: number): PagedRecords => new PagedRecords(pages, head?.trees[place]);
+  const trees = [treeAt(0), treeAt(1), treeAt(2)] as const;
+  const [keys, timers, derived] = trees;
+  return { pages, trees, keyspace: new Keyspace(keys, timers), derived, head };
+}
+
+/** The sum of a part of the state must not be compared. */
+function* nullAtFault(checksums: Iterable<number | null>): Generator<number | null> {
+  try {
+    yield* checksums;
+  } catch (error) {
+    if (!(error instanceof FileFault)) throw error;
+    yield null;
+  }
+}

@@ -1,0 +1,232 @@
+/**
+ * Records in the pages of a file, as a B+ tree whose links have checksums and counts.
+ *
+ * With a row of SQLite for each record, a checksum could show neither a missing row nor an old
+ * block, and counting would read the whole range.
+ */
+import { stepBytes } from '../frozen-range.js';
+import type { Key, Range } from '../keys.js';
+import { allKeys } from '../keys.js';
+import type { Fields, StoredRecord } from '../record.js';
+import { expiryOf, headBytes, sizeOf } from '../record.js';
+import type { Frozen, Heads, Listener, Records } from '../records.js';
+import { bytesPerKey } from '../records.js';
+import { isOverfull, isSparse, linkTo, shrink, split } from './balance.js';
+import type { Block, Link } from './block.js';
+import { blockBytes, itemOf, linkItem } from './block.js';
+import type { Pages } from './pages.js';
+
+/** A longer value has its own page, so that neither deleting it nor its neighbours read it. */
+const maxInlineBytes = blockBytes / 2;
+
+export interface SavedTree {
+  readonly root: Link;
+  readonly bytes: number;
+}
+
+/** The place of an item. */
+interface Step {
+  block: Block;
+  readonly place: number;
+}
+
+/** `once`: whole records, which the cache does not keep. */
+type Reading = 'whole' | 'heads' | 'once';
+
+/** All methods may throw a FileFault. */
+export class PagedRecords implements Records {
+  readonly listeners = new Set<Listener>();
+  readonly heads: Heads = {
+    get: (key) => this.find(key, 'heads'),
+    scan: (range, isReversed = false) => this.walk(this.root, range, isReversed, 'heads'),
+  };
+  bytes: number;
+  private root: Link;
+
+  constructor(
+    private readonly pages: Pages,
+    saved?: SavedTree,
+  ) {
+    this.root = saved?.root ?? linkTo(pages.create(false, []));
+    this.bytes = saved?.bytes ?? 0;
+  }
+
+  get size(): number {
+    return this.root.amount;
+  }
+
+  /** Call it before each commit of the pages. */
+  seal(): SavedTree {
+    this.root = this.pages.seal(this.root);
+    return { root: this.root, bytes: this.bytes };
+  }
+
+  get(key: Key): StoredRecord | null {
+    return this.find(key, 'whole');
+  }
+
+  set(fields: Fields): number {
+    const { key, value } = fields;
+    const path = this.pathTo(key);
+    const { block, place } = path.at(-1) as Step;
+    const exists = block.has(place, key);
+    const expiry = exists ? expiryOf(block.record(place)) : 0;
+    this.announce(key, exists ? block : null, place, value);
+    if (exists) this.release(block, place);
+    this.bytes += bytesPerKey + key.length + value.length;
+    this.splice(path, exists, value.length > maxInlineBytes ? this.apart(fields) : itemOf(fields));
+    return expiry;
+  }
+
+  delete(key: Key): boolean {
+    const path = this.pathTo(key);
+    const { block, place } = path.at(-1) as Step;
+    if (!block.has(place, key)) return false;
+    this.announce(key, block, place, null);
+    this.release(block, place);
+    this.splice(path, true);
+    return true;
+  }
+
+  scan(range: Range, isReversed = false): Generator<StoredRecord, void> {
+    return this.walk(this.root, range, isReversed, 'whole');
+  }
+
+  /** Reads two leaves at most. */
+  count({ start, end }: Range): number {
+    const before = (key: Key): number =>
+      this.pathTo(key).reduce((sum, { block, place }) => sum + block.recordsBefore(place), 0);
+    return start < end ? before(end) - before(start) : 0;
+  }
+
+  freeze(): Frozen {
+    const { root } = this.seal();
+    const records = this.walk(root, allKeys, false, 'once');
+    let left = root.amount;
+    const frozen = {
+      isRead: false,
+      release: this.pages.freeze(records),
+      next: (maxCount: number): StoredRecord[] => {
+        const step: StoredRecord[] = [];
+        for (let bytes = 0; left > 0 && step.length < maxCount && bytes < stepBytes; left -= 1) {
+          const record = records.next().value as StoredRecord;
+          step.push(record);
+          bytes += record.length;
+        }
+        frozen.isRead = left === 0;
+        return step;
+      },
+    };
+    return frozen;
+  }
+
+  private find(key: Key, reading: Reading): StoredRecord | null {
+    let block = this.pages.read(this.root);
+    while (block.isInner) block = this.pages.read(block.link(block.wayTo(key)));
+    const place = block.placeOf(key);
+    return block.has(place, key) ? this.recordAt(block, place, reading) : null;
+  }
+
+  /** From the root to a leaf. */
+  private pathTo(key: Key): Step[] {
+    const path: Step[] = [];
+    let block = this.pages.read(this.root);
+    while (block.isInner) {
+      const place = block.wayTo(key);
+      path.push({ block, place });
+      block = this.pages.read(block.link(place));
+    }
+    path.push({ block, place: block.placeOf(key) });
+    return path;
+  }
+
+  private *walk(
+    root: Link,
+    { start, end }: Range,
+    isReversed: boolean,
+    reading: Reading,
+  ): Generator<StoredRecord, void> {
+    const enter = (link: Link): { block: Block; low: number; high: number } => {
+      const block = this.pages.read(link, reading !== 'once');
+      const low = block.isInner ? block.wayTo(start) : block.placeOf(start);
+      return { block, low, high: block.placeOf(end, Number(block.isInner)) };
+    };
+    const stack = [enter(root)];
+    for (let top = stack[0]; top !== undefined; top = stack.at(-1)) {
+      if (top.low >= top.high) {
+        stack.pop();
+        continue;
+      }
+      const place = isReversed ? --top.high : top.low++;
+      if (top.block.isInner) stack.push(enter(top.block.link(place)));
+      else yield this.recordAt(top.block, place, reading);
+    }
+  }
+
+  private recordAt(leaf: Block, place: number, reading: Reading): StoredRecord {
+    if (reading === 'heads' || !leaf.isLink(place)) return leaf.record(place);
+    return this.pages.read(leaf.link(place), reading === 'whole').record(0);
+  }
+
+  /** Calls the listeners. Without a leaf, the key is new. */
+  private announce(key: Key, leaf: Block | null, place: number, value: Uint8Array | null): void {
+    if (this.listeners.size === 0) return;
+    let reading: Reading = 'heads';
+    for (const { needsValue } of this.listeners) if (needsValue?.(key) ?? true) reading = 'once';
+    const old = leaf && this.recordAt(leaf, place, reading).slice();
+    for (const listener of this.listeners) listener(key, old, value);
+  }
+
+  /** Stores a record in its own page, and returns the item for its leaf. */
+  private apart(fields: Fields): Uint8Array {
+    const { id } = this.pages.create(false, [itemOf(fields)]);
+    const link = this.pages.seal({ id, checksum: 0, amount: sizeOf(fields) });
+    return linkItem(fields.key, link, fields.revision, fields.expiry);
+  }
+
+  /** Before a record is replaced or removed. */
+  private release(leaf: Block, place: number): void {
+    const link = leaf.isLink(place) ? leaf.link(place) : null;
+    this.bytes -= (link?.amount ?? leaf.record(place).length) - headBytes + bytesPerKey;
+    if (link !== null) this.pages.free(link.id);
+  }
+
+  /** Changes the item at the end of the path, and then each link to it. */
+  private splice(path: Step[], exists: boolean, item?: Uint8Array): void {
+    const { pages } = this;
+    for (const step of path) step.block = pages.change(step.block);
+    const { block: leaf, place: at } = path.pop() as Step;
+    const added = Number(item !== undefined) - Number(exists);
+    let isAppended = at === leaf.count;
+    let child = leaf;
+    let bytesBefore = leaf.usedBytes;
+    leaf.splice(at, Number(exists), item);
+    for (const { block, place } of path.reverse()) {
+      const hasShrunk = child.usedBytes < bytesBefore;
+      const { id, amount } = block.link(place);
+      bytesBefore = block.usedBytes;
+      isAppended &&= !child.isInner;
+      if (added !== 0 || id !== child.id) {
+        block.setLink(place, { id: child.id, checksum: 0, amount: amount + added });
+      }
+      if (isOverfull(child)) split(pages, block, place, isAppended);
+      else if (hasShrunk && isSparse(child)) shrink(pages, block, place);
+      child = block;
+    }
+    this.setRoot(child, this.size + added);
+  }
+
+  private setRoot(block: Block, amount: number): void {
+    const { pages } = this;
+    this.root = { id: block.id, checksum: 0, amount };
+    if (isOverfull(block)) {
+      const parent = pages.create(true, [linkItem('', this.root)]);
+      split(pages, parent, 0);
+      return this.setRoot(parent, amount);
+    }
+    for (let top = block; top.isInner && top.count === 1; top = pages.read(this.root)) {
+      this.root = top.link(0);
+      pages.free(top.id);
+    }
+  }
+}

@@ -1,0 +1,201 @@
+/** The pages of one file: verifies and caches what it reads, and collects changes into commits. */
+import { crc32 } from '../../codec/checksum.js';
+import { FileFault } from '../../replica/index.js';
+import type { PageBatch, PageFile } from '../../storage/page-file.js';
+import { StoreError } from '../../storage/store.js';
+import type { Link } from './block.js';
+import { Block } from './block.js';
+import { Views } from './views.js';
+
+/** `commitBytes`: this many changed bytes start a commit. Two commits may be under way. */
+export const pageLimits = { cacheBytes: 32 << 20, commitBytes: 8 << 20 };
+
+/** The page that links to all others. */
+export const headId = 0;
+
+/** A commit deletes at most this many of the pages that snapshots have left. */
+const maxFreed = 4096;
+
+/** A read from the system's cache is faster than this. */
+const slowReadMs = 0.04;
+
+export class Pages {
+  /** The blocks that the next commit writes. */
+  private readonly changed = new Map<number, Block>();
+  private changedBytes = 0;
+  /** The blocks of the commits that are under way, with the newest commit of each. */
+  private readonly writing = new Map<number, { block: Block; batch: PageBatch }>();
+  private written: Promise<void> = Promise.resolve();
+  /** The cache. When `young` has half of its limit, it replaces `old`. */
+  private young = new Map<number, Block>();
+  private old = new Map<number, Block>();
+  private youngBytes = 0;
+  private readonly retired: number[] = [];
+  private readonly freed: number[] = [];
+  private readonly views: Views;
+  /** The moving average of the time of a read. */
+  private readMs: number;
+  private isEnded = false;
+
+  /** `onFault` is called once. From then on, each use throws a FileFault. */
+  constructor(
+    private readonly file: PageFile,
+    private readonly onFault: (error: unknown) => void,
+    public nextId = headId + 1,
+  ) {
+    this.views = new Views([...file.retired]);
+    this.readMs = nextId > headId + 1 ? 4 * slowReadMs : 0;
+  }
+
+  get isChanged(): boolean {
+    this.views.dropReleased();
+    return this.changed.size + this.views.unused.length > 0;
+  }
+
+  get isFull(): boolean {
+    return this.changedBytes >= pageLimits.commitBytes;
+  }
+
+  get isSlow(): boolean {
+    return this.readMs > slowReadMs;
+  }
+
+  requireIntact(): void {
+    if (this.isEnded) throw new FileFault();
+  }
+
+  /** `isKept`: false for a reader of all pages, which would displace those that others use. */
+  read(link: Link, isKept = true): Block {
+    this.requireIntact();
+    const { id } = link;
+    const held = this.changed.get(id) ?? this.writing.get(id)?.block ?? this.young.get(id);
+    if (held !== undefined) return held;
+    const block = this.old.get(id) ?? this.load(link);
+    if (isKept) this.keep(block);
+    return block;
+  }
+
+  create(isInner: boolean, items: readonly Uint8Array[]): Block {
+    return this.change(Block.of(this.nextId++, isInner, items));
+  }
+
+  /** Returns the block to change instead. It is a copy with a new id if a view reads this one. */
+  change(block: Block): Block {
+    if (this.views.needs(block.id)) {
+      this.free(block.id);
+      return this.change(new Block(this.nextId++, block.page.slice()));
+    }
+    if (!this.changed.has(block.id)) {
+      this.changed.set(block.id, block);
+      this.changedBytes += block.page.length;
+    }
+    block.checksum = null;
+    return block;
+  }
+
+  free(id: number): void {
+    if (this.views.needs(id)) {
+      this.views.retire(id);
+      this.retired.push(id);
+    } else {
+      this.changed.delete(id);
+      this.freed.push(id);
+    }
+  }
+
+  /** Renews the checksums in and below a link. */
+  seal(link: Link): Link {
+    const block = this.changed.get(link.id);
+    if (block?.checksum !== null) return link;
+    for (let place = 0; block.isInner && place < block.count; place += 1) {
+      const child = block.link(place);
+      const sealed = this.seal(child);
+      if (sealed !== child) block.setLink(place, sealed);
+    }
+    block.checksum = crc32(block.page);
+    return { id: link.id, checksum: block.checksum, amount: link.amount };
+  }
+
+  /** Keeps all pages as they are for a reader, until the returned function is called. */
+  freeze(reader: object): () => void {
+    return this.views.add(reader, this.nextId);
+  }
+
+  /** Writes the sealed changes as they are now, with the head if there is one. Never rejects. */
+  commit(head: (() => Promise<Uint8Array>) | null): Promise<void> {
+    const blocks = [...this.changed.values()].sort((a, b) => a.id - b.id);
+    const pages = copiesOf(blocks);
+    const freed = [...this.freed.splice(0), ...this.views.unused.splice(-maxFreed)];
+    const batch = { pages, retired: this.retired.splice(0), freed };
+    for (const block of blocks) this.writing.set(block.id, { block, batch });
+    this.changed.clear();
+    this.changedBytes = 0;
+    const write = async (): Promise<void> => {
+      if (head !== null) pages.set(headId, await head());
+      if (this.isEnded) return;
+      await this.file.write(batch);
+      for (const block of blocks) {
+        if (this.writing.get(block.id)?.batch !== batch) continue;
+        this.writing.delete(block.id);
+        this.keep(block);
+      }
+    };
+    this.written = this.written.then(write).catch((error: unknown) => this.fail(error));
+    return this.written;
+  }
+
+  /** Resolves when all commits so far have ended. */
+  settled(): Promise<void> {
+    return this.written;
+  }
+
+  /** Drops the changes that are not being written. */
+  async close(): Promise<void> {
+    this.isEnded = true;
+    await this.written;
+    for (const blocks of [this.changed, this.writing, this.young, this.old]) blocks.clear();
+    await this.file.close();
+  }
+
+  private load({ id, checksum }: Link): Block {
+    try {
+      const begin = performance.now();
+      const page = this.file.read(id);
+      this.readMs += (performance.now() - begin - this.readMs) / 128;
+      if (page !== null && crc32(page) === checksum) return new Block(id, page);
+      throw new StoreError('damaged', `page ${id}`, page ? 'wrong checksum' : 'it is missing');
+    } catch (error) {
+      // The code of an app may have used up the stack.
+      if (error instanceof RangeError) throw error;
+      this.fail(error);
+      throw new FileFault();
+    }
+  }
+
+  private keep(block: Block): void {
+    if (!this.young.has(block.id)) this.youngBytes += block.page.length;
+    this.young.set(block.id, block);
+    if (2 * this.youngBytes < pageLimits.cacheBytes) return;
+    this.old = this.young;
+    this.young = new Map();
+    this.youngBytes = 0;
+  }
+
+  private fail(error: unknown): void {
+    if (this.isEnded) return;
+    this.isEnded = true;
+    this.onFault(error);
+  }
+}
+
+/** They share one buffer, which is cheap to pass to another thread. */
+function copiesOf(blocks: readonly Block[]): Map<number, Uint8Array> {
+  const buffer = new Uint8Array(blocks.reduce((sum, { page }) => sum + page.length, 0));
+  const copies = new Map<number, Uint8Array>();
+  let at = 0;
+  for (const { id, page } of blocks) {
+    buffer.set(page, at);
+    copies.set(id, buffer.subarray(at, (at += page.length)));
+  }
+  return copies;
+}
