@@ -1,7 +1,7 @@
 /** The commands for the loss of data: on one node, on a majority, or on all. */
 import { randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
-import { resolve } from 'node:path';
+import { join, resolve } from 'node:path';
 import { createInterface } from 'node:readline';
 import type { Readable } from 'node:stream';
 import type { Command } from 'commander';
@@ -20,6 +20,7 @@ import type { ClientFlags } from './client-commands.js';
 import { client, tlsOf } from './client-commands.js';
 import { InputError, UsageError } from './input.js';
 import { announceWait } from './output.js';
+import { isRecordsFile, recordsFileName, removeRecordsFile } from '../storage/disk/records-file.js';
 import { isIncidental } from '../storage/disk/system.js';
 import { interruptible } from '../server/interrupt.js';
 import { isStandardOutput, isStream } from '../server/output-file.js';
@@ -113,7 +114,7 @@ async function restore(path: string, id: NodeId, flags: NewClusterFlags): Promis
   const folder = resolve(flags.data);
   const { clearInterrupted, writeNewCluster } = await import('../server/new-cluster.js');
   const names = existsSync(folder) ? await clearInterrupted(folder) : [];
-  const other = names.find((name) => !isIncidental(name));
+  const other = names.find((name) => !isIncidental(name) && !isRecordsFile(name));
   if (other !== undefined) {
     throw new InputError(`${folder} has ${other} in it: choose a new or an empty folder`);
   }
@@ -124,8 +125,11 @@ async function restore(path: string, id: NodeId, flags: NewClusterFlags): Promis
   await withBackup(path, async ({ head, pieces }) => {
     const cluster = nameOf(flags, head.cluster);
     const options = { folder, cluster, id, source: head, afterIndex: flags.afterIndex };
+    const onDisk = names.some(isRecordsFile);
+    if (onDisk) await removeRecordsFile(folder);
     await interruptible((signal) => writeNewCluster({ ...options, pieces: until(signal, pieces) }));
-    process.stdout.write(`${folder} has ${describe(head)}\n${nextSteps(folder, cluster, id)}`);
+    const steps = nextSteps(folder, cluster, id, onDisk);
+    process.stdout.write(`${folder} has ${describe(head)}\n${steps}${onDisk ? '' : kindHint}`);
   });
 }
 
@@ -153,9 +157,10 @@ async function recover(
     }
     const { id } = node;
     const nextSteps = (await hasRunApp(node)) ? stepsOfApp : stepsOfStore;
+    const onDisk = existsSync(join(folder, recordsFileName));
     const copy = await planRecovery(folder, { cluster, afterIndex: flags.afterIndex });
     const kept = `The old files are in ${copy}: delete them when the new cluster works.`;
-    process.stdout.write(`${kept}\n${nextSteps(folder, cluster, id)}`);
+    process.stdout.write(`${kept}\n${nextSteps(folder, cluster, id, onDisk)}`);
   });
 }
 
@@ -211,13 +216,16 @@ export async function isYes(
   return false;
 }
 
-function stepsOfApp(folder: string, cluster: string, id: NodeId): string {
+/** A backup is the same for both kinds of node. */
+const kindHint = '\nIf the old nodes had --on-disk (onDisk), give it to the new ones, too.\n';
+
+function stepsOfApp(folder: string, cluster: string, id: NodeId, onDisk: boolean): string {
   const [path, name, own] = [folder, cluster, id].map((text) => JSON.stringify(text));
   return `
 This is a new cluster of one node, with the name ${cluster}. It has the data of an app.
 Start your program with these options:
 
-  startApp(app, { id: ${own}, cluster: ${name}, folder: ${path} })
+  startApp(app, { id: ${own}, cluster: ${name}, folder: ${path}${onDisk ? ', onDisk: true' : ''} })
 
 For more nodes, give each one the same cluster, and all addresses as nodes. Start the
 others on empty folders, with initialVoters: [], and add each:
@@ -226,16 +234,17 @@ others on empty folders, with initialVoters: [], and add each:
 `;
 }
 
-function stepsOfStore(folder: string, cluster: string, id: NodeId): string {
+function stepsOfStore(folder: string, cluster: string, id: NodeId, onDisk: boolean): string {
+  const kind = onDisk ? ' --on-disk' : '';
   const place = `--id ${quoted(id)} --data ${quoted(folder)}`;
   return `
 This is a new cluster of one node, with the name ${cluster}. Start it:
 
-  rxraft node ${place} --listen HOST:PORT --alone --cluster ${quoted(cluster)}
+  rxraft node ${place} --listen HOST:PORT --alone --cluster ${quoted(cluster)}${kind}
 
 Then start each other node on an empty folder, and add it:
 
-  rxraft node --id ID --data FOLDER --listen HOST:PORT --join HOST:PORT
+  rxraft node --id ID --data FOLDER --listen HOST:PORT --join HOST:PORT${kind}
   rxraft add ID HOST:PORT
 
 In a program of your own, give replica() the option cluster: '${cluster}',

@@ -4,6 +4,7 @@
  * import the server, the disk store and the simulator on demand, so that clients start faster.
  */
 import { readFileSync } from 'node:fs';
+import { isBuiltin } from 'node:module';
 import { resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { Command, CommanderError, InvalidArgumentError } from 'commander';
@@ -81,7 +82,16 @@ function addServerOptions(command: Command): void {
       'limit of keys and values, also as 50GB (half of the heap; on disk, a sixth of the space)',
       megabytes,
     )
-    .option('--allow-origin <origin,…>', 'other web pages that may read and write');
+    .option('--allow-origin <origin,…>', 'other web pages that may read and write')
+    .hook('preAction', () => requireSqlite(command.opts()));
+}
+
+function requireSqlite({ onDisk }: NodeFlags): void {
+  if (onDisk === undefined || isBuiltin('node:sqlite')) return;
+  throw new UsageError(
+    `--on-disk: it needs node:sqlite, which this runtime (Node ${process.versions.node}) lacks: ` +
+      'use Node 22.13 or later, or keep the data in memory',
+  );
 }
 
 function addServerCommands(program: Command): void {

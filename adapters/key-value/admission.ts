@@ -42,7 +42,7 @@ export class StoreAdmission {
       this.pendingBytes += size;
       return new PendingRequest(this, size, receiver);
     }
-    const advice = 'Delete keys, or start the nodes with a higher --max-state (maxStateBytes)';
+    const advice = `Delete keys. Or, on all nodes, ${this.store.remedy}`;
     receiver.reject(fullError(this.store, 'the store', advice));
     return null;
   }

@@ -5,16 +5,22 @@ import type { Machine } from '../replica/machine.js';
 import type { Identity } from '../rpc/identity.js';
 import { HostedNode } from '../server/host.js';
 import type { Route } from '../server/http.js';
+import { diskSpaceOf } from '../server/monitoring/disk-space.js';
 import type { HostOptions, RequestHandler, RouteHost } from '../server/options.js';
+import { removeRecordsFile } from '../storage/disk/records-file.js';
 import { sqliteFile } from '../storage/disk/sqlite-file.js';
 import type { OpenPageFile, Store } from '../store/index.js';
 import { askStore } from './ask.js';
 import { answerPage } from './dashboard.js';
+import { followDisk } from './disk-budget.js';
 import { markSupport } from './http/event-id.js';
 import { storeRoutes } from './http/routes.js';
 import type { Answer, Request } from './protocol.js';
 import { toNodeRequest } from './protocol.js';
 import { auditLabels, refuseKeys } from './rights.js';
+
+type StoreHostOptions = HostOptions & { readonly maxStateBytes?: number };
+type Hooks = Pick<HostOptions, 'onOpened' | 'onDiskSpace'>;
 
 /** Lower values save disk space and shorten a restart, but reduce the throughput. */
 export const snapshotAfter = { entries: 10_000, bytes: 128 << 20, commands: 500_000 };
@@ -38,6 +44,9 @@ export function storeSettingsOf(options: {
   readonly maxStateBytes?: number;
   readonly onWarning?: ((text: string) => void) | undefined;
 }): { maxStateBytes: number; warn: (text: string) => void; openFile: OpenPageFile | undefined } {
+  if (options.onDisk !== undefined && typeof options.onDisk !== 'boolean') {
+    throw new ConfigError('onDisk', 'give true or false');
+  }
   const openFile = options.onDisk ? sqliteFile(options.folder) : undefined;
   const { maxStateBytes = openFile ? Infinity : defaultStateBytes() } = options;
   if (!(maxStateBytes > 0)) throw new ConfigError('maxStateBytes', 'give a number above 0');
@@ -49,10 +58,11 @@ export function storeSettingsOf(options: {
  * Starts a node whose machine holds this store. `onPageRequest` and `authorize` replace those of
  * the store. Throws a ConfigError.
  */
-export function hostStore(options: HostOptions, store: Store, machine: Machine): HostedNode {
+export function hostStore(options: StoreHostOptions, store: Store, machine: Machine): HostedNode {
   return new HostedNode(
     {
       ...options,
+      ...(store.file ? diskHooks(options, store) : memoryHooks(options, store, machine)),
       snapshotEvery: { ...snapshotAfter, ...options.snapshotEvery },
       authorize: options.authorize ?? refuseKeys,
       describe: auditLabels,
@@ -63,6 +73,31 @@ export function hostStore(options: HostOptions, store: Store, machine: Machine):
     },
     machine,
   );
+}
+
+/** Sets the default limit before the first write, and after each measurement. */
+function diskHooks({ folder, maxStateBytes }: StoreHostOptions, store: Store): Hooks {
+  if (maxStateBytes !== undefined) return {};
+  const onDiskSpace = followDisk(store, folder);
+  return {
+    onDiskSpace,
+    onOpened: async () => {
+      const space = await diskSpaceOf(folder);
+      if (space !== null) await onDiskSpace(space);
+    },
+  };
+}
+
+function memoryHooks({ id, folder }: HostOptions, store: Store, machine: Machine): Hooks {
+  return {
+    onOpened: (snapshotBytes) => {
+      // The process may run out of memory before its status can warn.
+      if (snapshotBytes > store.maxBytes) {
+        machine.warn(`${id} loads more data into memory than its limit: ${store.remedy}`);
+      }
+      return removeRecordsFile(folder);
+    },
+  };
 }
 
 function askAs(

@@ -31,11 +31,11 @@ export interface KeyValueNodeOptions
   /** Also takes one with the first write after this time. Default: never. */
   readonly snapshotIntervalMs?: number;
   /**
-   * The most bytes that keys and values may take in memory. Further puts are refused, deletes are
-   * not. Default: half of the memory that this process may use for JavaScript.
+   * The most bytes that keys and values may take. Further puts are refused, deletes are not.
+   * Default: half of the heap. With `onDisk`, a sixth of the disk space that the node can use.
    */
   readonly maxStateBytes?: number;
-  /** Keeps the keys in a file in `folder`, not in memory. Default false. */
+  /** Keeps the keys in a file in `folder`, not in memory. Needs Node 22.13. Default false. */
   readonly onDisk?: boolean;
   /** Writes each event of the protocol to a file. */
   readonly trace?: Omit<TraceFileOptions, 'onEnded'>;

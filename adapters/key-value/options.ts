@@ -10,7 +10,10 @@ type OfReducer =
 
 /** Those of `replica()` for nodes and certificates. The default `cluster` is `rxraft`. */
 export interface StoreNodeOptions extends ProgramOptions {
-  /** The limit of all keys and values. Default: half of the limit of the heap. */
+  /**
+   * The limit of all keys and values. Default: half of the limit of the heap. With `onDisk`, a
+   * sixth of the disk space that the node can use.
+   */
   readonly maxStateBytes?: number;
   /** Keeps the records in a file in `folder`, not in memory. Needs Node 22.13. Default false. */
   readonly onDisk?: boolean;
@@ -42,6 +45,8 @@ const refusals: Record<Foreign, string> = {
   procedures: internal,
   httpListener: internal,
   traceWarning: internal,
+  onOpened: internal,
+  onDiskSpace: internal,
   followAfterHandOverMs: internal,
 };
 

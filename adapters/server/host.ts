@@ -25,6 +25,7 @@ import type { Identity } from '../rpc/identity.js';
 import type { Failure } from '../rpc/protocol.js';
 import type { DiskStore, SnapshotFile } from '../storage/disk/disk-store.js';
 import { diskStore, StoreError } from '../storage/disk/disk-store.js';
+import { storeErrorOf } from '../storage/disk/folder.js';
 import { batchCodec } from './batch-codec.js';
 import { DashboardFeed } from './dashboard/feed.js';
 import { findCluster } from './join.js';
@@ -142,7 +143,11 @@ export class HostedNode implements StartedNode {
       this.guard.watch,
       this.guard.endIfSuperseded,
       (view) => notices.reportEvents(view),
-      () => onEach(diskSpace$(options.folder), (space) => void (this.disk = space)),
+      () =>
+        onEach(diskSpace$(options.folder), (space) => {
+          this.disk = space;
+          void options.onDiskSpace?.(space);
+        }),
     ];
     this.ended = this.run(duties);
   }
@@ -243,6 +248,12 @@ export class HostedNode implements StartedNode {
       const text = `${JSON.stringify(missing)} has no address: add it to nodes`;
       throw new ConfigError('initialVoters', text);
     }
+    await this.options
+      .onOpened?.(recovered.snapshot?.data.bytes ?? 0)
+      .catch(async (error: unknown) => {
+        await store.close();
+        throw storeErrorOf(folder, error);
+      });
     this.node.addresses.readLog(recovered.entries, (await savedHead(store)).addresses);
     if (!this.hasReportedListening) onEvent?.({ type: 'listening', address });
     this.hasReportedListening = true;
@@ -300,6 +311,8 @@ export class HostedNode implements StartedNode {
     return websocketNetwork<Bytes, SnapshotFile>({
       ...{ cluster: others.cluster, id, initialVoters, tls: this.security.tls },
       ...(maxSnapshotBytesPerSecond !== undefined && { maxSnapshotBytesPerSecond }),
+      // Only the disk limits a state in a file.
+      ...(this.machine.file && { maxSnapshotBytes: Number.MAX_SAFE_INTEGER }),
       sockets: acceptPeers(server, { isPeer }),
       connect$: merge(voter$, accepted$, unreachable$),
       address: this.node.addresses.own,

@@ -11,6 +11,7 @@ import type { Failure } from '../rpc/protocol.js';
 import type { AppRequest, PageAnswer, PageRequest } from './dashboard/requests.js';
 import type { HostEvent } from './events.js';
 import type { OnRequest, Route } from './http.js';
+import type { DiskSpace } from './monitoring/disk-space.js';
 import type { Meter } from './monitoring/open-telemetry.js';
 import type { AuditLabels } from './security/audit.js';
 import type { Authorize } from './security/rights.js';
@@ -65,6 +66,10 @@ export interface HostOptions
   readonly routes?: ((host: RouteHost) => readonly Route[]) | undefined;
   /** Gets every HTTP request instead of the node. */
   readonly httpListener?: RequestListener | undefined;
+  /** Runs with the lock of the folder, before the state is loaded. A rejection ends the node. */
+  readonly onOpened?: (snapshotBytes: number) => Promise<void>;
+  /** Gets each measurement of the disk. It must not reject. */
+  readonly onDiskSpace?: (space: DiskSpace) => Promise<void>;
   /** Says why a trace or recording has ended. */
   readonly traceWarning?: () => string | undefined;
   /** Answers the put, get and list requests of the dashboard. */

@@ -9,12 +9,11 @@ import { join } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
 import { asyncScheduler } from 'rxjs';
 import * as v from 'valibot';
-import { ReducerVersionError } from '../errors.js';
 import type { Machine } from '../replica/machine.js';
-import { unpackBatch } from '../replica/requests/command-log.js';
 import { ReplicatedState } from '../replica/state/replicated-state.js';
 import { readAcknowledged } from '../storage/disk/acknowledged.js';
 import { fileMode, storeErrorOf, syncFolder, writeWhole } from '../storage/disk/folder.js';
+import { removeRecordsFile } from '../storage/disk/records-file.js';
 import { rejectOtherOwner } from '../storage/records.js';
 import { StoreError } from '../storage/store.js';
 import type { NewCluster, StoppedNode } from './new-cluster.js';
@@ -36,6 +35,7 @@ export async function planRecovery(folder: string, plan: RecoveryPlan): Promise<
   const path = join(folder, fileName);
   try {
     const { copy } = await keepOldFiles(folder);
+    await removeRecordsFile(folder);
     const file = await open(`${path}.part`, 'w', fileMode);
     try {
       await writeWhole(file, Buffer.from(JSON.stringify(plan)), 0);
@@ -97,12 +97,34 @@ export async function completeRecovery(
       };
       const { marks: saved = null } = await readAcknowledged(folder);
       machine.replay.open({ saved, note: () => undefined }, asyncScheduler);
-      const pieces = (await replay(node, machine)).snapshot();
-      await writeNewCluster({ ...plan, folder, id, source, pieces });
+      await withFile(machine, folder, async () => {
+        const pieces = (await replay(node, machine)).snapshot();
+        await writeNewCluster({ ...plan, folder, id, source, pieces });
+      });
     }
     await removeReplaced(folder);
     await removeRecoveryPlan(folder);
   });
+}
+
+/** Removes the machine's file afterwards. If the file fails, rejects with the cause. */
+async function withFile(
+  { file }: Machine,
+  folder: string,
+  use: () => Promise<void>,
+): Promise<void> {
+  if (file === undefined) return use();
+  let fault: unknown;
+  const watch = file.fault$.subscribe((error) => (fault ??= error));
+  try {
+    await use();
+  } catch (error) {
+    throw fault ?? error;
+  } finally {
+    watch.unsubscribe();
+    await file.close();
+    await removeRecordsFile(folder);
+  }
 }
 
 /** Applies all entries: the lost nodes may have committed those that this one has not. */
@@ -113,15 +135,8 @@ async function replay(node: StoppedNode, machine: Machine): Promise<ReplicatedSt
   machine.replay.onRestored(node.state.position.index);
   let resumedAt = performance.now();
   for await (const { position, entry } of entries) {
-    const items = entry.type === 'command' ? unpackBatch(entry.command) : [];
-    for (const [offset, item] of items.entries()) {
-      try {
-        state.apply(item, { term: position.term, index: position.index, offset });
-      } catch (error) {
-        // Any other error refuses the command, as it did in the old cluster.
-        if (error instanceof ReducerVersionError) throw error;
-      }
-    }
+    state.replay({ position, entry });
+    await machine.file?.makeRoom();
     await machine.replay.verify(position.index);
     if (performance.now() - resumedAt < maxStepMs) continue;
     await setImmediate();

@@ -6,6 +6,7 @@ import { origin } from '../../lib/position.js';
 import { rejectUnmigrated } from '../storage/disk/first-release.js';
 import { lockFolder } from '../storage/disk/folder-lock.js';
 import { syncFolder, writeLostPosition } from '../storage/disk/folder.js';
+import { removeRecordsFile } from '../storage/disk/records-file.js';
 import { StoreError } from '../storage/store.js';
 import { keepOldFiles, noData, withStoppedNode } from './new-cluster.js';
 import { removeRecoveryPlan } from './recovery.js';
@@ -30,6 +31,7 @@ export async function setDataAside(folder: string): Promise<string> {
     // If this is interrupted, the node must not vote with the files that are left.
     await writeLostPosition(folder, origin);
     await removeRecoveryPlan(folder);
+    await removeRecordsFile(folder);
     for (const name of old) if (!name.startsWith('lost-')) await rm(join(folder, name));
     await syncFolder(folder);
     return copy;

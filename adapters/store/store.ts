@@ -124,7 +124,14 @@ export class Store {
   }
 
   get notice(): string | undefined {
-    return budgetNotice(this, 'delete keys, or raise --max-state');
+    return budgetNotice(this, `delete keys, ${this.remedy}`);
+  }
+
+  /** How an operator makes room for more data. */
+  get remedy(): string {
+    return this.file === undefined
+      ? 'raise --max-state (maxStateBytes), or use --on-disk (onDisk)'
+      : 'add disk space, or raise --max-state (maxStateBytes) if it is set';
   }
 
   /** Infinity: nothing expires. */

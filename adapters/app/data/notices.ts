@@ -11,7 +11,7 @@ const failureTexts: Record<MigrationFailure['kind'], string> = {
   error: 'it has failed: see onError of the leader',
   loop: 'it has run for too long: see onError of the leader',
   crash: 'it has crashed its leaders: see onError of the leader',
-  full: 'the store has no room for it: raise maxStateBytes, or delete other records',
+  full: 'the store has no room for it: delete other records',
 };
 
 const maxNamedTables = 5;
@@ -72,6 +72,7 @@ function migrationNotices(state: AppState): string[] {
     if (obstacle === null || state.missingMigration(table)) return obstacle ?? [];
     const { next, failure } = state.progressOf(table);
     const text = `${obstacle}: ${doneBefore(state, table, table.prefix + keyOfText(next ?? ''))}`;
+    if (failure?.kind === 'full') return `${text}, and ${failureTexts.full}, ${state.store.remedy}`;
     if (failure !== undefined) return `${text}, and ${failureTexts[failure.kind]}`;
     if (next !== null || state.indexes.filling.size > 0) return text;
     return `${text}, and it begins when a node with this program leads`;

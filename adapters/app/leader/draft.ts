@@ -53,7 +53,9 @@ const maxListEntries = 20_000;
 const maxRewrittenBytes = 64 << 20;
 const rewriteBytes = 1 << 10;
 
-export const storeIsFull = 'the store is full: delete records, or raise maxStateBytes';
+export function storeIsFull({ store }: AppState): string {
+  return `the store is full: delete records, ${store.remedy}`;
+}
 
 export class Draft extends Reader {
   /** With the entries of indexes. */
@@ -91,7 +93,7 @@ export class Draft extends Reader {
     try {
       const result = super.run(name, maxCost, work);
       if (this.bytes - bytes <= room || this.growth(length) <= Math.max(room, 0)) return result;
-      throw new AppError(codes.full, storeIsFull);
+      throw new AppError(codes.full, storeIsFull(this.state));
     } catch (error) {
       this.undo(length);
       throw error;

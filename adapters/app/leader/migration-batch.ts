@@ -106,7 +106,7 @@ export function migrateBatch(
     const expected = growth * (1 + left / records);
     const free = draft.freeBytes + announcedBytes(draft);
     if ((looksAhead ? expected : growth) > Math.max(free, 0)) {
-      return fail('full', keys[0] ?? '', fullError(draft.state.store.maxBytes - free + expected));
+      return fail('full', keys[0] ?? '', fullError(draft.state, expected - free));
     }
   }
   store({ names: [...names.slice(0, place), own], next: rest.take(1).keys()[0] ?? null });
@@ -140,10 +140,11 @@ export function announcedBytes(reader: Reader): number {
   return records.reduce((sum, { length }) => sum + length - headBytes + bytesPerKey, 0);
 }
 
-function fullError(neededBytes: number): AppError {
+function fullError({ store }: Reader['state'], missingBytes: number): AppError {
+  const neededBytes = Math.ceil(store.maxBytes + missingBytes);
   const text =
-    'the store would be full: restart the nodes with a maxStateBytes above about ' +
-    `${Math.ceil(neededBytes)}, delete other records, or let the migration return less`;
+    `the store would be full: it needs a maxStateBytes above about ${neededBytes}, so delete ` +
+    `other records, let the migration return less, ${store.remedy}`;
   return new AppError(codes.full, text);
 }
 

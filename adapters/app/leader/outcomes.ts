@@ -65,7 +65,7 @@ export function runOnce(draft: Draft, limits: UserLimits, call: Call, run: () =>
       const reserve = name === cancelCall ? reserves.cancel : reserves.withoutWrites;
       if (excess > reserve) return { answer, isStored: false };
     } else if (excess > reserves.overwrite && draft.growth(kept) >= 0) {
-      return refuse(new AppError(codes.full, storeIsFull));
+      return refuse(new AppError(codes.full, storeIsFull(draft.state)));
     }
   }
   draft.put(key, encodeList([sequence, name, digest, text] satisfies Stored));

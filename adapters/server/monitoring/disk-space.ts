@@ -1,7 +1,7 @@
 /** Watches the free space on the disk of a node. */
 import { statfs } from 'node:fs/promises';
 import type { Observable } from 'rxjs';
-import { catchError, defer, EMPTY, exhaustMap, map, timer } from 'rxjs';
+import { exhaustMap, filter, timer } from 'rxjs';
 
 export interface DiskSpace {
   readonly freeBytes: number;
@@ -10,11 +10,21 @@ export interface DiskSpace {
 
 const checkMs = 10_000;
 
+/** Null: the file system can't report its space. */
+export async function diskSpaceOf(folder: string): Promise<DiskSpace | null> {
+  try {
+    const { bavail, blocks, bsize } = await statfs(folder);
+    return { freeBytes: bavail * bsize, totalBytes: blocks * bsize };
+  } catch {
+    return null;
+  }
+}
+
 /** Emits nothing for a file system that can't report its space. */
 export function diskSpace$(folder: string): Observable<DiskSpace> {
   return timer(0, checkMs).pipe(
-    exhaustMap(() => defer(() => statfs(folder)).pipe(catchError(() => EMPTY))),
-    map(({ bavail, blocks, bsize }) => ({ freeBytes: bavail * bsize, totalBytes: blocks * bsize })),
+    exhaustMap(() => diskSpaceOf(folder)),
+    filter((space) => space !== null),
   );
 }
 

@@ -1,6 +1,6 @@
 /** The folder of a store: its files, and the errors of the file system. */
 import type { FileHandle } from 'node:fs/promises';
-import { mkdir, open, readdir } from 'node:fs/promises';
+import { mkdir, open, readdir, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import type { LogPosition } from '../../../lib/position.js';
 import { StoreError } from '../store.js';
@@ -14,6 +14,24 @@ export const storeFile = new RegExp(
     '(lost|identity|cut|incarnation)-[\\d-]+)$',
 );
 
+export const recordsFileName = 'records.sqlite';
+
+/** Includes the files that SQLite keeps beside it. */
+export function isRecordsFile(name: string): boolean {
+  return ['', '-wal', '-shm', '-journal'].some((end) => name === recordsFileName + end);
+}
+
+/** The size of the log, the snapshots and the records. */
+export async function ownBytes(folder: string): Promise<number> {
+  let bytes = 0;
+  for (const name of await readdir(folder)) {
+    if (!storeFile.test(name) && !isRecordsFile(name)) continue;
+    // The node may have deleted the file meanwhile.
+    bytes += (await stat(join(folder, name)).catch(() => null))?.size ?? 0;
+  }
+  return bytes;
+}
+
 /** Rejects with a StoreError 'foreign' if the folder contains a user's files, but no store. */
 export async function rejectForeignFolder(folder: string): Promise<void> {
   let names: string[];
@@ -25,7 +43,7 @@ export async function rejectForeignFolder(folder: string): Promise<void> {
     const text = `choose a folder that this user may read and write (${message})`;
     throw new StoreError('failed', folder, text, { cause });
   }
-  const other = names.find((name) => !isIncidental(name));
+  const other = names.find((name) => !isIncidental(name) && !isRecordsFile(name));
   if (other === undefined || names.some((name) => storeFile.test(name))) return;
   const text = `it holds other things, such as ${other}: choose a new or an empty folder`;
   throw new StoreError('foreign', folder, text);
