@@ -96,7 +96,7 @@ it('refuses puts beyond its limit, and accepts deletes', () => {
   expect(put('x'.repeat(990))).toContain('--max-state');
   store.change({ type: 'put', key: bytes('b'), value: new Uint8Array(990), condition: null });
   expect(put('x')).toContain('the store is full');
-  expect(store.notice).toMatch(/^uses 102 % .* --max-state$/);
+  expect(store.notice).toMatch(/^uses 102 % .* --max-state .* --on-disk \(onDisk\)$/);
   store.change({ type: 'put', key: bytes('a'), value: bytes('x'), condition: null });
   expect([put('y'), put('yy')]).toEqual([null, expect.stringContaining('full')]);
   const removal = encodeCommand({ type: 'delete', key: bytes('b'), condition: null });
