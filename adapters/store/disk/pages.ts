@@ -18,6 +18,8 @@ const maxFreed = 4096;
 
 /** A read from the system's cache is faster than this. */
 const slowReadMs = 0.04;
+/** A read counts at most this long, because a busy processor also delays a few. */
+const maxReadMs = 1;
 
 export class Pages {
   /** The blocks that the next commit writes. */
@@ -161,7 +163,7 @@ export class Pages {
     try {
       const begin = performance.now();
       const page = this.file.read(id);
-      this.readMs += (performance.now() - begin - this.readMs) / 128;
+      this.readMs += (Math.min(performance.now() - begin, maxReadMs) - this.readMs) / 128;
       if (page !== null && crc32(page) === checksum) return new Block(id, page);
       throw new StoreError('damaged', `page ${id}`, page ? 'wrong checksum' : 'it is missing');
     } catch (error) {
