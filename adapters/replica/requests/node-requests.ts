@@ -5,6 +5,7 @@ import type { Forwarding, ForwardingOptions, OnAnswer } from '../../rpc/forwardi
 import { forwarding } from '../../rpc/forwarding.js';
 import type { Identity } from '../../rpc/identity.js';
 import type { Failure } from '../../rpc/protocol.js';
+import { FileFault } from '../file/state-file.js';
 import type { RunningNode } from '../node.js';
 import type { ReplicatedState } from '../state/replicated-state.js';
 import { RequestIds } from './command-log.js';
@@ -95,7 +96,11 @@ export class NodeRequests {
     if (request.type !== 'query' || !request.stale) return null;
     const node = running();
     if (node !== null && tracker.isLoaded && !node.saved.isLoading) {
-      return replyTo(request, replicated.machine, node.log.appliedIndex);
+      try {
+        return replyTo(request, replicated.machine, node.log.appliedIndex);
+      } catch (error) {
+        if (!(error instanceof FileFault)) throw error;
+      }
     }
     // Use `noLeader`, because clients then try the next node.
     const text = `${this.options.id} has not loaded its state yet: ask another node, or try later`;

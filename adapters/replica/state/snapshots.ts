@@ -39,6 +39,8 @@ export class SavedState<S> {
 
   /** Resolves with undefined if the snapshot failed or was skipped. Then the node keeps its log. */
   async save(): Promise<S | undefined> {
+    // A rebuild brings no snapshot that could answer a request for one.
+    if (this.isLoading && this.state.machine.file) this.onSaved(new FileFault().message, true);
     // Skip the save: a newer snapshot is replacing the state.
     if (this.loaded !== null) return undefined;
     // Captures the current state: commands are applied while the pieces are written.
