@@ -5,6 +5,7 @@
  */
 import type { Observable } from 'rxjs';
 import { distinctUntilChanged, map, merge, startWith, switchMap, timer } from 'rxjs';
+import { uniqueNodes } from '../../../lib/cluster-config.js';
 import type { NodeView, Rank } from '../../replica/index.js';
 import { revisionAt, revisionOf } from '../../store/index.js';
 import type { AppState } from '../data/app-state.js';
@@ -22,7 +23,8 @@ export function rankByMigrations(state: AppState, node: NodeView): Observable<Ra
   const { filling, fillingChanged$ } = state.indexes;
   let current: Rank = 'usual';
   const rankNow = (): Rank => {
-    if (filling.size > 0) return 'last';
+    // The last rank would only delay the election of a single node.
+    if (filling.size > 0) return uniqueNodes(tracker.current.config).length > 1 ? 'last' : 'usual';
     if (tables.some((table) => state.missingMigration(table))) return 'last';
     const open = tables.filter((table) => state.openMigration(table));
     if (open.length === 0) return 'usual';

@@ -57,6 +57,8 @@ export class Commits {
     // The state is shown after the event that starts this.
     await Promise.resolve();
     while (this.applied() !== null && this.file.work()) {
+      // A step may advance without changing a page.
+      this.committed = null;
       if (pace.isDue || this.file.isFull) await this.rest(pace);
     }
   }
