@@ -11,7 +11,7 @@ import { ann, startLogins } from './logins.js';
 import { SteppedCluster, upTo } from './stepped-cluster.js';
 
 const Row = z.object({ team: z.number(), mail: z.string(), pin: z.number() });
-const who = { name: 'ann', role: 'admin', prefixes: [] } as const;
+const who = { name: 'ann', role: 'admin', prefixes: [], address: '' } as const;
 
 const tables = {
   rows: table(Row, {

@@ -10,7 +10,7 @@ import type { Sessions } from '../../adapters/app/live/sessions.js';
 import { keyOf } from '../../adapters/store/index.js';
 import { SteppedCluster, upTo } from './stepped-cluster.js';
 
-const who = { name: 'ann', role: 'admin', prefixes: [] } as const;
+const who = { name: 'ann', role: 'admin', prefixes: [], address: '' } as const;
 const keys = upTo(12).map((n) => `${10 + n}`);
 const maxRecords = 4;
 

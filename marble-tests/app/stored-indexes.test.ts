@@ -5,14 +5,14 @@ import { z } from 'zod';
 import { Indexes } from '../../adapters/app/data/indexes.js';
 import type { IndexLayout, TableLayout } from '../../adapters/app/data/layout.js';
 import { keyOfText, layoutOf, ownKeys } from '../../adapters/app/data/layout.js';
-import type { IndexDefinition } from '../../adapters/app/table.js';
+import type { TableDefinitions } from '../../adapters/app/table.js';
 import { plainValues } from '../../adapters/app/users.js';
 import { OrderedMap } from '../../adapters/store/engine/ordered-map.js';
 import { allKeys, keyOf, revisionOf, valueOf, withPrefix } from '../../adapters/store/index.js';
 import { listening } from '../../adapters/store/records.js';
 import { upTo } from './stepped-cluster.js';
 
-type Program = Record<string, { indexes: Record<string, IndexDefinition>; defaults?: object }>;
+type Program = Record<string, { indexes: Record<string, object>; defaults?: object }>;
 
 /** What a node keeps in its file, and the program that runs on it. */
 class Node {
@@ -96,7 +96,7 @@ function tablesOf(program: Program): ReadonlyMap<string, TableLayout> {
   const tables = Object.entries(program).map(
     ([name, table]) => [name, { ...table, schema: z.unknown(), migrations: {} }] as const,
   );
-  return layoutOf(Object.fromEntries(tables));
+  return layoutOf(Object.fromEntries(tables) as TableDefinitions);
 }
 
 function filled(program: Program, count = 100, more: object = {}): Node {
@@ -108,7 +108,7 @@ function filled(program: Program, count = 100, more: object = {}): Node {
 const some = { requiredKeys: [], noNullPrototype: true };
 const values = fc.constantFrom(1, 2, 'x', 'ü', null);
 const records = fc.record({ a: values, b: values, c: fc.array(values, { maxLength: 4 }) }, some);
-const definitions = fc.constantFrom<IndexDefinition>(
+const definitions = fc.constantFrom<object>(
   ['a'],
   ['a', 'b'],
   ['c'],
@@ -208,7 +208,7 @@ it('completes the index of a small table before that of a large one', () => {
   expect(node.filling).toEqual(['byA', 'byB']);
 });
 
-it.each<[string, object, IndexDefinition, number]>([
+it.each<[string, object, object, number]>([
   ['large records', { c: 'x'.repeat(100_000) }, ['a'], 1],
   ['long lists', { c: upTo(50) }, [{ each: 'c' }], 50],
 ])('takes %s one at a time', (_, more, index, entries) => {

@@ -7,7 +7,6 @@ import { Indexes } from '../../adapters/app/data/indexes.js';
 import { defineApp, table } from '../../adapters/app/index.js';
 import type { AppNode } from '../../adapters/app/node.js';
 import { startApp } from '../../adapters/app/node.js';
-import type { IndexDefinition } from '../../adapters/app/table.js';
 import { newFolder } from '../app/served.js';
 import { upTo } from '../app/stepped-cluster.js';
 import { freeAddresses } from '../free-addresses.js';
@@ -17,7 +16,7 @@ const byTeam = ['team'] as const;
 const byMail = { unique: ['mail'] } as const;
 const migrations = { addHost: (old: { mail: string }) => ({ ...old, mail: `${old.mail}@x` }) };
 
-function version(given: Record<string, IndexDefinition>, options: object = {}) {
+function version(given: Record<string, object>, options: object = {}) {
   const indexes = given as { byTeam: typeof byTeam; byMail: typeof byMail };
   const tables = { rows: table(Row, { indexes, ...options }) };
   const { command, query, app } = defineApp({ user: z.string(), tables });
@@ -58,8 +57,7 @@ async function filled(first: Version, ids = ['a']) {
   const running = new Map<string, Node>();
   const warnings: string[] = [];
   const onWarning = (text: string): void => void warnings.push(text);
-  const timing = ids.length === 1 ? { electionTimeoutMs: 100, heartbeatMs: 20 } : {};
-  const options = { ...timing, nodes, onDisk: true, timeoutMs: 60_000, onWarning };
+  const options = { nodes, onDisk: true, timeoutMs: 60_000, onWarning };
   const deploy = async (app: Version, steps: number, id = 'a'): Promise<Node> => {
     await running.get(id)?.stop();
     allowedSteps = steps;

@@ -10,7 +10,7 @@ import { keyOfText, textOfKey, timersTable } from '../data/layout.js';
 import { stepBytes } from '../data/reader.js';
 import type { App } from '../define.js';
 import type { ErrorFields } from '../errors.js';
-import { AppError, codes, isUnavailable, Refused } from '../errors.js';
+import { AppError, codes, Refused } from '../errors.js';
 import type { Timer } from '../leader/context.js';
 import { timersOf } from '../leader/context.js';
 import type { Draft } from '../leader/draft.js';
@@ -60,7 +60,7 @@ export function runEdits(
       draft.run('an edit', Infinity, () => runEdit(app, draft, edit));
     } catch (error) {
       if (!(error instanceof AppError)) throw error;
-      if (!isUnavailable(error)) return { count, error: error.toJSON() };
+      if (error.code !== codes.unavailable) return { count, error: error.toJSON() };
       // The edit needs a new index. As the first of a call, it waits like a command.
       if (count === 0) throw error;
       break;
