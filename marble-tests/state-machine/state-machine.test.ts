@@ -800,6 +800,25 @@ describe('snapshots', () => {
     expect(inputs).toMatchObject([{ index: 1 }, { index: 3 }]);
   });
 
+  it('wait for that quarter only up to maxLogEntries', () => {
+    const { say, inputs } = playing({
+      snapshotEvery: { entries: 1 },
+      sizeOfSnapshot: () => 1e9,
+      maxLogEntries: 2,
+    });
+    say(apply(origin, entry(1)), apply(at(1, 0), entry(2)), apply(at(2, 0), entry(3)));
+    expect(inputs).toMatchObject([{ index: 1 }, { index: 3 }]);
+  });
+
+  it('count the entries that restored data has beyond the last one', () => {
+    const { say, inputs } = playing({
+      snapshotEvery: { entries: 4 },
+      backlogOf: () => ({ entries: 2, bytes: 0 }),
+    });
+    say(restore(at(3, 1), []), apply(at(3, 1), entry(4)), apply(at(4, 1), entry(5)));
+    expect(inputs).toMatchObject([{ index: 5 }]);
+  });
+
   it('wait for the limit of bytes in addition to that quarter', () => {
     const { say, inputs } = playing({
       ...{ snapshotEvery: { bytes: 10 }, sizeOf: () => 10, sizeOfSnapshot: () => 40 },
