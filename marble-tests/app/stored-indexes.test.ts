@@ -5,7 +5,6 @@ import { z } from 'zod';
 import { Indexes } from '../../adapters/app/data/indexes.js';
 import type { IndexLayout, TableLayout } from '../../adapters/app/data/layout.js';
 import { keyOfText, layoutOf, ownKeys } from '../../adapters/app/data/layout.js';
-import type { TableDefinitions } from '../../adapters/app/table.js';
 import { plainValues } from '../../adapters/app/users.js';
 import { OrderedMap } from '../../adapters/store/engine/ordered-map.js';
 import { allKeys, keyOf, revisionOf, valueOf, withPrefix } from '../../adapters/store/index.js';
@@ -96,7 +95,7 @@ function tablesOf(program: Program): ReadonlyMap<string, TableLayout> {
   const tables = Object.entries(program).map(
     ([name, table]) => [name, { ...table, schema: z.unknown(), migrations: {} }] as const,
   );
-  return layoutOf(Object.fromEntries(tables) as TableDefinitions);
+  return layoutOf(Object.fromEntries(tables));
 }
 
 function filled(program: Program, count = 100, more: object = {}): Node {
