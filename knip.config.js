@@ -18,6 +18,7 @@ export default {
     'examples/seats/{server.ts,page.tsx}',
     'examples/board/{*.ts,app/*}',
     'marble-tests/mutants/hunt-process.ts',
+    'marble-tests/on-disk/by-default/setup.ts',
     'marble-tests/releases/build-release.ts',
   ],
   project: ['lib/**/*.ts', 'adapters/**/*.ts', 'marble-tests/**/*.ts'],

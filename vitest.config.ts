@@ -139,7 +139,37 @@ const slowFiles = [
   ],
 ].map((name) => `marble-tests/${name}.test.ts`);
 
+/** The tests of stores and apps that `--mode on-disk` repeats with the records in files. */
+const onBothKinds = [
+  'marble-tests/store/{commit,expiry,overdue,store}.test.ts',
+  'marble-tests/key-value/{client,diagrams,embedded,http,limits,local-watch,model,watch}.test.ts',
+  'marble-tests/app/*.test.ts',
+  'examples/*/*.test.ts',
+];
+
+const diskOptions = {
+  ...slowOptions,
+  fileParallelism: true,
+  maxWorkers: availableParallelism() + 1,
+  isolate: false,
+  expect: { requireAssertions: true, poll },
+};
+
+const diskProjects = [
+  { resolve, test: { name: 'files', include: ['marble-tests/on-disk/*.test.ts'], ...diskOptions } },
+  {
+    resolve,
+    test: {
+      name: 'by default',
+      include: [...onBothKinds, 'marble-tests/on-disk/by-default/*.test.ts'],
+      setupFiles: 'marble-tests/on-disk/by-default/setup.ts',
+      ...diskOptions,
+    },
+  },
+];
+
 function suiteOf(mode: string) {
+  if (mode === 'on-disk') return { projects: diskProjects };
   if (mode === 'browser') return { projects: browserProjects };
   const include = [`marble-tests/${mode}/**/*.test.ts`];
   if (mode === 'fuzz') include.push('marble-tests/storage/disk/{damage,power-loss}.test.ts');

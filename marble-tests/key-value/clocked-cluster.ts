@@ -1,7 +1,8 @@
 /** A store under fake timers, whose nodes have their own time of day. */
 import { onTestFinished, vi } from 'vitest';
 import { keyValueMachine } from '../../adapters/key-value/machine.js';
-import { Store } from '../../adapters/store/store.js';
+import type { Store } from '../../adapters/store/index.js';
+import { createStore } from '../../adapters/store/index.js';
 import type { KeyValueNode } from '../../adapters/key-value/local.js';
 import { localTransport } from '../../adapters/key-value/local.js';
 import { storeMethods } from '../../adapters/key-value/methods.js';
@@ -40,14 +41,14 @@ export class ClockedCluster extends MemoryCluster<Node> {
     super(options);
     for (const id of this.ids) this.start(id);
     onTestFinished(async () => {
-      await settled(this.stop());
+      if (vi.isFakeTimers()) await settled(this.stop());
       vi.useRealTimers();
     });
   }
 
   start(id: string): void {
     const { maxBytes, now = () => Date.now() } = this.options;
-    const application = new Store({
+    const application = createStore({
       maxStateBytes: maxBytes,
       now: () => now(id),
       hasTransactions: true,

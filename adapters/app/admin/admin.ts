@@ -75,8 +75,9 @@ export class Admin {
     try {
       yield* exportRows(runtime, ranges, gateway.revision);
     } catch (error) {
-      runtime.state.requireLoaded();
-      throw error;
+      if (runtime.state.store.loaded !== null) throw error;
+      const text = 'the node has stopped or reloaded its data during the export: start it again';
+      throw new AppError(codes.unavailable, text);
     }
   }
 
