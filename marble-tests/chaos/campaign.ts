@@ -4,6 +4,7 @@
  * linearizability, and the traces of the nodes against a model of the paper.
  */
 import { statSync } from 'node:fs';
+import { isBuiltin } from 'node:module';
 import { join } from 'node:path';
 import { setImmediate as turn, setTimeout as sleep } from 'node:timers/promises';
 import { checkHistory, describeFailure } from '../../adapters/testing/linearizability/checker.js';
@@ -34,7 +35,8 @@ const firstLeaderMs = 180_000;
 /** Returns the violations, and then the last lines of the logs. `report` receives the progress. */
 export async function campaign(options: CampaignOptions): Promise<readonly string[]> {
   const { workload, nodes, seed, report } = options;
-  const cluster = await ChaosCluster.open(nodes, seed, workload.program);
+  const isMixed = workload.hasRecords === true && isBuiltin('node:sqlite');
+  const cluster = await ChaosCluster.open(nodes, seed, workload.program, isMixed);
   let keepsFolder = true;
   try {
     await cluster.expect('a leader', async () => cluster.leader !== null, firstLeaderMs);
@@ -79,6 +81,7 @@ async function campaignOn(cluster: ChaosCluster, options: CampaignOptions): Prom
     `traces: ${await replayTraces(cluster)}`,
     `elections won: ${cluster.leaders.size}, up to term ${cluster.term}`,
     `snapshots sent: ${cluster.snapshotsSent}, with one every ${cluster.snapshotEvery} entries`,
+    cluster.isMixed ? `files rebuilt: ${cluster.rebuilds}` : 'all nodes are in memory',
     `faults: ${formatCounts(nemesis.counts)}`,
   ];
   const title = `${workload.name}, ${nodes} nodes, ${seconds} s, seed ${seed}`;

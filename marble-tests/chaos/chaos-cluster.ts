@@ -39,15 +39,24 @@ export class ChaosCluster {
   reducerVersion = 1;
   /** How often a leader has sent a snapshot. */
   snapshotsSent = 0;
+  /** How often a node has rebuilt the file of its records. */
+  rebuilds = 0;
 
   private constructor(
     readonly program: string,
     /** The number of initial nodes. */
     readonly size: number,
+    /** Whether the nodes with odd numbers begin with their records on disk. */
+    readonly isMixed: boolean,
   ) {}
 
-  static async open(count: number, seed: number, program = built): Promise<ChaosCluster> {
-    const cluster = new ChaosCluster(program, count);
+  static async open(
+    count: number,
+    seed: number,
+    program = built,
+    isMixed = false,
+  ): Promise<ChaosCluster> {
+    const cluster = new ChaosCluster(program, count, isMixed);
     const ports = await freePorts(count);
     cluster.snapshotEvery = new Random(seed + count).pick([10, 50, 300, 2000]) ?? 50;
     const peers = (): string => initial.map(({ id, address }) => `${id}=${address}`).join();
@@ -214,9 +223,12 @@ export class ChaosCluster {
       trace: join(this.folder, `${id}.trace.jsonl`),
       onLeader: (leader, term) => this.onLeader(leader, term),
       onSnapshot: () => (this.snapshotsSent += 1),
+      onRebuild: () => (this.rebuilds += 1),
       onViolation: (text) => this.reportViolation(text),
     };
-    return new Member(options, port);
+    const member = new Member(options, port);
+    member.onDisk = this.isMixed && /[13579]$/.test(id);
+    return member;
   }
 
   /** "At most one leader can be elected in a given term" (§5.2). */

@@ -25,6 +25,7 @@ const convergenceMs = 120_000;
 export const keyValueWorkload: Workload = {
   name: 'key-value',
   program,
+  hasRecords: true,
   faults: (changes) => (changes ? memberFaults : []),
   statuses,
   start,

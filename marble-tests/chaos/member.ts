@@ -47,6 +47,8 @@ export interface MemberOptions {
   readonly onLeader: (id: string, term: number) => void;
   /** Called when the node has received a snapshot. */
   readonly onSnapshot: () => void;
+  /** Called when the node rebuilds the file of its records. */
+  readonly onRebuild: () => void;
   /** Called for a violation, such as an end without a fault. */
   readonly onViolation: (text: string) => void;
 }
@@ -56,6 +58,8 @@ export class Member {
   isListening = false;
   /** False from the loss of its disk until it has received everything again. */
   hasData = true;
+  /** Whether it keeps its records in a file, from the next start on. */
+  onDisk = false;
   private running: ChildProcess | null = null;
   private ended: Promise<number | null> = Promise.resolve(null);
   /** The node has reported that the cluster removed it. */
@@ -97,7 +101,7 @@ export class Member {
   /** `fileBlocks`: the limit for each file, in blocks of 512 or 1,024 bytes. */
   spawn(fileBlocks?: number): void {
     if (this.running !== null || this.isStoppedForGood) return;
-    this.log('---- started');
+    this.log(`---- started${this.onDisk ? ' on disk' : ''}`);
     const { links, program, trace, reducerVersion } = this.options;
     const reducer = String(reducerVersion());
     const isSmall = fileBlocks !== undefined;
@@ -131,6 +135,7 @@ export class Member {
     return [
       ...['node', '--id', id, '--data', folder, '--listen', this.address],
       ...membership(),
+      ...(this.onDisk ? ['--on-disk'] : []),
       ...['--snapshot-every', String(snapshotEvery)],
       ...['--trace', trace, '--trace-limit', String(2 ** 30)],
     ];
@@ -239,6 +244,7 @@ export class Member {
     if (line.startsWith('disk fault')) this.hasDiskFailed = true;
     if (line === 'disk is well') this.onDiskWell();
     if (line.includes("has the leader's snapshot")) this.options.onSnapshot();
+    if (line.includes('rebuilds')) this.options.onRebuild();
     if (line.includes(' finds an error: ')) this.options.onViolation(line);
     if (line.includes(' was removed from the cluster')) this.wasRemoved = this.isEndExpected = true;
     const term = / leads in term (\d+)$/.exec(line)?.[1];

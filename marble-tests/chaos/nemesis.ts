@@ -4,6 +4,7 @@ import { Random } from '../../adapters/testing/simulation/faults.js';
 import type { Fault } from './fault.js';
 import { shuffled } from './fault.js';
 import type { ChaosCluster } from './chaos-cluster.js';
+import { fileFaults } from './file-faults.js';
 import { linkFaults } from './link-faults.js';
 import { nodeFaults } from './node-faults.js';
 
@@ -22,7 +23,8 @@ export class Nemesis {
     /** Empty: the membership stays the same. */
     memberFaults: readonly Fault[],
   ) {
-    const all = [nodeFaults, linkFaults, memberFaults].filter((faults) => faults.length > 0);
+    const ofNodes = cluster.isMixed ? [...nodeFaults, ...fileFaults] : nodeFaults;
+    const all = [ofNodes, linkFaults, memberFaults].filter((faults) => faults.length > 0);
     const sequences = all.map(async (faults, at) =>
       this.injectFaults(faults, new Random((seed + at) * 31 + cluster.members.length)).catch(
         (error: unknown) => cluster.reportViolation(String(error)),

@@ -9,6 +9,8 @@ import { leaderMs } from './wait-for-leader.js';
 export interface Workload {
   readonly name: string;
   readonly program: string;
+  /** Whether the program has the flag `--on-disk`. */
+  readonly hasRecords?: boolean;
   /** Besides those of nodes and links. `changes`: whether nodes are added and removed. */
   faults(changes: boolean): readonly Fault[];
   /** Of all nodes that answer. */

@@ -20,7 +20,10 @@ import { z } from 'zod';
 const flags = ['id', 'data', 'listen', 'peers', 'trace', 'snapshot-every', 'trace-limit', 'record'];
 const { values } = parseArgs({
   allowPositionals: true,
-  options: Object.fromEntries(flags.map((name) => [name, { type: 'string' }])),
+  options: {
+    ...Object.fromEntries(flags.map((name) => [name, { type: 'string' }])),
+    'on-disk': { type: 'boolean', default: false },
+  },
 });
 const { id, data, listen } = values;
 const isNew = id !== 'n2';
@@ -75,6 +78,7 @@ function say(line) {
 const node = startApp(journal, {
   ...{ id, folder: data, timeoutMs: randomInt(500, 5000) },
   nodes: Object.fromEntries(values.peers.split(',').map((each) => each.split('='))),
+  onDisk: values['on-disk'],
   snapshotEvery: { entries: Number(values['snapshot-every']) },
   trace: traceFile({ path: values.trace, limitBytes: Number(values['trace-limit']) }).write,
   record: values.record && traceFile({ path: values.record }).write,

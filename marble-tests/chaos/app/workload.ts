@@ -23,6 +23,7 @@ const maxPending = 500;
 export const appWorkload: Workload = {
   name: 'an app',
   program: fileURLToPath(new URL('./program.mjs', import.meta.url)),
+  hasRecords: true,
   faults: () => [],
   statuses: (cluster) => keyValueWorkload.statuses(cluster),
   start,
