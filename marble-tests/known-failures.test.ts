@@ -286,6 +286,15 @@ const failures: Record<string, readonly [failure: string, first: Test, ...others
     'storage/disk/damage',
     'storage/durable-store',
   ],
+  G18: [
+    'The applied index is saved apart from the data, and a crash skips or repeats entries',
+    ['deployment/file-faults.ts', 'starts from the file'],
+  ],
+  G19: [
+    'A node serves from a damaged or foreign database beside its log',
+    ['deployment/file-faults.ts', 'damaged pages of the leader'],
+    ['deployment/file-faults.ts', 'a file of another cluster'],
+  ],
 
   // H. Network and malformed input
   H1: ['A node accepts messages of another cluster', 'network/websocket-handshake'],

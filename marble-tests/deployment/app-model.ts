@@ -58,6 +58,17 @@ export class Model {
     );
   }
 
+  /** For a node of the new program whose indexes are complete. */
+  checkIndex({ journal }: Tables, revision: number): void {
+    const { place } = this.at(revision);
+    const { entry } = this.states[Math.floor(Math.random() * (place + 1))] as State;
+    const found = entry && journal.byTicket(entry.ticket).first();
+    this.hold(
+      journal.byTicket().count() === place && isDeepStrictEqual(found, entry),
+      `the index of the journal is wrong at revision ${revision}`,
+    );
+  }
+
   private replay(entry: Entry, revision: number): void {
     const { kind, id, ticket } = entry;
     const place = this.states.length;

@@ -3,6 +3,7 @@ import { codeFaults } from './app-code-faults.js';
 import { boardFaults, deployFaults, networkFaults } from './app-faults.js';
 import { AppWorkload } from './app-workload.js';
 import type { Cluster } from './cluster.js';
+import { changeIndex, fileFaults, historyFaults } from './file-faults.js';
 import type { Plan } from './workload.js';
 import { simulateWorkload, workloadFaults } from './workload.js';
 
@@ -19,6 +20,15 @@ const plans = {
     faults: { ...boardFaults, 'overlapping faults': workloadFaults['overlapping faults'] },
     nodes: 3,
   },
+  'faults of the file': {
+    faults: {
+      ...fileFaults,
+      'a new index': changeIndex,
+      'a recovery': historyFaults['a recovery'],
+    },
+    nodes: 3,
+  },
+  'faults of the only file': { faults: { ...fileFaults, 'a new index': changeIndex }, nodes: 1 },
 } satisfies Record<string, Plan<AppWorkload>>;
 
 export type AppScenario = keyof typeof plans;

@@ -29,6 +29,7 @@ import type { Behavior, Receipt, Seats, Tables } from './app-program.js';
 import { seatsApp } from './app-program.js';
 import { accounts, Board } from './board-workload.js';
 import type { Cluster, StartOptions } from './cluster.js';
+import { inspect } from './page-file.js';
 import type { Process } from './system.js';
 import { tappedSocket } from './tapped-socket.js';
 import type { User, Workload } from './workload.js';
@@ -94,6 +95,8 @@ export class AppWorkload implements Workload {
       if (!this.processes.has(system.current) || (revision === 0 && this.early === null)) return;
       readOnce(state, (db: Tables) => {
         model.onApplied(db, revision);
+        if ('byTicket' in db.journal && state.indexes.filling.size === 0)
+          model.checkIndex(db, revision);
         this.board.model.onApplied(db, revision);
       });
       for (const check of this.early ?? []) check();
@@ -103,9 +106,9 @@ export class AppWorkload implements Workload {
     system.replace(Store.prototype, {
       apply(this: Store, ...args: Parameters<typeof apply>) {
         const state = stateAround(this);
-        show(state, 0);
+        inspect(() => show(state, 0));
         const applied = apply.call(this, ...args);
-        show(state, this.revision);
+        if (this.loaded !== null) inspect(() => show(state, this.revision));
         return applied;
       },
     });

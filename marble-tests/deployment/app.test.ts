@@ -1,8 +1,10 @@
 /** An app and its pages in a simulated deployment. */
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { shuffleDuties } from '../replica/shuffled-duties.js';
 import { appScenarios, simulateSeats } from './app-scenarios.js';
 import { seeds } from './seeds.js';
+
+vi.mock('../../adapters/storage/disk/sqlite-file.js', () => import('./page-file.js'));
 
 describe.each(seeds)('an app with seed %i', (seed) => {
   it.each(appScenarios)('keeps commands, timers, tasks and queries right: %s', async (scenario) => {

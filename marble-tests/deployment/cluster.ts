@@ -30,6 +30,8 @@ export class Member {
   priority: Priority = 1;
   /** On an empty disk it founds no cluster. */
   joins = false;
+  /** Of a store or an app. Undefined before its first start. */
+  onDisk: boolean | undefined;
   // Since the last start.
   process: Process;
   handle: NodeHandle | null = null;
@@ -37,6 +39,7 @@ export class Member {
   running: Running | null = null;
   status: ReplicaStatus | null = null;
   events: HostEvent[] = [];
+  warnings: string[] = [];
   /** The node may end with this error. Any other one is a violation. */
   expectedError: RegExp | null = null;
 
@@ -79,6 +82,8 @@ export class Cluster {
   readonly lines: string[] = [];
   hasClients = true;
   hasRecipes = false;
+  /** Of the nodes that start from now on. */
+  snapshotEntries = 50;
   private lastName = 0;
   private violation: string | null = null;
 
@@ -164,14 +169,18 @@ export class Cluster {
     Object.assign(member, {
       process: new Process(id, machine, member.folder),
       events: [],
+      warnings: [],
       expectedError: null,
     });
     this.system.after(member.process, 0, () => {
       const options: StartOptions = {
         ...{ id, nodes, priority, cluster: this.name, folder: folderPath, insecure: true },
         ...(member.joins && { initialVoters: [] }),
-        onWarning: (text) => this.note(`${machine} warns: ${text}`),
-        snapshotEvery: { entries: 50 },
+        onWarning: (text) => {
+          member.warnings.push(text);
+          this.note(`${machine} warns: ${text}`);
+        },
+        snapshotEvery: { entries: this.snapshotEntries },
         onEvent: (event) => {
           member.events.push(event);
           if (event.type !== 'network') this.note(`${machine} ${JSON.stringify(event)}`);

@@ -1,4 +1,5 @@
 /** Cuts a snapshot at one of its steps, while it is written, sent or loaded. */
+import { recordsFileName } from '../../adapters/storage/disk/records-file.js';
 import type { Cluster, Member } from './cluster.js';
 import { flipBit, systemError } from './disk.js';
 
@@ -46,7 +47,7 @@ async function fallBehind(cluster: Cluster, member: Member): Promise<void> {
 
 /**
  * A step is a call of the file system, from the creation of the file to the deletion of the
- * snapshot before it. Writes to the log do not count.
+ * snapshot before it. Writes to the log and the records do not count.
  */
 function written(whose: 'own' | 'received', how: End | 'full disk'): Cut {
   return async (cluster, step) => {
@@ -58,7 +59,7 @@ function written(whose: 'own' | 'received', how: End | 'full disk'): Cut {
       cluster.end(member, how);
     });
     cluster.files.onCall = ({ id, type, name }) => {
-      if (id !== member.id || isDone || /^(log|ack)/.test(name)) return;
+      if (id !== member.id || isDone || /^(log|ack|records)/.test(name)) return;
       if (type === 'open' && isPartial(name)) file ||= name;
       isRenamed ||= type === 'rename' && name === file;
       isDone = isRenamed && type === 'remove';
@@ -118,6 +119,8 @@ function loaded(how: End): Cut {
   return async (cluster, step) => {
     const member = cluster.any(cluster.leader);
     await cluster.down(member);
+    // With this file, the node would not load the snapshot.
+    member.folder.files.delete(recordsFileName);
     const countdown = new Countdown(step, () => cluster.end(member, how));
     const isLoaded = (): boolean => (member.status?.appliedIndex ?? 0) > 0;
     cluster.files.onCall = ({ id, type, name }) => {

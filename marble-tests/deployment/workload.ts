@@ -3,9 +3,12 @@ import type { Observable } from 'rxjs';
 import type { NodeHandle } from '../../adapters/replica/handle.js';
 import type { Member, StartOptions } from './cluster.js';
 import { Cluster } from './cluster.js';
+import { databaseIn } from './database.js';
 import { Folder } from './disk.js';
 import { resize } from './operator.js';
+import { mountPageFiles } from './page-file.js';
 import { backUp, regrow, restore, startAlone } from './restores.js';
+import { compareStates } from './same-states.js';
 import { simulate } from './scenarios.js';
 import { Process, System } from './system.js';
 
@@ -32,11 +35,28 @@ export interface Workload {
 export class WorkloadCluster<W extends Workload = Workload> extends Cluster {
   workload: W;
   client: Process | null = null;
+  /** Whether a start may move the records of a node to disk, or to memory. */
+  changesKinds = true;
   private readonly users = new Map<Process, User>();
+  private readonly histories = new Map<Process, W>();
 
-  constructor(system: System, workloadOf: (cluster: Cluster) => W, size?: number) {
+  constructor(
+    system: System,
+    readonly workloadOf: (cluster: Cluster) => W,
+    size?: number,
+  ) {
     super(system, size ?? system.random.oneOf(3, 3, 5));
+    mountPageFiles(this);
+    compareStates(this, (process) => this.histories.get(process));
     this.workload = workloadOf(this);
+  }
+
+  /** Ends all nodes, and replaces the client. */
+  async beginHistory(workload: W): Promise<void> {
+    this.killClient();
+    await this.down(...this.members);
+    this.workload = workload;
+    this.startClient();
   }
 
   startClient(): void {
@@ -70,8 +90,19 @@ export class WorkloadCluster<W extends Workload = Workload> extends Cluster {
     }
   }
 
-  protected override launch({ process }: Member, options: StartOptions): NodeHandle {
-    const user = this.workload.startNode(options);
+  protected override launch(member: Member, options: StartOptions): NodeHandle {
+    const { process, machine } = member;
+    if (member.onDisk === undefined) member.onDisk = this.members.indexOf(member) % 2 === 0;
+    else if (this.changesKinds && this.random.chance(0.3)) member.onDisk = this.random.chance(0.6);
+    this.note(`${machine} has its records ${member.onDisk ? 'on disk' : 'in memory'}`);
+    this.histories.set(process, this.workload);
+    const onWarning = (text: string): void => {
+      // A rebuild would hide a bug that writes wrong pages.
+      const isExplained = databaseIn(process.folder)?.wasDamaged === true;
+      this.hold(isExplained || !text.includes('file is damaged'), `without a fault, ${text}`);
+      options.onWarning?.(text);
+    };
+    const user = this.workload.startNode({ ...options, onDisk: member.onDisk, onWarning });
     this.use(process, user);
     return user.node;
   }
@@ -79,7 +110,11 @@ export class WorkloadCluster<W extends Workload = Workload> extends Cluster {
   private use(process: Process, user: User): void {
     this.users.set(process, user);
     user.load$.subscribe({
-      error: (error: unknown) => this.hold(false, `${process.id} gets ${String(error)}`),
+      error: (error: unknown) => {
+        const member = this.members.find((each) => each.process === process);
+        const isExpected = member?.expectedError?.test(String(error)) ?? false;
+        this.hold(isExpected, `${process.id} gets ${String(error)}`);
+      },
     });
   }
 }
@@ -127,11 +162,8 @@ async function restoreBackup(cluster: WorkloadCluster): Promise<void> {
   const member = cluster.any();
   const others = cluster.others(member);
   await cluster.applied(5, cluster.members);
-  cluster.killClient();
-  await cluster.down(...cluster.members);
-  cluster.workload = workload;
+  await cluster.beginHistory(workload);
   cluster.branch(restored(), 'restored');
-  cluster.startClient();
   await restore(cluster, member);
   await startAlone(cluster, member);
   await regrow(cluster, others);

@@ -3,7 +3,15 @@ import { apps } from './list/apps.js';
 import { changes } from './list/changes.js';
 import { defects } from './list/defects.js';
 import { disks } from './list/disks.js';
+import { files } from './list/files.js';
 import { pieces } from './list/pieces.js';
 import type { Mutant } from './mutant.js';
 
-export const mutants: readonly Mutant[] = [...defects, ...disks, ...pieces, ...changes, ...apps];
+export const mutants: readonly Mutant[] = [
+  ...defects,
+  ...disks,
+  ...pieces,
+  ...changes,
+  ...apps,
+  ...files,
+];

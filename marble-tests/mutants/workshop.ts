@@ -43,13 +43,16 @@ export class Workshop {
   private copies = 0;
 
   constructor() {
-    for (const folder of ['lib', 'adapters', 'marble-tests/mutants', 'marble-tests/deployment']) {
+    const tests = ['mutants', 'deployment', 'key-value'].map((name) => join('marble-tests', name));
+    for (const folder of ['lib', 'adapters', ...tests]) {
       for (const name of readdirSync(join(root, folder), { recursive: true, encoding: 'utf8' })) {
         if (!name.endsWith('.ts') || name.endsWith('.test.ts')) continue;
         const file = join(folder, name);
         writeScript(this.base, file, readFileSync(join(root, file), 'utf8'));
       }
     }
+    const simulated = "export * from '../../../marble-tests/deployment/page-file.js';";
+    writeScript(this.base, 'adapters/storage/disk/sqlite-file.ts', simulated);
     cpSync(join(root, 'package.json'), join(this.base, 'package.json'));
   }
 

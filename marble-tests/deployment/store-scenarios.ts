@@ -1,0 +1,57 @@
+/** The simulated deployments of a store. A scenario and a seed determine the run. */
+import { merge } from 'rxjs';
+import { WebSocket } from 'ws';
+import { keyValueClient } from '../../adapters/key-value/client.js';
+import { keyValueNode } from '../../adapters/key-value/embedded.js';
+import type { Store } from '../key-value/bank.js';
+import { Bank } from '../key-value/bank.js';
+import type { Cluster } from './cluster.js';
+import { useDocuments } from './documents.js';
+import { ExpiringKeys } from './expiring-keys.js';
+import { fileFaults, historyFaults } from './file-faults.js';
+import type { Plan, User, Workload } from './workload.js';
+import { simulateWorkload, workloadFaults } from './workload.js';
+
+const plans = {
+  'faults of machines': { faults: workloadFaults },
+  'faults of the file': { faults: fileFaults, nodes: 3 },
+  'faults of the only file': { faults: fileFaults, nodes: 1 },
+  'other histories': { faults: historyFaults, nodes: 3 },
+} satisfies Record<string, Plan<Workload>>;
+
+export type StoreScenario = keyof typeof plans;
+
+export const storeScenarios = Object.keys(plans) as StoreScenario[];
+
+/** Resolves with the digest of the run. Rejects with the violation, and the events before it. */
+export function simulateStore(scenario: StoreScenario, seed: number): Promise<string> {
+  return simulateWorkload(storeWorkload, seed, storeScenarios.indexOf(scenario), plans[scenario]);
+}
+
+function storeWorkload(
+  cluster: Cluster,
+  bank = new Bank(cluster.random, cluster.hold.bind(cluster)),
+  expiring = new ExpiringKeys(cluster.random, cluster.hold.bind(cluster)),
+): Workload {
+  const userOf = (store: Store): User => {
+    const copy = new Map<string, string>();
+    const hold = cluster.hold.bind(cluster);
+    const documents$ = useDocuments(store, cluster.random, hold, () => bank.isOpen);
+    return {
+      load$: merge(bank.use(store, copy), expiring.use(store), documents$),
+      isSettled: async () => (await expiring.count(store)) === 0 && bank.equals(store, copy),
+    };
+  };
+  return {
+    get writes() {
+      return bank.counts.transfers;
+    },
+    startNode: (options) => {
+      const node = keyValueNode(options);
+      return { node, ...userOf(node) };
+    },
+    connect: (addresses) => userOf(keyValueClient(addresses, { webSocket: WebSocket })),
+    quiesce: () => void (bank.isOpen = expiring.isOpen = false),
+    branch: () => storeWorkload(cluster, bank.branch(), expiring.branch()),
+  };
+}
