@@ -13,7 +13,7 @@ import { freeAddresses } from '../free-addresses.js';
 
 const timeoutMs = 60_000;
 const value = 'x'.repeat(100_000);
-const started: KeyValueNode[] = [];
+const started: KeyValueNode<string, string>[] = [];
 let warnings: string[];
 let folder: string;
 let address: string;
@@ -30,7 +30,7 @@ afterEach(async () => {
   await cleanUp();
 });
 
-function start(options: Partial<StoreNodeOptions> = {}): KeyValueNode {
+function start(options: Partial<StoreNodeOptions> = {}): KeyValueNode<string, string> {
   const onWarning = (text: string): void => void warnings.push(text);
   const nodes = { a: address };
   const node = keyValueNode({
@@ -46,7 +46,11 @@ function start(options: Partial<StoreNodeOptions> = {}): KeyValueNode {
   return node;
 }
 
-async function fill(node: KeyValueNode, prefix: string, count: number): Promise<void> {
+async function fill(
+  node: KeyValueNode<string, string>,
+  prefix: string,
+  count: number,
+): Promise<void> {
   for (let at = 0; at < count; at += 1) await node.put(`${prefix}${at}`, value);
 }
 
