@@ -16,6 +16,9 @@ type Entries = LogEntries<Batch>;
 /** A start after a crash applies the entries of about this time again. */
 const commitMs = 1000;
 
+/** A command needs about ten turns of the event loop, and background work delays each. */
+const workSliceMs = 1;
+
 export class Commits {
   private committed: LogPosition | null = null;
   private readonly pace = new Pace();
@@ -53,7 +56,7 @@ export class Commits {
   }
 
   private async work(): Promise<void> {
-    const pace = new Pace();
+    const pace = new Pace(workSliceMs);
     // The state is shown after the event that starts this.
     await Promise.resolve();
     while (this.applied() !== null && this.file.work()) {

@@ -1,15 +1,15 @@
 /** Cuts long work into slices, so that heartbeats come in between. */
 import { currentScheduler } from '../../clock/turn-scheduler.js';
 
-const sliceMs = 8;
-
 export class Pace {
   private readonly scheduler = currentScheduler();
   private resumedAt = performance.now();
   private isInTurn = false;
 
+  constructor(private readonly sliceMs = 8) {}
+
   get isDue(): boolean {
-    return performance.now() - this.resumedAt >= sliceMs;
+    return performance.now() - this.resumedAt >= this.sliceMs;
   }
 
   /** For work that arrives in parts: its slice begins with the first call in a turn. */

@@ -7,7 +7,7 @@ import { NotApplied } from '../../errors.js';
 import { StoreError } from '../../storage/store.js';
 
 export interface StateFile {
-  /** Resolves with the checkpoint, or with what is wrong with the file. Rejects with a StoreError. */
+  /** Resolves with the checkpoint, or with why there is none. Rejects with a StoreError. */
   open(): Promise<readonly Uint8Array[] | string>;
   /** Begins a new file with the initial state. `Machine.restore` begins one, too. */
   clear(): Promise<void>;
