@@ -85,5 +85,10 @@ export const fileFaults: readonly Fault[] = [
   ofFile('damaged file', (context, member) =>
     whileDown(context, member, () => damage(context, member)),
   ),
-  ofFile('damaged file of a running node', damage),
+  ofFile('damaged file of a running node', async (context, member) => {
+    member.isFileDamaged = true;
+    await damage(context, member);
+    await context.pause(500, 2000);
+    await member.start();
+  }),
 ];

@@ -71,6 +71,8 @@ export class Member {
   private hasDiskFailed = false;
   private onDiskWell: () => void = () => undefined;
   private isKilled = false;
+  /** Its file was damaged during this run. A node ends if that hits a file that it is building. */
+  isFileDamaged = false;
 
   /** `port`: from the next start on. */
   constructor(
@@ -119,6 +121,7 @@ export class Member {
     this.isEndExpected = fileBlocks !== undefined;
     this.hasDiskFailed = false;
     this.isKilled = false;
+    this.isFileDamaged = false;
     for (const input of [running.stdout, running.stderr]) {
       createInterface({ input }).on('line', (line) => this.onLine(line));
     }
@@ -245,6 +248,8 @@ export class Member {
     if (line === 'disk is well') this.onDiskWell();
     if (line.includes("has the leader's snapshot")) this.options.onSnapshot();
     if (line.includes('rebuilds')) this.options.onRebuild();
+    else if (this.isFileDamaged && /records\.sqlite|page \d+:/.test(line))
+      this.hasDiskFailed = true;
     if (line.includes(' finds an error: ')) this.options.onViolation(line);
     if (line.includes(' was removed from the cluster')) this.wasRemoved = this.isEndExpected = true;
     const term = / leads in term (\d+)$/.exec(line)?.[1];
