@@ -3,7 +3,7 @@ import { codeFaults } from './app-code-faults.js';
 import { boardFaults, deployFaults, networkFaults } from './app-faults.js';
 import { AppWorkload } from './app-workload.js';
 import type { Cluster } from './cluster.js';
-import { changeIndex, fileFaults, historyFaults } from './file-faults.js';
+import { changeIndex, clusterFaults, fileFaults } from './file-faults.js';
 import type { Plan } from './workload.js';
 import { simulateWorkload, workloadFaults } from './workload.js';
 
@@ -24,7 +24,7 @@ const plans = {
     faults: {
       ...fileFaults,
       'a new index': changeIndex,
-      'a recovery': historyFaults['a recovery'],
+      ...clusterFaults,
     },
     nodes: 3,
   },

@@ -178,6 +178,26 @@ const disturbRebuild: Fault = async (cluster, member) => {
   )();
 };
 
+/** The node may still read its old file while it begins to load the snapshot of a leader. */
+const damageDuringLoad: Fault = async (cluster, member) => {
+  const { files, random } = cluster;
+  const file = await fileOf(cluster, member);
+  const others = cluster.others(member);
+  cluster.partition([member], others);
+  await cluster.applied(10, others);
+  await cluster.ask({ type: 'snapshot' }, ...others);
+  cluster.sockets.reset(member.process);
+  cluster.heal();
+  files.onCall = ({ id, type, name }) => {
+    if (id !== member.id || type !== 'read' || !name.startsWith('snapshot-')) return;
+    files.onCall = () => undefined;
+    files.hanging.set(member.folder, /read/);
+    for (const page of file.usedIds) file.damage(page, 'flipped', random);
+  };
+  await cluster.wait(3000);
+  files.onCall = () => undefined;
+};
+
 /** The node ends with the reason, also during a rebuild. */
 const fillDisk: Fault = async (cluster, member) => {
   if (cluster.random.chance(0.3)) await damagePages(cluster, member, false);
@@ -277,10 +297,14 @@ export const fileFaults = {
   'a full disk': onDisk(fillDisk),
 };
 
+export const clusterFaults = {
+  'damage while a snapshot is loaded': onDisk(damageDuringLoad),
+  'a recovery': onDisk(recoverNode),
+};
+
 export const historyFaults = {
   'a file that is ahead of the log': onDisk(putNewerCopy),
   'a file from before a restore': onDisk(putFileAfterRestore),
   'a file of another cluster': onDisk(putForeignFile),
   'a resync': onDisk(resyncNode),
-  'a recovery': onDisk(recoverNode),
 };

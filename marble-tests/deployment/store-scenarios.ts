@@ -8,13 +8,13 @@ import { Bank } from '../key-value/bank.js';
 import type { Cluster } from './cluster.js';
 import { useDocuments } from './documents.js';
 import { ExpiringKeys } from './expiring-keys.js';
-import { fileFaults, historyFaults } from './file-faults.js';
+import { clusterFaults, fileFaults, historyFaults } from './file-faults.js';
 import type { Plan, User, Workload } from './workload.js';
 import { simulateWorkload, workloadFaults } from './workload.js';
 
 const plans = {
   'faults of machines': { faults: workloadFaults },
-  'faults of the file': { faults: fileFaults, nodes: 3 },
+  'faults of the file': { faults: { ...fileFaults, ...clusterFaults }, nodes: 3 },
   'faults of the only file': { faults: fileFaults, nodes: 1 },
   'other histories': { faults: historyFaults, nodes: 3 },
 } satisfies Record<string, Plan<Workload>>;

@@ -136,7 +136,10 @@ export class FileKeeper<S> {
   load(data: S | Resumption<S>): Promise<void> {
     const { replicated } = this.parts;
     this.phase = 'loading';
-    if (!(data instanceof Resumption)) return this.saved.load(data);
+    if (!(data instanceof Resumption)) {
+      // From now on a fault ends the node, so it must not come from the old file.
+      return Promise.all([this.saved.load(data), this.file.abandon()]).then(() => undefined);
+    }
     return this.saved.loadWith(async () => {
       const { pieces, hasData } = await data.prepare();
       const replace = await replicated.restore(pieces, () => this.file.resume());

@@ -11,6 +11,8 @@ export interface StateFile {
   open(): Promise<readonly Uint8Array[] | string>;
   /** Begins a new file with the initial state. `Machine.restore` begins one, too. */
   clear(): Promise<void>;
+  /** Hides the state and closes the file, which a snapshot is about to replace. */
+  abandon(): Promise<void>;
   /** Makes the content of the file the state of the machine. */
   resume(): void;
   /** Lets `work` restore and apply, while the state stays hidden. Throws a FileFault. */

@@ -181,6 +181,10 @@ export class FileStore extends Store implements StateFile {
 
   close(): Promise<void> {
     this.isClosed = true;
+    return this.abandon();
+  }
+
+  abandon(): Promise<void> {
     this.hide();
     return this.afterClosing(() => Promise.resolve());
   }
