@@ -41,7 +41,8 @@ export interface LocalApp<A extends App> extends NodeHandle, Api<A, false> {
   ) => Promise<Part>;
   /**
    * The committed changes that this node applies from now on, in order. Errors if the node fails,
-   * or falls so far behind that it gets a snapshot. For effects that must happen, use a task.
+   * rebuilds its file, or falls so far behind that it gets a snapshot. For effects that must
+   * happen, use a task.
    */
   readonly changes$: <Name extends keyof A['tables'] & string>(
     table: Name,

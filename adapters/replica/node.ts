@@ -1,6 +1,6 @@
 /** A node: the consensus core in a loop with four adapters, and its duties alongside. */
 import type { Observable } from 'rxjs';
-import { delayWhen, identity, mergeWith, pipe, Subject, takeUntil, tap } from 'rxjs';
+import { delayWhen, identity, mergeWith, pipe, race, Subject, takeUntil, tap } from 'rxjs';
 import type { Action } from '../../lib/action.js';
 import type { Priority } from '../../lib/config.js';
 import type { Input } from '../../lib/input.js';
@@ -96,7 +96,7 @@ export function buildNode<S>(
     // A node that still loads its state must not lead: commands and reads would wait for it.
     clock: pipe(
       patience.around(parts.clock),
-      delayWhen(() => saved.ready$),
+      delayWhen(() => race(saved.ready$, stop$)),
     ),
     storage: options.scheduler === null ? storage : holdCommandsDuring(storage, node),
     network: pipe(loadOutgoingEntries<S>(reader), network, rescueState(snapshots, saved, upkeep)),

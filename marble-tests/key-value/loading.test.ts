@@ -1,6 +1,7 @@
 /** A key-value node has no state while it loads a snapshot. */
-import { NEVER } from 'rxjs';
+import { ignoreElements, NEVER, pipe, tap } from 'rxjs';
 import { expect, it, vi } from 'vitest';
+import { clock } from '../../adapters/clock/index.js';
 import { inlineSnapshots, writeSnapshot } from '../../adapters/codec/snapshot-store.js';
 import { keyValueMachine } from '../../adapters/key-value/machine.js';
 import { Store } from '../../adapters/store/store.js';
@@ -47,6 +48,23 @@ it('sends stale reads to another node, instead of reporting that the key is miss
   await vi.waitUntil(() => node.appliedIndex);
   expect(await get()).toEqual({ type: 'reply', reply: encodeValue(value) });
   node.stop();
+});
+
+it('stops, although an election waits for the state', { timeout: 20_000 }, async () => {
+  const { data, snapshots } = await slowSnapshot();
+  const position = { term: 1, index: 5 };
+  const snapshot = { position, data, config: clusterOf(['a', 'b']) };
+  const entries = emptyEntries(position);
+  const recovered = { generation: 1, currentTerm: 1, votedFor: null, snapshot, entries };
+  const machine = keyValueMachine(new Store());
+  const onTimeout = vi.fn();
+  const timer = pipe(clock(), tap(onTimeout));
+  const node = new ReplicaNode({ id: 'a', initialVoters: [], clock: timer, machine });
+  const store = { recovered, snapshots, storage: ignoreElements(), close: async () => undefined };
+  const ended = node.start(async () => ({ store, network: ignoreElements(), duties: [] }));
+  await expect.poll(() => onTimeout).toHaveBeenCalled();
+  node.stop();
+  await expect(ended).resolves.toBeUndefined();
 });
 
 it('takes no snapshot, and reports no failure', async () => {
