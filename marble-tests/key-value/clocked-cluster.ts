@@ -31,7 +31,7 @@ export async function settled<T>(promise: Promise<T>): Promise<T> {
   return promise;
 }
 
-export function checksumOf({ application }: Node): number | undefined {
+export function checksumOf({ application }: Node): number | null | undefined {
   return [...application.checksums()].at(-1);
 }
 

@@ -26,7 +26,7 @@ it.each([
     vi.restoreAllMocks();
     syncBuiltinESMExports();
   });
-  expect(storeSettingsOf({}).maxStateBytes >> 20).toBe(state);
+  expect(storeSettingsOf({ folder: 'data' }).maxStateBytes >> 20).toBe(state);
 });
 
 async function startStore(options: object): Promise<unknown> {

@@ -3,7 +3,6 @@ import { existsSync, readdirSync, readFileSync, statSync, truncateSync } from 'n
 import { join } from 'node:path';
 import { filter, firstValueFrom, mergeMap, takeWhile, toArray } from 'rxjs';
 import { afterEach, describe, expect, it } from 'vitest';
-import { WebSocket } from 'ws';
 import type { NodeRequest } from '../../adapters/replica/protocol.js';
 import { nodeProtocol } from '../../adapters/replica/protocol.js';
 import { connect } from '../../adapters/rpc/node-connection.js';
@@ -25,7 +24,7 @@ async function newNode(): Promise<StoreProcess> {
 }
 
 async function ask(node: StoreProcess, request: NodeRequest) {
-  const connection = await connect(node.address, nodeProtocol(), { webSocket: WebSocket });
+  const connection = await connect(node.address, nodeProtocol());
   return connection.ask(request).finally(() => connection.close());
 }
 

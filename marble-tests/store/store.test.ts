@@ -107,7 +107,7 @@ it('has the same checksum for the same keys and values, whatever happened before
   const put = (key: string, value: string): Command => ({
     ...{ type: 'put', key: bytes(key), value: bytes(value), condition: null },
   });
-  const checksumOf = (store: Store): number | undefined => [...store.checksums()].at(-1);
+  const checksumOf = (store: Store): number | null | undefined => [...store.checksums()].at(-1);
   const [store, other] = [new Store(), new Store()];
   for (const command of [put('a', 'x'), put('b', 'y'), put('ab', 'z')]) store.change(command);
   for (const command of [put('ab', 'x'), put('b', 'y'), put('a', 'x')]) other.change(command);

@@ -30,7 +30,7 @@ function version(ofOld: object = {}) {
   });
   return app({
     add: command(z.string(), ({ db }, by) =>
-      careless(() => void db.rows.set(String(db.rows.count()), { by })),
+      careless(() => db.rows.set(String(db.rows.count()), { by })),
     ),
     fill: command.internal(({ db }) => db.old.set('a', { n: 1 })),
     plan: command(({ schedule }) => {

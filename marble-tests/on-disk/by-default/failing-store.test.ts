@@ -27,7 +27,11 @@ async function workload(ids: string[]): Promise<void> {
   const cluster = new ClockedCluster({ ids, maxBytes: 3000, now: () => Date.now() + skippedMs });
   const node = cluster.node('b');
   const [early, large] = [mirrorOf(node), 'x'.repeat(2000)];
-  const lease = await settled(firstValueFrom(node.lease$({ ttlMs: 600_000 }).pipe(shareReplay())));
+  const lease = await settled(
+    firstValueFrom(
+      node.lease$({ ttlMs: 600_000 }).pipe(shareReplay({ bufferSize: 1, refCount: false })),
+    ),
+  );
   await settled(node.put('leased', 'v', { lease }));
   // The second one fits only as an overwrite.
   for (const value of [large, large]) await settled(node.put('large', value));
