@@ -30,7 +30,7 @@ async function damage({ random }: FaultContext, member: Member): Promise<void> {
     const file = await open(path, 'r+').catch(() => null);
     if (file === null) continue;
     const { size } = await file.stat();
-    for (let left = random.oneOf(1, 5, 50); left > 0 && size > 0; left -= 1) {
+    for (let left = size === 0 ? 0 : random.oneOf(1, 5, 50); left > 0; left -= 1) {
       const bytes = Buffer.alloc(random.oneOf(1, 512, 4096), random.oneOf(0, 0x5a));
       await file.write(bytes, 0, bytes.length, random.below(size));
     }

@@ -61,11 +61,12 @@ function tablesOf({ isNew, migrations, behave }: Program) {
     // A correction changes the text of the function, which ends the pause after a crash.
     return [name, behavior === 0 ? (names: string[]) => [...names, name] : migrate] as const;
   });
+  const plain = table(Entry);
   const indexed = table(Entry, { indexes: { byTicket: ['ticket'] } });
   return {
     ...boardTables,
     seats: table(Entry, { indexes: { byOwner: ['owner'] } }),
-    journal: isNew ? indexed : (table(Entry) as typeof indexed),
+    journal: isNew ? indexed : (plain as unknown as typeof indexed),
     cards: table(isNew ? Card : (OldCard as unknown as typeof Card)),
     /** A file lists the migrations that have changed it. */
     files: table(z.array(z.string()), { migrations: Object.fromEntries(steps) }),
