@@ -155,12 +155,13 @@ const diskOptions = {
   expect: { requireAssertions: true, poll },
 };
 
+/** Projects start in the order of their names. The first one has the longest file. */
 const diskProjects = [
   { resolve, test: { name: 'files', include: ['marble-tests/on-disk/*.test.ts'], ...diskOptions } },
   {
     resolve,
     test: {
-      name: 'by default',
+      name: 'repeated',
       include: [...onBothKinds, 'marble-tests/on-disk/by-default/*.test.ts'],
       setupFiles: 'marble-tests/on-disk/by-default/setup.ts',
       ...diskOptions,
