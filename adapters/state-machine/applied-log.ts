@@ -297,7 +297,9 @@ export class AppliedLog<State, Command, Result, Batch, Data> {
 
   private snapshotIsDue(): boolean {
     const { entries, commands, bytes, ms } = this.settings.snapshotEvery;
-    if (this.entriesSinceSnapshot >= Math.max(entries, this.settings.maxLogEntries)) return true;
+    const { maxLog } = this.settings;
+    if (this.entriesSinceSnapshot >= Math.max(entries, maxLog.entries)) return true;
+    if (this.bytesSinceSnapshot >= Math.max(bytes, maxLog.bytes)) return true;
     const logBytes = this.bytesSinceSnapshot + this.commandsSinceSnapshot * commandBytes;
     const quarter = this.lastSnapshotBytes / 4;
     if (logBytes < quarter) return false;

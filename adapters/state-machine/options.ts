@@ -70,6 +70,11 @@ export interface ApplyCheck {
   onRestored(index: LogIndex): void;
 }
 
+interface LogSize {
+  readonly entries: number;
+  readonly bytes: number;
+}
+
 export interface StateMachineOptions<
   State,
   Command,
@@ -109,13 +114,13 @@ export interface StateMachineOptions<
   readonly snapshotEvery?: SnapshotPolicy;
   /** The bytes of the data of a snapshot. Default: the length of bytes and text, else 0. */
   readonly sizeOfSnapshot?: (data: Data) => number;
-  /** The size of the state postpones a snapshot up to this many entries. Default Infinity. */
-  readonly maxLogEntries?: number;
+  /** A large state postpones a snapshot only until the log has this size. Default: none. */
+  readonly maxLog?: LogSize;
   /**
    * For data that is newer than the last snapshot, such as a cache: what the log has in between.
    * It counts towards the next snapshot. Default: nothing.
    */
-  readonly backlogOf?: (data: Data) => { readonly entries: number; readonly bytes: number };
+  readonly backlogOf?: (data: Data) => LogSize;
   /**
    * The bytes of a command, for the limits; an upper bound is enough. If it throws, the command
    * rejects with `NotApplied`. Default: the length of bytes and text, and for other values the
@@ -161,8 +166,8 @@ export interface StateMachineSettings<State, Command, Result, Batch, Data> {
   ) => LogEntries<Batch> | Promise<LogEntries<Batch>>;
   readonly snapshotEvery: Required<SnapshotPolicy>;
   readonly sizeOfSnapshot: (data: Data) => number;
-  readonly maxLogEntries: number;
-  readonly backlogOf: (data: Data) => { readonly entries: number; readonly bytes: number };
+  readonly maxLog: LogSize;
+  readonly backlogOf: (data: Data) => LogSize;
   readonly sizeOf: (command: Command) => number;
   readonly check: ApplyCheck | undefined;
   readonly limits: StateMachineLimits;
@@ -206,7 +211,7 @@ export function stateMachineSettings<State, Command, Result, Batch, Data>(
     loadEntries: options.loadEntries ?? ((given) => given),
     snapshotEvery: { entries, commands, bytes, ms },
     sizeOfSnapshot: options.sizeOfSnapshot ?? byteLength,
-    maxLogEntries: options.maxLogEntries ?? Infinity,
+    maxLog: options.maxLog ?? { entries: Infinity, bytes: Infinity },
     backlogOf: options.backlogOf ?? (() => ({ entries: 0, bytes: 0 })),
     sizeOf: options.sizeOf ?? ((command) => sizeOfValue(command, limits.maxCommandBytes)),
     check: options.check,

@@ -800,11 +800,15 @@ describe('snapshots', () => {
     expect(inputs).toMatchObject([{ index: 1 }, { index: 3 }]);
   });
 
-  it('wait for that quarter only up to maxLogEntries', () => {
+  it.each([
+    { entries: 2, bytes: 99 },
+    { entries: 99, bytes: 20 },
+  ])('wait for that quarter only up to %j', (maxLog) => {
     const { say, inputs } = playing({
-      snapshotEvery: { entries: 1 },
+      snapshotEvery: { entries: 1, bytes: 1 },
+      sizeOf: () => 10,
       sizeOfSnapshot: () => 1e9,
-      maxLogEntries: 2,
+      maxLog,
     });
     say(apply(origin, entry(1)), apply(at(1, 0), entry(2)), apply(at(2, 0), entry(3)));
     expect(inputs).toMatchObject([{ index: 1 }, { index: 3 }]);

@@ -27,8 +27,8 @@ type Options<S> = StateMachineOptions<
   S | Resumption<S>
 >;
 
-/** Each entry of the log takes memory, and time at a start. */
-const maxLogEntries = 200_000;
+/** A start verifies the whole log, and each entry takes memory. Neither may grow with the data. */
+const maxLog = { entries: 200_000, bytes: 512 << 20 };
 
 export interface FiledState<S> {
   readonly keeper: FileKeeper<S>;
@@ -63,7 +63,7 @@ export function filedState<S>(
       return flushed;
     },
     options: {
-      maxLogEntries,
+      maxLog,
       reducer: (state, item, at) => ({ state, result: keeper.apply(item, at) }),
       loadEntries: (entries) => {
         const loaded = loadEntriesToApply(entries, store.reader);
