@@ -5,12 +5,21 @@ import { startDesks, ticket } from '../../app/desk.js';
 import { ann, openPage, startLogins } from '../../app/logins.js';
 import { failEachReader } from './read-faults.js';
 
+it('a search finds its user', async () => {
+  const { b, cluster } = await startLogins();
+  await b.ask('sign-up/email', ann);
+  const places = await failEachReader(async () => {
+    const where = [{ field: 'email', value: ann.email }];
+    expect(await b.adapter.findOne({ model: 'user', where })).toMatchObject({ name: 'Ann' });
+    for (const id of cluster.ids) await cluster.node(id).read(() => null);
+  }, setImmediate);
+  expect(places.join()).toContain('auth/search');
+});
+
 it('a user stays logged in', async () => {
   const { b, cluster } = await startLogins();
   const { cookie } = await b.ask('sign-up/email', ann);
   const places = await failEachReader(async () => {
-    const where = [{ field: 'email', value: ann.email }];
-    expect(await b.adapter.findOne({ model: 'user', where })).toMatchObject({ name: 'Ann' });
     const { shown, client } = openPage(b.url, cookie);
     await expect.poll(() => shown).toEqual(['Ann']);
     client.close();
