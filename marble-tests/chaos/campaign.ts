@@ -53,7 +53,7 @@ async function campaignOn(cluster: ChaosCluster, options: CampaignOptions): Prom
   const { workload, nodes, changes, seconds, seed, report } = options;
   const history = new HistoryFile(join(cluster.folder, 'history.jsonl'));
   const running = await workload.start(cluster, seed, history);
-  const nemesis = new Nemesis(cluster, seed, workload.faults(changes));
+  const nemesis = new Nemesis(cluster, seed, workload.faults(changes), workload.nodeFaults);
   const progress = new Progress(options, cluster, history, nemesis);
   const ticks = setInterval(() => report(progress.line), progressMs);
   const end = performance.now() + seconds * 1000;

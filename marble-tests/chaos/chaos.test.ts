@@ -8,6 +8,7 @@
 import { expect, it } from 'vitest';
 import { appWorkload } from './app/workload.js';
 import { campaign } from './campaign.js';
+import { fileFaults } from './file-faults.js';
 import { keyValueWorkload } from './key-value-workload.js';
 import { replicaWorkload } from './replicas/workload.js';
 import { timeoutMs, roundsOf } from './rounds.js';
@@ -19,10 +20,14 @@ const kinds = [
   { nodes: 3, changes: true },
 ];
 
+/** A short round with all faults would reach few of these. */
+const ofFiles = { ...appWorkload, name: 'an app with failing files', nodeFaults: fileFaults };
+
 const rounds = [
-  ...roundsOf(kinds, 3 / 5).map((round) => ({ ...round, workload: keyValueWorkload })),
-  ...roundsOf(kinds.slice(0, 2), 1 / 5).map((round) => ({ ...round, workload: replicaWorkload })),
-  ...roundsOf(kinds.slice(0, 1), 1 / 5).map((round) => ({ ...round, workload: appWorkload })),
+  ...roundsOf(kinds, 4 / 7).map((round) => ({ ...round, workload: keyValueWorkload })),
+  ...roundsOf(kinds.slice(0, 2), 1 / 7).map((round) => ({ ...round, workload: replicaWorkload })),
+  ...roundsOf(kinds.slice(0, 1), 1 / 7).map((round) => ({ ...round, workload: appWorkload })),
+  ...roundsOf(kinds.slice(0, 1), 1 / 7).map((round) => ({ ...round, workload: ofFiles })),
 ];
 
 it.each(rounds)(

@@ -22,8 +22,8 @@ export class Nemesis {
     seed: number,
     /** Empty: the membership stays the same. */
     memberFaults: readonly Fault[],
+    ofNodes: readonly Fault[] = cluster.isMixed ? [...nodeFaults, ...fileFaults] : nodeFaults,
   ) {
-    const ofNodes = cluster.isMixed ? [...nodeFaults, ...fileFaults] : nodeFaults;
     const all = [ofNodes, linkFaults, memberFaults].filter((faults) => faults.length > 0);
     const sequences = all.map(async (faults, at) =>
       this.injectFaults(faults, new Random((seed + at) * 31 + cluster.members.length)).catch(

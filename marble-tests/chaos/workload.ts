@@ -13,6 +13,8 @@ export interface Workload {
   readonly hasRecords?: boolean;
   /** Besides those of nodes and links. `changes`: whether nodes are added and removed. */
   faults(changes: boolean): readonly Fault[];
+  /** Default: all faults of processes, disks and files. */
+  readonly nodeFaults?: readonly Fault[];
   /** Of all nodes that answer. */
   statuses(cluster: ChaosCluster): Promise<readonly MemberStatus[]>;
   start(cluster: ChaosCluster, seed: number, history: HistoryFile): Promise<RunningWorkload>;
