@@ -5,7 +5,6 @@ import type { Forwarding, ForwardingOptions, OnAnswer } from '../../rpc/forwardi
 import { forwarding } from '../../rpc/forwarding.js';
 import type { Identity } from '../../rpc/identity.js';
 import type { Failure } from '../../rpc/protocol.js';
-import { FileFault } from '../file/state-file.js';
 import type { RunningNode } from '../node.js';
 import type { ReplicatedState } from '../state/replicated-state.js';
 import { RequestIds } from './command-log.js';
@@ -99,7 +98,8 @@ export class NodeRequests {
       try {
         return replyTo(request, replicated.machine, node.log.appliedIndex);
       } catch (error) {
-        if (!(error instanceof FileFault)) throw error;
+        // The file of the state has failed, or is closed because the node stops.
+        if (!(error instanceof NotApplied)) throw error;
       }
     }
     // Use `noLeader`, because clients then try the next node.
