@@ -1,4 +1,5 @@
 /** The store on a node with a disk and a port. */
+import { readdir } from 'node:fs/promises';
 import { getHeapStatistics } from 'node:v8';
 import { ConfigError } from '../../lib/config.js';
 import type { Machine } from '../replica/machine.js';
@@ -7,7 +8,7 @@ import { HostedNode } from '../server/host.js';
 import type { Route } from '../server/http.js';
 import { diskSpaceOf } from '../server/monitoring/disk-space.js';
 import type { HostOptions, RequestHandler, RouteHost } from '../server/options.js';
-import { removeRecordsFile } from '../storage/disk/records-file.js';
+import { isRecordsFile, removeRecordsFile } from '../storage/disk/records-file.js';
 import { sqliteFile } from '../storage/disk/sqlite-file.js';
 import type { OpenPageFile, Store } from '../store/index.js';
 import { askStore } from './ask.js';
@@ -90,12 +91,16 @@ function diskHooks({ folder, maxStateBytes }: StoreHostOptions, store: Store): H
 
 function memoryHooks({ id, folder }: HostOptions, store: Store, machine: Machine): Hooks {
   return {
-    onOpened: (snapshotBytes) => {
+    onOpened: async ({ recovered: { snapshot }, snapshots }) => {
       // The process may run out of memory before its status can warn.
-      if (snapshotBytes > store.maxBytes) {
+      if ((snapshot?.data.bytes ?? 0) > store.maxBytes) {
         machine.warn(`${id} loads more data into memory than its limit: ${store.remedy}`);
       }
-      return removeRecordsFile(folder);
+      if (!(await readdir(folder)).some(isRecordsFile)) return;
+      // Beside a damaged snapshot, the file may be the only copy.
+      const pieces = snapshot && snapshots.read(snapshot.data)[Symbol.asyncIterator]();
+      while ((await pieces?.next())?.done === false);
+      await removeRecordsFile(folder);
     },
   };
 }

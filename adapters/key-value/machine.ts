@@ -1,5 +1,6 @@
 /** The key-value store as a machine: clients write its keys directly. */
 import { noop } from 'rxjs';
+import { Slices } from '../clock/slices.js';
 import type { Machine, Service } from '../replica/machine.js';
 import { plainService } from '../replica/machine.js';
 import type { NodeView } from '../replica/node-view.js';
@@ -56,6 +57,7 @@ function serve(store: Store, node: NodeView): Service {
   const plain = plainService(node);
   const gate = new OverdueGate(store, node);
   const admission = new StoreAdmission(store);
+  const slices = new Slices(node.scheduler);
   const isBehind = (): boolean =>
     store.maxBytes < Infinity ? node.inherited() !== 'nothing' : node.inherited() === 'commands';
   const write: Service['write'] = (request, receiver) =>
@@ -73,7 +75,11 @@ function serve(store: Store, node: NodeView): Service {
         receiver.reject(error);
       }
     };
-    plain.read(request, { resolve, reject: (error) => receiver.reject(error) });
+    plain.read(request, {
+      // One heartbeat confirms many reads, and each may wait for the disk.
+      resolve: store.file ? () => slices.run(resolve) : resolve,
+      reject: (error) => receiver.reject(error),
+    });
   };
   return {
     ...plain,

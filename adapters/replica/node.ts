@@ -14,6 +14,7 @@ import { ownDuties } from './duties/own-duties.js';
 import type { OwnView } from './duties/own-view.js';
 import type { Checkpoint } from './file/checkpoint.js';
 import type { FiledState } from './file/filed-state.js';
+import { checkSnapshot } from './file/snapshot-check.js';
 import type { NodeParts } from './node-parts.js';
 import type { NodeView } from './node-view.js';
 import type { Consensus, Core } from './operators/core.js';
@@ -111,6 +112,7 @@ export function buildNode<S>(
     alongside(node, [
       () => progress$,
       () => ranking$.pipe(takeUntil(stop$)),
+      ...(checkpoint === null ? [] : [() => checkSnapshot(parts, store, state)]),
       ...ownDuties,
       ...duties,
       ...service.duties,

@@ -3,6 +3,7 @@
  * nothing is null in its batch.
  */
 import type { LogIndex, LogPosition, Term } from '../../lib/position.js';
+import { pack, unpackList } from '../codec/message-pack.js';
 
 export interface CommandBatch {
   readonly term: Term;
@@ -60,6 +61,34 @@ export class RecentCommands {
     this.batches = [];
     this.first = this.bytes = 0;
     this.startIndex = index;
+  }
+
+  /** The newest batches up to this size, as `start index, term, index, command, term, …`. */
+  save(byteLimit: number): Uint8Array {
+    const { batches } = this;
+    let start = batches.length;
+    for (let bytes = 0; start > this.first; start -= 1) {
+      bytes += batches[start - 1]?.bytes ?? 0;
+      if (bytes > byteLimit) break;
+    }
+    const fields: unknown[] = [Math.max(this.startIndex, batches[start - 1]?.index ?? 0)];
+    for (const { term, index, commands } of batches.slice(start)) {
+      for (const command of commands) fields.push(term, index, command);
+    }
+    return pack(fields);
+  }
+
+  restore(saved: Uint8Array): void {
+    const fields = unpackList(saved);
+    this.reset(fields[0] as LogIndex);
+    for (let at = 1; at < fields.length; at += 3) {
+      const [term, index, command] = fields.slice(at, at + 3) as [
+        Term,
+        LogIndex,
+        Uint8Array | null,
+      ];
+      this.add({ term, index }, command);
+    }
   }
 
   /** The batches after an index, of about this size, and at least one. */

@@ -248,12 +248,10 @@ export class HostedNode implements StartedNode {
       const text = `${JSON.stringify(missing)} has no address: add it to nodes`;
       throw new ConfigError('initialVoters', text);
     }
-    await this.options
-      .onOpened?.(recovered.snapshot?.data.bytes ?? 0)
-      .catch(async (error: unknown) => {
-        await store.close();
-        throw storeErrorOf(folder, error);
-      });
+    await this.options.onOpened?.(store).catch(async (error: unknown) => {
+      await store.close();
+      throw storeErrorOf(folder, error);
+    });
     this.node.addresses.readLog(recovered.entries, (await savedHead(store)).addresses);
     if (!this.hasReportedListening) onEvent?.({ type: 'listening', address });
     this.hasReportedListening = true;

@@ -11,6 +11,7 @@ import type { Failure } from '../rpc/protocol.js';
 import type { AppRequest, PageAnswer, PageRequest } from './dashboard/requests.js';
 import type { HostEvent } from './events.js';
 import type { OnRequest, Route } from './http.js';
+import type { DiskStore } from '../storage/disk/disk-store.js';
 import type { DiskSpace } from './monitoring/disk-space.js';
 import type { Meter } from './monitoring/open-telemetry.js';
 import type { AuditLabels } from './security/audit.js';
@@ -67,7 +68,7 @@ export interface HostOptions
   /** Gets every HTTP request instead of the node. */
   readonly httpListener?: RequestListener | undefined;
   /** Runs with the lock of the folder, before the state is loaded. A rejection ends the node. */
-  readonly onOpened?: (snapshotBytes: number) => Promise<void>;
+  readonly onOpened?: (store: Pick<DiskStore<unknown>, 'recovered' | 'snapshots'>) => Promise<void>;
   /** Gets each measurement of the disk. It must not reject. */
   readonly onDiskSpace?: (space: DiskSpace) => Promise<void>;
   /** Says why a trace or recording has ended. */

@@ -20,6 +20,8 @@ export interface Records {
   scan(range: Range, isReversed?: boolean): Generator<StoredRecord, void>;
   count(range: Range): number;
   readonly heads: Heads;
+  /** Undoes a change in the same step, with the `old` of a listener. Default: `set`. */
+  putBack?(old: StoredRecord): void;
   /** All records as they are now, without keeping old ones in memory. Default: a `FrozenRange`. */
   freeze?(): Frozen;
 }

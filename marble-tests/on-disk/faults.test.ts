@@ -1,5 +1,12 @@
 /** Whatever happens to its file, a node has exactly the committed state. */
-import { existsSync, readdirSync, readFileSync, statSync, truncateSync } from 'node:fs';
+import {
+  existsSync,
+  readdirSync,
+  readFileSync,
+  statSync,
+  truncateSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { filter, firstValueFrom, mergeMap, takeWhile, toArray } from 'rxjs';
 import { afterEach, describe, expect, it } from 'vitest';
@@ -287,4 +294,52 @@ it('ends when its file has no room, and keeps all acknowledged writes', async ()
   // The outcome of the last write is unknown.
   await reader.client.delete(`k/${node.values.size}`);
   await reader.expectValues();
+});
+
+describe('beside a damaged snapshot', () => {
+  async function spoiled(offset: number): Promise<StoreProcess> {
+    const node = await filled();
+    const [name = ''] = readdirSync(node.folder).filter((each) => each.startsWith('snapshot-'));
+    const path = join(node.folder, name);
+    writeFileSync(path, readFileSync(path).fill('damage', offset, offset + 6));
+    return node;
+  }
+
+  it('a node writes a new one from its file', async () => {
+    const node = await spoiled(50_000);
+    await node.start();
+    const has = (name: string) => readFileSync(join(node.folder, name)).includes('damage');
+    await expect
+      .poll(() => readdirSync(node.folder).filter((name) => /^snapshot/.test(name) && has(name)))
+      .toEqual([]);
+    await node.stop();
+    expect(node.run.output).toContain('replaces its damaged snapshot');
+    node.replace({});
+    await node.start();
+    await node.expectValues();
+  });
+
+  it.each([
+    [0, ['--on-disk']],
+    [50_000, []],
+  ])('a start that fails keeps the file: offset %i, with %j', async (offset, flags) => {
+    const { file, folder, address } = await spoiled(offset);
+    const { size } = statSync(file);
+    const place = ['--id', 'a', '--alone', '--data', folder, '--listen', address];
+    expect((await new Run(['node', ...place, ...flags]).ended).stderr).toContain('damaged');
+    expect(statSync(file).size).toBe(size);
+  });
+});
+
+it('continues a watch from a revision before its restart', async () => {
+  const node = await newNode();
+  await node.start();
+  await node.write('one');
+  const { revision: after } = await node.client.list({ prefix: 'k/' });
+  await node.write('two');
+  await node.stop();
+  await node.start();
+  const update$ = node.client.watch$({ prefix: 'k/' }, { after });
+  const update = await firstValueFrom(update$.pipe(filter(({ type }) => type !== 'watching')));
+  expect(update.type).toBe('changes');
 });

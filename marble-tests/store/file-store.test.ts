@@ -56,8 +56,10 @@ it.each(deletions)('does not read the long values that $type removes', async (st
 });
 
 it.each(deletions)('brings long values back if a step after $type is refused', async (step) => {
-  const { memory, disk } = await bothKinds(10, 5000);
+  const { memory, disk, file } = await bothKinds(10, 50_000);
   disk.apply(write([step, { type: 'renew', lease: 6 }], 99), at);
+  expect([file.readBytes < 50_000, disk.bytes]).toEqual([true, memory.bytes]);
+  await disk.commit([]);
   expect(piecesOf(disk)).toEqual(piecesOf(memory));
 });
 

@@ -114,3 +114,10 @@ it.each<[string, (step: number) => number, number]>([
   await commit();
   expect(file.pages.size * 4096).toBeLessThan(factor * records.bytes);
 });
+
+it('keeps long keys out of inner pages', async () => {
+  const { records, commit } = opened;
+  for (let key = 0; key < 500; key += 1) records.set(fields(name(key).padEnd(2100, 'x')));
+  await commit();
+  expect(file.pages.size * 4096).toBeLessThan(2.1 * records.bytes);
+});

@@ -36,6 +36,8 @@ interface Written {
   bytes: number;
   /** The bytes of the replaced writes. */
   again: number;
+  /** The bytes of the stored records that it overwrites. */
+  overwritten: number;
   /** The changes in indexes on lists. */
   entries: number;
 }
@@ -52,6 +54,9 @@ const maxListEntries = 20_000;
 /** A replaced write stays in memory until the commit, and counts `rewriteBytes` beyond its size. */
 const maxRewrittenBytes = 64 << 20;
 const rewriteBytes = 1 << 10;
+
+/** Each node on disk loads them in one step. */
+const maxOverwrittenBytes = 64 << 20;
 
 export function storeIsFull({ store }: AppState): string {
   return `the store is full: delete records, ${store.remedy}`;
@@ -89,7 +94,7 @@ export class Draft extends Reader {
   override run<T>(name: string, maxCost: number, work: () => T): T {
     const { length } = this.writes;
     const { bytes, room } = this;
-    this.written = { last: new Map(), bytes: 0, again: 0, entries: 0 };
+    this.written = { last: new Map(), bytes: 0, again: 0, overwritten: 0, entries: 0 };
     try {
       const result = super.run(name, maxCost, work);
       if (this.bytes - bytes <= room || this.growth(length) <= Math.max(room, 0)) return result;
@@ -100,6 +105,16 @@ export class Draft extends Reader {
     } finally {
       this.written = null;
     }
+  }
+
+  override peek(key: Key): StoredRecord | null {
+    const { written } = this;
+    const record = super.peek(key);
+    if (!this.state.store.file || written === null || written.last.has(key)) return record;
+    written.overwritten += record?.length ?? 0;
+    if (written.overwritten <= maxOverwrittenBytes) return record;
+    const rule = `a command on disk overwrites at most ${maxOverwrittenBytes} bytes of records`;
+    return this.fail(codes.limit, `${rule}: schedule another one for the rest`);
   }
 
   override count(range: Range): number {

@@ -76,7 +76,9 @@ function failAtGap({ runtime, node, gateway, ended$ }: Sessions): Observable<nev
   return runtime.state.store.dropped$.pipe(
     filter(() => node.appliedIndex >= node.replayedIndex + (isStarting ? 1 : 0)),
     map((): never => {
-      const text = 'this node fell behind, and skips changes: read the table, and subscribe again';
+      const text =
+        'this node fell behind or rebuilds its file, and skips changes: read the table, and ' +
+        'subscribe again';
       throw new AppError(codes.unavailable, text);
     }),
     takeUntil(ended$),

@@ -20,7 +20,7 @@ import type {
 import { closeCodes } from '../frames.js';
 import type { CallOutcome } from '../leader/calls.js';
 import type { Runtime } from '../runtime.js';
-import type { Slices } from '../slices.js';
+import type { Slices } from '../../clock/slices.js';
 import type { Caller } from '../users.js';
 import { limitError } from '../users.js';
 import type { Budget, ReadBudget } from './budgets.js';

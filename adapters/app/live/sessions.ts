@@ -7,7 +7,7 @@ import { changesUnder } from '../../store/index.js';
 import { ownKeys } from '../data/layout.js';
 import { closeCodes } from '../frames.js';
 import type { Runtime } from '../runtime.js';
-import { Slices } from '../slices.js';
+import { Slices } from '../../clock/slices.js';
 import type { Caller } from '../users.js';
 import { limitError } from '../users.js';
 import { Budget, ReadBudget } from './budgets.js';

@@ -10,7 +10,6 @@ import { historyNote } from '../state/notes.js';
 import type { ReplicatedState } from '../state/replicated-state.js';
 import { concat } from '../state/replicated-state.js';
 import { headOf } from '../state/snapshot-head.js';
-import { savedHead } from '../state/snapshots.js';
 import type { StateFile } from './state-file.js';
 import { damageOf, rebuildWarning } from './state-file.js';
 
@@ -18,16 +17,24 @@ export interface Checkpoint {
   /** Of the last applied entry. */
   readonly position: LogPosition;
   readonly hasData: boolean;
+  /** The last changes, so that watches continue. */
+  readonly recent: Uint8Array;
   /** See `ReplicatedState.ownPieces`. */
   readonly pieces: Iterable<Uint8Array>;
 }
 
-export function checkpointOf(state: ReplicatedState, position: LogPosition): Checkpoint {
-  return { position, hasData: state.hasData, pieces: state.ownPieces() };
+export function checkpointOf(
+  state: ReplicatedState,
+  position: LogPosition,
+  recentBytes: number,
+): Checkpoint {
+  const recent = state.recent.save(recentBytes);
+  return { position, hasData: state.hasData, recent, pieces: state.ownPieces() };
 }
 
-export function packCheckpoint({ position, hasData, pieces }: Checkpoint): Iterable<Uint8Array> {
-  return concat([pack([position.term, position.index, Number(hasData)])], pieces);
+export function packCheckpoint(checkpoint: Checkpoint): Iterable<Uint8Array> {
+  const { position, hasData, recent, pieces } = checkpoint;
+  return concat([pack([position.term, position.index, Number(hasData)]), recent], pieces);
 }
 
 /** Null: the file is empty now, and the node loads snapshot and log. Rejects with a StoreError. */
@@ -53,7 +60,7 @@ export async function openStateFile<S>(
 
 /** Within one history, logs with the same position have the same entries up to it (§5.3). */
 async function matchWithLog<S>(
-  [first, ...pieces]: readonly Uint8Array[],
+  [first, recent, ...pieces]: readonly Uint8Array[],
   store: ReplicaStore<S>,
 ): Promise<Checkpoint | string> {
   const [term, index, hasData] = unpackList(first as Uint8Array) as [number, number, number];
@@ -64,8 +71,15 @@ async function matchWithLog<S>(
   const isInLog = entries === null ? samePosition(base, position) : contains(entries, position);
   if (!isInLog) return 'has entries that the log lacks';
   const log = new OwnLog();
-  log.onOpened({ ...store.recovered, commitIndex: index }, (await savedHead(store)).notes);
+  log.onOpened({ ...store.recovered, commitIndex: index }, await notesOf(store));
   const history = headOf(pieces[0] as Uint8Array).notes.get(historyNote) ?? null;
   if (history !== log.storedHistory) return 'is of another cluster';
-  return { position, hasData: hasData === 1, pieces };
+  return { position, hasData: hasData === 1, recent: recent as Uint8Array, pieces };
+}
+
+/** Rejects if the snapshot is damaged. The file may then be the only copy, and must stay. */
+async function notesOf<S>({ recovered, snapshots }: ReplicaStore<S>): Promise<Map<string, string>> {
+  const pieces = recovered.snapshot === null ? [] : snapshots.read(recovered.snapshot.data);
+  for await (const piece of pieces) return headOf(piece).notes;
+  return new Map();
 }

@@ -16,6 +16,12 @@ type Entries = LogEntries<Batch>;
 /** A start after a crash applies the entries of about this time again. */
 const commitMs = 1000;
 
+/** Each commit has all sessions. Beyond this size, commits are up to ten times rarer. */
+const usualSessionBytes = 128 << 10;
+
+/** The changes for watches that a commit keeps. The last one before a stop keeps all. */
+const usualRecentBytes = 64 << 10;
+
 /** A command needs about ten turns of the event loop, and background work delays each. */
 const workSliceMs = 1;
 
@@ -33,7 +39,7 @@ export class Commits {
   /** Commits regularly, and does the background work of the file once `resumed$` emits. */
   duty(resumed$: Observable<unknown>, scheduler: SchedulerLike): Observable<never> {
     return merge(
-      defer(() => this.flush()).pipe(repeat({ delay: () => timer(commitMs, scheduler) })),
+      defer(() => this.flush()).pipe(repeat({ delay: () => timer(this.pauseMs, scheduler) })),
       resumed$.pipe(exhaustMap(() => this.work().catch(ignoreFileFault))),
     ).pipe(ignoreElements());
   }
@@ -46,6 +52,11 @@ export class Commits {
     await this.file.commit(this.checkpointAt(position));
   }
 
+  async flushLast(): Promise<void> {
+    const position = this.applied();
+    if (position !== null) await this.file.commit(this.checkpointAt(position, Infinity));
+  }
+
   /** Returns the entries, or a promise of them if they have to wait. */
   admit(entries: Entries): Entries | Promise<Entries> {
     const { file, pace } = this;
@@ -53,6 +64,10 @@ export class Commits {
       readAhead(file, entries, pace)?.then(() => entries) ?? entries;
     if (!file.isFull && !pace.isBlocking()) return prepare();
     return this.rest().catch(ignoreFileFault).then(prepare);
+  }
+
+  private get pauseMs(): number {
+    return commitMs * Math.min(Math.max(this.state.sessions.bytes / usualSessionBytes, 1), 10);
   }
 
   private async work(): Promise<void> {
@@ -73,9 +88,12 @@ export class Commits {
     await pace.pause();
   }
 
-  private checkpointAt(position: LogPosition): Iterable<Uint8Array> {
+  private checkpointAt(
+    position: LogPosition,
+    recentBytes = usualRecentBytes,
+  ): Iterable<Uint8Array> {
     this.committed = position;
-    return packCheckpoint(checkpointOf(this.state, position));
+    return packCheckpoint(checkpointOf(this.state, position, recentBytes));
   }
 }
 

@@ -69,6 +69,7 @@ export class FileKeeper<S> {
   private passed: LogPosition = origin;
   private snapshot: Snapshot<S> | null;
   private skippedBytes = 0;
+  private recent: Uint8Array | null = null;
   private readonly rebuild$ = new Subject<Rewritten<S>>();
 
   constructor(
@@ -141,11 +142,12 @@ export class FileKeeper<S> {
       return Promise.all([this.saved.load(data), this.file.abandon()]).then(() => undefined);
     }
     return this.saved.loadWith(async () => {
-      const { pieces, hasData } = await data.prepare();
+      const { pieces, hasData, recent } = await data.prepare();
       const replace = await replicated.restore(pieces, () => this.file.resume());
       return () => {
         replace();
         replicated.hasData = hasData;
+        this.recent = recent;
       };
     });
   }
@@ -154,6 +156,8 @@ export class FileKeeper<S> {
   onReplaced(): void {
     if (this.phase === 'loading') this.phase = 'ready';
     this.neededIndex = Infinity;
+    if (this.recent !== null) this.parts.recent.restore(this.recent);
+    this.recent = null;
   }
 
   private get snapshotIndex(): LogIndex {

@@ -58,7 +58,7 @@ export function filedState<S>(
   return {
     keeper,
     finish: () => {
-      const flushed = commits.flush();
+      const flushed = commits.flushLast();
       keeper.phase = 'ended';
       return flushed;
     },

@@ -28,6 +28,7 @@ export async function rebuild(
   const state = new ReplicatedState(machine);
   const pace = new Pace();
   file.unseen(await state.restore(snapshot));
+  state.recent.reset(entries.prevPosition.index);
   for (const step of stepsOf(entries, 0)) {
     const loaded = (await loadEntriesToApply(step, reader)) as LogEntries<Uint8Array>;
     await readAhead(file, loaded, pace);
@@ -37,5 +38,5 @@ export async function rebuild(
       if (pace.isDue) await pace.pause();
     }
   }
-  return checkpointOf(state, lastPosition(entries));
+  return checkpointOf(state, lastPosition(entries), Infinity);
 }

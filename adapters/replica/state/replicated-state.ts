@@ -34,7 +34,7 @@ export class ReplicatedState {
 
   constructor(
     readonly machine: Machine,
-    private readonly recent = new RecentCommands(),
+    readonly recent = new RecentCommands(),
   ) {}
 
   /** The result. Throws when the machine refuses the command, or a ReducerVersionError. */

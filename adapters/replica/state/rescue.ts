@@ -20,12 +20,19 @@ export function rescueState<T>(
 ): MonoTypeOperatorFunction<T> {
   return catchError((error: unknown) => {
     if (!(error instanceof StoreError)) throw error;
-    // The core takes no second snapshot at one index. Saving the same pieces replaces their file.
-    return defer(() => (snapshots.isCurrent ? saved.save() : snapshots.take())).pipe(
+    return defer(() => saveAgain(snapshots, saved)).pipe(
       timeout(rescueTimeoutMs, scheduler),
       ignoreElements(),
       catchError(() => EMPTY),
       concatWith(throwError(() => error)),
     );
   });
+}
+
+export function saveAgain(
+  snapshots: Pick<Snapshots<unknown, unknown>, 'isCurrent' | 'take'>,
+  saved: Pick<SavedState<unknown>, 'save'>,
+): Promise<unknown> {
+  // The core takes no second snapshot at one index. Saving the same pieces replaces their file.
+  return snapshots.isCurrent ? saved.save() : snapshots.take();
 }

@@ -44,6 +44,10 @@ export class SessionTable {
     return this.customIds.sessions.size + this.generatedIds.sessions.size === 0;
   }
 
+  get bytes(): number {
+    return this.customIds.bytes + this.generatedIds.bytes;
+  }
+
   /** Whether a command with this custom request id was applied. */
   hasCustomId(requestId: string): boolean {
     return this.customIds.sessions.has(requestId);

@@ -1,9 +1,12 @@
 /** Splits and joins the blocks of a tree. */
 import type { Key } from '../keys.js';
-import { keyAfter } from '../keys.js';
+import { keyAfter, withPrefix } from '../keys.js';
 import type { Block, Link } from './block.js';
 import { blockBytes, linkItem } from './block.js';
 import type { Pages } from './pages.js';
+
+/** A border this close to the last key of a full block keeps later keys out of it. */
+const closeKeyBytes = 64;
 
 /** For a changed block: `Pages.seal` adds the checksum. */
 export function linkTo(block: Block): Link {
@@ -30,11 +33,11 @@ export function split(pages: Pages, parent: Block, place: number, isAppended = f
   const least = minCountOf(low);
   const cut = Math.min(Math.max(isAppended ? low.count : low.middle, least), low.count - least);
   const [before, after] = [low.key(cut - 1), low.key(cut)];
-  const between = isAppended ? keyAfter(before) : shortestBetween(before, after);
+  const between = low.isInner ? after : keyBetween(before, after, isAppended ? closeKeyBytes : 0);
   const high = pages.create(low.isInner, low.items(cut));
   low.splice(cut, high.count);
   parent.setLink(place, linkTo(low));
-  parent.splice(place + 1, 0, linkItem(low.isInner ? after : between, linkTo(high)));
+  parent.splice(place + 1, 0, linkItem(between, linkTo(high)));
   split(pages, parent, place + 1);
   split(pages, parent, place);
 }
@@ -64,9 +67,10 @@ function join(pages: Pages, parent: Block, place: number): boolean {
   return true;
 }
 
-/** Above `low`, and not above `high`. */
-function shortestBetween(low: Key, high: Key): Key {
-  let length = 0;
-  while (length < low.length && low[length] === high[length]) length += 1;
-  return high.slice(0, length + 1);
+/** Above `low`, and not above `high`. The longer it may be, the closer it is to `low`. */
+function keyBetween(low: Key, high: Key, wantedLength: number): Key {
+  let common = 0;
+  while (common < low.length && low[common] === high[common]) common += 1;
+  const length = Math.max(common + 1, wantedLength);
+  return length > low.length ? keyAfter(low) : withPrefix(low.slice(0, length)).end;
 }

@@ -8,7 +8,7 @@ import { stepBytes } from '../frozen-range.js';
 import type { Key, Range } from '../keys.js';
 import { allKeys } from '../keys.js';
 import type { Fields, StoredRecord } from '../record.js';
-import { expiryOf, headBytes, sizeOf } from '../record.js';
+import { expiryOf, fieldsOf, headBytes, sizeOf } from '../record.js';
 import type { Frozen, Heads, Listener, Records } from '../records.js';
 import { bytesPerKey } from '../records.js';
 import { isOverfull, isSparse, linkTo, shrink, split } from './balance.js';
@@ -42,6 +42,8 @@ export class PagedRecords implements Records {
   };
   bytes: number;
   private root: Link;
+  /** Of the long records that listeners have got without their values. */
+  private readonly linksOfHeads = new WeakMap<StoredRecord, Link>();
 
   constructor(
     private readonly pages: Pages,
@@ -66,16 +68,15 @@ export class PagedRecords implements Records {
   }
 
   set(fields: Fields): number {
-    const { key, value } = fields;
-    const path = this.pathTo(key);
-    const { block, place } = path.at(-1) as Step;
-    const exists = block.has(place, key);
-    const expiry = exists ? expiryOf(block.record(place)) : 0;
-    this.announce(key, exists ? block : null, place, value);
-    if (exists) this.release(block, place);
-    this.bytes += bytesPerKey + key.length + value.length;
-    this.splice(path, exists, value.length > maxInlineBytes ? this.apart(fields) : itemOf(fields));
-    return expiry;
+    const item = fields.value.length > maxInlineBytes ? this.apart(fields) : itemOf(fields);
+    return this.put(fields, item, sizeOf(fields));
+  }
+
+  putBack(old: StoredRecord): void {
+    const [fields, link] = [fieldsOf(old), this.linksOfHeads.get(old)];
+    if (link === undefined) return void this.set(fields);
+    this.pages.reuse(link.id);
+    this.put(fields, linkItem(fields.key, link, fields.revision, fields.expiry), link.amount);
   }
 
   delete(key: Key): boolean {
@@ -118,6 +119,18 @@ export class PagedRecords implements Records {
       },
     };
     return frozen;
+  }
+
+  private put({ key, value }: Fields, item: Uint8Array, recordBytes: number): number {
+    const path = this.pathTo(key);
+    const { block, place } = path.at(-1) as Step;
+    const exists = block.has(place, key);
+    const expiry = exists ? expiryOf(block.record(place)) : 0;
+    this.announce(key, exists ? block : null, place, value);
+    if (exists) this.release(block, place);
+    this.bytes += recordBytes - headBytes + bytesPerKey;
+    this.splice(path, exists, item);
+    return expiry;
   }
 
   private find(key: Key, reading: Reading): StoredRecord | null {
@@ -174,6 +187,9 @@ export class PagedRecords implements Records {
     let reading: Reading = 'heads';
     for (const { needsValue } of this.listeners) if (needsValue?.(key) ?? true) reading = 'once';
     const old = leaf && this.recordAt(leaf, place, reading).slice();
+    if (old && reading === 'heads' && leaf.isLink(place)) {
+      this.linksOfHeads.set(old, leaf.link(place));
+    }
     for (const listener of this.listeners) listener(key, old, value);
   }
 

@@ -32,6 +32,7 @@ export class Pages {
   private young = new Map<number, Block>();
   private old = new Map<number, Block>();
   private youngBytes = 0;
+  private readonly unused = new Set<number>();
   private readonly retired: number[] = [];
   private readonly freed: number[] = [];
   private readonly views: Views;
@@ -95,14 +96,14 @@ export class Pages {
     return block;
   }
 
+  /** It takes effect with the next commit or view. */
   free(id: number): void {
-    if (this.views.needs(id)) {
-      this.views.retire(id);
-      this.retired.push(id);
-    } else {
-      this.changed.delete(id);
-      this.freed.push(id);
-    }
+    this.unused.add(id);
+  }
+
+  /** Undoes `free`. */
+  reuse(id: number): void {
+    this.unused.delete(id);
   }
 
   /** Renews the checksums in and below a link. */
@@ -120,11 +121,13 @@ export class Pages {
 
   /** Keeps all pages as they are for a reader, until the returned function is called. */
   freeze(reader: object): () => void {
+    this.dropUnused();
     return this.views.add(reader, this.nextId);
   }
 
   /** Writes the sealed changes as they are now, with the head if there is one. Never rejects. */
   commit(head: (() => Promise<Uint8Array>) | null): Promise<void> {
+    this.dropUnused();
     const blocks = [...this.changed.values()].sort((a, b) => a.id - b.id);
     const pages = copiesOf(blocks);
     const freed = [...this.freed.splice(0), ...this.views.unused.splice(-maxFreed)];
@@ -157,6 +160,19 @@ export class Pages {
     await this.written;
     for (const blocks of [this.changed, this.writing, this.young, this.old]) blocks.clear();
     await this.file.close();
+  }
+
+  private dropUnused(): void {
+    for (const id of this.unused) {
+      if (this.views.needs(id)) {
+        this.views.retire(id);
+        this.retired.push(id);
+      } else {
+        this.changed.delete(id);
+        this.freed.push(id);
+      }
+    }
+    this.unused.clear();
   }
 
   private load({ id, checksum }: Link): Block {

@@ -28,7 +28,6 @@ export class Execution {
   private readonly timerChanges: Change[] = [];
   private readonly changed = { records: 0, keyBytes: 0 };
   private readonly isReadOnly: boolean;
-  private mayBeUndone: boolean | undefined;
   private readonly read = { keys: 0, bytes: 0 };
   private readonly deleted = { keys: 0, bytes: 0 };
 
@@ -64,13 +63,7 @@ export class Execution {
       this.changed.records += 1;
       this.changed.keyBytes += key.length;
     };
-    return Object.assign(listener, { needsValue: () => this.needsOldValues() });
-  }
-
-  private needsOldValues(): boolean {
-    return (
-      this.isFollowed || (this.mayBeUndone ??= this.transaction.operations.some(mayRefuseLate))
-    );
+    return Object.assign(listener, { needsValue: () => this.isFollowed });
   }
 
   private runOperations(): TransactionAnswer {
@@ -202,14 +195,10 @@ export function growthOf({ operations }: Transaction): number {
   return bytes;
 }
 
-/** Whether a step can refuse its transaction after that has changed keys. */
-function mayRefuseLate(step: Operation, place: number): boolean {
-  return step.type === 'put' ? step.lease > 0 : step.type !== 'delete' && place > 0;
-}
-
 function undo(records: Records, changes: Change[]): void {
   for (const { key, old } of changes.reverse()) {
     if (old === null) records.delete(key);
+    else if (records.putBack) records.putBack(old);
     else records.set(fieldsOf(old));
   }
 }

@@ -1,4 +1,4 @@
-/** Runs code of the user in slices, so that heartbeats come in between. */
+/** Runs jobs that may be slow in slices, so that heartbeats come in between. */
 import type { SchedulerLike } from 'rxjs';
 
 const sliceMs = 10;
