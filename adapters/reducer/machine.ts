@@ -38,6 +38,7 @@ import { afterFirstVersion, switchVersions } from './version-switch.js';
 export class ReducerMachine<State, Command, Result> implements Machine {
   readonly versions: VersionedState<State, Command, Result>;
   readonly replay: ReplayCheck;
+  readonly file = undefined;
   readonly format: ReducerFormat;
   readonly queries = {
     refusal: 'this node is a replica(), and has no keys: use client() or observe()',

@@ -43,8 +43,8 @@ export interface Machine {
   fingerprint(): Fingerprint | null;
   readonly format: MachineFormat;
   readonly replay: Replay;
-  /** Default: the state is in memory, and each start loads snapshot and log. */
-  readonly file?: StateFile | undefined;
+  /** Undefined: the state is in memory, and each start loads snapshot and log. */
+  readonly file: StateFile | undefined;
 
   /** Says what is wrong with a command that comes from a client, or null. */
   validate(command: Uint8Array): string | null;

@@ -1,6 +1,6 @@
 /** A node: the consensus core in a loop with four adapters, and its duties alongside. */
 import type { Observable } from 'rxjs';
-import { delayWhen, identity, mergeWith, pipe, race, Subject, takeUntil, tap } from 'rxjs';
+import { delayWhen, EMPTY, identity, mergeWith, pipe, race, Subject, takeUntil, tap } from 'rxjs';
 import type { Action } from '../../lib/action.js';
 import type { Priority } from '../../lib/config.js';
 import type { Input } from '../../lib/input.js';
@@ -82,6 +82,7 @@ export function buildNode<S>(
   const setPriority = (next: Priority): void =>
     priority$.next({ type: 'priorityChanged', priority: next });
   const ranking$ = onEach(priorities(node, service.rank$, reader ? recovered : null), setPriority);
+  const snapshotCheck$ = checkpoint === null ? EMPTY : checkSnapshot(parts, store, state);
 
   const consensus: Consensus<S> = pipe(
     mergeWith(priority$),
@@ -112,7 +113,7 @@ export function buildNode<S>(
     alongside(node, [
       () => progress$,
       () => ranking$.pipe(takeUntil(stop$)),
-      ...(checkpoint === null ? [] : [() => checkSnapshot(parts, store, state)]),
+      () => snapshotCheck$,
       ...ownDuties,
       ...duties,
       ...service.duties,

@@ -11,7 +11,7 @@ it.each([
 ] as const)('at %s with --timeout %d, asks %d times', async (reason, seconds, times, type) => {
   let asked = 0;
   const ask = async (): Promise<NodeAnswer> =>
-    (asked += 1) < 5 ? { type: 'changeRefused', reason, text: '' } : { type: 'membersChanged' };
+    ++asked < 5 ? { type: 'changeRefused', reason, text: '' } : { type: 'membersChanged' };
   const answer = await askUntilCaughtUp(ask, seconds * 1000, () => asked * 8000);
   expect([asked, answer.type]).toEqual([times, type]);
 });

@@ -22,6 +22,7 @@ export function toyMachine(): Machine {
     fingerprint: () => null,
     format: plainFormat(),
     replay: trustedReplay,
+    file: undefined,
     validate: ({ length }) => (length > 10 ? 'at most 10 bytes' : null),
     queries: {
       answer: bytes,

@@ -7,7 +7,7 @@ export class MemoryFile {
   readBytes = 0;
 
   readonly open: OpenPageFile = async (isFresh) => {
-    if (isFresh) [this.pages, this.retired] = [new Map(), new Set()];
+    if (isFresh) [this.pages, this.retired] = [new Map<number, Uint8Array>(), new Set()];
     return this.connect();
   };
 

@@ -15,7 +15,10 @@ const maxStep = { entries: 16, bytes: 16 << 10 };
 /** Divides the entries after an index into steps. */
 export function* stepsOf(entries: Entries, after: LogIndex): Generator<Entries, void> {
   let { prevPosition } = entries;
-  if (entries.length === 1 && prevPosition.index >= after) return void (yield entries);
+  if (entries.length === 1 && prevPosition.index >= after) {
+    yield entries;
+    return;
+  }
   const step: LogEntry<Batch>[] = [];
   let bytes = 0;
   for (const { position, entry } of positionedEntries(entries)) {

@@ -117,7 +117,9 @@ export class FileKeeper<S> {
     const ready$ = this.saved.ready$.pipe(switchMap(() => timer(0, this.parts.upkeep)));
     const isOfFile = (error: unknown): boolean =>
       error instanceof NotApplied && this.saved.isLoading;
-    return retry({ delay: (error) => (isOfFile(error) ? ready$ : throwError(() => error)) });
+    return retry({
+      delay: (error: unknown) => (isOfFile(error) ? ready$ : throwError(() => error)),
+    });
   }
 
   /** Leaves a command to the rebuild if the file has failed before it, or fails during it. */
@@ -165,7 +167,10 @@ export class FileKeeper<S> {
   }
 
   private *actionsFor(action: StateMachineAction<Batch, S>): Generator<Rewritten<S>, void> {
-    if (action.type !== 'apply' && action.type !== 'restore') return void (yield action);
+    if (action.type !== 'apply' && action.type !== 'restore') {
+      yield action;
+      return;
+    }
     const { checkpoint } = this;
     const skipped = checkpoint?.position.index ?? 0;
     const end = action.type === 'apply' ? lastPosition(action.entries) : action.snapshot.position;
@@ -173,7 +178,10 @@ export class FileKeeper<S> {
     if (end.index < skipped) return;
     this.checkpoint = null;
     this.passed = end;
-    if (action.type === 'restore' && end.index > skipped) return void (yield action);
+    if (action.type === 'restore' && end.index > skipped) {
+      yield action;
+      return;
+    }
     if (checkpoint !== null) {
       yield this.restoreAt(checkpoint.position, this.skippedBytes, async () => checkpoint);
     }

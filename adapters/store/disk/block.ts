@@ -153,7 +153,7 @@ export class Block {
     const { bytes } = this;
     if (growth !== 0) bytes.copyWithin(end + growth, end, usedBytes);
     if (growth < 0) bytes.fill(0, usedBytes + growth, usedBytes);
-    for (let each = place + removed; each < offsets.length && growth !== 0; each += 1) {
+    for (let each = place + removed; each < offsets.length; each += 1) {
       offsets[each] = this.offsetOf(each) + growth;
     }
     if (item === undefined) offsets.splice(place, removed);

@@ -18,7 +18,10 @@ export function* readAhead(
   derivation: Derivation | undefined,
 ): Generator<unknown, void> {
   const { keys } = keyspace;
-  if (!isTransaction(write)) return void (yield keyspace.touch(toKey(decodeCommand(write).key)));
+  if (!isTransaction(write)) {
+    yield keyspace.touch(toKey(decodeCommand(write).key));
+    return;
+  }
   const { checks, operations } = decodeTransaction(write);
   for (const { key } of checks) yield keys.heads.get(key);
   let left = limits.keys;
@@ -26,7 +29,7 @@ export function* readAhead(
     if (step.type === 'deleteSome' || step.type === 'expire') left = Math.min(left, keysPerStep);
     const value = step.type === 'put' ? step.value : null;
     for (const key of keysOf(step, keyspace, timeOf(write))) {
-      if (!('key' in step) && (left -= 1) < 0) break;
+      if (!('key' in step) && --left < 0) break;
       yield keyspace.touch(key);
       const entries = derivation?.keysOf?.({ key, old: keys.get(key), value }) ?? [];
       for (const entry of entries) yield derived.get(entry);
