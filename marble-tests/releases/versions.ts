@@ -1,5 +1,5 @@
 /** The versions of the package that this suite compares. */
-import { readFileSync } from 'node:fs';
+import { readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { inject } from 'vitest';
@@ -27,6 +27,8 @@ export class Version {
   async import<Module>(name: string): Promise<Module> {
     const file = this.entryPoints.get(name);
     if (file === undefined) throw new Error(`${this.folder} does not export ${name}`);
+    // After a `stat` of a socket, Node 20 follows no links and loads rxjs without exports.
+    statSync(file);
     return (await import(file)) as Module;
   }
 
