@@ -42,9 +42,10 @@ export class FrozenRange {
   next(maxCount: number): StoredRecord[] {
     if (this.map === null) throw new Error('the client reads the current values too slowly');
     const step: StoredRecord[] = [];
+    const isLate = this.map.beginStep?.();
     let bytes = 0;
     for (const record of scanWith(this.kept, this.map, this.rest)) {
-      if (step.length === maxCount || bytes >= stepBytes) {
+      if (step.length === maxCount || bytes >= stepBytes || (step.length > 0 && isLate?.())) {
         this.advance(keyAfter(keyOf(step.at(-1) as StoredRecord)));
         return step;
       }

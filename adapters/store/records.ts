@@ -24,6 +24,11 @@ export interface Records {
   putBack?(old: StoredRecord): void;
   /** All records as they are now, without keeping old ones in memory. Default: a `FrozenRange`. */
   freeze?(): Frozen;
+  /**
+   * Begins a step of a long job. The function tells whether it must end early, because reads wait
+   * for a disk. Default: it never does.
+   */
+  beginStep?(maxMs?: number): () => boolean;
 }
 
 /** Reads records without loading long values. Only their key, revision and expiry are valid. */

@@ -1,12 +1,13 @@
 /** Deploys that add, change and drop the indexes of an app on disk. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { firstValueFrom } from 'rxjs';
-import { beforeEach, expect, it, onTestFinished } from 'vitest';
+import { beforeEach, expect, it, onTestFinished, vi } from 'vitest';
 import { z } from 'zod';
 import { Indexes } from '../../adapters/app/data/indexes.js';
 import { defineApp, table } from '../../adapters/app/index.js';
 import type { AppNode } from '../../adapters/app/node.js';
 import { startApp } from '../../adapters/app/node.js';
+import { PagedRecords } from '../../adapters/store/disk/paged-records.js';
 import { newFolder } from '../app/served.js';
 import { upTo } from '../app/stepped-cluster.js';
 import { freeAddresses } from '../free-addresses.js';
@@ -48,6 +49,12 @@ beforeEach(() => {
     return hasWorked;
   };
   return () => void (Indexes.prototype.work = work);
+});
+
+// These tests count steps, and a slow read would shorten one.
+beforeEach(() => {
+  const steps = vi.spyOn(PagedRecords.prototype, 'beginStep').mockReturnValue(() => false);
+  return () => steps.mockRestore();
 });
 
 async function filled(first: Version, ids = ['a']) {

@@ -1,4 +1,4 @@
-import { expect, it } from 'vitest';
+import { beforeEach, expect, it, vi } from 'vitest';
 import { FileStore } from '../../adapters/store/disk/file-store.js';
 import type { Operation } from '../../adapters/store/index.js';
 import { allKeys, encodeTransaction, Store } from '../../adapters/store/index.js';
@@ -18,6 +18,12 @@ const put = (number: number, length: number): Operation => ({
 });
 const piecesOf = (store: Store) =>
   Array.from(store.snapshot(), (piece) => Buffer.from(piece).toString('base64'));
+
+// A slow read would end a piece early.
+beforeEach(() => {
+  vi.useFakeTimers({ toFake: ['performance'] });
+  return () => void vi.useRealTimers();
+});
 
 /** The same keys in memory, and in a file of which nothing is cached. */
 async function bothKinds(count: number, length: number) {

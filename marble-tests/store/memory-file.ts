@@ -4,6 +4,7 @@ import type { OpenPageFile, PageFile } from '../../adapters/storage/page-file.js
 export class MemoryFile {
   pages = new Map<number, Uint8Array>();
   retired = new Set<number>();
+  reads = 0;
   readBytes = 0;
 
   readonly open: OpenPageFile = async (isFresh) => {
@@ -16,6 +17,7 @@ export class MemoryFile {
       retired: [...this.retired],
       read: (id) => {
         const page = this.pages.get(id)?.slice() ?? null;
+        this.reads += 1;
         this.readBytes += page?.length ?? 0;
         return page;
       },

@@ -133,20 +133,18 @@ export class Indexes implements Derivation {
     const { filling } = this;
     const indexes = table.indexes.filter((index) => filling.get(index)?.next === start);
     const rest = keys.scan({ ...withPrefix(table.prefix), start });
-    const effects: Effect[] = [];
     let [next, count] = [start, 0];
-    for (const record of firstRecords(rest, perStep.records, perStep.bytes)) {
+    for (const record of firstRecords(rest, perStep.records, perStep.bytes, keys.beginStep?.())) {
       const key = keyOf(record);
       const effect = effectOf({ ...table, indexes }, { key, old: null, value: valueOf(record) });
-      effects.push(effect);
+      this.write(effect, entries);
       next = keyAfter(key);
       count += effect.changes.length;
       if (count >= perStep.entries) break;
     }
-    for (const effect of effects) this.write(effect, entries);
     // They move to the end of the map, so that a small table does not wait for a large one.
     for (const index of indexes) filling.delete(index);
-    if (effects.length === 0) this.changed$.next();
+    if (next === start) this.changed$.next();
     else for (const index of indexes) filling.set(index, { table, next });
   }
 

@@ -9,6 +9,8 @@ import { firstRecords } from './rows.js';
 
 /** A step of rxraft's own work reads no further record beyond this. */
 export const stepBytes: number = 2 << 20;
+/** Nor after this time on a slow disk. Other work runs while it waits for its commit or client. */
+export const stepMs = 40;
 
 export interface Reads {
   readonly keys: readonly Key[];
@@ -94,9 +96,10 @@ export class Reader implements Reads {
     return records;
   }
 
-  /** For a step of rxraft's own work. It has fewer records than the limit if they are large. */
+  /** For a step of rxraft's own work. Large records and a slow disk end it before the limit. */
   listSome(range: Range, limit: number): StoredRecord[] {
-    return [...firstRecords(this.scan(range, false), limit, stepBytes)];
+    const isLate = this.state.mapOf(range.start).beginStep?.(stepMs);
+    return [...firstRecords(this.scan(range, false), limit, stepBytes, isLate)];
   }
 
   count(range: Range): number {

@@ -15,13 +15,14 @@ export function* firstRecords(
   records: Iterable<StoredRecord>,
   maxCount: number,
   maxBytes: number,
+  isLate?: () => boolean,
 ): Generator<StoredRecord, void> {
   let [count, bytes] = [0, 0];
   for (const record of records) {
     yield record;
     count += 1;
     bytes += record.length;
-    if (count >= maxCount || bytes >= maxBytes) return;
+    if (count >= maxCount || bytes >= maxBytes || isLate?.()) return;
   }
 }
 

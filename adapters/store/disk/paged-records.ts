@@ -4,6 +4,7 @@
  * With a row of SQLite for each record, a checksum could show neither a missing row nor an old
  * block, and counting would read the whole range.
  */
+import { Pace } from '../../replica/index.js';
 import { stepBytes } from '../frozen-range.js';
 import type { Key, Range } from '../keys.js';
 import { allKeys } from '../keys.js';
@@ -109,7 +110,9 @@ export class PagedRecords implements Records {
       release: this.pages.freeze(records),
       next: (maxCount: number): StoredRecord[] => {
         const step: StoredRecord[] = [];
+        const isLate = this.beginStep();
         for (let bytes = 0; left > 0 && step.length < maxCount && bytes < stepBytes; left -= 1) {
+          if (step.length > 0 && isLate()) break;
           const record = records.next().value as StoredRecord;
           step.push(record);
           bytes += record.length;
@@ -119,6 +122,11 @@ export class PagedRecords implements Records {
       },
     };
     return frozen;
+  }
+
+  beginStep(maxMs?: number): () => boolean {
+    const pace = new Pace(maxMs);
+    return () => this.pages.isSlow && pace.isDue;
   }
 
   private put({ key, value }: Fields, item: Uint8Array, recordBytes: number): number {

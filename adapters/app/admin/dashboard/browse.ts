@@ -8,7 +8,7 @@ import { entriesOf } from '../../data/entries.js';
 import type { IndexLayout, TableLayout } from '../../data/layout.js';
 import { keyOfText, textOfKey, timersTable } from '../../data/layout.js';
 import { unreadinessOf } from '../../data/notices.js';
-import { Reader, stepBytes } from '../../data/reader.js';
+import { Reader, stepBytes, stepMs } from '../../data/reader.js';
 import { rowOf } from '../../data/selection.js';
 import { AppError, codes } from '../../errors.js';
 import { queueOf } from '../../leader/timer-queue.js';
@@ -102,10 +102,12 @@ function readPage(
   const { length: prefixLength } = (index ?? table).prefix;
   const entries: Entry[] = [];
   const spent = { bytes: 0, entries: 0, read: 0 };
+  const isLate = state.store.keys.beginStep?.(stepMs);
   let next: Cursor | null = null;
   for (const found of scan(state, search, request)) {
     const isFull = entries.length === page.rows || spent.bytes > page.bytes;
     if (isFull || spent.entries > page.entries || spent.read > stepBytes) return { entries, next };
+    if (next !== null && isLate?.()) return { entries, next };
     const place = keyOf(found);
     const id = place.slice(index === null ? prefixLength : revisionOf(found));
     const stored = state.store.keys.get(table.prefix + id) as StoredRecord;
