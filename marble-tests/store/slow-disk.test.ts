@@ -1,11 +1,11 @@
 /** In virtual time, each read of a page takes 10 ms. A step of 400 ms would cause an election. */
-import { expect, it, onTestFinished, vi } from 'vitest';
+import { assert, expect, it, onTestFinished, vi } from 'vitest';
 import { z } from 'zod';
 import { AppState } from '../../adapters/app/data/app-state.js';
 import { Reader } from '../../adapters/app/data/reader.js';
 import { defineApp, table } from '../../adapters/app/index.js';
 import { plainValues } from '../../adapters/app/users.js';
-import type { FileStore } from '../../adapters/store/disk/file-store.js';
+import { FileStore } from '../../adapters/store/disk/file-store.js';
 import { allKeys, FrozenRange, keyAfter, keyOf, Store } from '../../adapters/store/index.js';
 import { MemoryFile } from './memory-file.js';
 
@@ -20,7 +20,8 @@ async function restarted() {
   const start = (indexes: Record<string, readonly ['at']>) => {
     const { app } = defineApp({ user: z.string(), tables: { rows: table(Row, { indexes }) } });
     const state = new AppState(app({}), Infinity, () => 0, file.open);
-    return { state, store: state.store as FileStore };
+    assert(state.store instanceof FileStore);
+    return { state, store: state.store };
   };
   const first = start({}).store;
   await first.clear();
