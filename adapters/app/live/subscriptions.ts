@@ -159,6 +159,9 @@ export class Subscriptions implements Batch {
   private takeResults(isAwaited: boolean): Values {
     const { done, host, stale } = this;
     this.done = null;
+    // After a fault of the file, the revision advances without making any query stale.
+    const isUnknown = this.all.size > 0 && host.runtime.state.store.loaded === null;
+    const isBehind = stale.size > 0 || isUnknown;
     if (done === null) {
       if (stale.size > 0 && host.runtime.state.store.loaded !== null) {
         host.queries.request(
@@ -166,10 +169,10 @@ export class Subscriptions implements Batch {
           isAwaited || [...stale].some(({ sent, isPresence }) => !sent && !isPresence),
         );
       }
-      return { replies: [], revision: stale.size > 0 ? 0 : host.gateway.revision };
+      return { replies: [], revision: isBehind ? 0 : host.gateway.revision };
     }
     const { results } = done;
-    const revision = stale.size > 0 ? done.revision : host.gateway.revision;
+    const revision = isBehind ? done.revision : host.gateway.revision;
     if (stale.size > 0) this.session.wake();
     const ran = ([...results.keys()] as Subscribed[]).filter(
       (query) => this.all.get(query.id) === query,
