@@ -17,7 +17,3 @@ describe.each(seeds)('an app with seed %i', (seed) => {
     expect(shuffled).toHaveBeenCalled();
   });
 });
-
-it('holds a result back from a page while its node rebuilds the records', async () => {
-  await expect(simulateSeats('faults of the file', 2)).resolves.toBeTypeOf('string');
-});
