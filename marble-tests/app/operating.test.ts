@@ -7,6 +7,7 @@ import { expect, it, onTestFinished, vi } from 'vitest';
 import { WebSocket } from 'ws';
 import { addBackupCommands } from '../../adapters/cli/backup-commands.js';
 import { makeCertificates } from '../../adapters/cli/certs-command.js';
+import { withCluster } from '../../adapters/cli/client-commands.js';
 import { request } from '../cli/request.js';
 import type { DashboardFrame } from '../../adapters/server/dashboard/protocol.js';
 import { dashboardProtocol } from '../../adapters/server/dashboard/protocol.js';
@@ -35,7 +36,8 @@ it('has a status, metrics and backups, and refuses a put', async () => {
   const node = await startOne();
   await node.as(ann).command.write(['k', 'v']);
   const [nodes, key] = [[node.address], Buffer.from('notes/k')];
-  expect(JSON.stringify(await request({ type: 'status' }, { nodes }))).toMatch('"role":"leader"');
+  const answer = await withCluster({ nodes }, (cluster) => cluster.ask({ type: 'status' }));
+  expect(answer).toHaveProperty('status.role', 'leader');
   const metrics = await fetch(`http://${node.address}/metrics`);
   expect(await metrics.text()).toMatch('request_duration_seconds_count{type="write"} 1');
   const command = { type: 'put', key, value: key, condition: null } as const;

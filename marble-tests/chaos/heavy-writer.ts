@@ -3,9 +3,10 @@
  * node keeps, and the current values do not fit into one answer.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { StoreConnection } from '../store-connection.js';
-import { connect } from '../store-connection.js';
-import { put } from '../cluster/load.js';
+import { nodeProtocol } from '../../adapters/replica/protocol.js';
+import { connect } from '../../adapters/rpc/node-connection.js';
+import type { NodeConnection } from '../cluster/load.js';
+import { askOn, put } from '../cluster/load.js';
 import { Random } from '../../adapters/testing/simulation/faults.js';
 import { now } from './clock.js';
 import type { ChaosCluster } from './chaos-cluster.js';
@@ -57,7 +58,7 @@ export class HeavyWriter {
   /** Rejects when the node is not reachable. */
   private async writeMany(): Promise<void> {
     const address = this.random.pick(this.cluster.addresses) ?? '';
-    const connection = await connect(address, { connectTimeoutMs: 500 });
+    const connection = await connect(address, nodeProtocol(), { connectTimeoutMs: 500 });
     const late = setTimeout(() => connection.close('it did not answer in time'), answerMs);
     const count = this.random.between(1, maxConcurrent);
     await Promise.all(Array.from({ length: count }, () => this.write(connection)));
@@ -65,13 +66,13 @@ export class HeavyWriter {
     connection.close();
   }
 
-  private async write(connection: StoreConnection): Promise<void> {
+  private async write(connection: NodeConnection): Promise<void> {
     this.values += 1;
     const key = this.random.pick(heavyKeys) ?? '';
     const text = `heavy-${this.values}`;
     const value = text.padEnd(valueBytes, '.');
     const call = now();
-    const type = await connection.ask(put(key, value)).then(
+    const type = await askOn(connection, put(key, value)).then(
       (answer) => answer.type,
       () => 'unknown' as const,
     );

@@ -1,7 +1,8 @@
 /** The key-value server, with clients of every interface, watchers and dashboards. */
-import { get } from '../cluster/load.js';
+import { askOn, get } from '../cluster/load.js';
 import { program, until } from '../cluster/cluster.js';
-import { connect } from '../store-connection.js';
+import { nodeProtocol } from '../../adapters/replica/protocol.js';
+import { connect } from '../../adapters/rpc/node-connection.js';
 import type { NodeStatus } from '../../adapters/replica/protocol.js';
 import { Random } from '../../adapters/testing/simulation/faults.js';
 import { now } from './clock.js';
@@ -112,8 +113,8 @@ async function haveSameState(cluster: ChaosCluster): Promise<boolean> {
 
 /** The values in the state of this node, by stale reads. */
 async function contentOf(address: string): Promise<string> {
-  const connection = await connect(address);
-  const answers = await Promise.all(keys.map((key) => connection.ask(get(key, true))));
+  const connection = await connect(address, nodeProtocol());
+  const answers = await Promise.all(keys.map((key) => askOn(connection, get(key, true))));
   connection.close();
   return JSON.stringify(answers);
 }

@@ -1,6 +1,8 @@
 /** Adds and removes nodes during all other faults. */
-import type { Answer, Request } from '../store-protocol.js';
-import { connect } from '../store-connection.js';
+import type { NodeRequest } from '../../adapters/replica/protocol.js';
+import { nodeProtocol } from '../../adapters/replica/protocol.js';
+import { connect } from '../../adapters/rpc/node-connection.js';
+import type { Answer } from '../rpc/answers.js';
 import type { Fault, FaultContext } from './fault.js';
 import type { ChaosCluster } from './chaos-cluster.js';
 import type { Member } from './member.js';
@@ -10,22 +12,22 @@ const answerMs = 15_000;
 const mostTries = 12;
 
 /** Sends the request to one node after the other until it is done. It can be repeated safely. */
-async function requestUntilDone(context: FaultContext, request: Request): Promise<boolean> {
+async function requestUntilDone(context: FaultContext, request: NodeRequest): Promise<boolean> {
   for (let tries = 0; tries < mostTries && !context.isStopped(); tries += 1) {
     const address = context.random.pick(context.cluster.addresses) ?? '';
     const answer = await requestOnce(address, request);
     context.cluster.log(
       `  ${JSON.stringify(request)}: ${'text' in answer ? answer.text : answer.type}`,
     );
-    if (answer.type === 'done') return true;
+    if (answer.type === 'membersChanged') return true;
     await context.pause(200, 1500);
   }
   return false;
 }
 
-async function requestOnce(address: string, request: Request): Promise<Answer> {
+async function requestOnce(address: string, request: NodeRequest): Promise<Answer> {
   try {
-    const connection = await connect(address, { connectTimeoutMs: 1000 });
+    const connection = await connect(address, nodeProtocol(), { connectTimeoutMs: 1000 });
     const late = setTimeout(() => connection.close('it did not answer in time'), answerMs);
     try {
       return await connection.ask(request);

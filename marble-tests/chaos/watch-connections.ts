@@ -6,9 +6,10 @@ import type { ChildProcess } from 'node:child_process';
 import { WebSocket } from 'ws';
 import { RequestManager } from '../../adapters/rpc/request-manager.js';
 import { clientPath } from '../../adapters/rpc/protocol.js';
-import type { Answer, Request, StoreAnswer } from '../store-protocol.js';
+import type { Answer } from '../../adapters/key-value/protocol.js';
+import { toNodeRequest, toStoreAnswer } from '../../adapters/key-value/protocol.js';
+import { nodeProtocol } from '../../adapters/replica/protocol.js';
 import type { KeyChange } from '../../adapters/store/commit.js';
-import { keyValueProtocol } from '../store-protocol.js';
 import type { WatchEvent as ClientEvent } from '../../adapters/key-value/client.js';
 import { keyValueClient } from '../../adapters/key-value/client.js';
 import { startProcess } from '../cluster/cluster.js';
@@ -51,12 +52,13 @@ export const watchByClient: OpenWatch = ({ nodes, key, isPrefix, from, onEvent, 
 /** Uses a plain WebSocket to one node. */
 export const watchBySocket: OpenWatch = ({ nodes, key, isPrefix, from, onEvent, onViolation }) => {
   const address = nodes[0] ?? '';
-  const socket = new WebSocket(`ws://${address}${clientPath}`, keyValueProtocol.name, {
+  const protocol = nodeProtocol();
+  const socket = new WebSocket(`ws://${address}${clientPath}`, protocol.name, {
     ...{ perMessageDeflate: false, handshakeTimeout: 1500 },
-    maxPayload: keyValueProtocol.maxFrameBytes,
+    maxPayload: protocol.maxFrameBytes,
   });
   const send = (frames: readonly Uint8Array[]): void => frames.forEach((each) => socket.send(each));
-  const requests = new RequestManager<Request, StoreAnswer>(keyValueProtocol, { address, send });
+  const requests = new RequestManager(protocol, { address, send });
   const closeWatch = (): void => socket.terminate();
   let idleTimer = setTimeout(closeWatch, idleTimeoutMs);
   const closed = new Promise<void>((resolve) => socket.on('close', () => resolve()));
@@ -65,7 +67,8 @@ export const watchBySocket: OpenWatch = ({ nodes, key, isPrefix, from, onEvent, 
   socket.on('message', (data) => requests.onFrame(data as Buffer));
   socket.on('open', () => {
     const request = { type: 'watch', key: Buffer.from(key), isPrefix, from } as const;
-    requests.answers(request).subscribe((answer) => {
+    requests.answers(toNodeRequest(request)).subscribe((received) => {
+      const answer = toStoreAnswer(received);
       clearTimeout(idleTimer);
       idleTimer = setTimeout(closeWatch, idleTimeoutMs);
       const event = fromAnswer(answer);

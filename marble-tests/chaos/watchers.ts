@@ -1,8 +1,9 @@
 /** Clients that watch keys during a campaign, and the checks of what they receive. */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { connect } from '../store-connection.js';
-import { get } from '../cluster/load.js';
+import { nodeProtocol } from '../../adapters/replica/protocol.js';
+import { connect } from '../../adapters/rpc/node-connection.js';
+import { askOn, get } from '../cluster/load.js';
 import { until } from '../cluster/cluster.js';
 import type { Operation } from '../../adapters/testing/linearizability/history.js';
 import { Random } from '../../adapters/testing/simulation/faults.js';
@@ -135,10 +136,10 @@ async function contentOf(
   address: string,
   names: readonly string[],
 ): Promise<ReadonlyMap<string, string>> {
-  const connection = await connect(address);
+  const connection = await connect(address, nodeProtocol());
   const values = new Map<string, string>();
   for (const name of names) {
-    const answer = await connection.ask(get(name, true));
+    const answer = await askOn(connection, get(name, true));
     if (answer.type === 'value')
       values.set(name, shortenValue(Buffer.from(answer.value).toString()));
   }

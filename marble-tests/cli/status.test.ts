@@ -6,7 +6,7 @@ import type { Subscription } from 'rxjs';
 import { afterEach, expect, it, onTestFinished, vi } from 'vitest';
 import { rpcServer } from '../../adapters/rpc/server.js';
 import type { NodeStatus } from '../../adapters/replica/protocol.js';
-import { keyValueProtocol } from '../store-protocol.js';
+import { nodeProtocol } from '../../adapters/replica/protocol.js';
 import { clusterReport, status } from '../../adapters/cli/status.js';
 
 const open: (readonly [Server, Subscription])[] = [];
@@ -21,7 +21,7 @@ async function node(status: Partial<NodeStatus>): Promise<string> {
     ...{ commit: 0, applied: 0, keys: 0, members: {}, voters: [], nonVoters: [], ...status },
   };
   const subscription = rpcServer(server, {
-    ...{ cluster: () => 'x', refusePage: () => null, protocol: keyValueProtocol },
+    ...{ cluster: () => 'x', refusePage: () => null, protocol: nodeProtocol() },
     answer: (_, __, onAnswer) => onAnswer({ type: 'status', status: full }),
   }).subscribe();
   open.push([server, subscription]);

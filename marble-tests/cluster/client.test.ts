@@ -5,11 +5,12 @@ import type { AddressInfo } from 'node:net';
 import { createConnection, createServer } from 'node:net';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { connect } from '../store-connection.js';
+import { nodeProtocol } from '../../adapters/replica/protocol.js';
+import { connect } from '../../adapters/rpc/node-connection.js';
 import { maxKeyBytes, maxValueBytes } from '../../adapters/store/commands.js';
 import type { ProcessResult } from './cluster.js';
 import { cleanUp, Cluster, Run, temporaryFolder } from './cluster.js';
-import { get } from './load.js';
+import { askOn, get } from './load.js';
 
 let cluster: Cluster;
 const client = (args: readonly string[], input?: Uint8Array): Promise<ProcessResult> =>
@@ -73,20 +74,20 @@ describe('keys and values', () => {
   });
 
   it('above the limit are refused by a node, which keeps the connection open', async () => {
-    const connection = await connect(cluster.nodes[0] ?? '');
+    const connection = await connect(cluster.nodes[0] ?? '', nodeProtocol());
     const key = Buffer.from('long');
     const value = Buffer.alloc(maxValueBytes + 1);
     const command = { type: 'put', key, value, condition: null } as const;
-    expect(await connection.ask({ type: 'command', command })).toEqual({
+    expect(await askOn(connection, { type: 'command', command })).toEqual({
       type: 'refused',
       reason: 'tooLarge',
       text: `the value has ${value.length} bytes, and the limit is ${maxValueBytes}`,
     });
     const longKey = Buffer.alloc(2 * maxKeyBytes + 1);
-    expect(await connection.ask({ type: 'get', key: longKey, stale: true })).toMatchObject({
+    expect(await askOn(connection, { type: 'get', key: longKey, stale: true })).toMatchObject({
       reason: 'tooLarge',
     });
-    expect(await connection.ask(get('long'))).toEqual({ type: 'missing' });
+    expect(await askOn(connection, get('long'))).toEqual({ type: 'missing' });
     connection.close();
   });
 });

@@ -2,9 +2,10 @@
 import { join } from 'node:path';
 import { afterEach, expect, it } from 'vitest';
 import { WebSocket } from 'ws';
-import { keyValueProtocol } from '../store-protocol.js';
+import { nodeProtocol } from '../../adapters/replica/protocol.js';
+import { connect } from '../../adapters/rpc/node-connection.js';
 import { cleanUp, freePorts, Run, temporaryFolder } from './cluster.js';
-import { LoadClient, put } from './load.js';
+import { askOn, put } from './load.js';
 
 const sockets: WebSocket[] = [];
 
@@ -19,10 +20,10 @@ it('more clients than the process may open files leave room for the disk and hea
   const place = ['--data', join(temporaryFolder(), 'a'), '--listen', address];
   const node = new Run(['node', '--alone', '--id', 'a', ...place], { openFiles: 256 });
   await node.waitForOutput(/leads in term/);
-  const writer = new LoadClient([address]);
-  expect(await writer.ask(put('first', 'x'))).toEqual({ type: 'done' });
+  const writer = await connect(address, nodeProtocol());
+  expect(await askOn(writer, put('first', 'x'))).toEqual({ type: 'done' });
   const results = Array.from({ length: 300 }, async () => {
-    const socket = new WebSocket(`ws://${address}/client`, keyValueProtocol.name);
+    const socket = new WebSocket(`ws://${address}/client`, nodeProtocol().name);
     sockets.push(socket);
     return new Promise((resolve) => {
       socket.on('open', () => resolve('open'));
@@ -31,8 +32,8 @@ it('more clients than the process may open files leave room for the disk and hea
   });
   expect(new Set(await Promise.all(results))).toEqual(new Set(['open', 'refused']));
   // Opens new files.
-  expect(await writer.ask({ type: 'snapshot' })).toMatchObject({ type: 'snapshot' });
-  expect(await writer.ask(put('last', 'x'))).toEqual({ type: 'done' });
+  expect(await writer.ask({ type: 'snapshot' })).toMatchObject({ type: 'snapshotTaken' });
+  expect(await askOn(writer, put('last', 'x'))).toEqual({ type: 'done' });
   expect((await fetch(`http://${address}/health`)).status).toBe(200);
   writer.close();
   node.kill('SIGTERM');

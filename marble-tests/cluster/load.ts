@@ -1,9 +1,14 @@
 /** Clients that write constantly, and check later that all acknowledged writes are still there. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Answer, Request } from '../store-protocol.js';
+import type { Answer, Request } from '../../adapters/key-value/protocol.js';
+import { toNodeRequest, toStoreAnswer } from '../../adapters/key-value/protocol.js';
+import type { NodeAnswer, NodeRequest } from '../../adapters/replica/protocol.js';
+import { nodeProtocol } from '../../adapters/replica/protocol.js';
+import type { Connection } from '../../adapters/rpc/node-connection.js';
+import { connect } from '../../adapters/rpc/node-connection.js';
 import type { Condition } from '../../adapters/store/commands.js';
-import type { StoreConnection } from '../store-connection.js';
-import { connect } from '../store-connection.js';
+
+export type NodeConnection = Connection<NodeRequest, NodeAnswer>;
 
 export function put(key: string, value: string, condition: Condition = null): Request {
   const bytes = { key: Buffer.from(key), value: Buffer.from(value) };
@@ -14,9 +19,14 @@ export function get(key: string, stale = false): Request {
   return { type: 'get', key: Buffer.from(key), stale };
 }
 
+/** Sends a request once, and leaves its validation to the node. Rejects if the connection ends. */
+export async function askOn(connection: NodeConnection, request: Request): Promise<Answer> {
+  return toStoreAnswer(await connection.ask(toNodeRequest(request)));
+}
+
 /** Sends requests to one node, and to the next one when the connection is lost. Repeats nothing. */
 export class LoadClient {
-  private connection: StoreConnection | null = null;
+  private connection: NodeConnection | null = null;
   private turn: number;
 
   constructor(
@@ -30,14 +40,14 @@ export class LoadClient {
     try {
       if (this.connection?.isOpen !== true) {
         const address = this.nodes[this.turn++ % this.nodes.length] ?? '';
-        this.connection = await connect(address, { connectTimeoutMs: 500 });
+        this.connection = await connect(address, nodeProtocol(), { connectTimeoutMs: 500 });
       }
     } catch (error) {
       await sleep(20);
       return { type: 'refused', reason: 'unreachable', text: String(error) };
     }
     try {
-      return await this.connection.ask(request);
+      return await askOn(this.connection, request);
     } catch (error) {
       return { type: 'unknown', text: String(error) };
     }

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, describe, expect, it } from 'vitest';
 import { WebSocket } from 'ws';
-import { keyValueProtocol } from '../store-protocol.js';
+import { nodeProtocol } from '../../adapters/replica/protocol.js';
 import { encodeHello } from '../../adapters/network/websocket/handshake.js';
 import { cleanUp, Cluster, freePorts, isAlive, Run, temporaryFolder } from './cluster.js';
 import { get, Load, LoadClient, put } from './load.js';
@@ -192,7 +192,7 @@ describe('hostile frames of clients and peers', () => {
     const cluster = await Cluster.start();
     const before = await cluster.live();
     const load = new Load(cluster.nodes, 'a', 4, 1);
-    const client = { protocol: keyValueProtocol.name };
+    const client = { protocol: nodeProtocol().name };
     const [node = ''] = cluster.nodes;
     const url = `ws://${node}`;
 

@@ -4,7 +4,7 @@
 import { Packr, Unpackr } from 'msgpackr';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { decodeRequests, encodeBatch } from '../../adapters/rpc/protocol.js';
-import { keyValueProtocol } from '../store-protocol.js';
+import { nodeProtocol } from '../../adapters/replica/protocol.js';
 import { DecodeError, unpack } from '../../adapters/codec/message-pack.js';
 
 const million = 1_000_000;
@@ -16,7 +16,7 @@ function filled(head: readonly number[], byte: number, length = million): Uint8A
   return bytes;
 }
 
-const decode = (frame: Uint8Array) => decodeRequests(keyValueProtocol, frame);
+const decode = (frame: Uint8Array) => decodeRequests(nodeProtocol(), frame);
 const decoder = () => vi.spyOn(Unpackr.prototype, 'unpack');
 afterEach(() => vi.restoreAllMocks());
 

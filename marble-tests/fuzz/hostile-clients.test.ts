@@ -7,8 +7,7 @@ import { join } from 'node:path';
 import { afterEach, expect, it } from 'vitest';
 import { WebSocket } from 'ws';
 import { byteCodec } from '../../adapters/codec/values.js';
-import type { Answer } from '../store-protocol.js';
-import { keyValueProtocol } from '../store-protocol.js';
+import type { Answer } from '../../adapters/key-value/protocol.js';
 import { messageCodec } from '../../adapters/codec/messages.js';
 import { decodeTransaction, isTransaction } from '../../adapters/store/transactions/encoding.js';
 import { nodeProtocol } from '../../adapters/replica/protocol.js';
@@ -154,8 +153,8 @@ async function round(number: number, port: number, to: string): Promise<void> {
   const [first = ''] = requests;
   const [client, peer] = ['client', 'peer'].map((path) => `ws://127.0.0.1:${port}/${path}`);
   await Promise.all([
-    sendFrames(client, keyValueProtocol.name, some(requestsTarget).filter(sparesHonestKeys)),
-    sendFrames(client, keyValueProtocol.name, some(answersTarget)),
+    sendFrames(client, nodeProtocol().name, some(requestsTarget).filter(sparesHonestKeys)),
+    sendFrames(client, nodeProtocol().name, some(answersTarget)),
     sendFrames(peer, undefined, [hello(to, 'messages'), ...some(messagesTarget).filter(isInvalid)]),
     sendFrames(peer, undefined, [hello(to, 'snapshot'), ...some(snapshotsTarget)]),
     sendFrames(peer, undefined, some(handshakeTarget).map(String)),

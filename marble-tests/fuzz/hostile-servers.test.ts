@@ -21,8 +21,6 @@ import { DecodeError } from '../../adapters/codec/values.js';
 import type { WebSocketClass } from '../../adapters/rpc/connection.js';
 import { withCluster } from '../../adapters/cli/client-commands.js';
 import { askStore } from '../../adapters/key-value/ask.js';
-import type { Request } from '../store-protocol.js';
-import { isAdmin } from '../store-protocol.js';
 import { nodeDialer } from '../../adapters/rpc/node-connection.js';
 import { watchThroughReconnects } from '../../adapters/key-value/watch-client.js';
 import { adminOutcome } from '../../adapters/cli/cluster-commands.js';
@@ -101,17 +99,20 @@ function sendRequests({ store, replica }: Clients, number: number): Promise<void
 /** Control characters, except for line breaks: text of a server must not control the terminal. */
 const controlCharacters = /[^\P{Cc}\n]/u;
 
-const requests: readonly Request[] = [
-  ...[get('x'), put('x', 'y'), { type: 'status' } as const, { type: 'snapshot' } as const],
+const requests = [
+  get('x'),
+  put('x', 'y'),
+  { type: 'status' },
+  { type: 'snapshot' },
   { type: 'remove', id: 'a' },
-];
+] as const;
 
 /** Does the same as the command line, without printing. */
 async function command(address: string, number: number): Promise<void> {
   const send = requests[number % requests.length] ?? get('x');
   const nodes = [address, address];
   const { exitCode, text } = await withCluster({ nodes, timeoutMs }, async (cluster) =>
-    isAdmin(send)
+    send.type === 'status' || send.type === 'snapshot' || send.type === 'remove'
       ? adminOutcome(send, await cluster.ask(send))
       : keyOutcome(send as KeyRequest, await askStore(cluster, send)),
   );

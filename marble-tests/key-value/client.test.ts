@@ -10,8 +10,12 @@ import { rpcServer } from '../../adapters/rpc/server.js';
 import type { Failure } from '../../adapters/rpc/protocol.js';
 import type { RpcClientOptions } from '../../adapters/rpc/client.js';
 import { keyValueClient, StateFull } from '../../adapters/key-value/client.js';
-import type { Answer, Request, StoreAnswer } from '../store-protocol.js';
-import { keyValueProtocol as protocol } from '../store-protocol.js';
+import type { Request, WatchAnswer } from '../../adapters/key-value/protocol.js';
+import { toStoreRequest } from '../../adapters/key-value/protocol.js';
+import type { NodeAnswer, NodeRequest } from '../../adapters/replica/protocol.js';
+import { nodeProtocol } from '../../adapters/replica/protocol.js';
+import type { Answer } from '../rpc/answers.js';
+import { resultOf, valueReply, watchReply } from '../rpc/answers.js';
 import { maxKeyBytes } from '../../adapters/store/commands.js';
 import { Store } from '../../adapters/store/store.js';
 import { NotApplied, OutcomeUnknown } from '../../adapters/state-machine/state-machine.js';
@@ -25,7 +29,7 @@ let store = new Store();
 class FakeNode {
   requests: Request[] = [];
   scripted: (Answer | 'hang')[] = [];
-  events: StoreAnswer[] = [];
+  events: WatchAnswer[] = [];
   /** The number of open connections. */
   open = 0;
   address = '';
@@ -41,12 +45,12 @@ class FakeNode {
       this.open += 1;
       socket.on('close', () => (this.open -= 1));
     });
-    this.serving = rpcServer<Request, StoreAnswer>(this.server, {
-      ...{ cluster: () => 'x', protocol, refusePage: () => null },
+    this.serving = rpcServer(this.server, {
+      ...{ cluster: () => 'x', protocol: nodeProtocol(), refusePage: () => null },
       answer: (request, _, onAnswer) => void this.answer(request).then(onAnswer),
       watch: (request, signal) => {
-        if (request.type !== 'watch') return null;
-        this.requests.push(request);
+        if (request.type !== 'subscribe') return null;
+        this.requests.push(toStoreRequest(request));
         return sendAll(events.splice(0), signal);
       },
     }).subscribe();
@@ -62,16 +66,16 @@ class FakeNode {
     await new Promise((resolve) => this.server.close(resolve));
   }
 
-  private async answer(request: Request): Promise<Answer> {
-    if (request.type === 'status') return { type: 'status', status: statusOf(this) };
+  private async answer(asked: NodeRequest): Promise<Answer> {
+    if (asked.type === 'status') return { type: 'status', status: statusOf(this) };
+    const request = toStoreRequest(asked);
     this.requests.push(request);
     const answer = this.scripted.shift();
     if (answer === 'hang') return new Promise(() => undefined);
     if (answer !== undefined) return answer;
-    if (request.type === 'command') return { type: store.change(request.command) };
+    if (request.type === 'command') return resultOf(store.change(request.command));
     if (request.type !== 'get') throw new Error(request.type);
-    const value = store.get(request.key);
-    return value === undefined ? { type: 'missing' } : { type: 'value', value };
+    return valueReply(store.get(request.key));
   }
 }
 
@@ -81,10 +85,10 @@ const statusOf = ({ id, address }: FakeNode) => ({
 });
 
 async function* sendAll(
-  answers: readonly StoreAnswer[],
+  answers: readonly WatchAnswer[],
   signal: AbortSignal,
-): AsyncGenerator<StoreAnswer> {
-  yield* answers;
+): AsyncGenerator<NodeAnswer> {
+  yield* answers.map(watchReply);
   await new Promise((resolve) => signal.addEventListener('abort', resolve));
 }
 
@@ -240,7 +244,7 @@ const after = (ms: number): Promise<number> =>
 
 describe('a watch', () => {
   const key = textCodec.encode('color');
-  const changes = (index: number, text: string | null): StoreAnswer => ({
+  const changes = (index: number, text: string | null): WatchAnswer => ({
     ...{ type: 'changes', index },
     changes: [{ key, value: text === null ? null : textCodec.encode(text) }],
   });

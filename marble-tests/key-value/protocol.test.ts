@@ -5,34 +5,53 @@ import { describe, expect, it } from 'vitest';
 import { byteCodec, DecodeError } from '../../adapters/codec/values.js';
 import type { RpcRequest } from '../../adapters/rpc/protocol.js';
 import * as rpc from '../../adapters/rpc/protocol.js';
-import type { Answer, Request } from '../store-protocol.js';
-import { keyValueProtocol as protocol } from '../store-protocol.js';
-import { maxKeyBytes, maxValueBytes } from '../../adapters/store/commands.js';
+import type { Request, StoreAnswer, WatchAnswer } from '../../adapters/key-value/protocol.js';
+import {
+  toNodeRequest,
+  toStoreAnswer,
+  toStoreRequest,
+  validateRequest,
+} from '../../adapters/key-value/protocol.js';
+import type { NodeAnswer, NodeRequest } from '../../adapters/replica/protocol.js';
+import { nodeProtocol } from '../../adapters/replica/protocol.js';
+import type { Answer } from '../rpc/answers.js';
+import { resultOf, valueReply, watchReply } from '../rpc/answers.js';
+import { maxKeyBytes, maxValueBytes, results } from '../../adapters/store/commands.js';
 import { messageCodec } from '../../adapters/codec/messages.js';
 import { emptyEntries } from '../../lib/entries.js';
 import type { Message } from '../../lib/message.js';
 import { commands, keys, values } from './arbitraries.js';
 
-const encodeRequest = (asked: RpcRequest<Request>) => rpc.encodeRequest(protocol, asked);
+const protocol = nodeProtocol();
+const encodeRequest = (asked: RpcRequest<NodeRequest>) => rpc.encodeRequest(protocol, asked);
 const decodeRequests = (frame: Uint8Array) => rpc.decodeRequests(protocol, frame);
 const decodeRequest = (frame: Uint8Array) => decodeRequests(frame)[0]?.asked;
 const encodeAnswer = (id: number, answer: Answer) => rpc.encodeAnswer(protocol, id, answer);
 const decodeAnswer = (frame: Uint8Array) => rpc.decodeAnswer(protocol, frame);
+const decodeStoreRequests = (frame: Uint8Array) =>
+  decodeRequests(frame).map(({ asked }) => toStoreRequest(asked.request));
+const decodeStoreAnswer = (frame: Uint8Array) => toStoreAnswer(decodeAnswer(frame).answer);
 
 const seeded = { seed: 20, numRuns: 300 };
 const packr = new Packr({ useRecords: false });
 
-const requests: fc.Arbitrary<Request> = fc.oneof(
+const storeRequests: fc.Arbitrary<Request> = fc.oneof(
   fc.record({ type: fc.constant('command' as const), command: commands }),
   fc.record({ type: fc.constant('get' as const), key: keys, stale: fc.boolean() }),
-  fc.constant({ type: 'status' as const }),
   fc.constantFrom<Request>(
+    { type: 'watch', key: new Uint8Array([0, 255]), isPrefix: true, from: null },
+    { type: 'watch', key: new Uint8Array(0), isPrefix: false, from: 2 ** 53 - 1 },
+  ),
+);
+
+const requests = fc.oneof(
+  storeRequests.map(toNodeRequest),
+  fc.constantFrom<NodeRequest>(
+    { type: 'status' },
     { type: 'add', id: 'n4', address: '127.0.0.1:7104' },
     { type: 'add', id: '__proto__', address: '[::1]:7104' },
     { type: 'remove', id: 'n4' },
     { type: 'snapshot' },
-    { type: 'watch', key: new Uint8Array([0, 255]), isPrefix: true, from: null },
-    { type: 'watch', key: new Uint8Array(0), isPrefix: false, from: 2 ** 53 - 1 },
   ),
 );
 
@@ -47,20 +66,31 @@ const someChanges = [
   { key: new Uint8Array(0), value: null },
 ];
 
+/** An answer of the store, and how a node sends it. */
+type Sent = readonly [StoreAnswer, NodeAnswer];
+
+const storeAnswers = fc.oneof(
+  fc.constantFrom(...results).map((type): Sent => [{ type }, resultOf(type)]),
+  values.map((value): Sent => [{ type: 'value', value }, valueReply(value)]),
+  fc
+    .constantFrom<WatchAnswer>(
+      { type: 'watching', index: 0 },
+      { type: 'changes', index: 8, changes: someChanges },
+      { type: 'current', index: 8, isLast: false, values: [] },
+      { type: 'current', index: 8, isLast: true, values: someChanges },
+    )
+    .map((answer): Sent => [answer, watchReply(answer)]),
+);
+
 const answers: fc.Arbitrary<Answer> = fc.oneof(
-  fc.constantFrom<Answer>({ type: 'done' }, { type: 'missing' }, { type: 'conflict' }),
-  fc.record({ type: fc.constant('value' as const), value: values }),
+  storeAnswers.map(([, sent]) => sent),
   fc.constant<Answer>({ type: 'status', status }),
   fc.constantFrom<Answer>(
     { type: 'refused', reason: 'noLeader', text: 'no leader' },
     { type: 'refused', reason: 'overloaded', text: '' },
     { type: 'unknown', text: 'lost' },
     { type: 'changeRefused', reason: 'lastVoter', text: 'n1' },
-    { type: 'snapshot', index: 7 },
-    { type: 'watching', index: 0 },
-    { type: 'changes', index: 8, changes: someChanges },
-    { type: 'current', index: 8, isLast: false, values: [] },
-    { type: 'current', index: 8, isLast: true, values: someChanges },
+    { type: 'snapshotTaken', index: 7 },
     { type: 'changeRefused', reason: 'noMajority', text: '' },
   ),
 );
@@ -99,11 +129,23 @@ describe('a frame', () => {
     );
   });
 
+  it('carries the requests and answers of the store', () => {
+    fc.assert(
+      fc.property(storeRequests, storeAnswers, (request, [answer, sent]) => {
+        const frame = encodeRequest({ id: 1, forwarded: false, request: toNodeRequest(request) });
+        expect(plain(decodeStoreRequests(frame))).toEqual(plain([request]));
+        expect(plain(decodeStoreAnswer(encodeAnswer(1, sent)))).toEqual(plain(answer));
+      }),
+      seeded,
+    );
+  });
+
   it('has room for the longest request', () => {
     const key = new Uint8Array(maxKeyBytes);
     const value = new Uint8Array(maxValueBytes);
     const command = { type: 'put', key, value, condition: value } as const;
-    const request: Request = { type: 'command', command };
+    expect(validateRequest({ type: 'command', command })).toBeNull();
+    const request = toNodeRequest({ type: 'command', command });
     expect(protocol.validate(request)).toBeNull();
     const id = Number.MAX_SAFE_INTEGER;
     expect(encodeRequest({ id, forwarded: true, request }).length).toBeLessThan(
@@ -184,7 +226,7 @@ describe('an invalid frame', () => {
     );
     fc.assert(
       fc.property(bytes, (frame) => {
-        for (const decode of [decodeRequest, decodeAnswer]) {
+        for (const decode of [decodeStoreRequests, decodeStoreAnswer]) {
           try {
             decode(frame);
           } catch (error) {

@@ -2,9 +2,14 @@
 import type { Observable } from 'rxjs';
 import { firstValueFrom, take, toArray } from 'rxjs';
 import { describe, expect, it } from 'vitest';
-import type { Answer, Request } from '../store-protocol.js';
-import type { WatchAnswer } from '../../adapters/key-value/protocol.js';
-import { keyValueProtocol } from '../store-protocol.js';
+import type { Request, WatchAnswer } from '../../adapters/key-value/protocol.js';
+import { toStoreRequest } from '../../adapters/key-value/protocol.js';
+import type { NodeRequest } from '../../adapters/replica/protocol.js';
+import { nodeProtocol } from '../../adapters/replica/protocol.js';
+import type { Failure } from '../../adapters/rpc/protocol.js';
+import { isFailure } from '../../adapters/rpc/protocol.js';
+import type { Answer } from '../rpc/answers.js';
+import { watchReply } from '../rpc/answers.js';
 import { scriptedSocket } from '../rpc/scripted-socket.js';
 import type { WatchSettings, Lost } from '../../adapters/key-value/watch-client.js';
 import { watchThroughReconnects } from '../../adapters/key-value/watch-client.js';
@@ -18,19 +23,21 @@ const changes = (index: number): WatchAnswer => ({
 
 /** Connections that send these answers and are then lost, except for the last one. */
 function following(
-  connections: (Answer | 'down')[][],
+  connections: (WatchAnswer | Failure | 'down')[][],
   options: Partial<WatchSettings> = {},
 ): { answers$: Observable<WatchAnswer | Lost>; asked: Request[]; closed: string[] } {
   const asked: Request[] = [];
   const closed: string[] = [];
   const open = (address: string) => {
     const answers = connections.shift() ?? [];
-    const script = (request: Request): (Answer | 'lost')[] => {
-      asked.push(request);
-      const sent = answers.filter((each) => each !== 'down');
+    const script = (request: NodeRequest): (Answer | 'lost')[] => {
+      asked.push(toStoreRequest(request));
+      const sent = answers
+        .filter((each) => each !== 'down')
+        .map((each) => (isFailure(each) ? each : watchReply(each)));
       return connections.length > 0 ? [...sent, 'lost'] : sent;
     };
-    return scriptedSocket(keyValueProtocol, answers[0] === 'down' ? 'down' : script, () =>
+    return scriptedSocket(nodeProtocol(), answers[0] === 'down' ? 'down' : script, () =>
       closed.push(address),
     );
   };

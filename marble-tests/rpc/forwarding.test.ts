@@ -15,36 +15,42 @@ import {
   Overloaded,
   Refused,
 } from '../../adapters/errors.js';
-import type { Answer, Request, StoreAnswer } from '../store-protocol.js';
-import { keyValueProtocol } from '../store-protocol.js';
+import { toNodeRequest } from '../../adapters/key-value/protocol.js';
+import type { NodeAnswer, NodeRequest } from '../../adapters/replica/protocol.js';
+import { nodeProtocol } from '../../adapters/replica/protocol.js';
+import type { Answer } from './answers.js';
+import { resultOf, valueReply } from './answers.js';
 import type { Forwarding } from '../../adapters/rpc/forwarding.js';
 import { forwarding } from '../../adapters/rpc/forwarding.js';
 import type { Connection } from '../../adapters/rpc/node-connection.js';
 
 const key = new Uint8Array(Buffer.from('color'));
 const value = new Uint8Array(Buffer.from('blue'));
-const put: Request = { type: 'command', command: { type: 'put', key, value, condition: null } };
-const get: Request = { type: 'get', key, stale: false };
-const stale: Request = { type: 'get', key, stale: true };
-const done: Answer = { type: 'done' };
+const put = toNodeRequest({
+  type: 'command',
+  command: { type: 'put', key, value, condition: null },
+});
+const get = toNodeRequest({ type: 'get', key, stale: false });
+const stale = toNodeRequest({ type: 'get', key, stale: true });
+const done = resultOf('done');
 
 /** A leader that throws these errors one after the other, and then answers. */
 class FakeLeader {
   asked = 0;
   failures: Error[] = [];
 
-  readonly answer = async (request: Request): Promise<StoreAnswer> => {
+  readonly answer = async (request: NodeRequest): Promise<NodeAnswer> => {
     this.asked += 1;
     const failure = this.failures.shift();
     if (failure !== undefined) throw failure;
-    return request.type === 'get' ? { type: 'value', value } : { type: 'done' };
+    return request.type === 'query' ? valueReply(value) : done;
   };
 }
 
 /** Another node with scripted answers. An Error is the loss of the connection. */
-class FakePeer implements Connection<Request, StoreAnswer> {
+class FakePeer implements Connection<NodeRequest, NodeAnswer> {
   isOpen = true;
-  readonly asked: Request[] = [];
+  readonly asked: NodeRequest[] = [];
   private readonly hanging = new Set<(error: Error) => void>();
 
   constructor(
@@ -52,7 +58,7 @@ class FakePeer implements Connection<Request, StoreAnswer> {
     private readonly script: (Answer | Error | 'hang')[],
   ) {}
 
-  ask(request: Request): Promise<Answer> {
+  ask(request: NodeRequest): Promise<Answer> {
     this.asked.push(request);
     const answer = this.script.shift() ?? done;
     if (answer === 'hang') return new Promise((_, reject) => this.hanging.add(reject));
@@ -79,7 +85,7 @@ let leader$: BehaviorSubject<string | null>;
 let peers: Record<string, (FakePeer | Error)[]>;
 let connections: string[];
 let connecting: () => Promise<unknown>;
-let node: Forwarding<Request, StoreAnswer>;
+let node: Forwarding<NodeRequest, NodeAnswer>;
 
 beforeEach(() => {
   vi.useFakeTimers();
@@ -89,7 +95,7 @@ beforeEach(() => {
   connections = [];
   connecting = async () => undefined;
   node = forwarding({
-    ...{ id: 'a', leader$, protocol: keyValueProtocol },
+    ...{ id: 'a', leader$, protocol: nodeProtocol() },
     answerAsLeader: (request, receiver) =>
       void leader.answer(request).then(
         (answer) => receiver.resolve(answer),
@@ -97,7 +103,7 @@ beforeEach(() => {
       ),
     answerLocally: (request) => {
       if (request.type === 'status') throw new Error('an invalid query');
-      return request.type === 'get' && request.stale ? { type: 'missing' } : null;
+      return request.type === 'query' && request.stale ? valueReply(undefined) : null;
     },
     connect: async (id) => {
       connections.push(id);
@@ -114,11 +120,14 @@ afterEach(() => {
   vi.useRealTimers();
 });
 
-const ask = (request: Request, forwarded = false): Promise<Answer> =>
+const ask = (request: NodeRequest, forwarded = false): Promise<Answer> =>
   new Promise((resolve) => node.answer(request, forwarded, resolve));
 
 /** The answer, and the elapsed milliseconds. */
-async function answered(request: Request, forwarded = false): Promise<readonly [Answer, number]> {
+async function answered(
+  request: NodeRequest,
+  forwarded = false,
+): Promise<readonly [Answer, number]> {
   const begin = performance.now();
   const results: (readonly [Answer, number])[] = [];
   void ask(request, forwarded).then((answer) => {
@@ -138,7 +147,7 @@ it('a request that a node can not answer by itself is refused', async () => {
 describe('the leader', () => {
   it('answers its clients and other nodes', async () => {
     expect((await answered(put))[0]).toEqual(done);
-    expect((await answered(get, true))[0]).toEqual({ type: 'value', value });
+    expect((await answered(get, true))[0]).toEqual(valueReply(value));
     expect(connections).toEqual([]);
   });
 
@@ -189,7 +198,7 @@ describe('a follower', () => {
   });
 
   it('answers a stale read by itself', async () => {
-    expect((await answered(stale))[0]).toEqual({ type: 'missing' });
+    expect((await answered(stale))[0]).toEqual(valueReply(undefined));
     expect(connections).toEqual([]);
   });
 

@@ -3,7 +3,7 @@ import type { AddressInfo, Socket } from 'node:net';
 import { createServer } from 'node:net';
 import { afterEach, expect, it } from 'vitest';
 import { connect } from '../../adapters/rpc/node-connection.js';
-import { keyValueProtocol } from '../store-protocol.js';
+import { nodeProtocol } from '../../adapters/replica/protocol.js';
 
 const closing: (() => void)[] = [];
 
@@ -29,13 +29,13 @@ async function endlessServer(first: string, rest: string): Promise<string> {
 
 it('stops reading a refusal that does not end (H10)', async () => {
   const address = await endlessServer('HTTP/1.1 503 No\r\n\r\nfull', 'x'.repeat(1 << 16));
-  const refused = connect(address, keyValueProtocol, { connectTimeoutMs: 10_000 });
+  const refused = connect(address, nodeProtocol(), { connectTimeoutMs: 10_000 });
   const error: unknown = await refused.catch((each: unknown) => each);
   expect((error as Error).message).toMatch(/: fullx{496}$/);
 });
 
 it('gives up on an answer that comes byte by byte (H10)', async () => {
   const address = await endlessServer('HTTP/1.1 101 Slow', 'l');
-  const refused = connect(address, keyValueProtocol, { connectTimeoutMs: 100 });
+  const refused = connect(address, nodeProtocol(), { connectTimeoutMs: 100 });
   await expect(refused).rejects.toThrow('no connection in time');
 });

@@ -5,18 +5,21 @@ import { VirtualTimeScheduler } from 'rxjs';
 import { ConnectionLost } from '../../adapters/errors.js';
 import { RequestManager } from '../../adapters/rpc/request-manager.js';
 import { decodeRequests, encodeAnswer, maxBatch } from '../../adapters/rpc/protocol.js';
-import type { Request, StoreAnswer } from '../store-protocol.js';
-import { keyValueProtocol as protocol } from '../store-protocol.js';
+import { toNodeRequest } from '../../adapters/key-value/protocol.js';
+import type { NodeAnswer, NodeRequest } from '../../adapters/replica/protocol.js';
+import { nodeProtocol } from '../../adapters/replica/protocol.js';
+import { resultOf } from './answers.js';
 import { maxValueBytes } from '../../adapters/store/commands.js';
 
-const status: Request = { type: 'status' };
+const protocol = nodeProtocol();
+const status: NodeRequest = { type: 'status' };
 const key = Uint8Array.from([1]);
 
 /** A request manager whose turns the test ends. */
 function opened() {
   const scheduler = new VirtualTimeScheduler();
   const frames: Uint8Array[] = [];
-  const manager = new RequestManager<Request, StoreAnswer>(protocol, {
+  const manager = new RequestManager(protocol, {
     address: 'a',
     send: (sent) => frames.push(...sent),
     scheduler,
@@ -29,9 +32,12 @@ function opened() {
   return { manager, frames, turn };
 }
 
-const listen = (manager: RequestManager<Request, StoreAnswer>, received: unknown[]): Subscription =>
+const listen = (
+  manager: RequestManager<NodeRequest, NodeAnswer>,
+  received: unknown[],
+): Subscription =>
   manager.answers(status).subscribe({
-    next: (answer) => received.push(answer.type),
+    next: (answer) => received.push(answer),
     error: (error: unknown) => received.push(error),
   });
 
@@ -51,7 +57,8 @@ it('sends as few frames as the limits allow', () => {
   expect(turn()).toEqual([maxBatch, 2]);
   const value = new Uint8Array(maxValueBytes);
   const command = { type: 'put', key, value, condition: null } as const;
-  for (let i = 0; i < 5; i += 1) manager.answers({ type: 'command', command }).subscribe();
+  const put = toNodeRequest({ type: 'command', command });
+  for (let i = 0; i < 5; i += 1) manager.answers(put).subscribe();
   expect(turn()).toEqual([2, 2, 1]);
   const longest = Math.max(...frames.map(({ length }) => length));
   expect(longest).toBeLessThanOrEqual(protocol.maxFrameBytes);
@@ -78,15 +85,15 @@ it('matches answers to requests, and ends all pending requests with the connecti
   const lost = manager.ask(status);
   turn();
   for (const [id, answer] of [
-    [2, { type: 'missing' }],
-    [2, { type: 'conflict' }],
-    [1, { type: 'done' }],
-    [9, { type: 'done' }],
+    [2, resultOf('missing')],
+    [2, resultOf('conflict')],
+    [1, resultOf('done')],
+    [9, resultOf('done')],
   ] as const) {
     manager.onFrame(encodeAnswer(protocol, id, answer));
   }
-  expect(await asked).toEqual({ type: 'done' });
-  expect(received).toEqual(['missing', 'conflict']);
+  expect(await asked).toEqual(resultOf('done'));
+  expect(received).toEqual([resultOf('missing'), resultOf('conflict')]);
   manager.end('gone');
   manager.end('again');
   await expect(lost).rejects.toThrow('a: gone');

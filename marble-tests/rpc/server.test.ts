@@ -20,31 +20,39 @@ import {
   encodeRequest as encode,
   maxBatch,
 } from '../../adapters/rpc/protocol.js';
-import type { Answer, Request, StoreAnswer } from '../store-protocol.js';
-import { keyValueProtocol as protocol } from '../store-protocol.js';
-import { maxKeyBytes } from '../../adapters/store/commands.js';
-import type { StoreConnection } from '../store-connection.js';
-import type { ConnectOptions } from '../../adapters/rpc/node-connection.js';
-import { connect } from '../store-connection.js';
+import { toNodeRequest } from '../../adapters/key-value/protocol.js';
+import type { NodeAnswer, NodeRequest } from '../../adapters/replica/protocol.js';
+import { maxQueryBytes, nodeProtocol } from '../../adapters/replica/protocol.js';
+import type { Answer } from './answers.js';
+import { resultOf, valueReply, watchReply } from './answers.js';
+import type { Connection, ConnectOptions } from '../../adapters/rpc/node-connection.js';
+import { connect } from '../../adapters/rpc/node-connection.js';
 import type { Identity } from '../../adapters/rpc/identity.js';
 import { encodeIdentity } from '../../adapters/rpc/identity.js';
 import { ConnectionLost } from '../../adapters/errors.js';
 
+const protocol = nodeProtocol();
 const key = new Uint8Array(Buffer.from('color'));
-const get: Request = { type: 'get', key, stale: false };
-const done: Answer = { type: 'done' };
-const encodeRequest = (asked: RpcRequest<Request>): Uint8Array => encode(protocol, asked);
+const getOf = (key: Uint8Array) => toNodeRequest({ type: 'get', key, stale: false });
+const get = getOf(key);
+const remove = toNodeRequest({
+  type: 'command',
+  command: { type: 'delete', key, condition: null },
+});
+const missing = valueReply(undefined);
+const done = resultOf('done');
+const encodeRequest = (asked: RpcRequest<NodeRequest>): Uint8Array => encode(protocol, asked);
 
 let server: Server;
 let subscription: Subscription;
 let address: string;
-let connections: StoreConnection[] = [];
+let connections: Connection<NodeRequest, NodeAnswer>[] = [];
 const sockets: WebSocket[] = [];
 
-interface Options extends Partial<Omit<RpcServerOptions<Request, StoreAnswer>, 'answer'>> {
+interface Options extends Partial<Omit<RpcServerOptions<NodeRequest, NodeAnswer>, 'answer'>> {
   limits?: Partial<RpcServerLimits & StateMachineLimits>;
   /** A plain value is answered synchronously. */
-  answer?: (request: Request, forwarded: boolean, who: Identity) => Answer | Promise<Answer>;
+  answer?: (request: NodeRequest, forwarded: boolean, who: Identity) => Answer | Promise<Answer>;
 }
 
 async function open({ answer = () => done, ...options }: Options = {}): Promise<void> {
@@ -64,8 +72,10 @@ async function open({ answer = () => done, ...options }: Options = {}): Promise<
   address = `127.0.0.1:${(server.address() as AddressInfo).port}`;
 }
 
-async function connectClient(options: ConnectOptions = {}): Promise<StoreConnection> {
-  const connection = await connect(address, options);
+async function connectClient(
+  options: ConnectOptions = {},
+): Promise<Connection<NodeRequest, NodeAnswer>> {
+  const connection = await connect(address, protocol, options);
   connections.push(connection);
   return connection;
 }
@@ -96,10 +106,10 @@ describe('a client', () => {
     const client = await connectClient();
     const answers = [client.ask(get), client.ask(get), client.ask(get)];
     await expect.poll(() => waiting.length).toBe(3);
-    waiting[2]?.({ type: 'missing' });
-    waiting[0]?.({ type: 'conflict' });
+    waiting[2]?.(missing);
+    waiting[0]?.(resultOf('conflict'));
     waiting[1]?.(done);
-    expect(await Promise.all(answers)).toEqual([{ type: 'conflict' }, done, { type: 'missing' }]);
+    expect(await Promise.all(answers)).toEqual([resultOf('conflict'), done, missing]);
   });
 
   it('can not use compression, so a few bytes can not expand to many (H10)', async () => {
@@ -124,13 +134,13 @@ describe('a client', () => {
   });
 
   it('sends requests byte for byte, and whether they are forwarded', async () => {
-    const asked: [Request, boolean][] = [];
-    const answer = async (request: Request, forwarded: boolean): Promise<Answer> => {
+    const asked: [NodeRequest, boolean][] = [];
+    const answer = async (request: NodeRequest, forwarded: boolean): Promise<Answer> => {
       asked.push([request, forwarded]);
-      return { type: 'value', value: key };
+      return valueReply(key);
     };
     await open({ answer });
-    expect(await (await connectClient()).ask(get)).toEqual({ type: 'value', value: key });
+    expect(await (await connectClient()).ask(get)).toEqual(valueReply(key));
     await (await connectClient({ forwarded: true, cluster: 'x' })).ask(get);
     expect(asked).toEqual([
       [get, false],
@@ -163,7 +173,7 @@ describe('a client', () => {
     const unresponsive = new WebSocketServer({ port: 0, host: '127.0.0.1', autoPong: false });
     await new Promise((resolve) => unresponsive.on('listening', resolve));
     const { port } = unresponsive.address() as AddressInfo;
-    const client = await connect(`127.0.0.1:${port}`, { pingMs: 30 });
+    const client = await connect(`127.0.0.1:${port}`, protocol, { pingMs: 30 });
     await expect(client.ask(get)).rejects.toThrow('the node does not respond');
     expect(client.isOpen).toBe(false);
     for (const socket of unresponsive.clients) socket.terminate();
@@ -172,27 +182,22 @@ describe('a client', () => {
 });
 
 describe('a batch', () => {
-  const batch = (...requests: readonly Request[]): Uint8Array[] =>
+  const batch = (...requests: readonly NodeRequest[]): Uint8Array[] =>
     requests.map((request, at) => encodeRequest({ id: at + 1, forwarded: false, request }));
-  const command = { type: 'delete', key, condition: null } as const;
 
   it('has all requests of one turn in one frame, and each gets its answer', async () => {
-    const asked: Request[] = [];
-    const answer = async (request: Request): Promise<Answer> => {
+    const asked: NodeRequest[] = [];
+    const answer = async (request: NodeRequest): Promise<Answer> => {
       asked.push(request);
-      return request.type === 'get' ? { type: 'missing' } : done;
+      return request.type === 'query' ? missing : done;
     };
     await open({ answer });
     let bytes = 0;
     server.on('connection', (socket) => socket.on('close', () => (bytes = socket.bytesRead)));
     const client = await connectClient();
-    const requests = Array.from({ length: 100 }, (_, i): Request => {
-      return i % 2 === 0 ? get : { type: 'command', command };
-    });
+    const requests = Array.from({ length: 100 }, (_, i) => (i % 2 === 0 ? get : remove));
     const answers = await Promise.all(requests.map((request) => client.ask(request)));
-    expect(answers.map(({ type }) => type)).toEqual(
-      requests.map(({ type }) => (type === 'get' ? 'missing' : 'done')),
-    );
+    expect(answers).toEqual(requests.map((request) => (request === get ? missing : done)));
     expect(asked).toEqual(requests);
     client.close();
     await expect.poll(() => bytes).toBeGreaterThan(0);
@@ -207,7 +212,7 @@ describe('a batch', () => {
     ['frames of at most 64 KiB', '/client?batches=1', 30_000, [[1, 2], [3]]],
     ['a frame each, if they are long', '/client?batches=1', 100_000, [[1], [2], [3]]],
   ])('gets its answers in %s', async (_, path, valueBytes, expected) => {
-    await open({ answer: async () => ({ type: 'value', value: new Uint8Array(valueBytes) }) });
+    await open({ answer: async () => valueReply(new Uint8Array(valueBytes)) });
     const socket = new WebSocket(`ws://${address}${path}`, protocol.name);
     sockets.push(socket);
     await once(socket, 'open');
@@ -227,7 +232,7 @@ describe('a batch', () => {
       return done;
     };
     await open({ answer });
-    const correct = batch(get, { type: 'command', command });
+    const correct = batch(get, remove);
     const invalid = encodeBatch([...correct, Uint8Array.from([0x93, 3, 0xc2, 99])]);
     const expected = 'request 3 of 3: the request has an unknown kind or invalid fields';
     expect(await closeOf('/client', [invalid])).toBe(`1007 not ${protocol.name}: ${expected}`);
@@ -307,7 +312,7 @@ describe('a limit', () => {
   it('on keys refuses the request and keeps the connection', async () => {
     await open();
     const client = await connectClient();
-    const long: Request = { ...get, key: new Uint8Array(maxKeyBytes + 1) };
+    const long = getOf(new Uint8Array(maxQueryBytes + 1));
     expect(await client.ask(long)).toMatchObject({ type: 'refused', reason: 'tooLarge' });
     expect(await client.ask(get)).toEqual(done);
   });
@@ -356,9 +361,7 @@ describe('a limit', () => {
     const answer = () => new Promise<Answer>((resolve) => waiting.push(resolve));
     await open({ limits: { maxPendingBytes: 600 }, answer });
     const client = await connectClient();
-    const answers = [200, 200, 1, 200].map((size) =>
-      client.ask({ ...get, key: new Uint8Array(size) }),
-    );
+    const answers = [200, 200, 1, 200].map((size) => client.ask(getOf(new Uint8Array(size))));
     await expect.poll(() => waiting.length).toBe(1);
     waiting[0]?.(done);
     expect(await answers.pop()).toMatchObject({ reason: 'overloaded' });
@@ -388,7 +391,7 @@ describe('a limit', () => {
   it('on unread answers disconnects a client that does not read', async () => {
     const value = new Uint8Array(1 << 20);
     await open({
-      answer: async () => ({ type: 'value', value }),
+      answer: async () => valueReply(value),
       limits: { unreadBytes: 8 << 20 },
     });
     const socket = new WebSocket(`ws://${address}/client`, protocol.name);
@@ -408,21 +411,20 @@ describe('a limit', () => {
   });
 
   it('on unread answers drops an answer beyond it, and keeps the connection', async () => {
-    const long: Answer = { type: 'value', value: new Uint8Array(2 << 20) };
-    const answer = async (request: Request): Promise<Answer> =>
-      request.type === 'get' ? long : done;
+    const long = valueReply(new Uint8Array(2 << 20));
+    const answer = async (request: NodeRequest): Promise<Answer> =>
+      request.type === 'query' ? long : done;
     await open({ answer, limits: { unreadBytes: 3 << 20 } });
     const client = await connectClient();
-    const command = { type: 'delete', key, condition: null } as const;
-    const asked = [...Array.from({ length: 6 }, () => get), { type: 'command', command } as const];
+    const asked = [...Array.from({ length: 6 }, () => get), remove];
     const answers = await Promise.all(asked.map((request) => client.ask(request)));
     const types = answers.map(({ type }) => type);
-    expect(new Set(types.slice(0, -1))).toEqual(new Set(['value', 'unknown']));
-    expect(types.at(-1)).toBe('done');
+    expect(new Set(types.slice(0, -1))).toEqual(new Set(['reply', 'unknown']));
+    expect(types.at(-1)).toBe('result');
   });
 
   it('on unread answers lets a client repeat a burst of long reads on its connection', async () => {
-    const long: Answer = { type: 'value', value: new Uint8Array(10_000) };
+    const long = valueReply(new Uint8Array(10_000));
     await open({ answer: async () => long, limits: { unreadBytes: 200_000 } });
     let connections = 0;
     server.on('connection', () => (connections += 1));
@@ -432,9 +434,9 @@ describe('a limit', () => {
   });
 
   it('on unread answers disconnects a client after too many dropped answers', async () => {
-    const long: Answer = { type: 'value', value: new Uint8Array(16 << 20) };
-    const answer = async (request: Request): Promise<Answer> =>
-      request.type === 'get' ? long : done;
+    const long = valueReply(new Uint8Array(16 << 20));
+    const answer = async (request: NodeRequest): Promise<Answer> =>
+      request.type === 'query' ? long : done;
     const protocolWithLongAnswers = { ...protocol, maxAnswerBytes: 32 << 20 };
     await open({ answer, protocol: protocolWithLongAnswers, limits: { unreadBytes: 1 << 20 } });
     const socket = new WebSocket(`ws://${address}/client`, protocol.name);
@@ -442,10 +444,9 @@ describe('a limit', () => {
     await new Promise((resolve) => socket.on('open', resolve));
     socket.on('error', () => undefined);
     socket.pause();
-    const command = { type: 'delete', key, condition: null } as const;
     socket.send(encodeRequest({ id: 0, forwarded: false, request: get }));
     for (let id = 1; id <= 20_000; id += 1) {
-      socket.send(encodeRequest({ id, forwarded: false, request: { type: 'command', command } }));
+      socket.send(encodeRequest({ id, forwarded: false, request: remove }));
     }
     const connections = (): Promise<number> =>
       new Promise((resolve) => server.getConnections((_, count) => resolve(count)));
@@ -453,11 +454,11 @@ describe('a limit', () => {
   });
 
   it('on unread answers counts the overhead of each answer', async () => {
-    const long: Answer = { type: 'value', value: new Uint8Array(16 << 20) };
+    const long = valueReply(new Uint8Array(16 << 20));
     let asked = 0;
-    const answer = async (request: Request): Promise<Answer> => {
+    const answer = async (request: NodeRequest): Promise<Answer> => {
       asked += 1;
-      return request.type === 'get' ? long : done;
+      return request.type === 'query' ? long : done;
     };
     const protocolWithLongAnswers = { ...protocol, maxAnswerBytes: 32 << 20 };
     await open({ answer, protocol: protocolWithLongAnswers, limits: { unreadBytes: 17 << 20 } });
@@ -469,39 +470,37 @@ describe('a limit', () => {
       types.push(decodeAnswer(protocol, frame).answer.type);
     });
     socket.pause();
-    const command = { type: 'delete', key, condition: null } as const;
     socket.send(encodeRequest({ id: 0, forwarded: false, request: get }));
     for (let id = 1; id <= 5000; id += 1) {
-      socket.send(encodeRequest({ id, forwarded: false, request: { type: 'command', command } }));
+      socket.send(encodeRequest({ id, forwarded: false, request: remove }));
     }
     await expect.poll(() => asked, { timeout: 10_000 }).toBe(5001);
     await new Promise(setImmediate);
     socket.resume();
     await expect.poll(() => types.length, { timeout: 10_000 }).toBe(5001);
-    const received = types.filter((type) => type === 'done').length;
+    const received = types.filter((type) => type === 'result').length;
     // The limit is one MiB.
     expect(received).toBeGreaterThan(1000);
     expect(received).toBeLessThan(2000);
   });
 
   it('on unread answers allows a longer answer if nothing else is unread', async () => {
-    const long: Answer = { type: 'value', value: new Uint8Array(2 << 20) };
+    const long = valueReply(new Uint8Array(2 << 20));
     await open({ answer: async () => long, limits: { unreadBytes: 1 << 20 } });
-    expect((await (await connectClient()).ask(get)).type).toBe('value');
+    expect((await (await connectClient()).ask(get)).type).toBe('reply');
   });
 
   it('on the answers of all clients refuses only reads', async () => {
     const value = new Uint8Array(1 << 20);
-    const answer = async (request: Request): Promise<Answer> =>
-      request.type === 'get' ? { type: 'value', value } : done;
+    const answer = async (request: NodeRequest): Promise<Answer> =>
+      request.type === 'query' ? valueReply(value) : done;
     await open({ answer, limits: { answerBytes: 1 } });
     const client = await connectClient();
     const [first, second] = await Promise.all([client.ask(get), client.ask(get)]);
-    expect([first.type, second.type]).toEqual(['value', 'refused']);
-    const command = { type: 'delete', key, condition: null } as const;
-    expect(await client.ask({ type: 'command', command })).toEqual(done);
+    expect([first.type, second.type]).toEqual(['reply', 'refused']);
+    expect(await client.ask(remove)).toEqual(done);
     // Answers that were read no longer count.
-    expect((await client.ask(get)).type).toBe('value');
+    expect((await client.ask(get)).type).toBe('reply');
   });
 });
 
@@ -554,19 +553,19 @@ describe('a limit with certificates', () => {
 });
 
 describe('a watch', () => {
-  const request: Request = { type: 'watch', key, isPrefix: true, from: null };
-  const watching = (index: number): StoreAnswer => ({ type: 'watching', index });
+  const request = toNodeRequest({ type: 'watch', key, isPrefix: true, from: null });
+  const watching = (index: number): NodeAnswer => watchReply({ type: 'watching', index });
 
   it('gets one answer after the other until the client disconnects', async () => {
     let isLeft = false;
-    const sendUntilAborted = async function* (signal: AbortSignal): AsyncGenerator<StoreAnswer> {
+    const sendUntilAborted = async function* (signal: AbortSignal): AsyncGenerator<NodeAnswer> {
       yield watching(1);
       yield watching(2);
       await new Promise((resolve) => signal.addEventListener('abort', resolve));
       isLeft = true;
     };
     await open({
-      watch: (asked, signal) => (asked.type === 'watch' ? sendUntilAborted(signal) : null),
+      watch: (asked, signal) => (asked.type === 'subscribe' ? sendUntilAborted(signal) : null),
     });
     const client = await connectClient();
     const received: Answer[] = [];
@@ -599,7 +598,7 @@ describe('a watch', () => {
       limits: { watches: 1 },
       watch: async function* (asked) {
         yield watching(1);
-        if (asked.type === 'get') throw new Error('a fault');
+        if (asked.type === 'query') throw new Error('a fault');
         await hang;
       },
     });
@@ -631,7 +630,7 @@ describe('a watch', () => {
       watch: async function* () {
         for (;;) {
           made += 1;
-          yield { type: 'changes', index: made, changes: list };
+          yield watchReply({ type: 'changes', index: made, changes: list });
         }
       },
     });
@@ -659,7 +658,7 @@ describe('a watch', () => {
       watch: async function* () {
         for (;;) {
           made += 1;
-          yield { type: 'changes', index: made, changes: list };
+          yield watchReply({ type: 'changes', index: made, changes: list });
         }
       },
     });

@@ -3,14 +3,14 @@ import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { watchThroughReconnects } from '../../adapters/key-value/watch-client.js';
 import { nodeProtocol } from '../../adapters/replica/protocol.js';
 import { RpcClient } from '../../adapters/rpc/client.js';
-import type { Answer } from '../store-protocol.js';
-import { keyValueProtocol } from '../store-protocol.js';
+import type { Answer } from './answers.js';
+import { watchReply } from './answers.js';
 import { scriptedSocket } from './scripted-socket.js';
 
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());
 
-const watching: Answer = { type: 'watching', index: 4 };
+const watching = watchReply({ type: 'watching', index: 4 });
 
 it.each<[string, Answer[], number]>([
   ['leaves a silent node again after it has caught up', [watching, watching], 3],
@@ -18,7 +18,7 @@ it.each<[string, Answer[], number]>([
   ['outlasts its timeout without a majority', [{ type: 'refused', reason: 'failed', text: '' }], 6],
 ])('a watch %s', async (_, answers, connections) => {
   const open = vi.fn(() =>
-    scriptedSocket(keyValueProtocol, ({ type }) => (type === 'watch' ? answers : [])),
+    scriptedSocket(nodeProtocol(), ({ type }) => (type === 'subscribe' ? answers : [])),
   );
   const watch = watchThroughReconnects({
     ...{ urls: ['a'], key: new Uint8Array(), isPrefix: true, from: 5 },

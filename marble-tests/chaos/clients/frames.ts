@@ -1,8 +1,9 @@
 /** Requests on one WebSocket connection to one node. */
-import type { Answer, Request } from '../../store-protocol.js';
-import type { StoreConnection } from '../../store-connection.js';
-import { connect } from '../../store-connection.js';
-import { get, put } from '../../cluster/load.js';
+import type { Answer, Request } from '../../../adapters/key-value/protocol.js';
+import { nodeProtocol } from '../../../adapters/replica/protocol.js';
+import { connect } from '../../../adapters/rpc/node-connection.js';
+import type { NodeConnection } from '../../cluster/load.js';
+import { askOn, get, put } from '../../cluster/load.js';
 import type {
   ClientRequest,
   ClientConnection,
@@ -34,7 +35,7 @@ export const batches: ClientInterface = {
 
 /** A connection and the number of its pending requests. */
 interface PendingConnection {
-  readonly connection: StoreConnection;
+  readonly connection: NodeConnection;
   pending: number;
 }
 
@@ -76,7 +77,9 @@ class FrameConnection implements ClientConnection {
 
   private async open(): Promise<PendingConnection | null> {
     try {
-      const connection = await connect(this.nodes.next(), { connectTimeoutMs: 500 });
+      const connection = await connect(this.nodes.next(), nodeProtocol(), {
+        connectTimeoutMs: 500,
+      });
       return { connection, pending: 0 };
     } catch {
       return null;
@@ -98,10 +101,10 @@ function requestOf({ op, key, value, expected, isStale }: ClientRequest): Reques
   }
 }
 
-async function answerOf(connection: StoreConnection, request: Request): Promise<Answer> {
+async function answerOf(connection: NodeConnection, request: Request): Promise<Answer> {
   const late = setTimeout(() => connection.close('it did not answer in time'), timeoutMs);
   try {
-    return await connection.ask(request);
+    return await askOn(connection, request);
   } catch (error) {
     return { type: 'unknown', text: String(error) };
   } finally {

@@ -3,7 +3,7 @@ import { DecodeError } from '../../../adapters/codec/values.js';
 import { keyValueMachine } from '../../../adapters/key-value/machine.js';
 import { Store as Keys } from '../../../adapters/store/store.js';
 import { encodeCommand } from '../../../adapters/store/commands.js';
-import { keyValueProtocol } from '../../store-protocol.js';
+import { toStoreAnswer } from '../../../adapters/key-value/protocol.js';
 import { packBatch, unpackBatch } from '../../../adapters/replica/requests/command-log.js';
 import { nodeProtocol } from '../../../adapters/replica/protocol.js';
 import { ReplicatedState } from '../../../adapters/replica/state/replicated-state.js';
@@ -113,7 +113,9 @@ export const answersTarget: FuzzTarget<Uint8Array> = {
   generate: (random) => packMutated(random, answers),
   run: (frame) =>
     outcomeOf(() => {
-      outcomeOf(() => decodeAnswers(keyValueProtocol, frame), DecodeError);
+      for (const { answer } of decodeAnswers(protocol, frame)) {
+        outcomeOf(() => toStoreAnswer(answer), DecodeError);
+      }
       const { answer } = decodeAnswer(protocol, frame);
       if (answer.type !== 'entries') return;
       if (!answer.batches.every(({ index, term }) => isIndex(index) && isIndex(term))) {
