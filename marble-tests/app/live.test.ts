@@ -6,14 +6,11 @@ import { Client } from '../../adapters/app/client/client.js';
 import type { SocketEvents } from '../../adapters/app/client/connection.js';
 import type { AppClusterOptions } from '../../adapters/testing/app-cluster.js';
 import { AppCluster } from '../../adapters/testing/app-cluster.js';
+import { advance } from '../stepped-time.js';
 import { ann, bob, notes, runs } from './notes.js';
 
 class Time extends VirtualTimeScheduler {
-  readonly pass = (ms = 100): void => {
-    this.maxFrames = this.frame + ms;
-    this.schedule(noop, ms);
-    this.flush();
-  };
+  readonly pass = (ms = 100): void => advance(this, ms);
 }
 
 function started(options: AppClusterOptions = {}): AppCluster<typeof notes> & Pick<Time, 'pass'> {

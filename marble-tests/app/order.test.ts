@@ -5,6 +5,7 @@ import { Client } from '../../adapters/app/client/client.js';
 import type { ClientFrame, ServerFrame } from '../../adapters/app/frames.js';
 import { defineApp, table } from '../../adapters/app/index.js';
 import { callerOf } from '../../adapters/app/users.js';
+import { advance } from '../stepped-time.js';
 import { SteppedCluster, upTo } from './stepped-cluster.js';
 
 const { command, app } = defineApp({
@@ -67,8 +68,7 @@ class Cluster extends SteppedCluster<typeof lists> {
   }
 
   skipMinutes(minutes: number) {
-    this.virtual.maxFrames += minutes * 60_000;
-    this.virtual.flush();
+    advance(this.virtual, minutes * 60_000);
   }
 
   private open(onText: (text: string) => unknown) {

@@ -1,5 +1,4 @@
 /** An app in virtual time that passes in steps, so that a test can await its promises. */
-import { setImmediate } from 'node:timers/promises';
 import { VirtualTimeScheduler } from 'rxjs';
 import { onTestFinished } from 'vitest';
 import type { ServerFrame } from '../../adapters/app/frames.js';
@@ -8,13 +7,16 @@ import type { LocalApp } from '../../adapters/app/local.js';
 import { callerOf } from '../../adapters/app/users.js';
 import type { AppClusterOptions } from '../../adapters/testing/app-cluster.js';
 import { AppCluster } from '../../adapters/testing/app-cluster.js';
-
-const stepMs = 20;
+import type { SteppedTime } from '../stepped-time.js';
+import { schedulerTime } from '../stepped-time.js';
 
 export class SteppedCluster<A extends App> extends AppCluster<A> {
   /** What `onError` has received. */
   readonly reported: string[];
   readonly virtual: VirtualTimeScheduler;
+  readonly pass: SteppedTime['pass'];
+  readonly until: SteppedTime['until'];
+  readonly settle: SteppedTime['settle'];
 
   constructor(
     private readonly definition: A,
@@ -27,31 +29,12 @@ export class SteppedCluster<A extends App> extends AppCluster<A> {
     super(definition, { ...options, scheduler, onError });
     this.reported = reported;
     this.virtual = scheduler;
+    const error = (): Error => new Error(`it does not happen. ${reported.join('\n')}`);
+    const time = schedulerTime(scheduler, 20, { error });
+    this.pass = time.pass;
+    this.until = time.until;
+    this.settle = time.settle;
     onTestFinished(() => this.settle(this.stop()));
-  }
-
-  async pass(ms: number): Promise<void> {
-    const end = this.virtual.frame + ms;
-    await this.until(() => this.virtual.frame >= end);
-  }
-
-  async until(isDone: () => boolean): Promise<void> {
-    const { virtual } = this;
-    const end = virtual.frame + 120_000;
-    while (!isDone()) {
-      if (virtual.frame > end) throw new Error(`it does not happen. ${this.reported.join('\n')}`);
-      virtual.maxFrames += stepMs;
-      virtual.flush();
-      virtual.frame = virtual.maxFrames;
-      await setImmediate();
-    }
-  }
-
-  async settle<T>(promise: Promise<T>): Promise<T> {
-    let isSettled = false;
-    void Promise.allSettled([promise]).then(() => (isSettled = true));
-    await this.until(() => isSettled);
-    return promise;
   }
 
   /** The code of the error, or `done`. */

@@ -9,6 +9,7 @@ import { MemoryDisk, memoryStore } from '../../adapters/storage/memory-store.js'
 import { randomOf } from '../../adapters/testing/storage-model.js';
 import { loop } from '../../lib/loop.js';
 import { raft } from '../../lib/raft.js';
+import { advance } from '../stepped-time.js';
 
 const voters = ['a', 'b', 'c', 'd', 'e'];
 
@@ -60,9 +61,7 @@ class Five {
   /** Advances the time until there is a leader, by `ms` at most. */
   run(ms: number): void {
     for (const end = this.time.now() + ms; this.time.now() < end && !this.leader;) {
-      this.time.maxFrames = this.time.now() + 10;
-      this.time.flush();
-      this.time.frame = this.time.maxFrames;
+      advance(this.time, 10);
     }
   }
 

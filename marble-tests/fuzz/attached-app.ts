@@ -2,7 +2,6 @@
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { Duplex } from 'node:stream';
-import { setImmediate } from 'node:timers/promises';
 import { VirtualTimeScheduler } from 'rxjs';
 import { WebSocket } from 'ws';
 import { attach } from '../../adapters/app/attach.js';
@@ -10,7 +9,11 @@ import type { App } from '../../adapters/app/index.js';
 import type { Sessions } from '../../adapters/app/live/sessions.js';
 import type { AppClusterOptions } from '../../adapters/testing/app-cluster.js';
 import { AppCluster } from '../../adapters/testing/app-cluster.js';
+import type { SteppedTime } from '../stepped-time.js';
+import { schedulerTime } from '../stepped-time.js';
 import { Violation } from './target.js';
+
+const stepMs = 100;
 
 export class AttachedApp<A extends App> extends AppCluster<A> {
   /** It listens on no port. */
@@ -40,25 +43,14 @@ export class AttachedApp<A extends App> extends AppCluster<A> {
     return { socket, stream };
   }
 
-  async step(): Promise<void> {
-    this.virtual.maxFrames += 100;
-    this.virtual.flush();
-    this.virtual.frame = this.virtual.maxFrames;
-    await setImmediate();
+  step(): Promise<unknown> {
+    return schedulerTime(this.virtual, stepMs).pass(stepMs);
   }
 
-  async until(what: string, isDone: () => boolean): Promise<void> {
-    for (let steps = 0; !isDone(); steps += 1) {
-      if (steps === 600) throw new Violation(`after a minute, this is missing: ${what}`);
-      await this.step();
-    }
-  }
-
-  async settle<T>(what: string, promise: Promise<T>): Promise<T> {
-    let isSettled = false;
-    void Promise.allSettled([promise]).then(() => (isSettled = true));
-    await this.until(what, () => isSettled);
-    return promise;
+  /** Time in which a wait of more than a minute is a violation. */
+  awaiting(what: string): SteppedTime {
+    const error = (): Error => new Violation(`after a minute, this is missing: ${what}`);
+    return schedulerTime(this.virtual, stepMs, { maxSteps: 60_000 / stepMs, error });
   }
 }
 

@@ -10,6 +10,7 @@ import { handleOf } from '../../adapters/replica/handle.js';
 import type { ReplicaNode } from '../../adapters/replica/replica-node.js';
 import type { MemoryClusterOptions } from '../../adapters/testing/memory-cluster.js';
 import { MemoryCluster } from '../../adapters/testing/memory-cluster.js';
+import { settle } from '../stepped-time.js';
 
 export interface Node extends KeyValueNode<string, string> {
   readonly requests: ReplicaNode;
@@ -19,16 +20,6 @@ export interface Node extends KeyValueNode<string, string> {
 interface Options extends MemoryClusterOptions {
   readonly maxBytes?: number;
   readonly now?: (id: string) => number;
-}
-
-export const pass = (ms: number): Promise<unknown> => vi.advanceTimersByTimeAsync(ms);
-
-/** Lets time pass until the promise settles. */
-export async function settled<T>(promise: Promise<T>): Promise<T> {
-  const outcomes: unknown[] = [];
-  void Promise.allSettled([promise]).then((outcome) => outcomes.push(outcome));
-  while (outcomes.length === 0) await pass(5);
-  return promise;
 }
 
 export function checksumOf({ application }: Node): number | null | undefined {
@@ -41,7 +32,7 @@ export class ClockedCluster extends MemoryCluster<Node> {
     super(options);
     for (const id of this.ids) this.start(id);
     onTestFinished(async () => {
-      if (vi.isFakeTimers()) await settled(this.stop());
+      if (vi.isFakeTimers()) await settle(this.stop());
       vi.useRealTimers();
     });
   }
@@ -59,7 +50,7 @@ export class ClockedCluster extends MemoryCluster<Node> {
   }
 
   async restart(id: string): Promise<void> {
-    await settled(this.node(id).stop());
+    await settle(this.node(id).stop());
     this.start(id);
   }
 }

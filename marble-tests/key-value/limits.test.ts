@@ -2,8 +2,9 @@
 import { delay, firstValueFrom } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import { NotApplied, StateFull } from '../../adapters/key-value/client.js';
+import { fakeTime, pass, settle } from '../stepped-time.js';
 import type { Node } from './clocked-cluster.js';
-import { checksumOf, ClockedCluster, pass, settled } from './clocked-cluster.js';
+import { checksumOf, ClockedCluster } from './clocked-cluster.js';
 
 const alone = (maxBytes = Infinity): Node => new ClockedCluster({ ids: ['a'], maxBytes }).node('a');
 const text = (length: number): string => 'x'.repeat(length);
@@ -82,13 +83,13 @@ it.each<[keyof Node, string, unknown[]]>([
 ])('%s refuses: %s', async (method, message, input) => {
   const result = (alone()[method] as (...input: unknown[]) => unknown)(...input);
   const promise = result instanceof Promise ? result : firstValueFrom(result as never);
-  await expect(settled(promise)).rejects.toThrow(message);
+  await expect(settle(promise)).rejects.toThrow(message);
   await expect(promise).rejects.toThrow(NotApplied);
 });
 
 it('compareAndSet takes a lock that expires', async () => {
   const { compareAndSet } = alone();
-  const lock = () => settled(compareAndSet('lock', undefined, 'ann', { ttlMs: 5000 }));
+  const lock = () => settle(compareAndSet('lock', undefined, 'ann', { ttlMs: 5000 }));
   expect([await lock(), await lock()]).toEqual(['done', 'conflict']);
   await pass(6000);
   expect(await lock()).toBe('done');
@@ -96,7 +97,7 @@ it('compareAndSet takes a lock that expires', async () => {
 
 it('a watch keeps to its range', async () => {
   const { put, watch$ } = alone();
-  const putAll = () => settled(Promise.all(['a', 'b', 'c'].map((key) => put(key, ''))));
+  const putAll = () => settle(Promise.all(['a', 'b', 'c'].map((key) => put(key, ''))));
   const pairs: unknown[] = [];
   await putAll();
   watch$({ prefix: '', start: 'b', end: 'c' }, { after: 0 }).subscribe((event) => {
@@ -114,8 +115,8 @@ it('takes an entry for what is watched, and one stale step among others', async 
   const entry = { key: 'k', value: 'v', revision: 1 };
   const range = { prefix: 'k', consistency: 'stale' };
   const done = transaction({ operations: [{ put: 'k', value: 'v' }, { count: range }] });
-  expect(await settled(done)).toMatchObject({ results: { 1: 1 } });
-  expect(await settled(firstValueFrom(watch$(entry)))).toMatchObject({ type: 'watching' });
+  expect(await settle(done)).toMatchObject({ results: { 1: 1 } });
+  expect(await settle(firstValueFrom(watch$(entry)))).toMatchObject({ type: 'watching' });
 });
 
 it('methods work as callbacks of map', async () => {
@@ -123,7 +124,7 @@ it('methods work as callbacks of map', async () => {
   const asked = [store.get, store.delete].flatMap((method) =>
     ['a', 'b'].map(method as (key: string) => Promise<unknown>),
   );
-  expect(await settled(Promise.all(asked))).toEqual([undefined, undefined, 'missing', 'missing']);
+  expect(await settle(Promise.all(asked))).toEqual([undefined, undefined, 'missing', 'missing']);
 });
 
 describe('at a limit', () => {
@@ -134,7 +135,7 @@ describe('at a limit', () => {
     ['holds at most 1000', 1000, 0, 'k', { put: 'k', value: '', lease: { id: 7 } }],
   ])('a transaction changes nothing: %s', async (message, count, length, prefix, last) => {
     const store = alone();
-    for (const key of ['a', 'b', 'c']) await settled(store.put(key, 'old', { ttlMs: 1e6 }));
+    for (const key of ['a', 'b', 'c']) await settle(store.put(key, 'old', { ttlMs: 1e6 }));
     store.application.keyspace.hold(7, 1e6, Date.now());
     fill(store, count, length, prefix, 'lease' in last ? -7 : 0);
     const before = [checksumOf(store), store.application.bytes];
@@ -142,25 +143,25 @@ describe('at a limit', () => {
       ['a', 'd'].map((put) => ({ put, value })),
     );
     const operations = [{ delete: 'b' }, { put: 'c', value: '', ttlMs: 5 }, ...puts, last];
-    await expect(settled(store.transaction({ operations }))).rejects.toThrow(message);
+    await expect(settle(store.transaction({ operations }))).rejects.toThrow(message);
     expect([checksumOf(store), store.application.bytes]).toEqual(before);
   });
 
   it('a page ends, and a range is deleted in steps', async () => {
     const store = alone();
     const operations = times(1024, { put: 'a', value: '' });
-    expect((await settled(store.transaction({ operations }))).outcome).toBe('done');
+    expect((await settle(store.transaction({ operations }))).outcome).toBe('done');
     fill(store, 10_001);
     fill(store, 3, 1_000_000, 'l');
     for (const [prefix, length] of [
       ['k', 10_000],
       ['l', 2],
     ] as const) {
-      const { entries, cursor } = await settled(store.list({ prefix, limit: 10_000 }));
-      const rest = await settled(store.list({ prefix, cursor }));
+      const { entries, cursor } = await settle(store.list({ prefix, limit: 10_000 }));
+      const rest = await settle(store.list({ prefix, cursor }));
       expect([entries.length, rest.entries.length, rest.cursor]).toEqual([length, 1, null]);
     }
-    expect(await settled(store.deleteRange({ start: 'k' }))).toBe(10_004);
+    expect(await settle(store.deleteRange({ start: 'k' }))).toBe(10_004);
   });
 
   it.each([
@@ -170,7 +171,7 @@ describe('at a limit', () => {
     const store = alone();
     await pass(1000);
     fill(store, count, 0, text(length), Date.now() + 500);
-    await settled(store.delete('none'));
+    await settle(store.delete('none'));
     const before = store.requests.appliedIndex;
     await pass(1000);
     expect([store.application.bytes, store.requests.appliedIndex - before]).toEqual([0, 3]);
@@ -188,14 +189,14 @@ describe('the budget', () => {
       const puts = times(9, text(67)).map((value, key) =>
         store.put(`${key}`, value, options).catch((error: unknown) => error),
       );
-      const errors = await settled(Promise.all(puts));
+      const errors = await settle(Promise.all(puts));
       expect(errors.filter((error) => error instanceof StateFull)).toHaveLength(4);
       expect(store.application.bytes).toBe(5 * bytes);
-      await expect(settled(firstValueFrom(store.lease$({ ttlMs: 1000 })))).rejects.toThrow(
+      await expect(settle(firstValueFrom(store.lease$({ ttlMs: 1000 })))).rejects.toThrow(
         StateFull,
       );
-      expect(await settled(store.deleteRange({ prefix: '' }))).toBe(5);
-      expect(await settled(store.compareAndSet('k', 'other', text(400)))).toBe('conflict');
+      expect(await settle(store.deleteRange({ prefix: '' }))).toBe(5);
+      expect(await settle(store.compareAndSet('k', 'other', text(400)))).toBe('conflict');
     }
   });
 
@@ -207,7 +208,7 @@ describe('the budget', () => {
     void Promise.allSettled(['0', '1', '2'].map((key) => a.put(key, text(67))));
     await pass(5);
     cluster.cut$.next(['a']);
-    while (b.requests.tracker.current.role !== 'leader') await pass(1);
+    await fakeTime(1).until(() => b.requests.tracker.current.role === 'leader');
     expect(b.application.bytes).toBe(0);
     return cluster;
   }
@@ -215,7 +216,7 @@ describe('the budget', () => {
   it('counts the puts that an earlier leader has logged', async () => {
     const b = (await afterFailover()).node('b');
     const puts = ['3', '4', '5'].map((key) => b.put(key, text(67)));
-    expect(await settled(Promise.allSettled(puts))).toMatchObject([
+    expect(await settle(Promise.allSettled(puts))).toMatchObject([
       { status: 'fulfilled' },
       { status: 'fulfilled' },
       { reason: { name: 'StateFull' } },
@@ -229,16 +230,16 @@ describe('the budget', () => {
     cluster.cut$.next(['b']);
     const put = b.put('3', '');
     if (fault === 'stops') void b.stop();
-    await expect(settled(put)).rejects.toMatchObject({ outcome: 'notApplied' });
+    await expect(settle(put)).rejects.toMatchObject({ outcome: 'notApplied' });
   });
 
   it('allows each kind of deletion in a store beyond it', async () => {
     const store = alone(1);
     await pass(1000);
     fill(store, 4);
-    await settled(store.delete('k0'));
-    await settled(store.compareAndSet('k1', '', undefined));
-    await settled(store.transaction({ operations: [{ get: 'k2' }, { delete: 'k2' }] }));
-    expect(await settled(store.deleteRange({ prefix: 'k' }))).toBe(1);
+    await settle(store.delete('k0'));
+    await settle(store.compareAndSet('k1', '', undefined));
+    await settle(store.transaction({ operations: [{ get: 'k2' }, { delete: 'k2' }] }));
+    expect(await settle(store.deleteRange({ prefix: 'k' }))).toBe(1);
   });
 });

@@ -3,13 +3,14 @@ import { concat, concatMap, ignoreElements, lastValueFrom, range } from 'rxjs';
 import { expect, it } from 'vitest';
 import { KeyValueCluster } from '../../adapters/testing/key-value-cluster.js';
 import { marbles } from '../marbles.js';
-import { ClockedCluster, pass, settled } from './clocked-cluster.js';
+import { pass, settle } from '../stepped-time.js';
+import { ClockedCluster } from './clocked-cluster.js';
 
 it.each(['a', 'b'])('on %s has a put that follows it before the first election', async (id) => {
   const store = new ClockedCluster().node(id);
   const types: string[] = [];
   store.watch$({ key: 'k' }).subscribe(({ type }) => types.push(type));
-  await settled(store.put('k', 'v'));
+  await settle(store.put('k', 'v'));
   await pass(200);
   expect(types).toEqual(['watching', 'changes']);
 });

@@ -11,7 +11,8 @@ import type {
 } from '../../adapters/key-value/client.js';
 import { LeaseEnded } from '../../adapters/key-value/client.js';
 import { randomOf } from '../../adapters/testing/storage-model.js';
-import { checksumOf, ClockedCluster, pass, settled } from './clocked-cluster.js';
+import { pass, settle } from '../stepped-time.js';
+import { checksumOf, ClockedCluster } from './clocked-cluster.js';
 
 type Step = TransactionOperation<string, string>;
 type Row = Entry<string, string>;
@@ -169,7 +170,7 @@ it.each([1, 2, 3])('all operations agree with a model, with seed %i', async (see
 
   for (let step = 1; step <= 300; step += 1) {
     const action = below(2) ? transact : pick(...Object.values(others));
-    await settled(Promise.resolve(action(anyKey(), anyValue())));
+    await settle(Promise.resolve(action(anyKey(), anyValue())));
     if (step % 30 !== 0) continue;
     await cluster.restart(pick('a', 'b'));
     await pass(500);
@@ -178,11 +179,11 @@ it.each([1, 2, 3])('all operations agree with a model, with seed %i', async (see
     model.remove(({ expiresAt = Infinity }) => expiresAt <= model.now);
     await pass(1200);
     expect(watched.splice(0).sort()).toEqual(model.changes.splice(0).sort());
-    expect((await settled(store().list())).entries).toEqual(model.list({}));
+    expect((await settle(store().list())).entries).toEqual(model.list({}));
     expect(new Set(cluster.ids.map((id) => checksumOf(cluster.node(id)))).size).toBe(1);
   }
   for (const { end } of held) end();
-  await settled(stable.deleteRange({ prefix: '' }));
+  await settle(stable.deleteRange({ prefix: '' }));
   await pass(200);
   expect(stable.application.bytes).toBe(0);
 });
@@ -191,8 +192,8 @@ it('a watch continues after each revision within one log entry', async () => {
   const store = new ClockedCluster().node('a');
   await pass(1000);
   const conflict = store.compareAndSet('a', 'other', 'v');
-  await settled(Promise.all([conflict, ...['a', 'b', 'c'].map((key) => store.put(key, 'v'))]));
-  const { entries, revision } = await settled(store.list());
+  await settle(Promise.all([conflict, ...['a', 'b', 'c'].map((key) => store.put(key, 'v'))]));
+  const { entries, revision } = await settle(store.list());
   const seen = [...entries, { revision }].map(({ revision: after }) => {
     const events: string[] = [];
     store

@@ -101,14 +101,14 @@ function nodeOn(relay: VirtualRelay, id: string) {
 
 async function twoOn(relay = new VirtualRelay()) {
   const [a, b] = [nodeOn(relay, 'a'), nodeOn(relay, 'b')];
-  await relay.wait(200);
+  await relay.pass(200);
   return { relay, a, b };
 }
 
 describe('a connection', () => {
   it('stays open while it is idle', async () => {
     const { relay, a, b } = await twoOn();
-    await relay.wait(100_000);
+    await relay.pass(100_000);
     expect([a.losses, b.losses]).toEqual([[], []]);
   });
 
@@ -116,7 +116,7 @@ describe('a connection', () => {
     const relay = new VirtualRelay();
     const a = nodeOn(relay, 'a');
     a.send(1000);
-    await relay.wait(12_000);
+    await relay.pass(12_000);
     expect(relay.sent).toBeLessThan(400);
     expect(a.losses).toEqual(['no other node answers']);
   });
@@ -125,21 +125,21 @@ describe('a connection', () => {
     const { relay, a, b } = await twoOn();
     relay.change = () => null;
     for (let count = 0; count < 1000; count += 1) a.send(2000);
-    await relay.wait(15_000);
+    await relay.pass(15_000);
     expect(relay.sent).toBeLessThan(100_000);
     expect(a.events).toContainEqual({ type: 'unsent', to: 'b', reason: 'overloaded' });
     relay.change = (text) => text;
-    await relay.wait(1500);
+    await relay.pass(1500);
     a.send();
     a.send();
-    await relay.wait(50);
+    await relay.pass(50);
     expect(b.inputs).toHaveLength(2);
   });
 
   it('is replaced if it only receives', async () => {
     const { relay, a } = await twoOn();
     relay.change = (text, from) => (from === 'a' ? null : text);
-    await relay.wait(65_000);
+    await relay.pass(65_000);
     expect(a.losses).toHaveLength(1);
   });
 
@@ -147,7 +147,7 @@ describe('a connection', () => {
     const { relay, a, b } = await twoOn();
     a.send(50_000);
     for (const { running } of [a, b]) running.unsubscribe();
-    await relay.wait(50);
+    await relay.pass(50);
     expect(relay.time.actions).toEqual([]);
   });
 
@@ -159,11 +159,11 @@ describe('a connection', () => {
     const { relay, a, b } = await twoOn();
     relay.change = change;
     a.send(100);
-    await relay.wait(50);
+    await relay.pass(50);
     expect(b.events).toEqual([{ type: 'refused', from: null, reason: 'malformed' }]);
     relay.change = (text) => text;
     a.send();
-    await relay.wait(50);
+    await relay.pass(50);
     expect(b.inputs).toHaveLength(1);
   });
 });
@@ -175,11 +175,11 @@ it('a snapshot on a slow link lets messages pass, and survives a restart of the 
   a.action$.next({ type: 'installSnapshot', to: 'b', term: 1, snapshot });
   for (let count = 1; count <= 50; count += 1) {
     a.send();
-    await relay.wait(400);
+    await relay.pass(400);
     expect(b.inputs).toHaveLength(count);
   }
   relay.restart();
-  await relay.wait(60_000);
+  await relay.pass(60_000);
   const last = b.inputs.at(-1);
   const arrived = last?.type === 'snapshotReceived' ? (last.snapshot.data as Uint8Array) : [];
   expect(Buffer.from(arrived).equals(data)).toBe(true);

@@ -1,8 +1,12 @@
 /** A relay in virtual time, with links of a limited speed. */
 import { Observable, Subject, VirtualTimeScheduler } from 'rxjs';
+import { schedulerTime } from '../stepped-time.js';
 
 export class VirtualRelay {
   readonly time = new VirtualTimeScheduler();
+  private readonly stepped = schedulerTime(this.time, 50);
+  readonly pass = this.stepped.pass;
+  readonly settle = this.stepped.settle;
   /** The characters that all clients have sent. */
   sent = 0;
   /** What arrives in place of a text. Null: it is lost. */
@@ -39,15 +43,5 @@ export class VirtualRelay {
 
   restart(): void {
     for (const { data$ } of this.clients) data$.complete();
-  }
-
-  /** Lets time pass, and promises settle meanwhile. */
-  async wait(ms: number): Promise<void> {
-    for (let passed = 0; passed < ms; passed += 50) {
-      this.time.schedule(() => undefined, 50);
-      this.time.maxFrames = this.time.now() + 50;
-      this.time.flush();
-      await new Promise(setImmediate);
-    }
   }
 }

@@ -4,13 +4,13 @@ import { expect, it, onTestFinished, vi } from 'vitest';
 import { lock, locks, slice, slices, withEffects } from '../../adapters/recipes/index.js';
 import { VersionedState } from '../../adapters/reducer/state/versions.js';
 import { ReplicaCluster } from '../../adapters/testing/replica-cluster.js';
-import { pass, settled } from '../key-value/clocked-cluster.js';
+import { pass, settle } from '../stepped-time.js';
 
 it('waiters are in no state of a node, and still get the lock in their order', async () => {
   vi.useFakeTimers();
   const parts = { locks };
   const cluster = new ReplicaCluster(slices(parts));
-  onTestFinished(() => settled(cluster.stop()).then(() => void vi.useRealTimers()));
+  onTestFinished(() => settle(cluster.stop()).then(() => void vi.useRealTimers()));
   const at = (id: string) => slice(cluster.node(id), parts, 'locks');
   const names = new Set<string>();
   const note = (state: object): void => Object.keys(state).forEach((name) => names.add(name));
@@ -22,7 +22,7 @@ it('waiters are in no state of a node, and still get the lock in their order', a
     await pass(1000);
   }
   note(at('b').state);
-  await settled(at('c').read(note));
+  await settle(at('c').read(note));
   note(await firstValueFrom(cluster.node('c').select('locks')));
   for (const holding of holdings) {
     holding.unsubscribe();

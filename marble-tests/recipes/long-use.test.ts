@@ -12,7 +12,8 @@ import {
   slices,
   whileLocked,
 } from '../../adapters/recipes/index.js';
-import { ReplicaCluster, settled } from '../replica/replica-cluster.js';
+import { ReplicaCluster } from '../replica/replica-cluster.js';
+import { outcomeOf } from '../stepped-time.js';
 
 const parts = { locks, jobs, rates };
 const start = () => new ReplicaCluster({ ...slices(parts) });
@@ -64,7 +65,7 @@ it('a lock passes over a dead waiter', async () => {
 it('only expired locks leave the state', async () => {
   const node = at('a', 'locks');
   for (const [name, forMs] of Object.entries({ short: 1000, long: 600_000 }))
-    await settled(node.dispatch({ type: 'acquire', name, owner: 'dead', forMs }));
+    await outcomeOf(node.dispatch({ type: 'acquire', name, owner: 'dead', forMs }));
   lock(node, 'live').subscribe();
   await advance(65_000);
   expect(Object.keys(node.state).sort()).toEqual(['live', 'long']);
@@ -87,11 +88,11 @@ it.each([false, true])(
 
 it('a window ends on time for a node that starts during it', async () => {
   const options = { key: 'k', limit: 1, windowMs: 4000 };
-  await settled(rateLease(at('a', 'rates'), options)());
+  await outcomeOf(rateLease(at('a', 'rates'), options)());
   await advance(3500);
   const isAllowed = rateLease(at('b', 'rates'), options);
-  expect(await settled(isAllowed())).toBe(false);
+  expect(await outcomeOf(isAllowed())).toBe(false);
   await advance(700);
   expect(at('b', 'rates').state['k']?.window).toBe(1);
-  expect(await settled(isAllowed())).toBe(true);
+  expect(await outcomeOf(isAllowed())).toBe(true);
 });

@@ -16,7 +16,7 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { LockLease, LockOptions } from '../../adapters/recipes/index.js';
 import * as recipes from '../../adapters/recipes/index.js';
 import { ReplicaCluster } from '../../adapters/testing/replica-cluster.js';
-import { pass, settled } from '../key-value/clocked-cluster.js';
+import { pass, settle } from '../stepped-time.js';
 
 const sleep = (ms: number): Promise<unknown> => lastValueFrom(timer(ms));
 const tokenOf = ({ token }: LockLease) => of(token);
@@ -25,7 +25,7 @@ function start({ locks, whileLocked } = recipes, hasRealTimers = false) {
   if (!hasRealTimers) vi.useFakeTimers();
   const cluster = new ReplicaCluster({ ...locks, ...(hasRealTimers && { ids: ['a'] }) });
   onTestFinished(async () => {
-    await (hasRealTimers ? cluster.stop() : settled(cluster.stop()));
+    await (hasRealTimers ? cluster.stop() : settle(cluster.stop()));
     vi.useRealTimers();
   });
   const node = cluster.node('a');
@@ -46,7 +46,7 @@ describe('a nested call', () => {
       });
     const nested = descend(3);
     await pass(700);
-    const [tokens, other] = await settled(Promise.all([nested, locked(tokenOf)]));
+    const [tokens, other] = await settle(Promise.all([nested, locked(tokenOf)]));
     expect(tokens).toEqual(Array(4).fill(tokens[0]));
     expect(other).toBeGreaterThan(Math.max(...tokens));
     await pass(100);
@@ -57,7 +57,7 @@ describe('a nested call', () => {
     const { node, locked } = start();
     const inner$ = recipes.whileLocked(node, 'other', () => recipes.lock(node, 'l').pipe(first()));
     const isSame = locked(async ({ token }) => token === (await lastValueFrom(inner$)));
-    expect(await settled(isSame)).toBe(true);
+    expect(await settle(isSame)).toBe(true);
   });
 
   it('takes turns with the other calls of the same work', async () => {
@@ -68,7 +68,7 @@ describe('a nested call', () => {
       await sleep(10);
       balance = read + 1;
     };
-    await settled(locked(() => Promise.all([1, 2, 3].map(() => locked(payIn)))));
+    await settle(locked(() => Promise.all([1, 2, 3].map(() => locked(payIn)))));
     expect(balance).toBe(3);
   });
 
@@ -76,19 +76,19 @@ describe('a nested call', () => {
     const { cluster, locked } = start();
     const order: string[] = [];
     const inner = () => sleep(2000).then(() => order.push('inner'));
-    await settled(locked(() => Promise.race([locked(inner), sleep(1050)])));
+    await settle(locked(() => Promise.race([locked(inner), sleep(1050)])));
     const other = () => of(order.push('other'));
     const remote = lastValueFrom(recipes.whileLocked(cluster.node('b'), 'l', other));
-    await settled(Promise.all([locked(other), remote]));
+    await settle(Promise.all([locked(other), remote]));
     expect(order).toEqual(['inner', 'other', 'other']);
   });
 
   it('is independent once the work has ended', async () => {
     const { locked } = start();
-    const { token, late } = await settled(
+    const { token, late } = await settle(
       locked((lease) => of({ ...lease, late: sleep(100).then(() => locked(tokenOf)) })),
     );
-    expect(await settled(late)).toBeGreaterThan(token);
+    expect(await settle(late)).toBeGreaterThan(token);
   });
 
   it('is cancelled with the lock, and runs again under the next token', async () => {
@@ -101,7 +101,7 @@ describe('a nested call', () => {
       await pass(3000);
     }
     expect(leases[0]?.signal.aborted).toBe(true);
-    expect(await settled(token)).toBeGreaterThan(leases[0]?.token ?? Infinity);
+    expect(await settle(token)).toBeGreaterThan(leases[0]?.token ?? Infinity);
   });
 
   it('may follow a change of the state', async () => {
@@ -112,7 +112,7 @@ describe('a nested call', () => {
         mergeMap(async () => token === (await locked(tokenOf))),
       ),
     );
-    expect(await settled(isSame)).toBe(true);
+    expect(await settle(isSame)).toBe(true);
   });
 });
 
@@ -129,7 +129,7 @@ describe('a call is not nested if it follows', () => {
       mergeMap((token) => merge(of(token), locked(tokenOf))),
       toArray(),
     );
-    expect(new Set(await settled(lastValueFrom(tokens$))).size).toBe(6);
+    expect(new Set(await settle(lastValueFrom(tokens$))).size).toBe(6);
   });
 
   it('an event of work that ends without waiting for it', async () => {
@@ -143,7 +143,7 @@ describe('a call is not nested if it follows', () => {
         await sleep(900);
         balance = read + 1;
       });
-    await settled(Promise.all([lastValueFrom(event$.pipe(first(), mergeMap(payIn))), payIn()]));
+    await settle(Promise.all([lastValueFrom(event$.pipe(first(), mergeMap(payIn))), payIn()]));
     expect(balance).toBe(2);
   });
 
@@ -177,26 +177,26 @@ describe('without an async context', async () => {
 
   it('a call before the first await is nested', async () => {
     const { locked } = start(inBrowser);
-    expect(await settled(locked(() => locked(() => of('done'))))).toBe('done');
+    expect(await settle(locked(() => locked(() => of('done'))))).toBe('done');
   });
 
   it('a later one fails with the reason, which frees the lock', async () => {
     const { locked } = start(inBrowser);
     const nested = locked(() => sleep(1).then(() => locked(tokenOf)));
-    await expect(settled(nested)).rejects.toThrow(/the lock l .* nested.* same owner/);
-    expect(await settled(locked(() => of('free')))).toBe('free');
+    await expect(settle(nested)).rejects.toThrow(/the lock l .* nested.* same owner/);
+    expect(await settle(locked(() => of('free')))).toBe('free');
   });
 
   it('independent calls take turns, however long their queue is', async () => {
     const { locked } = start(inBrowser);
     const work = ({ token }: LockLease) => sleep(1000).then(() => token);
     const calls = [1, 2, 3, 4, 5, 6].map((n) => sleep(n * 150).then(() => locked(work)));
-    expect(new Set(await settled(Promise.all(calls))).size).toBe(6);
+    expect(new Set(await settle(Promise.all(calls))).size).toBe(6);
   });
 
   it('a call with its own owner waits for long work', async () => {
     const { locked } = start(inBrowser);
     const patient = sleep(1000).then(() => locked(() => of('done'), { owner: 'other' }));
-    expect(await settled(Promise.all([locked(() => sleep(3000)), patient]))).toEqual([0, 'done']);
+    expect(await settle(Promise.all([locked(() => sleep(3000)), patient]))).toEqual([0, 'done']);
   });
 });

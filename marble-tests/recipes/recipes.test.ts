@@ -9,7 +9,8 @@ import { lock, locks, whileLocked } from '../../adapters/recipes/locks.js';
 import { rateLease, rates } from '../../adapters/recipes/index.js';
 import { settings } from '../../adapters/recipes/settings.js';
 import { slice, slices } from '../../adapters/recipes/slices.js';
-import { ReplicaCluster, settled } from '../replica/replica-cluster.js';
+import { ReplicaCluster } from '../replica/replica-cluster.js';
+import { outcomeOf } from '../stepped-time.js';
 
 const words = {
   initialState: [] as readonly string[],
@@ -50,9 +51,9 @@ describe('slices', () => {
     const some = sliceAt('b', 'words');
     const seen: (readonly string[])[] = [];
     some.state$.subscribe((state) => seen.push(state));
-    expect(await settled(some.dispatch('x'))).toBe(1);
-    expect(await settled(sliceAt('a', 'jobs').dispatch({ job: 'j', firing: 1 }))).toBe(true);
-    expect(await settled(some.read((state) => state.length))).toBe(1);
+    expect(await outcomeOf(some.dispatch('x'))).toBe(1);
+    expect(await outcomeOf(sliceAt('a', 'jobs').dispatch({ job: 'j', firing: 1 }))).toBe(true);
+    expect(await outcomeOf(some.read((state) => state.length))).toBe(1);
     expect(some.state).toEqual(['x']);
     // No emission for changes in other slices.
     expect(seen).toEqual([[], ['x']]);
@@ -61,7 +62,7 @@ describe('slices', () => {
   it('fail a command for an unknown slice', async () => {
     const leader = await cluster.leader();
     for (const name of ['none', 'constructor']) {
-      const error = await settled(leader.dispatch({ slice: name as 'words', command: 1 }));
+      const error = await outcomeOf(leader.dispatch({ slice: name as 'words', command: 1 }));
       expect(error).toBeInstanceOf(CommandFailed);
       expect((error as Error).message).toContain(`there is no slice ${name}`);
     }
@@ -117,14 +118,14 @@ describe('a lock', () => {
     await cluster.leader();
     const { dispatch } = sliceAt('a', 'locks');
     const ask = { type: 'acquire', name: 'l', owner: 'x', forMs: 10 } as const;
-    const token = await settled(dispatch(ask));
-    expect(await settled(dispatch(ask))).toBe(token);
-    expect(await settled(dispatch({ ...ask, owner: 'y' }))).toBeNull();
-    expect(await settled(dispatch({ type: 'release', name: 'l', token: 1 }))).toBeNull();
-    expect(await settled(dispatch({ type: 'release', name: 'l', token: token as number }))).toBe(
+    const token = await outcomeOf(dispatch(ask));
+    expect(await outcomeOf(dispatch(ask))).toBe(token);
+    expect(await outcomeOf(dispatch({ ...ask, owner: 'y' }))).toBeNull();
+    expect(await outcomeOf(dispatch({ type: 'release', name: 'l', token: 1 }))).toBeNull();
+    expect(await outcomeOf(dispatch({ type: 'release', name: 'l', token: token as number }))).toBe(
       token,
     );
-    const later = await settled(dispatch({ ...ask, owner: 'y' }));
+    const later = await outcomeOf(dispatch({ ...ask, owner: 'y' }));
     expect(later).toBeGreaterThan(token as number);
   });
 });
@@ -136,7 +137,7 @@ it('a rate limit holds for all nodes together in each window', async () => {
   const spend = async (): Promise<number> => {
     let spent = 0;
     for (const caller of [...callers, ...callers, ...callers, ...callers, ...callers, ...callers]) {
-      if ((await settled(caller())) === true) spent += 1;
+      if ((await outcomeOf(caller())) === true) spent += 1;
     }
     return spent;
   };
@@ -147,7 +148,7 @@ it('a rate limit holds for all nodes together in each window', async () => {
   // Concurrent calls share a lease, and take another one while the limit allows it.
   await advance(60_000);
   const [caller = () => Promise.resolve(false)] = callers;
-  const many = (await settled(
+  const many = (await outcomeOf(
     Promise.all(Array.from({ length: 14 }, () => caller())),
   )) as boolean[];
   expect(many.filter((isWithin) => isWithin)).toHaveLength(10);
@@ -159,7 +160,7 @@ it('a rate limit holds for all nodes together in each window', async () => {
     return result;
   };
   const brief = rateLease({ ...real, dispatch }, { ...options, key: 'brief', windowMs: 10 });
-  expect(await settled(brief())).toBe(false);
+  expect(await outcomeOf(brief())).toBe(false);
 });
 
 it('a rate limit has its full time on each node, also after a restart', () => {
@@ -194,14 +195,14 @@ it('locks and rate limits go on after a clock was an hour ahead', async () => {
   const rate = { key: 'mail', limit: 1, windowMs: 1000 };
   vi.setSystemTime(Date.now() + hour);
   const acquire = { type: 'acquire', name: 'l', owner: 'dead', forMs: 1000 } as const;
-  expect(await settled(sliceAt('a', 'locks').dispatch(acquire))).toBeGreaterThan(0);
-  expect(await settled(rateLease(sliceAt('a', 'rates'), rate)())).toBe(true);
+  expect(await outcomeOf(sliceAt('a', 'locks').dispatch(acquire))).toBeGreaterThan(0);
+  expect(await outcomeOf(rateLease(sliceAt('a', 'rates'), rate)())).toBe(true);
   vi.setSystemTime(Date.now() - hour);
   const isAllowed = rateLease(sliceAt('b', 'rates'), rate);
   const tokens: number[] = [];
   const held = lock(sliceAt('b', 'locks'), 'l').subscribe((token) => tokens.push(token));
   await advance(2000);
-  expect(await settled(isAllowed())).toBe(true);
+  expect(await outcomeOf(isAllowed())).toBe(true);
   expect(tokens).toHaveLength(1);
   held.unsubscribe();
   await advance();
@@ -214,7 +215,7 @@ describe('a name that snapshots can not contain', () => {
     const leader = await cluster.leader();
     const command = { ...asked, type: 'acquire', value: 1, version: null };
     const named = { ...command, name: '__proto__', job: '__proto__', key: '__proto__' };
-    const error = await settled(leader.dispatch({ slice: name, command: named }));
+    const error = await outcomeOf(leader.dispatch({ slice: name, command: named }));
     expect(error).toBeInstanceOf(CommandFailed);
     expect((error as Error).message).toContain('__proto__');
   });
@@ -236,7 +237,7 @@ describe('effects', () => {
     }
     const { dispatch } = sliceAt('b', 'shop');
     for (const command of ['ship 1', 'stay', 'ship 2']) {
-      await settled(dispatch({ type: 'do', command }));
+      await outcomeOf(dispatch({ type: 'do', command }));
     }
     await advance(1000);
     const { id } = await cluster.leader();
@@ -256,7 +257,7 @@ describe('effects', () => {
         }),
       );
     for (const id of cluster.ids) effects(sliceAt(id, 'shop'), slowly(id)).subscribe();
-    await settled(sliceAt(leader.id, 'shop').dispatch({ type: 'do', command: 'ship' }));
+    await outcomeOf(sliceAt(leader.id, 'shop').dispatch({ type: 'do', command: 'ship' }));
     await advance();
     cluster.cut$.next([leader.id]);
     const next = await cluster.leader(...rest);
@@ -279,7 +280,7 @@ describe('effects', () => {
     const handle = (committed$: Observable<Committed<string>>): typeof committed$ =>
       committed$.pipe(tap(({ command }) => begun.push(command)));
     effects({ ...real, dispatch }, handle).subscribe();
-    await settled(real.dispatch({ type: 'do', command: 'ship' }));
+    await outcomeOf(real.dispatch({ type: 'do', command: 'ship' }));
     await advance(5000);
     expect(leader.state.shop.due).toEqual([]);
     expect(begun).toEqual(['ship']);

@@ -3,7 +3,8 @@ import { lastValueFrom, of, toArray } from 'rxjs';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { CommandFailed, NotApplied } from '../../adapters/errors.js';
 import * as recipes from '../../adapters/recipes/index.js';
-import { ReplicaCluster, settled } from '../replica/replica-cluster.js';
+import { ReplicaCluster } from '../replica/replica-cluster.js';
+import { outcomeOf } from '../stepped-time.js';
 
 const { jobs, liveSettings, rateLease, rates, removeJob, runOnce, settings } = recipes;
 const parts = { jobs, rates, settings };
@@ -26,7 +27,7 @@ const namesIn = (name: keyof typeof parts) =>
   Object.keys(at('a', name).state).filter((each) => !each.startsWith('rxraft:'));
 const advance = (ms: number) => vi.advanceTimersByTimeAsync(ms);
 const take = (key: string, windowMs: number, id = 'a') =>
-  settled(rateLease(at(id, 'rates'), { key, limit: 1, windowMs })());
+  outcomeOf(rateLease(at(id, 'rates'), { key, limit: 1, windowMs })());
 const request = { key: 'k', window: 0, ageMs: 0, want: 1, limit: 1, windowMs: 5000 };
 const position = { term: 1, index: 1, offset: 0 };
 const dayMs = 86_400_000;
@@ -61,23 +62,23 @@ it('repeated commands of a removed window leave its successor alone', async () =
   const node = at('a', 'rates');
   const dispatch = vi.fn(node.dispatch);
   const isAllowed = rateLease(Object.assign(node, { dispatch }), request);
-  await settled(isAllowed());
+  await outcomeOf(isAllowed());
   await advance(70_000);
   expect(namesIn('rates')).toEqual([]);
   const stale = [
     ...dispatch.mock.calls.map(([each]) => each),
     { ...request, window: 1, ageMs: 9e9 },
   ];
-  expect(await settled(isAllowed())).toBe(true);
+  expect(await outcomeOf(isAllowed())).toBe(true);
   for (const command of stale)
-    expect(await settled(node.dispatch(command))).toMatchObject({ granted: 0 });
-  expect(await settled(isAllowed())).toBe(false);
+    expect(await outcomeOf(node.dispatch(command))).toMatchObject({ granted: 0 });
+  expect(await outcomeOf(isAllowed())).toBe(false);
 });
 
 it('a window of unknown length stays until the program names its key', async () => {
   const yearly = { ...request, window: 1, ageMs: 100 * dayMs, windowMs: 365 * dayMs };
   for (const key of ['k', 'k', 'ended', 'ended'])
-    await settled(at('a', 'rates').dispatch({ ...yearly, key }));
+    await outcomeOf(at('a', 'rates').dispatch({ ...yearly, key }));
   rateLease(at('a', 'rates'), { key: 'ended', limit: 1, windowMs: dayMs });
   await advance(5000);
   expect(namesIn('rates')).toEqual(['k']);
@@ -88,9 +89,9 @@ it('a program that wraps the commands gets whole requests, and each lease by its
   const node = at('a', 'rates');
   const dispatch = vi.fn(node.dispatch);
   const isAllowed = rateLease({ ...node, dispatch }, request);
-  await settled(isAllowed());
+  await outcomeOf(isAllowed());
   await advance(70_000);
-  await settled(isAllowed());
+  await outcomeOf(isAllowed());
   const commands = dispatch.mock.calls.map(([each]) => each);
   const typesOf = (command: object) =>
     Object.fromEntries(Object.entries(command).map(([name, value]) => [name, typeof value]));
@@ -115,7 +116,7 @@ it('with many windows, commands take turns, and those that wait too long are ref
   await advance(15_000);
   expect(pending.most).toBe(2);
   expect((await outcomes).slice(7, 9)).toEqual([true, expect.any(NotApplied)]);
-  expect(await settled(call('k99'))).toBe(true);
+  expect(await outcomeOf(call('k99'))).toBe(true);
 });
 
 it.each([
@@ -145,16 +146,16 @@ it.each([false, true])(
   async (atLeastOnce) => {
     const node = at((await cluster.leader()).id, 'jobs');
     const run = (firing: number) =>
-      settled(
+      outcomeOf(
         lastValueFrom(
           runOnce(node, 'j', of(firing), (n) => of(n), { atLeastOnce }).pipe(toArray()),
         ),
       );
     await run(5);
-    expect(await settled(removeJob(at('a', 'jobs'), 'j'))).toBe(true);
+    expect(await outcomeOf(removeJob(at('a', 'jobs'), 'j'))).toBe(true);
     expect(namesIn('jobs')).toEqual([]);
     expect([await run(5), await run(9)]).toEqual([[], [9]]);
-    expect(await settled(node.dispatch({ job: 'j', firing: 5 }))).toBe(false);
+    expect(await outcomeOf(node.dispatch({ job: 'j', firing: 5 }))).toBe(false);
   },
 );
 
@@ -170,21 +171,21 @@ it('keeps the marks of 1,000 removed jobs', () => {
 
 it('a removed setting has its default, and never an earlier version again', async () => {
   const live = liveSettings(at('a', 'settings'), { size: 1 });
-  await settled(live.set('size', 2));
+  await outcomeOf(live.set('size', 2));
   const values: number[] = [];
   live.value$('size').subscribe((value) => values.push(value));
-  await settled(live.remove('size'));
+  await outcomeOf(live.remove('size'));
   expect(namesIn('settings')).toEqual([]);
-  expect(await settled(live.set('size', 3, 0))).toBe(2);
-  expect(await settled(live.set('size', 4, 1))).toBeInstanceOf(recipes.SettingChanged);
-  expect(await settled(live.remove('size', 1))).toBeInstanceOf(recipes.SettingChanged);
+  expect(await outcomeOf(live.set('size', 3, 0))).toBe(2);
+  expect(await outcomeOf(live.set('size', 4, 1))).toBeInstanceOf(recipes.SettingChanged);
+  expect(await outcomeOf(live.remove('size', 1))).toBeInstanceOf(recipes.SettingChanged);
   expect(values).toEqual([2, 1, 3]);
 });
 
 it('refuses the first removal while a member is silent', async () => {
   const [silent, other] = await cluster.followers();
   cluster.cut$.next([silent.id]);
-  expect(await settled(removeJob(at(other.id, 'jobs'), 'j'))).toBeInstanceOf(NotApplied);
+  expect(await outcomeOf(removeJob(at(other.id, 'jobs'), 'j'))).toBeInstanceOf(NotApplied);
 });
 
 it.each([

@@ -8,7 +8,8 @@ import { liveSettings, SettingChanged, settings } from '../../adapters/recipes/s
 import type { ReplicaPart } from '../../adapters/recipes/slices.js';
 import { selectFrom } from '../../adapters/reducer/select.js';
 import { marbles } from '../marbles.js';
-import { ReplicaCluster, settled } from '../replica/replica-cluster.js';
+import { ReplicaCluster } from '../replica/replica-cluster.js';
+import { outcomeOf } from '../stepped-time.js';
 
 interface Limits {
   readonly limit: number;
@@ -124,24 +125,24 @@ describe('on three nodes', () => {
     liveAt('c')
       .value$('limit')
       .subscribe((limit) => seen.push(limit));
-    const [mine, yours] = [await settled(one.read('limit')), await settled(two.read('limit'))];
+    const [mine, yours] = [await outcomeOf(one.read('limit')), await outcomeOf(two.read('limit'))];
     expect([mine, yours]).toEqual(Array(2).fill({ value: 10, version: 0 }));
-    expect(await settled(one.set('limit', 11, 0))).toBe(1);
-    const refused = await settled(two.set('limit', 12, 0));
+    expect(await outcomeOf(one.set('limit', 11, 0))).toBe(1);
+    const refused = await outcomeOf(two.set('limit', 12, 0));
     expect(refused).toBeInstanceOf(SettingChanged);
     expect(refused).toMatchObject({ setting: 'limit', version: 1 });
-    expect(await settled(two.read('limit'))).toEqual({ value: 11, version: 1 });
-    expect(await settled(two.set('limit', 12, 1))).toBe(2);
-    expect(await settled(two.set('limit', 13))).toBe(3);
+    expect(await outcomeOf(two.read('limit'))).toEqual({ value: 11, version: 1 });
+    expect(await outcomeOf(two.set('limit', 12, 1))).toBe(2);
+    expect(await outcomeOf(two.set('limit', 13))).toBe(3);
     await vi.advanceTimersByTimeAsync(500);
     expect([one.value('limit'), seen.at(-1)]).toEqual([13, 13]);
   });
 
   it('a restarted node shows what was set, also without the other nodes', async () => {
     await cluster.leader();
-    await settled(liveAt('a').set('limit', 42));
+    await outcomeOf(liveAt('a').set('limit', 42));
     await vi.advanceTimersByTimeAsync(500);
-    await settled(cluster.node('c').stop());
+    await outcomeOf(cluster.node('c').stop());
     cluster.start('c');
     const seen: number[] = [];
     liveAt('c')
@@ -156,16 +157,16 @@ describe('on three nodes', () => {
 
   it('an invalid value is refused with the reason', async () => {
     await cluster.leader();
-    const refused = await settled(liveAt('a').set('limit', 0));
+    const refused = await outcomeOf(liveAt('a').set('limit', 0));
     expect(refused).toBeInstanceOf(RangeError);
     expect((refused as Error).message).toBe('limit: a whole number from 1 on');
-    expect(await settled(liveAt('a').read('limit'))).toEqual({ value: 10, version: 0 });
+    expect(await outcomeOf(liveAt('a').read('limit'))).toEqual({ value: 10, version: 0 });
   });
 
   it('set rejects with OutcomeUnknown as dispatch does', async () => {
     const leader = await cluster.leader();
     cluster.cut$.next([leader.id]);
-    const outcome = settled(liveAt(leader.id).set('limit', 11));
+    const outcome = outcomeOf(liveAt(leader.id).set('limit', 11));
     await vi.advanceTimersByTimeAsync(20_000);
     expect(await outcome).toBeInstanceOf(OutcomeUnknown);
   });

@@ -4,7 +4,8 @@ import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { locks } from '../../adapters/recipes/locks.js';
 import { liveSettings, settings } from '../../adapters/recipes/settings.js';
 import { slice, slices } from '../../adapters/recipes/slices.js';
-import { ReplicaCluster, settled } from '../replica/replica-cluster.js';
+import { ReplicaCluster } from '../replica/replica-cluster.js';
+import { outcomeOf } from '../stepped-time.js';
 
 const orders = {
   initialState: [] as readonly string[],
@@ -39,17 +40,17 @@ it.each([
   ['the same version', slices(after)],
 ])('a slice that is new in %s has its initial state', async (_, program) => {
   const old = slice(cluster.node('a') as never, before, 'orders');
-  for (let i = 1; i < 10; i += 1) expect(await settled(old.dispatch('tea'))).toBe(i);
+  for (let i = 1; i < 10; i += 1) expect(await outcomeOf(old.dispatch('tea'))).toBe(i);
   await restartAll(program);
   const node = cluster.node('b') as never;
   const live = liveSettings(slice(node, after, 'settings'), { limit: 10 });
-  expect(await settled(firstValueFrom(live.value$('limit')))).toBe(10);
+  expect(await outcomeOf(firstValueFrom(live.value$('limit')))).toBe(10);
   await vi.advanceTimersByTimeAsync(2000);
-  await settled(live.set('limit', 20));
-  await settled(firstValueFrom(live.value$('limit').pipe(filter((limit) => limit === 20))));
+  await outcomeOf(live.set('limit', 20));
+  await outcomeOf(firstValueFrom(live.value$('limit').pipe(filter((limit) => limit === 20))));
   const tenth = firstValueFrom(slice(node, after, 'orders').select(9).pipe(filter(Boolean)));
-  expect(await settled(slice(node, after, 'orders').dispatch('tea'))).toBe(10);
-  expect(await settled(tenth)).toBe('tea');
+  expect(await outcomeOf(slice(node, after, 'orders').dispatch('tea'))).toBe(10);
+  expect(await outcomeOf(tenth)).toBe('tea');
 });
 
 it('a slice that is gone in a new version leaves the state', async () => {

@@ -17,8 +17,9 @@ import { MemoryDisk, memoryStore } from '../../adapters/storage/memory-store.js'
 import { rememberedClients } from '../../adapters/replica/state/sessions.js';
 import { defaultMaxCommandBytes as maxCommandBytes } from '../../adapters/rpc/admission.js';
 import { replayNodes } from '../trace/replay.js';
-import { ReplicaCluster, settled } from '../replica/replica-cluster.js';
+import { ReplicaCluster } from '../replica/replica-cluster.js';
 import { ConfigError } from '../../lib/config.js';
+import { outcomeOf } from '../stepped-time.js';
 
 interface Order {
   readonly add: string;
@@ -63,7 +64,7 @@ describe('a leader that stops', () => {
     const before = Date.now();
     const stopped = leader.stop();
     const places = Promise.all(['x', 'y', 'z'].map((add) => follower.dispatch({ add })));
-    expect(await settled(places)).toEqual([{ place: 1 }, { place: 2 }, { place: 3 }]);
+    expect(await outcomeOf(places)).toEqual([{ place: 1 }, { place: 2 }, { place: 3 }]);
     // The shortest election timeout.
     expect(Date.now() - before).toBeLessThan(150);
     await stopped;
@@ -73,7 +74,7 @@ describe('a leader that stops', () => {
     start();
     const leader = await cluster.leader();
     cluster.cut$.next([leader.id]);
-    expect(await settled(leader.stop())).toBeUndefined();
+    expect(await outcomeOf(leader.stop())).toBeUndefined();
   });
 });
 
@@ -82,7 +83,7 @@ describe('dispatch', () => {
     start();
     await cluster.leader();
     const places: unknown[] = [];
-    for (const node of cluster.all) places.push(await settled(node.dispatch({ add: node.id })));
+    for (const node of cluster.all) places.push(await outcomeOf(node.dispatch({ add: node.id })));
     expect(places).toEqual([{ place: 1 }, { place: 2 }, { place: 3 }]);
     await advance();
     for (const node of cluster.all) expect(node.state).toEqual(['a', 'b', 'c']);
@@ -93,7 +94,7 @@ describe('dispatch', () => {
     const orders = Array.from({ length: 50 }, (_, i) =>
       cluster.node('b').dispatch({ add: `${i}` }),
     );
-    const places = (await settled(Promise.all(orders))) as Verdict[];
+    const places = (await outcomeOf(Promise.all(orders))) as Verdict[];
     expect(places.map(({ place }) => place)).toEqual(orders.map((_, i) => i + 1));
   });
 
@@ -104,19 +105,19 @@ describe('dispatch', () => {
       cluster.cut$.next(['b']);
       const { dispatch } = cluster.node('b');
       const add = '0123456789';
-      const waiting = Array.from({ length: 30 }, () => settled(dispatch({ add })));
+      const waiting = Array.from({ length: 30 }, () => outcomeOf(dispatch({ add })));
       const outcomes = await Promise.all(waiting);
       expect(outcomes.filter((each) => each instanceof NotLeader)).toHaveLength(3);
       expect(outcomes.filter((each) => each instanceof Overloaded)).toHaveLength(27);
       // The limit allows new commands again.
-      expect(await settled(dispatch({ add }))).toBeInstanceOf(NotLeader);
+      expect(await outcomeOf(dispatch({ add }))).toBeInstanceOf(NotLeader);
     },
   );
 
   it('rejects with NotApplied if no leader is elected in time', async () => {
     start({ timeoutMs: 1000 });
     cluster.cut$.next(['a']);
-    const error = await settled(cluster.node('a').dispatch({ add: 'x' }));
+    const error = await outcomeOf(cluster.node('a').dispatch({ add: 'x' }));
     expect(error).toBeInstanceOf(NotLeader);
     expect(error).toMatchObject({ outcome: 'notApplied', leaderId: null });
   });
@@ -125,7 +126,7 @@ describe('dispatch', () => {
     start({ connect: () => Promise.reject(new Error('no way')), timeoutMs: 100 });
     const leader = await cluster.leader();
     const [follower] = await cluster.followers();
-    const error = await settled(follower.dispatch({ add: 'x' }));
+    const error = await outcomeOf(follower.dispatch({ add: 'x' }));
     expect(error).toBeInstanceOf(NotLeader);
     expect(error).toMatchObject({ leaderId: leader.id });
   });
@@ -142,7 +143,7 @@ describe('dispatch', () => {
     });
     const leader = await cluster.leader();
     const [follower] = await cluster.followers();
-    const error = await settled(follower.dispatch({ add: 'x' }));
+    const error = await outcomeOf(follower.dispatch({ add: 'x' }));
     expect(error).toBeInstanceOf(OutcomeUnknown);
     expect((error as Error).message).toContain('gone');
     expect(leader.state).toEqual(['x']);
@@ -153,13 +154,13 @@ describe('dispatch', () => {
     const leader = await cluster.leader();
     const rest = cluster.ids.filter((id) => id !== leader.id);
     cluster.cut$.next([leader.id]);
-    const error = await settled(leader.dispatch({ add: 'lost' }));
+    const error = await outcomeOf(leader.dispatch({ add: 'lost' }));
     expect(error).toBeInstanceOf(OutcomeUnknown);
     expect(error).toMatchObject({ outcome: 'unknown' });
     await cluster.leader(...rest);
     cluster.cut$.next([]);
     await cluster.leader();
-    await settled(leader.dispatch({ add: 'found' }));
+    await outcomeOf(leader.dispatch({ add: 'found' }));
     await advance();
     for (const node of cluster.all) expect(node.state).toEqual(['found']);
   });
@@ -169,10 +170,10 @@ describe('dispatch', () => {
     const leader = await cluster.leader();
     const [follower] = await cluster.followers();
     cluster.onForwarded = () => cluster.cut$.next([leader.id]);
-    expect(await settled(follower.dispatch({ add: 'x' }))).toEqual({ place: 1 });
+    expect(await outcomeOf(follower.dispatch({ add: 'x' }))).toEqual({ place: 1 });
     cluster.cut$.next([]);
     await cluster.leader();
-    await settled(follower.dispatch({ add: 'y' }));
+    await outcomeOf(follower.dispatch({ add: 'y' }));
     await advance();
     for (const node of cluster.all) expect(node.state).toEqual(['x', 'y']);
   });
@@ -181,7 +182,7 @@ describe('dispatch', () => {
     start();
     await cluster.leader();
     for (const node of cluster.all) {
-      const error = await settled(node.dispatch({ add: 'poison' }));
+      const error = await outcomeOf(node.dispatch({ add: 'poison' }));
       expect(error).toBeInstanceOf(CommandFailed);
       expect(error).toMatchObject({ message: 'the reducer threw: no poison', outcome: 'failed' });
     }
@@ -192,11 +193,11 @@ describe('dispatch', () => {
     const leader = await cluster.leader();
     for (const requestId of ['one', undefined, 'one']) {
       const how = requestId === undefined ? {} : { requestId };
-      expect(await settled(leader.dispatch({ add: 'nameless' }, how))).toBeInstanceOf(
+      expect(await outcomeOf(leader.dispatch({ add: 'nameless' }, how))).toBeInstanceOf(
         CommandFailed,
       );
     }
-    expect(await settled(leader.dispatch({ add: 'x' }))).toEqual({ place: 1 });
+    expect(await outcomeOf(leader.dispatch({ add: 'x' }))).toEqual({ place: 1 });
   });
 
   it('refuses invalid commands, long ones, and invalid request ids', async () => {
@@ -212,7 +213,9 @@ describe('dispatch', () => {
       [{ add: 'x' }, '\ud800'.repeat(63), 'a request id is a text of 1 to 128 characters'],
     ];
     for (const [command, requestId, text] of bad) {
-      const error = await settled(dispatch(command, requestId === undefined ? {} : { requestId }));
+      const error = await outcomeOf(
+        dispatch(command, requestId === undefined ? {} : { requestId }),
+      );
       expect(error).toBeInstanceOf(NotApplied);
       expect((error as Error).message).toContain(text);
     }
@@ -223,7 +226,7 @@ describe('dispatch', () => {
     await cluster.leader();
     for (const node of cluster.all) {
       const both = [node.dispatch({ add: 'x' }), node.dispatch({ add: 'y' })];
-      const [first, second] = await Promise.all(both.map((each) => settled(each)));
+      const [first, second] = await Promise.all(both.map((each) => outcomeOf(each)));
       expect(first).toHaveProperty('place');
       expect(second).toEqual({ place: (first as Verdict).place + 1 });
     }
@@ -233,7 +236,7 @@ describe('dispatch', () => {
     start({ limits: { maxCommandBytes: 50 } });
     await cluster.leader();
     for (const node of cluster.all) {
-      const error = await settled(node.dispatch({ add: 'x'.repeat(50) }));
+      const error = await outcomeOf(node.dispatch({ add: 'x'.repeat(50) }));
       expect(error).toBeInstanceOf(NotApplied);
       expect((error as Error).message).toContain('more than 50 bytes');
     }
@@ -245,7 +248,7 @@ describe('dispatch', () => {
     const order = { add: 'then' };
     const done = dispatch(order);
     order.add = 'later';
-    await settled(done);
+    await outcomeOf(done);
     expect((await cluster.leader()).state).toEqual(['then']);
   });
 
@@ -275,7 +278,7 @@ describe('a request id', () => {
       dispatch({ add: 'x' }, { requestId }),
       dispatch({ add: 'x' }, { requestId }),
     ]);
-    const results = await settled(Promise.all(twice));
+    const results = await outcomeOf(Promise.all(twice));
     expect(results).toEqual(Array.from({ length: 6 }, () => ({ place: 1 })));
     await advance();
     for (const node of cluster.all) expect(node.state).toEqual(['x']);
@@ -293,12 +296,12 @@ describe('a request id', () => {
     };
     const held = cluster.disks.get(leader.id);
     held?.hold();
-    const result = await settled(follower.dispatch({ add: 'x' }, { requestId }));
+    const result = await outcomeOf(follower.dispatch({ add: 'x' }, { requestId }));
     expect(result).toEqual({ place: 1 });
     held?.release();
     cluster.cut$.next([]);
     await cluster.leader();
-    expect(await settled(leader.dispatch({ add: 'x' }, { requestId }))).toEqual({ place: 1 });
+    expect(await outcomeOf(leader.dispatch({ add: 'x' }, { requestId }))).toEqual({ place: 1 });
     await advance();
     for (const node of cluster.all) expect(node.state).toEqual(['x']);
   });
@@ -307,12 +310,12 @@ describe('a request id', () => {
     start({ timeoutMs: 1000 });
     const leader = await cluster.leader();
     cluster.cut$.next([leader.id]);
-    const first = await settled(leader.dispatch({ add: 'x' }, { requestId }));
+    const first = await outcomeOf(leader.dispatch({ add: 'x' }, { requestId }));
     expect(first).toBeInstanceOf(OutcomeUnknown);
     cluster.cut$.next([]);
     await cluster.leader();
     for (const node of cluster.all) {
-      expect(await settled(node.dispatch({ add: 'x' }, { requestId }))).toEqual({ place: 1 });
+      expect(await outcomeOf(node.dispatch({ add: 'x' }, { requestId }))).toEqual({ place: 1 });
     }
     await advance();
     for (const node of cluster.all) expect(node.state).toEqual(['x']);
@@ -321,25 +324,25 @@ describe('a request id', () => {
   it('is kept in snapshots and after a restart (C15)', async () => {
     start({ snapshotEvery: { entries: 3 } });
     await cluster.leader();
-    await settled(cluster.node('a').dispatch({ add: 'x' }, { requestId }));
-    for (let i = 0; i < 9; i += 1) await settled(cluster.node('a').dispatch({ add: `${i}` }));
+    await outcomeOf(cluster.node('a').dispatch({ add: 'x' }, { requestId }));
+    for (let i = 0; i < 9; i += 1) await outcomeOf(cluster.node('a').dispatch({ add: `${i}` }));
     await cluster.stop();
     for (const id of cluster.ids) {
       expect(cluster.disks.get(id)?.recovered.snapshot).not.toBeNull();
       cluster.start(id);
     }
-    expect(await settled(cluster.node('b').dispatch({ add: 'x' }, { requestId }))).toEqual({
+    expect(await outcomeOf(cluster.node('b').dispatch({ add: 'x' }, { requestId }))).toEqual({
       place: 1,
     });
-    expect(await settled(cluster.node('b').dispatch({ add: 'y' }))).toEqual({ place: 11 });
+    expect(await outcomeOf(cluster.node('b').dispatch({ add: 'y' }))).toEqual({ place: 11 });
   });
 
   it('returns the error of the reducer again', async () => {
     start();
     const { dispatch } = await cluster.leader();
     const errors = [
-      await settled(dispatch({ add: 'poison' }, { requestId })),
-      await settled(dispatch({ add: 'poison' }, { requestId })),
+      await outcomeOf(dispatch({ add: 'poison' }, { requestId })),
+      await outcomeOf(dispatch({ add: 'poison' }, { requestId })),
     ];
     for (const error of errors) expect(error).toBeInstanceOf(CommandFailed);
     expect((errors[0] as Error).message).toBe((errors[1] as Error).message);
@@ -351,7 +354,7 @@ describe('a request id', () => {
       start();
       await cluster.leader();
       for (const node of cluster.all) {
-        const error = await settled(node.dispatch({ add: 'riddle' }, how));
+        const error = await outcomeOf(node.dispatch({ add: 'riddle' }, how));
         expect(error).toBeInstanceOf(CommandFailed);
         expect((error as Error).message).toContain("the result can't be encoded");
       }
@@ -363,8 +366,8 @@ describe('a request id', () => {
   it('of another command is refused', async () => {
     start();
     const leader = await cluster.leader();
-    await settled(leader.dispatch({ add: 'x' }, { requestId }));
-    const error = await settled(leader.dispatch({ add: 'y' }, { requestId }));
+    await outcomeOf(leader.dispatch({ add: 'x' }, { requestId }));
+    const error = await outcomeOf(leader.dispatch({ add: 'y' }, { requestId }));
     expect(error).toBeInstanceOf(CommandFailed);
     expect((error as Error).message).toContain('order 7 belongs to another command');
     expect(leader.state).toEqual(['x']);
@@ -374,12 +377,12 @@ describe('a request id', () => {
     start();
     const leader = await cluster.leader();
     const { dispatch } = leader;
-    await settled(dispatch({ add: 'x' }, { requestId }));
+    await outcomeOf(dispatch({ add: 'x' }, { requestId }));
     const others = Array.from({ length: rememberedClients }, (_, i) =>
       dispatch({ add: 'poison' }, { requestId: `${i}` }).catch(() => null),
     );
-    await settled(Promise.all(others));
-    expect(await settled(dispatch({ add: 'x' }, { requestId }))).toEqual({ place: 2 });
+    await outcomeOf(Promise.all(others));
+    expect(await outcomeOf(dispatch({ add: 'x' }, { requestId }))).toEqual({ place: 2 });
   });
 });
 
@@ -390,9 +393,9 @@ describe('read', () => {
     const [follower] = await cluster.followers();
     const leader = await cluster.leader();
     cluster.disks.get(follower.id)?.hold();
-    await settled(leader.dispatch({ add: 'x' }));
+    await outcomeOf(leader.dispatch({ add: 'x' }));
     const stale = follower.read((list) => list.length, { consistency: 'stale' });
-    const linearizable = settled(follower.read((list) => list.length));
+    const linearizable = outcomeOf(follower.read((list) => list.length));
     expect(await stale).toBe(0);
     cluster.disks.get(follower.id)?.release();
     expect(await linearizable).toBe(1);
@@ -401,9 +404,9 @@ describe('read', () => {
   it('is refused on an isolated node, unless it is stale', async () => {
     start({ timeoutMs: 2000 });
     const leader = await cluster.leader();
-    await settled(leader.dispatch({ add: 'x' }));
+    await outcomeOf(leader.dispatch({ add: 'x' }));
     cluster.cut$.next([leader.id]);
-    const error = await settled(leader.read((list) => list));
+    const error = await outcomeOf(leader.read((list) => list));
     expect(error).toBeInstanceOf(NotLeader);
     expect(await leader.read((list) => list, { consistency: 'stale' })).toEqual(['x']);
   });
@@ -413,8 +416,8 @@ describe('read', () => {
     const leader = await cluster.leader();
     const [follower] = await cluster.followers();
     cluster.disks.get(follower.id)?.hold();
-    await settled(leader.dispatch({ add: 'x' }));
-    const error = await settled(follower.read((list) => list));
+    await outcomeOf(leader.dispatch({ add: 'x' }));
+    const error = await outcomeOf(follower.read((list) => list));
     cluster.disks.get(follower.id)?.release();
     expect(error).toBeInstanceOf(NotApplied);
     expect((error as Error).message).toMatch(/has applied entry \d+, but the read needs entry \d+/);
@@ -425,13 +428,13 @@ describe('read', () => {
     const leader = await cluster.leader();
     const [follower] = await cluster.followers();
     cluster.disks.get(follower.id)?.hold();
-    await settled(leader.dispatch({ add: 'x' }));
+    await outcomeOf(leader.dispatch({ add: 'x' }));
     let error: unknown = null;
     follower.read((list) => list).catch((each: unknown) => (error = each));
     await vi.advanceTimersByTimeAsync(100);
     const stopped = follower.stop();
     cluster.disks.get(follower.id)?.release();
-    await settled(stopped);
+    await outcomeOf(stopped);
     expect(error).toBeInstanceOf(NotApplied);
   });
 });
@@ -444,7 +447,7 @@ describe('its streams', () => {
     const lengths: boolean[] = [];
     leader.state$.subscribe((state) => states.push(state));
     leader.select((list) => list.length > 1).subscribe((many) => lengths.push(many));
-    for (const add of ['x', 'y', 'z']) await settled(leader.dispatch({ add }));
+    for (const add of ['x', 'y', 'z']) await outcomeOf(leader.dispatch({ add }));
     expect(states).toEqual([[], ['x'], ['x', 'y'], ['x', 'y', 'z']]);
     expect(lengths).toEqual([false, true]);
     const roles = new Map<string, string>();
@@ -466,12 +469,12 @@ describe('its streams', () => {
     leader.isLeader$.subscribe({ next: (is) => emitted.push(is), ...end });
     leader.state$.subscribe(end);
     leader.select((list) => list).subscribe(end);
-    await settled(leader.stop());
+    await outcomeOf(leader.stop());
     expect(emitted).toEqual([true, false, ...Array.from({ length: 3 }, () => 'completed')]);
-    const error = await settled(leader.dispatch({ add: 'x' }));
+    const error = await outcomeOf(leader.dispatch({ add: 'x' }));
     expect(error).toBeInstanceOf(NotApplied);
     expect((error as Error).message).toBe('the node has stopped');
-    await settled(leader.stop());
+    await outcomeOf(leader.stop());
   });
 });
 
@@ -484,9 +487,9 @@ it('a state may be longer than a command', async () => {
     network: memoryNetwork<Uint8Array, Uint8Array>().node('a'),
     store: memoryStore<Uint8Array, Uint8Array>(),
   });
-  expect(await settled(node.dispatch(65 << 20))).toBe(null);
-  expect(await settled(node.dispatch(1))).toBe(null);
-  await settled(node.stop());
+  expect(await outcomeOf(node.dispatch(65 << 20))).toBe(null);
+  expect(await outcomeOf(node.dispatch(1))).toBe(null);
+  await outcomeOf(node.stop());
 });
 
 it('a state may be an object with many keys', async () => {
@@ -501,9 +504,9 @@ it('a state may be an object with many keys', async () => {
     network: memoryNetwork<Uint8Array, Uint8Array>().node('a'),
     store: memoryStore<Uint8Array, Uint8Array>(),
   });
-  expect(await settled(node.dispatch(70_000))).toBe(null);
-  expect(await settled(node.dispatch(1))).toBe(null);
-  await settled(node.stop());
+  expect(await outcomeOf(node.dispatch(70_000))).toBe(null);
+  expect(await outcomeOf(node.dispatch(1))).toBe(null);
+  await outcomeOf(node.stop());
 });
 
 it('a state may contain commands with the maximum depth', async () => {
@@ -517,9 +520,9 @@ it('a state may contain commands with the maximum depth', async () => {
     network: memoryNetwork<Uint8Array, Uint8Array>().node('a'),
     store: memoryStore<Uint8Array, Uint8Array>(),
   });
-  expect(await settled(node.dispatch(deep))).toBe(null);
-  expect(await settled(node.dispatch(1))).toBe(null);
-  await settled(node.stop());
+  expect(await outcomeOf(node.dispatch(deep))).toBe(null);
+  expect(await outcomeOf(node.dispatch(1))).toBe(null);
+  await outcomeOf(node.stop());
 });
 
 it('a state that can not be saved is reported, but does not end the node (H12)', async () => {
@@ -537,17 +540,17 @@ it('a state that can not be saved is reported, but does not end the node (H12)',
   const snapshotErrorOf = (node: ReturnType<typeof run>): Promise<string | null> =>
     firstValueFrom(node.status$).then(({ snapshotFault }) => snapshotFault);
   const add = async (node: ReturnType<typeof run>, all: readonly string[]): Promise<void> => {
-    for (const more of all) expect(await settled(node.dispatch(more))).toBe('added');
+    for (const more of all) expect(await outcomeOf(node.dispatch(more))).toBe('added');
   };
   const first = run();
   await add(first, ['\u{1f600}', '\u{1f600}', '\u{1f600}', '\u{1f600}']);
   expect(await snapshotErrorOf(first)).toContain('a lone surrogate');
-  await settled(first.stop());
+  await outcomeOf(first.stop());
   const second = run();
   await add(second, ['x', 'y', 'z', 'x', 'y', 'z']);
   expect(await snapshotErrorOf(second)).toBe(null);
   expect(second.state).toBe('xyz');
-  await settled(second.stop());
+  await outcomeOf(second.stop());
   expect(memoryStore<Uint8Array, Uint8Array>(disk).recovered.snapshot).not.toBe(null);
 });
 
@@ -558,13 +561,13 @@ describe('commands that arrive while the leader writes', () => {
       reducer: (state, _, { offset }) => ({ state, result: { place: offset } }),
     });
     const leader = cluster.node('a');
-    await settled(leader.dispatch({ add: 'first' }));
+    await outcomeOf(leader.dispatch({ add: 'first' }));
     const places = [];
     for (const add of 'wxyz') {
       places.push(leader.dispatch({ add }).then(({ place }) => place));
       await vi.advanceTimersByTimeAsync(4);
     }
-    expect(await settled(Promise.all(places))).toEqual([0, 0, 1, 2]);
+    expect(await outcomeOf(Promise.all(places))).toEqual([0, 0, 1, 2]);
   });
 
   it('get an answer also if its disk hangs', async () => {
@@ -575,7 +578,7 @@ describe('commands that arrive while the leader writes', () => {
     const first = leader.dispatch({ add: 'x' });
     await vi.advanceTimersByTimeAsync(10);
     const both = [first, leader.dispatch({ add: 'y' })];
-    const outcomes = await settled(Promise.all(both.map((each) => each.catch(String))));
+    const outcomes = await outcomeOf(Promise.all(both.map((each) => each.catch(String))));
     disk?.release();
     expect(outcomes).toEqual(Array(2).fill(expect.stringContaining('is committed, but')));
     expect((await cluster.leader()).state).toHaveLength(2);
@@ -598,10 +601,10 @@ describe('a node that ends with an error', () => {
     // `dispatch` is the only place where some programs see the error.
     const message = 'the node has ended: the disk is gone';
     const ended = { outcome: 'notApplied', message, cause: disk };
-    expect(await settled(node.dispatch({ add: 'x' }))).toMatchObject(ended);
-    expect(await settled(node.read((state) => state))).toMatchObject(ended);
+    expect(await outcomeOf(node.dispatch({ add: 'x' }))).toMatchObject(ended);
+    expect(await outcomeOf(node.read((state) => state))).toMatchObject(ended);
     expect(errors).toEqual([disk, disk]);
-    expect(await settled(node.stop())).toBe(disk);
+    expect(await outcomeOf(node.stop())).toBe(disk);
     expect(node.state).toEqual([]);
   });
 
@@ -613,9 +616,9 @@ describe('a node that ends with an error', () => {
       network: memoryNetwork<Uint8Array, Uint8Array>().node('a'),
       store: Promise.reject(locked),
     });
-    const waiting = settled(node.dispatch({ add: 'x' }));
+    const waiting = outcomeOf(node.dispatch({ add: 'x' }));
     expect(await waiting).toMatchObject({ message: 'the node has ended: locked', cause: locked });
-    expect(await settled(node.stop())).toBe(locked);
+    expect(await outcomeOf(node.stop())).toBe(locked);
   });
 
   it('reports initial voters without itself, and closes its store', async () => {
@@ -627,10 +630,10 @@ describe('a node that ends with an error', () => {
       store: { ...store, close: () => advance().then(() => store.close()) },
     });
     const message = 'the node has ended: initialVoters: "a" itself is missing';
-    const waiting = settled(node.dispatch({ add: 'x' }));
+    const waiting = outcomeOf(node.dispatch({ add: 'x' }));
     expect(await waiting).toMatchObject({ outcome: 'notApplied', message });
-    expect(await settled(node.read((state) => state))).toMatchObject({ message });
-    expect(await settled(node.stop())).toBeInstanceOf(ConfigError);
+    expect(await outcomeOf(node.read((state) => state))).toMatchObject({ message });
+    expect(await outcomeOf(node.stop())).toBeInstanceOf(ConfigError);
   });
 
   it('is refused for invalid options', () => {
@@ -663,7 +666,7 @@ describe('a trace', () => {
     };
     start({ trace, snapshotEvery: { entries: 3 } });
     await cluster.leader();
-    for (let i = 0; i < 10; i += 1) await settled(cluster.node('b').dispatch({ add: `${i}` }));
+    for (let i = 0; i < 10; i += 1) await outcomeOf(cluster.node('b').dispatch({ add: `${i}` }));
     await advance();
     await cluster.stop();
     expect([...traces.keys()].sort()).toEqual(cluster.ids);

@@ -2,7 +2,8 @@
 import { lastValueFrom } from 'rxjs';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import type { ReplicaClusterOptions } from '../../adapters/testing/replica-cluster.js';
-import { ReplicaCluster, settled } from '../replica/replica-cluster.js';
+import { ReplicaCluster } from '../replica/replica-cluster.js';
+import { outcomeOf } from '../stepped-time.js';
 
 type Sold = readonly unknown[];
 type Program = Partial<ReplicaClusterOptions<Sold, number, unknown>>;
@@ -35,7 +36,7 @@ afterEach(async () => {
 });
 
 async function sell(seats: readonly number[]): Promise<void> {
-  for (const seat of seats) await settled(cluster.node('a').dispatch(seat));
+  for (const seat of seats) await outcomeOf(cluster.node('a').dispatch(seat));
 }
 
 async function begin(program: Program = {}, seats = [1, 0, 2, 3]): Promise<void> {
@@ -49,14 +50,14 @@ async function begin(program: Program = {}, seats = [1, 0, 2, 3]): Promise<void>
 /** A crash keeps only the marks that were saved before the stop. */
 async function restart(program: Program, end = 'stop'): Promise<void> {
   const before = [...cluster.disks.values()].map((disk) => [disk, disk.marks] as const);
-  await settled(Promise.allSettled(cluster.all.map((node) => node.stop())));
+  await outcomeOf(Promise.allSettled(cluster.all.map((node) => node.stop())));
   if (end === 'crash') for (const [disk, marks] of before) disk.marks = marks;
   for (const id of cluster.ids) cluster.start(id, program);
 }
 
-const read = (id = 'a') => settled(cluster.node(id).read((sold) => sold));
-const ending = (id = 'a') => settled(lastValueFrom(cluster.node(id).status$));
-const snapshot = () => settled(cluster.node('a').requests.answer({ type: 'snapshot' }, false));
+const read = (id = 'a') => outcomeOf(cluster.node(id).read((sold) => sold));
+const ending = (id = 'a') => outcomeOf(lastValueFrom(cluster.node(id).status$));
+const snapshot = () => outcomeOf(cluster.node('a').requests.answer({ type: 'snapshot' }, false));
 const seatsUpTo = (length: number): number[] => Array.from({ length }, (_, at) => at + 1);
 
 describe.each([
@@ -104,7 +105,7 @@ it.each<[string, Program]>([
 ])('%s passes the replay, and the comparison with the other nodes', async (_, edited) => {
   await begin({ ids: ['a', 'b', 'c'] });
   await vi.advanceTimersByTimeAsync(11_000);
-  await settled(cluster.node('c').stop());
+  await outcomeOf(cluster.node('c').stop());
   cluster.start('c', edited);
   await vi.advanceTimersByTimeAsync(16_000);
   expect(await read('c')).toEqual(sales);
@@ -146,13 +147,13 @@ describe('the replay of a state of many slices', () => {
 
   async function replay(reducer: typeof original.reducer) {
     await begin({ initialState, limits }, []);
-    await settled(Promise.all(seatsUpTo(20).map((seat) => cluster.node('a').dispatch(seat))));
+    await outcomeOf(Promise.all(seatsUpTo(20).map((seat) => cluster.node('a').dispatch(seat))));
     await restart({ reducer, snapshotEvery: { entries: 10 } });
     const { state$, requests } = cluster.node('a');
     lengths = new Set();
     state$.subscribe({ next: ({ length }) => lengths.add(length), error: () => undefined });
     const updates = requests.watch({ type: 'watch', after: 0 }, new AbortController().signal);
-    return settled(Promise.resolve(updates?.[Symbol.asyncIterator]().next()));
+    return outcomeOf(Promise.resolve(updates?.[Symbol.asyncIterator]().next()));
   }
 
   it('shows and saves nothing if it differs', async () => {
@@ -173,7 +174,7 @@ describe('the replay of a state of many slices', () => {
 
 it('one command that now throws counts in a large batch, too', async () => {
   await begin({}, [1]);
-  await settled(Promise.all(seatsUpTo(40).map((seat) => cluster.node('a').dispatch(seat))));
+  await outcomeOf(Promise.all(seatsUpTo(40).map((seat) => cluster.node('a').dispatch(seat))));
   await restart(
     selling((seat) => (seat === 30 ? (JSON.parse('') as unknown) : { seat, price: 5 })),
   );

@@ -2,7 +2,8 @@
 import { filter, firstValueFrom, lastValueFrom } from 'rxjs';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { CommandFailed, ReducerVersionError } from '../../adapters/reducer/custom-replica.js';
-import { ReplicaCluster, settled } from '../replica/replica-cluster.js';
+import { ReplicaCluster } from '../replica/replica-cluster.js';
+import { outcomeOf } from '../stepped-time.js';
 
 type Sum = number | { readonly sum: number; readonly bonus: number };
 type Command = number | 'double';
@@ -40,7 +41,7 @@ afterEach(async () => {
 });
 
 async function restart(id: string, program: Program): Promise<void> {
-  await settled(cluster.node(id).stop());
+  await outcomeOf(cluster.node(id).stop());
   cluster.start(id, program);
   await cluster.leader();
 }
@@ -56,7 +57,7 @@ const versionOf = async (id: string): Promise<number> =>
 describe('a new version of the reducer', () => {
   it('is active when all members can run it, at one place of the log', async () => {
     await cluster.leader();
-    const add = (id: string): Promise<number | Error> => settled(cluster.node(id).dispatch(10));
+    const add = (id: string): Promise<number | Error> => outcomeOf(cluster.node(id).dispatch(10));
     expect(await add('b')).toBe(10);
     for (const [id, sum] of [
       ['a', 20],
@@ -66,34 +67,34 @@ describe('a new version of the reducer', () => {
       expect(await versionOf(id)).toBe(1);
       expect(await add(id)).toBe(sum);
       // A command that only the new version knows has no effect on any node.
-      expect(await settled(cluster.node(id).dispatch('double'))).toBeInstanceOf(CommandFailed);
+      expect(await outcomeOf(cluster.node(id).dispatch('double'))).toBeInstanceOf(CommandFailed);
     }
     await restart('b', v2);
     expect(await statesAfter(2500)).toEqual(Array(3).fill({ sum: 30, bonus: 0 }));
     expect(await versionOf('a')).toBe(2);
     expect(await add('b')).toBe(41);
-    expect(await settled(cluster.node('b').dispatch('double'))).toBe(82);
+    expect(await outcomeOf(cluster.node('b').dispatch('double'))).toBe(82);
     // All entries are applied again: the first ones by version 1.
     for (const id of cluster.ids) await restart(id, v2);
     expect(await statesAfter(500)).toEqual(Array(3).fill({ sum: 82, bonus: 2 }));
   });
 
   it('shows its program the state in the new form before', async () => {
-    await settled(cluster.node('a').dispatch(5));
+    await outcomeOf(cluster.node('a').dispatch(5));
     await restart('a', v2);
     const node = cluster.node('a');
     const state$ = node.state$.pipe(filter((state) => typeof state === 'object' && state.sum > 0));
-    expect(await settled(firstValueFrom(state$))).toEqual({ sum: 5, bonus: 0 });
-    expect(await settled(node.read((state) => state))).toEqual({ sum: 5, bonus: 0 });
-    expect(await settled(firstValueFrom(node.select('sum')))).toBe(5);
+    expect(await outcomeOf(firstValueFrom(state$))).toEqual({ sum: 5, bonus: 0 });
+    expect(await outcomeOf(node.read((state) => state))).toEqual({ sum: 5, bonus: 0 });
+    expect(await outcomeOf(firstValueFrom(node.select('sum')))).toBe(5);
   });
 
   it('can be rolled back until it is active', async () => {
-    await settled(cluster.node('a').dispatch(5));
+    await outcomeOf(cluster.node('a').dispatch(5));
     for (const id of ['a', 'b']) await restart(id, v2);
     await vi.advanceTimersByTimeAsync(3000);
     for (const id of ['a', 'b']) await restart(id, v1);
-    expect(await settled(cluster.node('a').dispatch(5))).toBe(10);
+    expect(await outcomeOf(cluster.node('a').dispatch(5))).toBe(10);
     expect(await statesAfter(500)).toEqual([10, 10, 10]);
   });
 
@@ -102,7 +103,7 @@ describe('a new version of the reducer', () => {
       if (sum > 0) throw new Error('too much');
       return { sum, bonus: 0 };
     };
-    await settled(cluster.node('a').dispatch(5));
+    await outcomeOf(cluster.node('a').dispatch(5));
     for (const id of cluster.ids) await restart(id, { ...v2, migrate });
     await vi.advanceTimersByTimeAsync(3000);
     expect(await versionOf('a')).toBe(1);
@@ -122,15 +123,15 @@ describe('a node that lacks the active version', () => {
     const snapshotEvery = { entries };
     for (const id of cluster.ids) await restart(id, { ...v2, snapshotEvery });
     await vi.advanceTimersByTimeAsync(2500);
-    for (let i = 0; i < 9; i += 1) await settled(cluster.node('a').dispatch(1));
-    await settled(cluster.node('b').stop());
+    for (let i = 0; i < 9; i += 1) await outcomeOf(cluster.node('a').dispatch(1));
+    await outcomeOf(cluster.node('b').stop());
     for (let start = 0; start < 2; start += 1) {
       const node = cluster.start('b', { ...v1, snapshotEvery });
-      const ended = settled(lastValueFrom(node.status$));
+      const ended = outcomeOf(lastValueFrom(node.status$));
       expect(await ended).toMatchObject({ name: 'ReducerVersionError', version: 2 });
-      expect(await settled(node.stop())).toBeInstanceOf(ReducerVersionError);
+      expect(await outcomeOf(node.stop())).toBeInstanceOf(ReducerVersionError);
     }
-    expect(await settled(cluster.node('c').dispatch(1))).toBe(20);
+    expect(await outcomeOf(cluster.node('c').dispatch(1))).toBe(20);
     await restart('b', { ...v2, snapshotEvery });
     expect(await statesAfter(500)).toEqual(Array(3).fill({ sum: 20, bonus: 10 }));
   });
@@ -141,14 +142,14 @@ it('a node whose migrate throws at the switch ends, and no other', async () => {
     if (sum > 0) throw new Error('a bug');
     return { sum, bonus: 0 };
   };
-  await settled(cluster.node('a').dispatch(5));
+  await outcomeOf(cluster.node('a').dispatch(5));
   for (const id of ['a', 'b']) await restart(id, v2);
-  await settled(cluster.node('c').stop());
+  await outcomeOf(cluster.node('c').stop());
   const node = cluster.start('c', { ...v2, migrate });
-  expect(await settled(lastValueFrom(node.status$))).toMatchObject({
+  expect(await outcomeOf(lastValueFrom(node.status$))).toMatchObject({
     ...{ name: 'ReducerVersionError', message: 'migrate of version 2 threw: a bug' },
   });
-  expect(await settled(cluster.node('a').dispatch(1))).toBe(7);
+  expect(await outcomeOf(cluster.node('a').dispatch(1))).toBe(7);
 });
 
 describe('a program without the first version', () => {
@@ -157,7 +158,7 @@ describe('a program without the first version', () => {
   it('starts a new cluster with its own', async () => {
     await cluster.stop();
     cluster = new ReplicaCluster<Sum, Command, number>({ ...only });
-    expect(await settled(cluster.node('a').dispatch(1))).toBe(2);
+    expect(await outcomeOf(cluster.node('a').dispatch(1))).toBe(2);
     expect(await statesAfter(500)).toEqual(Array(3).fill({ sum: 2, bonus: 1 }));
     // Another one that has both versions reaches the same state.
     await restart('a', v2);
@@ -165,10 +166,10 @@ describe('a program without the first version', () => {
   });
 
   it('refuses a log that needs the first one', async () => {
-    await settled(cluster.node('a').dispatch(1));
-    await settled(cluster.node('b').stop());
+    await outcomeOf(cluster.node('a').dispatch(1));
+    await outcomeOf(cluster.node('b').stop());
     const node = cluster.start('b', only);
-    const ended = settled(lastValueFrom(node.status$));
+    const ended = outcomeOf(lastValueFrom(node.status$));
     expect(await ended).toMatchObject({ name: 'ReducerVersionError', version: 1 });
   });
 });

@@ -3,7 +3,8 @@ import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { MemoryDisk, memoryStore } from '../../adapters/storage/memory-store.js';
 import { customReplica } from '../../adapters/reducer/custom-replica.js';
 import { NEVER } from 'rxjs';
-import { ReplicaCluster, settled } from './replica-cluster.js';
+import { outcomeOf } from '../stepped-time.js';
+import { ReplicaCluster } from './replica-cluster.js';
 
 const sum = {
   initialState: 0,
@@ -18,30 +19,30 @@ it('a node with an empty store helps to elect no leader that lacks a write', asy
   const leader = await cluster.leader();
   const [emptied, behind] = await cluster.followers();
   cluster.cut$.next([behind.id]);
-  expect(await settled(leader.dispatch(7))).toBe(7);
-  await settled(emptied.stop());
+  expect(await outcomeOf(leader.dispatch(7))).toBe(7);
+  await outcomeOf(emptied.stop());
   cluster.cut$.next([leader.id]);
   cluster.disks.set(emptied.id, new MemoryDisk());
   const returned = cluster.start(emptied.id);
-  expect(await settled(behind.read((state) => state))).toMatchObject({ name: 'NotLeader' });
+  expect(await outcomeOf(behind.read((state) => state))).toMatchObject({ name: 'NotLeader' });
   cluster.cut$.next([]);
   await vi.advanceTimersByTimeAsync(5000);
   expect(returned.state).toBe(7);
 
   // It is a voter again, also after a restart.
-  await settled(Promise.all([leader.stop(), returned.stop()]));
-  expect(await settled(cluster.start(emptied.id).dispatch(1))).toBe(8);
+  await outcomeOf(Promise.all([leader.stop(), returned.stop()]));
+  expect(await outcomeOf(cluster.start(emptied.id).dispatch(1))).toBe(8);
   await cluster.stop();
 });
 
 it('a new node finds the cluster by its contacts', async () => {
   const cluster = new ReplicaCluster({ ...sum, startRules: true });
   const leader = await cluster.leader();
-  expect(String(await settled(cluster.start('d').stop()))).toContain('name a member');
+  expect(String(await outcomeOf(cluster.start('d').stop()))).toContain('name a member');
   const added = cluster.start('d', { startRules: { contacts: ['b'] } });
   await vi.advanceTimersByTimeAsync(500);
-  expect(await settled(leader.changeVoters(['a', 'b', 'c', 'd']))).toBeUndefined();
-  expect(await settled(added.dispatch(1))).toBe(1);
+  expect(await outcomeOf(leader.changeVoters(['a', 'b', 'c', 'd']))).toBeUndefined();
+  expect(await outcomeOf(added.dispatch(1))).toBe(1);
   await cluster.stop();
 });
 

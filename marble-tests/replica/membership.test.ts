@@ -16,7 +16,8 @@ import { maxVoters } from '../../adapters/replica/protocol.js';
 import { MembershipChanger } from '../../adapters/replica/duties/membership.js';
 import type { ClusterConfig } from '../../lib/cluster-config.js';
 import { clusterOf, isJointConsensus, toFinalConfig } from '../../lib/cluster-config.js';
-import { ReplicaCluster, settled } from './replica-cluster.js';
+import { outcomeOf } from '../stepped-time.js';
+import { ReplicaCluster } from './replica-cluster.js';
 
 const reducer = (sum: number, by: number): { state: number; result: number } => ({
   state: sum + by,
@@ -54,7 +55,7 @@ function statusOf(id: string): ReplicaStatus {
 const advance = async (): Promise<unknown> => vi.advanceTimersByTimeAsync(500);
 
 async function refusal(change: Promise<unknown>): Promise<string> {
-  const error = await settled(change);
+  const error = await outcomeOf(change);
   expect(error).toBeInstanceOf(ChangeRefused);
   return (error as ChangeRefused).reason;
 }
@@ -63,10 +64,10 @@ describe('voters', () => {
   it('are added by way of any node, and count towards the majority', async () => {
     start({ snapshotEvery: { entries: 5 } });
     const leader = await cluster.leader();
-    for (let times = 0; times < 12; times += 1) await settled(leader.dispatch(1));
+    for (let times = 0; times < 12; times += 1) await outcomeOf(leader.dispatch(1));
     cluster.start('d');
     const [follower] = await cluster.followers();
-    expect(await settled(follower.changeVoters(['a', 'b', 'c', 'd']))).toBeUndefined();
+    expect(await outcomeOf(follower.changeVoters(['a', 'b', 'c', 'd']))).toBeUndefined();
     await advance();
     for (const id of ['a', 'b', 'c', 'd']) {
       expect(statusOf(id).config).toEqual(clusterOf(['a', 'b', 'c', 'd']));
@@ -75,31 +76,31 @@ describe('voters', () => {
     // Three of four are needed now: without d, there is no majority if another node is down.
     const away = cluster.ids.filter((id) => id !== leader.id).slice(0, 1);
     cluster.cut$.next(away);
-    expect(await settled(leader.dispatch(1))).toBe(13);
-    expect(await settled(cluster.node('d').dispatch(1))).toBe(14);
+    expect(await outcomeOf(leader.dispatch(1))).toBe(13);
+    expect(await outcomeOf(cluster.node('d').dispatch(1))).toBe(14);
   });
 
   it('are replaced in one step, also the leader', async () => {
     start();
     const leader = await cluster.leader();
-    await settled(leader.dispatch(40));
+    await outcomeOf(leader.dispatch(40));
     const [kept, other] = await cluster.followers();
     cluster.start('d');
     cluster.start('e');
     const next = [kept.id, 'd', 'e'];
-    expect(await settled(kept.changeVoters(next))).toBeUndefined();
+    expect(await outcomeOf(kept.changeVoters(next))).toBeUndefined();
     await cluster.leader(...next);
-    expect(await settled(cluster.node('d').dispatch(2))).toBe(42);
+    expect(await outcomeOf(cluster.node('d').dispatch(2))).toBe(42);
     expect(statusOf(leader.id)).toMatchObject({ isRemoved: true, role: 'follower' });
-    await Promise.all([settled(leader.stop()), settled(other.stop())]);
-    expect(await settled(cluster.node('e').dispatch(1))).toBe(43);
+    await Promise.all([outcomeOf(leader.stop()), outcomeOf(other.stop())]);
+    expect(await outcomeOf(cluster.node('e').dispatch(1))).toBe(43);
   });
 
   it('stay the same if the requested list has only another order', async () => {
     start();
     const leader = await cluster.leader();
     const before = statusOf(leader.id).commitIndex;
-    expect(await settled(leader.changeVoters(['c', 'a', 'b']))).toBeUndefined();
+    expect(await outcomeOf(leader.changeVoters(['c', 'a', 'b']))).toBeUndefined();
     expect(statusOf(leader.id).commitIndex).toBe(before);
   });
 
@@ -107,12 +108,12 @@ describe('voters', () => {
     start();
     const leader = await cluster.leader();
     const [removed, kept] = await cluster.followers();
-    expect(await settled(leader.changeVoters([leader.id, kept.id]))).toBeUndefined();
+    expect(await outcomeOf(leader.changeVoters([leader.id, kept.id]))).toBeUndefined();
     // The removed node requests votes, and gets a removal notice.
     await vi.advanceTimersByTimeAsync(3000);
     expect(statusOf(removed.id).isRemoved).toBe(true);
-    expect(await settled(leader.dispatch(1))).toBe(1);
-    expect(await settled(leader.changeVoters(['a', 'b', 'c']))).toBeUndefined();
+    expect(await outcomeOf(leader.dispatch(1))).toBe(1);
+    expect(await outcomeOf(leader.changeVoters(['a', 'b', 'c']))).toBeUndefined();
     await advance();
     expect(statusOf(removed.id).isRemoved).toBe(false);
     expect(removed.state).toBe(1);
@@ -127,7 +128,7 @@ describe('voters', () => {
     start({ clock: clock({ electionTimeoutMs, heartbeatMs: 3000, random }) });
     const leader = await cluster.leader();
     const [, kept] = await cluster.followers();
-    expect(await settled(leader.changeVoters([leader.id, kept.id]))).toBeUndefined();
+    expect(await outcomeOf(leader.changeVoters([leader.id, kept.id]))).toBeUndefined();
   });
 });
 
@@ -140,7 +141,7 @@ it('are changed once if the request is repeated meanwhile', async () => {
   ];
   const before = statusOf(leader.id).commitIndex;
   cluster.start('d');
-  const ends = await Promise.all(changes.map(settled));
+  const ends = await Promise.all(changes.map(outcomeOf));
   expect(ends).toEqual([undefined, undefined]);
   expect(statusOf(leader.id).config).toEqual(clusterOf(['a', 'b', 'c', 'd']));
   expect(statusOf(leader.id).commitIndex - before).toBeLessThanOrEqual(3);
@@ -153,14 +154,14 @@ it('are added to a single node with rare heartbeats', async () => {
   start({ clock: clock({ electionTimeoutMs, heartbeatMs: 3000, random }), timeoutMs: 20_000 });
   const leader = await cluster.leader();
   const [other] = await cluster.followers();
-  expect(await settled(leader.changeVoters([leader.id]))).toBeUndefined();
+  expect(await outcomeOf(leader.changeVoters([leader.id]))).toBeUndefined();
   cluster.cut$.next([other.id]);
   const both = [leader.id, other.id];
   expect(await refusal(leader.changeVoters(both))).toBe('noMajority');
   // Its heartbeat interval is longer than the timeout for voters.
   await vi.advanceTimersByTimeAsync(1600);
   cluster.cut$.next([]);
-  expect(await settled(leader.changeVoters(both))).toBeUndefined();
+  expect(await outcomeOf(leader.changeVoters(both))).toBeUndefined();
   expect(statusOf(leader.id).config.voters).toHaveLength(2);
 });
 
@@ -244,9 +245,9 @@ it('an appended change has an unknown outcome after a step-down', async () => {
   };
   const voters = changerOn({ changeConfig, config$, leader$, sender$ });
   // The next leader completes the joint configuration.
-  expect(await settled(voters.change({ type: 'changeVoters', voters: ['a', 'b'] }))).toBeInstanceOf(
-    OutcomeUnknown,
-  );
+  expect(
+    await outcomeOf(voters.change({ type: 'changeVoters', voters: ['a', 'b'] })),
+  ).toBeInstanceOf(OutcomeUnknown);
 });
 
 describe('a change is refused', () => {
@@ -256,10 +257,10 @@ describe('a change is refused', () => {
     const four = ['a', 'b', 'c', 'd'];
     expect(await refusal(leader.changeVoters(four))).toBe('notCaughtUp');
     expect(statusOf(leader.id).config).toEqual({ ...clusterOf(cluster.ids), nonVoters: ['d'] });
-    expect(await settled(leader.dispatch(1))).toBe(1);
+    expect(await outcomeOf(leader.dispatch(1))).toBe(1);
     // The next change removes it or makes it a voter.
     cluster.start('d');
-    expect(await settled(leader.changeVoters(four))).toBeUndefined();
+    expect(await outcomeOf(leader.changeVoters(four))).toBeUndefined();
     expect(statusOf(leader.id).config).toEqual(clusterOf(four));
   });
 
@@ -268,11 +269,11 @@ describe('a change is refused', () => {
     const leader = await cluster.leader();
     const [lost, kept] = await cluster.followers();
     cluster.cut$.next([lost.id]);
-    const error = await settled(leader.changeVoters([leader.id, lost.id]));
+    const error = await outcomeOf(leader.changeVoters([leader.id, lost.id]));
     expect(error).toMatchObject({ reason: 'noMajority' });
     expect((error as Error).message).toContain(`No answer from ${lost.id}`);
     // A change without the lost node succeeds.
-    expect(await settled(leader.changeVoters([leader.id, kept.id]))).toBeUndefined();
+    expect(await outcomeOf(leader.changeVoters([leader.id, kept.id]))).toBeUndefined();
   });
 
   it('during another change', async () => {
@@ -296,7 +297,7 @@ describe('a change is refused', () => {
   it('without a leader, with NotApplied', async () => {
     start({ timeoutMs: 500 });
     cluster.cut$.next(['a', 'b']);
-    const outcome = settled(cluster.node('c').changeVoters(['a', 'b']));
+    const outcome = outcomeOf(cluster.node('c').changeVoters(['a', 'b']));
     expect(await outcome).toBeInstanceOf(NotLeader);
   });
 
@@ -312,7 +313,7 @@ describe('a change is refused', () => {
   ])('to %s', async (_, voters, text) => {
     start();
     const leader = await cluster.leader();
-    const error = await settled(leader.changeVoters(voters));
+    const error = await outcomeOf(leader.changeVoters(voters));
     expect(error).toBeInstanceOf(NotApplied);
     expect((error as Error).message).toContain(text);
   });

@@ -8,8 +8,9 @@ import { ReplicaNode } from '../../adapters/replica/replica-node.js';
 import { ReplicatedState } from '../../adapters/replica/state/replicated-state.js';
 import { memoryStore } from '../../adapters/storage/memory-store.js';
 import type { ReplicaClusterOptions } from '../../adapters/testing/replica-cluster.js';
-import { ReplicaCluster, settled } from './replica-cluster.js';
+import { ReplicaCluster } from './replica-cluster.js';
 import { diagram } from '../../adapters/testing/diagrams.js';
+import { outcomeOf } from '../stepped-time.js';
 
 const counter = {
   initialState: 0,
@@ -35,7 +36,7 @@ it('the error of a duty ends the node and the other duties', async () => {
     store: () => memoryStore(),
     duties: [() => NEVER.pipe(finalize(onEnd)), () => throwError(() => fault)],
   });
-  expect(await settled(node.ended)).toBe(fault);
+  expect(await outcomeOf(node.ended)).toBe(fault);
   expect(onEnd).toHaveBeenCalledOnce();
 });
 
@@ -44,31 +45,31 @@ describe('the start', () => {
     const [onWarning, next, fault] = [vi.fn(), vi.fn(), new Error('no disk')];
     const node = customReplica({ ...single, onWarning, store: Promise.reject(fault) });
     node.state$.subscribe({ next, error: () => undefined });
-    expect(await settled(node.read(Number, stale))).toMatchObject({ cause: fault });
-    expect(await settled(node.started)).toBe(fault);
+    expect(await outcomeOf(node.read(Number, stale))).toMatchObject({ cause: fault });
+    expect(await outcomeOf(node.started)).toBe(fault);
     expect(onWarning).toHaveBeenCalledExactlyOnceWith('a has ended: no disk');
     expect(next).not.toHaveBeenCalled();
   });
 
   it('waits for a leader if the store does not know what is committed', async () => {
     const cluster = await three();
-    await settled(cluster.node('c').dispatch(42));
-    await settled(cluster.node('c').stop());
+    await outcomeOf(cluster.node('c').dispatch(42));
+    await outcomeOf(cluster.node('c').stop());
     Object.assign(cluster.disks.get('c') ?? {}, { commitIndex: 0 });
     cluster.cut$.next(['c']);
     const c = cluster.start('c');
     const states: number[] = [];
     c.state$.subscribe((sum) => states.push(sum));
-    expect(String(await settled(c.read(Number, stale)))).toContain('has not loaded its state');
+    expect(String(await outcomeOf(c.read(Number, stale)))).toContain('has not loaded its state');
     cluster.cut$.next([]);
-    await settled(c.started);
+    await outcomeOf(c.started);
     expect(states).toEqual([42]);
   });
 
   it.each([[[]], [['a', 'd']]])('of a non-member with voters %j says so', async (initialVoters) => {
     const onWarning = vi.fn();
     const d = (await three()).start('d', { onWarning, initialVoters, network: () => EMPTY });
-    expect(String(await settled(d.dispatch(1)))).toContain('NotLeader: d is not a member');
+    expect(String(await outcomeOf(d.dispatch(1)))).toContain('NotLeader: d is not a member');
     expect(onWarning).toHaveBeenCalledExactlyOnceWith(expect.stringContaining('changeVoters'));
   });
 });
@@ -78,7 +79,7 @@ describe('dispatch on a follower', () => {
     'resolves when its state has the command: %j',
     async (how) => {
       const c = (await three({ writeMs: { c: 40 } })).node('c');
-      expect(await settled(c.dispatch(7, how).then(() => c.state))).toBe(7);
+      expect(await outcomeOf(c.dispatch(7, how).then(() => c.state))).toBe(7);
     },
   );
 
@@ -96,14 +97,14 @@ describe('dispatch on a follower', () => {
     const spy = vi.spyOn(ReplicatedState.prototype, 'hasApplied').mockReturnValue(false);
     onTestFinished(() => spy.mockRestore());
     const c = (await three({ writeMs: { c: 600 } })).node('c');
-    expect(await settled(c.dispatch(7).then(() => c.state))).toBe(7);
+    expect(await outcomeOf(c.dispatch(7).then(() => c.state))).toBe(7);
   });
 
   it('says that the command is committed if the node stays behind', async () => {
     let isCut = false;
     const cluster = await three({ link: (_, to) => filter(() => !isCut || to !== 'c') });
     isCut = true;
-    expect(String(await settled(cluster.node('c').dispatch(7)))).toContain(
+    expect(String(await outcomeOf(cluster.node('c').dispatch(7)))).toContain(
       'committed, but c is behind',
     );
   });
@@ -111,10 +112,10 @@ describe('dispatch on a follower', () => {
 
 it('reports the end of the log and the progress of the followers', async () => {
   const cluster = await three();
-  for (let left = 30; left > 0; left -= 1) await settled(cluster.node('a').dispatch(1));
+  for (let left = 30; left > 0; left -= 1) await outcomeOf(cluster.node('a').dispatch(1));
   const [a, b] = cluster.all.map(({ requests }) => requests);
   assert(a instanceof ReplicaNode && b instanceof ReplicaNode);
-  const index = await settled(a.answer({ type: 'snapshot' }, false).then(() => a.appliedIndex));
+  const index = await outcomeOf(a.answer({ type: 'snapshot' }, false).then(() => a.appliedIndex));
   const { log, peers } = a.report();
   expect(log).toMatchObject({ last: { index }, snapshot: index, entries: { length: 24 } });
   expect(log?.entries.at(-1)).toMatchObject({ index, type: 'command' });

@@ -25,7 +25,7 @@ afterEach(() => Promise.all(cleanups.splice(0).map((cleanup) => cleanup())));
 
 /** Node a leads while it runs. */
 function clusterOn(relay: VirtualRelay, options: Partial<Options> = {}) {
-  const scheduler = relay.time;
+  const { time: scheduler, settle } = relay;
   const seeded = Random.of(1);
   const random = () => seeded.next();
   const warnings: string[] = [];
@@ -42,25 +42,16 @@ function clusterOn(relay: VirtualRelay, options: Partial<Options> = {}) {
       onWarning: (text) => warnings.push(text),
       ...options,
     });
-    cleanups.push(() => settled(node.stop()));
+    cleanups.push(() => settle(node.stop()));
     return node;
   };
-  const settled = async <T>(promise: Promise<T>): Promise<T> => {
-    let isPending = true;
-    void Promise.allSettled([promise]).then(() => (isPending = false));
-    for (let ms = 0; ms < 300_000; ms += 50) {
-      await relay.wait(50);
-      if (!isPending) return promise;
-    }
-    throw new Error('the promise does not settle');
-  };
-  return { start, settled, warnings };
+  return { start, settle, warnings };
 }
 
 async function threeOn(relay: VirtualRelay, options: Partial<Options> = {}) {
   const cluster = clusterOn(relay, options);
   const [a, b, c] = [cluster.start('a'), cluster.start('b'), cluster.start('c')];
-  await relay.wait(4000);
+  await relay.pass(4000);
   expect(await firstValueFrom(b.leader$)).toBe('a');
   return { ...cluster, a, b, c };
 }
@@ -70,10 +61,10 @@ const texts = (count: number, length = 0) =>
 
 describe('a follower', () => {
   it('forwards a burst of commands in order, and reads', async () => {
-    const { b, c, settled } = await threeOn(new VirtualRelay());
-    const results = await settled(Promise.all(texts(1500).map((text) => b.dispatch(text))));
+    const { b, c, settle } = await threeOn(new VirtualRelay());
+    const results = await settle(Promise.all(texts(1500).map((text) => b.dispatch(text))));
     expect(results).toEqual(texts(1500).map((_, at) => at + 1));
-    expect(await settled(c.read((all) => all))).toEqual(texts(1500));
+    expect(await settle(c.read((all) => all))).toEqual(texts(1500));
   });
 
   it('sends a renewal before most of its own burst', async () => {
@@ -81,10 +72,10 @@ describe('a follower', () => {
       state,
       result: at.index,
     });
-    const { b, settled } = await threeOn(new VirtualRelay(), { reducer });
+    const { b, settle } = await threeOn(new VirtualRelay(), { reducer });
     const burst = Promise.all(texts(5000).map((text) => b.dispatch(text)));
-    const renewal = await settled(b.dispatch('renew', withPurpose('renewal')));
-    expect((await settled(burst)).filter((index) => index > renewal).length).toBeGreaterThan(2500);
+    const renewal = await settle(b.dispatch('renew', withPurpose('renewal')));
+    expect((await settle(burst)).filter((index) => index > renewal).length).toBeGreaterThan(2500);
   });
 
   it('refuses a whole burst soon without a leader', async () => {
@@ -92,16 +83,16 @@ describe('a follower', () => {
     const b = clusterOn(relay).start('b');
     let refused = 0;
     for (const text of texts(7000)) b.dispatch(text).catch(() => (refused += 1));
-    await relay.wait(10_100);
+    await relay.pass(10_100);
     expect(refused).toBe(7000);
   });
 
   it('waits for room at the leader, and keeps its order', async () => {
     const limits = { maxPendingBytes: 3000 };
-    const { a, b, c, settled } = await threeOn(new VirtualRelay(), { limits, timeoutMs: 60_000 });
+    const { a, b, c, settle } = await threeOn(new VirtualRelay(), { limits, timeoutMs: 60_000 });
     const commands = texts(60).map((text, at) => text.padEnd(at % 3 === 0 ? 900 : 0));
     const all = [a, b, c].flatMap((node) => commands.map((text) => node.dispatch(node.id + text)));
-    await settled(Promise.all(all));
+    await settle(Promise.all(all));
     expect(b.state.filter((text) => text.startsWith('b'))).toEqual(
       commands.map((text) => `b${text}`),
     );
@@ -112,81 +103,81 @@ describe('a follower', () => {
     ['answer', 'a'],
   ])('applies a command once if the %s is lost', async (_, sender) => {
     const relay = new VirtualRelay();
-    const { b, settled } = await threeOn(relay);
-    await settled(b.dispatch('x'));
+    const { b, settle } = await threeOn(relay);
+    await settle(b.dispatch('x'));
     relay.change = (text, from, to) => (from === sender && to !== 'c' ? null : text);
     const result = b.dispatch('y');
-    await relay.wait(100);
+    await relay.pass(100);
     relay.change = (text) => text;
-    expect([await settled(result), b.state]).toEqual([2, ['x', 'y']]);
+    expect([await settle(result), b.state]).toEqual([2, ['x', 'y']]);
   });
 
   it('applies each command once while the relay loses frames and restarts', async () => {
     const relay = new VirtualRelay();
-    const { b, c, settled } = await threeOn(relay, { timeoutMs: 60_000 });
+    const { b, c, settle } = await threeOn(relay, { timeoutMs: 60_000 });
     const random = Random.of(2);
     relay.change = (text) => (random.next() < 0.1 ? null : text);
     for (const text of texts(40)) {
       const result = b.dispatch(text);
       if (random.next() < 0.3) relay.restart();
-      await settled(result);
+      await settle(result);
     }
-    expect(await settled(c.read((all) => all))).toEqual(texts(40));
+    expect(await settle(c.read((all) => all))).toEqual(texts(40));
   });
 
   it('repeats a command at the next leader', async () => {
     const relay = new VirtualRelay();
-    const { b, settled } = await threeOn(relay);
-    await settled(b.dispatch('x'));
+    const { b, settle } = await threeOn(relay);
+    await settle(b.dispatch('x'));
     relay.change = (text, from) => (from === 'a' ? null : text);
-    expect(await settled(b.dispatch('y'))).toBe(2);
+    expect(await settle(b.dispatch('y'))).toBe(2);
   });
 
   it('reports an unknown outcome if the relay fails for good', async () => {
     const relay = new VirtualRelay();
-    const { b, settled } = await threeOn(relay);
-    await settled(b.dispatch('x'));
+    const { b, settle } = await threeOn(relay);
+    await settle(b.dispatch('x'));
     relay.change = () => null;
-    await expect(settled(b.dispatch('y'))).rejects.toMatchObject({ outcome: 'unknown' });
-    await expect(settled(b.dispatch('z'))).rejects.toMatchObject({ outcome: 'notApplied' });
+    await expect(settle(b.dispatch('y'))).rejects.toMatchObject({ outcome: 'unknown' });
+    await expect(settle(b.dispatch('z'))).rejects.toMatchObject({ outcome: 'notApplied' });
   });
 
   it('rejects with NotLeader if the leader takes no requests', async () => {
     const relay = new VirtualRelay();
-    const { start, settled } = clusterOn(relay);
+    const { start, settle } = clusterOn(relay);
     const a = start('a', (network) => (action$) => network(action$));
     const b = start('b');
-    await relay.wait(4000);
-    await expect(settled(b.dispatch('x'))).rejects.toMatchObject({ leaderId: 'a' });
-    expect(await settled(a.dispatch('y'))).toBe(1);
+    await relay.pass(4000);
+    await expect(settle(b.dispatch('x'))).rejects.toMatchObject({ leaderId: 'a' });
+    expect(await settle(a.dispatch('y'))).toBe(1);
   });
 });
 
 describe('on links of 2 Mbit/s with 50 ms of latency', () => {
   it('a late node gets a log of 2 MB once, without an election', async () => {
     const relay = new VirtualRelay(50, 250);
-    const { start, settled } = clusterOn(relay);
+    const { start, settle } = clusterOn(relay);
     const [a, b] = [start('a'), start('b')];
-    await relay.wait(4000);
-    for (const text of texts(20, 100_000)) await settled(a.dispatch(text));
+    await relay.pass(4000);
+    for (const text of texts(20, 100_000)) await settle(a.dispatch(text));
     const { term } = await firstValueFrom(a.status$);
     relay.sent = 0;
     const c = start('c');
-    await relay.wait(2000);
-    expect([await settled(b.dispatch('x')), c.state]).toEqual([21, []]);
-    await settled(firstValueFrom(c.state$.pipe(first((all) => all.length === 21))));
+    await relay.pass(2000);
+    expect([await settle(b.dispatch('x')), c.state]).toEqual([21, []]);
+    await settle(firstValueFrom(c.state$.pipe(first((all) => all.length === 21))));
     expect(await firstValueFrom(b.status$)).toMatchObject({ term });
     expect(relay.sent).toBeLessThan(4_000_000);
   });
 
   it('a leader stays if its link was much faster before', async () => {
     const relay = new VirtualRelay(50);
-    const { a, settled } = await threeOn(relay);
+    const { a, settle } = await threeOn(relay);
     const { term } = await firstValueFrom(a.status$);
-    await settled(a.dispatch('x'.repeat(1_000_000)));
-    await relay.wait(2000);
+    await settle(a.dispatch('x'.repeat(1_000_000)));
+    await relay.pass(2000);
     relay.bytesPerMs = 250;
-    expect(await settled(a.dispatch('y'.repeat(200_000)))).toBe(2);
+    expect(await settle(a.dispatch('y'.repeat(200_000)))).toBe(2);
     expect(await firstValueFrom(a.status$)).toMatchObject({ term });
   });
 
@@ -195,33 +186,33 @@ describe('on links of 2 Mbit/s with 50 ms of latency', () => {
     ['commands faster than the link', texts(40, 30_000)],
   ])('a follower sends %s, without an election', async (_, commands) => {
     const relay = new VirtualRelay(50, 250);
-    const { b, c, settled } = await threeOn(relay);
-    await settled(c.stop());
+    const { b, c, settle } = await threeOn(relay);
+    await settle(c.stop());
     const { term } = await firstValueFrom(b.status$);
     const results = [];
     for (const text of commands) {
       results.push(b.dispatch(text));
-      await relay.wait(50);
+      await relay.pass(50);
     }
-    expect(await settled(Promise.all(results))).toEqual(commands.map((_, at) => at + 1));
+    expect(await settle(Promise.all(results))).toEqual(commands.map((_, at) => at + 1));
     expect(await firstValueFrom(b.status$)).toMatchObject({ term });
   });
 });
 
 it('drops messages that JSON has changed, says so once, and keeps running', async () => {
   const relay = new VirtualRelay();
-  const { start, settled, warnings } = clusterOn(relay);
+  const { start, settle, warnings } = clusterOn(relay);
   let isJson = true;
   const changed = <T>(input: T) => (isJson ? (JSON.parse(JSON.stringify(input)) as T) : input);
   start('a');
   const b = start('b');
   const c = start('c', (network) => Object.assign(pipe(network, map(changed)), network));
-  await relay.wait(4000);
-  await settled(b.dispatch('x'));
-  await relay.wait(1000);
+  await relay.pass(4000);
+  await settle(b.dispatch('x'));
+  await relay.pass(1000);
   expect([c.state, warnings]).toEqual([[], [expect.stringMatching(/^c drops .* JSON/)]]);
   isJson = false;
-  expect(await settled(c.dispatch('y'))).toBe(2);
+  expect(await settle(c.dispatch('y'))).toBe(2);
 });
 
 it('with startRules, a node returns with an empty store', async () => {

@@ -13,7 +13,8 @@ import {
 import { ReplicaNode } from '../../adapters/replica/replica-node.js';
 import { DecodeError } from '../../adapters/codec/values.js';
 import { memoryInUse } from '../memory.js';
-import { ReplicaCluster, settled } from './replica-cluster.js';
+import { outcomeOf } from '../stepped-time.js';
+import { ReplicaCluster } from './replica-cluster.js';
 
 const copyOf = (table: SessionTable): SessionTable => {
   const copy = new SessionTable();
@@ -199,7 +200,7 @@ it.each([
   const counts = [];
   for (const hours of [3, 23.9, 1.2]) {
     await vi.advanceTimersByTimeAsync(hours * hourMs);
-    await settled(cluster.node('a').dispatch(null, { requestId: 'once' }));
+    await outcomeOf(cluster.node('a').dispatch(null, { requestId: 'once' }));
     await vi.advanceTimersByTimeAsync(1000);
     counts.push(cluster.ids.map((id) => cluster.node(id).state).join());
   }

@@ -1,7 +1,8 @@
 /** Nodes whose states differ, although they have applied the same log. */
 import { lastValueFrom } from 'rxjs';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { ReplicaCluster, settled } from './replica-cluster.js';
+import { outcomeOf, pass } from '../stepped-time.js';
+import { ReplicaCluster } from './replica-cluster.js';
 
 type Sum = (sum: number, by: number) => { readonly state: number; readonly result: number };
 const add: Sum = (sum, by) => ({ state: sum + by, result: sum + by });
@@ -27,51 +28,51 @@ afterEach(async () => {
 });
 
 async function restart(id: string, reducer: Sum): Promise<void> {
-  await settled(cluster.node(id).stop());
+  await outcomeOf(cluster.node(id).stop());
   cluster.start(id, { reducer });
 }
 
 /** The first check of a leadership is over. */
-const pass = (): Promise<unknown> => vi.advanceTimersByTimeAsync(70_000);
+const passCheck = (): Promise<unknown> => pass(70_000);
 
 it('a node with another state than the majority ends, and says where', async () => {
   await restart('b', addMore);
-  await settled(cluster.node('a').dispatch(5));
-  const ended = settled(lastValueFrom(cluster.node('b').status$));
-  await pass();
+  await outcomeOf(cluster.node('a').dispatch(5));
+  const ended = outcomeOf(lastValueFrom(cluster.node('b').status$));
+  await passCheck();
   const text = expect.stringMatching(/another state at log entry \d+: .*rxraft resync/) as string;
   expect(await ended).toMatchObject({ name: 'StateDiffers', message: text });
-  expect(await settled(cluster.node('a').dispatch(5))).toBe(10);
+  expect(await outcomeOf(cluster.node('a').dispatch(5))).toBe(10);
   expect(warnings).toEqual([expect.stringContaining('b has ended')]);
 });
 
 it('a node that applies an old log with another reducer ends soon after its start', async () => {
-  await settled(cluster.node('a').dispatch(5));
-  await pass();
-  await settled(cluster.node('c').stop());
+  await outcomeOf(cluster.node('a').dispatch(5));
+  await passCheck();
+  await outcomeOf(cluster.node('c').stop());
   cluster.start('c', { reducer: addMore, allowReplayDifferences: true });
-  const ended = settled(lastValueFrom(cluster.node('c').status$));
+  const ended = outcomeOf(lastValueFrom(cluster.node('c').status$));
   expect(await ended).toMatchObject({ name: 'StateDiffers' });
 });
 
 it('nodes that all differ go on, and warn', async () => {
   await restart('b', addMore);
   await restart('c', (sum, by) => ({ state: sum + by * 2, result: sum }));
-  await settled(cluster.node('a').dispatch(5));
-  await pass();
+  await outcomeOf(cluster.node('a').dispatch(5));
+  await passCheck();
   expect(warnings).toHaveLength(3);
   expect(warnings[0]).toMatch(/^the nodes have different states at log entry \d+/);
-  await settled(cluster.node('a').dispatch(5));
+  await outcomeOf(cluster.node('a').dispatch(5));
 });
 
 it('equal states are no reason to end, nor are those with a NaN, whose bytes can differ', async () => {
   await restart('b', (sum, by) => ({ state: -(sum + by), result: sum + by }));
   for (const by of [NaN, 1]) {
-    expect(await settled(cluster.node('a').dispatch(by))).toBe(NaN);
-    await pass();
+    expect(await outcomeOf(cluster.node('a').dispatch(by))).toBe(NaN);
+    await passCheck();
   }
   for (const id of cluster.ids) {
-    expect(await settled(cluster.node(id).read((sum) => sum))).toBe(NaN);
+    expect(await outcomeOf(cluster.node(id).read((sum) => sum))).toBe(NaN);
   }
   expect(warnings).toEqual([]);
 });
@@ -79,13 +80,13 @@ it('equal states are no reason to end, nor are those with a NaN, whose bytes can
 it('a state that can not be encoded gives a warning, and ends no node', async () => {
   const cut = (_: unknown, length: number) => ({ state: '\u{1f600}'.slice(0, length), result: 0 });
   for (const id of cluster.ids) await restart(id, cut as unknown as Sum);
-  await settled(cluster.node('a').dispatch(1));
-  await pass();
+  await outcomeOf(cluster.node('a').dispatch(1));
+  await passCheck();
   expect(warnings).toEqual(Array(3).fill(expect.stringContaining('a lone surrogate')));
   // The log still has the check.
   for (const id of cluster.ids) await restart(id, cut as unknown as Sum);
-  await pass();
-  for (const id of cluster.ids) expect(await settled(cluster.node(id).dispatch(2))).toBe(0);
+  await passCheck();
+  for (const id of cluster.ids) expect(await outcomeOf(cluster.node(id).dispatch(2))).toBe(0);
 });
 
 it('there is a check each hour if there are new entries', async () => {
@@ -96,12 +97,12 @@ it('there is a check each hour if there are new entries', async () => {
     const answer = await cluster.node('b').requests.answer({ type: 'status' }, false);
     return answer.type === 'status' ? (answer.status.state?.index ?? 0) : 0;
   };
-  await vi.advanceTimersByTimeAsync(200_000);
+  await pass(200_000);
   const first = await checkedIndex();
   expect(first).toBeGreaterThan(0);
-  await vi.advanceTimersByTimeAsync(3_700_000);
+  await pass(3_700_000);
   expect(await checkedIndex()).toBe(first);
   void cluster.node('a').dispatch(5);
-  await vi.advanceTimersByTimeAsync(3_700_000);
+  await pass(3_700_000);
   expect(await checkedIndex()).toBeGreaterThan(first + 1);
 });

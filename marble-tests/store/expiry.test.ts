@@ -6,17 +6,18 @@ import { LeaseEnded, NotApplied } from '../../adapters/errors.js';
 import { holdLease } from '../../adapters/key-value/lease.js';
 import { KeyValueCluster } from '../../adapters/testing/key-value-cluster.js';
 import { marbles } from '../marbles.js';
-import { ClockedCluster, pass, settled } from '../key-value/clocked-cluster.js';
+import { ClockedCluster } from '../key-value/clocked-cluster.js';
+import { pass, settle } from '../stepped-time.js';
 
 describe('a key expires', () => {
   it('on time although the leader changes each second', async () => {
     const cluster = new ClockedCluster();
-    await settled(cluster.node('a').put('k', 'v', { ttlMs: 4900 }));
+    await settle(cluster.node('a').put('k', 'v', { ttlMs: 4900 }));
     const counts: number[] = [];
     for (let round = 0; round < 5; round += 1) {
       await cluster.restart(cluster.node('a').requests.tracker.current.leaderId ?? '');
       await pass(1000);
-      counts.push(await settled(cluster.node('a').count()));
+      counts.push(await settle(cluster.node('a').count()));
     }
     expect(counts).toEqual([1, 1, 1, 1, 0]);
   });
@@ -28,12 +29,12 @@ describe('a key expires', () => {
     const { node, cut$ } = new ClockedCluster({
       now: (id) => Date.now() + (id === 'a' ? 0 : aheadMs),
     });
-    await settled(node('a').put('k', 'v', { ttlMs: 10_000 }));
+    await settle(node('a').put('k', 'v', { ttlMs: 10_000 }));
     cut$.next(['a']);
     await pass(afterMs - 200);
-    expect(await settled(node('b').get('k'))).toBe('v');
+    expect(await settle(node('b').get('k'))).toBe('v');
     await pass(400);
-    expect(await settled(node('b').get('k'))).toBeUndefined();
+    expect(await settle(node('b').get('k'))).toBeUndefined();
   });
 
   it('in a diagram that does not say how long it lasts', () => {
@@ -77,9 +78,9 @@ describe('lease$', () => {
     await pass(1900);
     cut$.next(['a']);
     await pass(8000);
-    expect(await settled(count())).toBe(1);
+    expect(await settle(count())).toBe(1);
     holding.unsubscribe();
     await pass(100);
-    expect(await settled(count())).toBe(0);
+    expect(await settle(count())).toBe(0);
   });
 });

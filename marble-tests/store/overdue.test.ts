@@ -4,7 +4,8 @@ import { describe, expect, it } from 'vitest';
 import { askStore } from '../../adapters/key-value/ask.js';
 import type { Operation } from '../../adapters/store/transactions/transaction.js';
 import type { Node } from '../key-value/clocked-cluster.js';
-import { checksumOf, ClockedCluster, pass, settled } from '../key-value/clocked-cluster.js';
+import { checksumOf, ClockedCluster } from '../key-value/clocked-cluster.js';
+import { pass, settle } from '../stepped-time.js';
 
 const lease = { id: 7 };
 const renewal = { type: 'renew', lease: lease.id } as const;
@@ -32,12 +33,12 @@ async function filled(oldKeys: number) {
       value: '',
       ttlMs: hourMs / 2,
     }));
-    await settled(store.transaction({ operations }));
+    await settle(store.transaction({ operations }));
   }
-  await settled(run(store, { type: 'grant', lease: lease.id, ttlMs: hourMs }));
-  await settled(store.put('leased', 'v', { lease }));
-  await settled(store.put('ttl', 'v', { ttlMs: hourMs }));
-  await settled(store.put('without', 'v'));
+  await settle(run(store, { type: 'grant', lease: lease.id, ttlMs: hourMs }));
+  await settle(store.put('leased', 'v', { lease }));
+  await settle(store.put('ttl', 'v', { ttlMs: hourMs }));
+  await settle(store.put('without', 'v'));
   return { cluster, clock, store };
 }
 
@@ -63,10 +64,10 @@ describe.each([
   ])('%s', async (__, ask, expected) => {
     const { cluster, clock } = await filled(oldKeys);
     const down = oldKeys > 0 ? cluster.ids : [];
-    for (const id of down) await settled(cluster.node(id).stop());
+    for (const id of down) await settle(cluster.node(id).stop());
     clock.aheadMs = hourMs;
     for (const id of down) cluster.start(id);
-    expect(await settled(ask(cluster.node('a')))).toEqual(expected);
+    expect(await settle(ask(cluster.node('a')))).toEqual(expected);
     await pass(2000);
     expect(new Set(cluster.ids.map((id) => checksumOf(cluster.node(id)))).size).toBe(1);
   });
@@ -79,13 +80,13 @@ it('a renewal that arrived in time counts, although it commits after the deadlin
   await pass(1);
   clock.aheadMs = hourMs;
   const outcomes = Promise.all([renewed, run(store, renewal), store.get('leased')]);
-  expect(await settled(outcomes)).toEqual(['committed', 'committed', 'v']);
+  expect(await settle(outcomes)).toEqual(['committed', 'committed', 'v']);
 });
 
 it('a watch that continues a list does not see the removals again', async () => {
   const { clock, store } = await filled(0);
   clock.aheadMs = hourMs;
-  const { revision } = await settled(store.list());
+  const { revision } = await settle(store.list());
   const types: string[] = [];
   store.watch$({ prefix: '' }, { after: revision }).subscribe(({ type }) => types.push(type));
   await pass(2000);
@@ -96,23 +97,23 @@ it('a new value of an expired key stays', async () => {
   const { clock, store } = await filled(0);
   clock.aheadMs = hourMs;
   const writes = Promise.all([store.put('ttl', 'new'), store.compareAndSet('ttl', 'new', 'newer')]);
-  await settled(writes);
-  expect(await settled(store.get('ttl'))).toBe('newer');
+  await settle(writes);
+  expect(await settle(store.get('ttl'))).toBe('newer');
 });
 
 it('a key that was read as absent does not return with a clock that is behind', async () => {
   const { cluster, clock, store } = await filled(0);
   clock.aheadMs = hourMs;
-  expect(await settled(store.get('leased'))).toBeUndefined();
+  expect(await settle(store.get('leased'))).toBeUndefined();
   clock.aheadMs = 0;
   cluster.cut$.next(['a']);
-  expect(await settled(cluster.node('b').get('leased'))).toBeUndefined();
+  expect(await settle(cluster.node('b').get('leased'))).toBeUndefined();
 });
 
 it('a request for one key does not wait for the expiry of the others', async () => {
   const { clock, store } = await filled(5000);
   clock.aheadMs = hourMs;
-  expect(await settled(store.get('ttl'))).toBeUndefined();
+  expect(await settle(store.get('ttl'))).toBeUndefined();
   expect(store.application.size).toBeGreaterThan(1000);
 });
 
@@ -125,9 +126,9 @@ it('writes keep their order behind one that waits, but leases go first', async (
     store.put('old/new', 'v').then(() => order.push('put')),
     run(store, renewal).then(() => order.push('renew')),
   ];
-  await settled(Promise.all(writes));
+  await settle(Promise.all(writes));
   expect(order[0]).toBe('renew');
-  expect(keysOf(await settled(store.list({ prefix: 'old/' })))).toEqual(['old/new']);
+  expect(keysOf(await settle(store.list({ prefix: 'old/' })))).toEqual(['old/new']);
 });
 
 it('requests that wait go on at the next leader', async () => {
@@ -138,5 +139,5 @@ it('requests that wait go on at the next leader', async () => {
   cluster.cut$.next(['a']);
   await pass(2000);
   cluster.cut$.next([]);
-  expect(await settled(outcomes)).toEqual([0, 1]);
+  expect(await settle(outcomes)).toEqual([0, 1]);
 });

@@ -55,10 +55,10 @@ async function validCursors(): Promise<string[]> {
   const node = new AttachedApp(board, {});
   const { command, query } = node.connect('ann');
   const posts = Array.from({ length: 21 }, (_, at) => command.post({ key: `${at}`, body: null }));
-  await node.settle('the posts', Promise.all(posts));
+  await node.awaiting('the posts').settle(Promise.all(posts));
   const lists = [query.up(), query.down()].map((list$) => firstValueFrom(list$));
-  const pages = await node.settle('the lists', Promise.all(lists));
-  await node.settle('the end of the node', node.stop());
+  const pages = await node.awaiting('the lists').settle(Promise.all(lists));
+  await node.awaiting('the end of the node').settle(node.stop());
   return pages.map(({ cursors }) => cursors.end ?? '');
 }
 
@@ -278,17 +278,20 @@ async function play(node: Node, steps: readonly Step[], faults: unknown[]): Prom
     else pages.at(-1)?.send(step);
   }
   await node.step();
-  await node.until('an answer', () => pages.every((page) => !page.isIntact || page.isAnswered));
+  await node
+    .awaiting('an answer')
+    .until(() => pages.every((page) => !page.isIntact || page.isAnswered));
   const frames = pages.flatMap((page) => page.frames);
-  const count = (await node.settle('the result of another user', witness.command.add())) ?? 0;
+  const count =
+    (await node.awaiting('the result of another user').settle(witness.command.add())) ?? 0;
   // The answer to another frame with the same id may have passed for that of a command.
-  await node.until('the result of an applied command', () => {
+  await node.awaiting('the result of an applied command').until(() => {
     const results = [...resultsIn(pages.flatMap((page) => page.frames))];
     const earlier = results.filter((result) => Number(result) < count);
     return earlier.length === count - 1 || pages.some((page) => !page.isIntact);
   });
   for (const { link } of pages) link.socket.terminate();
-  await node.settle('the result on a new page', node.connect('ann').command.add());
+  await node.awaiting('the result on a new page').settle(node.connect('ann').command.add());
   if (faults.length > 0) throw faults[0];
   if ((shown ?? 0) < count) throw new Violation('the query of another user is stale');
   const added = resultsIn(frames);
@@ -325,7 +328,10 @@ export const pagesTarget: FuzzTarget<readonly Step[]> = {
       return await play(node, steps, faults);
     } finally {
       console.warn = warn;
-      await node.settle('the end of the node', node.stop()).finally(() => vi.useRealTimers());
+      await node
+        .awaiting('the end of the node')
+        .settle(node.stop())
+        .finally(() => vi.useRealTimers());
     }
   },
   smaller: (steps) => steps.map((_, left) => steps.filter((__, at) => at !== left)),

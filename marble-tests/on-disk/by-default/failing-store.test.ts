@@ -2,7 +2,8 @@
 import { firstValueFrom, shareReplay, timer } from 'rxjs';
 import { expect, it } from 'vitest';
 import type { Node } from '../../key-value/clocked-cluster.js';
-import { ClockedCluster, pass, settled } from '../../key-value/clocked-cluster.js';
+import { ClockedCluster } from '../../key-value/clocked-cluster.js';
+import { pass, settle } from '../../stepped-time.js';
 import { failEachReader } from './read-faults.js';
 
 /** The values that a watch has reported. */
@@ -27,20 +28,20 @@ async function workload(ids: string[]): Promise<void> {
   const cluster = new ClockedCluster({ ids, maxBytes: 3000, now: () => Date.now() + skippedMs });
   const node = cluster.node('b');
   const [early, large] = [mirrorOf(node), 'x'.repeat(2000)];
-  const lease = await settled(
+  const lease = await settle(
     firstValueFrom(
       node.lease$({ ttlMs: 600_000 }).pipe(shareReplay({ bufferSize: 1, refCount: false })),
     ),
   );
-  await settled(node.put('leased', 'v', { lease }));
+  await settle(node.put('leased', 'v', { lease }));
   // The second one fits only as an overwrite.
-  for (const value of [large, large]) await settled(node.put('large', value));
+  for (const value of [large, large]) await settle(node.put('large', value));
   const creations = ['a', 'b', 'c'].map((key) =>
     node.compareAndSet(key, undefined, 'old', { ttlMs: 10_000 }),
   );
-  expect(await settled(Promise.all(creations))).toEqual(['done', 'done', 'done']);
-  expect((await settled(node.list())).entries).toHaveLength(5);
-  const stale = await settled(
+  expect(await settle(Promise.all(creations))).toEqual(['done', 'done', 'done']);
+  expect((await settle(node.list())).entries).toHaveLength(5);
+  const stale = await settle(
     node.requests.answer({ type: 'query', query: Buffer.from('a'), stale: true }, false),
   );
   // With this reason, a client asks the next node.
@@ -48,12 +49,12 @@ async function workload(ids: string[]): Promise<void> {
   const late = mirrorOf(node);
   skippedMs = 20_000;
   const overdue = [node.get('a'), node.compareAndSet('b', 'old', 'new'), node.count()];
-  expect(await settled(Promise.all(overdue))).toEqual([undefined, 'conflict', 2]);
-  expect(await settled(node.deleteRange({ prefix: 'large' }))).toBe(1);
+  expect(await settle(Promise.all(overdue))).toEqual([undefined, 'conflict', 2]);
+  expect(await settle(node.deleteRange({ prefix: 'large' }))).toBe(1);
   await pass(1500);
   for (const mirror of [early, late]) expect([...mirror]).toEqual([['leased', 'v']]);
   // `stop` rejects if an error has ended the node.
-  await settled(Promise.all(ids.map((id) => cluster.node(id).stop())));
+  await settle(Promise.all(ids.map((id) => cluster.node(id).stop())));
 }
 
 it.each(['b', 'a b c'])('the nodes %s do all work once', async (ids) => {

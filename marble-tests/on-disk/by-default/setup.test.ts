@@ -10,7 +10,8 @@ import { ann, notes } from '../../app/notes.js';
 import { newFolder, startOne } from '../../app/served.js';
 import { SteppedCluster } from '../../app/stepped-cluster.js';
 import { freeAddresses } from '../../free-addresses.js';
-import { ClockedCluster, pass } from '../../key-value/clocked-cluster.js';
+import { ClockedCluster } from '../../key-value/clocked-cluster.js';
+import { pass } from '../../stepped-time.js';
 
 const fileIn = (folder: string): string => readFileSync(join(folder, 'records.sqlite'), 'latin1');
 
