@@ -110,6 +110,7 @@ it('waits for slow disks only if a majority has them', () => {
 
 it('takes the vote from a removed follower', () => {
   const run = lab({ ...options, seed: 62 }, { 400: remove('n1') });
+  expect(leaders(run)).not.toContain('n1');
   expect(run.views.get('n1')?.at(-1)?.isVoter).toBe(false);
 });
 
@@ -151,8 +152,14 @@ it.each<readonly [sentence: string, steps: LabSteps]>([
   ['n3 leads term 2, with 2 of 3 votes', { 400: add('n4'), 510: kill('n2') }],
   ['x = 1 is on 3 of 3 disks', { 400: [slowDisk('n2', 60), add('n4')], 491: write('n2', 'x', 1) }],
 ])('does not count a node that is still joining: %s', (sentence, steps) => {
-  const { events } = lab({ seed: 5, nodes: 3, until: 1000 }, steps);
-  expect(events.map(({ text }) => text).join('\n')).toContain(sentence);
+  const { events, views } = lab({ seed: 5, nodes: 3, until: 1000 }, steps);
+  const event = events.find(({ text }) => text.includes(sentence)) ?? expect.fail(sentence);
+  const joining = views
+    .get('n4')
+    ?.filter(({ at }) => at <= event.at)
+    .at(-1);
+  expect(joining?.durableIndex).toBeGreaterThan(0);
+  expect(joining?.isVoter).toBe(false);
 });
 
 it('keeps keys apart, also in a snapshot', () => {

@@ -3,10 +3,11 @@
  * and draws violations. Which bugs it finds is tested by marble-tests/mutants.
  */
 import { concatMap, filter, finalize, map, merge, Subject, tap } from 'rxjs';
-import { beforeAll, describe, expect, it } from 'vitest';
+import { beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { runCampaign, type Totals } from '../../adapters/testing/campaign/campaign.js';
-import { faultKinds } from '../../adapters/testing/simulation/faults.js';
+import { faultKinds, Random } from '../../adapters/testing/simulation/faults.js';
 import type { Core } from '../../adapters/testing/simulation/node.js';
+import { RareFaults } from '../../adapters/testing/simulation/rare-faults.js';
 import type { SimulationOptions } from '../../adapters/testing/simulation/simulate.js';
 import { simulate } from '../../adapters/testing/simulation/simulate.js';
 import { Violation } from '../../adapters/testing/simulation/violation.js';
@@ -15,6 +16,7 @@ import { MemoryDisk, memoryStore } from '../../adapters/storage/memory-store.js'
 import { positionedEntries } from '../../lib/entries.js';
 import type { LogEntries } from '../../lib/index.js';
 import { raft } from '../../lib/index.js';
+import { scriptedRun } from '../trace/simulation.js';
 
 /** A core that, from some write on, assumes that writes are durable at once. */
 function hastyFrom(sequence: number): Core {
@@ -93,14 +95,6 @@ describe('a run', { timeout: 60_000 }, () => {
     const alone = await simulate({ seed: 3 });
     const together = await Promise.all([1, 2, 3, 4].map((seed) => simulate({ seed })));
     expect(together[2]).toEqual(alone);
-  });
-
-  it.each([
-    [2101386, 3, 'the healthy majority is too small for a pending membership change'],
-    [2105234, 7, 'an entry is committed by a configuration that is not yet written'],
-    [2105813, 7, 'the same'],
-  ])('seed %i with %i nodes: no false violation if %s', async (seed, nodes) => {
-    expect((await simulate({ seed, nodes, shrinkRuns: 0 })).commits).toBeGreaterThan(0);
   });
 
   it('injects only the given faults', async () => {
@@ -343,6 +337,42 @@ describe('a reducer of the user', { timeout: 60_000 }, () => {
   });
 });
 
-it('a candidate that lost its disk returns, although no other node has its term', async () => {
-  await expect(simulate({ seed: 119_701_518, nodes: 3 })).resolves.toBeDefined();
+it('no false violation if the healthy majority is too small for a pending membership change', () => {
+  const cluster = scriptedRun({ profile: { batchesTurns: true }, keepsHistory: true });
+  const leader = cluster.leader();
+  cluster.advance(1000);
+  const config = { voters: ['a', 'b', 'c'], newVoters: ['a', 'b'], nonVoters: [] };
+  cluster.clients.changeConfig(leader, config);
+  expect(cluster.world.checker.view(leader).log.latestConfig?.newVoters).toEqual([]);
+  // The recovery repairs as few nodes as it can: without the change, b and c.
+  const chance = vi
+    .spyOn(Random.prototype, 'chance')
+    .mockReturnValueOnce(false)
+    .mockReturnValue(true);
+  onTestFinished(() => chance.mockRestore());
+  (Reflect.get(cluster, 'recovery') as { start(): void }).start();
+  expect(cluster.world.history.lines.map(({ text }) => text)).toContain('faults end for a,b');
+});
+
+it('a candidate that lost its disk returns, although no other node has its term', () => {
+  const cluster = scriptedRun();
+  const { checker } = cluster.world;
+  const leader = cluster.leader();
+  cluster.advance(1000);
+  const { term } = checker.view(leader);
+  const candidate = cluster.member(leader === 'a' ? 'b' : 'a');
+  cluster.isolate(candidate.id);
+  candidate.inject({ type: 'received', message: { type: 'timeoutNow', from: leader, term } });
+  cluster.advance(10);
+  expect(checker.view(candidate.id)).toMatchObject({ role: 'candidate', term: term + 1 });
+
+  const faults: unknown = new RareFaults(cluster.world, new Map(), () => undefined);
+  (faults as { loseDisk(member: unknown): void }).loseDisk(candidate);
+  expect(candidate.isDiskLost).toBe(true);
+  cluster.network.cut.clear();
+  cluster.propose(leader);
+  cluster.advance(2000);
+  expect(candidate.isDiskLost).toBe(false);
+  expect(checker.view(leader).term).toBe(term);
+  expect(cluster.violation).toBeNull();
 });
