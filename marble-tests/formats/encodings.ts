@@ -1,4 +1,5 @@
 /** Fixed values in the formats that nodes store or exchange, as base64. */
+import { cancelCall } from '../../adapters/app/frames.js';
 import { encodeBatch, encodeOutcomes } from '../../adapters/app/leader/calls.js';
 import { valueCodec } from '../../adapters/codec/values.js';
 import { keyValueMachine } from '../../adapters/key-value/machine.js';
@@ -35,6 +36,15 @@ export async function encodings(): Promise<Record<string, string>> {
       isTrusted: false,
       seen: null,
       calls: [{ ...call, isRepeated: null }],
+    }),
+    'calls of a command stream': encodeBatch({
+      user: value,
+      isTrusted: false,
+      seen: 4096,
+      calls: [
+        { ...call, isRepeated: true },
+        { ...call, name: cancelCall, requestId: 's', isRepeated: false },
+      ],
     }),
     'outcome of a call': encodeOutcomes([
       { answer: { type: 'result', json: undefined }, revision: 4096 },

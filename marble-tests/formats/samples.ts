@@ -14,6 +14,7 @@ export type Sample = (
   folder: string,
   address: string,
   cluster: string,
+  options?: { readonly onDisk: boolean },
 ) => {
   /** Tea goes into the snapshot, and milk into the log after it. */
   readonly write: (word: 'tea' | 'milk') => Promise<unknown>;
@@ -22,19 +23,20 @@ export type Sample = (
   readonly stop: () => Promise<void>;
 };
 
-const optionsOf = (...[folder, address, cluster]: Parameters<Sample>) => ({
+export const optionsOf = (...[folder, address, cluster, options]: Parameters<Sample>) => ({
   id: 'a',
   nodes: { a: address },
   folder,
   cluster,
   timeoutMs: 20_000,
+  ...options,
 });
 
-const writtenAt = Date.UTC(2026, 0, 1);
-const dayMs = 86_400_000;
+export const writtenAt = Date.UTC(2026, 0, 1);
+export const dayMs = 86_400_000;
 
 /** Deadlines and request ids depend on the time of day. */
-function setClock(time: number): void {
+export function setClock(time: number): void {
   const shift = time - performance.now();
   vi.spyOn(Date, 'now').mockImplementation(() => Math.floor(performance.now() + shift));
 }
@@ -61,9 +63,9 @@ export const words: Sample = (...place) => {
   };
 };
 
-export const store: Sample = (folder, address, cluster) => {
+export const store: Sample = (folder, address, cluster, options) => {
   setClock(writtenAt);
-  const node = keyValueNode(optionsOf(folder, address, cluster));
+  const node = keyValueNode(optionsOf(folder, address, cluster, options));
   const leases = (method: string, path: string): Promise<Response> =>
     fetch(`http://${address}/leases${path}`, { method });
   const values = async (): Promise<string[]> =>

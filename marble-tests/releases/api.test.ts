@@ -13,6 +13,24 @@ import { current, releases, releasesWithApps } from './versions.js';
 
 const hint = 'if the change is intended, run "npm run api"';
 
+const earlyExemptions = {
+  handles: ['Replica', 'ReplicaStatus', 'Selection', 'TableReader'],
+  // Only a protected member of `AppCluster` leads to this file.
+  internals: ['app/live/sessions.ts'],
+  places: [
+    // No entry point exports the heap monitor that this argument needs.
+    'reducerApplication(memory).heap.',
+    // This field never has a value. It carries the type of the input to `schedule`.
+    '.task().args ',
+  ],
+};
+
+/** The types that may differ from those of a release. */
+const exemptions: Record<string, typeof earlyExemptions> = {
+  '0.2': earlyExemptions,
+  '0.3': earlyExemptions,
+};
+
 afterEach(cleanUp);
 
 it('the types are those of the report', async () => {
@@ -25,19 +43,14 @@ it.each(releases)('no change of a type breaks programs of $number', (release) =>
     file,
     current.entryPoints.get(path),
   ]);
-  const handles = ['Replica', 'ReplicaStatus', 'Selection', 'TableReader'];
-  // Only a protected member of `AppCluster` leads to this file.
-  const changes = new TypeChanges(compile(files.map(sourceOf)), handles, ['app/live/sessions.ts']);
+  const { handles, internals, places = [] } = exemptions[release.number] ?? {};
+  const changes = new TypeChanges(compile(files.map(sourceOf)), handles, internals);
   const breaks = [...release.entryPoints].flatMap(([path, file]) =>
     changes
       .breaks(sourceOf(file), sourceOf(current.entryPoints.get(path)))
       .map((text) => `${path}: ${text}`),
   );
-  // No entry point exports the heap monitor that this argument needs.
-  const isInternal = (text: string): boolean => text.includes('reducerApplication(memory).heap.');
-  // This field never has a value. It carries the type of the input to `schedule`.
-  const isOnlyType = (text: string): boolean => text.includes('.task().args ');
-  expect(breaks.filter((text) => !isInternal(text) && !isOnlyType(text))).toEqual([]);
+  expect(breaks.filter((text) => !places.some((place) => text.includes(place)))).toEqual([]);
 });
 
 it.each(releases)('all values of $number can be imported', async (release) => {

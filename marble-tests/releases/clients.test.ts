@@ -1,12 +1,9 @@
 /** Clients of the release work with a cluster that this version has founded. */
-import { join } from 'node:path';
 import { afterEach, expect, it, onTestFinished } from 'vitest';
-import { WebSocket } from 'ws';
-import { cleanUp, temporaryFolder } from '../cluster/cluster.js';
-import { freeAddresses } from '../free-addresses.js';
+import { cleanUp } from '../cluster/cluster.js';
 import { MixedCluster } from './mixed-cluster.js';
-import { commandLine, current, releases, second } from './versions.js';
-import { countDuring, expectCount, keyValueClient, workloads } from './workloads.js';
+import { current } from './versions.js';
+import { countDuring, expectCount, workloads } from './workloads.js';
 
 afterEach(cleanUp);
 
@@ -20,52 +17,4 @@ it.each(workloads)('clients write to $name, and follow it at each node', async (
   const count = await countDuring(workload.connect(addresses), (moreWrites) => moreWrites());
   await expect.poll(() => seen, { timeout: 30_000 }).toEqual([count, count, count]);
   await expectCount(workload, addresses, count);
-});
-
-it.each(releases)(
-  'the command line of $number uses keys, and administers the cluster',
-  async (release) => {
-    const { addresses } = await MixedCluster.start(commandLine, current);
-    const nodes = ['--nodes', addresses.join(), '--timeout', '30'];
-    const rxraft = (...args: string[]): Promise<string> => release.rxraft(...args, ...nodes);
-    const store = keyValueClient(addresses, { webSocket: WebSocket });
-    onTestFinished(() => store.close());
-
-    await rxraft('put', 'color', 'blue');
-    await release.start(['watch', '--from', '1', ...nodes]).waitForOutput(/color.*blue/);
-    await expect(rxraft('put', 'color', 'red', '--if-absent')).rejects.toThrow('exits with 1');
-    await store.put('color', 'green');
-    expect(await rxraft('get', 'color')).toBe('green');
-    await rxraft('delete', 'color');
-    expect(await store.delete('color')).toBe('missing');
-
-    const [address = ''] = await freeAddresses(1);
-    const place = ['--id', 'n3', '--data', temporaryFolder(), '--listen', address];
-    await current.start(['node', ...place, '--join', addresses.join()]).waitForOutput(/listens on/);
-    await rxraft('add', 'n3', address);
-    await rxraft('transfer');
-    await rxraft('snapshot');
-    expect(JSON.parse(await rxraft('status', '--json'))).toMatchObject({
-      nodes: ['n0', 'n1', 'n2', 'n3'].map((id) => ({ id, reachable: true })),
-    });
-    await rxraft('remove', 'n3');
-    const backup = join(temporaryFolder(), 'backup');
-    await rxraft('backup', backup);
-    expect(await current.rxraft('verify', backup)).toContain('complete');
-  },
-);
-
-it('certificates of release 0.2 connect nodes and clients of both versions', async () => {
-  const addresses = await freeAddresses(2);
-  const peers = ['--peers', addresses.map((address, at) => `n${at}=${address}`).join()];
-  const certs = temporaryFolder();
-  await second.rxraft('certs', certs, ...peers);
-  const nodes = [current, second].map((version, at) => {
-    const place = ['--id', `n${at}`, '--data', temporaryFolder(), '--listen', addresses[at] ?? ''];
-    return version.start(['node', ...place, ...peers, '--certs', join(certs, `n${at}`)]);
-  });
-  await Promise.any(nodes.map((node) => node.waitForOutput(/leads/, 60_000)));
-  const operator = ['--certs', join(certs, 'operator'), '--nodes'];
-  await second.rxraft('put', 'color', 'blue', ...operator, addresses[0] ?? '');
-  expect(await current.rxraft('get', 'color', ...operator, addresses[1] ?? '')).toBe('blue');
 });

@@ -1,13 +1,29 @@
 /** Reads the exports of modules with the TypeScript compiler. */
 import ts from 'typescript';
 
+const options = {
+  strict: true,
+  target: ts.ScriptTarget.ES2022,
+  module: ts.ModuleKind.NodeNext,
+  types: ['node'],
+};
+const plainHost = ts.createCompilerHost(options);
+const parsed = new Map<string, ts.SourceFile | undefined>();
+const host: ts.CompilerHost = {
+  ...plainHost,
+  jsDocParsingMode: ts.JSDocParsingMode.ParseForTypeErrors,
+  getSourceFile(file, settings) {
+    if (!parsed.has(file)) parsed.set(file, plainHost.getSourceFile(file, settings));
+    return parsed.get(file);
+  },
+};
+
+/**
+ * Parses each file only once, so it must not change between calls. One program for all releases
+ * would not do: the import paths of 0.1 augment the types of the other paths.
+ */
 export const compile = (files: readonly string[]): ts.Program =>
-  ts.createProgram(files, {
-    strict: true,
-    target: ts.ScriptTarget.ES2022,
-    module: ts.ModuleKind.NodeNext,
-    types: ['node'],
-  });
+  ts.createProgram(files, options, host);
 
 export const resolved = (checker: ts.TypeChecker, symbol: ts.Symbol): ts.Symbol =>
   symbol.flags & ts.SymbolFlags.Alias ? checker.getAliasedSymbol(symbol) : symbol;

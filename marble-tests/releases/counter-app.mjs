@@ -41,6 +41,7 @@ const node = startApp(counter, {
   nodes: Object.fromEntries(peers.split(',').map((peer) => peer.split('='))),
   folder: flag('data'),
   snapshotEvery: { entries: 20 },
+  ...(process.argv.includes('--on-disk') && { onDisk: true }),
 });
 const server = createServer().listen(flag('listen').split(':')[1], '127.0.0.2');
 node.attach(server, { authenticate: ({ url }) => (url.endsWith('?guest') ? null : { id: 'ann' }) });

@@ -1,55 +1,10 @@
 /** What the release has written still opens. `formats/` has recorded samples, too. */
 import 'fake-indexeddb/auto';
-import { cpSync, statSync } from 'node:fs';
-import { join } from 'node:path';
 import { ignoreElements, lastValueFrom, of, pipe, tap } from 'rxjs';
-import { afterEach, expect, it, vi } from 'vitest';
+import { expect, it, vi } from 'vitest';
 import { byteCodec } from '../../adapters/codec/values.js';
-import { cleanUp, temporaryFolder, untilReady } from '../cluster/cluster.js';
-import { freeAddresses } from '../free-addresses.js';
 import { fakeLocks } from '../storage/fake-locks.js';
-import { MixedCluster } from './mixed-cluster.js';
-import { expectOldKeys, putOldKeys } from './store-upgrade.js';
-import { commandLine, current, releases, second, type Version } from './versions.js';
-import { countDuring, expectCount, workloads } from './workloads.js';
-
-afterEach(cleanUp);
-
-it.each(workloads)('$name is restarted after a crash, restored and recovered', async (workload) => {
-  const cluster = await MixedCluster.start(workload.program, second);
-  const { addresses, folders } = cluster;
-  const isStore = workload.program === commandLine;
-  if (isStore) await putOldKeys(addresses);
-  const count = await countDuring(workload.connect(addresses), (moreWrites) => moreWrites());
-  await expect.poll(workload.connect(addresses.slice(0, 1)).read, { timeout: 30_000 }).toBe(count);
-  const backup = join(temporaryFolder(), 'backup');
-  await second.rxraft('backup', backup, '--nodes', addresses.join());
-  await cluster.stop('SIGKILL');
-  const survivor = join(temporaryFolder(), 'data');
-  cpSync(folders[0] ?? '', survivor, {
-    recursive: true,
-    filter: (path) => !statSync(path).isSocket(),
-  });
-
-  await cluster.start(current);
-  await expectCount(workload, addresses, count);
-  if (isStore) await expectOldKeys(addresses);
-  await cluster.stop('SIGKILL');
-
-  expect(await current.rxraft('verify', backup)).toContain('complete');
-  for (const instructions of [
-    await current.rxraft('restore', backup, '--id', 'n0', '--data', temporaryFolder()),
-    await second.rxraft('restore', backup, '--id', 'n0', '--data', temporaryFolder()),
-    await current.rxraft('recover', '--data', survivor, '--yes'),
-  ]) {
-    const alone = await freeAddresses(1);
-    const command = /rxraft (node .*--alone.*)/.exec(instructions)?.[1] ?? '';
-    current.start(command.replace('HOST:PORT', alone.join()).split(' '), workload.program);
-    await untilReady(alone);
-    await expectCount(workload, alone, count);
-    if (isStore) await expectOldKeys(alone);
-  }
-});
+import { current, releases, type Version } from './versions.js';
 
 /** A node with recipes, as in a page. */
 async function startOnIndexedDb(version: Version, database: string) {

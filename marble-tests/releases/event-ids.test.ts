@@ -1,34 +1,8 @@
-/** An EventSource that a load balancer sends from node to node during an upgrade. */
-import { afterAll, expect, it } from 'vitest';
+import { afterEach, it } from 'vitest';
 import { cleanUp } from '../cluster/cluster.js';
-import { MixedCluster } from './mixed-cluster.js';
-import { commandLine, current, releasesWithApps } from './versions.js';
+import { expectSharedIds } from './event-ids.js';
+import { third } from './versions.js';
 
-afterAll(cleanUp);
+afterEach(cleanUp);
 
-async function lastId(address: string, id = ''): Promise<string | undefined> {
-  const reply = await fetch(`http://${address}/kv/k?watch`, { headers: { 'last-event-id': id } });
-  expect(reply.status).toBe(200);
-  let text = '';
-  for await (const chunk of reply.body as unknown as AsyncIterable<Uint8Array>) {
-    text += Buffer.from(chunk).toString();
-    if (/data: .*\n\n$/s.test(text)) break;
-  }
-  return text.match(/(?<=^id: ).*/gm)?.at(-1);
-}
-
-it.each(releasesWithApps)(
-  'nodes of $number and new ones accept each other’s ids',
-  async (release) => {
-    const cluster = await MixedCluster.start(commandLine, release);
-    const [upgraded = '', old = ''] = cluster.addresses;
-    await cluster.stop('SIGTERM', [0]);
-    await cluster.start(current, [0]);
-    await expect
-      .poll(async () => lastId(old, await lastId(upgraded, await lastId(old))))
-      .toMatch(/^\d+/);
-    await cluster.stop('SIGTERM', [1, 2]);
-    await cluster.start(current, [1, 2]);
-    await expect.poll(() => lastId(upgraded)).toMatch(/^\d+\.\d+$/);
-  },
-);
+it('nodes of 0.3 and new ones accept each other’s ids', () => expectSharedIds(third));

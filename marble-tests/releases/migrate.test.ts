@@ -1,7 +1,6 @@
 /** The data of release 0.1, written by its own code. */
 import 'fake-indexeddb/auto';
-import { spawnSync } from 'node:child_process';
-import { chownSync, cpSync, mkdirSync, readdirSync, rmSync, statSync, symlinkSync } from 'node:fs';
+import { cpSync, mkdirSync, readdirSync, rmSync, statSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { ignoreElements } from 'rxjs';
 import { afterEach, expect, it, vi } from 'vitest';
@@ -18,17 +17,11 @@ import { setDataAside } from '../../adapters/server/resync.js';
 import { diskStore } from '../../adapters/storage/disk/disk-store.js';
 import { indexedDbStore } from '../../adapters/storage/indexed-db-store.js';
 import type { Store } from '../../adapters/storage/store.js';
-import {
-  cleanUp,
-  freePorts,
-  program,
-  stopAll,
-  temporaryFolder,
-  untilReady,
-} from '../cluster/cluster.js';
+import { cleanUp, temporaryFolder } from '../cluster/cluster.js';
 import { programs } from '../compat/states.js';
 import { freeAddresses } from '../free-addresses.js';
 import { fakeLocks } from '../storage/fake-locks.js';
+import { count, counter, expectCounted, oldCounter } from './first-counter.js';
 import { current, first, type Version } from './versions.js';
 
 const files = vi.hoisted(() => ({ beforeCall: (): void => undefined }));
@@ -53,34 +46,7 @@ const old = {
   ...(await first.import<{ levelStore: typeof levelStore }>('rxraft/adapters/level-store')),
   ...(await first.import<{ indexedDbStore: typeof indexedDbStore }>('rxraft/adapters/idb-store')),
 };
-const oldProgram = 'dist/adapters/key-value/command-line.js';
 const place = { cluster: 'replica', node: 'a', commands: byteCodec, snapshots: byteCodec };
-const counter = {
-  id: 'a',
-  snapshotEvery: { entries: 5 },
-  initialState: 0,
-  reducer: (sum: number, by: number) => ({ state: sum + by, result: sum + by }),
-};
-type Counter = ReturnType<typeof replica<number, number, number>>;
-
-const add = (node: Counter, by: number) => node.dispatch(by, { requestId: `add ${by}` });
-
-async function count(node: Counter): Promise<void> {
-  for (let by = 1; by <= 12; by += 1) await add(node, by);
-  await node.stop();
-}
-
-async function expectCounted(node: Counter): Promise<void> {
-  expect([await add(node, 2), await add(node, 12), await add(node, 100)]).toEqual([3, 78, 178]);
-  await node.stop();
-}
-
-async function oldCounter(codecs = {}) {
-  const nodes = { a: (await freeAddresses(1)).join() };
-  const options = { ...counter, codecs, nodes, folder: temporaryFolder() };
-  await count(old.replica(options));
-  return options;
-}
 
 async function contentOf<S>(opening: Promise<Store<Uint8Array, S>>) {
   const store = await opening;
@@ -161,27 +127,6 @@ it('a kill before any file operation loses nothing, and never leaves two usable 
   }
 });
 
-it('continues after a real SIGKILL at each of its moves', async () => {
-  const options = await oldCounter();
-  const hook = `import files from 'node:fs/promises';
-    import { syncBuiltinESMExports } from 'node:module';
-    const { rename } = files;
-    files.rename = async (from, to) => {
-      await rename(from, to);
-      if (!to.includes('migration.part')) process.kill(process.pid, 'SIGKILL');
-    };
-    syncBuiltinESMExports();`;
-  const preload = `--import=data:text/javascript,${encodeURIComponent(hook)}`;
-  const line = [preload, program, 'migrate', '--data', options.folder];
-  if (process.getuid?.() === 0) chownSync(options.folder, 65_534, 65_534);
-  let kills = 0;
-  while (kills < 30 && spawnSync(process.execPath, line).signal === 'SIGKILL') kills += 1;
-  expect(kills).toBeGreaterThan(5);
-  const names = ['', ...readdirSync(options.folder, { recursive: true, encoding: 'utf8' })];
-  expect(new Set(names.map((name) => statSync(join(options.folder, name)).uid)).size).toBe(1);
-  await expectCounted(replica(options));
-});
-
 it('refuses a link out of the folder, and a new store that was never committed', async () => {
   const { folder } = await oldCounter();
   const original = join(folder, 'before-migration');
@@ -200,48 +145,6 @@ it('IndexedDB and levelStore open without a migration', async () => {
   await expectCounted(customReplica({ ...options, store: indexedDbStore(at) }));
   await count(old.bareReplica({ ...options, store: old.levelStore(at) }));
   await expectCounted(customReplica({ ...options, store: levelStore(at) }));
-});
-
-it('the cluster of rxraft start, and an added node, run with their old command lines', async () => {
-  const data = temporaryFolder();
-  const ports = await freePorts(4);
-  const addresses = ports.map((port) => `127.0.0.1:${port}`);
-  const [contact = '', , , added = ''] = addresses;
-  const lines = [
-    ['start', '--data', data, '--ports', ports.slice(0, 3).join(), '--snapshot-every', '3'],
-    ['node', '--id', 'n4', '--data', join(data, 'n4'), '--listen', added, '--join', contact],
-  ];
-  const runs = lines.map((line) => first.start(line, oldProgram));
-  await runs[0]?.waitForOutput(/Ctrl-C/);
-  await runs[1]?.waitForOutput(/listens/);
-  const adding = () => first.start(['add', 'n4', added, '--nodes', contact], oldProgram).ended;
-  await expect.poll(adding, { timeout: 30_000 }).toMatchObject({ code: 0 });
-  const write = (key: number, request: RequestInit) =>
-    expect
-      .poll(async () => (await fetch(`http://${contact}/kv/${key}`, request)).status, {
-        timeout: 30_000,
-      })
-      .toBeLessThan(500);
-  const values = ['a', 'b', 'c', 'd', 'e', 'f'].map((letter) => letter.repeat(100_000));
-  for (const [key, body] of values.entries()) await write(key, { method: 'PUT', body });
-  await write(0, { method: 'DELETE' });
-  await expect(migrate(join(data, 'n1'))).rejects.toMatchObject({ reason: 'locked' });
-  await stopAll(runs);
-
-  expect((await current.rxraft('migrate', '--data', data)).match(/is migrated/g)).toHaveLength(4);
-  const restarted = lines.map((line) => current.start(line));
-  await untilReady(addresses);
-  await write(values.push('new') - 1, { method: 'PUT', body: 'new' });
-  for (const address of addresses) {
-    const read = async (_: string, key: number) => {
-      const answer = await fetch(`http://${address}/kv/${key}`);
-      return answer.ok ? answer.text() : answer.status;
-    };
-    await expect
-      .poll(() => Promise.all(values.map(read)), { timeout: 30_000 })
-      .toEqual([404, ...values.slice(1)]);
-  }
-  await stopAll(restarted);
 });
 
 /** An unchanged program with the recipes of the first release. */

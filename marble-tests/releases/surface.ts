@@ -1,7 +1,7 @@
 /** Asks a built version for its exports, flags and routes. Each line is one fact. */
 import { temporaryFolder, until, untilReady } from '../cluster/cluster.js';
 import { freeAddresses } from '../free-addresses.js';
-import { first, second, type Version } from './versions.js';
+import { current, first, second, type Version } from './versions.js';
 
 export async function valuesOf(version: Version): Promise<string[]> {
   const facts: string[] = [];
@@ -11,12 +11,19 @@ export async function valuesOf(version: Version): Promise<string[]> {
   return facts;
 }
 
-export async function flagsOf(version: Version, ...command: string[]): Promise<string[]> {
-  const help = await version.rxraft(...command, '--help');
+export async function flagsOf(version: Version): Promise<string[]> {
+  const run = current.start([version.bin], 'marble-tests/releases/help-texts.mjs');
+  const { code, stdout, stderr } = await run.ended;
+  if (code !== 0) throw new Error(`--help of ${version.number} fails: ${stderr}`);
+  const texts = JSON.parse(stdout.toString()) as [command: string[], help: string][];
+  return texts.flatMap(([command, help]) => flagsIn(help, command));
+}
+
+function flagsIn(help: string, command: readonly string[]): string[] {
   const usage = /^Usage: .*/m.exec(help)?.[0] ?? '';
   const least = usage.split('<').length - 1;
   const most = usage.match(/[<[](?!options)/g)?.length ?? 0;
-  const facts = [
+  return [
     ...Array.from({ length: most - least + 1 }, (_, at) => `runs with ${least + at} arguments`),
     ...[...help.matchAll(/^ {2}(?:(-\w), )?(--[\w-]+)( [<[])?/gm)].flatMap(
       ([, short, long, value]) =>
@@ -24,10 +31,6 @@ export async function flagsOf(version: Version, ...command: string[]): Promise<s
     ),
     ...new Set(help.match(/RXRAFT_\w+/g)),
   ].map((fact) => ['rxraft', ...command, fact].join(' '));
-  for (const name of help.split('\nCommands:')[1]?.match(/(?<=^ {2})(?!help)\w\S*/gm) ?? []) {
-    facts.push(...(await flagsOf(version, ...command, name)));
-  }
-  return facts;
 }
 
 /** In this order, with a header after the path. `ETAG` is the last one that the node has sent. */

@@ -13,6 +13,7 @@ const original = `
   export declare function start(options: Options): Promise<Node>;
   interface Named<T> extends IteratorYieldResult<T> { name: string }
   export declare function nodes(): IteratorYieldResult<Node>;
+  export interface Builder<T> { use<U>(guard: U): Builder<T & U>; size: 3 }
   export declare function stop(node: Node, force?: boolean): void;`;
 
 /** A text, its replacement, and the break. Null: programs keep working. */
@@ -25,6 +26,7 @@ const edits = [
   ['boolean): void', 'boolean, more?: 1): number', null],
   ['IteratorYieldResult<Node>', 'Named<Node>', null],
   ['IteratorYieldResult<Node>', 'Named<string>', 'nodes().value was Node'],
+  ['size: 3', 'size: 4', 'Builder.use().size was 3'],
   ['function stop', 'function end', 'stop is removed'],
   ['limit?: number;', '', 'start(options).limit is removed'],
   ['limit?: number', 'limit: number', 'start(options).limit is now required'],

@@ -23,6 +23,8 @@ const within = (place: string, breaks: readonly string[]): string[] =>
 export class TypeChanges {
   private readonly checker: ts.TypeChecker;
   private readonly results = new Map<ts.Type, Map<ts.Type, Partial<Record<Maker, string[]>>>>();
+  /** The declarations of the calls whose comparison is under way. */
+  private readonly openCalls: ts.Signature['declaration'][] = [];
 
   /**
    * `handles`: interfaces that programs only get and pass back. Like classes, they may grow.
@@ -170,7 +172,12 @@ export class TypeChanges {
           .getSignaturesOfType(type, kind)
           .filter(({ declaration }) => !declaration || isPublic(declaration));
       return overloadsOf(old).flatMap((call) => {
+        // A generic call such as `command.use(guard)` returns a new type at each depth.
+        if (this.openCalls.filter((each) => each && each === call.declaration).length > 1)
+          return [];
+        this.openCalls.push(call.declaration);
         const tries = overloadsOf(now).map((each) => this.compareCall(call, each, maker));
+        this.openCalls.pop();
         return tries.sort((a, b) => a.length - b.length)[0] ?? ['() is removed'];
       });
     });

@@ -10,14 +10,18 @@ export const commandLine = 'dist/adapters/cli/main.js';
 export class Version {
   /** The built file of each import, such as `rxraft/client`. */
   readonly entryPoints = new Map<string, string>();
+  /** The built file of the command line. */
+  readonly bin: string;
 
   constructor(
     readonly number: string,
     readonly folder: string,
   ) {
-    const { exports } = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8')) as {
+    const { bin, exports } = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8')) as {
+      bin: { readonly rxraft: string };
       exports: Record<string, string | { readonly default: string }>;
     };
+    this.bin = join(folder, bin.rxraft);
     for (const [path, target] of Object.entries(exports)) {
       if (typeof target === 'string') continue;
       this.entryPoints.set(`rxraft${path.slice(1)}`, join(folder, target.default));
@@ -49,9 +53,11 @@ const all = Object.entries(inject('releaseFolders'))
   .map(([number, folder]) => new Version(number, folder))
   .sort((a, b) => a.number.localeCompare(b.number, 'en', { numeric: true }));
 
-export const [first, second] = all as [Version, Version];
+export const [first, second, third] = all as [Version, Version, Version];
 /** 0.2 and later: their nodes and clients work with those of this version. */
 export const releases = all.slice(1);
 /** 0.3 and later: they also have apps and transactions. */
 export const releasesWithApps = all.slice(2);
+/** 0.4 and later: they also have tables on disk, patches and edits by operators. */
+export const releasesWithFiles = all.slice(3);
 export const current = new Version('current', fileURLToPath(new URL('../../', import.meta.url)));

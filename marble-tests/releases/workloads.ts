@@ -68,7 +68,7 @@ function reducerCounter({ client, observe }: ClientModule, addresses: readonly s
   };
 }
 
-export async function workloadsOf(release: Version): Promise<Workload[]> {
+export async function workloadsOf(release: Version): Promise<[store: Workload, replica: Workload]> {
   const store = await release.import<StoreModule>('rxraft/key-value');
   const client = await release.import<ClientModule>('rxraft/client');
   return [

@@ -1,0 +1,55 @@
+/** The folders and backups of a killed cluster of each release open. */
+import { cpSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterEach, describe, expect, it } from 'vitest';
+import { cleanUp, temporaryFolder, untilReady } from '../cluster/cluster.js';
+import { freeAddresses } from '../free-addresses.js';
+import { MixedCluster } from './mixed-cluster.js';
+import { expectOldKeys, putOldKeys } from './store-upgrade.js';
+import { commandLine, current, releases, second } from './versions.js';
+import { countDuring, expectCount, workloadsOf } from './workloads.js';
+
+afterEach(cleanUp);
+
+describe.each(releases)('of $number', async (release) => {
+  it.each(await workloadsOf(release))(
+    '$name is restarted after a crash, restored and recovered',
+    async (workload) => {
+      const cluster = await MixedCluster.start(workload.program, release);
+      const { addresses, folders } = cluster;
+      const isOldStore = workload.program === commandLine && release === second;
+      if (isOldStore) await putOldKeys(addresses);
+      const count = await countDuring(workload.connect(addresses), (moreWrites) => moreWrites());
+      await expect
+        .poll(workload.connect(addresses.slice(0, 1)).read, { timeout: 30_000 })
+        .toBe(count);
+      const backup = join(temporaryFolder(), 'backup');
+      await release.rxraft('backup', backup, '--nodes', addresses.join());
+      await cluster.stop('SIGKILL');
+      const survivor = join(temporaryFolder(), 'data');
+      cpSync(folders[0] ?? '', survivor, {
+        recursive: true,
+        filter: (path) => !statSync(path).isSocket(),
+      });
+
+      await cluster.start(current);
+      await expectCount(workload, addresses, count);
+      if (isOldStore) await expectOldKeys(addresses);
+      await cluster.stop('SIGKILL');
+
+      expect(await current.rxraft('verify', backup)).toContain('complete');
+      for (const instructions of [
+        await current.rxraft('restore', backup, '--id', 'n0', '--data', temporaryFolder()),
+        await release.rxraft('restore', backup, '--id', 'n0', '--data', temporaryFolder()),
+        await current.rxraft('recover', '--data', survivor, '--yes'),
+      ]) {
+        const alone = await freeAddresses(1);
+        const command = /rxraft (node .*--alone.*)/.exec(instructions)?.[1] ?? '';
+        current.start(command.replace('HOST:PORT', alone.join()).split(' '), workload.program);
+        await untilReady(alone);
+        await expectCount(workload, alone, count);
+        if (isOldStore) await expectOldKeys(alone);
+      }
+    },
+  );
+});

@@ -1,0 +1,10 @@
+/** The rolling upgrades that upgrade.test.ts leaves out. */
+import { afterEach, it } from 'vitest';
+import { cleanUp } from '../cluster/cluster.js';
+import { expectUpgrade, upgrades } from './upgrades.js';
+
+afterEach(cleanUp);
+
+for (const upgrade of upgrades.filter(({ isInGate }) => !isInGate)) {
+  it(`an upgrade from ${upgrade.title}`, { timeout: 300_000 }, () => expectUpgrade(upgrade));
+}
