@@ -128,7 +128,7 @@ const releaseFiles = [
 const releaseNames = ['first release', 'release 0', 'releases 0', 'of 0.1', 'of 0.2', 'of 0.3'];
 
 export default defineConfig(
-  { ignores: ['**/dist/', '**/.react-router/', 'coverage/', 'data/'] },
+  { ignores: ['**/dist/', '**/.react-router/', 'coverage/', 'tmp/', 'data/'] },
   { linterOptions: { reportUnusedDisableDirectives: 'error' } },
   {
     rules: {

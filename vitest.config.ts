@@ -1,15 +1,21 @@
+/**
+ * The path of a test gives its suite, and `--mode` selects one:
+ *
+ *     marble-tests/SUITE/…     the suite of that name, if `folders` below has it
+ *     *.slow.test.ts           slow
+ *     any other *.test.ts      quick
+ *
+ * A file named `*.campaign.*` runs only with `RXRAFT_CAMPAIGN=1`. Without a mode, any quick or slow
+ * test can be run by its name.
+ */
 import { readFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { fileURLToPath } from 'node:url';
 import { playwright } from '@vitest/browser-playwright';
+import type { TestUserConfig } from 'vitest/config';
 import { defineConfig } from 'vitest/config';
 import { chromium } from './marble-tests/browser/chromium.js';
-
-/** Suites that use processes or browsers, or take long. Each is a folder. `--mode` selects one. */
-const slowSuites = [
-  ...['cluster', 'chaos', 'evidence', 'browser', 'fuzz', 'package'],
-  ...['mutants', 'deployment', 'releases', 'on-disk'],
-];
+import { inCampaign, isCampaign } from './marble-tests/search.js';
 
 const source = (file: string): string => fileURLToPath(new URL(file, import.meta.url));
 
@@ -29,37 +35,45 @@ const resolve = {
   ),
 };
 
-/** On a busy machine, the default of one second can pass before a socket connects. */
-const poll = { timeout: 30_000 };
-
-const slowOptions = {
-  expect: { poll },
-  fileParallelism: false,
-  testTimeout: 120_000,
-  hookTimeout: 60_000,
+const common = {
+  exclude: isCampaign ? [] : ['**/*.campaign.*'],
+  setupFiles: ['marble-tests/setup.ts'],
   allowOnly: false,
-};
+  maxWorkers: availableParallelism(),
+  // These limits only end a test that hangs, so a busy machine must stay far below them.
+  testTimeout: 180_000,
+  hookTimeout: 180_000,
+  expect: { poll: { timeout: 60_000 } },
+  experimental: { fsModuleCache: true },
+} satisfies TestUserConfig;
 
-/** The tests that also run in a browser. */
-const inPages = [
-  ...['lib/*', 'determinism/*'],
-  ...['codec/*', 'clock/!(elections|runtime)', 'state-machine/*'],
-  ...['storage/{group-commit,indexed-db-store,memory-store}', 'trace/trace-adapter'],
-  ...['network/{channel-network,memory-network}', 'rpc/request-manager'],
-  ...['reducer/observe-diagrams', 'recipes/locks'],
-].map((name) => `marble-tests/${name}.test.ts`);
+const unit = {
+  ...common,
+  // Test files share loaded modules, because loading takes most of the time.
+  isolate: false,
+  // Without this, a marble test that compares nothing would pass.
+  expect: { ...common.expect, requireAssertions: true },
+} satisfies TestUserConfig;
 
-/** The browser suite: tests on Node that control pages, and unit tests that run within a page. */
-const browserProjects = [
+const diskProjects = [
+  { resolve, test: { ...unit, name: 'files', include: ['marble-tests/on-disk/*.test.ts'] } },
   {
     resolve,
     test: {
-      name: 'pages',
-      include: ['marble-tests/browser/**/*.test.ts'],
-      ...slowOptions,
-      expect: { poll: { timeout: 60_000 } },
+      ...unit,
+      name: 'by default',
+      include: [
+        'marble-tests/on-disk/by-default/*.test.ts',
+        ...inCampaign('marble-tests/{store,key-value,app}/*.test.ts', 'examples/*/*.test.ts'),
+      ],
+      setupFiles: [...unit.setupFiles, 'marble-tests/on-disk/by-default/setup.ts'],
     },
   },
+];
+
+/** Tests on Node that control pages, and tests that run within a page. */
+const browserProjects = [
+  { resolve, test: { ...common, name: 'pages', include: ['marble-tests/browser/*.test.ts'] } },
   {
     resolve,
     optimizeDeps: {
@@ -77,10 +91,12 @@ const browserProjects = [
       ],
     },
     test: {
+      ...common,
       name: 'within a page',
-      include: [...inPages, 'marble-tests/browser/*.page.ts'],
-      ...slowOptions,
-      expect: { requireAssertions: true, poll },
+      include: ['marble-tests/browser/*.page.ts'],
+      expect: unit.expect,
+      fileParallelism: false,
+      sequence: { groupOrder: 1 },
       browser: {
         enabled: true,
         headless: true,
@@ -92,126 +108,47 @@ const browserProjects = [
   },
 ];
 
-/** Mutation tests run only the tests of the core. */
-const withoutEffect =
-  process.env['STRYKER_MUTATOR_WORKER'] === undefined
-    ? []
-    : ['marble-tests/*.test.ts', 'marble-tests/!(lib|determinism)/**', 'examples/**'];
-
-/**
- * `--mode runtime`: the unit tests of sockets, files and memory, which depend on Node's version.
- */
-const ofRuntime = [
-  ...['network/{websocket-*,upgrade,message-frames}', 'rpc/{client,node-connection,server}'],
-  ...['server/{http*,backup}', 'server/security/*', 'server/dashboard/server'],
-  ...['storage/disk/!(damage|power-loss)', 'formats/*', 'trace/trace-file', 'clock/runtime'],
-  ...['key-value/{client,http*}', 'store/engine', 'replica/{sessions,unloading}'],
-  'reducer/{client,heap,observe,replica}',
-  ...['cli/{child-process,input,page-server}', 'app/attach'],
-].map((name) => `marble-tests/${name}.test.ts`);
-
-/**
- * Unit tests that take seconds: whole servers, large states, many random runs. `--mode slow` runs
- * them, and `--mode quick` the others. Without a mode, any unit test can be run by its name.
- */
-const slowFiles = [
-  'app/{dashboard,deploys,folders,records,statistics}',
-  'server/{backup,histories,http,recovery}',
-  'reducer/{custom-replica,deploy,heap,observe,replica}',
-  ...['server/security/certificates', 'server/monitoring/faults', 'rpc/server'],
-  'storage/disk/{damage,folder,log-reader,power-loss,snapshot-files,systems,writes}',
-  ...['replica/{machine,on-channels,sessions}', 'key-value/{model,embedded}', 'store/engine'],
-  ...[
-    'testing/{document,long-diagrams,simulate-app,simulate-command,simulation}',
-    'linearizability/checker',
-  ],
-  ...['trace/{recorder,simulated,tampered,trace,volume}', 'lab/{incident,recording,rules}'],
-  'app/{login,login-tables}',
-  'app/{filling,large-records,stored-indexes}',
-  'app/{fairness,hindered-queries,networks,optimistic,paging,presence}',
-  'app/{admin,attach,commands,cron,list-indexes,migrations,operating,tables,timer-order,timers}',
-  ...[
-    'recipes/lock-turns',
-    'cli/certs-command',
-    'bundles',
-    'network/remote-channels',
-    'formats/formats',
-  ],
-].map((name) => `marble-tests/${name}.test.ts`);
-
-/** The tests of stores and apps that `--mode on-disk` repeats with the records in files. */
-const onBothKinds = [
-  'marble-tests/store/{commit,expiry,overdue,store}.test.ts',
-  'marble-tests/key-value/{client,diagrams,embedded,http,limits,local-watch,model,watch}.test.ts',
-  'marble-tests/app/*.test.ts',
-  'examples/*/*.test.ts',
-];
-
-const diskOptions = {
-  ...slowOptions,
-  fileParallelism: true,
-  maxWorkers: availableParallelism() + 1,
-  isolate: false,
-  expect: { requireAssertions: true, poll },
+/** The suites that have a folder, with what each one needs. */
+const folders: Record<string, TestUserConfig> = {
+  browser: { projects: browserProjects },
+  chaos: { fileParallelism: false },
+  cluster: {},
+  // A simulation is bounded by its steps. It may get very little of the processor.
+  deployment: { testTimeout: 1_800_000 },
+  evidence: {},
+  fuzz: { fileParallelism: false },
+  mutants: {},
+  'on-disk': { projects: diskProjects },
+  package: {},
+  releases: {
+    globalSetup: 'marble-tests/releases/build-release.ts',
+    // Node itself loads both builds, as it does for users.
+    server: { deps: { external: [/\/dist\/(lib|adapters)\//] } },
+  },
 };
 
-/** Projects start in the order of their names. The first one has the longest file. */
-const diskProjects = [
-  { resolve, test: { name: 'files', include: ['marble-tests/on-disk/*.test.ts'], ...diskOptions } },
-  {
-    resolve,
-    test: {
-      name: 'repeated',
-      include: [...onBothKinds, 'marble-tests/on-disk/by-default/*.test.ts'],
-      setupFiles: 'marble-tests/on-disk/by-default/setup.ts',
-      ...diskOptions,
-    },
-  },
-];
-
-function suiteOf(mode: string) {
-  if (mode === 'on-disk') return { projects: diskProjects };
-  if (mode === 'browser') return { projects: browserProjects };
-  const include = [`marble-tests/${mode}/**/*.test.ts`];
-  if (mode === 'fuzz') include.push('marble-tests/storage/disk/{damage,power-loss}.test.ts');
-  if (mode === 'releases') {
-    const globalSetup = 'marble-tests/releases/build-release.ts';
-    // Node itself loads both builds, as it does for users.
-    return {
-      include,
-      ...slowOptions,
-      globalSetup,
-      server: { deps: { external: [/\/dist\/(lib|adapters)\//] } },
-    };
+function suiteOf(mode: string): TestUserConfig {
+  if (mode in folders) {
+    return { ...common, include: [`marble-tests/${mode}/**/*.test.ts`], ...folders[mode] };
   }
-  if (slowSuites.includes(mode)) return { include, ...slowOptions };
+  const name = mode === 'slow' ? '*.{slow,campaign}.test.ts' : '*.test.ts';
+  const isMutating = process.env['STRYKER_MUTATOR_WORKER'] !== undefined;
   return {
-    include: { runtime: ofRuntime, slow: slowFiles }[mode] ?? [
-      'marble-tests/**/*.test.ts',
-      'examples/*/*.test.ts',
-    ],
+    ...unit,
+    include: isMutating
+      ? [`marble-tests/{lib,determinism}/${name}`]
+      : [`marble-tests/**/${name}`, `examples/*/${name}`],
     exclude: [
-      ...slowSuites.map((suite) => `marble-tests/${suite}/**`),
-      ...withoutEffect,
-      ...(mode === 'quick' ? slowFiles : []),
+      ...unit.exclude,
+      ...Object.keys(folders).map((folder) => `marble-tests/${folder}/**`),
+      ...(mode === 'quick' ? ['**/*.{slow,campaign}.*'] : []),
     ],
-    testTimeout: 60_000,
-    allowOnly: false,
-    // Test files share loaded modules, because loading takes most of the time.
-    isolate: false,
-    // One more than processors, because many tests wait for elections.
-    maxWorkers: availableParallelism() + 1,
-    // Without this, a marble test that compares nothing would pass.
-    expect: { requireAssertions: true, poll },
     coverage: {
       include: ['lib/**/*.ts'],
-      reporter: ['text' as const],
+      reporter: ['text'],
       thresholds: { lines: 95, branches: 95 },
     },
   };
 }
 
-export default defineConfig(({ mode }) => ({
-  resolve,
-  test: suiteOf(mode),
-}));
+export default defineConfig(({ mode }) => ({ resolve, test: suiteOf(mode) }));

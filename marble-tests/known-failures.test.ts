@@ -96,18 +96,18 @@ const failures: Record<string, readonly [failure: string, first: Test, ...others
   ],
   C10: [
     'A partial or empty snapshot is loaded after a crash',
-    'storage/disk/snapshot-files',
+    'storage/disk/snapshot-files.slow',
     'storage/durable-store',
   ],
   C11: [
     'An older snapshot is loaded, with a gap between it and the log',
-    ['storage/disk/damage', 'without %s is refused'],
+    ['storage/disk/damage.slow', 'without %s is refused'],
     'storage/durable-store',
   ],
   C12: ['Pieces of two snapshots are mixed', 'network/websocket-frames'],
   C15: [
     'A snapshot does not have the request ids, and repeated commands are applied twice',
-    'reducer/custom-replica',
+    'reducer/custom-replica.slow',
   ],
   C16: ['A node asks for votes while it installs a snapshot', 'lib/compaction'],
 
@@ -193,9 +193,15 @@ const failures: Record<string, readonly [failure: string, first: Test, ...others
     'A repeated command is applied twice',
     ['cli/client-commands', 'repeats a request whose connection was lost'],
     ['rpc/forwarding', 'retries a lost read, but not a write that may have been done'],
-    ['reducer/custom-replica', 'has its command applied once, with the same result on every node'],
+    [
+      'reducer/custom-replica.slow',
+      'has its command applied once, with the same result on every node',
+    ],
   ],
-  E13: ['Nodes remove request ids at different times, and their states differ', 'replica/sessions'],
+  E13: [
+    'Nodes remove request ids at different times, and their states differ',
+    'replica/sessions.slow',
+  ],
   E15: ['The same entries give different states', 'state-machine/known-failures'],
   E17: ['A command on which the reducer throws stops every node', 'state-machine/state-machine'],
 
@@ -222,25 +228,28 @@ const failures: Record<string, readonly [failure: string, first: Test, ...others
   // G. Storage
   G1: [
     'A crash during a write leaves half a record, and the node does not start',
-    ['storage/disk/damage', 'with %s is whole or refused, in folder %i'],
-    ['storage/disk/power-loss', 'a power loss loses nothing acknowledged of writes %s'],
+    ['storage/disk/damage.slow', 'with %s is whole or refused, in folder %i'],
+    ['storage/disk/power-loss.slow', 'a power loss loses nothing acknowledged of writes %s'],
   ],
   G2: [
     'Damage in the middle of the log is taken for an unfinished write, and entries are lost',
     'storage/durable-store',
-    ['storage/disk/damage', 'with %s is whole or refused, in folder %i'],
+    ['storage/disk/damage.slow', 'with %s is whole or refused, in folder %i'],
     'storage/disk/acknowledged',
   ],
   G3: [
     'An fsync fails, and its repetition reports success without writing',
-    'storage/disk/writes',
+    'storage/disk/writes.slow',
     'storage/group-commit',
   ],
-  G4: ['A write that a full disk cut short is acknowledged', 'storage/disk/writes'],
-  G5: ['A new folder is not synced, and is gone after a power loss', 'storage/disk/folder'],
+  G4: ['A write that a full disk cut short is acknowledged', 'storage/disk/writes.slow'],
+  G5: ['A new folder is not synced, and is gone after a power loss', 'storage/disk/folder.slow'],
   G8: [
     'Term, truncation and new entries are written in separate steps',
-    ['storage/disk/damage', 'a batch of several records is recovered as a whole or not at all'],
+    [
+      'storage/disk/damage.slow',
+      'a batch of several records is recovered as a whole or not at all',
+    ],
     'storage/durable-writes',
     [
       'lib/replication',
@@ -250,12 +259,12 @@ const failures: Record<string, readonly [failure: string, first: Test, ...others
   G9: [
     'A crash between a snapshot and the deletion of the log loses entries',
     ['lib/compaction', 'C8: does not change the log before it is durable (§7)'],
-    ['storage/disk/power-loss', 'a power loss loses nothing acknowledged of writes %s'],
+    ['storage/disk/power-loss.slow', 'a power loss loses nothing acknowledged of writes %s'],
     ['storage/durable-writes', 'G8: are one batch: term, vote, snapshot, truncation and append'],
   ],
   G10: [
     'Two processes use one store',
-    'storage/disk/folder',
+    'storage/disk/folder.slow',
     'storage/memory-store',
     'storage/indexed-db-store',
   ],
@@ -283,7 +292,7 @@ const failures: Record<string, readonly [failure: string, first: Test, ...others
   ],
   G17: [
     'A file of another format version is misread',
-    'storage/disk/damage',
+    'storage/disk/damage.slow',
     'storage/durable-store',
   ],
   G18: [
@@ -302,8 +311,8 @@ const failures: Record<string, readonly [failure: string, first: Test, ...others
   H3: [
     'Web pages and unknown programs connect as nodes',
     'network/websocket-handshake',
-    'server/http',
-    'reducer/replica',
+    'server/http.slow',
+    'reducer/replica.slow',
     'server/dashboard/server',
   ],
   H4: [
@@ -321,7 +330,7 @@ const failures: Record<string, readonly [failure: string, first: Test, ...others
   H10: [
     'Huge frames, or compressed ones that expand, fill the memory',
     'network/websocket-frames',
-    'rpc/server',
+    'rpc/server.slow',
     'codec/messages',
     ['network/message-frames', 'commits more entries at once than fit into a frame'],
   ],
@@ -372,7 +381,7 @@ const failures: Record<string, readonly [failure: string, first: Test, ...others
     'Timers, sockets or files keep a process alive',
     ['../adapters/testing/clock-acceptance.ts', 'unsubscribing leaves no timer'],
     'network/websocket-network',
-    'storage/disk/folder',
+    'storage/disk/folder.slow',
   ],
 
   // J. Asynchronous code around the core
@@ -396,7 +405,7 @@ const failures: Record<string, readonly [failure: string, first: Test, ...others
   J8: [
     'Each command resends all that are pending, and is synced alone',
     'lib/calls',
-    'storage/disk/writes',
+    'storage/disk/writes.slow',
   ],
   J9: [
     'Entries are applied twice, or not at all after a restart',

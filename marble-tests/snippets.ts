@@ -16,7 +16,7 @@ export class Snippets {
   private readonly folder: string;
 
   constructor(documents: string | readonly string[], name: string) {
-    this.folder = join(root, 'dist', name);
+    this.folder = join(root, 'tmp', name);
     this.text = [documents]
       .flat()
       .map((page) => readFileSync(join(root, page), 'utf8'))

@@ -44,7 +44,7 @@ it.each([
       patches += Number(patch !== null);
     }
   });
-  fc.assert(property, { seed: 1, numRuns: 1000 });
+  fc.assert(property, { numRuns: 1000 });
   expect(patches).toBeGreaterThan(1000);
 });
 

@@ -1,7 +1,7 @@
 /** Runs a copy of the example `board`, and opens its pages over links that a test controls. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { cpSync, mkdtempSync, rmSync } from 'node:fs';
+import { cpSync, rmSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
@@ -23,7 +23,7 @@ const latencyMs = 100;
 
 export class Example {
   /** Within the package, so that the copy finds its imports. */
-  private readonly parent = mkdtempSync(join(root, 'dist/board-'));
+  private readonly parent = join(root, `tmp/board-${crypto.randomUUID()}`);
   readonly folder = join(this.parent, 'board');
   output = '';
   /** The board of ann, bob and cy, and its card with twelve comments. */

@@ -195,7 +195,7 @@ describe('the dashboard', () => {
     await leaderOf(page);
     await page.getByText('50 per second').click();
     const curve = page.locator('.curve.median');
-    await expect.poll(() => curve.getAttribute('d'), { timeout: 60_000 }).toContain('L');
+    await expect.poll(() => curve.getAttribute('d')).toContain('L');
     await page.getByText('off', { exact: true }).click();
     await waitForText(page.locator('figcaption').first(), /\b0 \/s/);
     await page.getByRole('slider', { name: 'Time' }).press('Home');

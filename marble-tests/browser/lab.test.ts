@@ -91,8 +91,8 @@ it('describes the symbol of the diagram that is under the pointer', async () => 
     await marks.hover({ position: { x, y: 7 } });
     return marks.locator('title').textContent();
   };
-  await expect.poll(() => tooltipAt(7), { timeout: 10_000 }).toContain('x = 1 is on');
-  await expect.poll(() => tooltipAt(width - 7), { timeout: 10_000 }).toContain('x = 2 is on');
+  await expect.poll(() => tooltipAt(7)).toContain('x = 1 is on');
+  await expect.poll(() => tooltipAt(width - 7)).toContain('x = 2 is on');
   // The diagram moves under the pointer.
   await page.getByRole('slider', { name: 'Time' }).press('+');
   await expect.poll(() => marks.locator('title').textContent()).toBe('');
@@ -156,7 +156,7 @@ describe('the past', () => {
   it('adds a node with an id that the run does not have', async () => {
     const page = await open('#1;4.3.1200.500.0;400a5');
     await button(page, 'Add a node').click();
-    await expect.poll(() => new URL(page.url()).hash, { timeout: 10_000 }).toContain('500a4');
+    await expect.poll(() => new URL(page.url()).hash).toContain('500a4');
   });
 });
 

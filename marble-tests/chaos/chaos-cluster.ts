@@ -10,6 +10,7 @@ import { stamp } from './clock.js';
 import type { MemberOptions } from './member.js';
 import { Member } from './member.js';
 import { clear, LinkProxy } from './proxy.js';
+import { freeAddresses } from '../free-addresses.js';
 
 /** The timeout of a status request. */
 const statusMs = 2000;
@@ -165,7 +166,7 @@ export class ChaosCluster {
   /** Starts a node again at another address. The others keep their command lines. */
   async move(member: Member): Promise<void> {
     await this.closeLinks(({ to }) => to === member.id);
-    [member.port = 0] = await freePorts(1);
+    [member.address = ''] = await freeAddresses(1);
     await this.addLinksTo(member);
     await member.crash();
     await member.start();
@@ -192,8 +193,9 @@ export class ChaosCluster {
     await Promise.all(over.map(({ proxy }) => proxy.close()));
   }
 
-  private async addLink(from: string, { id: to, port }: Member): Promise<void> {
+  private async addLink(from: string, { id: to, address }: Member): Promise<void> {
     if (from === to) return;
+    const port = Number(address.split(':')[1]);
     const proxy = await LinkProxy.open(this.hostOf(from), port, new Random(port));
     this.links = [...this.links, { from, to, proxy }];
   }

@@ -12,6 +12,7 @@ import { fileFaults } from './file-faults.js';
 import { keyValueWorkload } from './key-value-workload.js';
 import { replicaWorkload } from './replicas/workload.js';
 import { timeoutMs, roundsOf } from './rounds.js';
+import { shareOf } from '../search.js';
 
 const kinds = [
   { nodes: 3, changes: false },
@@ -30,7 +31,7 @@ const rounds = [
   ...roundsOf(kinds.slice(0, 1), 1 / 7).map((round) => ({ ...round, workload: ofFiles })),
 ];
 
-it.each(rounds)(
+it.each(shareOf(rounds))(
   '$workload.name, $nodes nodes, changes: $changes, seed $seed: linearizable, and recovers',
   { timeout: timeoutMs },
   async ({ repeated, ...round }) => {

@@ -3,7 +3,8 @@ import type { ChildProcess } from 'node:child_process';
 import { appendFileSync, rmSync } from 'node:fs';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { startProcess, until } from '../cluster/cluster.js';
+import { until } from '../cluster/cluster.js';
+import { NodeProcess } from '../cluster/nodes.js';
 import { stamp } from './clock.js';
 
 const imports = ['disk-faults.mjs', 'links.mjs'].flatMap((name) => [
@@ -53,7 +54,7 @@ export interface MemberOptions {
   readonly onViolation: (text: string) => void;
 }
 
-export class Member {
+export class Member extends NodeProcess {
   /** It listens, and is not paused. */
   isListening = false;
   /** False from the loss of its disk until it has received everything again. */
@@ -74,26 +75,15 @@ export class Member {
   /** Its file was damaged during this run. A node ends if that hits a file that it is building. */
   isFileDamaged = false;
 
-  /** `port`: from the next start on. */
   constructor(
     private readonly options: MemberOptions,
-    public port: number,
-  ) {}
-
-  get id(): string {
-    return this.options.id;
-  }
-
-  get address(): string {
-    return `127.0.0.1:${this.port}`;
+    port: number,
+  ) {
+    super(options.id, `127.0.0.1:${port}`, [], options.folder);
   }
 
   get trace(): string {
     return this.options.trace;
-  }
-
-  get folder(): string {
-    return this.options.folder;
   }
 
   get isRunning(): boolean {
@@ -108,10 +98,12 @@ export class Member {
     const reducer = String(reducerVersion());
     const isSmall = fileBlocks !== undefined;
     const pipe = `${trace}.pipe`;
-    const node = this.nodeArgs(isSmall ? pipe : trace);
+    const flags = this.flagsFor(isSmall ? pipe : trace);
     // For the lab. The limit would end the recording, and must not affect the trace.
-    if (!isSmall) node.push('--record', `${this.folder}.recording`);
-    const running = startProcess(node, {
+    if (!isSmall) flags.push('--record', `${this.folder}.recording`);
+    const { process: running, ended } = this.launch({
+      flags,
+      input: 'open',
       program,
       nodeFlags: imports,
       env: { LINKS: links, TRACE: trace, PIPE: pipe, REDUCER: reducer },
@@ -125,18 +117,15 @@ export class Member {
     for (const input of [running.stdout, running.stderr]) {
       createInterface({ input }).on('line', (line) => this.onLine(line));
     }
-    this.ended = new Promise((resolve) =>
-      running.on('close', (code, signal) => {
-        this.onEnd(code, signal);
-        resolve(code);
-      }),
-    );
+    this.ended = ended.then(({ code, signal }) => {
+      this.onEnd(code, signal);
+      return code;
+    });
   }
 
-  private nodeArgs(trace: string): string[] {
-    const { id, membership, folder, snapshotEvery } = this.options;
+  private flagsFor(trace: string): string[] {
+    const { membership, snapshotEvery } = this.options;
     return [
-      ...['node', '--id', id, '--data', folder, '--listen', this.address],
       ...membership(),
       ...(this.onDisk ? ['--on-disk'] : []),
       ...['--snapshot-every', String(snapshotEvery)],
@@ -145,7 +134,7 @@ export class Member {
   }
 
   /** Starts the process, and waits until it listens. */
-  async start(): Promise<void> {
+  override async start(): Promise<void> {
     this.spawn();
     await this.waitUntilListening();
   }
@@ -171,7 +160,7 @@ export class Member {
   }
 
   /** Sends SIGTERM. A process that is still loading ends without a graceful stop. */
-  async stop(): Promise<void> {
+  override async stop(): Promise<void> {
     if (this.running === null) return;
     const wasListening = this.isListening;
     this.isEndExpected = true;

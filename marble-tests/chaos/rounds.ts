@@ -1,9 +1,8 @@
 /** The rounds of the chaos suites: their lengths and seeds. */
-import { randomInt } from 'node:crypto';
+import { seed as firstSeed } from '../search.js';
 
 /** The time of all suites together. */
 const allSeconds = numberOf('RXRAFT_CHAOS_SECONDS', 600);
-const firstSeed = numberOf('RXRAFT_SEED', randomInt(2 ** 31));
 
 /** The longest round. Every fault occurs in this time. */
 const mostSeconds = 300;

@@ -112,15 +112,13 @@ describe('a child', () => {
     const running = child({ program, args: [], stop$: new ReplaySubject(1), wanted$ }).subscribe(
       (event) => events.push(event),
     );
-    await expect.poll(() => types(events), { timeout: 10_000 }).toEqual(['started']);
+    await expect.poll(() => types(events)).toEqual(['started']);
     wanted$.next(false);
     const killed = 'was ended by SIGKILL';
-    await expect.poll(() => types(events), { timeout: 10_000 }).toEqual(['started', killed]);
+    await expect.poll(() => types(events)).toEqual(['started', killed]);
     expect(events[1]).toMatchObject({ retryDelayMs: null });
     wanted$.next(true);
-    await expect
-      .poll(() => types(events), { timeout: 10_000 })
-      .toEqual(['started', killed, 'started']);
+    await expect.poll(() => types(events)).toEqual(['started', killed, 'started']);
     running.unsubscribe();
   });
 

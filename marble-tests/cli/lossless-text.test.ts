@@ -68,7 +68,7 @@ it('any text can be read back', () => {
     const shown = printable(Buffer.from(text));
     expect(shown.startsWith('"') ? JSON.parse(shown) : shown).toBe(text);
   });
-  fc.assert(property, { seed: 1 });
+  fc.assert(property);
 });
 
 it('the audit log has long keys whole, and a digest for the end of huge ones', () => {

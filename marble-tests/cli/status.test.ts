@@ -8,6 +8,7 @@ import { rpcServer } from '../../adapters/rpc/server.js';
 import type { NodeStatus } from '../../adapters/replica/protocol.js';
 import { nodeProtocol } from '../../adapters/replica/protocol.js';
 import { clusterReport, status } from '../../adapters/cli/status.js';
+import { freeAddresses } from '../free-addresses.js';
 
 const open: (readonly [Server, Subscription])[] = [];
 
@@ -81,7 +82,8 @@ it('lists both processes of one id, and fails although there is a leader', async
 
 it('asks at most 64 of the members that one node reports', async () => {
   const honest = await node({ id: 'n2' });
-  const named = Array.from({ length: 1000 }, (_, at) => [`x${at}`, `127.0.0.1:${at + 1}`]);
+  const unused = await freeAddresses(100);
+  const named = unused.map((address, at) => [`x${at}`, address]);
   const confused = await node({ members: Object.fromEntries(named) as Record<string, string> });
   const { nodes } = await clusterReport([confused, await node({ members: { n2: honest } })]);
   expect(nodes.length).toBe(64 + 3);

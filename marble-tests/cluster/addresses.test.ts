@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { afterEach, expect, it } from 'vitest';
 import { freeAddresses } from '../free-addresses.js';
 import { cleanUp, Run, stopAll, temporaryFolder, untilReady } from './cluster.js';
+import { NodeProcess } from './nodes.js';
 
 afterEach(cleanUp);
 
@@ -11,8 +12,7 @@ const run = (...args: string[]): Run => new Run(args);
 
 /** Returns a function that starts nodes, each with a folder of its own. */
 function nodesIn(folder: string): (id: string, listen: string, ...args: string[]) => Run {
-  return (id, listen, ...args) =>
-    run('node', '--id', id, '--data', join(folder, id), '--listen', listen, ...args);
+  return (id, listen, ...args) => new NodeProcess(id, listen, args, join(folder, id)).launch();
 }
 
 it.each([

@@ -61,7 +61,7 @@ const { execute } = await testAdapter({
     });
   },
   runMigrations: deploy,
-  // Serial ids, which the remaining suite needs, are refused: see app/login-tables.test.ts.
+  // Serial ids, which the remaining suite needs, are refused: see app/login-tables.slow.test.ts.
   tests: [
     normalTestSuite(),
     transactionsTestSuite(),

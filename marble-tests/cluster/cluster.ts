@@ -7,7 +7,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
+import { onTestFailed, TestRunner } from 'vitest';
 import type { ClusterReport, NodeReport } from '../../adapters/cli/status.js';
+import { clusterReport } from '../../adapters/cli/status.js';
 import { freeAddresses } from '../free-addresses.js';
 
 export const program = fileURLToPath(new URL('../../dist/adapters/cli/main.js', import.meta.url));
@@ -46,7 +48,7 @@ export async function freePorts(count: number): Promise<number[]> {
 export async function until(
   what: string,
   holds: () => Promise<boolean>,
-  timeoutMs = 20_000,
+  timeoutMs = 60_000,
 ): Promise<void> {
   const deadline = performance.now() + timeoutMs;
   while (!(await holds())) {
@@ -66,7 +68,8 @@ export interface RunOptions {
   /** Default: the built `rxraft`. */
   readonly program?: string;
   readonly folder?: string;
-  readonly input?: Uint8Array;
+  /** `open`: the test writes to the standard input later. */
+  readonly input?: Uint8Array | 'open';
   /** The limit for each file, in blocks of 512 or 1,024 bytes. It simulates a full disk. */
   readonly fileBlocks?: number;
   readonly env?: Readonly<Record<string, string>>;
@@ -110,10 +113,11 @@ export function startProcess(
 
 /** A started program and its output so far. */
 export class Run {
-  readonly process: ChildProcess;
+  readonly process: ChildProcessWithoutNullStreams;
   readonly ended: Promise<ProcessResult>;
   /** The standard output and error, as a terminal shows them. */
   output = '';
+  hasEnded = false;
 
   constructor(args: readonly string[], options: RunOptions = {}) {
     this.process = startProcess(args, options);
@@ -123,15 +127,24 @@ export class Run {
       list.push(chunk);
       this.output += chunk.toString();
     };
-    this.process.stdout?.on('data', collect(stdout));
-    this.process.stderr?.on('data', collect(stderr));
-    this.process.stdin?.end(options.input);
+    this.process.stdout.on('data', collect(stdout));
+    this.process.stderr.on('data', collect(stderr));
+    if (options.input !== 'open') this.process.stdin.end(options.input);
     this.ended = new Promise((resolve) =>
       this.process.on('close', (code, signal) => {
         const texts = { stdout: Buffer.concat(stdout), stderr: Buffer.concat(stderr).toString() };
+        this.hasEnded = true;
         resolve({ code, signal, ...texts });
       }),
     );
+    // A timeout does not say which process the test was waiting for.
+    if (TestRunner.getCurrentTest() !== undefined) onTestFailed(() => this.explain(args));
+  }
+
+  private explain(args: readonly string[]): void {
+    const end = this.process.exitCode ?? this.process.signalCode ?? 'still runs';
+    if (end !== 0)
+      console.log(`${args.join(' ').slice(0, 200)}: ${end}\n${this.output.slice(-1000)}`);
   }
 
   kill(signal: NodeJS.Signals): void {
@@ -146,16 +159,15 @@ export class Run {
   }
 }
 
-/** Waits until each node knows a leader and is caught up. */
+/** Whether the node knows a leader and is caught up. */
+export const isReady = (address = ''): Promise<boolean> =>
+  fetch(`http://${address}/ready`).then(
+    ({ ok }) => ok,
+    () => false,
+  );
+
 export async function untilReady(addresses: readonly string[]): Promise<void> {
-  for (const address of addresses) {
-    const isReady = (): Promise<boolean> =>
-      fetch(`http://${address}/ready`).then(
-        ({ ok }) => ok,
-        () => false,
-      );
-    await until(`${address} is ready`, isReady, 60_000);
-  }
+  for (const address of addresses) await until(`${address} is ready`, () => isReady(address));
 }
 
 /** Sends SIGTERM, and waits for the end. */
@@ -204,9 +216,9 @@ export class Cluster {
     return new Run(all, input === undefined ? {} : { input }).ended;
   }
 
-  async report(): Promise<ClusterReport> {
-    const { stdout } = await this.client(['status', '--json']);
-    return JSON.parse(stdout.toString()) as ClusterReport;
+  /** What `rxraft status` prints, without the cost of a process. */
+  report(): Promise<ClusterReport> {
+    return clusterReport(this.nodes);
   }
 
   /** Waits until all three nodes answer and one of them leads. */

@@ -169,5 +169,5 @@ it('a StatefulSet is restored from a backup as docs/OPERATING.md says', async ()
   }
   for (const id of ['rxraft-1', 'rxraft-2']) await client('add', id, `${id}.rxraft:7101`);
   expect(await client('get', 'color')).toBe('blue');
-  await expect.poll(() => client('status'), { timeout: 20_000 }).toMatch(/^Healthy/);
+  await expect.poll(() => client('status')).toMatch(/^Healthy/);
 });

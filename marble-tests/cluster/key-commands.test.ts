@@ -36,8 +36,8 @@ it.each([
 ])('the example of the %s has the results in its comments', async (name, text) => {
   const [free = ''] = await freeAddresses(1);
   const effects = `
-    await expect.poll(() => [...balances.values()], { timeout: 20_000 }).toEqual(['70', '130']);
-    await expect.poll(() => store.get('online/ann'), { timeout: 20_000 }).toBe('yes');`;
+    await expect.poll(() => [...balances.values()]).toEqual(['70', '130']);
+    await expect.poll(() => store.get('online/ann')).toBe('yes');`;
   const checked = text
     .replace(/127\.0\.0\.1:710(\d)/g, (_, n: string) => nodes[Number(n) - 1] ?? '')
     .replace('127.0.0.1:7001', free)

@@ -37,7 +37,7 @@ it('keeps all acknowledged writes after a kill of the leader, and receives each 
   some();
   process.kill(leader.pid, 'SIGKILL');
   // The client notices the lost connection after a while.
-  await expect.poll(() => put(`n${(count += 1)}`), { timeout: 20_000 }).not.toBeNull();
+  await expect.poll(() => put(`n${(count += 1)}`)).not.toBeNull();
   some();
   const outcomes = await Promise.all(puts);
   expect(outcomes.slice(-20)).not.toContain(null);
@@ -45,7 +45,7 @@ it('keeps all acknowledged writes after a kill of the leader, and receives each 
   for (const key of done) expect(await store.get(key)).toBe(key);
   const receivedKeys = (): string[] =>
     events.flatMap((each) => (each.type === 'changes' ? each.changes.map(({ key }) => key) : []));
-  await expect.poll(receivedKeys, { timeout: 20_000 }).toEqual(expect.arrayContaining(done));
+  await expect.poll(receivedKeys).toEqual(expect.arrayContaining(done));
   expect(new Set(receivedKeys()).size).toBe(receivedKeys().length);
   watching.unsubscribe();
   store.close();

@@ -1,12 +1,11 @@
 /** Tasks that block their process after an `await`. */
 import { fileURLToPath } from 'node:url';
-import { afterAll, it, vi } from 'vitest';
+import { afterAll, it } from 'vitest';
 import { cleanUp, freePorts, Run, temporaryFolder } from './cluster.js';
 
 const program = fileURLToPath(new URL('looping-tasks.mjs', import.meta.url));
 const aborted = /ERROR rxraft\/aborted task work .*ran for more than/;
 
-vi.setConfig({ testTimeout: 120_000 });
 afterAll(cleanUp);
 
 async function runTasks(kind: string, count: number) {

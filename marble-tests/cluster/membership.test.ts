@@ -2,6 +2,7 @@
 import { join } from 'node:path';
 import { afterEach, describe, expect, it } from 'vitest';
 import type { ClusterReport } from '../../adapters/cli/status.js';
+import { clusterReport } from '../../adapters/cli/status.js';
 import type { ProcessResult } from './cluster.js';
 import { cleanUp, Cluster, freePorts, Run, temporaryFolder, until, untilReady } from './cluster.js';
 import { Load } from './load.js';
@@ -15,16 +16,11 @@ const ask = (nodes: readonly string[], ...args: string[]): Promise<ProcessResult
   return new Run([command, '--nodes', nodes.join(','), ...rest]).ended;
 };
 
-async function reportOf(nodes: readonly string[]): Promise<ClusterReport> {
-  const { stdout } = await ask(nodes, 'status', '--json');
-  return JSON.parse(stdout.toString()) as ClusterReport;
-}
-
 /** Waits until exactly these nodes are voters, one of them leads, and all have applied entries. */
 async function untilVoters(nodes: readonly string[], ...ids: string[]): Promise<ClusterReport> {
   let report: ClusterReport = { verdict: '', leader: null, nodes: [] };
   await until(`the voters are ${ids.join()}`, async () => {
-    report = await reportOf(nodes);
+    report = await clusterReport(nodes);
     const voters = report.nodes.filter(({ membership }) => membership === 'voter');
     const applied = voters.map((node) => (node.reachable ? node.applied : -1));
     return (
@@ -149,13 +145,13 @@ describe('a node that was stopped while all others were replaced', () => {
     for (const run of [fourth, fifth]) run.kill('SIGSTOP');
     const lost = start(3, '--join', n1);
     await until('n3 takes part', async () => {
-      const { nodes: reported } = await reportOf([n3]);
+      const { nodes: reported } = await clusterReport([n3]);
       return reported.some((node) => node.reachable && node.term > 0);
     });
     for (const run of [fourth, fifth]) run.kill('SIGCONT');
     await lost.waitForOutput(/follows/);
     await untilReady([n4, n5]);
-    const { leader, nodes: reported } = await reportOf([n3, n4, n5]);
+    const { leader, nodes: reported } = await clusterReport([n3, n4, n5]);
     expect(['n4', 'n5']).toContain(leader);
     expect(reported.find(({ id }) => id === leader)).toMatchObject({ membership: 'voter' });
     await untilVoters([n4], 'n3', 'n4', 'n5');

@@ -1,28 +1,22 @@
 /** Runs the commands of docs/OPERATING.md and the other pages for operators. */
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { afterAll, expect, it } from 'vitest';
+import { afterEach, expect, it } from 'vitest';
 import { WebSocket } from 'ws';
 import { keyValueClient, OutcomeUnknown } from '../../adapters/key-value/client.js';
-import { freeAddresses } from '../free-addresses.js';
-import { cleanUp, Cluster, program, Run, temporaryFolder, until } from './cluster.js';
+import { cleanUp, Cluster, program, Run, until, untilReady } from './cluster.js';
+import { Nodes } from './nodes.js';
 
 const root = fileURLToPath(new URL('../../', import.meta.url));
 const pages = ['OPERATING', 'SECURITY', 'MONITORING', 'RECOVERY', 'KEY-VALUE', 'LIMITS'];
 const manual = pages.map((page) => readFileSync(`${root}docs/${page}.md`, 'utf8')).join('\n');
 
-afterAll(cleanUp);
+afterEach(cleanUp);
 
 it('has the right status for each curl command', async () => {
   const cluster = await Cluster.start();
-  await until('all are ready', async () => {
-    const answers = await Promise.all(
-      cluster.nodes.map(async (node) => (await fetch(`http://${node}/ready`)).ok),
-    );
-    return answers.every(Boolean);
-  });
+  await untilReady(cluster.nodes);
   const lines = [...manual.matchAll(/^curl (.*?) +# (\d+)$/gm)];
   expect(lines.length).toBeGreaterThan(10);
   for (const [line, args = '', status] of lines) {
@@ -66,21 +60,8 @@ it('backs up, verifies, restores and recovers with the commands as they are writ
 });
 
 it('restarts one node after the other without losing a write', async () => {
-  const folder = temporaryFolder();
-  const addresses = await freeAddresses(3);
-  const peers = addresses.map((address, at) => `n${at + 1}=${address}`).join();
-  const start = (at: number): Run => {
-    const where = ['--data', join(folder, `n${at + 1}`), '--listen', addresses[at] ?? ''];
-    return new Run(['node', '--id', `n${at + 1}`, ...where, '--peers', peers]);
-  };
-  const isReady = (address: string) => async (): Promise<boolean> =>
-    fetch(`http://${address}/ready`).then(
-      ({ ok }) => ok,
-      () => false,
-    );
-  const nodes = addresses.map((_, at) => start(at));
-  for (const address of addresses) await until('ready', isReady(address));
-  const store = keyValueClient(addresses, { webSocket: WebSocket });
+  const nodes = await Nodes.start();
+  const store = keyValueClient(nodes.addresses, { webSocket: WebSocket });
   const written: string[] = [];
   const upgrade = new AbortController();
   const writing = (async () => {
@@ -92,11 +73,11 @@ it('restarts one node after the other without losing a write', async () => {
       );
     }
   })();
-  for (const [at, address] of addresses.entries()) {
-    nodes[at]?.kill('SIGTERM');
-    expect((await nodes[at]?.ended)?.code).toBe(0);
-    nodes[at] = start(at);
-    await until('ready again', isReady(address));
+  for (const at of [0, 1, 2]) {
+    const wanted = written.length + 40;
+    await nodes.at(at).stop();
+    await nodes.at(at).start();
+    await until('more writes', async () => written.length >= wanted);
   }
   upgrade.abort();
   await writing;

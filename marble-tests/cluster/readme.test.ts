@@ -80,7 +80,7 @@ describe('the README', { timeout: 400_000 }, () => {
     const home = temporaryFolder();
     writeFileSync(join(home, 'package.json'), '{ "private": true }');
     shell(`export npm_config_loglevel=error\n${install.replaceAll('../my-app', home)}`, folder);
-    expect(shell('npx rxraft --version', home).trim()).toBe('0.4.0');
+    expect(shell('npx rxraft --version', home).trim()).toBe(/rxraft-(.*)\.tgz/.exec(install)?.[1]);
 
     const [program = ''] = blocks('js');
     const addresses = await freeAddresses(3);

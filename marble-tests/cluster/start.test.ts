@@ -92,7 +92,7 @@ describe('a cluster on this machine', () => {
     cluster.run.kill('SIGKILL');
     await cluster.run.ended;
     const pids = [leader, ...followers].map(({ pid }) => pid);
-    await expect.poll(() => pids.filter(isAlive), { timeout: 10_000 }).toEqual([]);
+    await expect.poll(() => pids.filter(isAlive)).toEqual([]);
     cluster = await Cluster.start({ folder: cluster.folder, ports: cluster.ports });
     expect((await cluster.client(['get', 'color'])).stdout.toString()).toBe('red');
   });

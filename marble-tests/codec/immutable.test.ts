@@ -32,7 +32,7 @@ describe('immutable collections in pieces', () => {
       fc.property(value, (each) => {
         expect(copyOf(each)).toStrictEqual(each);
       }),
-      { seed: 12, numRuns: 200 },
+      { numRuns: 200 },
     );
     expect(copyOf(OrderedMap({ a: List([1]) }))).toBeInstanceOf(OrderedMap);
   });
@@ -51,7 +51,6 @@ describe('immutable collections in pieces', () => {
         const changed = apply(original, later);
         expect([...apply(copyOf(original), later).keys()]).toEqual([...changed.keys()]);
       }),
-      { seed: 12 },
     );
   });
 

@@ -129,7 +129,7 @@ describe('messageCodec', () => {
       fc.property(message, (each) => {
         expect(codec.decode(codec.encode(each))).toStrictEqual(each);
       }),
-      { numRuns: 500, seed: 1 },
+      { numRuns: 500 },
     );
   });
 

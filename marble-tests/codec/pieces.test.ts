@@ -7,7 +7,7 @@ import { decodePieces, encodePieces, PiecesDecoder } from '../../adapters/codec/
 import { DecodeError, valueCodec } from '../../adapters/codec/values.js';
 import { plainValue, text } from './arbitraries.js';
 
-const seeded = { seed: 12, numRuns: 150 };
+const runs = { numRuns: 150 };
 /** So small that most values are split, and long texts too. */
 const pieceBytes = fc.constantFrom(16, 64, 300, 10_000);
 
@@ -37,7 +37,7 @@ describe('pieces', () => {
         const result = decoded(encodePieces(each, { pieceBytes: bytes }));
         expect(result).toStrictEqual(each);
       }),
-      seeded,
+      runs,
     );
   });
 
@@ -49,7 +49,7 @@ describe('pieces', () => {
         const expected = codec.decode(codec.encode(each));
         expect(codec.encode(result)).toEqual(codec.encode(expected));
       }),
-      seeded,
+      runs,
     );
   });
 
@@ -61,7 +61,7 @@ describe('pieces', () => {
         // `toEqual` takes long for bytes.
         expect(checksumOf(again)).toBe(checksumOf(pieces));
       }),
-      seeded,
+      runs,
     );
   });
 
@@ -156,7 +156,7 @@ describe('damaged pieces', () => {
           expect(error).toBeInstanceOf(DecodeError);
         }
       }),
-      { ...seeded, numRuns: 500 },
+      { numRuns: 500 },
     );
   });
 });

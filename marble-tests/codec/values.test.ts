@@ -11,7 +11,7 @@ import {
 } from '../../adapters/codec/values.js';
 import { plainValue } from './arbitraries.js';
 
-const seeded = { seed: 20, numRuns: 300 };
+const runs = { numRuns: 300 };
 const values = valueCodec<unknown>();
 
 /** The decoded value, or the DecodeError. */
@@ -40,7 +40,7 @@ describe('valueCodec', () => {
       fc.property(plainValue, (value) => {
         expect(values.decode(values.encode(value))).toStrictEqual(value);
       }),
-      seeded,
+      runs,
     );
   });
 
@@ -153,7 +153,7 @@ describe('valueCodec', () => {
       fc.property(fc.uint8Array({ maxLength: 200 }), (bytes) => {
         outcome(() => values.decode(bytes));
       }),
-      { ...seeded, numRuns: 3000 },
+      { numRuns: 3000 },
     );
     expect(outcome(() => values.decode(new Uint8Array(0)))).toBeInstanceOf(DecodeError);
   });

@@ -2,7 +2,7 @@
 import { describe, expect, it, vi } from 'vitest';
 import { shuffleDuties } from '../replica/shuffled-duties.js';
 import { appScenarios, simulateSeats } from './app-scenarios.js';
-import { seeds } from './seeds.js';
+import { seeds } from '../search.js';
 
 vi.mock('../../adapters/storage/disk/sqlite-file.js', () => import('./page-file.js'));
 

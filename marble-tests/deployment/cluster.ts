@@ -20,6 +20,9 @@ import { Process } from './system.js';
 /** What takes longer in virtual time counts as never. */
 const timeoutMs = 60_000;
 
+/** Ends a wait in which events cause events while the time stands still. */
+const maxSteps = 5_000_000;
+
 /** The options that all kinds of node have. */
 export type StartOptions = Omit<StoreNodeOptions, 'maxStateBytes'>;
 
@@ -345,7 +348,8 @@ export class Cluster {
   async until(what: string, isDone: () => boolean, withinMs = timeoutMs): Promise<void> {
     const { time } = this.system;
     const end = time.now + withinMs;
-    while (this.violation === null && !isDone()) {
+    for (let steps = 0; this.violation === null && !isDone(); steps += 1) {
+      if (steps > maxSteps) this.hold(false, `(L) expected within ${maxSteps} steps: ${what}`);
       if (time.now > end) this.hold(false, `(L) expected within ${withinMs} ms: ${what}`);
       await this.system.step();
     }

@@ -5,7 +5,7 @@
 import { describe, expect, it } from 'vitest';
 import { shuffleDuties } from '../replica/shuffled-duties.js';
 import { faults, simulateDeployment } from './scenarios.js';
-import { seeds } from './seeds.js';
+import { seeds } from '../search.js';
 
 describe.each(seeds)('a deployment with seed %i', (seed) => {
   it.each([...faults, 'mixed'] as const)('survives %s', async (fault) => {

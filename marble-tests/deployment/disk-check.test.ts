@@ -11,7 +11,7 @@ import { Cluster } from './cluster.js';
 import { Folder } from './disk.js';
 import { folderPath } from './files.js';
 import { simulate } from './scenarios.js';
-import { seeds } from './seeds.js';
+import { seeds } from '../search.js';
 import { Process, System } from './system.js';
 
 type Trio = [Member, Member, Member];

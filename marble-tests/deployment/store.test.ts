@@ -1,7 +1,7 @@
 /** `keyValueNode` and `keyValueClient` in a simulated deployment. */
 import { describe, expect, it, vi } from 'vitest';
 import { shuffleDuties } from '../replica/shuffled-duties.js';
-import { seeds } from './seeds.js';
+import { seeds } from '../search.js';
 import { simulateStore, storeScenarios } from './store-scenarios.js';
 
 vi.mock('../../adapters/storage/disk/sqlite-file.js', () => import('./page-file.js'));

@@ -3,9 +3,9 @@ import { afterAll, describe, expect, it } from 'vitest';
 import { targets } from './targets/index.js';
 import type { Result } from './run.js';
 import { runTarget, summaryOf } from './run.js';
+import { seed } from '../search.js';
 
 const inputs = Number(process.env['RXRAFT_FUZZ_INPUTS'] ?? 2_000_000);
-const seed = Number(process.env['RXRAFT_SEED'] ?? Date.now() % 2 ** 31);
 const totalWeight = targets.reduce((sum, target) => sum + target.weight, 0);
 
 /** The memory may grow by so many MiB: caches fill, and code is compiled. */

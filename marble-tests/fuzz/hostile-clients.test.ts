@@ -3,7 +3,6 @@
  * checks that they still serve a correct client.
  */
 import { connect as connectTcp } from 'node:net';
-import { join } from 'node:path';
 import { afterEach, expect, it } from 'vitest';
 import { WebSocket } from 'ws';
 import { byteCodec } from '../../adapters/codec/values.js';
@@ -14,7 +13,7 @@ import { nodeProtocol } from '../../adapters/replica/protocol.js';
 import { decodeRequests } from '../../adapters/rpc/protocol.js';
 import { askStatus } from '../../adapters/server/ask-node.js';
 import { Random } from '../../adapters/testing/simulation/faults.js';
-import { cleanUp, freePorts, Run, temporaryFolder, until } from '../cluster/cluster.js';
+import { cleanUp, freePorts, type Run, until } from '../cluster/cluster.js';
 import { get, LoadClient, put } from '../cluster/load.js';
 import type { FuzzTarget } from './target.js';
 import { answersTarget, requestsTarget } from './targets/clients.js';
@@ -22,9 +21,10 @@ import { handshakeTarget } from './targets/handshake.js';
 import { messagesTarget } from './targets/messages.js';
 import { snapshotsTarget } from './targets/snapshots.js';
 import { mutateBytes, mutateText } from './mutate.js';
+import { seed } from '../search.js';
+import { NodeProcess } from '../cluster/nodes.js';
 
 const total = Number(process.env['RXRAFT_FUZZ_INPUTS'] ?? 2_000_000);
-const seed = Number(process.env['RXRAFT_SEED'] ?? Date.now() % 2 ** 31);
 /** Each uses seven sockets, which is thousands of times slower than a function call. */
 const rounds = Math.max(10, Math.ceil(total / 2000));
 const framesEach = 20;
@@ -115,10 +115,13 @@ async function openNodes(): Promise<{ nodes: readonly Run[]; ports: readonly num
   const ports = await freePorts(3);
   const ids = ['a', 'b', 'c'];
   const peers = ids.map((id, at) => `${id}=127.0.0.1:${ports[at]}`).join(',');
-  const started = ids.map((id, at) => {
-    const place = ['--data', join(temporaryFolder(), id), '--listen', `127.0.0.1:${ports[at]}`];
-    return new Run(['node', '--id', id, ...place, '--peers', peers]);
-  });
+  const addresses = ports.map((port) => `127.0.0.1:${port}`);
+  const started = ids.map((id, at) =>
+    new NodeProcess(id, addresses[at] ?? '', ['--peers', peers]).launch({
+      nodeFlags: ['--import', new URL('own-addresses.mjs', import.meta.url).href],
+      env: { OWN_ADDRESSES: addresses.join() },
+    }),
+  );
   await Promise.all(started.map((node) => node.waitForOutput(/leads in term|follows/, 60_000)));
   const [third] = started.slice(2);
   third?.kill('SIGKILL');

@@ -14,7 +14,7 @@ import {
   throwError,
   timeout,
 } from 'rxjs';
-import { afterEach, expect, it } from 'vitest';
+import { afterEach, expect, it, vi } from 'vitest';
 import { WebSocket } from 'ws';
 import { client } from '../../adapters/reducer/client.js';
 import { DecodeError } from '../../adapters/codec/values.js';
@@ -35,9 +35,9 @@ import { cleanUp, Run, until } from '../cluster/cluster.js';
 import { get, put } from '../cluster/load.js';
 import { memoryInUse } from '../memory.js';
 import { correctResult, correctState, HostileServer } from './hostile-server.js';
+import { seed } from '../search.js';
 
 const total = Number(process.env['RXRAFT_FUZZ_INPUTS'] ?? 2_000_000);
-const seed = Number(process.env['RXRAFT_SEED'] ?? Date.now() % 2 ** 31);
 const rounds = Math.max(10, Math.ceil(total / 20_000));
 const requestsEach = 8;
 
@@ -64,6 +64,17 @@ afterEach(async () => {
   await cleanUp();
   await server?.close();
 });
+
+const ownAddresses = new URL('own-addresses.mjs', import.meta.url).href;
+await import(ownAddresses);
+
+/** This process, and those that it starts, can then dial no other address. */
+async function openServer(stream: number): Promise<HostileServer> {
+  server = await new HostileServer(Random.of(seed, stream)).open();
+  vi.stubEnv('OWN_ADDRESSES', server.address);
+  vi.stubEnv('NODE_OPTIONS', `--import ${ownAddresses}`);
+  return server;
+}
 
 /** The three clients of the package, over one server. */
 function openClients(address: string) {
@@ -176,7 +187,7 @@ async function expectToWork({ store, replica, observed }: Clients): Promise<void
 }
 
 it(`hostile servers, RXRAFT_SEED=${seed}: each request ends, and clients recover`, async () => {
-  const hostile = (server = await new HostileServer(Random.of(seed, 0)).open());
+  const hostile = await openServer(0);
   const lasting = openClients(hostile.address);
   const watching = ignoreErrors(lasting.observed.state$);
   let before = 0;
@@ -198,7 +209,7 @@ it(`hostile servers, RXRAFT_SEED=${seed}: each request ends, and clients recover
 }, 3_600_000);
 
 it(`hostile servers, RXRAFT_SEED=${seed}: each command ends with a message`, async () => {
-  const hostile = (server = await new HostileServer(Random.of(seed, 1)).open());
+  const hostile = await openServer(1);
   const commands = [['get', 'x'], ['put', 'x', 'y'], ['status'], ['snapshot'], ['remove', 'a']];
   const flags = ['--nodes', hostile.address, '--timeout', '0.5'];
   for (let number = 0; number < rounds / 10; number += 1) {

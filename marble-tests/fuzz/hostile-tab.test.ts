@@ -17,9 +17,9 @@ import { raft } from '../../lib/raft.js';
 import { until } from '../cluster/cluster.js';
 import { memoryInUse } from '../memory.js';
 import { cluster, codecs, invalidFrames, initialVoters } from './hostile-tab.js';
+import { seed } from '../search.js';
 
 const total = Number(process.env['RXRAFT_FUZZ_INPUTS'] ?? 2_000_000);
-const seed = Number(process.env['RXRAFT_SEED'] ?? Date.now() % 2 ** 31);
 const rounds = Math.max(10, Math.ceil(total / 5000));
 
 /** The memory may grow by so many MiB. */

@@ -6,9 +6,9 @@ import { join } from 'node:path';
 import { afterEach, expect, it } from 'vitest';
 import { Random } from '../../adapters/testing/simulation/faults.js';
 import { cleanUp, freePorts, Run, temporaryFolder } from '../cluster/cluster.js';
+import { seed } from '../search.js';
 
 const total = Number(process.env['RXRAFT_FUZZ_INPUTS'] ?? 2_000_000);
-const seed = Number(process.env['RXRAFT_SEED'] ?? Date.now() % 2 ** 31);
 
 afterEach(cleanUp);
 

@@ -40,7 +40,7 @@ const unchecked = [
 ];
 
 describe('a change of one field', () => {
-  it('is rejected, except for a few without consequence', { timeout: 120_000 }, () => {
+  it('is rejected, except for a few without consequence', () => {
     const random = new Random(1);
     const unnoticed: string[] = [];
     let noticed = 0;

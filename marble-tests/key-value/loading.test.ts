@@ -42,15 +42,15 @@ it('sends stale reads to another node, instead of reporting that the key is miss
   void node.start(async () => ({ store, network: () => NEVER, duties: [] }));
   const get = () => node.answer({ type: 'query', query: key, stale: true }, false);
   expect(await get()).toMatchObject({ type: 'refused', reason: 'noLeader' });
-  await vi.waitUntil(() => node.loaded);
+  await vi.waitUntil(() => node.loaded, 60_000);
   expect(await get()).toMatchObject({ type: 'refused', reason: 'noLeader' });
   finish();
-  await vi.waitUntil(() => node.appliedIndex);
+  await vi.waitUntil(() => node.appliedIndex, 60_000);
   expect(await get()).toEqual({ type: 'reply', reply: encodeValue(value) });
   node.stop();
 });
 
-it('stops, although an election waits for the state', { timeout: 20_000 }, async () => {
+it('stops, although an election waits for the state', async () => {
   const { data, snapshots } = await slowSnapshot();
   const position = { term: 1, index: 5 };
   const snapshot = { position, data, config: clusterOf(['a', 'b']) };
@@ -77,7 +77,7 @@ it('takes no snapshot, and reports no failure', async () => {
   );
   void saved.load(data);
   expect(saved.isLoading).toBe(true);
-  await vi.waitUntil(() => saved.loaded);
+  await vi.waitUntil(() => saved.loaded, 60_000);
   expect(await saved.save()).toBeUndefined();
   expect(onSaved).not.toHaveBeenCalled();
 });

@@ -32,7 +32,7 @@ const decodeStoreRequests = (frame: Uint8Array) =>
   decodeRequests(frame).map(({ asked }) => toStoreRequest(asked.request));
 const decodeStoreAnswer = (frame: Uint8Array) => toStoreAnswer(decodeAnswer(frame).answer);
 
-const seeded = { seed: 20, numRuns: 300 };
+const runs = { numRuns: 300 };
 const packr = new Packr({ useRecords: false });
 
 const storeRequests: fc.Arbitrary<Request> = fc.oneof(
@@ -116,7 +116,7 @@ describe('a frame', () => {
         const asked = { id, forwarded, request };
         expect(plain(decodeRequest(encodeRequest(asked)))).toEqual(plain(asked));
       }),
-      seeded,
+      runs,
     );
   });
 
@@ -125,7 +125,7 @@ describe('a frame', () => {
       fc.property(ids, answers, (id, answer) => {
         expect(plain(decodeAnswer(encodeAnswer(id, answer)))).toEqual(plain({ id, answer }));
       }),
-      seeded,
+      runs,
     );
   });
 
@@ -136,7 +136,7 @@ describe('a frame', () => {
         expect(plain(decodeStoreRequests(frame))).toEqual(plain([request]));
         expect(plain(decodeStoreAnswer(encodeAnswer(1, sent)))).toEqual(plain(answer));
       }),
-      seeded,
+      runs,
     );
   });
 
@@ -161,7 +161,7 @@ describe('a frame', () => {
         expect(() => codec.decode(frame)).toThrow(DecodeError);
         expect(() => codec.decode(encodeAnswer(id, answer))).toThrow(DecodeError);
       }),
-      seeded,
+      runs,
     );
     const from = { from: 'n1', term: 3 };
     const lastPosition = { term: 2, index: 9 };
@@ -237,7 +237,7 @@ describe('an invalid frame', () => {
           ...{ id: 1, forwarded: false, request: { type: 'status' } },
         });
       }),
-      { ...seeded, numRuns: 2000 },
+      { numRuns: 2000 },
     );
   });
 

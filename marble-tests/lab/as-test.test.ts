@@ -18,7 +18,7 @@ import { linkTo } from '../../adapters/lab/link.js';
 import { run } from '../../adapters/lab/run/run.js';
 import { scenes } from '../../adapters/lab/scenes.js';
 
-const folder = fileURLToPath(new URL('../../dist/pasted-tests', import.meta.url));
+const folder = fileURLToPath(new URL('../../tmp/pasted-tests', import.meta.url));
 mkdirSync(folder, { recursive: true });
 afterAll(() => rmSync(folder, { recursive: true }));
 

@@ -314,7 +314,7 @@ describe('messages', () => {
         cluster.settle();
         for (const each of ids) expect(cluster.commands(each)).toEqual(['u', 'v', 'w', 'x', 'y']);
       }),
-      { seed: 23, numRuns: 150 },
+      { numRuns: 150 },
     );
   });
 });

@@ -1,15 +1,14 @@
 /**
- * `npm run simulate -- --mutants`: plants each bug of the list, and expects the simulator or the
- * named test to find it. Prints which seed or test did. `RXRAFT_MUTANTS`: how many of them
- * (default: all). `RXRAFT_SEED` chooses which.
+ * `npm run test:mutants`: plants each bug of the list, and expects the simulator or the named test
+ * to find it. Prints which seed or test did.
  */
 import { availableParallelism } from 'node:os';
-import fc from 'fast-check';
 import { afterAll, describe, expect, it, vi } from 'vitest';
 import type { Catch } from './hunt-process.js';
 import { reasons } from './mutant.js';
 import { mutants } from './mutants.js';
 import { Workshop } from './workshop.js';
+import { shareOf } from '../search.js';
 
 /** The simulator must find a bug within this many seeds. */
 const maxSeeds = { core: 1000, deployment: 20 };
@@ -34,13 +33,7 @@ afterAll(() => {
   process.stdout.write(`\nseeds  failure\n${lines.join('\n')}\n`);
 });
 
-const count = Number(process.env['RXRAFT_MUTANTS'] ?? mutants.length);
-const [sample = []] = fc.sample(fc.shuffledSubarray([...mutants], { minLength: mutants.length }), {
-  seed: Number(process.env['RXRAFT_SEED'] ?? 1),
-  numRuns: 1,
-  unbiased: true,
-});
-const named = sample.slice(0, count).map((mutant) => [mutant.name, mutant] as const);
+const named = shareOf(mutants).map((mutant) => [mutant.name, mutant] as const);
 
 describe.concurrent('is found', { timeout: 600_000 }, () => {
   it.each(named)('%s', async (name, mutant) => {

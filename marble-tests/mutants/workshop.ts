@@ -17,7 +17,7 @@ import {
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import ts from 'typescript';
+import { transformSync } from 'esbuild';
 import type { Catch, HuntMessage } from './hunt-process.js';
 import type { Mutant, NamedTest } from './mutant.js';
 
@@ -104,17 +104,13 @@ const config = `export default {
   test: { include: ['marble-tests/**/*.test.ts'], watch: false, testTimeout: 60_000 },
 };`;
 
+const tsconfigRaw = readFileSync(join(root, 'tsconfig.json'), 'utf8');
+
 function writeScript(folder: string, file: string, text: string): void {
   const script = join(folder, file.replace(/\.ts$/, '.js'));
-  const { outputText } = ts.transpileModule(text, {
-    compilerOptions: {
-      target: ts.ScriptTarget.ES2022,
-      module: ts.ModuleKind.ESNext,
-      verbatimModuleSyntax: true,
-    },
-  });
+  const { code } = transformSync(text, { loader: 'ts', tsconfigRaw });
   mkdirSync(dirname(script), { recursive: true });
-  writeFileSync(script, outputText);
+  writeFileSync(script, code);
 }
 
 /** The result of a process, which may also crash or never end. */

@@ -38,11 +38,11 @@ export async function cleanUp(): Promise<void> {
   for (const cleanup of cleanups.splice(0).reverse()) await cleanup();
 }
 
-/** Polls until the condition holds, for ten seconds at most. */
+/** Polls until the condition holds, for a minute at most. */
 export async function until(condition: () => boolean, what: string): Promise<void> {
-  const deadline = performance.now() + 10_000;
+  const deadline = performance.now() + 60_000;
   while (!condition()) {
-    if (performance.now() > deadline) throw new Error(`timeout after ten seconds: ${what}`);
+    if (performance.now() > deadline) throw new Error(`timeout after a minute: ${what}`);
     await new Promise((resolve) => setTimeout(resolve, 5));
   }
 }

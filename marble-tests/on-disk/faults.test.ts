@@ -19,15 +19,15 @@ import { cleanUp, Run, temporaryFolder } from '../cluster/cluster.js';
 import { freeAddresses } from '../free-addresses.js';
 import type { Copy } from './store-process.js';
 import { StoreProcess } from './store-process.js';
+import { seed } from '../search.js';
 
 afterEach(cleanUp);
 
-const seed = Number(process.env['RXRAFT_SEED'] ?? 1);
 const blockBytes = 4096;
 
 async function newNode(): Promise<StoreProcess> {
   const [address = ''] = await freeAddresses(1);
-  return new StoreProcess(address);
+  return new StoreProcess('a', address);
 }
 
 async function ask(node: StoreProcess, request: NodeRequest) {
@@ -228,9 +228,9 @@ it('writes no damage into a backup', async () => {
   await node.run.waitForOutput(/rebuilds/);
   if (code !== 0) expect(await node.command('backup', file)).toMatchObject({ code: 0 });
   await node.stop();
-  const names = ['--id', 'a', '--cluster', 'restored'];
-  const restored = new StoreProcess(node.address, [...names, '--alone'], node.values);
-  await new Run(['restore', file, '--data', restored.folder, ...names]).ended;
+  const names = ['--cluster', 'restored'];
+  const restored = new StoreProcess('a', node.address, [...names, '--alone'], node.values);
+  await new Run(['restore', file, '--data', restored.folder, '--id', 'a', ...names]).ended;
   await restored.start();
   await restored.expectValues();
 });
@@ -252,8 +252,8 @@ it.each([true, false])('a leader (on disk: %s) sends snapshots to both kinds', a
   const peers = addresses.map((address, at) => `n${at}=${address}`).join();
   const values = new Map<string, string>();
   const [leader, disk, memory] = addresses.map((address, at) => {
-    const flags = ['--id', `n${at}`, '--peers', peers, '--priority', at === 0 ? '1' : 'never'];
-    return new StoreProcess(address, flags, values);
+    const flags = ['--peers', peers, '--priority', at === 0 ? '1' : 'never'];
+    return new StoreProcess(`n${at}`, address, flags, values);
   }) as [StoreProcess, StoreProcess, StoreProcess];
   await Promise.all([leader.start({ onDisk }), disk.start(), memory.start({ onDisk: false })]);
   await leader.write('one');
@@ -290,7 +290,7 @@ it('ends when its file has no room, and keeps all acknowledged writes', async ()
   const { code, stderr } = await node.run.ended;
   expect([code, stderr]).toEqual([1, expect.stringMatching(/records\.sqlite: .*this disk/)]);
   await node.start();
-  const reader = new StoreProcess(node.address, undefined, node.values);
+  const reader = new StoreProcess('a', node.address, undefined, node.values);
   // The outcome of the last write is unknown.
   await reader.client.delete(`k/${node.values.size}`);
   await reader.expectValues();

@@ -5,23 +5,23 @@ import { expect, onTestFinished } from 'vitest';
 import { WebSocket } from 'ws';
 import type { KeyValueStore } from '../../adapters/key-value/client.js';
 import { keyValueClient } from '../../adapters/key-value/client.js';
-import type { ProcessResult, RunOptions } from '../cluster/cluster.js';
-import { Run, temporaryFolder, untilReady } from '../cluster/cluster.js';
+import type { NodeOptions } from '../cluster/nodes.js';
+import { NodeProcess } from '../cluster/nodes.js';
 
 /** The bytes of the file and of its write-ahead log, by their suffixes. */
 export type Copy = Readonly<Partial<Record<'' | '-wal', Buffer>>>;
 
-export class StoreProcess {
-  readonly folder = join(temporaryFolder(), 'data');
+export class StoreProcess extends NodeProcess {
   readonly file = join(this.folder, 'records.sqlite');
   readonly client: KeyValueStore<string, string>;
-  run!: Run;
 
   constructor(
-    readonly address: string,
-    private readonly flags: readonly string[] = ['--id', 'a', '--alone'],
+    id: string,
+    address: string,
+    flags?: readonly string[],
     readonly values = new Map<string, string>(),
   ) {
+    super(id, address, flags);
     this.client = keyValueClient([address], { webSocket: WebSocket, timeoutMs: 30_000 });
     onTestFinished(this.client.close);
   }
@@ -30,20 +30,11 @@ export class StoreProcess {
     return this.run.output.includes('rebuilds');
   }
 
-  async start({ onDisk = true, ...how }: RunOptions & { onDisk?: boolean } = {}): Promise<void> {
-    const place = ['--data', this.folder, '--listen', this.address];
-    this.run = new Run(['node', ...place, ...this.flags, ...(onDisk ? ['--on-disk'] : [])], how);
-    const ended = await Promise.race([untilReady([this.address]), this.run.ended]);
-    expect(ended?.stderr).toBeUndefined();
-  }
-
-  async stop(signal: 'SIGTERM' | 'SIGKILL' = 'SIGTERM'): Promise<void> {
-    this.run.kill(signal);
-    expect((await this.run.ended).code, this.run.output).toBe(signal === 'SIGTERM' ? 0 : null);
-  }
-
-  command(...args: string[]): Promise<ProcessResult> {
-    return new Run([...args, '--nodes', this.address]).ended;
+  override start({
+    onDisk = true,
+    ...how
+  }: NodeOptions & { onDisk?: boolean } = {}): Promise<void> {
+    return super.start({ ...how, flags: onDisk ? ['--on-disk'] : [] });
   }
 
   /** Overwrites 300 keys, and adds 300. */

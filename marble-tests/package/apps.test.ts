@@ -137,7 +137,7 @@ describe('in an empty folder', () => {
     await expect(firstValueFrom(hold('A1'))).rejects.toThrow('taken');
     await node.disconnect(ann);
     await firstValueFrom(hold('A2'));
-    await expect.poll(() => logged.at(-1), { timeout: 20_000 }).toEqual(['A1', 'A2']);
+    await expect.poll(() => logged.at(-1)).toEqual(['A1', 'A2']);
   });
 
   it('serves connect with Express, and streams the sales', async () => {

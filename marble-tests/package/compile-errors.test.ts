@@ -220,7 +220,7 @@ function complaints(files: ReadonlyMap<string, string>): Map<string, string[]> {
   return found;
 }
 
-describe('does not compile', { timeout: 60_000 }, () => {
+describe('does not compile', () => {
   const files = new Map<string, string>();
   examples.forEach(({ wrong, right }, number) => {
     files.set(fileOf(number, 'wrong'), wrong);

@@ -55,7 +55,7 @@ function isTypeOnly(each: ts.ImportDeclaration | ts.ExportDeclaration): boolean 
   return each.importClause?.phaseModifier === ts.SyntaxKind.TypeKeyword;
 }
 
-describe('lint refuses in lib', { timeout: 60_000 }, () => {
+describe('lint refuses in lib', () => {
   it.each([
     ['the wall clock', 'export const now = (): number => Date.now();', 'no-restricted-globals'],
     ['a new Date', 'export const now = (): Date => new Date();', 'no-restricted-globals'],
@@ -104,7 +104,7 @@ describe('lint refuses in lib', { timeout: 60_000 }, () => {
   });
 });
 
-describe('lint refuses everywhere', { timeout: 60_000 }, () => {
+describe('lint refuses everywhere', () => {
   const streams = [
     "import { map, mergeMap, Subject, takeUntil } from 'rxjs';",
     'const a$ = new Subject<number>();',
@@ -149,7 +149,7 @@ describe('lint refuses everywhere', { timeout: 60_000 }, () => {
   });
 });
 
-describe('the compiler', { timeout: 60_000 }, () => {
+describe('the compiler', () => {
   /** The compiler errors for a file with this text, in the folder of a tsconfig. */
   function complaints(config: string, text: string): string[] {
     const path = join(root, config);

@@ -98,10 +98,10 @@ it('prints its events under PM2, and keeps its data through a reload', async () 
   });
   const elections = () => readFileSync(join(project, 'n1.log'), 'utf8').match(/n1 leads/g);
   await pm2('start apps.json');
-  await expect.poll(elections, { timeout: 50_000 }).toHaveLength(1);
+  await expect.poll(elections).toHaveLength(1);
   await node(`${script} put color blue --nodes ${address}`);
   await pm2('reload n1');
-  await expect.poll(elections, { timeout: 50_000 }).toHaveLength(2);
+  await expect.poll(elections).toHaveLength(2);
   expect(await node(`${script} get color --nodes ${address}`)).toContain('blue');
 });
 

@@ -7,7 +7,7 @@ import { planRecovery } from '../../adapters/server/recovery.js';
 import { ReplayDiffers, replica } from '../../adapters/reducer/replica.js';
 import { freeAddresses } from '../free-addresses.js';
 
-it('at a restart and at a recovery', { timeout: 60_000 }, async () => {
+it('at a restart and at a recovery', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'edited-reducer-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   const [address = ''] = await freeAddresses(1);

@@ -15,7 +15,6 @@ const text = 'x'.repeat(10_000);
 /** Measuring this many texts takes several slices. */
 const many = 500_000;
 const patiently = { timeout: 20_000 };
-vi.setConfig({ testTimeout: 60_000 });
 
 let folder: string;
 const running: List[] = [];

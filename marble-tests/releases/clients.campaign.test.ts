@@ -4,7 +4,6 @@ import { afterEach, expect, it, onTestFinished } from 'vitest';
 import { WebSocket } from 'ws';
 import { cleanUp, temporaryFolder } from '../cluster/cluster.js';
 import { freeAddresses } from '../free-addresses.js';
-import { MixedCluster } from './mixed-cluster.js';
 import { commandLine, current, releases, second } from './versions.js';
 import { keyValueClient } from './workloads.js';
 
@@ -13,7 +12,7 @@ afterEach(cleanUp);
 it.each(releases)(
   'the command line of $number uses keys, and administers the cluster',
   async (release) => {
-    const { addresses } = await MixedCluster.start(commandLine, current);
+    const { addresses } = await current.cluster(commandLine);
     const nodes = ['--nodes', addresses.join(), '--timeout', '30'];
     const rxraft = (...args: string[]): Promise<string> => release.rxraft(...args, ...nodes);
     const store = keyValueClient(addresses, { webSocket: WebSocket });
@@ -28,15 +27,15 @@ it.each(releases)(
     expect(await store.delete('color')).toBe('missing');
 
     const [address = ''] = await freeAddresses(1);
-    const place = ['--id', 'n3', '--data', temporaryFolder(), '--listen', address];
+    const place = ['--id', 'n4', '--data', temporaryFolder(), '--listen', address];
     await current.start(['node', ...place, '--join', addresses.join()]).waitForOutput(/listens on/);
-    await rxraft('add', 'n3', address);
+    await rxraft('add', 'n4', address);
     await rxraft('transfer');
     await rxraft('snapshot');
     expect(JSON.parse(await rxraft('status', '--json'))).toMatchObject({
-      nodes: ['n0', 'n1', 'n2', 'n3'].map((id) => ({ id, reachable: true })),
+      nodes: ['n1', 'n2', 'n3', 'n4'].map((id) => ({ id, reachable: true })),
     });
-    await rxraft('remove', 'n3');
+    await rxraft('remove', 'n4');
     const backup = join(temporaryFolder(), 'backup');
     await rxraft('backup', backup);
     expect(await current.rxraft('verify', backup)).toContain('complete');

@@ -1,20 +1,19 @@
 /** Clients of the release work with a cluster that this version has founded. */
 import { afterEach, expect, it, onTestFinished } from 'vitest';
 import { cleanUp } from '../cluster/cluster.js';
-import { MixedCluster } from './mixed-cluster.js';
 import { current } from './versions.js';
 import { countDuring, expectCount, workloads } from './workloads.js';
 
 afterEach(cleanUp);
 
 it.each(workloads)('clients write to $name, and follow it at each node', async (workload) => {
-  const { addresses } = await MixedCluster.start(workload.program, current);
+  const { addresses } = await current.cluster(workload.program);
   const seen = addresses.map(() => 0);
   for (const [at, address] of addresses.entries()) {
     const following = workload.connect([address]).value$.subscribe((value) => (seen[at] = value));
     onTestFinished(() => following.unsubscribe());
   }
   const count = await countDuring(workload.connect(addresses), (moreWrites) => moreWrites());
-  await expect.poll(() => seen, { timeout: 30_000 }).toEqual([count, count, count]);
+  await expect.poll(() => seen).toEqual([count, count, count]);
   await expectCount(workload, addresses, count);
 });

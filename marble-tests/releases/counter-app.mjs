@@ -8,7 +8,7 @@ import { startApp } from 'rxraft/app/node';
 import { z } from 'zod';
 
 const flag = (name) => process.argv.find((_, at) => process.argv[at - 1] === `--${name}`);
-const peers = flag('peers') ?? `${flag('id')}=${flag('listen')}`;
+const peers = [`${flag('id')}=${flag('listen')}`, ...(flag('peers')?.split(',') ?? [])].sort();
 
 const { app, command, query } = defineApp({
   user: z.object({ id: z.string() }),
@@ -38,7 +38,7 @@ const counter = app({
 
 const node = startApp(counter, {
   id: flag('id'),
-  nodes: Object.fromEntries(peers.split(',').map((peer) => peer.split('='))),
+  nodes: Object.fromEntries(peers.map((peer) => peer.split('='))),
   folder: flag('data'),
   snapshotEvery: { entries: 20 },
   ...(process.argv.includes('--on-disk') && { onDisk: true }),

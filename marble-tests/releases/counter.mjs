@@ -2,11 +2,11 @@
 import { replica } from 'rxraft/replica';
 
 const flag = (name) => process.argv.find((_, at) => process.argv[at - 1] === `--${name}`);
-const peers = flag('peers') ?? `${flag('id')}=${flag('listen')}`;
+const peers = [`${flag('id')}=${flag('listen')}`, ...(flag('peers')?.split(',') ?? [])].sort();
 
 const node = replica({
   id: flag('id'),
-  nodes: Object.fromEntries(peers.split(',').map((peer) => peer.split('='))),
+  nodes: Object.fromEntries(peers.map((peer) => peer.split('='))),
   cluster: flag('cluster'),
   folder: flag('data'),
   snapshotEvery: { entries: 20 },

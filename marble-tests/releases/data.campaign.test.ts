@@ -4,7 +4,6 @@ import { join } from 'node:path';
 import { afterEach, describe, expect, it } from 'vitest';
 import { cleanUp, temporaryFolder, untilReady } from '../cluster/cluster.js';
 import { freeAddresses } from '../free-addresses.js';
-import { MixedCluster } from './mixed-cluster.js';
 import { expectOldKeys, putOldKeys } from './store-upgrade.js';
 import { commandLine, current, releases, second } from './versions.js';
 import { countDuring, expectCount, workloadsOf } from './workloads.js';
@@ -15,24 +14,22 @@ describe.each(releases)('of $number', async (release) => {
   it.each(await workloadsOf(release))(
     '$name is restarted after a crash, restored and recovered',
     async (workload) => {
-      const cluster = await MixedCluster.start(workload.program, release);
-      const { addresses, folders } = cluster;
+      const cluster = await release.cluster(workload.program);
+      const { addresses } = cluster;
       const isOldStore = workload.program === commandLine && release === second;
       if (isOldStore) await putOldKeys(addresses);
       const count = await countDuring(workload.connect(addresses), (moreWrites) => moreWrites());
-      await expect
-        .poll(workload.connect(addresses.slice(0, 1)).read, { timeout: 30_000 })
-        .toBe(count);
+      await expect.poll(workload.connect(addresses.slice(0, 1)).read).toBe(count);
       const backup = join(temporaryFolder(), 'backup');
       await release.rxraft('backup', backup, '--nodes', addresses.join());
       await cluster.stop('SIGKILL');
       const survivor = join(temporaryFolder(), 'data');
-      cpSync(folders[0] ?? '', survivor, {
+      cpSync(cluster.at(0).folder, survivor, {
         recursive: true,
         filter: (path) => !statSync(path).isSocket(),
       });
 
-      await cluster.start(current);
+      await cluster.start([0, 1, 2], current.runs(workload.program));
       await expectCount(workload, addresses, count);
       if (isOldStore) await expectOldKeys(addresses);
       await cluster.stop('SIGKILL');

@@ -1,6 +1,5 @@
 /** An EventSource that a load balancer sends from node to node during an upgrade. */
 import { expect } from 'vitest';
-import { MixedCluster } from './mixed-cluster.js';
 import { commandLine, current, type Version } from './versions.js';
 
 async function lastId(address: string, id = ''): Promise<string | undefined> {
@@ -15,14 +14,14 @@ async function lastId(address: string, id = ''): Promise<string | undefined> {
 }
 
 export async function expectSharedIds(release: Version): Promise<void> {
-  const cluster = await MixedCluster.start(commandLine, release);
+  const cluster = await release.cluster(commandLine);
   const [upgraded = '', old = ''] = cluster.addresses;
   await cluster.stop('SIGTERM', [0]);
-  await cluster.start(current, [0]);
+  await cluster.start([0]);
   await expect
     .poll(async () => lastId(old, await lastId(upgraded, await lastId(old))))
     .toMatch(/^\d+/);
   await cluster.stop('SIGTERM', [1, 2]);
-  await cluster.start(current, [1, 2]);
+  await cluster.start([1, 2]);
   await expect.poll(() => lastId(upgraded)).toMatch(/^\d+\.\d+$/);
 }

@@ -31,7 +31,7 @@ const snippetsOf = (page: string): Snippets =>
   new Snippets(relative(current.folder, join(first.folder, page)), 'first-release');
 const [readme, cookbook] = [snippetsOf('README.md'), snippetsOf('docs/COOKBOOK.md')];
 // In this folder, `rxraft` is today's package.
-const examples = join(current.folder, 'dist/first-release/examples');
+const examples = join(current.folder, 'tmp/first-release/examples');
 cpSync(join(first.folder, 'examples'), examples, { recursive: true });
 
 const ids = ['a', 'b', 'c'];

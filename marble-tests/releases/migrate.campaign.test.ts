@@ -54,7 +54,7 @@ it('the cluster of rxraft start, and an added node, run with their old command l
   await runs[0]?.waitForOutput(/Ctrl-C/);
   await runs[1]?.waitForOutput(/listens/);
   const adding = () => first.start(['add', 'n4', added, '--nodes', contact], oldProgram).ended;
-  await expect.poll(adding, { timeout: 30_000 }).toMatchObject({ code: 0 });
+  await expect.poll(adding).toMatchObject({ code: 0 });
   const write = (key: number, request: RequestInit) =>
     expect
       .poll(async () => (await fetch(`http://${contact}/kv/${key}`, request)).status, {
@@ -76,9 +76,7 @@ it('the cluster of rxraft start, and an added node, run with their old command l
       const answer = await fetch(`http://${address}/kv/${key}`);
       return answer.ok ? answer.text() : answer.status;
     };
-    await expect
-      .poll(() => Promise.all(values.map(read)), { timeout: 30_000 })
-      .toEqual([404, ...values.slice(1)]);
+    await expect.poll(() => Promise.all(values.map(read))).toEqual([404, ...values.slice(1)]);
   }
   await stopAll(restarted);
 });

@@ -5,7 +5,7 @@ import type { KeyValueStore } from '../../adapters/key-value/client.js';
 import { keyValueClient } from '../../adapters/key-value/client.js';
 import { temporaryFolder } from '../cluster/cluster.js';
 import { freeAddresses } from '../free-addresses.js';
-import type { MixedCluster } from './mixed-cluster.js';
+import type { Nodes } from '../cluster/nodes.js';
 import { current, second } from './versions.js';
 import { keyValueClient as oldClient } from './workloads.js';
 
@@ -34,9 +34,9 @@ export async function expectOldKeys(addresses: readonly string[]): Promise<void>
     .toEqual(oldKeys.map((key) => ({ key, value: key, revision: 1 })));
 }
 
-/** Only n2 runs the release. Each node refuses, under an old leader and under a new one. */
-export async function expectRefusals({ addresses }: MixedCluster): Promise<void> {
-  for (const leader of ['n2', 'n0']) {
+/** Only n3 runs the release. Each node refuses, under an old leader and under a new one. */
+export async function expectRefusals({ addresses }: Nodes): Promise<void> {
+  for (const leader of ['n3', 'n1']) {
     await expect
       .poll(() => current.rxraft('transfer', leader, '--nodes', addresses.join()), patience)
       .toBeDefined();
@@ -49,14 +49,14 @@ export async function expectRefusals({ addresses }: MixedCluster): Promise<void>
         store.put('old/refused', '', { ttlMs: 1e6 }),
       ];
     });
-    const message: unknown = expect.stringMatching(/upgrade, start or remove (n2|the older)/);
+    const message: unknown = expect.stringMatching(/upgrade, start or remove (n3|the older)/);
     expect(await Promise.allSettled(requests)).toMatchObject(
       requests.map(() => ({ reason: { outcome: 'notApplied', message } })),
     );
   }
 }
 
-export async function expectUpgraded(cluster: MixedCluster): Promise<void> {
+export async function expectUpgraded(cluster: Nodes): Promise<void> {
   await expectOldKeys(cluster.addresses);
   await expectOldWatcher(cluster.addresses);
   const { entries } = await connect(cluster.addresses).list();
@@ -89,18 +89,18 @@ async function expectOldWatcher(addresses: readonly string[]): Promise<void> {
 }
 
 /** The release can neither join, nor open a folder. That folder still works afterwards. */
-async function expectNoOldNode(cluster: MixedCluster): Promise<void> {
+async function expectNoOldNode(cluster: Nodes): Promise<void> {
   const nodes = cluster.addresses.join();
   const [address = ''] = await freeAddresses(1);
-  const place = ['--id', 'n3', '--data', temporaryFolder(), '--listen', address];
+  const place = ['--id', 'n4', '--data', temporaryFolder(), '--listen', address];
   await second.start(['node', ...place, '--join', nodes]).waitForOutput(/listens on/);
-  await expect(current.rxraft('add', 'n3', address, '--nodes', nodes)).rejects.toThrow(
-    'n3 runs an older rxraft',
+  await expect(current.rxraft('add', 'n4', address, '--nodes', nodes)).rejects.toThrow(
+    'n4 runs an older rxraft',
   );
 
   await cluster.stop('SIGTERM', [1]);
-  const old = cluster.launch(second, 1);
+  const old = cluster.at(1).launch(second.runs());
   expect((await old.ended).code).toBeGreaterThan(0);
   expect(old.output).toContain('start the node with the version that wrote it');
-  await cluster.start(current, [1]);
+  await cluster.start([1]);
 }

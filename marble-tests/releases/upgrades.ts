@@ -3,7 +3,6 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished } from 'vitest';
 import { temporaryFolder, untilReady } from '../cluster/cluster.js';
-import { MixedCluster } from './mixed-cluster.js';
 import { appWorkload } from './pages.js';
 import { expectRefusals, expectUpgraded, putOldKeys } from './store-upgrade.js';
 import {
@@ -93,7 +92,7 @@ export async function expectUpgrade({
   restarts,
   onDisk,
 }: Upgrade): Promise<void> {
-  const cluster = await MixedCluster.start(workload.program, release, onDisk ? ['--on-disk'] : []);
+  const cluster = await release.cluster(workload.program, onDisk ? ['--on-disk'] : []);
   const isOldStore = workload.program === commandLine && release === second;
   if (isOldStore) await putOldKeys(cluster.addresses);
   const counter = workload.connect(cluster.addresses);
@@ -107,17 +106,17 @@ export async function expectUpgrade({
       if (isOldStore && node === 2 && version === current) await expectRefusals(cluster);
       await cluster.stop('SIGTERM', [node]);
       await moreWrites();
-      if (disk === 'empty') cluster.folders[node] = temporaryFolder();
-      const run = cluster.launch(version, node);
+      if (disk === 'empty') cluster.at(node).folder = temporaryFolder();
+      const run = cluster.at(node).launch(version.runs(workload.program));
       await untilReady(cluster.addresses);
       await moreWrites();
-      expect(existsSync(join(cluster.folders[node] ?? '', 'records.sqlite'))).toBe(onDisk);
+      expect(existsSync(join(cluster.at(node).folder, 'records.sqlite'))).toBe(onDisk);
       // A node that stops just after a snapshot can have an older file, in any version.
       expect(run.output).not.toMatch(/because their file (?!is older than the snapshot)/);
     }
   });
 
-  await expect.poll(() => seen.at(-1), { timeout: 30_000 }).toBe(count);
+  await expect.poll(() => seen.at(-1)).toBe(count);
   expect(seen).toEqual([...seen].sort((a, b) => a - b));
   await expectCount(workload, cluster.addresses, count);
   if (isOldStore) await expectUpgraded(cluster);

@@ -3,7 +3,8 @@ import { readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { inject } from 'vitest';
-import { Run } from '../cluster/cluster.js';
+import { Run, type RunOptions } from '../cluster/cluster.js';
+import { Nodes } from '../cluster/nodes.js';
 
 export const commandLine = 'dist/adapters/cli/main.js';
 
@@ -36,8 +37,18 @@ export class Version {
     return (await import(file)) as Module;
   }
 
+  /** The option that makes a process run this version. */
+  runs(program = commandLine): RunOptions {
+    return { program: join(this.folder, program) };
+  }
+
+  /** Three nodes that take many snapshots. */
+  cluster(program = commandLine, flags: readonly string[] = []): Promise<Nodes> {
+    return Nodes.start({ ...this.runs(program), flags: ['--snapshot-every', '20', ...flags] });
+  }
+
   start(args: readonly string[], program = commandLine): Run {
-    return new Run(args, { program: join(this.folder, program) });
+    return new Run(args, this.runs(program));
   }
 
   /** Returns the output of a command. Rejects if it fails. */

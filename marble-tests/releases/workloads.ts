@@ -123,7 +123,7 @@ export async function expectCount(
   count: number,
 ): Promise<void> {
   for (const address of addresses) {
-    await expect.poll(connect([address]).read, { timeout: 30_000 }).toBe(count);
+    await expect.poll(connect([address]).read).toBe(count);
   }
   expect(await connect(addresses).increment(count + 1)).toBe(count + 1);
 }

@@ -11,7 +11,7 @@ import {
   unpackBatch,
 } from '../../adapters/replica/requests/command-log.js';
 
-const seeded = { seed: 20, numRuns: 200 };
+const runs = { numRuns: 200 };
 const packr = new Packr({ useRecords: false });
 
 const items: fc.Arbitrary<LogItem> = fc.oneof(
@@ -46,7 +46,7 @@ describe('a batch', () => {
           list.reduce((sum, each) => sum + sizeOfItem(each), 6),
         );
       }),
-      seeded,
+      runs,
     );
   });
 
@@ -91,7 +91,7 @@ describe('a batch', () => {
           expect(error).toBeInstanceOf(DecodeError);
         }
       }),
-      seeded,
+      runs,
     );
   });
 });

@@ -71,7 +71,7 @@ it('keeps waiting for other answers after one request has timed out', async () =
   });
   const { dispatch, close } = connect([slow], 2000);
   const first = dispatch('x').catch((error: unknown) => error);
-  await expect.poll(() => late.length, { timeout: 10_000 }).toBe(1);
+  await expect.poll(() => late.length).toBe(1);
   await new Promise((resolve) => setTimeout(resolve, 1000));
   const second = dispatch('y');
   expect(await first).toBeInstanceOf(OutcomeUnknown);

@@ -12,21 +12,17 @@ const contents = `
   console.log(JSON.stringify([each, unpackList(pack(value))]));
 `;
 
-it.each([false, true])(
-  'keeps a leading byte order mark (addon disabled: %s)',
-  (isDisabled) => {
-    const { outputFiles } = buildSync({
-      stdin: { contents, resolveDir: '.' },
-      bundle: true,
-      packages: 'external',
-      format: 'esm',
-      write: false,
-    });
-    const output = execFileSync(process.execPath, ['--input-type=module'], {
-      input: outputFiles[0]?.text,
-      env: { MSGPACKR_NATIVE_ACCELERATION_DISABLED: String(isDisabled) },
-    });
-    expect(JSON.parse(String(output))).toEqual([value, value]);
-  },
-  30_000,
-);
+it.each([false, true])('keeps a leading byte order mark (addon disabled: %s)', (isDisabled) => {
+  const { outputFiles } = buildSync({
+    stdin: { contents, resolveDir: '.' },
+    bundle: true,
+    packages: 'external',
+    format: 'esm',
+    write: false,
+  });
+  const output = execFileSync(process.execPath, ['--input-type=module'], {
+    input: outputFiles[0]?.text,
+    env: { MSGPACKR_NATIVE_ACCELERATION_DISABLED: String(isDisabled) },
+  });
+  expect(JSON.parse(String(output))).toEqual([value, value]);
+});

@@ -102,7 +102,7 @@ describe('two replicas of one log', () => {
           }
         },
       ),
-      { seed: 15, numRuns: 200 },
+      { numRuns: 200 },
     );
   });
 });

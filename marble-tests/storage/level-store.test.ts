@@ -15,7 +15,7 @@ afterEach(async () => {
   await cleanUp();
 });
 
-describe('levelStore', { timeout: 60_000 }, () => {
+describe('levelStore', () => {
   const test = (name: string, body: () => void | Promise<void>) =>
     it(name, async () => expect(await body()).toBeUndefined());
   storageAcceptance(test, () => {

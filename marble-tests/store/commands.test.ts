@@ -14,7 +14,7 @@ import {
 import { defaultMaxCommandBytes as maxCommandBytes } from '../../adapters/rpc/admission.js';
 import { commands } from '../key-value/arbitraries.js';
 
-const seeded = { seed: 20, numRuns: 300 };
+const runs = { numRuns: 300 };
 
 /** Buffers and plain arrays of bytes differ in a deep comparison. */
 function plain(command: Command): unknown {
@@ -31,7 +31,7 @@ it('decoding returns the encoded command', () => {
     fc.property(commands, (command) => {
       expect(plain(decodeCommand(encodeCommand(command)))).toEqual(plain(command));
     }),
-    seeded,
+    runs,
   );
 });
 
@@ -51,7 +51,7 @@ it('decoding random bytes returns a command or throws a DecodeError', () => {
         expect(error).toBeInstanceOf(DecodeError);
       }
     }),
-    seeded,
+    runs,
   );
 });
 

@@ -9,7 +9,7 @@ import { encodeCommand } from '../../adapters/store/commands.js';
 import { Store } from '../../adapters/store/store.js';
 import { commands, keys } from '../key-value/arbitraries.js';
 
-const seeded = { seed: 20, numRuns: 300 };
+const runs = { numRuns: 300 };
 const bytes = (text: string): Uint8Array => new Uint8Array(Buffer.from(text));
 
 async function restored(pieces: Iterable<Uint8Array>): Promise<Store> {
@@ -54,7 +54,7 @@ describe('the store', () => {
         }
         expect(store.get(key)?.join()).toBe(model.find(key));
       }),
-      seeded,
+      runs,
     );
   });
 

@@ -1,6 +1,6 @@
 /**
  * Changes or removes one thing in the traces of real runs, at the first matching line. Used by
- * `tampered.test.ts`.
+ * `tampered.slow.test.ts`.
  */
 import type { Config, Entries, Line, LineOf } from './line.js';
 import { parseLine } from './line.js';

@@ -3,8 +3,7 @@ import { expect, onTestFinished, vi } from 'vitest';
 import { FileStore } from '../../../adapters/store/disk/file-store.js';
 import { Pages } from '../../../adapters/store/disk/pages.js';
 import { randomOf } from '../../../adapters/testing/storage-model.js';
-
-const seed = Number(process.env['RXRAFT_SEED'] ?? 1);
+import { seed } from '../../search.js';
 
 /** They only pass reads on. */
 const plumbing = /store\/(disk|engine|overlay|records)|data\/(reader|selection|database|app-state)/;

@@ -15,6 +15,7 @@ import { clusterOf } from '../../../lib/cluster-config.js';
 import { emptyEntries, entriesOf } from '../../../lib/entries.js';
 import { origin } from '../../../lib/position.js';
 import { withByteSnapshots } from './byte-snapshots.js';
+import { sized } from '../../search.js';
 
 /** Deleted after the test. */
 export function newFolder(): string {
@@ -23,8 +24,8 @@ export function newFolder(): string {
   return folder;
 }
 
-/** Every seventh place for damage or a power loss is tested. `npm run fuzz` tests each. */
-export const step = process.env['MODE'] === 'fuzz' ? 1 : 7;
+/** Every seventh place for damage or a power loss is tested. The campaign tests each. */
+export const step = sized({ gate: 7, campaign: 1 });
 
 /** Small segments, so that the history fills several. */
 export const smallSegments = 700;

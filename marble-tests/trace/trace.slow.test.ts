@@ -14,6 +14,7 @@ import { replayNodes } from './replay.js';
 import { Violation } from './rules.js';
 import type { Simulation } from './simulation.js';
 import { randomRun, scriptedRun } from './simulation.js';
+import { sized } from '../search.js';
 
 type Count = (event: Line['event']) => number;
 
@@ -182,7 +183,7 @@ describe.each(ways)('the trace of a cluster, %s', (_, profile) => {
   });
 });
 
-const seeds = Number(process.env['RXRAFT_TRACES'] ?? 12);
+const seeds = Number(process.env['RXRAFT_TRACES'] ?? sized({ gate: 6, campaign: 12 }));
 
 describe('random traces', () => {
   it(`of ${seeds} runs with crashes, partitions, changes and snapshots are accepted`, async () => {

@@ -27,7 +27,7 @@ function rowsOf(text: string): Record<string, string> {
   return Object.fromEntries(rows.map(([, name = '', value = '']) => [name, value]));
 }
 
-describe('rxraft simulate', { timeout: 60_000 }, () => {
+describe('rxraft simulate', () => {
   it('prints a summary and exits with 0', async () => {
     const { text, code } = await run('--seeds 20');
     expect(code).toBe(0);

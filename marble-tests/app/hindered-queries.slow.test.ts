@@ -137,7 +137,7 @@ describe('slow queries', () => {
       after.forEach(write);
       expect(read(new EarlierReader(state, replaced))).toBe(expected);
     });
-    fc.assert(property, { seed: 1, numRuns: 1000 });
+    fc.assert(property, { numRuns: 1000 });
   });
 });
 

@@ -1,10 +1,10 @@
-/** Checks the list of planted bugs. `mutants.test.ts` checks that each is found. */
+/** Checks the list of planted bugs. `mutants/mutants.test.ts` checks that each is found. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { transform } from 'esbuild';
 import { describe, expect, it } from 'vitest';
-import { mutants } from './mutants.js';
-import { planted, root } from './workshop.js';
+import { mutants } from './mutants/mutants.js';
+import { planted, root } from './mutants/workshop.js';
 
 const read = (file: string): string => readFileSync(join(root, file), 'utf8');
 

@@ -63,12 +63,12 @@ async function firstViolation<S, C, R>(
   throw new Error('no seed breaks an invariant');
 }
 
-describe('a campaign', { timeout: 120_000 }, () => {
+describe('a campaign', () => {
   let totals: Totals;
   beforeAll(async () => {
     const everything = { firstSeed: 1, seeds: 300, steps: null, nodes: [3, 5, 7] };
     totals = await runCampaign({ ...everything, faults: faultKinds });
-  }, 120_000);
+  });
 
   it('breaks no invariant, and recovers when the faults end', () => {
     expect(totals).toMatchObject({ seeds: 300, violation: null });
@@ -82,7 +82,7 @@ describe('a campaign', { timeout: 120_000 }, () => {
   });
 });
 
-describe('a run', { timeout: 60_000 }, () => {
+describe('a run', () => {
   it('is equal for the same seed, and differs for another seed', async () => {
     const run = (seed: number) => simulate({ seed, nodes: 5 });
     const first = await run(11);
@@ -164,7 +164,7 @@ it('a run is the same if the core unloads each command that it has applied', asy
   expect(loads).toBeGreaterThan(100);
 });
 
-describe('a violation', { timeout: 60_000 }, () => {
+describe('a violation', () => {
   it('is found: a message is sent before the state it depends on is durable', async () => {
     const { rule } = await violationOf({ seed: 1, core: hasty, shrinkRuns: 0 });
     expect(rule).toMatch(/^\(8\) n\d .*not durable/);
@@ -295,7 +295,7 @@ describe('a violation', { timeout: 60_000 }, () => {
   });
 });
 
-describe('a reducer of the user', { timeout: 60_000 }, () => {
+describe('a reducer of the user', () => {
   const counter = {
     reducer: (sum: number, add: number) => ({ state: sum + add, result: sum + add }),
     initialState: 0,

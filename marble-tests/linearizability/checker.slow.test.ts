@@ -18,6 +18,9 @@ import {
 import type { Operation } from '../../adapters/testing/linearizability/history.js';
 import { readHistory } from '../../adapters/testing/linearizability/history.js';
 import { sequentialHistory } from './sequential.js';
+import { sized } from '../search.js';
+
+const scale = sized({ gate: 1, campaign: 5 });
 
 const valueOf = (text: string | undefined): string | null =>
   text === '-' || text === undefined ? null : text;
@@ -251,10 +254,10 @@ describe('compared with the definition', () => {
         verdicts += Number(isLinearizable);
         return isLinearizable === isLinearizableByForce(operations);
       }),
-      { numRuns: 6000, seed: 1 },
+      { numRuns: 1200 * scale },
     );
-    expect(verdicts).toBeGreaterThan(1000);
-    expect(verdicts).toBeLessThan(5000);
+    expect(verdicts).toBeGreaterThan(200 * scale);
+    expect(verdicts).toBeLessThan(1000 * scale);
   });
 
   it('reports operations that contradict each other, whatever the outcome of the others', () => {
@@ -273,9 +276,9 @@ describe('compared with the definition', () => {
           });
         return !isLinearizableByForce(others(window));
       }),
-      { numRuns: 3000, seed: 2 },
+      { numRuns: 600 * scale },
     );
-    expect(failed).toBeGreaterThan(500);
+    expect(failed).toBeGreaterThan(100 * scale);
   });
 });
 
@@ -306,8 +309,8 @@ describe('a correct store', () => {
       operations += history.length;
       return checkHistory(history).isLinearizable;
     });
-    fc.assert(property, { numRuns: 300, seed: 3 });
-    expect(operations).toBeGreaterThan(20_000);
+    fc.assert(property, { numRuns: 60 * scale });
+    expect(operations).toBeGreaterThan(4000 * scale);
   });
 
   it('with a changed read: finds a value that was never written', () => {
@@ -320,9 +323,9 @@ describe('a correct store', () => {
         const { failures } = checkHistory(changeRead(operations, read, 'never written'));
         return failures.length === 1 && failures[0]?.key === read.key;
       }),
-      { numRuns: 300, seed: 4 },
+      { numRuns: 60 * scale },
     );
-    expect(changes).toBeGreaterThan(200);
+    expect(changes).toBeGreaterThan(40 * scale);
   });
 
   it('with a changed read: finds a later or an overwritten value', () => {
@@ -344,9 +347,9 @@ describe('a correct store', () => {
         }
         return true;
       }),
-      { numRuns: 150, seed: 5 },
+      { numRuns: 30 * scale },
     );
-    expect(changes).toBeGreaterThan(150);
+    expect(changes).toBeGreaterThan(30 * scale);
   });
 });
 

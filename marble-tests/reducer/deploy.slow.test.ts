@@ -85,7 +85,7 @@ it('one node after the other: all have the same state at all times', async () =>
   const [before = 0] = await sums();
   await add('a', 15);
   expect(await sums()).toEqual([before + 30, before + 30, before + 30]);
-}, 30_000);
+});
 
 it('all at once: what was acknowledged stays as it was', async () => {
   await add('b', 30);
@@ -96,7 +96,7 @@ it('all at once: what was acknowledged stays as it was', async () => {
   expect(await sums()).toEqual([57, 57, 57]);
   await active('a', 2);
   expect(await running.get('b')?.dispatch(1)).toBe(59);
-}, 30_000);
+});
 
 it('a page with the old reducer keeps the last right state, and says that it is outdated', async () => {
   const webSocket = WebSocket as unknown as WebSocketClass;
@@ -120,4 +120,4 @@ it('a page with the old reducer keeps the last right state, and says that it is 
   expect(error).toContain('needs version 2 of the reducer, and this program has version 1');
   await expect.poll(() => seen.map((all) => all.at(-1))).toEqual([3, 5]);
   for (const each of following) each.unsubscribe();
-}, 30_000);
+});

@@ -184,7 +184,7 @@ describe('nodes with certificates', () => {
     start('a');
     start('b', { certs: join(foreign, 'b'), onWarning: (text) => warnings.push(text) });
     await expect
-      .poll(() => warnings.join('\n'), { timeout: 20_000 })
+      .poll(() => warnings.join('\n'))
       .toMatch(/b can't reach a at .*: its certificate is from another authority/);
   });
 
@@ -604,7 +604,7 @@ it('a node delays most TLS handshakes of an address without a known client', asy
   const sockets = Array.from({ length: 60 }, () => tlsConnect(options, () => (handshakes += 1)));
   try {
     await Promise.all(sockets.map((socket) => once(socket, 'connect')));
-    await expect.poll(() => handshakes, { timeout: 15_000 }).toBeGreaterThanOrEqual(10);
+    await expect.poll(() => handshakes).toBeGreaterThanOrEqual(10);
     // The node accepts this connection after all others.
     await dial(tlsOf('operator'));
     // One more follows each second.

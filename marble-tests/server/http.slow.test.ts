@@ -690,7 +690,7 @@ describe('a stream of events', () => {
     const counts = await openStreams(limits);
     const socket = connect(port, '127.0.0.1').on('error', () => undefined);
     socket.write(get);
-    await expect.poll(() => counts.ended, { timeout: 20_000 }).toBe(1);
+    await expect.poll(() => counts.ended).toBe(1);
     expect(counts.events).toBeLessThan(32);
     socket.destroy();
   });
@@ -699,10 +699,10 @@ describe('a stream of events', () => {
     const counts = await openStreams({ streams: 4, unreadMs: 1e6 });
     const socket = connect(port, '127.0.0.1');
     socket.write(get + get);
-    await expect.poll(() => counts.started, { timeout: 20_000 }).toBe(2);
+    await expect.poll(() => counts.started).toBe(2);
     expect((await ask('GET', '/events')).status).toBe(429);
     socket.destroy();
-    await expect.poll(() => counts.ended, { timeout: 20_000 }).toBe(2);
+    await expect.poll(() => counts.ended).toBe(2);
     expect((await ask('HEAD', '/events')).headers['content-type']).toBe('text/event-stream');
   });
 });

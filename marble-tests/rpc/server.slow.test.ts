@@ -367,7 +367,7 @@ describe('a limit', () => {
     expect(await answers.pop()).toMatchObject({ reason: 'overloaded' });
     for (const resolve of waiting) resolve(done);
     expect(await Promise.all(answers)).toEqual([done, done, done]);
-  }, 60_000);
+  });
 
   it('on requests pauses a client after a refusal, because it would ask again at once', async () => {
     vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
@@ -450,7 +450,7 @@ describe('a limit', () => {
     }
     const connections = (): Promise<number> =>
       new Promise((resolve) => server.getConnections((_, count) => resolve(count)));
-    await expect.poll(connections, { timeout: 10_000 }).toBe(0);
+    await expect.poll(connections).toBe(0);
   });
 
   it('on unread answers counts the overhead of each answer', async () => {
@@ -474,10 +474,10 @@ describe('a limit', () => {
     for (let id = 1; id <= 5000; id += 1) {
       socket.send(encodeRequest({ id, forwarded: false, request: remove }));
     }
-    await expect.poll(() => asked, { timeout: 10_000 }).toBe(5001);
+    await expect.poll(() => asked).toBe(5001);
     await new Promise(setImmediate);
     socket.resume();
-    await expect.poll(() => types.length, { timeout: 10_000 }).toBe(5001);
+    await expect.poll(() => types.length).toBe(5001);
     const received = types.filter((type) => type === 'result').length;
     // The limit is one MiB.
     expect(received).toBeGreaterThan(1000);

@@ -75,7 +75,7 @@ it('a week of hourly tasks passes outside of virtual time, with their repetition
   onTestFinished(() => cluster.stop());
   await cluster.advance(7 * day);
   expect(attempts).toEqual([hour, ...upTo(168).map((at) => (at + 1) * hour)]);
-}, 60_000);
+});
 
 it(
   'fires in a marble diagram, which still ends',
@@ -86,7 +86,6 @@ it(
       b: ['01T00:10'],
     });
   }),
-  60_000,
 );
 
 it(
@@ -204,28 +203,24 @@ it('500 crons of the same minute fire once each', async () => {
     Promise.all(upTo(500).map((at) => ann.start({ cron: '@daily', key: String(at) }))),
   );
   expect(await after(day)).toHaveLength(500);
-}, 60_000);
+});
 
 it.each([
   ['have failed, the oldest is dropped', new Refused('no'), 0],
   ['wait, the next is skipped and reported', new Error('down'), 200],
-])(
-  'when 1,000 firings %s',
-  async (_, error, skipped) => {
-    const work = cron(
-      '* * * * * *',
-      task(() => Promise.reject(error), { backoffMs: day }),
-    );
-    const { cluster, clock, after, timers } = start(app({ ...plain.procedures, work }));
-    for (const ms of [0, 5, 5, 5, 5].map((each) => each * minute)) {
-      clock.now += ms;
-      await after(0);
-    }
-    expect(timers()).toBe(1001);
-    expect(cluster.reported.filter((text) => text.startsWith('cron work'))).toHaveLength(skipped);
-  },
-  60_000,
-);
+])('when 1,000 firings %s', async (_, error, skipped) => {
+  const work = cron(
+    '* * * * * *',
+    task(() => Promise.reject(error), { backoffMs: day }),
+  );
+  const { cluster, clock, after, timers } = start(app({ ...plain.procedures, work }));
+  for (const ms of [0, 5, 5, 5, 5].map((each) => each * minute)) {
+    clock.now += ms;
+    await after(0);
+  }
+  expect(timers()).toBe(1001);
+  expect(cluster.reported.filter((text) => text.startsWith('cron work'))).toHaveLength(skipped);
+});
 
 it.each([
   [() => every('61 * * * *'), /"61 \* \* \* \*" is invalid \(.*minute/],

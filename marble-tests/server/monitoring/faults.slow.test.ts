@@ -3,7 +3,7 @@ import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { filter, firstValueFrom, map, NEVER, timer } from 'rxjs';
-import { afterEach, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
+import { afterEach, beforeEach, expect, it, onTestFinished } from 'vitest';
 import { clusterReport } from '../../../adapters/cli/status.js';
 import { inlineSnapshots } from '../../../adapters/codec/snapshot-store.js';
 import { byteCodec } from '../../../adapters/codec/values.js';
@@ -16,7 +16,6 @@ import { freeAddresses } from '../../free-addresses.js';
 
 type Counter = Replica<number, string, null>;
 
-vi.setConfig({ testTimeout: 60_000 });
 const patiently = { timeout: 30_000 };
 
 let folder: string;

@@ -72,7 +72,7 @@ it('costly kinds of values need at most their estimated heap, within 5 %', async
       if (ratio > 1.05) console.log(String(kind), ratio);
     }`;
   expect(await run(measuring, program)).toBe('');
-}, 120_000);
+});
 
 it('the computed size of a state is its heap after a restore, within 25 %', async () => {
   const program = `
@@ -116,7 +116,7 @@ it('the computed size of a state is its heap after a restore, within 25 %', asyn
       if (Math.abs(ratio - 1) > 0.25) console.log(String(items[at] ?? kind), ratio);
     }`;
   expect(await run(measuring, program)).toBe('');
-}, 120_000);
+});
 
 it.for([
   ['small records', 'Array(1000).fill({ id: 1, done: false })', 10],
@@ -124,7 +124,6 @@ it.for([
   ['bytes', 'new Uint8Array(250_000)', 20],
 ])(
   'a replica that is full of %s accepts only commands that shrink it',
-  { timeout: 120_000 },
   async ([, value, atOnce]) => {
     const [address] = await freeAddresses(1);
     const program = `
@@ -181,7 +180,7 @@ it('a state of small records grows beside a cache that is larger', async () => {
     console.log(node.state.length);
     await node.stop();`;
   expect(await run('--max-old-space-size=200', program)).toBe('60\n');
-}, 120_000);
+});
 
 it('a counter works beside more buffers than a state may have', async () => {
   const [address] = await freeAddresses(1);
@@ -197,4 +196,4 @@ it('a counter works beside more buffers than a state may have', async () => {
     console.log(node.state);
     await node.stop();`;
   expect(await run('--max-old-space-size=100', program)).toBe('40\n');
-}, 120_000);
+});

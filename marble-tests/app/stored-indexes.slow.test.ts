@@ -152,7 +152,7 @@ it('equals the indexes of a node in memory, after any writes, steps and deploys'
       expect(node.derived.size).toBe(node.check().derived.size);
     },
   );
-  fc.assert(property, { seed: Number(process.env['RXRAFT_SEED'] ?? 1), numRuns: 40 });
+  fc.assert(property, { numRuns: 40 });
 });
 
 const indexes = { byA: ['a'], byB: ['b'] };

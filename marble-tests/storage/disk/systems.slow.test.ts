@@ -120,7 +120,7 @@ it('win32: a snapshot is finished while an equal one is being read', async () =>
   expect(await save()).toEqual(first);
   await reader.return();
   expect(fs.readdirSync(folder)).toHaveLength(1);
-}, 60_000);
+});
 
 it('a copy that keeps creation times is a copy, and a folder with new inodes is none', async () => {
   const folder = folderWith('acknowledged');

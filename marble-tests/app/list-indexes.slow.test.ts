@@ -100,7 +100,7 @@ it('a selection has each record once, in a command and after it', async () => {
     await cluster.select(check);
   }
   expect(cluster.reported).toEqual([]);
-}, 60_000);
+});
 
 it('a live query follows an element beyond the entries that it has read', async () => {
   const { cluster, run } = start();
@@ -150,7 +150,7 @@ it('a new index has all of a list beyond the limit, which only must not grow', a
   expect(await run((db) => db.cards.set('1', many(21_001)))).toBe('rxraft/limit');
   expect(await run((db) => db.cards.set('1', many(20_999)))).toBe('done');
   expect(await run((db) => db.cards.delete('1'))).toBe('done');
-}, 60_000);
+});
 
 it('an index names one list', () => {
   const cards = table(Card, {

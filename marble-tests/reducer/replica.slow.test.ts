@@ -145,7 +145,7 @@ describe('three nodes', () => {
     // The first entries of their logs differ.
     start('b', { nodes: { a, b } });
     const refused = { type: 'refused', from: 'b', reason: 'initialVoters' };
-    await expect.poll(() => events, { timeout: 10_000 }).toContainEqual(refused);
+    await expect.poll(() => events).toContainEqual(refused);
     expect(events).not.toContainEqual({ type: 'accepted', from: 'b' });
   });
 });
@@ -484,7 +484,7 @@ it('followers connect to each other before an election needs it', async () => {
       if (each.type === 'network' && each.event.type === 'connected') connected.add(each.event.to);
     },
   });
-  await expect.poll(() => [...connected].sort(), { timeout: 10_000 }).toEqual(['a', 'b']);
+  await expect.poll(() => [...connected].sort()).toEqual(['a', 'b']);
 });
 
 it('a node that never leads is not left as the only voter, and is in the verdict', async () => {
@@ -496,7 +496,7 @@ it('a node that never leads is not left as the only voter, and is in the verdict
   await b.stop();
   for (const id of ['a', 'b']) start(id, { ...options, priority: 'never' });
   const verdict = async (): Promise<string> => (await fetch(`http://${nodes['b']}/status`)).text();
-  await expect.poll(verdict, { timeout: 10_000 }).toMatch(/No leader: .* a has priority never/);
+  await expect.poll(verdict).toMatch(/No leader: .* a has priority never/);
 });
 
 it('the verdict names a leader of priority 0', async () => {
@@ -535,7 +535,7 @@ describe('the start', () => {
     const a = start('a');
     const warnings: string[] = [];
     const b = start('b', { onWarning: (text) => warnings.push(text) });
-    await expect.poll(() => warnings.join(), { timeout: 30_000 }).toContain('b is not a member');
+    await expect.poll(() => warnings.join()).toContain('b is not a member');
     await dispatchUntilDone(() => a.changeVoters(['a', 'b']));
     expect([await b.dispatch(1), b.state]).toEqual([2, 2]);
   });

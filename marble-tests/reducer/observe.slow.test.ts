@@ -189,35 +189,28 @@ describe('an observer', () => {
 it.each([
   ['during', 'backlog=1', 'entries'],
   ['only after', 'older=1', 'snapshot'],
-])(
-  'a node sends commands %s a snapshot to a client with %s',
-  async (_, query, expected) => {
-    // More than the buffers of the node and the socket hold.
-    await Promise.all(Array.from({ length: 12 }, () => node.dispatch('x'.repeat(2e6))));
-    class PausingSocket extends WebSocket {
-      constructor(url: string, protocol: string) {
-        super(url.replace('backlog=1', query), protocol);
-        this.once('message', () => {
-          this.pause();
-          void node.dispatch('new').then(() => this.resume());
-        });
-      }
+])('a node sends commands %s a snapshot to a client with %s', async (_, query, expected) => {
+  // More than the buffers of the node and the socket hold.
+  await Promise.all(Array.from({ length: 12 }, () => node.dispatch('x'.repeat(2e6))));
+  class PausingSocket extends WebSocket {
+    constructor(url: string, protocol: string) {
+      super(url.replace('backlog=1', query), protocol);
+      this.once('message', () => {
+        this.pause();
+        void node.dispatch('new').then(() => this.resume());
+      });
     }
-    const options = { webSocket: PausingSocket as unknown as WebSocketClass };
-    const connection = new SocketConnection(
-      address,
-      nodeProtocol(),
-      webDialer([address], options),
-      { isPatient: () => true },
-    );
-    const lastPieceOrEntries$ = connection.answers({ type: 'watch', after: null }).pipe(
-      finalize(() => connection.close()),
-      filter((answer) => answer.type !== 'snapshot' || answer.isLast),
-    );
-    expect((await firstValueFrom(lastPieceOrEntries$)).type).toBe(expected);
-  },
-  60_000,
-);
+  }
+  const options = { webSocket: PausingSocket as unknown as WebSocketClass };
+  const connection = new SocketConnection(address, nodeProtocol(), webDialer([address], options), {
+    isPatient: () => true,
+  });
+  const lastPieceOrEntries$ = connection.answers({ type: 'watch', after: null }).pipe(
+    finalize(() => connection.close()),
+    filter((answer) => answer.type !== 'snapshot' || answer.isLast),
+  );
+  expect((await firstValueFrom(lastPieceOrEntries$)).type).toBe(expected);
+});
 
 it('a replica tells a client of the store that it has no keys', async () => {
   const { get, watch$, close } = keyValueClient([address], { webSocket, timeoutMs: 600_000 });

@@ -1,0 +1,15 @@
+/** Repeats the unit tests of the code that pages import. */
+/// <reference types="vite/types/importMeta.d.ts" />
+import { describe } from 'vitest';
+
+const files = import.meta.glob([
+  '../{lib,determinism,codec,state-machine}/*.test.ts',
+  '../clock/{clock,hidden-tab,turn-scheduler}.test.ts',
+  '../storage/{group-commit,memory-store}.test.ts',
+  '../network/{channel,memory}-network.test.ts',
+  '../{trace/trace-adapter,rpc/request-manager,reducer/observe-diagrams,recipes/locks}.test.ts',
+]);
+
+describe.each(Object.entries(files))('%s', async (_, load) => {
+  await load();
+});

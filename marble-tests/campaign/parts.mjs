@@ -1,0 +1,87 @@
+/**
+ * The parts of the campaign. Each has jobs of a few minutes at most. A job is a line for the shell,
+ * in which `{seed}` stands for a fresh seed.
+ */
+import { readdirSync, readFileSync } from 'node:fs';
+
+const fresh = 'RXRAFT_SEED={seed}';
+
+const vitest = (node, args) => `RXRAFT_CAMPAIGN=1 .ci/with-node ${node} npx vitest run ${args}`;
+
+/** `1/3`, `2/3` and `3/3`. */
+const shares = (count) => Array.from({ length: count }, (_, at) => `${at + 1}/${count}`);
+
+const testsOf = (suite) =>
+  readdirSync(`marble-tests/${suite}`, { recursive: true })
+    .filter((name) => /\.(test|page)\.ts$/.test(name))
+    .map((name) => `marble-tests/${suite}/${name}`);
+
+/** A job for each file that the gate leaves out, or of which it runs only a part. */
+const restOf = (node, suite) =>
+  testsOf(suite)
+    .filter((file) => /\.campaign\./.test(file) || /\/search\.js'/.test(readFileSync(file, 'utf8')))
+    .map((file) => vitest(node, `--mode ${suite} ${file}`));
+
+const unitTests = (node) =>
+  shares(8).map((share) => `${fresh} ${vitest(node, `--shard ${share}`)}`);
+
+export const parts = {
+  simulator: {
+    about: 'the core in the simulator',
+    jobs: ['node dist/adapters/cli/main.js simulate --seed {seed} --seeds 2000'],
+  },
+  deployment: {
+    about: 'simulated deployments',
+    jobs: testsOf('deployment').map(
+      (file) => `${fresh} ${vitest(24, `--mode deployment ${file}`)}`,
+    ),
+  },
+  chaos: {
+    about: 'real processes under random faults',
+    jobs: [
+      ...shares(8).map(
+        (share) =>
+          `${fresh} RXRAFT_SHARE=${share} RXRAFT_CHAOS_SECONDS=280 ${vitest(24, '--mode chaos chaos.test')}`,
+      ),
+      vitest(24, "--mode chaos --exclude '**/chaos.test.ts'"),
+    ],
+  },
+  fuzz: {
+    about: 'changed inputs for each decoder and server',
+    jobs: testsOf('fuzz').map(
+      (file) => `${fresh} RXRAFT_FUZZ_INPUTS=40000 ${vitest(20, `--mode fuzz ${file}`)}`,
+    ),
+  },
+  'planted-bugs': {
+    about: 'each planted bug is found',
+    jobs: shares(16).map((share) => `RXRAFT_SHARE=${share} ${vitest(24, '--mode mutants')}`),
+  },
+  unit: {
+    about: 'unit and property tests at their full size, on Node 20',
+    jobs: unitTests(20),
+  },
+  nodes: {
+    about: 'unit tests and the file of records on Node 22, 24 and 26',
+    jobs: [22, 24, 26].flatMap((node) => [
+      ...unitTests(node),
+      vitest(node, '--mode on-disk on-disk/records.test'),
+    ]),
+  },
+  'on-disk': {
+    about: 'all tests of stores and apps, with the records on disk',
+    jobs: shares(6).map((share) => `${fresh} ${vitest(24, `--mode on-disk --shard ${share}`)}`),
+  },
+  cluster: { about: 'the slow variants of tests with real processes', jobs: restOf(20, 'cluster') },
+  releases: { about: 'further ways to upgrade', jobs: restOf(24, 'releases') },
+  package: { about: 'pnpm, Bun, Deno, Jest, PM2 and npm audit', jobs: restOf(20, 'package') },
+  browser: { about: 'unit tests in a page, and slow tests of pages', jobs: restOf(20, 'browser') },
+  types: {
+    about: 'the types of tests, some of which are assertions',
+    jobs: ['npm run types:tests'],
+  },
+  coverage: { about: 'the tests cover 95 % of the core', jobs: ['npm run coverage'] },
+  bench: {
+    about: 'the benchmarks still run',
+    jobs: ['npx tsc -p bench && node dist/bench/main.js --quick core operator growth'],
+  },
+};
