@@ -65,7 +65,8 @@ export function errorsOf(files: readonly string[]): string[] {
     ts.sys.readFile(name),
   ) as { config: unknown };
   const { options } = ts.parseJsonConfigFileContent(config, ts.sys, root);
-  const program = ts.createProgram(files, { ...options, noUnusedLocals: false });
+  // Without paths, imports lead to the built declarations, as a user's do.
+  const program = ts.createProgram(files, { ...options, paths: {}, noUnusedLocals: false });
   return files
     .flatMap((file) => ts.getPreEmitDiagnostics(program, program.getSourceFile(file)))
     .map(({ file, messageText }) => `${file?.fileName}: ${JSON.stringify(messageText)}`);

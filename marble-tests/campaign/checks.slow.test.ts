@@ -60,11 +60,11 @@ describe('the campaign', () => {
     for (const line of lines) expect(campaign(...line.split(' '), '--list').status, line).toBe(0);
   });
 
-  it('has a job for each file of real processes that the gate leaves out', () => {
+  it('has a job for each test of releases, package and browser that the gate leaves out', () => {
     const { stdout } = campaign('--list');
     const files = readdirSync('marble-tests', { recursive: true, encoding: 'utf8' }).filter(
       (file) =>
-        /^(cluster|releases|package|browser)\/.*\.ts$/.test(file) &&
+        /^(releases|package|browser)\/.*\.ts$/.test(file) &&
         /\.campaign\.|inCampaign|sized\(/.test(file + readFileSync(`marble-tests/${file}`, 'utf8')),
     );
     expect(files).not.toEqual([]);

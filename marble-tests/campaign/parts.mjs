@@ -71,7 +71,10 @@ export const parts = {
     about: 'all tests of stores and apps, with the records on disk',
     jobs: shares(6).map((share) => `${fresh} ${vitest(24, `--mode on-disk --shard ${share}`)}`),
   },
-  cluster: { about: 'the slow variants of tests with real processes', jobs: restOf(20, 'cluster') },
+  cluster: {
+    about: 'all tests with real processes, on Node 20',
+    jobs: shares(10).map((share) => vitest(20, `--mode cluster --shard ${share}`)),
+  },
   releases: { about: 'further ways to upgrade', jobs: restOf(24, 'releases') },
   package: { about: 'pnpm, Bun, Deno, Jest, PM2 and npm audit', jobs: restOf(20, 'package') },
   browser: { about: 'unit tests in a page, and slow tests of pages', jobs: restOf(20, 'browser') },

@@ -5,6 +5,7 @@ import { afterEach, expect, it } from 'vitest';
 import { freeAddresses } from '../free-addresses.js';
 import { cleanUp, Run, stopAll, temporaryFolder, untilReady } from './cluster.js';
 import { NodeProcess } from './nodes.js';
+import { inCampaign } from '../search.js';
 
 afterEach(cleanUp);
 
@@ -17,8 +18,7 @@ function nodesIn(folder: string): (id: string, listen: string, ...args: string[]
 
 it.each([
   ['--peers', 'their folders'],
-  ['--join', 'their folders'],
-  ['--join', 'copies'],
+  ...inCampaign(['--join', 'their folders'], ['--join', 'copies']),
 ])('all nodes move to the addresses in %s, with %s', async (option, data) => {
   const folder = temporaryFolder();
   const start = nodesIn(folder);

@@ -20,6 +20,7 @@ import { defineApp } from '../../adapters/app/index.js';
 import type { AppNode } from '../../adapters/app/node.js';
 import { startApp } from '../../adapters/app/node.js';
 import { freeAddresses } from '../free-addresses.js';
+import { inCampaign } from '../search.js';
 
 const [a = '', b = '', c = ''] = await freeAddresses(3);
 const folder = mkdtempSync(join(tmpdir(), 'rxraft-'));
@@ -67,8 +68,7 @@ const { execute } = await testAdapter({
     transactionsTestSuite(),
     authFlowTestSuite(),
     caseInsensitiveTestSuite(),
-    joinsTestSuite(),
-    uuidTestSuite(),
+    ...inCampaign(joinsTestSuite(), uuidTestSuite()),
   ],
   onFinish: async () => {
     await stop();

@@ -4,13 +4,15 @@ import { writeFileSync } from 'node:fs';
 import type { AddressInfo } from 'node:net';
 import { createConnection, createServer } from 'node:net';
 import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { nodeProtocol } from '../../adapters/replica/protocol.js';
 import { connect } from '../../adapters/rpc/node-connection.js';
 import { maxKeyBytes, maxValueBytes } from '../../adapters/store/commands.js';
 import type { ProcessResult } from './cluster.js';
-import { cleanUp, Cluster, Run, temporaryFolder } from './cluster.js';
+import { cleanUp, Cluster, program, Run, temporaryFolder } from './cluster.js';
 import { askOn, get } from './load.js';
+import { inCampaign, sized } from '../search.js';
 
 let cluster: Cluster;
 const client = (args: readonly string[], input?: Uint8Array): Promise<ProcessResult> =>
@@ -23,16 +25,14 @@ afterAll(cleanUp);
 
 describe('keys and values', () => {
   it.each([
-    ['a text', 'blue'],
     ['__proto__', 'polluted?'],
-    ['constructor', '__proto__'],
     ['', 'of the empty key'],
-    ['of the empty value', ''],
+    ...inCampaign(['a text', 'blue'], ['constructor', '__proto__'], ['of the empty value', '']),
     ['ключ 🔑 \n\t', 'значение 🗝️\n'],
     ['--leading', '-5'],
-  ])('%j: every node returns the same bytes', async (key, value) => {
+  ])('%j: comes back as the same bytes', async (key, value) => {
     expect((await client(['put', '--', key, value])).code).toBe(0);
-    for (const node of cluster.nodes) {
+    for (const node of cluster.nodes.slice(sized({ gate: 2, campaign: 0 }))) {
       const ran = await new Run(['get', '--nodes', node, '--', key]).ended;
       expect([ran.code, ran.stdout.toString(), ran.stderr]).toEqual([0, value, '']);
     }
@@ -193,15 +193,12 @@ describe('help and status', () => {
   });
 
   it('prints help of at most 80 columns for every command', async () => {
-    const { stdout } = await new Run(['--help']).ended;
-    const names = [...stdout.toString().matchAll(/^ {2}([a-z]+) .*\S {2,}[A-Z]/gm)];
-    expect(names.length).toBeGreaterThan(9);
-    for (const [, name = ''] of names) {
-      const help = name === 'help' ? stdout : (await new Run([name, '--help']).ended).stdout;
-      for (const line of help.toString().split('\n')) {
-        expect(line.length, `${name}: ${line}`).toBeLessThanOrEqual(80);
-      }
-    }
+    const helpTexts = fileURLToPath(new URL('../releases/help-texts.mjs', import.meta.url));
+    const { stdout } = await new Run([program], { program: helpTexts }).ended;
+    const texts = JSON.parse(stdout.toString()) as [command: string[], help: string][];
+    expect(texts.length).toBeGreaterThan(9);
+    const lines = texts.flatMap(([, help]) => help.split('\n'));
+    expect(lines.filter((line) => line.length > 80)).toEqual([]);
   });
 
   it('lists every node, also unreachable ones and those not in --nodes', async () => {
@@ -211,6 +208,10 @@ describe('help and status', () => {
       expect(one.stdout.toString()).toMatch(new RegExp(`^${id} .* ${pid} `, 'm'));
     }
     expect(one.stdout.toString()).toMatch(new RegExp(`^${leader.id} .* leader `, 'm'));
+    const json = await client(['status', '--json']);
+    expect(JSON.parse(json.stdout.toString())).toMatchObject({
+      nodes: cluster.nodes.map((address) => ({ address, reachable: true, membership: 'voter' })),
+    });
     const [follower] = followers;
     process.kill(follower?.pid ?? 0, 'SIGKILL');
     const without = await client(['status']);

@@ -135,12 +135,10 @@ describe('an empty disk', () => {
     await three.ready(0, 1, 2);
     // Both must be voters now.
     await three.stop('SIGKILL', [3 - leader - follower]);
-    const begin = performance.now();
-    await until('a write', async () => load.acknowledgedAt > begin + 100);
+    await load.more(50);
     await load.stop();
     three.at(3 - leader - follower).launch();
     await three.ready(0, 1, 2);
-    expect(load.acknowledged.size).toBeGreaterThan(50);
     expect(await load.check()).toEqual([]);
   });
 });

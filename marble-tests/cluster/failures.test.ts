@@ -33,7 +33,7 @@ describe('under load', () => {
     const load = new Load(cluster.nodes, 'a');
     for (let round = 0; round < 2; round += 1) {
       const { leader } = await cluster.live();
-      await sleep(300);
+      await load.more(51);
       process.kill(leader.pid, 'SIGKILL');
       // Acknowledgements that the leader had sent before its end may still arrive.
       await sleep(20);
@@ -70,7 +70,7 @@ describe('under load', () => {
   it('acknowledges no write without a majority, and recovers with it', async () => {
     const cluster = await Cluster.start();
     const load = new Load(cluster.nodes, 'a');
-    await sleep(300);
+    await load.more(51);
     const { leader, followers } = await cluster.live();
     const [other] = followers;
     for (const node of [leader, other]) process.kill(node?.pid ?? 0, 'SIGKILL');
@@ -87,7 +87,7 @@ describe('under load', () => {
   it('keeps all acknowledged writes after kill -9 of all nodes', async () => {
     const before = await Cluster.start();
     const load = new Load(before.nodes, 'a');
-    await sleep(700);
+    await load.more(51);
     const { leader, followers } = await before.live();
     before.run.kill('SIGKILL');
     for (const { pid } of [leader, ...followers]) process.kill(pid, 'SIGKILL');
@@ -104,7 +104,7 @@ describe('under load', () => {
     const cluster = await Cluster.start();
     const load = new Load(cluster.nodes, 'a');
     const { leader } = await cluster.live();
-    await sleep(300);
+    await load.more(51);
     process.kill(leader.pid, 'SIGSTOP');
     await sleep(20);
     const elapsedMs = 20 + (await nextWrite(load, performance.now()));

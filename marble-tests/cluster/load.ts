@@ -7,6 +7,7 @@ import { nodeProtocol } from '../../adapters/replica/protocol.js';
 import type { Connection } from '../../adapters/rpc/node-connection.js';
 import { connect } from '../../adapters/rpc/node-connection.js';
 import type { Condition } from '../../adapters/store/commands.js';
+import { until } from './cluster.js';
 
 export type NodeConnection = Connection<NodeRequest, NodeAnswer>;
 
@@ -68,6 +69,9 @@ async function read(client: LoadClient, key: string): Promise<Answer> {
   return answer;
 }
 
+/** Without a pause between requests, the clients would take the processor from other tests. */
+const pauseMs = 10;
+
 /** Writers that write each key once, and adders that increment one counter. */
 export class Load {
   /** The values of all acknowledged puts, by key. */
@@ -91,6 +95,12 @@ export class Load {
     this.work = this.clients.map((client, i) =>
       i < writers ? this.write(client, `${name}-${i}`) : this.add(client),
     );
+  }
+
+  /** Waits for this many further acknowledged writes. */
+  more(count: number): Promise<void> {
+    const wanted = this.acknowledged.size + count;
+    return until(`${count} more writes`, async () => this.acknowledged.size >= wanted);
   }
 
   async stop(): Promise<void> {
@@ -120,6 +130,7 @@ export class Load {
 
   private async write(client: LoadClient, name: string): Promise<void> {
     for (let number = 0; !this.isStopped; number += 1) {
+      await sleep(pauseMs);
       const [key, value] = [`${name}-${number}`, `value ${number} of ${name}`];
       const answer = await client.ask(put(key, value));
       if (answer.type !== 'done') continue;
@@ -135,6 +146,7 @@ export class Load {
   private async add(client: LoadClient): Promise<void> {
     const key = `${this.name}-counter`;
     while (!this.isStopped) {
+      await sleep(pauseMs);
       const current = await client.ask(get(key));
       if (current.type !== 'value' && current.type !== 'missing') continue;
       const value = current.type === 'value' ? Number(Buffer.from(current.value).toString()) : 0;

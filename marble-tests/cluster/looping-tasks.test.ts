@@ -2,6 +2,7 @@
 import { fileURLToPath } from 'node:url';
 import { afterAll, it } from 'vitest';
 import { cleanUp, freePorts, Run, temporaryFolder } from './cluster.js';
+import { inCampaign } from '../search.js';
 
 const program = fileURLToPath(new URL('looping-tasks.mjs', import.meta.url));
 const aborted = /ERROR rxraft\/aborted task work .*ran for more than/;
@@ -27,13 +28,15 @@ it.concurrent.for<[string, number, RegExp]>([
 });
 
 it.concurrent.for<[string, number, RegExp]>([
-  ['loops after a microtask', 1, aborted],
   ['loops after its command', 1, aborted],
-  ['loops after a read', 1, aborted],
-  ['loops around an await', 1, aborted],
   ['loops after its timeout', 1, /task work was stopped/],
-  ['loops after a query', 1, aborted],
-  ['loops in a promise that it awaits later', 1, aborted],
+  ...inCampaign<[string, number, RegExp]>(
+    ['loops after a microtask', 1, aborted],
+    ['loops after a read', 1, aborted],
+    ['loops around an await', 1, aborted],
+    ['loops after a query', 1, aborted],
+    ['loops in a promise that it awaits later', 1, aborted],
+  ),
 ])('stops only the task that %s, %i at once', async ([kind, count, report], { expect }) => {
   const { code, output } = await runTasks(kind, count);
   expect(output).toMatch(report);

@@ -58,8 +58,8 @@ describe('a fourth node', () => {
     expect([removed.code, removed.stderr]).toEqual([0, `${leaves} is not a member any more\n`]);
     expect((await ask([n4], 'remove', leaves)).code).toBe(0);
     await cluster.run.waitForOutput(new RegExp(`${leaves} was removed from the cluster and stops`));
+    await load.more(50);
     await load.stop();
-    expect(load.acknowledged.size).toBeGreaterThan(50);
     expect(await load.check([n1, n2, n3, n4].filter((_, i) => `n${i + 1}` !== leaves))).toEqual([]);
     const rest = ['n1', 'n2', 'n3', 'n4'].filter((id) => id !== leaves);
     await untilVoters([n4], ...rest);

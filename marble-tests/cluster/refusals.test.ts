@@ -226,9 +226,7 @@ describe('hostile frames of clients and peers', () => {
       ...garbage.map((bytes, i) => rawBytes(cluster.ports[i % 3] ?? 0, bytes)),
     ]);
 
-    const acknowledged = load.acknowledged.size;
-    await sleep(300);
-    expect(load.acknowledged.size).toBeGreaterThan(acknowledged);
+    await load.more(1);
     await load.stop();
     expect(await load.check()).toEqual([]);
     const after = await cluster.live();

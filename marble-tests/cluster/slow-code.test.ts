@@ -8,6 +8,7 @@ import { WebSocket } from 'ws';
 import { connect } from '../../adapters/app/client/connect.js';
 import type { AppError } from '../../adapters/app/index.js';
 import { cleanUp, freePorts, Run, temporaryFolder, until } from './cluster.js';
+import { inCampaign } from '../search.js';
 
 const program = fileURLToPath(new URL('slow-app.mjs', import.meta.url));
 const timeoutMs = 100_000;
@@ -98,19 +99,21 @@ it('keeps its leader while a costly query blocks each node again and again', asy
 
 it.concurrent.for<[Fault, Kind, number]>([
   ['looping', 'command', 3],
-  ['looping', 'timer', 5],
-  ['looping', 'task', 3],
-  ['looping', 'task after an await', 3],
   ['looping', 'migration', 1],
-  ['slow', 'task after an await', 3],
-  ['slow', 'command', 5],
   ['slow', 'timer', 3],
-  ['slow', 'migration', 3],
   ['crashing', 'command', 1],
-  ['crashing', 'timer', 3],
-  ['crashing', 'migration', 3],
   ['crashing', 'task', 1],
-  ['crashing', 'query', 3],
+  ...inCampaign<[Fault, Kind, number]>(
+    ['looping', 'timer', 5],
+    ['looping', 'task', 3],
+    ['looping', 'task after an await', 3],
+    ['slow', 'task after an await', 3],
+    ['slow', 'command', 5],
+    ['slow', 'migration', 3],
+    ['crashing', 'timer', 3],
+    ['crashing', 'migration', 3],
+    ['crashing', 'query', 3],
+  ),
 ])('survives a %s %s on %i nodes', async ([fault, kind, size], context) => {
   const { command, query, output, deployMigration, stop } = await supervise(size, fault);
   const { expect } = context;

@@ -5,10 +5,10 @@
 import { describe, expect, it } from 'vitest';
 import { shuffleDuties } from '../replica/shuffled-duties.js';
 import { faults, simulateDeployment } from './scenarios.js';
-import { seeds } from '../search.js';
+import { inCampaign, seeds } from '../search.js';
 
 describe.each(seeds)('a deployment with seed %i', (seed) => {
-  it.each([...faults, 'mixed'] as const)('survives %s', async (fault) => {
+  it.each([...faults, ...inCampaign('mixed' as const)])('survives %s', async (fault) => {
     await simulateDeployment(fault, seed);
   });
 

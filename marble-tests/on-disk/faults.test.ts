@@ -19,7 +19,7 @@ import { cleanUp, Run, temporaryFolder } from '../cluster/cluster.js';
 import { freeAddresses } from '../free-addresses.js';
 import type { Copy } from './store-process.js';
 import { StoreProcess } from './store-process.js';
-import { seed } from '../search.js';
+import { inCampaign, seed } from '../search.js';
 
 afterEach(cleanUp);
 
@@ -93,13 +93,17 @@ it.each(['SIGTERM', 'SIGKILL'] as const)(
   },
 );
 
-it.each<[string, (node: StoreProcess) => unknown]>([
-  ['is deleted', (node) => node.replace({})],
-  ['is empty', ({ file }) => truncateSync(file)],
+type Fault = [string, (node: StoreProcess) => unknown];
+
+it.each<Fault>([
   ['is cut off', ({ file }) => truncateSync(file, statSync(file).size / 2 + 7)],
   ['is no database', (node) => node.damage((bytes) => bytes.fill('text', 0, blockBytes))],
   ['has a wrong value', (node) => node.damage(spoilValues)],
-  ['is of another cluster', async (node) => node.replace((await filled('other')).copy())],
+  ...inCampaign<Fault>(
+    ['is deleted', (node) => node.replace({})],
+    ['is empty', ({ file }) => truncateSync(file)],
+    ['is of another cluster', async (node) => node.replace((await filled('other')).copy())],
+  ),
 ])('rebuilds a file that %s, says so, and then resumes from it', async (_, fault) => {
   const node = await filled();
   await fault(node);
@@ -145,7 +149,7 @@ it('has all writes with old copies of the file, and with a lost or foreign -wal'
   }
 });
 
-describe.each(['stopped', 'running'])('a %s node', (state) => {
+describe.each(inCampaign('stopped', 'running'))('a %s node', (state) => {
   it(`survives damaged blocks and bits, with RXRAFT_SEED=${seed}`, async () => {
     const random = randomOf(seed);
     const below = (end: number): number => Math.floor(random() * end);
@@ -247,32 +251,35 @@ it('changes its kind in both directions', async () => {
   }
 });
 
-it.each([true, false])('a leader (on disk: %s) sends snapshots to both kinds', async (onDisk) => {
-  const addresses = await freeAddresses(3);
-  const peers = addresses.map((address, at) => `n${at}=${address}`).join();
-  const values = new Map<string, string>();
-  const [leader, disk, memory] = addresses.map((address, at) => {
-    const flags = ['--peers', peers, '--priority', at === 0 ? '1' : 'never'];
-    return new StoreProcess(`n${at}`, address, flags, values);
-  }) as [StoreProcess, StoreProcess, StoreProcess];
-  await Promise.all([leader.start({ onDisk }), disk.start(), memory.start({ onDisk: false })]);
-  await leader.write('one');
-  for (const follower of [disk, memory]) {
-    await follower.stop();
-    expect(readdirSync(follower.folder).join()).not.toContain('snapshot');
-    // The leader keeps 16 MiB of its log before a snapshot.
-    for (let at = 0; at < 20; at += 1) await leader.client.put('large', '.'.repeat(1_000_000));
-    await leader.write(follower.address);
-    await snapshot(leader);
-    await follower.start({ onDisk: follower === disk });
-    expect(readdirSync(follower.folder).join()).toContain('snapshot');
-    await follower.expectValues('stale');
-  }
-  await disk.stop();
-  await disk.start();
-  await disk.expectValues('stale');
-  expect(disk.hasRebuilt).toBe(false);
-});
+it.each([true, ...inCampaign(false)])(
+  'a leader (on disk: %s) sends snapshots to both kinds',
+  async (onDisk) => {
+    const addresses = await freeAddresses(3);
+    const peers = addresses.map((address, at) => `n${at}=${address}`).join();
+    const values = new Map<string, string>();
+    const [leader, disk, memory] = addresses.map((address, at) => {
+      const flags = ['--peers', peers, '--priority', at === 0 ? '1' : 'never'];
+      return new StoreProcess(`n${at}`, address, flags, values);
+    }) as [StoreProcess, StoreProcess, StoreProcess];
+    await Promise.all([leader.start({ onDisk }), disk.start(), memory.start({ onDisk: false })]);
+    await leader.write('one');
+    for (const follower of [disk, memory]) {
+      await follower.stop();
+      expect(readdirSync(follower.folder).join()).not.toContain('snapshot');
+      // The leader keeps 16 MiB of its log before a snapshot.
+      for (let at = 0; at < 20; at += 1) await leader.client.put('large', '.'.repeat(1_000_000));
+      await leader.write(follower.address);
+      await snapshot(leader);
+      await follower.start({ onDisk: follower === disk });
+      expect(readdirSync(follower.folder).join()).toContain('snapshot');
+      await follower.expectValues('stale');
+    }
+    await disk.stop();
+    await disk.start();
+    await disk.expectValues('stale');
+    expect(disk.hasRebuilt).toBe(false);
+  },
+);
 
 it('ends when its file has no room, and keeps all acknowledged writes', async () => {
   const node = await newNode();

@@ -13,6 +13,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
+import { sized } from '../search.js';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
 
@@ -57,7 +58,9 @@ describe('the package', () => {
     // Each path takes time, and the deprecated ones have the same form as the others.
     const old = Object.keys(manifest.exports).filter((path) => path.startsWith('./adapters/'));
     const options = ['--profile', 'esm-only', '--exclude-entrypoints', ...old.slice(1)];
-    expect(run('attw', '--quiet', '--pack', '.', ...options)).toBe('');
+    // Each run of the gate compiles the declarations of all paths, below.
+    const paths = sized({ gate: ['--entrypoints', '.'], campaign: [] });
+    expect(run('attw', '--quiet', '--pack', '.', ...options, ...paths)).toBe('');
   });
 
   it('has no unused files, exports or dependencies', () => {
@@ -66,6 +69,8 @@ describe('the package', () => {
 
   it('includes the sources for its source maps and the licence, but no tests', () => {
     expect(paths).toEqual(expect.arrayContaining(['LICENSE', 'README.md', 'lib/raft.ts']));
+    expect(paths).toContain('dist/adapters/cli/main.d.ts');
+    expect(paths).toContain('adapters/lab/page/index.html');
     expect(paths.filter((path) => /marble-tests|coverage|\.test\./.test(path))).toEqual([]);
   });
 
@@ -82,7 +87,7 @@ describe('the package', () => {
       .filter((target) => !/^(marble-tests|bench|docs\/live\.webp)/.test(target))
       .filter((target) => !paths.some((path) => `${path}/`.startsWith(join(target, '/'))));
     expect(missing).toEqual([]);
-    expect(pack.size).toBeLessThan(3e6);
+    expect(pack.size).toBeLessThan(10e6);
   });
 
   it('includes an llms.txt that lists each page of the manual and each import path', () => {

@@ -1,6 +1,6 @@
 /**
  * Compiles the TypeScript of documents as a user would. `browser/tabs.test.ts` runs that of the
- * README, and `cluster/readme.test.ts` its commands and its JavaScript.
+ * README, and `quick-start.test.ts` its commands and its JavaScript.
  */
 import { expect, it } from 'vitest';
 import { Snippets } from '../snippets.js';

@@ -1,5 +1,4 @@
 /** Programs, imports, flags and routes of the first release work with today's package. */
-import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { cpSync, readFileSync } from 'node:fs';
 import type { Server } from 'node:http';
@@ -7,13 +6,13 @@ import { join, relative } from 'node:path';
 import { ignoreElements, type Subscription } from 'rxjs';
 import ts from 'typescript';
 import { afterAll, afterEach, describe, expect, inject, it, onTestFinished, vi } from 'vitest';
-import type { Run } from '../cluster/cluster.js';
-import { cleanUp, temporaryFolder } from '../cluster/cluster.js';
+import { cleanUp, Run, temporaryFolder } from '../cluster/cluster.js';
 import { freeAddresses } from '../free-addresses.js';
 import { Snippets } from '../snippets.js';
 import { compile, exportsOf } from './compiler.js';
 import { flagsOf, routesOf, valuesOf } from './surface.js';
 import { current, Version } from './versions.js';
+import { inCampaign } from '../search.js';
 
 class FirstVersion extends Version {
   override start(args: readonly string[]): Run {
@@ -102,29 +101,19 @@ it.each([
   expect(before.filter((fact) => !now.includes(fact))).toEqual([]);
 });
 
-it.each([
+it.each<[string, RegExp]>([
   ['counter', /I added one: \d/],
-  ['cron', /report \d+ in term \d/],
-  ['lock', /with token \d/],
-  ['settings', /limit of 1[1-9]/],
-  ['observe/tally', /says: [abc] leads/],
+  ...inCampaign<[string, RegExp]>(
+    ['cron', /report \d+ in term \d/],
+    ['lock', /with token \d/],
+    ['settings', /limit of 1[1-9]/],
+    ['observe/tally', /says: [abc] leads/],
+  ),
 ])('its example %s runs in three processes', async (name, expected) => {
   const ports = (await freeAddresses(3)).map((address) => address.split(':')[1]);
-  const env = { ...process.env, DATA: temporaryFolder(), PORTS: ports.join() };
-  const nodes = ids.map((id) =>
-    spawn(process.execPath, [join(examples, `${name}.mjs`), id], { env }),
-  );
-  const ended = Promise.all(nodes.map((node) => once(node, 'close')));
-  let output = '';
-  for (const stream of nodes.flatMap(({ stdout, stderr }) => [stdout, stderr])) {
-    stream.on('data', (chunk: Buffer) => (output += chunk.toString()));
-  }
-  try {
-    await expect.poll(() => output, patience).toMatch(expected);
-  } finally {
-    for (const node of nodes) node.kill('SIGKILL');
-    await ended;
-  }
+  const env = { DATA: temporaryFolder(), PORTS: ports.join() };
+  const runs = ids.map((id) => new Run([id], { program: join(examples, `${name}.mjs`), env }));
+  await expect.poll(() => runs.map(({ output }) => output).join('')).toMatch(expected);
 });
 
 // The third program of the README and the first of the cookbook draw elections without a pre-vote.

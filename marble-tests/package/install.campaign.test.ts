@@ -34,12 +34,16 @@ function project(manifest: object = {}): string {
 /** The scripts of this package, with a build that copies one file. Its `dist` is out of date. */
 function smallClone(): string {
   const build = `mkdir -p $(dirname ${bin.rxraft}) && cp source ${bin.rxraft}`;
-  const cwd = project({ name: 'rxraft', version, bin, scripts: { ...scripts, build } });
+  const reference = 'mkdir -p docs/reference && touch docs/reference/a.md llms.txt';
+  const cwd = project({ name: 'rxraft', version, bin, scripts: { ...scripts, build, reference } });
   cpSync(join(root, 'prepare.mjs'), join(cwd, 'prepare.mjs'));
   writeFileSync(join(cwd, 'source'), '#!/bin/sh\necho old', { mode: 0o755 });
   shell(build, cwd);
   writeFileSync(join(cwd, 'source'), '#!/bin/sh\necho new');
-  shell('git init && git add source package.json prepare.mjs', cwd);
+  shell(
+    'mkdir docs && touch docs/a.md && git init && git add docs source package.json prepare.mjs',
+    cwd,
+  );
   shell('git -c user.name=test -c user.email=test@example.com commit -m test', cwd);
   return cwd;
 }
@@ -50,6 +54,9 @@ it.each([
   ['npx keeps the build', 'npx rxraft', 'old'],
   ['npx makes a missing build', 'rm -r dist && npx rxraft', 'new'],
   ['npm install builds', `npm install && ${bin.rxraft}`, 'new'],
+  ['npm ci writes no reference', 'npm install && npm ci && ls docs', 'a.md'],
+  ['npm pack writes the reference', 'npm pack && tar -xf *.tgz && ls package/docs', 'reference'],
+  ['a container packs without documents', `rm -r docs && npm pack && ls dist`, 'adapters'],
   ['npm pack builds', `npm pack && tar -xf *.tgz && package/${bin.rxraft}`, 'new'],
 ])('%s', (_, command, expected) => {
   const offline = { npm_config_cache: temporaryFolder(), npm_config_offline: 'true' };
@@ -92,10 +99,12 @@ describe('a project installs the package', { timeout: 300_000 }, () => {
   });
 
   it.each([...fromGit, 'bun add $REPO && bun pm trust rxraft && bun install'])(
-    '%s runs the build',
+    '%s runs the build, and writes the reference',
     (command) => {
       const variables = { PATH, REPO: `git+file://${smallClone()}` };
-      expect(shell(`${command} && node_modules/.bin/rxraft`, project(), variables)).toBe('new');
+      const cwd = project();
+      expect(shell(`${command} && node_modules/.bin/rxraft`, cwd, variables)).toBe('new');
+      expect(shell('ls node_modules/rxraft/docs', cwd)).toBe('reference');
     },
   );
 

@@ -1,16 +1,18 @@
 /**
  * Runs the commands of the README in a copy of the project as a clone has it, and its JavaScript
- * with the package installed as a user installs it.
+ * with the package installed as a user installs it. The gate has just run `npm ci`, so there the copy
+ * takes its result, and packing builds nothing.
  */
 import type { ChildProcess } from 'node:child_process';
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { cpSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { cpSync, mkdirSync, readFileSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
+import { dirname, join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { freeAddresses } from '../free-addresses.js';
-import { cleanUp, temporaryFolder, until } from './cluster.js';
+import { cleanUp, temporaryFolder, until } from '../cluster/cluster.js';
+import { isCampaign, sized } from '../search.js';
 
 const root = fileURLToPath(new URL('../../', import.meta.url));
 const readme = readFileSync(join(root, 'README.md'), 'utf8');
@@ -25,18 +27,22 @@ const [start = '', commands = '', install = ''] = blocks('sh').map((text) => tex
 const env = {
   ...process.env,
   ...{ NO_COLOR: '1', RXRAFT_NODES: '', npm_config_audit: 'false', npm_config_fund: 'false' },
+  npm_config_ignore_scripts: String(!isCampaign),
 };
 
 const shell = (command: string, cwd: string): string =>
   execFileSync('sh', ['-c', command], { cwd, encoding: 'utf8', env });
 
-/** The project without what is installed or built. */
 function clone(): string {
   const folder = temporaryFolder();
   const names = shell('git ls-files --cached --others --exclude-standard', root).trim().split('\n');
   for (const name of names) {
     mkdirSync(dirname(join(folder, name)), { recursive: true });
     cpSync(join(root, name), join(folder, name));
+  }
+  if (!isCampaign) {
+    symlinkSync(join(root, 'node_modules'), join(folder, 'node_modules'));
+    cpSync(join(root, 'dist'), join(folder, 'dist'), { recursive: true });
   }
   return folder;
 }
@@ -57,7 +63,8 @@ describe('the README', { timeout: 400_000 }, () => {
 
   it('starts three nodes, and reads a value after the leader was killed', async () => {
     expect(start).toBe('npm ci && npm start');
-    const running = spawn('sh', ['-c', start], { cwd: folder, detached: true, env });
+    const line = sized({ gate: 'npm start', campaign: start });
+    const running = spawn('sh', ['-c', line], { cwd: folder, detached: true, env });
     cluster = running;
     let output = '';
     running.stdout.on('data', (chunk: Buffer) => (output += chunk.toString()));
@@ -78,9 +85,12 @@ describe('the README', { timeout: 400_000 }, () => {
 
   it('has a program that prints what its comments say', async () => {
     const home = temporaryFolder();
-    writeFileSync(join(home, 'package.json'), '{ "private": true }');
+    writeFileSync(join(home, 'package.json'), '{ "name": "project", "version": "1.0.0" }');
     shell(`export npm_config_loglevel=error\n${install.replaceAll('../my-app', home)}`, folder);
     expect(shell('npx rxraft --version', home).trim()).toBe(/rxraft-(.*)\.tgz/.exec(install)?.[1]);
+    const sbom = shell('npm sbom --sbom-format cyclonedx', home);
+    expect(sbom).toContain('pkg:npm/ws@');
+    if (process.env['SBOM']) writeFileSync(resolve(root, process.env['SBOM']), sbom);
 
     const [program = ''] = blocks('js');
     const addresses = await freeAddresses(3);
