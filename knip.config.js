@@ -17,7 +17,6 @@ export default {
     'bench/transfers/postgres.ts',
     'examples/seats/{server.ts,page.tsx}',
     'examples/board/{*.ts,app/*}',
-    'marble-tests/setup.ts',
     'marble-tests/mutants/hunt-process.ts',
     'marble-tests/on-disk/by-default/setup.ts',
     'marble-tests/releases/build-release.ts',

@@ -112,7 +112,8 @@ const browserProjects = [
 const folders: Record<string, TestUserConfig> = {
   browser: { projects: browserProjects },
   chaos: { fileParallelism: false },
-  cluster: {},
+  // One more than processors, because these tests often wait for a timeout.
+  cluster: { maxWorkers: availableParallelism() + 1 },
   // A simulation is bounded by its steps. It may get very little of the processor.
   deployment: { testTimeout: 1_800_000 },
   evidence: {},

@@ -193,9 +193,8 @@ export class ChaosCluster {
     await Promise.all(over.map(({ proxy }) => proxy.close()));
   }
 
-  private async addLink(from: string, { id: to, address }: Member): Promise<void> {
+  private async addLink(from: string, { id: to, port }: Member): Promise<void> {
     if (from === to) return;
-    const port = Number(address.split(':')[1]);
     const proxy = await LinkProxy.open(this.hostOf(from), port, new Random(port));
     this.links = [...this.links, { from, to, proxy }];
   }

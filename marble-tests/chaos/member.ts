@@ -82,6 +82,10 @@ export class Member extends NodeProcess {
     super(options.id, `127.0.0.1:${port}`, [], options.folder);
   }
 
+  get port(): number {
+    return Number(this.address.split(':')[1]);
+  }
+
   get trace(): string {
     return this.options.trace;
   }

@@ -61,7 +61,7 @@ function activated(cluster: Cluster): Promise<void> {
   return cluster.until('the new version is active', () => cluster.members.every(isActive));
 }
 
-function giveNewAddress(member: Member): void {
+export function giveNewAddress(member: Member): void {
   const address = member.address.replace(/\d+$/, (port) => `${Number(port) + 1}`);
   member.nodes = { ...member.nodes, [member.id]: address };
 }

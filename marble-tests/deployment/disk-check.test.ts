@@ -13,6 +13,7 @@ import { folderPath } from './files.js';
 import { simulate } from './scenarios.js';
 import { seeds } from '../search.js';
 import { Process, System } from './system.js';
+import { giveNewAddress } from './changes.js';
 
 type Trio = [Member, Member, Member];
 
@@ -199,6 +200,31 @@ describe('a node with a disk', () => {
       },
     );
   }
+
+  /** Only the follower can recognize the copy, by the start that came after it. */
+  async function rollBackWithout(leader: Member, node: Member): Promise<void> {
+    const copy = node.folder.copy();
+    expect(await start(atOnceMs, node)).toBe('complete');
+    kill(leader);
+    expect(await start(longMs, on(copy, node))).toBe('waits');
+  }
+
+  ofRunningCluster('still waits after the witness of its rollback is lost', async (a, b, c) => {
+    await rollBackWithout(a, c);
+    kill(b);
+    expect(await start(longMs, c)).toBe('waits');
+  });
+
+  ofRunningCluster('asks a witness whose address is only in its snapshot', async (a, b, c) => {
+    kill(b);
+    giveNewAddress(b);
+    await start(barrierMs, b);
+    await write();
+    await cluster.ask({ type: 'snapshot' }, c);
+    await cluster.wait(atOnceMs);
+    expect(c.nodes[b.id]).not.toBe(b.address);
+    await rollBackWithout(a, c);
+  });
 
   ofRunningCluster('is not stopped for good by forged starts', async (...nodes) => {
     const forged = { type: 'start', run: 1, generation: 2 ** 50, term: 1, lastIndex: 1 } as const;

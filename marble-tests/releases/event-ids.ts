@@ -1,6 +1,6 @@
 /** An EventSource that a load balancer sends from node to node during an upgrade. */
 import { expect } from 'vitest';
-import { commandLine, current, type Version } from './versions.js';
+import { commandLine, type Version } from './versions.js';
 
 async function lastId(address: string, id = ''): Promise<string | undefined> {
   const reply = await fetch(`http://${address}/kv/k?watch`, { headers: { 'last-event-id': id } });

@@ -1,5 +1,4 @@
 /** Programs, imports, flags and routes of the first release work with today's package. */
-import { once } from 'node:events';
 import { cpSync, readFileSync } from 'node:fs';
 import type { Server } from 'node:http';
 import { join, relative } from 'node:path';

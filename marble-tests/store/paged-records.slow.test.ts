@@ -1,4 +1,4 @@
-import { beforeEach, expect, it } from 'vitest';
+import { beforeEach, expect, it, vi } from 'vitest';
 import { FileFault } from '../../adapters/replica/index.js';
 import { allKeys } from '../../adapters/store/keys.js';
 import { revisionOf } from '../../adapters/store/record.js';
@@ -120,4 +120,15 @@ it('keeps long keys out of inner pages', async () => {
   for (let key = 0; key < 500; key += 1) records.set(fields(name(key).padEnd(2100, 'x')));
   await commit();
   expect(file.pages.size * 4096).toBeLessThan(2.1 * records.bytes);
+});
+
+it('writes the head in one batch with the pages that it refers to', async () => {
+  const connection = file.connect();
+  const write = vi.spyOn(connection, 'write');
+  const { records, pages } = recordsIn(connection);
+  records.set(fields('a', 10, 1));
+  records.seal();
+  await pages.commit(async () => Uint8Array.of(1));
+  const batches = write.mock.calls.map(([batch]) => [batch.pages.has(0), batch.pages.size > 1]);
+  expect(batches).toEqual([[true, true]]);
 });
