@@ -1,6 +1,6 @@
 /**
  * Finds mistakes that types reveal, streams that leak, and code in `lib/` that uses a clock, random
- * numbers, I/O or globals. `marble-tests/package/source-rules.test.ts` tests each rule.
+ * numbers, I/O or globals. `marble-tests/package/lint-rules.campaign.test.ts` tests each rule.
  */
 import rxjsX from 'eslint-plugin-rxjs-x';
 import { defineConfig } from 'eslint/config';

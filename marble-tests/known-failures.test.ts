@@ -375,7 +375,7 @@ const failures: Record<string, readonly [failure: string, first: Test, ...others
   I9: ['Two subscriptions run two nodes with one identity', 'state-machine/state-machine'],
   I10: ['An exception ends a stream unnoticed', 'clock/clock', 'lib/raft'],
   I12: ['Nodes share a mutable value', 'network/memory-network', 'lib/membership'],
-  I13: ['The core depends on time or random numbers', ['package/source-rules', '%s']],
+  I13: ['The core depends on time or random numbers', ['package/lint-rules.campaign', '%s']],
   I14: ['A storage error becomes an unhandled rejection', 'storage/group-commit'],
   I15: [
     'Timers, sockets or files keep a process alive',

@@ -23,7 +23,7 @@ export const sized = <T>(sizes: { readonly gate: T; readonly campaign: T }): T =
 /** Rows of a table that only the campaign runs, because they are slow and like other rows. */
 export const inCampaign = <Row>(...rows: Row[]): Row[] => (isCampaign ? rows : []);
 
-/** With `RXRAFT_SHARE=2/8`, every eighth row from the second on. This makes short jobs of a table. */
+/** With `RXRAFT_SHARE=2/8`, every eighth row from the second on. It keeps jobs short. */
 export function shareOf<Row>(rows: readonly Row[]): Row[] {
   const [share = 1, shares = 1] = env['RXRAFT_SHARE']?.split('/').map(Number) ?? [];
   return rows.filter((_, at) => at % shares === share - 1);

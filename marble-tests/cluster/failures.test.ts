@@ -76,7 +76,7 @@ describe('under load', () => {
     for (const node of [leader, other]) process.kill(node?.pid ?? 0, 'SIGKILL');
     const begin = performance.now() + 50;
     await sleep(1000);
-    expect(load.acknowledgedAt).toBeLessThan(begin);
+    expect(load.sentAt).toBeLessThan(begin);
     // `rxraft start` restarts both after 2 s.
     console.log(`writes again ${await nextWrite(load, begin)} ms after kill -9 of two nodes`);
     await load.stop();

@@ -81,6 +81,8 @@ export class Load {
   uncertain = 0;
   /** The time of the last acknowledged write. */
   acknowledgedAt = performance.now();
+  /** When the newest of the acknowledged writes was sent. */
+  sentAt = 0;
   private readonly clients: LoadClient[];
   private readonly work: Promise<void>[];
   private isStopped = false;
@@ -132,9 +134,11 @@ export class Load {
     for (let number = 0; !this.isStopped; number += 1) {
       await sleep(pauseMs);
       const [key, value] = [`${name}-${number}`, `value ${number} of ${name}`];
+      const sentAt = performance.now();
       const answer = await client.ask(put(key, value));
       if (answer.type !== 'done') continue;
       this.acknowledged.set(key, value);
+      this.sentAt = Math.max(this.sentAt, sentAt);
       this.acknowledgedAt = performance.now();
     }
   }

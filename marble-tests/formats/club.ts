@@ -72,7 +72,7 @@ function clubApp(firings: Set<string>) {
   );
 }
 
-/** Sends commands as `connect` does, each with its own request id. Returns values or error codes. */
+/** Sends commands as `connect` does, each with a request id. Returns values or error codes. */
 async function stream(
   url: string,
   cookie: string,

@@ -1,7 +1,7 @@
 /**
  * Runs the commands of the README in a copy of the project as a clone has it, and its JavaScript
- * with the package installed as a user installs it. The gate has just run `npm ci`, so there the copy
- * takes its result, and packing builds nothing.
+ * with the package installed as a user installs it. The gate has just run `npm ci`, so there the
+ * copy takes its result, and packing builds nothing.
  */
 import type { ChildProcess } from 'node:child_process';
 import { execFileSync, spawn } from 'node:child_process';
@@ -27,6 +27,7 @@ const [start = '', commands = '', install = ''] = blocks('sh').map((text) => tex
 const env = {
   ...process.env,
   ...{ NO_COLOR: '1', RXRAFT_NODES: '', npm_config_audit: 'false', npm_config_fund: 'false' },
+  npm_config_prefer_offline: 'true',
   npm_config_ignore_scripts: String(!isCampaign),
 };
 

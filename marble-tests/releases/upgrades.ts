@@ -71,7 +71,9 @@ async function upgradesFrom(release: Version): Promise<Upgrade[]> {
   const app = await appWorkload(release);
   const hasFiles = releasesWithFiles.includes(release);
   const upgradeOf = (workload: Workload, onDisk: boolean): Upgrade => ({
-    title: `${release.number}${onDisk ? ' on disk' : ''} loses no write of ${workload.name}, and neither does the way back`,
+    title:
+      `${release.number}${onDisk ? ' on disk' : ''} loses no write of ${workload.name}, ` +
+      'and neither does the way back',
     release,
     workload,
     restarts: thereAndBack(release),

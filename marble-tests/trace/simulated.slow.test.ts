@@ -7,9 +7,8 @@ import type { Line } from './line.js';
 import type { Summary } from './model.js';
 import { Model } from './model.js';
 import { faults } from './simulation.js';
-import { sized } from '../search.js';
 
-const seeds = Number(process.env['RXRAFT_TRACES'] ?? sized({ gate: 15, campaign: 40 }));
+const seeds = Number(process.env['RXRAFT_TRACES'] ?? 40);
 
 interface Verdicts {
   readonly simulator: unknown;

@@ -5,7 +5,6 @@ import { afterEach, expect, it } from 'vitest';
 import { freeAddresses } from '../free-addresses.js';
 import { cleanUp, Run, stopAll, temporaryFolder, untilReady } from './cluster.js';
 import { NodeProcess } from './nodes.js';
-import { inCampaign } from '../search.js';
 
 afterEach(cleanUp);
 
@@ -18,7 +17,8 @@ function nodesIn(folder: string): (id: string, listen: string, ...args: string[]
 
 it.each([
   ['--peers', 'their folders'],
-  ...inCampaign(['--join', 'their folders'], ['--join', 'copies']),
+  ['--join', 'their folders'],
+  ['--join', 'copies'],
 ])('all nodes move to the addresses in %s, with %s', async (option, data) => {
   const folder = temporaryFolder();
   const start = nodesIn(folder);
