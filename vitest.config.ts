@@ -15,7 +15,7 @@ import { playwright } from '@vitest/browser-playwright';
 import type { TestUserConfig } from 'vitest/config';
 import { defineConfig } from 'vitest/config';
 import { chromium } from './marble-tests/browser/chromium.js';
-import { inCampaign, isCampaign } from './marble-tests/search.js';
+import { inCampaign, isCampaign, seed } from './marble-tests/search.js';
 
 const source = (file: string): string => fileURLToPath(new URL(file, import.meta.url));
 
@@ -85,6 +85,7 @@ const browserProjects = [
         'react',
         'react-dom/client',
         'rxjs',
+        'rxjs/webSocket',
         'rxjs-marbles',
         'sorted-btree',
         'valibot',
@@ -94,6 +95,7 @@ const browserProjects = [
       ...common,
       name: 'within a page',
       include: ['marble-tests/browser/*.page.ts'],
+      env: { RXRAFT_SEED: String(seed) },
       expect: unit.expect,
       fileParallelism: false,
       sequence: { groupOrder: 1 },

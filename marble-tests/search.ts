@@ -1,7 +1,9 @@
 /** What differs between the gate and the campaign: the seed, and the size of a search. */
+/// <reference types="vite/types/importMeta.d.ts" />
 
-// Some tests also run in a page, which has no `process`.
-const env = typeof process === 'undefined' ? {} : process.env;
+// A page has no `process`. It gets the seed from vitest.config.ts.
+const { env } =
+  typeof process === 'undefined' ? { env: import.meta.env as NodeJS.ProcessEnv } : process;
 
 const range = env['RXRAFT_SEEDS'] ?? env['RXRAFT_SEED'] ?? '1';
 const [first = 1, last = first] = range.split('-').map(Number);

@@ -34,7 +34,7 @@ it.each<[string, unknown]>([
 });
 
 it('writes any JSON value unchanged', () => {
-  for (const value of fc.sample(fc.jsonValue(), { seed: 1, numRuns: 500 })) {
+  for (const value of fc.sample(fc.jsonValue(), { numRuns: 500 })) {
     expect(jsonOf({ toJSON: () => value })).toBe(JSON.stringify(value));
   }
 });

@@ -60,7 +60,6 @@ it('a selection has each record once, in a command and after it', async () => {
   const { cluster, run } = start();
   const model = new Map<string, Card>();
   for (const [key, record, text, isExact, isReversed] of fc.sample(step, {
-    seed: 1,
     numRuns: 150,
   })) {
     if (record) model.set(key, record);

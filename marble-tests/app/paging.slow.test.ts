@@ -31,7 +31,7 @@ it.each([false, true])(
       fc.nat(150).map((n) => `c${n}`),
       fc.option(fc.nat(30), { freq: 3 }),
     );
-    for (const [at, changes] of fc.sample(change, { seed: 1, numRuns: 150 }).entries()) {
+    for (const [at, changes] of fc.sample(change, { numRuns: 150 }).entries()) {
       if (at % 6 === 0) list.more();
       if (at % 40 === 0) void cluster.node('a').disconnect({ name: 'ann' });
       await put(changes);

@@ -5,6 +5,7 @@ import { z } from 'zod';
 import type { Database, ReadOnlyDatabase, Selection } from '../../adapters/app/index.js';
 import { defineApp, Refused, table } from '../../adapters/app/index.js';
 import { SteppedCluster, upTo } from './stepped-cluster.js';
+import { seed } from '../search.js';
 
 const Row = z.object({
   text: z.string(),
@@ -103,7 +104,7 @@ function writeModel(model: Map<string, Row>, id: string, record: Row | null): un
   return 'set';
 }
 
-it.each([1, 2, 3])(
+it.each([seed, seed + 1, seed + 2])(
   'reads equal the model, with pending writes and after snapshots: seed %i',
   async (seed) => {
     const steps = fc.sample(step, { seed, numRuns: 240 });

@@ -31,7 +31,7 @@ describe('the campaign', () => {
   it('goes on after a find, keeps its output, and prints the command with its seed', async () => {
     const { finds, output } = await run({ a: { jobs: ['echo lost {seed} && false', 'true'] } });
     expect(finds.map(({ log }) => readFileSync(log, 'utf8'))).toEqual(['lost 6\n']);
-    expect(output).toMatch(/To repeat it:\n {2}echo lost 6 && false\n\n1 passed, 1 failed$/);
+    expect(output).toMatch(/To repeat it:\n {2}echo lost 6 && false\n.*\n\n1 passed, 1 failed$/);
   });
 
   it('shares its time between the parts, and repeats only jobs with a seed', async () => {

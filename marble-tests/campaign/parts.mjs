@@ -20,7 +20,7 @@ const testsOf = (suite) =>
 const restOf = (node, suite) =>
   testsOf(suite)
     .filter((file) => /\.campaign\./.test(file) || /\/search\.js'/.test(readFileSync(file, 'utf8')))
-    .map((file) => vitest(node, `--mode ${suite} ${file}`));
+    .map((file) => `${fresh} ${vitest(node, `--mode ${suite} ${file}`)}`);
 
 const unitTests = (node) =>
   shares(8).map((share) => `${fresh} ${vitest(node, `--shard ${share}`)}`);
@@ -33,7 +33,7 @@ export const parts = {
   deployment: {
     about: 'simulated deployments',
     jobs: testsOf('deployment').map(
-      (file) => `${fresh} ${vitest(24, `--mode deployment ${file}`)}`,
+      (file) => `${fresh} ${vitest(20, `--mode deployment ${file}`)}`,
     ),
   },
   chaos: {

@@ -67,6 +67,7 @@ export async function runCampaign(parts, { minutes, seed, logs, signal, print = 
     print(`${clockOf(ms).padStart(6)}  ${name.padEnd(14)}${reached}${again}`);
   }
   for (const { command, log } of finds) print(`\nA find is in ${log}. To repeat it:\n  ${command}`);
+  if (finds.length > 0) print('After a change of the source, run `npm run build` first.');
   const runs = states.reduce((sum, part) => sum + part.runs, 0);
   print(`\n${runs - finds.length} passed, ${finds.length} failed`);
   return finds;

@@ -6,10 +6,10 @@ import { get, Load, LoadClient, put } from './load.js';
 
 afterEach(cleanUp);
 
-/** Waits for the next acknowledged write. Returns the time since `begin` in milliseconds. */
+/** Waits until a write from after `begin` is acknowledged. Returns the milliseconds until then. */
 async function nextWrite(load: Load, begin: number): Promise<number> {
-  await until('a write is acknowledged', async () => load.acknowledgedAt > begin + 1);
-  return Math.round(load.acknowledgedAt - begin);
+  await until('a write is acknowledged', async () => load.sentAt > begin + 1);
+  return Math.round(performance.now() - begin);
 }
 
 /** Every node must have applied the same entries, and return the last value by a stale read. */
@@ -35,7 +35,7 @@ describe('under load', () => {
       const { leader } = await cluster.live();
       await load.more(51);
       process.kill(leader.pid, 'SIGKILL');
-      // Acknowledgements that the leader had sent before its end may still arrive.
+      // A signal does not take effect at once.
       await sleep(20);
       const elapsedMs = 20 + (await nextWrite(load, performance.now()));
       console.log(`writes again ${elapsedMs} ms after kill -9 of the leader`);

@@ -79,8 +79,6 @@ export class Load {
   /** The counter values of acknowledged increments. */
   readonly added: number[] = [];
   uncertain = 0;
-  /** The time of the last acknowledged write. */
-  acknowledgedAt = performance.now();
   /** When the newest of the acknowledged writes was sent. */
   sentAt = 0;
   private readonly clients: LoadClient[];
@@ -139,7 +137,6 @@ export class Load {
       if (answer.type !== 'done') continue;
       this.acknowledged.set(key, value);
       this.sentAt = Math.max(this.sentAt, sentAt);
-      this.acknowledgedAt = performance.now();
     }
   }
 

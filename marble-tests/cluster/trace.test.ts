@@ -1,7 +1,6 @@
 /** The traces of real nodes, written with `--trace`. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, expect, it } from 'vitest';
 import { recordedRun } from '../../adapters/lab/recording.js';
 import { replay } from '../trace/model.js';
@@ -64,8 +63,9 @@ it('a recording has all runs of a node that was killed, which can be replayed', 
     const run = new Run([...recorded, '--snapshot-every', '10']);
     await run.waitForOutput(/leads in term/);
     await write(listen, 20);
-    // The lines of the last 0.2 seconds are lost.
-    await sleep(300);
+    // A kill loses the lines of the last 0.2 seconds.
+    const replayed = async () => String((await new Run(['replay', recording]).ended).stdout);
+    await expect.poll(replayed).toMatch(new RegExp(`leader in term ${runs}, .*\\n +got +1 comm`));
     run.kill('SIGKILL');
     await run.ended;
   }

@@ -23,9 +23,6 @@ import type { Mutant, NamedTest } from './mutant.js';
 
 export const root = fileURLToPath(new URL('../../', import.meta.url));
 
-/** A longer run counts as an endless loop. */
-const seedTimeoutMs = 90_000;
-
 /** The changed text of a file. Throws unless `before` occurs exactly once. */
 export function planted(mutant: Pick<Mutant, 'name' | 'file' | 'before' | 'after'>): string {
   const { name, file, before, after } = mutant;
@@ -64,7 +61,9 @@ export class Workshop {
     try {
       const script = join(copy, 'marble-tests', 'mutants', 'hunt-process.js');
       const args = [String(seeds), JSON.stringify(mutant.scenario ?? null)];
-      return await resultOf(fork(script, args, { stdio: 'ignore', execArgv: [] }));
+      return await resultOf(
+        fork(script, args, { stdio: 'ignore', execArgv: [], timeout: 590_000 }),
+      );
     } finally {
       rmSync(copy, { recursive: true });
     }
@@ -113,29 +112,23 @@ function writeScript(folder: string, file: string, text: string): void {
   writeFileSync(script, code);
 }
 
-/** The result of a process, which may also crash or never end. */
+/** The result of a process, which may also crash. One that is killed has found nothing. */
 function resultOf(child: ChildProcess): Promise<Catch | null> {
   return new Promise((resolve, reject) => {
     let seed = 0;
     let isReady = false;
-    let watch: NodeJS.Timeout | undefined;
     const end = (caught: Catch | null): void => {
-      clearTimeout(watch);
       child.kill('SIGKILL');
       resolve(caught);
     };
-    const onSeed = (next: number): void => {
-      seed = next;
-      clearTimeout(watch);
-      watch = setTimeout(() => end({ seeds: seed, rule: 'the run does not end' }), seedTimeoutMs);
-    };
     child.on('message', (message: HuntMessage) => {
       if (message.type === 'end') end(message.caught);
-      else if (message.type === 'seed') onSeed(message.seed);
+      else if (message.type === 'seed') seed = message.seed;
       else isReady = true;
     });
-    child.once('exit', () => {
-      if (isReady) end({ seeds: seed, rule: 'the process ends' });
+    child.once('exit', (_, signal) => {
+      if (signal !== null) reject(new Error(`${signal} has ended the run of seed ${seed}`));
+      else if (isReady) end({ seeds: seed, rule: 'the process ends' });
       else reject(new Error('the changed source does not load'));
     });
     child.once('error', reject);

@@ -4,8 +4,9 @@ import { readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, expect, it } from 'vitest';
-import { cleanUp, temporaryFolder } from '../cluster/cluster.js';
+import { cleanUp, program, temporaryFolder } from '../cluster/cluster.js';
 import { freeAddresses } from '../free-addresses.js';
+import { seed } from '../search.js';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
 
@@ -35,7 +36,7 @@ it.each([
 it('the simulator takes the same steps on Node 20, 22, 24 and 26', () => {
   const [first, ...others] = [20, 22, 24, 26].map((node) => {
     const output = shell(
-      `.ci/with-node ${node} node dist/adapters/cli/main.js simulate --seeds 100`,
+      `.ci/with-node ${node} node '${program}' simulate --seed ${seed} --seeds 100`,
     );
     return /^digest +(.+)/m.exec(output)?.[1];
   });
