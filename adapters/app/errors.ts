@@ -41,6 +41,9 @@ export const codes = {
   unauthenticated: 'rxraft/unauthenticated',
 } as const;
 
+/** For the errors whose `data` JSON has changed. Their constructor has no node to warn with. */
+const warnings = new WeakMap<AppError, string>();
+
 /** A command or query has no result. Only with the outcome `unknown` may it have had an effect. */
 export class AppError extends RequestError {
   override readonly name: string = 'AppError';
@@ -59,7 +62,8 @@ export class AppError extends RequestError {
     { issues, data }: ErrorDetails = {},
   ) {
     super(message);
-    this.#details = `{${[...fieldOf('issues', issues), ...fieldOf('data', data)].join()}}`;
+    const dataField = fieldOf('data', data, (text) => warnings.set(this, text));
+    this.#details = `{${[...fieldOf('issues', issues), ...dataField].join()}}`;
     Object.assign(this, JSON.parse(this.#details));
   }
 
@@ -75,8 +79,8 @@ export class AppError extends RequestError {
   }
 }
 
-function fieldOf(name: string, value: unknown): string[] {
-  const json = strictJson(value, `the ${name} of an error`);
+function fieldOf(name: string, value: unknown, warn?: (text: string) => void): string[] {
+  const json = strictJson(value, `the ${name} of an error`, warn);
   if (json === undefined) return [];
   if (json.length <= maxDetailLength) return [`"${name}":${json}`];
   throw new TypeError(`the ${name} of an error may have at most ${maxDetailLength} characters`);
@@ -102,10 +106,14 @@ export function isUnavailable(error: unknown): error is AppError {
   return error instanceof AppError && error.code === codes.unavailable;
 }
 
-/** What the caller may see of an exception. */
-export function publicError(error: unknown): AppError {
-  if (error instanceof AppError) return error;
-  return new AppError(codes.internal, 'the server has failed: its log has the reason');
+/** What the caller may see of an exception. `warn` gets the warning of `strictJson` for `data`. */
+export function publicError(error: unknown, warn?: (text: string) => void): AppError {
+  if (!(error instanceof AppError)) {
+    return new AppError(codes.internal, 'the server has failed: its log has the reason');
+  }
+  const warning = warnings.get(error);
+  if (warning !== undefined) warn?.(warning);
+  return error;
 }
 
 /** Receives an exception of the app's code. `source`: such as `command hold`. */

@@ -1,4 +1,4 @@
-/** Writes JSON, and refuses the values that `JSON.stringify` would change or drop. */
+/** Writes JSON, warns of values that change their type, and refuses those that lose content. */
 
 /** `JSON.stringify` overflows the stack at a few thousand levels. */
 const maxDepth = 1000;
@@ -6,6 +6,8 @@ const maxDepth = 1000;
 const maxFaults = 100;
 
 type Path = readonly (string | number)[];
+
+type Warn = (text: string) => void;
 
 interface Fault {
   readonly path: Path;
@@ -26,14 +28,17 @@ export class NotJson extends TypeError {
 /**
  * Throws a TypeError with the path of the fault. As usual in JSON, `toJSON` is called, and
  * `undefined` is left out of an object and is null in a list. `name`: such as `the result`.
+ * It calls `warn` at most once, for the first value that changes its type, such as NaN.
  */
-export function strictJson(value: unknown, name: string): string | undefined {
-  return JSON.stringify(isPlain(value, maxDepth) ? value : plainCopy(value, name, false));
+export function strictJson(value: unknown, name: string, warn?: Warn): string | undefined {
+  return JSON.stringify(isPlain(value, maxDepth) ? value : plainCopy(value, name, false, warn));
 }
 
 /** Like `strictJson`, for the frame of a page. Of an instance, it writes the data fields. */
-export function frameJson(frame: object): string {
-  return JSON.stringify(isPlain(frame, maxDepth) ? frame : plainCopy(frame, 'the input', true));
+export function frameJson(frame: object, warn: Warn): string {
+  return JSON.stringify(
+    isPlain(frame, maxDepth) ? frame : plainCopy(frame, 'the input', true, warn),
+  );
 }
 
 /** Short, and on one line: users choose keys. */
@@ -58,15 +63,22 @@ function isPlain(value: unknown, depth: number): boolean {
   return true;
 }
 
-function plainCopy(root: unknown, name: string, isInput: boolean): unknown {
+function plainCopy(root: unknown, name: string, isInput: boolean, warn?: Warn): unknown {
   const path: (string | number)[] = [];
   const faults: Fault[] = [];
+  let warning: string | undefined;
   const refuse = (fault: string): void => {
     faults.push({ path: [...path], message: `is ${fault}` });
     if (faults.length === maxFaults || path.length === maxDepth) throw new NotJson(name, faults);
   };
   const copy = (given: unknown): unknown => {
     const value = hasToJson(given) ? given.toJSON(String(path.at(-1) ?? '')) : given;
+    const change = changeOf(value);
+    if (change !== null) {
+      const place = path.length > 0 ? ` at ${textOfPath(path)}` : '';
+      warning ??= `${name} has ${change.from}${place}, which arrives as ${change.to}`;
+      return value;
+    }
     const fault = faultOf(value, isInput);
     if (fault !== null) return refuse(fault);
     if (typeof value !== 'object' || value === null) return value;
@@ -83,23 +95,32 @@ function plainCopy(root: unknown, name: string, isInput: boolean): unknown {
   };
   const whole = copy(root);
   if (faults.length > 0) throw new NotJson(name, faults);
+  if (warning !== undefined) warn?.(warning);
   return whole;
 }
 
-/** False for a Buffer and an invalid date, whose `toJSON` hides the loss. */
+/** False for a Buffer and an invalid date, whose `toJSON` hides the change. */
 function hasToJson(value: unknown): value is { toJSON(key: string): unknown } {
   if (typeof (value as { toJSON?: unknown } | null)?.toJSON !== 'function') return false;
   if (tagOf(value) === 'Date') return !Number.isNaN(Number(value));
   return !ArrayBuffer.isView(value) && tagOf(Object.getPrototypeOf(value)) !== 'Date';
 }
 
+/** What JSON makes of a value whose type it lacks, with advice. Null for all other values. */
+function changeOf(value: unknown): { from: string; to: string } | null {
+  const to = 'null: send null or a valid value';
+  if (isPlain(value, 0)) return null;
+  if (typeof value === 'number') return { from: String(value), to };
+  if (tagOf(value) === 'Date' && Number.isNaN(Number(value)))
+    return { from: 'an invalid date', to };
+  const isTypedArray = ArrayBuffer.isView(value) && 'length' in value;
+  return isTypedArray ? { from: 'binary data', to: 'an object: send base64 or a list' } : null;
+}
+
 function faultOf(value: unknown, isInput: boolean): string | null {
   if (isPlain(value, 0) || Array.isArray(value)) return null;
-  if (typeof value === 'number') return `${value}. Use a finite number, or null`;
   if (typeof value !== 'object') return `a ${typeof value}. Convert it, or leave it out`;
-  if (ArrayBuffer.isView(value)) return 'bytes. Use base64, or a list';
   const [tag, object] = [tagOf(value), value as object];
-  if (tag === 'Date') return 'an invalid date. Use null';
   if (tag === 'Object' && (isInput || !isInstance(object))) return null;
   // A command without an input may be the listener of a button.
   if (isInput && tag.endsWith('Event')) return null;

@@ -2,13 +2,17 @@
 import { runInNewContext } from 'node:vm';
 import fc from 'fast-check';
 import { firstValueFrom } from 'rxjs';
-import { expect, expectTypeOf, it } from 'vitest';
+import { expect, expectTypeOf, it, onTestFinished, vi } from 'vitest';
 import { z } from 'zod';
+import { publicError, Refused } from '../../adapters/app/errors.js';
 import type { AsJson } from '../../adapters/app/index.js';
 import { defineApp, table } from '../../adapters/app/index.js';
-import { jsonOf } from '../../adapters/app/schema.js';
+import { strictJson } from '../../adapters/app/json.js';
+import { encodeInput } from '../../adapters/app/live/input.js';
 import { SteppedCluster, upTo } from './stepped-cluster.js';
 
+const jsonOf = (value: unknown): string | undefined =>
+  strictJson(value, 'the result', (text) => expect.fail(text));
 const nested = (depth: number): unknown => upTo(depth).reduce<unknown>((inner) => [inner], 1);
 const keys = ['__proto__', 'constructor', 'toJSON', 'then', 'length', '\ud83c'];
 const circle: unknown[] = [];
@@ -48,21 +52,45 @@ it.each([[[1]], [{ constructor: 1 }], [new Date(0)], [null]])(
   },
 );
 
-const lossy: [string, unknown][] = [
+const changed: [string, unknown][] = [
   ['NaN', NaN],
   ['-Infinity', -Infinity],
+  ['NaN', { toJSON: () => NaN }],
+  ['an invalid date', new Date(NaN)],
+  ['binary data', Uint8Array.of(7)],
+  ['binary data', Buffer.from('a')],
+];
+
+it.each(changed)('writes %s as JSON.stringify does, with one warning', (kind, value) => {
+  const warn = vi.fn();
+  const result = { rows: [0, value, value] };
+  expect(strictJson(result, 'the result', warn)).toBe(JSON.stringify(result));
+  expect(warn.mock.calls).toEqual([[expect.stringContaining(`the result has ${kind} at rows.1,`)]]);
+});
+
+it('writes NaN in the data of a Refused as null, with a warning', () => {
+  const warn = vi.fn();
+  const error = publicError(new Refused('a', 'b', { left: NaN }), warn);
+  expect(error.toJSON().data).toEqual({ left: null });
+  expect(warn.mock.calls).toEqual([
+    [expect.stringContaining('NaN at left, which arrives as null')],
+  ]);
+});
+
+it('refuses a number that overflows in the text of a command, with its path', () => {
+  expect(() => encodeInput(JSON.parse('{"cents":-1e999}'), true)).toThrow(/cents: .* too large/);
+});
+
+const lossy: [string, unknown][] = [
   ['a bigint', 1n],
   ['a symbol', Symbol()],
   ['a function', () => 1],
-  ['an invalid date', new Date(NaN)],
-  ['bytes', new Uint8Array(1)],
-  ['bytes', Buffer.from('a')],
+  ['of the class DataView', new DataView(new ArrayBuffer(1))],
   ['of the class Map', new Map()],
   ['of the class Set', new Set()],
   ['of the class Error', new Error()],
   ['of the class Promise', Promise.resolve()],
   ['of the class Array Iterator', [].values()],
-  ['NaN', { toJSON: () => NaN }],
 ];
 
 it.each([...lossy, ['of the class Point', new Point()]])('refuses what is %s', (kind, value) => {
@@ -106,7 +134,7 @@ it('keeps a query alive, whatever other users store', async () => {
   expect(await cluster.settle(firstValueFrom(initials()))).toEqual(['_', 't', '\ud83c']);
 });
 
-it("refuses a page's input that JSON would change, with its path", async () => {
+it("refuses a page's input whose content JSON would lose, with its path", async () => {
   const cluster = new SteppedCluster(board);
   const page = cluster.connect('ann');
   for (const [kind, value] of lossy) {
@@ -119,6 +147,23 @@ it("refuses a page's input that JSON would change, with its path", async () => {
       await expect(asked).rejects.toThrow(`the input is not JSON: input.0 is ${kind}.`);
     }
   }
+});
+
+it("sends a page's input as JSON changes it, and warns once for each procedure", async () => {
+  const warn = vi.spyOn(console, 'warn').mockReturnValue();
+  onTestFinished(() => warn.mockRestore());
+  const cluster = new SteppedCluster(board);
+  const page = cluster.connect('ann');
+  for (const [, value] of changed) {
+    const arrived: unknown = JSON.parse(JSON.stringify({ value }));
+    await cluster.settle(page.command.post({ value }));
+    expect(await cluster.select((db) => db.posts.get('ann'))).toEqual(arrived);
+    expect(await cluster.settle(firstValueFrom(page.query.echo({ value })))).toEqual(arrived);
+  }
+  expect(warn.mock.calls).toEqual([
+    [expect.stringContaining('post: the input has NaN at input.value,')],
+    [expect.stringContaining('echo: the input has NaN at input.value,')],
+  ]);
 });
 
 it('takes instances, methods and events from a page', async () => {

@@ -46,7 +46,7 @@ it('is taken back at a refusal, a bad input, and the end of the client', async (
   const { cluster, setRole, add, values, client } = await slowPage();
   await setRole('ann', 'banned');
   expect(await cluster.codeOf(add({ x: 1 }))).toBe('forbidden');
-  expect(await cluster.codeOf(add({ y: NaN }))).toBe('rxraft/invalid');
+  expect(await cluster.codeOf(add({ y: 1n as never }))).toBe('rxraft/invalid');
   const last = add({ z: 1 });
   client.close();
   expect(await cluster.codeOf(last)).toBe('rxraft/unavailable');

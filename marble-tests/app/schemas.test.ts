@@ -62,7 +62,7 @@ describe.each(['page', 'server'])('a %s', (caller) => {
 describe('an error', () => {
   it('lists all fields that JSON does not carry', async () => {
     const cluster = new SteppedCluster(forms);
-    const saved = cluster.connect('ann').command.save({ name: NaN, tags: [1n] } as never);
+    const saved = cluster.connect('ann').command.save({ name: new Set(), tags: [1n] } as never);
     await expect(cluster.settle(saved)).rejects.toMatchObject({
       issues: [{ path: ['name'] }, { path: ['tags', 0] }],
     });
@@ -77,7 +77,7 @@ describe('an error', () => {
   });
 
   it('refuses data that is too long, or not JSON', () => {
-    expect(() => new Refused('a', 'b', { left: NaN })).toThrow('left is NaN');
+    expect(() => new Refused('a', 'b', { left: 1n })).toThrow('left is a bigint');
     expect(() => new Refused('a', 'b', 'x'.repeat(16_384))).toThrow('at most 16384 characters');
   });
 

@@ -41,6 +41,7 @@ export class Commands {
   private unsent = new Set<Command>();
   /** On this connection, and without an answer. */
   private readonly sent = new Set<Command>();
+  private readonly warned = new Set<string>();
   private readonly lanes = new Lanes();
   /** Null while the page is not live. */
   private server: Pong | null = null;
@@ -69,7 +70,7 @@ export class Commands {
     if (this.pending.size >= maxPending) {
       return new AppError(codes.limit, `${maxPending} commands are pending`);
     }
-    const text = textOf({ id, type: 'command', name, input });
+    const text = textOf({ id, type: 'command', name, input }, this.warned);
     if (text instanceof AppError) return text;
     const timer = scheduler.schedule(() => this.giveUp(command, this.timeoutError()), timeoutMs);
     const command: Command = {

@@ -5,9 +5,16 @@ import type { ClientFrame } from '../frames.js';
 import { frameJson, NotJson } from '../json.js';
 import { firstIssues } from '../schema.js';
 
-export function textOf(frame: ClientFrame): string | AppError {
+/** `warned` collects the names whose input JSON has changed, so that each gets one warning. */
+export function textOf(
+  frame: ClientFrame & { name: string },
+  warned: Set<string>,
+): string | AppError {
   try {
-    return frameJson(frame);
+    return frameJson(frame, (text) => {
+      if (!warned.has(frame.name)) console.warn(`rxraft: ${frame.name}: ${text}`);
+      warned.add(frame.name);
+    });
   } catch (error) {
     const faults = error instanceof NotJson ? error.faults : [];
     // The paths begin at the frame.

@@ -32,6 +32,7 @@ const syncId = '$sync';
 export class Queries {
   private readonly byId = new Map<unknown, Query>();
   private readonly byKey = new Map<string, Query>();
+  private readonly warned = new Set<string>();
   /** A first value has all that was committed before, so further subscribers wait for a `sync`. */
   private readonly joining = new Map<Subscriber<unknown>, Query>();
   /** Those that the `sync` under way, or the greeting, is for. */
@@ -44,7 +45,7 @@ export class Queries {
 
   add(frame: SubscribeFrame & { id: number }, subscriber: Subscriber<unknown>): void {
     const { id, name } = frame;
-    const text = textOf(frame);
+    const text = textOf(frame, this.warned);
     if (text instanceof AppError) return subscriber.error(text);
     const tooLong = lengthError(text, maxSubscribeBytes);
     if (tooLong !== null) return subscriber.error(tooLong);

@@ -3,7 +3,7 @@ import { isRecord } from '../../codec/realms.js';
 import { validateValue } from '../../codec/values.js';
 import { errorMessage } from '../../errors.js';
 import type { InputIssue } from '../errors.js';
-import { NotJson, strictJson } from '../json.js';
+import { strictJson } from '../json.js';
 import { invalidInput, maxIssues, summaryOf } from '../schema.js';
 import { plainValues } from '../users.js';
 
@@ -13,24 +13,29 @@ const maxDepth = 64;
 /** Throws an AppError. */
 export function encodeInput(input: unknown, isJson = false): Uint8Array {
   try {
-    // JSON.parse reads 1e999 as Infinity, which no query could return.
-    if (isJson) strictJson(input, 'it');
+    // JSON.parse reads 1e999 as Infinity, which passes many schemas and would spoil a stored sum.
+    if (isJson)
+      strictJson(input, 'it', (text) => {
+        throw new TypeError(text);
+      });
     return plainValues.encode(input);
   } catch (error) {
-    const issues = [...(error instanceof NotJson ? error.faults : []), ...issuesOf(input)];
+    const issues = issuesOf(input, isJson);
     throw issues.length > 0
       ? invalidInput(...summaryOf(issues))
       : invalidInput(errorMessage(error));
   }
 }
 
-function issuesOf(input: unknown): InputIssue[] {
+function issuesOf(input: unknown, isJson: boolean): InputIssue[] {
   const issues: InputIssue[] = [];
   const path: (string | number)[] = [];
   const add = (fault: string | null): void => {
     if (fault !== null) issues.push({ path: [...path], message: `can't be encoded: ${fault}` });
   };
   const visit = (value: unknown): void => {
+    if (isJson && (value === Infinity || value === -Infinity))
+      return add('the number is too large');
     const isList = Array.isArray(value);
     const hasParts = isList || (typeof value === 'object' && value !== null && isRecord(value));
     if (!hasParts || path.length === maxDepth) return add(validateValue(value, hasParts ? 0 : 1));

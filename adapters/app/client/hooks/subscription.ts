@@ -35,7 +35,7 @@ export function keyOf(input: readonly unknown[]): string {
   return input.includes(skip) ? '' : JSON.stringify(input, withAnyNumber);
 }
 
-/** JSON throws for a bigint, and writes NaN as null. The query itself refuses both. */
+/** JSON throws for a bigint, and writes NaN as null. The query itself reports both. */
 function withAnyNumber(_: string, value: unknown): unknown {
   const isOdd = typeof value === 'bigint' || (typeof value === 'number' && !Number.isFinite(value));
   return isOdd ? `${typeof value} ${String(value)}` : value;
