@@ -5,6 +5,7 @@
  */
 import type { MonoTypeOperatorFunction, SchedulerLike } from 'rxjs';
 import { asyncScheduler, identity, noop, Subscription, tap, VirtualTimeScheduler } from 'rxjs';
+import { withoutContext } from './start-context.js';
 import { isTurnScheduler, schedulerOf } from './turn-scheduler.js';
 
 /** Counted in timeouts of the nodes. With the default clock, 1,000 take 75 seconds. */
@@ -217,7 +218,8 @@ class Diagram {
 const diagrams = new WeakMap<SchedulerLike, Diagram>();
 
 function diagramOf(scheduler: SchedulerLike): Diagram | null {
-  const time = scheduler instanceof VirtualTimeScheduler ? scheduler : runningTestScheduler();
+  const base = withoutContext(scheduler);
+  const time = base instanceof VirtualTimeScheduler ? base : runningTestScheduler();
   if (time === null) return null;
   const diagram = diagrams.get(time) ?? new Diagram(time as VirtualTime);
   diagrams.set(time, diagram);

@@ -4,6 +4,7 @@ import { asyncScheduler, pipe } from 'rxjs';
 import type { Adapters } from '../../lib/loop.js';
 import { clock } from './clock.js';
 import { inBackground, stopAfterDiagram } from './diagram-end.js';
+import { ContextScheduler } from './start-context.js';
 import { currentScheduler } from './turn-scheduler.js';
 
 export interface NodeTime {
@@ -12,9 +13,9 @@ export interface NodeTime {
   readonly upkeep: SchedulerLike;
 }
 
-/** Null stands for `asyncScheduler`. */
+/** Both schedulers keep the async context of this call. Null stands for `asyncScheduler`. */
 export function nodeTime(given: SchedulerLike | null = currentScheduler()): NodeTime {
-  const scheduler = given ?? asyncScheduler;
+  const scheduler = new ContextScheduler(given ?? asyncScheduler);
   return { scheduler, upkeep: inBackground(scheduler) };
 }
 

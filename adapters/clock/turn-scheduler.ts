@@ -1,6 +1,7 @@
 /** An rxjs scheduler for turns of the event loop, on monotonic time. */
 import type { SchedulerAction, SchedulerLike } from 'rxjs';
 import { Subscription } from 'rxjs';
+import { withoutContext } from './start-context.js';
 
 /**
  * Work without a delay runs in the next turn of the event loop, after the waiting input has been
@@ -39,7 +40,8 @@ export function currentScheduler(): SchedulerLike {
 
 /** Whether the scheduler runs on the event loop, and so never in a marble diagram. */
 export function isTurnScheduler(scheduler: SchedulerLike | null): boolean {
-  return scheduler === realScheduler || scheduler === turnScheduler;
+  const base = scheduler && withoutContext(scheduler);
+  return base === realScheduler || base === turnScheduler;
 }
 
 /** The time of day, for deadlines that outlive a process. In virtual time, that time. */

@@ -4,6 +4,7 @@ import { distinctUntilChanged, map } from 'rxjs';
 import type { Role } from '../../lib/action.js';
 import type { NodeId } from '../../lib/position.js';
 import { keepContext } from '../clock/async-context.js';
+import { withoutContext } from '../clock/start-context.js';
 import { promiseOf } from '../clock/virtual-time.js';
 import { errorMessage, NotApplied } from '../errors.js';
 import { validateVoters } from './protocol.js';
@@ -69,7 +70,10 @@ export function handleOf({ node, ended }: StartedNode): NodeHandle {
   );
   started.catch(() => undefined);
   return {
-    ...{ id, started, scheduler: node.scheduler },
+    id,
+    started,
+    // The program's own timers keep the context of their caller.
+    scheduler: withoutContext(node.scheduler),
     role$: part(status$, ({ role }) => role),
     leader$: part(status$, ({ leaderId }) => leaderId),
     isLeader$: part(status$, ({ role, priority }) => role === 'leader' && priority !== 0),

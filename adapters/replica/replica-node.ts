@@ -8,7 +8,7 @@ import { uniqueNodes, validateNodeId } from '../../lib/cluster-config.js';
 import { ConfigError, priorityOf } from '../../lib/config.js';
 import type { LogIndex, NodeId } from '../../lib/position.js';
 import { nodeClock, nodeTime } from '../clock/node-time.js';
-import { currentScheduler } from '../clock/turn-scheduler.js';
+import { captureContext } from '../clock/start-context.js';
 import { promiseOf } from '../clock/virtual-time.js';
 import { maxDelayMs } from '../network/network.js';
 import type { Failure } from '../rpc/protocol.js';
@@ -44,6 +44,7 @@ export class ReplicaNode {
   readonly tracker: StatusTracker;
   readonly recent = new RecentCommands();
   readonly addresses: AddressBook;
+  /** Runs its work in the async context in which the node was created. */
   readonly scheduler: SchedulerLike;
   /** See `NodeTime`. */
   readonly upkeep: SchedulerLike;
@@ -53,6 +54,7 @@ export class ReplicaNode {
   readonly requests: NodeRequests;
   /** Emits when the node is asked to stop. */
   readonly stop$ = new ReplaySubject<StopMode>(1);
+  private readonly runInContext = captureContext();
   private readonly parts: NodeParts;
   /** Null until the store is open. */
   private running: RunningNode | null = null;
@@ -68,8 +70,8 @@ export class ReplicaNode {
       throw new ConfigError('timeoutMs', `${timeoutMs} is not from 0 to ${maxDelayMs}`);
     }
     validateStateOptions(options);
-    const { scheduler: turns = currentScheduler(), connect = noConnection } = options;
-    const { scheduler, upkeep } = nodeTime(turns);
+    const { connect = noConnection } = options;
+    const { scheduler, upkeep } = nodeTime(options.scheduler);
     this.scheduler = scheduler;
     this.upkeep = upkeep;
     this.timeoutMs = timeoutMs;
@@ -104,7 +106,7 @@ export class ReplicaNode {
       addresses,
       connect,
       stop$,
-      options: { ...options, scheduler: turns },
+      options: { ...options, scheduler: options.scheduler === null ? null : scheduler },
       clock: nodeClock({ scheduler, timeoutMs }, () => stop$.next('halt'), options.clock),
       commitAwaited$: requests.commitAwaited$,
     };
@@ -186,7 +188,7 @@ export class ReplicaNode {
    * need no election.
    */
   stop(): void {
-    this.client.close(() => this.stop$.next('handOver'));
+    this.runInContext(() => this.client.close(() => this.stop$.next('handOver')));
   }
 
   status(): NodeStatus {

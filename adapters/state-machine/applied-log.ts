@@ -12,6 +12,7 @@ import { ensure } from '../../lib/invariant.js';
 import type { LogIndex, LogPosition } from '../../lib/position.js';
 import { origin, samePosition } from '../../lib/position.js';
 import type { Snapshot } from '../../lib/snapshot.js';
+import { ContextScheduler } from '../clock/start-context.js';
 import { currentScheduler } from '../clock/turn-scheduler.js';
 import { CommandFailed, OutcomeUnknown, ReducerVersionError } from '../errors.js';
 import type { StateMachineSettings } from './options.js';
@@ -43,7 +44,7 @@ export class AppliedLog<State, Command, Result, Batch, Data> {
   private isLoading = false;
   private lastSnapshotBytes = 0;
   private restoredIndex: LogIndex = 0;
-  private readonly eventLoop = currentScheduler();
+  private readonly eventLoop = new ContextScheduler(currentScheduler());
   /** Actions that wait for a load of entries or of a snapshot. Null if no action has to wait. */
   private postponed: Action<Batch, Data>[] | null = null;
   private nextPostponed = 0;

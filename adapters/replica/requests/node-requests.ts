@@ -1,5 +1,6 @@
 /** The answers of a node to clients and to other nodes: its own, or those of the leader. */
 import { first, Subject } from 'rxjs';
+import { captureContext } from '../../clock/start-context.js';
 import { errorMessage, NotApplied } from '../../errors.js';
 import type { Forwarding, ForwardingOptions, OnAnswer } from '../../rpc/forwarding.js';
 import { forwarding } from '../../rpc/forwarding.js';
@@ -29,6 +30,8 @@ export class NodeRequests {
   readonly commitAwaited$ = new Subject<void>();
   private readonly forwarding: Forwarding<NodeRequest, NodeAnswer>;
   private readonly requestIds = new RequestIds();
+  /** A request may open the connection to the leader, which then serves other requests, too. */
+  private readonly runInContext = captureContext();
 
   constructor(private readonly options: NodeRequestsOptions) {
     const { leader$, phase$ } = options.tracker;
@@ -56,10 +59,10 @@ export class NodeRequests {
         // Commands without an effect, such as tries for a lock, cause no further messages.
         if (this.options.replicated.isChanged) this.commitAwaited$.next();
       };
-      return this.forwarding.answer(request, true, onResult, who);
+      return this.runInContext(() => this.forwarding.answer(request, true, onResult, who));
     }
     if (request.type !== 'dispatch' || request.requestId !== null) {
-      return this.forwarding.answer(request, isForwarded, onAnswer, who);
+      return this.runInContext(() => this.forwarding.answer(request, isForwarded, onAnswer, who));
     }
     const number = this.requestIds.begin();
     const onEnd: OnAnswer<NodeAnswer> = (answer) => {
@@ -68,13 +71,15 @@ export class NodeRequests {
     };
     const requestId = this.requestIds.idOf(number);
     const { type, command } = request;
-    this.forwarding.answer({ type, requestId, command }, false, onEnd, who);
+    this.runInContext(() =>
+      this.forwarding.answer({ type, requestId, command }, false, onEnd, who),
+    );
   }
 
   /** One attempt with the known leader, for a caller that repeats its commands by itself. */
   dispatchOnce(command: Uint8Array, onAnswer: OnAnswer<NodeAnswer>): void {
     const request = { type: 'dispatch', requestId: null, command } as const;
-    this.forwarding.answer(request, false, onAnswer, undefined, 0);
+    this.runInContext(() => this.forwarding.answer(request, false, onAnswer, undefined, 0));
   }
 
   /** What any node answers by itself; null: only the leader can. */
