@@ -2,7 +2,7 @@
 import { act, createElement } from 'react';
 import { hydrateRoot } from 'react-dom/client';
 import { firstValueFrom, of, Subject, timer, map } from 'rxjs';
-import { describe, expect, it, vi } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import {
   skip,
   useCommand,
@@ -82,10 +82,13 @@ it('is pending until all commands have settled, and keeps an error until the nex
 describe('an input that changes often', () => {
   const echo = (input: number) => timer(20).pipe(map(() => input));
 
-  it('is refused if it is the time of the render', async () => {
+  it('gets one warning if it is the time of the render', async () => {
+    const warn = vi.spyOn(console, 'warn').mockReturnValue();
+    onTestFinished(() => warn.mockRestore());
     useFakeTimers();
     mount(() => useQuery(echo, Date.now()), 0);
-    await expect(pass(5000)).rejects.toThrow('an equal input');
+    await pass(5000);
+    expect(warn.mock.calls).toEqual([[expect.stringContaining('an equal input')]]);
   });
 
   it.each([5, 20, 50])(
@@ -103,6 +106,19 @@ describe('an input that changes often', () => {
       expect(last().value).toBe(100);
     },
   );
+
+  it('may change together with 30 answers in a row', async () => {
+    useFakeTimers();
+    const { render, last } = mount((input: number) => useQuery(echo, input), 0);
+    for (let input = 1; input <= 30; input += 1) {
+      act(() => {
+        vi.advanceTimersByTime(200);
+        render(input);
+      });
+    }
+    await pass(1000);
+    expect(last().value).toBe(30);
+  });
 
   it('may change in a hidden Activity', () => {
     const query = (input: number) => of(input);

@@ -41,8 +41,12 @@ function withAnyNumber(_: string, value: unknown): unknown {
   return isOdd ? `${typeof value} ${String(value)}` : value;
 }
 
-/** Changes within one render, plus misses in a row. React itself stops at 25 changes. */
-const maxRepeats = 15;
+/** Changes within one render. React itself stops at 25. */
+const maxChanges = 20;
+
+const advice =
+  'useQuery needs the same function and an equal input when it renders again: write ' +
+  'useQuery(api.query.name, input)';
 
 /**
  * A miss is a first value whose render has another input already, as with `Date.now()`. Fast typing
@@ -50,6 +54,7 @@ const maxRepeats = 15;
  */
 const undelayedMisses = 3;
 const delayMs = 100;
+const missesUntilWarning = 15;
 
 /**
  * Subscribes to `open()` for each `query` and `key`, and returns `initial()` until it emits. The
@@ -65,19 +70,14 @@ export function useSubscription<Value>(
   const code = useMemo(() => ({}), []);
   const [own] = useState({ code, changes: 0, misses: 0 });
   const [last, setLast] = useState(() => ({ query, key, state: initial() }));
-  if (typeof query !== 'function' || own.changes + own.misses > maxRepeats) {
-    throw new TypeError(
-      'useQuery needs the same function and an equal input when it renders again: write ' +
-        'useQuery(api.query.name, input)',
-    );
-  }
+  if (typeof query !== 'function' || own.changes > maxChanges) throw new TypeError(advice);
   useEffect(() => {
     own.code = code;
     if (key === '') return;
     let values = 0;
     let subscription: Subscription | undefined;
     const show = (state: QueryState<Value>): void => {
-      if (values++ === 0) own.misses += 1;
+      if (values++ === 0 && ++own.misses === missesUntilWarning) console.warn(`rxraft: ${advice}`);
       setLast({ query, key, state });
     };
     const subscribe = (): void => {
