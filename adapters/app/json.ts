@@ -73,7 +73,7 @@ function plainCopy(root: unknown, name: string, isInput: boolean, warn?: Warn): 
   };
   const copy = (given: unknown): unknown => {
     const value = hasToJson(given) ? given.toJSON(String(path.at(-1) ?? '')) : given;
-    const change = changeOf(value);
+    const change = changeOf(value, isInput);
     if (change !== null) {
       const place = path.length > 0 ? ` at ${textOfPath(path)}` : '';
       warning ??= `${name} has ${change.from}${place}, which arrives as ${change.to}`;
@@ -107,12 +107,15 @@ function hasToJson(value: unknown): value is { toJSON(key: string): unknown } {
 }
 
 /** What JSON makes of a value whose type it lacks, with advice. Null for all other values. */
-function changeOf(value: unknown): { from: string; to: string } | null {
+function changeOf(value: unknown, isInput: boolean): { from: string; to: string } | null {
   const to = 'null: send null or a valid value';
   if (isPlain(value, 0)) return null;
   if (typeof value === 'number') return { from: String(value), to };
   if (tagOf(value) === 'Date' && Number.isNaN(Number(value)))
     return { from: 'an invalid date', to };
+  if (isInput && (typeof value === 'symbol' || typeof value === 'function')) {
+    return { from: `a ${typeof value}`, to: 'undefined, or as null in a list: leave it out' };
+  }
   const isTypedArray = ArrayBuffer.isView(value) && 'length' in value;
   return isTypedArray ? { from: 'binary data', to: 'an object: send base64 or a list' } : null;
 }

@@ -2,6 +2,7 @@
  * The difference between two JSON values. It builds a list from pieces of the old one, so a move is
  * as small as a change. An object counts as the list of its entries, which keeps their order.
  */
+import { isRecord } from '../codec/realms.js';
 
 export type Patch = readonly Piece[];
 
@@ -54,7 +55,8 @@ export function isEqual(json: unknown, other: unknown): boolean {
     return isAlike && json.every((item, at) => isEqual(item, other[at]));
   }
   const [keys, others] = [Object.keys(json), Object.keys(other)];
-  const isAlike = !Array.isArray(other) && keys.length === others.length;
+  const isAlike =
+    !Array.isArray(other) && isRecord(json) === isRecord(other) && keys.length === others.length;
   return isAlike && keys.every((key, at) => key === others[at] && isEqual(json[key], other[key]));
 }
 

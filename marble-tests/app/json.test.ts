@@ -81,10 +81,13 @@ it('refuses a number that overflows in the text of a command, with its path', ()
   expect(() => encodeInput(JSON.parse('{"cents":-1e999}'), true)).toThrow(/cents: .* too large/);
 });
 
-const lossy: [string, unknown][] = [
-  ['a bigint', 1n],
+const withoutData: [string, unknown][] = [
   ['a symbol', Symbol()],
   ['a function', () => 1],
+];
+
+const lossy: [string, unknown][] = [
+  ['a bigint', 1n],
   ['of the class DataView', new DataView(new ArrayBuffer(1))],
   ['of the class Map', new Map()],
   ['of the class Set', new Set()],
@@ -93,9 +96,14 @@ const lossy: [string, unknown][] = [
   ['of the class Array Iterator', [].values()],
 ];
 
-it.each([...lossy, ['of the class Point', new Point()]])('refuses what is %s', (kind, value) => {
-  expect(() => jsonOf({ rows: [0, value] })).toThrow(`the result is not JSON: rows.1 is ${kind}.`);
-});
+it.each([...lossy, ...withoutData, ['of the class Point', new Point()]])(
+  'refuses what is %s',
+  (kind, value) => {
+    expect(() => jsonOf({ rows: [0, value] })).toThrow(
+      `the result is not JSON: rows.1 is ${kind}.`,
+    );
+  },
+);
 
 it('refuses circles and more than 1,000 levels, with a short path on one line', () => {
   for (const value of [circle, nested(1000), nested(50_000)]) {
@@ -154,11 +162,12 @@ it("sends a page's input as JSON changes it, and warns once for each procedure",
   onTestFinished(() => warn.mockRestore());
   const cluster = new SteppedCluster(board);
   const page = cluster.connect('ann');
-  for (const [, value] of changed) {
-    const arrived: unknown = JSON.parse(JSON.stringify({ value }));
-    await cluster.settle(page.command.post({ value }));
+  for (const [, value] of [...changed, ...withoutData]) {
+    const input = { value, list: [value] };
+    const arrived: unknown = JSON.parse(JSON.stringify(input));
+    await cluster.settle(page.command.post(input));
     expect(await cluster.select((db) => db.posts.get('ann'))).toEqual(arrived);
-    expect(await cluster.settle(firstValueFrom(page.query.echo({ value })))).toEqual(arrived);
+    expect(await cluster.settle(firstValueFrom(page.query.echo(input)))).toEqual(arrived);
   }
   expect(warn.mock.calls).toEqual([
     [expect.stringContaining('post: the input has NaN at input.value,')],

@@ -1,9 +1,9 @@
 /** Differences of values, and what the subscribers of a page make of them. */
 import fc from 'fast-check';
-import { firstValueFrom, toArray } from 'rxjs';
+import { concat, firstValueFrom, from, of, startWith, switchMap, toArray } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import { connect, preload } from '../../adapters/app/client/connect.js';
-import { reuse } from '../../adapters/app/client/identity.js';
+import { copyOf, reuse } from '../../adapters/app/client/identity.js';
 import { applyPatch, diff } from '../../adapters/app/patch.js';
 import { freeze } from '../../adapters/codec/freeze.js';
 import { seen } from './slow-link.js';
@@ -105,6 +105,15 @@ describe('a subscriber', () => {
     expect(others[1]).toEqual(await cluster.select((db) => db.cards.byRank().entries()));
   });
 
+  it.each<[string, (row: object) => unknown]>([
+    ['a Map for an empty object', (row) => Object.assign(row, { votes: new Map([['ann', 1]]) })],
+    ['a class', (row) => Reflect.setPrototypeOf(row, Error.prototype)],
+  ])('gets a plain row again after it gave the last one %s', (_, change) => {
+    const [row, copies] = [{ votes: {} }, new WeakMap<object, unknown>()];
+    change(copyOf(row, copies) as object);
+    expect(copyOf(row, copies)).toStrictEqual({ votes: {} });
+  });
+
   it('shares an equal subscription, and begins with all that was committed', async () => {
     const { cluster, put } = await started(0, { userLimits: { subscriptions: 1 } });
     const page = cluster.page({ delayMs: 300 });
@@ -119,6 +128,16 @@ describe('a subscriber', () => {
     await cluster.pass(1000);
     expect(first).toEqual([[], ['a'], ['a', 'b']]);
   });
+});
+
+it('a query function is a value for from, but a scheduler for of and startWith', async () => {
+  const { cluster, api } = await started(1);
+  const { keys } = api.query.cards;
+  const choice$ = from([keys]);
+  const forms = [choice$, concat(from([keys]), choice$), of(keys), choice$.pipe(startWith(keys))];
+  const values = forms.map((query$) => seen(query$.pipe(switchMap((query) => query()))));
+  await cluster.pass(100);
+  expect(values).toEqual([[['c0']], [['c0']], [], []]);
 });
 
 it('a server render has an idle client, and preloads for a user', async () => {
