@@ -7,8 +7,6 @@ import type { LockResult } from './locks.js';
 
 /** The subscriptions of one replica that want the same lock under the same owner. */
 class LockHolders {
-  /** The work of `whileLocked` that runs under this lock. */
-  readonly works = new Set<object>();
   private count = 0;
   private pending = 0;
   /** In the order of their arrival. The first one has the turn. */
@@ -92,10 +90,7 @@ class LockHolders {
   }
 }
 
-/**
- * Keyed by `status$`, which all slices of one replica share, or for nested calls by the outer work.
- * Then by owner and lock.
- */
+/** Keyed by `status$`, which all slices of one replica share, and then by owner and lock. */
 const allHolders = new WeakMap<object, Map<string, LockHolders>>();
 
 export function lockHolders(replica: object, key: string): LockHolders {

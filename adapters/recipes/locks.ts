@@ -6,7 +6,6 @@
  * expired lock names the last renewal, and is refused if the holder has renewed the lock since.
  */
 import { ConfigError } from '../../lib/config.js';
-import { currentContext, keepContext } from '../clock/async-context.js';
 import { cancellable } from '../clock/cancellable.js';
 import { upkeepOf } from '../clock/node-time.js';
 import { maxDelayMs } from '../clock/turn-scheduler.js';
@@ -16,14 +15,13 @@ import { declareMisreads } from '../reducer/state/misread.js';
 import { views, viewWithout } from '../reducer/state/views.js';
 import { firstFormats } from './first-formats.js';
 import { lockHolders } from './lock-holders.js';
-import type { LockRequest } from './lock-nesting.js';
-import { holdWithin, workWithin } from './lock-nesting.js';
+import { limitNestedWait } from './lock-nesting.js';
 import { isTicket, turns } from './lock-queue.js';
 import { sweepIfDue, sweepOwner } from './lock-sweep.js';
 import type { ReplicaPart, Slice } from './slices.js';
 import { pathOf, requireStorableName } from './slices.js';
 import { endOf } from './while-leader.js';
-import type { Observable, ObservableInput, ObservableNotification } from 'rxjs';
+import type { Observable, ObservableInput } from 'rxjs';
 import {
   EMPTY,
   catchError,
@@ -126,7 +124,7 @@ export interface LockOptions {
   /**
    * Identifies the holder. Subscriptions with the same owner on one replica hold the lock together,
    * and the last one releases it. Default: subscriptions hold the lock one after the other, under
-   * the id of the node. Those that the work of `whileLocked` starts share its lock.
+   * the id of the node. Work that waits for its own lock needs the same owner in both calls.
    */
   readonly owner?: string;
   /**
@@ -151,10 +149,9 @@ export interface LockLease {
  * an Observable is unsubscribed, and the `signal` of an async function is aborted. It starts again
  * as soon as this node has the lock again.
  *
- * The work may take the same lock again: that call gets its token, unless the work ends within a
- * second. Browsers recognize such a call only before the first `await`. There, a call without an
- * `owner` errors with a NotApplied if the work that ran on this node at its start still runs
- * after `leaseMs`.
+ * If the work takes the same lock again, give both calls the same `owner`. Without owners, a call
+ * that begins on this node during the work waits for it. If that work still runs, the call warns
+ * after 10 seconds, and errors with a NotApplied after 10 minutes.
  *
  * A process can be suspended, and act for a moment after another one has got the lock. Pass the
  * token to what the lock protects, and refuse a token there that is lower than one seen before.
@@ -172,12 +169,9 @@ export function whileLocked<T>(
   work: (lease: LockLease) => ObservableInput<T>,
   options: LockOptions = {},
 ): Observable<T> {
-  const request = requestOf(r, name, options);
-  const start = (token: number): Observable<ObservableNotification<T>> =>
-    cancellable((signal) => work({ token, signal })).pipe(materialize());
-  const attempts$ = defer(() => workWithin(currentContext(), request, start)).pipe(
-    // Each attempt begins in the context of the subscriber.
-    keepContext,
+  const attempts$ = acquireInTurn(r, name, options).pipe(
+    limitNestedWait(r, { name, hasOwner: options.owner !== undefined, hasWork: true }),
+    switchMap((token) => cancellable((signal) => work({ token, signal })).pipe(materialize())),
     retry({
       delay: (error: unknown) => (error instanceof LockLost ? of(null) : throwError(() => error)),
     }),
@@ -201,15 +195,17 @@ export function lock(
   name: string,
   options: LockOptions = {},
 ): Observable<number> {
-  const request = requestOf(r, name, options);
-  return defer(() => holdWithin(currentContext(), request)).pipe(keepContext, takeUntil(endOf(r)));
+  return acquireInTurn(r, name, options).pipe(
+    limitNestedWait(r, { name, hasOwner: options.owner !== undefined, hasWork: false }),
+    takeUntil(endOf(r)),
+  );
 }
 
-function requestOf(
+function acquireInTurn(
   r: ReplicaPart<Locks, LockCommand, LockResult>,
   name: string,
   options: LockOptions,
-): LockRequest {
+): Observable<number> {
   const { owner = r.id, leaseMs: forMs = 10_000 } = options;
   if (!isLease(forMs)) {
     throw new ConfigError('leaseMs', `must be above 0 and at most ${maxDelayMs}, not ${forMs}`);
@@ -218,12 +214,7 @@ function requestOf(
     hold(r, { name: ticket, owner, forMs, isShared: true }, of(0)).pipe(retry());
   const turn$ = turns(r, name, owner, holdTicket);
   const isShared = options.owner !== undefined;
-  const held$ = hold(r, { name, owner, forMs, isShared }, turn$).pipe(takeUntil(endOf(r)));
-  return { node: r, name, key: keyOf(r, owner, name), forMs, isShared, held$ };
-}
-
-function keyOf(r: { readonly state$: object }, owner: string, name: string): string {
-  return JSON.stringify([...pathOf(r), owner, name]);
+  return hold(r, { name, owner, forMs, isShared }, turn$);
 }
 
 interface Claim extends Pick<HeldLock, 'owner' | 'forMs'> {
@@ -238,7 +229,7 @@ function hold(
   turn$: Observable<number | null>,
 ): Observable<number> {
   const scheduler = upkeepOf(r, forMs);
-  const key = keyOf(r, owner, name);
+  const key = JSON.stringify([...pathOf(r), owner, name]);
   const held$ = defer(() => {
     const used = highestTokens.get(r.status$) ?? 0;
     let token: number | null = null;
