@@ -44,6 +44,7 @@ it.each([
   ['get seats', 2, 'TABLE/KEY'],
   ['export seat out.jsonl', 1, 'the app has seats'],
   ['export nightly', 0, /of all tables at revision \d+ to nightly/],
+  ['export seats --prefix seats/A', 0, /at revision \d+ to seats/],
   ['run mine', 1, '--as'],
 ])('rxraft %s exits with %i', async (line, code, output) => {
   const input = Buffer.from(`\ufeff\r\n{"key":"B1","record":${seat}}\r\n`, 'utf16le');

@@ -10,7 +10,7 @@ import { faultLine, lineOf, recordCount } from './text.js';
 
 const maxNamedFaults = 20;
 
-/** Reads `[table] [file]`. A single word is a file, as for a store, unless it names a table. */
+/** Reads `[table] [file]`. A single word is a file, unless it names a table and has no prefix. */
 export async function exportRecords(
   [first, second]: readonly [string, string | undefined],
   flags: ClientFlags & { readonly prefix?: string },
@@ -19,7 +19,8 @@ export async function exportRecords(
   const hasTable =
     second !== undefined ||
     first.endsWith('/') ||
-    (await client.ask({ type: 'tables' })).some(({ name }) => name === first);
+    (flags.prefix === undefined &&
+      (await client.ask({ type: 'tables' })).some(({ name }) => name === first));
   const file = hasTable ? (second ?? '-') : first;
   if (hasTable && flags.prefix !== undefined) {
     throw new UsageError('give a table or --prefix TABLE/KEY, and write a file as ./NAME');

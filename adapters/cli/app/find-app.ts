@@ -1,5 +1,7 @@
 /** Finds out whether a command is for an app, and where its default node listens. */
+import { once } from 'node:events';
 import { existsSync } from 'node:fs';
+import { connect } from 'node:net';
 import type { Command } from 'commander';
 import { defaultAddress } from '../../app/default-address.js';
 import type { Failure } from '../../rpc/protocol.js';
@@ -20,6 +22,9 @@ const defaultFolder = './data/a';
 const onlyForApps = ['tables', 'run', 'retry', 'cancel'];
 const probeMs = 1500;
 
+/** Windows can take 2 seconds to refuse a connection. */
+const connectMs = 5000;
+
 /** Without `--nodes`, chooses the app of this folder. A store on the default ports comes first. */
 export async function preferLocalApp(command: Command, folder = defaultFolder): Promise<void> {
   if (command.getOptionValueSource('nodes') !== 'default' || !existsSync(folder)) return;
@@ -28,10 +33,23 @@ export async function preferLocalApp(command: Command, folder = defaultFolder): 
   if (!onlyForApps.includes(command.name())) {
     const own = await askStatus(address, probeMs, undefined, tlsOf(flags));
     if (own instanceof Error || !own.isApp) return;
-    const asked = flags.nodes.map((each) => askStatus(each, probeMs, undefined, tlsOf(flags)));
-    if ((await Promise.all(asked)).some((status) => !(status instanceof Error))) return;
+    if ((await Promise.all(flags.nodes.map(isClosed))).includes(false)) return;
   }
   command.setOptionValue('nodes', [address]);
+}
+
+/** Only a refused connection shows that no store runs there: a silent one may be busy. */
+async function isClosed(address: string): Promise<boolean> {
+  const { hostname: host, port } = new URL(`tcp://${address}`);
+  const socket = connect({ host, port: Number(port) });
+  try {
+    await once(socket, 'connect', { signal: AbortSignal.timeout(connectMs) });
+    return false;
+  } catch (error) {
+    return (error as NodeJS.ErrnoException).code === 'ECONNREFUSED';
+  } finally {
+    socket.destroy();
+  }
 }
 
 /** Whether the keys of a command name records. With `--raw` and `--hex`, they name bytes. */
