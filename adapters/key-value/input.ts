@@ -29,20 +29,49 @@ export function requireFields(object: unknown, name: string, known: readonly str
   refuse(`${name} has no field ${JSON.stringify(other.slice(0, 40))}: use ${known.join(', ')}`);
 }
 
-/** The options that are set. As a callback of `map`, a method gets an index or an array instead. */
+export type Warn = (text: string) => void;
+
+/** The names of options can come from data, so the remembered warnings need a bound. */
+const maxWarnings = 100;
+
+export function warnOnce(warn: Warn = (text) => console.warn(`rxraft: ${text}`)): Warn {
+  const seen = new Set<string>();
+  return (text) => {
+    if (seen.has(text) || seen.size >= maxWarnings) return;
+    seen.add(text);
+    warn(text);
+  };
+}
+
+interface OptionRules {
+  readonly known?: readonly string[];
+  /** Whether the result is right without this unknown option. Default: only for `consistency`. */
+  readonly isHarmless?: (name: string) => boolean;
+  readonly warn: Warn;
+}
+
+/**
+ * Warns of unknown options that are harmless, and refuses the other unknown ones. As a callback of
+ * `map`, a method gets an index or an array instead of options.
+ */
 export function optionsOf<T extends object>(
   given: T | null | undefined,
   method: string,
-  known: readonly string[] = [],
+  { known = [], isHarmless = (name) => name === 'consistency', warn }: OptionRules,
 ): Partial<T> {
   if (given === undefined || given === null || typeof given === 'number' || Array.isArray(given))
     return {};
   const isObject = typeof given === 'object';
-  const set = isObject ? Object.entries(given).filter(([, value]) => value !== undefined) : [];
-  if (known.length === 0 && (!isObject || set.length > 0))
+  const unknown = Object.entries(isObject ? given : {}).filter(
+    ([name, value]) => value !== undefined && !known.includes(name),
+  );
+  const refused = unknown.filter(([name]) => !isHarmless(name));
+  if (known.length === 0 && (!isObject || refused.length > 0))
     refuse(`${method} takes no further options`);
   if (!isObject) refuse(`give ${known.map((name) => `{ ${name} }`).join(' or ')}`);
-  requireFields(Object.fromEntries(set), method, known);
+  requireFields(Object.fromEntries(refused), method, known);
+  for (const [name] of unknown)
+    warn(`the option ${JSON.stringify(name.slice(0, 40))} has no effect on ${method}: remove it`);
   return given;
 }
 

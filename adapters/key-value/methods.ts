@@ -14,7 +14,8 @@ import type {
   TransactionAnswer,
 } from '../store/index.js';
 import type { GetOptions, KeyValueStore, Pair, WatchEvent } from './client-types.js';
-import { bytesOf, isStale, optionsOf, refuse, ttlOf } from './input.js';
+import type { Warn } from './input.js';
+import { bytesOf, isStale, optionsOf, refuse, ttlOf, warnOnce } from './input.js';
 import { holdLease } from './lease.js';
 import type { NamedAnswer, Request, StoreAnswer, WatchRequest } from './protocol.js';
 import { changeRequest } from './protocol.js';
@@ -39,7 +40,7 @@ export interface Transport {
 /** No method is an async function, so that all of them work in marble diagrams. */
 export function storeMethods<Key, Value>(
   transport: Transport,
-  { keys, values }: Partial<KeyValueCodecs<Key, Value>>,
+  { keys, values, onWarning }: Partial<KeyValueCodecs<Key, Value> & { readonly onWarning: Warn }>,
   isText = false,
 ): KeyValueStore<Key, Value> {
   type Store = KeyValueStore<Key, Value>;
@@ -48,9 +49,26 @@ export function storeMethods<Key, Value>(
     Value
   >;
   const { scheduler, closed$, close } = transport;
-  const typed = new TypedTransactions(codecs, isText);
+  const warn = warnOnce(onWarning);
+  const typed = new TypedTransactions(codecs, isText, warn);
   const key = (of: Key): Uint8Array => bytesOf(codecs.keys, of, 'key');
   const value = (of: Value): Uint8Array => bytesOf(codecs.values, of, 'value');
+
+  const expiryOf = (
+    options: PutOptions | undefined,
+    method: string,
+  ): ReturnType<typeof expiryIn> => {
+    if (typeof options === 'number') refuse('give { ttlMs } or { lease }');
+    return expiryIn(optionsOf(options, method, { known: ['ttlMs', 'lease'], warn }));
+  };
+  /** Checks for options after the only argument. `forEach` of a Set passes that twice. */
+  const alone = <T>(method: string, argument: T, extra: object | undefined): T => {
+    if (extra !== argument) optionsOf(extra, method, { warn });
+    return argument;
+  };
+  // The store can neither read an earlier revision nor continue a given lease.
+  const ofGet = { known: ['consistency'], isHarmless: (name: string) => name !== 'revision', warn };
+  const ofLease = { known: ['ttlMs'], isHarmless: (name: string) => name !== 'id', warn };
 
   /** An error of either function rejects. */
   const ask = <Asked extends Request, T>(
@@ -98,7 +116,7 @@ export function storeMethods<Key, Value>(
     );
   const get: Store['get'] = (of, how) =>
     ask(
-      () => ({ type: 'get', key: key(of), stale: isStale(optionsOf(how, 'get', ['consistency'])) }),
+      () => ({ type: 'get', key: key(of), stale: isStale(optionsOf(how, 'get', ofGet)) }),
       (answer) => {
         if (answer.type === 'value') return codecs.values.decode(answer.value);
         return answer.type === 'missing' ? undefined : unexpected();
@@ -134,7 +152,7 @@ export function storeMethods<Key, Value>(
     run(
       () => typed.operation({ get: of }),
       (result) => typed.page(result).entries[0],
-      () => optionsOf(how, 'getEntry', ['consistency']),
+      () => optionsOf(how, 'getEntry', ofGet),
     );
   const list: Store['list'] = (options = {}, extra?: object) =>
     run(
@@ -189,7 +207,7 @@ export function storeMethods<Key, Value>(
     transaction$: (...given) => defer(() => transaction(...given)),
     lease$: (options) =>
       defer(() => {
-        const ttlMs = ttlOf(optionsOf(options, 'lease$', ['ttlMs']).ttlMs);
+        const ttlMs = ttlOf(optionsOf(options, 'lease$', ofLease).ttlMs);
         if (ttlMs > maxDelayMs)
           throw new NotApplied(`the ttlMs of a lease is at most ${maxDelayMs}`);
         const upkeep = transport.upkeep?.(ttlMs) ?? scheduler;
@@ -197,7 +215,7 @@ export function storeMethods<Key, Value>(
       }).pipe(takeUntil(closed$)),
     watch$: (watched, options) =>
       defer(() => {
-        const request = watchRequest(watched, options, key);
+        const request = watchRequest(watched, options, key, warn);
         const within = rangeFilter(watched, key);
         return transport
           .watch$(request)
@@ -206,17 +224,6 @@ export function storeMethods<Key, Value>(
           );
       }).pipe(takeUntil(closed$)),
   };
-}
-
-function expiryOf(options: PutOptions | undefined, method: string): ReturnType<typeof expiryIn> {
-  if (typeof options === 'number') refuse('give { ttlMs } or { lease }');
-  return expiryIn(optionsOf(options, method, ['ttlMs', 'lease']));
-}
-
-/** Refuses options after the only argument. `forEach` of a Set passes that twice. */
-function alone<T>(method: string, argument: T, extra: object | undefined): T {
-  if (extra !== argument) optionsOf(extra, method);
-  return argument;
 }
 
 function committed(answer: StoreAnswer): Extract<TransactionAnswer, { type: 'committed' }> {

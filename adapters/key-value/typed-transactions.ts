@@ -19,6 +19,7 @@ import {
   validateLength,
   withPrefix,
 } from '../store/index.js';
+import type { Warn } from './input.js';
 import { bytesOf, isStale, positive, refuse, requireFields, TooLarge, ttlOf } from './input.js';
 
 /** Convert keys and values to bytes, and back. */
@@ -35,7 +36,7 @@ export interface KeyRange<Key> {
 }
 
 export interface RangeToDelete<Key> extends KeyRange<Key> {
-  /** Allows a range that has all keys. */
+  /** Allows a range that has all keys, or an empty prefix. The bounds still apply. */
   readonly all?: true;
 }
 
@@ -126,6 +127,7 @@ export class TypedTransactions<Key, Value> {
   constructor(
     private readonly codecs: KeyValueCodecs<Key, Value>,
     private readonly isText = false,
+    private readonly warn: Warn = refuse,
   ) {}
 
   /** It is stale if all its steps ask for that. */
@@ -181,8 +183,18 @@ export class TypedTransactions<Key, Value> {
     }
     const all: unknown = given.all;
     if (all !== undefined && all !== true) refuse('all must be true, or left out');
-    if (this.isText && !all && range.start === allKeys.start && range.end === allKeys.end) {
+    if (all) return range;
+    if (range.start === allKeys.start && range.end === allKeys.end) {
+      if (!this.isText) return range;
       refuse('this range has all keys: to delete them, give "all": true, or use DELETE /kv/?all');
+    }
+    // A prefix confines the range, whatever its start is.
+    const name = 'prefix' in given ? 'prefix' : 'start';
+    const first = given[name];
+    if (first !== undefined && this.key(first) === '') {
+      const text = `the ${name} of the keys to delete is empty: if you mean that, leave it out`;
+      if (this.isText) refuse(text);
+      this.warn(text);
     }
     return range;
   }

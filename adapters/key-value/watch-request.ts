@@ -3,17 +3,30 @@ import { isCount } from '../replica/requests/command-log.js';
 import type { KeyChange } from '../store/index.js';
 import { allKeys, contains, positionAfter, toKey } from '../store/index.js';
 import type { Watched, WatchOptions } from './client-types.js';
+import type { Warn } from './input.js';
 import { optionsOf, refuse } from './input.js';
 import type { NamedAnswer, WatchAnswer, WatchRequest } from './protocol.js';
 import { validateRequest } from './protocol.js';
 
-/** Throws a NotApplied. */
+const ofPosition = ['after', 'from', 'history'];
+
+/** A watch that ignored one of these would report other changes than the caller asks for. */
+const selecting = [...ofPosition, 'key', 'prefix', 'start', 'end'];
+
+/** Throws a NotApplied. Without `warn`, it also refuses harmless options. */
 export function watchRequest<Key>(
   watched: Watched<Key>,
   options: WatchOptions | undefined,
   encode: (key: Key) => Uint8Array,
+  warn: Warn = refuse,
 ): WatchRequest {
-  const { from, after, history } = optionsOf(options, 'watch', ['after', 'from', 'history']);
+  const isHarmless = (name: string): boolean => {
+    if (name === 'revision') return (options?.after ?? options?.from) !== undefined;
+    const isInBoth = Reflect.get({ ...watched }, name) === Reflect.get({ ...options }, name);
+    return isInBoth || !selecting.includes(name);
+  };
+  const rules = { known: ofPosition, isHarmless, warn };
+  const { from, after, history } = optionsOf(options, 'watch', rules);
   if (after !== undefined && (from !== undefined || !isCount(after))) {
     refuse('give either after, which is a revision or 0, or from');
   }
@@ -26,7 +39,8 @@ export function watchRequest<Key>(
   if (isPrefix === (key !== undefined)) refuse('watch either { key } or { prefix }');
   // An entry or a change names its key, and has no options.
   if (!('value' in watched)) {
-    optionsOf(watched, 'what is watched', isPrefix ? ['prefix', 'start', 'end'] : ['key']);
+    const known = isPrefix ? ['prefix', 'start', 'end'] : ['key'];
+    optionsOf(watched, 'what is watched', { ...rules, known });
   }
   const request = {
     type: 'watch',

@@ -2,7 +2,7 @@
 import { execFile } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, describe, expect, it } from 'vitest';
+import { afterAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { WebSocket } from 'ws';
 import type { Page } from '../../adapters/key-value/client.js';
 import { keyValueClient } from '../../adapters/key-value/client.js';
@@ -28,8 +28,8 @@ afterAll(async () => {
 });
 
 /** Resolves with the message of the refusal, or with `done`. */
-async function post(path: string, body: string | Buffer = ''): Promise<string> {
-  const request = { method: 'POST', body: Buffer.from(body) };
+async function send(path: string, body: string | Buffer = '', method = 'POST'): Promise<string> {
+  const request = { method, body: Buffer.from(body) };
   const reply = await fetch(`http://${address}${path}`, request);
   return ((await reply.json()) as { error?: Error }).error?.message ?? 'done';
 }
@@ -45,7 +45,7 @@ function rxraft(line: string, input: string | Buffer = ''): Promise<string> {
   });
 }
 
-const asJson = (json: string | Buffer) => Promise.all([post('/txn', json), rxraft('txn', json)]);
+const asJson = (json: string | Buffer) => Promise.all([send('/txn', json), rxraft('txn', json)]);
 const each = (length: number, text: string) =>
   Array<unknown>(length).fill(expect.stringContaining(text));
 const put = { put: 'first', value: 'v' };
@@ -92,7 +92,6 @@ it.each([
 it.each([
   ['not UTF-8', Buffer.from(saved, 'latin1')],
   ['at most 1024 checks and operations', `{"operations":[${'{},'.repeat(5e6)}{}]}`],
-  ['this range has all keys', '{"operations":[{"deleteRange":{"prefix":""}}]}'],
   ['done', '{"operations":[{"deleteRange":{"all":true}}]}'],
 ])('JSON gets the answer: %s', async (text, json) => {
   expect(await asJson(json)).toEqual(each(2, text));
@@ -103,14 +102,47 @@ it.each([
   ['txn', 'at most 16777216 bytes', '\n'.repeat(17 << 20)],
   ['replay -', 'is too long', Buffer.alloc(200 << 20)],
   ['delete --prefix a --prefix b', 'only once', ''],
+  ['watch k --prefix a --prefix b', 'only the last --prefix counts', ''],
   ['put k v --if a --if b', 'only once', ''],
 ])('rxraft %s says: %s', async (line, text, input) => {
   expect(await rxraft(line, input)).toContain(text);
 });
 
-it('watches, leases and the dashboard have the rules of the client', async () => {
+it.each<[object, string]>([
+  [{ prefix: '' }, 'this range has all keys'],
+  [{ prefix: '', end: 'm' }, 'the prefix of the keys to delete is empty'],
+  [{ prefix: '', start: 'a' }, 'the prefix of the keys to delete is empty'],
+  [{ start: '', end: 'm' }, 'the start of the keys to delete is empty'],
+  [{ prefix: '', end: 'm', all: true }, 'done'],
+  [{ prefix: 'b', start: '' }, 'done'],
+  [{ end: 'm' }, 'done'],
+])('deleting %j from a shell gives "%s", and the methods at most warn', async (range, text) => {
+  await node.put('b', '');
+  const request = { operations: [{ deleteRange: range }] };
+  const query = new URLSearchParams({ ...range }).toString();
+  const answers = [
+    await send(`/kv/?${query}`, '', 'DELETE'),
+    await asJson(JSON.stringify(request)),
+  ];
+  expect(answers.flat()).toEqual(each(3, text));
+  expect(await node.get('b')).toBe(text === 'done' ? undefined : '');
+
+  const warn = vi.spyOn(console, 'warn').mockReturnValue();
+  onTestFinished(() => warn.mockRestore());
+  const fresh = keyValueClient([address], { webSocket: WebSocket });
+  onTestFinished(fresh.close);
+  await Promise.all([fresh.deleteRange(range), fresh.transaction(request)]);
+  expect(warn.mock.calls.flat()).toEqual(each(text.endsWith('empty') ? 1 : 0, text));
+  expect(await node.get('b')).toBeUndefined();
+});
+
+it('a lease over HTTP has the limit of any time to live', async () => {
+  expect(await send('/leases?ttl=2592000')).toBe('done');
+  expect(await send('/leases?ttl=4000000000')).toContain('the time to live');
+});
+
+it('watches and the dashboard have the rules of the client', async () => {
   expect(await rxraft(`watch ${'k'.repeat(65_537)}`)).toContain('the limit is 65536');
-  expect(await post('/leases?ttl=2147484')).toContain('at most 2147483647');
   const request = { type: 'put', key: '\ud800', value: '' } as const;
   const { text } = await answerPage(request, async () => ({ type: 'done' }), anonymous());
   expect(text).toBe(await client.put(request.key, '').catch(errorMessage));

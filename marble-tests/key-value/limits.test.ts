@@ -1,6 +1,7 @@
 /** Bad input, the limits of transactions, and the budget. */
+import type { Observable } from 'rxjs';
 import { delay, firstValueFrom } from 'rxjs';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { NotApplied, StateFull } from '../../adapters/key-value/client.js';
 import { fakeTime, pass, settle } from '../stepped-time.js';
 import type { Node } from './clocked-cluster.js';
@@ -23,12 +24,12 @@ it.each<[keyof Node, string, unknown[]]>([
   ['put', 'the value is undefined', ['k', undefined]],
   ['put', 'no field "value"', ['k', 'v', { value: 'w' }]],
   ['put', '{ ttlMs', ['k', 'v', true]],
-  ['get', 'no field "stale"', ['k', { stale: true }]],
+  ['get', 'no field "revision"', ['k', { revision: 1 }]],
   ['get$', '{ consistency }', ['k', 'stale']],
   ['getEntry', 'consistency must', ['k', { consistency: 'weak' }]],
   ['delete$', 'no further options', ['k', { if: 'v' }]],
   ['list$', 'no further options', [{}, { limit: 1 }]],
-  ['count', 'no further options', [{}, { consistency: 'stale' }]],
+  ['count', 'no further options', [{}, { prefix: 'k' }]],
   ['deleteRange', 'no further options', [{ prefix: 'k' }, { limit: 1 }]],
   ['deleteRange', 'all must be true', [{ all: false }]],
   ['transaction', 'no further options', [{ operations: [] }, { checks: [] }]],
@@ -38,6 +39,7 @@ it.each<[keyof Node, string, unknown[]]>([
   ['watch$', 'no field "after"', [{ prefix: 'k', after: 0 }]],
   ['watch$', 'no field "revision"', [{ key: 'k' }, { revision: 1 }]],
   ['watch$', '{ prefix }', [{ key: 'k', prefix: 'k' }]],
+  ['watch$', 'no field "end"', [{ prefix: 'k' }, { end: 'k5' }]],
   ['watch$', 'history must', [{ key: 'k' }, { history: 1 }]],
   ['put', '{ ttlMs', ['k', 'v', 5000]],
   ...[0, -1, NaN, Infinity, '5', null].map((ttlMs): [keyof Node, string, unknown[]] => [
@@ -85,6 +87,24 @@ it.each<[keyof Node, string, unknown[]]>([
   const promise = result instanceof Promise ? result : firstValueFrom(result as never);
   await expect(settle(promise)).rejects.toThrow(message);
   await expect(promise).rejects.toThrow(NotApplied);
+});
+
+it.each<[keyof Node, string[], unknown[]]>([
+  ['watch$', ['limit', 'reverse'], [{ prefix: 'k', limit: 1, reverse: true }]],
+  ['watch$', ['label'], [{ key: 'k', label: 'jobs' }]],
+  ['watch$', ['revision'], [{ key: 'k' }, { after: 0, revision: 0 }]],
+  ['watch$', ['prefix', 'after'], times(2, { prefix: 'k', after: 0 })],
+  ['get$', ['limit'], ['k', { consistency: 'stale', limit: 1 }]],
+  ['getEntry$', ['stale'], ['k', { stale: true }]],
+  ['count$', ['consistency'], [{}, { consistency: 'stale' }]],
+  ['delete$', ['consistency'], ['k', { consistency: 'linearizable' }]],
+  ['lease$', ['name'], [{ ttlMs: 5000, name: 'ann' }]],
+])('%s works, and warns once of %j', async (method, names, input) => {
+  const warn = vi.spyOn(console, 'warn').mockReturnValue();
+  onTestFinished(() => warn.mockRestore());
+  const result$ = (alone()[method] as (...input: unknown[]) => Observable<unknown>)(...input);
+  await settle(Promise.all([firstValueFrom(result$), firstValueFrom(result$)]));
+  expect(warn.mock.calls.map(([line]) => /"(.*)"/.exec(String(line))?.[1])).toEqual(names);
 });
 
 it('compareAndSet takes a lock that expires', async () => {

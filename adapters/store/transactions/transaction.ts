@@ -4,7 +4,6 @@
  */
 import type { LogIndex } from '../../../lib/position.js';
 import { commandsPerEntry } from '../../state-machine/options.js';
-import { maxDelayMs } from '../../clock/turn-scheduler.js';
 import { maxKeyBytes, maxValueBytes } from '../commands.js';
 import type { Key, Range } from '../keys.js';
 import { onlyKey, toBytes } from '../keys.js';
@@ -148,9 +147,6 @@ function validateSteps(list: string, steps: readonly (Check | Operation)[]): str
 }
 
 function validateStep(step: Check | Operation): string | null {
-  if ('type' in step && step.type === 'grant' && step.ttlMs > maxDelayMs) {
-    return `the time to live of a lease is at most ${maxDelayMs} ms`;
-  }
   const name = 'expected' in step ? 'the expected value' : 'the value';
   const value = 'expected' in step ? step.expected : 'value' in step && step.value;
   const leased = 'value' in step && step.lease > 0 ? step.key : '';
