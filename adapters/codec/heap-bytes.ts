@@ -16,8 +16,6 @@ export const weights = {
   date: 112,
   /** Without its contents, which are off the heap. */
   byteArray: 256,
-  collection: { record: 120, Map: 120, Set: 120, OrderedMap: 520, OrderedSet: 560, List: 350 },
-  entry: { record: 46, Map: 28, Set: 22, OrderedMap: 234, OrderedSet: 192, List: 6 },
   /** A key of a record, unless another record begins with the same keys. */
   newKey: 224,
   /** A record with the key "1000" has room for all lower indices. */

@@ -16,3 +16,29 @@ it.each<[string, (n: number) => object, number]>([
   Array.from(tally.count(Array.from({ length }, (_, n) => record(n))));
   expect(Math.abs(tally.heap / length / bytes - 1)).toBeLessThan(0.25);
 });
+
+const numbers = (count: number): number[] => Array.from({ length: count }, (_, n) => n);
+const recordOf = (count: number, key: (n: number) => string | number): object =>
+  Object.fromEntries(numbers(count).map((n) => [key(n), 0]));
+
+// A higher estimate could make a state full that fitted before the upgrade.
+it.each<[string, unknown, number, number]>([
+  ['a full Map', new Map(numbers(1024).entries()), 28800, 45184],
+  ['a Map that has just grown', new Map(numbers(1025).entries()), 57472, 45228],
+  ['a full Set', new Set(numbers(1024)), 20608, 30848],
+  ['a Set that has just grown', new Set(numbers(1025)), 41088, 30878],
+  ['a record of 20 keys', recordOf(20, (n) => `key${n}`), 1368, 1698],
+  ['a record of 22 keys', recordOf(22, (n) => `key${n}`), 2184, 1856],
+  ['dense indices', recordOf(1000, (n) => n), 10392, 12212],
+  ['sparse indices', recordOf(700, (n) => 17 * n), 96304, 37928],
+  ['an empty list', [], 40, 56],
+  ['a text of 8 letters', 'abcdefgh', 32, 36],
+  ['a text of 9 letters', 'abcdefghi', 40, 37],
+  ['16 bytes', new Uint8Array(16), 224, 280],
+  ['100 bytes', new Uint8Array(100), 308, 364],
+])('estimates %s no higher than releases 0.3 and 0.4', (_, value, ...earlier) => {
+  const tally = new Tally();
+  Array.from(tally.count(value));
+  expect(tally.heap + tally.buffers).toBeLessThanOrEqual(Math.min(...earlier));
+  expect(tally.heap + tally.buffers).toBeGreaterThan(0.9 * Math.min(...earlier));
+});

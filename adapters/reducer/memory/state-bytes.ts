@@ -1,10 +1,9 @@
 /**
- * Estimates the memory of a state after a restore from a snapshot, by adding up flat weights. A
+ * Estimates the memory of a state after a restore from a snapshot, as V8 stores it on 64 bits. A
  * value counts for each reference, because each becomes a copy.
  *
- * Only records have further rules. The same bytes take ten times more heap with keys that no other
- * record has, and sixty times more with sparse indices. One weight would overfill the heap, or
- * refuse usual states.
+ * Never raise the estimate of a value: a state that fits would be full after the upgrade. That is
+ * why spare room, as in a hash table that has just grown, counts only up to its average.
  */
 import { maxSparseIndex, weights } from '../../codec/heap-bytes.js';
 import { immutableTypeOf } from '../../codec/immutable.js';
@@ -19,10 +18,22 @@ export interface Size {
 const minItems = 4;
 /** A record with more keys counts as a collection. */
 const maxFields = 19;
-const sparse = { spareIndices: 8, maxGap: 1050, maxMeanGap: 16 };
+/** An array of indices grows by half and `spare`. Larger gaps make it a hash table. */
+const sparse = { spare: 16, maxGap: 1024, maxMeanGap: 16 };
+/** The bytes of a hash table for each slot, and on average for each entry. */
+const hashTables = {
+  record: { slot: 24, entry: 54 },
+  Map: { slot: 28, entry: 44 },
+  Set: { slot: 20, entry: 30 },
+};
+/** The contents of a short byte array are in the heap. */
+const byteArray = { emptyBytes: 200, maxInlineLength: 64 };
+const collectionBytes = { Map: 120, Set: 120, OrderedMap: 520, OrderedSet: 560, List: 350 };
+const immutableEntryBytes = { OrderedMap: 250, OrderedSet: 200, List: 14 };
+const headerBytes = 16;
 const minSliceLength = 13;
 /** Further or longer keys count as new each time. */
-const maxKnown = { keys: 10_000, alternatives: 1500, length: 200 };
+const maxKnown = { keys: 10_000, alternatives: 1536, length: 200 };
 /** Deeper values can't be in a snapshot, or are circular. */
 const maxDepth = 1024;
 const valuesPerStep = 2000;
@@ -39,12 +50,13 @@ export class Tally implements Size {
   slices = 0;
   longestTextBytes = 0;
   private readonly fieldKeys: Keys = new Map();
-  private readonly entryKeys = new Set<string>();
+  private readonly keyTexts = { fields: new Set<string>(), entries: new Set<string>() };
   private knownKeys = 0;
 
   /** Yields after each small step. Throws a TypeError for some values that no snapshot can hold. */
   *count(value: unknown): Generator<void, void> {
     const path: Iterator<unknown>[] = [];
+    this.heap += weights.reference;
     for (let count = 1, level = this.add(value); level !== null; count += 1) {
       const next: IteratorResult<unknown> = level.next();
       const items = next.done === true ? null : this.add(next.value);
@@ -56,17 +68,20 @@ export class Tally implements Size {
 
   /** Counts a value, and returns the items that are still to be counted. */
   private add(value: unknown): Iterator<unknown> | null {
-    this.heap += weights.reference;
     if (typeof value === 'string') this.addText(value);
     else if (typeof value === 'number') this.heap += (value | 0) === value ? 0 : weights.number;
     else if (typeof value === 'bigint') this.heap += weights.number + value.toString(16).length / 2;
     else if (typeof value !== 'object' || value === null) return null;
     else if (value instanceof Date) this.heap += weights.date;
-    else if (ArrayBuffer.isView(value)) {
-      this.heap += weights.byteArray;
-      this.buffers += value.byteLength;
-    } else return this.addContainer(value);
+    else if (ArrayBuffer.isView(value)) this.addBytes(value.byteLength);
+    else return this.addContainer(value);
     return null;
+  }
+
+  private addBytes(length: number): void {
+    const inline = length > byteArray.maxInlineLength ? 0 : length;
+    this.heap += Math.min(byteArray.emptyBytes + inline, weights.byteArray);
+    this.buffers += length - inline;
   }
 
   private addText(text: string): void {
@@ -80,22 +95,24 @@ export class Tally implements Size {
 
   private addContainer(value: object): Iterator<unknown> {
     if (Array.isArray(value)) {
-      this.heap += weights.array;
+      this.heap += weights.array - headerBytes + slotBytes(value.length);
       return value.values();
     }
     const builtIn = isMap(value) ? 'Map' : isSet(value) ? 'Set' : null;
     const type = builtIn ?? (Symbol.iterator in value ? immutableTypeOf(value) : null);
     if (type === null) return this.addRecord(value as Fields);
     const collection = value as ReadonlyMap<unknown, unknown>;
-    const entries = builtIn === null ? collection.size : Math.max(collection.size, minItems);
-    this.heap += weights.collection[type] + weights.entry[type] * entries;
+    const { size } = collection;
+    this.heap += collectionBytes[type];
+    this.heap +=
+      type === 'Map' || type === 'Set' ? tableBytes(type, size) : immutableEntryBytes[type] * size;
     return type.endsWith('Map') ? keysAndValues(collection) : collection.values();
   }
 
   private addRecord(record: Fields): Iterator<unknown> {
     const keys = Object.keys(record);
     if (keys.length > maxFields || isIndex(keys[0])) return this.addEntries(record, keys);
-    this.heap += weights.record - (keys.length > minItems ? 0 : weights.reference * keys.length);
+    this.heap += recordBytes(keys.length);
     let known = this.fieldKeys;
     for (const key of keys) known = known.get(key) ?? this.addKey(known, key);
     return Object.values(record).values();
@@ -105,17 +122,23 @@ export class Tally implements Size {
     const indices: number[] = [];
     for (const key of keys) {
       if (isIndex(key)) indices.push(Number(key));
-      else this.heap += weights.entry.record + (this.entryKeys.has(key) ? 0 : textBytes(key));
-      const hasRoom = this.entryKeys.size < maxKnown.keys && key.length <= maxKnown.length;
-      if (hasRoom && !isIndex(key)) this.entryKeys.add(key);
+      else this.addKeyText(key, this.keyTexts.entries);
       yield record[key];
     }
-    this.heap += weights.collection.record + (indices.length > 0 ? indexBytes(indices) : 0);
+    this.heap += recordBytes(keys.length - indices.length) + indexBytes(indices);
+  }
+
+  /** Records share the text of a key. */
+  private addKeyText(key: string, known: Set<string>): void {
+    const { fields, entries } = this.keyTexts;
+    if (!fields.has(key) && !entries.has(key)) this.heap += textBytes(key);
+    if (known.size < maxKnown.keys && key.length <= maxKnown.length) known.add(key);
   }
 
   private addKey(known: Keys, key: string): Keys {
     const next: Keys = new Map();
-    this.heap += weights.newKey + textBytes(key);
+    this.heap += weights.newKey;
+    this.addKeyText(key, this.keyTexts.fields);
     const hasRoom = this.knownKeys < maxKnown.keys && known.size < maxKnown.alternatives;
     if (hasRoom && key.length <= maxKnown.length) {
       known.set(key, next);
@@ -133,18 +156,43 @@ function isIndex(key = ''): boolean {
   return key.charCodeAt(0) <= 0x39 && String(Number(key) >>> 0) === key;
 }
 
+function slotBytes(count: number): number {
+  return count === 0 ? 0 : headerBytes + weights.reference * count;
+}
+
+function slotsFor(entries: number): number {
+  return 2 ** Math.ceil(Math.log2(Math.max(entries, minItems)));
+}
+
+/** A record keeps a third of its slots free. */
+function tableBytes(type: keyof typeof hashTables, entries: number): number {
+  const { slot, entry } = hashTables[type];
+  if (type === 'record') return Math.min(slot * slotsFor(1.5 * entries), entry * entries);
+  return Math.min(slot * slotsFor(entries), entry * Math.max(entries, minItems));
+}
+
+/** `names` is the number of keys that are not indices. */
+function recordBytes(names: number): number {
+  if (names > maxFields) return weights.record + tableBytes('record', names);
+  return weights.record + (names > minItems ? weights.reference * names : 0);
+}
+
 /** Missing indices count too, unless the given ones, which ascend, are far apart. */
 function indexBytes(indices: readonly number[]): number {
-  const { length } = indices;
   const highest = indices.at(-1) ?? 0;
-  const bytes = weights.index * (highest + sparse.spareIndices) - weights.reference * length;
-  const isFarApart =
-    highest > Math.max(maxSparseIndex, sparse.maxMeanGap * length) ||
-    indices.some((index, at) => index > 1.5 * (indices[at - 1] ?? 0) + sparse.maxGap);
-  return isFarApart ? Math.min(bytes, weights.entry.record * length) : bytes;
+  const asTable = weights.record + tableBytes('record', indices.length);
+  if (highest > Math.max(maxSparseIndex, sparse.maxMeanGap * indices.length)) return asTable;
+  let slots = 0;
+  for (const index of indices) {
+    if (index - slots >= sparse.maxGap) return Math.min(asTable, weights.index * highest);
+    if (index >= slots) slots = Math.floor(1.5 * (index + 1)) + sparse.spare;
+  }
+  const fullTable = weights.record + hashTables.record.slot * slotsFor(1.5 * indices.length);
+  return slots > maxSparseIndex && slotBytes(slots) > 3 * fullTable ? asTable : slotBytes(slots);
 }
 
 function textBytes(text: string): number {
   const length = /[\u0100-\uffff]/.test(text) ? 2 * text.length : text.length;
-  return length < 2 ? 0 : weights.text + length;
+  const padded = slotBytes(Math.ceil(length / weights.reference));
+  return length < 2 ? 0 : Math.min(padded, weights.text + length);
 }
