@@ -111,10 +111,11 @@ function recoveryTests(on: On): void {
 
   on('recovers appends in the order of their indexes', async (backend) => {
     // Keys that are sorted as text put 100 before 99.
-    const writes = [
-      { ...vote(1), entries: { ...after(origin, term(1)), length: 97 } },
-      ...[97, 98, 99, 100].map((index) => ({ entries: after({ term: 1, index }, command(index)) })),
-    ];
+    // Keep this many writes: the sample test of release 0.1 counts them.
+    const appends = Array.from({ length: 120 }, (_, at) => ({
+      entries: after({ term: 1, index: at + 1 }, command(at)),
+    }));
+    const writes = [{ ...vote(1), entries: after(origin, term(1)) }, ...appends];
     const run = new Run(await backend.open());
     for (const write of writes) run.persist(write);
     await run.close();

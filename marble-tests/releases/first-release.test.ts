@@ -159,10 +159,5 @@ describe('its README', () => {
 });
 
 describe.each([1, 2, 3, 4])('program %i of its cookbook', async (at) => {
-  // UPGRADING.md lists this difference: the suites make no fixed number of writes.
-  const text = cookbook.programs[at]?.replace(
-    '(writes).toBeGreaterThan(1000)',
-    '(writes).not.toBe(0)',
-  );
-  await cookbook.start(text ?? '', `cookbook-${at}`);
+  await cookbook.start(cookbook.programs[at] ?? '', `cookbook-${at}`);
 });
