@@ -1,7 +1,6 @@
 /** Names, checks and finds the procedures of an app. */
 import { ConfigError } from '../../lib/config.js';
 import { maxDelayMs } from '../clock/turn-scheduler.js';
-import { isAlwaysAsync, isAsyncFunction } from './async-schemas.js';
 import type { App, Group, Procedure, Procedures } from './define.js';
 import { partsOf } from './guards.js';
 import { asyncError, isSchema } from './schema.js';
@@ -82,9 +81,10 @@ export function requireName(name: string): void {
 
 export function requireSchema(name: string, schema: unknown): void {
   if (!isSchema(schema)) throw new ConfigError(name, 'give a schema of zod, valibot or the like');
-  if (!isAlwaysAsync(schema)) return;
-  const remedy = 'use a synchronous one, as of zod or valibot, and do async checks in a task';
-  throw new ConfigError(name, `a schema must not be async: ${remedy}`);
+}
+
+function isAsyncFunction(value: unknown): boolean {
+  return typeof value === 'function' && value.constructor.name === 'AsyncFunction';
 }
 
 export function procedureOf({ procedures }: App, name: string): Procedure | undefined {

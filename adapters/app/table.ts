@@ -142,10 +142,28 @@ export type TableReader<Row, Indexes> = Selection<Row> & {
 } & { readonly [Name in keyof Indexes]: Index<Row, Values<Row, FieldsOf<Indexes[Name]>>> };
 
 export interface TableWriter<Row> {
-  /** Throws a Refused with the code `duplicate` if a unique index has these values. */
+  /**
+   * Adds the record, or replaces it as a whole. Throws a Refused with the code `duplicate` if a
+   * unique index has these values.
+   */
   set(key: string, record: Row): void;
   /** False: there is no such record. */
   delete(key: string): boolean;
+}
+
+type ChangesOf<Row> = unknown extends Row
+  ? object
+  : Partial<Exclude<Extract<Row, object>, readonly unknown[] | Date | Uint8Array>>;
+
+interface TablePatcher<Row> {
+  /**
+   * Changes these top-level fields, and keeps all others as they are stored. `undefined` removes an
+   * optional field. The schema checks the whole record. Throws a Refused with the code `missing` if
+   * there is no such record, or `duplicate` as `set` does.
+   *
+   *     db.seats.patch('A1', { isPaid: true, heldUntil: undefined });
+   */
+  patch(key: string, changes: ChangesOf<Row>): void;
 }
 
 export type RowOf<Table extends TableDefinitions[string]> = OutputOf<Table['schema']>;
@@ -154,6 +172,14 @@ export type ReadOnlyDatabase<Tables extends TableDefinitions> = {
   readonly [Name in keyof Tables]: TableReader<RowOf<Tables[Name]>, Tables[Name]['indexes']>;
 };
 
+/** A `db` without `patch`, so that a mock needs only `set` and `delete` to write. */
 export type Database<Tables extends TableDefinitions> = ReadOnlyDatabase<Tables> & {
   readonly [Name in keyof Tables]: TableWriter<InputOf<Tables[Name]['schema']>>;
+};
+
+/** The `db` that a command gets. An index with the name `patch` hides that method. */
+export type CommandDatabase<Tables extends TableDefinitions> = Database<Tables> & {
+  readonly [Name in keyof Tables]: Tables[Name]['indexes'] extends { readonly patch: unknown }
+    ? unknown
+    : TablePatcher<InputOf<Tables[Name]['schema']>>;
 };

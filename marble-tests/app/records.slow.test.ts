@@ -2,18 +2,23 @@
 import * as v from 'valibot';
 import { describe, expect, expectTypeOf, it } from 'vitest';
 import { z } from 'zod';
-import type { Database } from '../../adapters/app/index.js';
 import { defineApp, table } from '../../adapters/app/index.js';
 import type { Schema } from '../../adapters/app/schema.js';
-import type { TableDefinitions } from '../../adapters/app/table.js';
+import type {
+  CommandDatabase,
+  Database,
+  TableDefinitions,
+  TableReader,
+  TableWriter,
+} from '../../adapters/app/table.js';
 import { SteppedCluster } from './stepped-cluster.js';
 
 function program<Tables extends TableDefinitions>(
   tables: Tables,
-  work: (db: Database<Tables>) => unknown = () => null,
+  work: (db: CommandDatabase<Tables>) => unknown = () => null,
 ) {
   const { command, app } = defineApp({ user: z.string(), tables });
-  return app({ run: command.internal(({ db }) => void work(db)) });
+  return app({ run: command.internal(({ db }) => void work(db as never)) });
 }
 
 async function having(records: Record<string, unknown>) {
@@ -32,7 +37,7 @@ interface Row {
   place: { x: number };
   items: { id?: number; text: string }[];
 }
-type Rows = Database<{ rows: ReturnType<typeof table<Schema<object, Row>>> }>['rows'];
+type Rows = CommandDatabase<{ rows: ReturnType<typeof table<Schema<object, Row>>> }>['rows'];
 
 /** The record `k` after a command of a program with this schema, or what `onError` has got. */
 async function after(schema: Schema, record: object, work: (rows: Rows, row: Row) => void) {
@@ -71,23 +76,25 @@ describe.each([
   it.each<[string, (row: Row) => object, object]>([
     ['a spread', (row) => ({ ...row, n: 2 }), { ...stored, n: 2 }],
     [
-      'a record that is built anew, without its optional field',
-      () => ({
-        n: 1,
-        place: { x: 5 },
-        items: [{ id: 2, text: 'B' }, { text: 'd' }, { text: 'a' }],
-      }),
-      { ...untagged, place: { x: 5, y: 2 }, items: [{ ...b, text: 'B' }, { text: 'd' }, a] },
-    ],
-    [
       'items that change and move',
       (row) => ({ ...row, items: row.items.map((item) => ({ ...item, text: 'x' })).reverse() }),
       { ...stored, items: [c, b, a].map((item) => ({ ...item, text: 'x' })) },
     ],
-    ['a change in place', (row) => (Reflect.deleteProperty(row.place, 'y'), row), stored],
   ])('survive %s', async (__, change, expected) => {
     const found = await after(schema, stored, (rows, row) => rows.set('k', change(row)));
     expect(found).toEqual(expected);
+  });
+
+  it('are removed if the new value lacks them', async () => {
+    const anew = { n: 1, place: { x: 1 }, items: [{ text: 'a' }, { id: 2, text: 'b' }, c] };
+    expect(await after(schema, stored, (rows) => rows.set('k', anew))).toEqual(anew);
+  });
+
+  it('survive a patch, except within a field that it replaces', async () => {
+    const found = await after(schema, stored, (rows, { items }) =>
+      rows.patch('k', { tag: undefined, place: { x: 5 }, items: items.slice(1) }),
+    );
+    expect(found).toStrictEqual({ ...untagged, place: { x: 5 }, items: [b, c] });
   });
 
   it('go with a record to another key', async () => {
@@ -103,18 +110,19 @@ describe.each([
     expect(await after(schema, { ...stored, n: 'one' }, repair)).toEqual(stored);
   });
 
-  it.each([{ junk: 1 }, { note: 'forged' }, { place: { x: 1, z: 1 } }])(
-    'never come from the input %j',
-    async (input) => {
-      const found = await after(schema, stored, (rows, row) => rows.set('k', { ...row, ...input }));
-      expect(found).toEqual(isStrict ? expect.stringContaining('rows is invalid') : stored);
-    },
-  );
+  it.each([
+    [{ junk: 1 }, stored],
+    [{ note: 'forged' }, { ...stored, note: undefined }],
+    [{ place: { x: 1, y: 2, z: 1 } }, stored],
+  ])('never come from the input %j', async (input, expected) => {
+    const found = await after(schema, stored, (rows, row) => rows.set('k', { ...row, ...input }));
+    expect(found).toEqual(isStrict ? expect.stringContaining('rows is invalid') : expected);
+  });
 });
 
 const options = [{ kind: z.literal('a'), x: z.number() }, { kind: z.literal('b') }] as const;
 const Sorted = z
-  .array(z.object({ text: z.string() }))
+  .array(z.object({ text: z.string(), id: z.number().optional() }))
   .transform((items) => items.sort((x, y) => x.text.localeCompare(y.text)));
 
 it.each<[string, Schema, object, (row: Row) => object, object]>([
@@ -143,20 +151,36 @@ it.each<[string, Schema, object, (row: Row) => object, object]>([
     'the items of a list that the schema sorts',
     z.object({ items: Sorted }),
     { items: [a] },
-    ({ items }) => ({ items: [c, ...items] }),
+    ({ items }) => ({ items: [...items, c] }),
     { items: [a, c] },
+  ],
+  [
+    'the optional fields of items that the schema moves',
+    z.object({ items: Sorted }),
+    { items: [c, { id: 2, text: 'b' }] },
+    (row) => row,
+    { items: [{ id: 2, text: 'b' }, c] },
+  ],
+  [
+    'the fields of items that the schema drops',
+    z.object({ items: Sorted.transform((items) => items.slice(1)) }),
+    { items: [{ text: 'a' }, c] },
+    (row) => row,
+    { items: [c] },
   ],
 ])('tells unknown fields from %s', async (_, schema, record, change, expected) => {
   expect(await after(schema, record, (rows, row) => rows.set('k', change(row)))).toEqual(expected);
 });
 
-it('removes unknown fields with their record, and by a migration', async () => {
+it('fails if the schema moves items that have unknown fields', async () => {
+  const found = await after(z.object({ items: Sorted }), { items: [a] }, (rows, { items }) =>
+    rows.set('k', { items: [c, ...items] }),
+  );
+  expect(found).toMatch("can't keep the unknown field items[].by");
+});
+
+it('removes unknown fields by a migration', async () => {
   const Small = z.object({ n: z.number() });
-  const anew = await after(Small, stored, (rows) => {
-    rows.delete('k');
-    rows.set('k', { n: 2 });
-  });
-  expect(anew).toEqual({ n: 2 });
   const cluster = await having({ k: stored });
   const migrations = { slim: (old: object) => old };
   await cluster.deploy(program({ rows: table(Small, { migrations }) }));
@@ -231,29 +255,115 @@ it.each([
   expect(await cluster.settle(found)).toEqual([...Array<undefined>(4), ['😀']]);
 });
 
-it.each([
-  [
-    'that the schema changes',
-    'a',
-    (item: object) => ({ ...item, text: 'b ' }),
-    (item: object) => item,
-  ],
-  ['that are equal', 'b', () => ({ text: 'b' }), () => ({ text: 'b' })],
-])('keeps the unknown fields of items %s in their places', async (_, text, first, second) => {
-  const schema = z.object({ items: z.array(z.object({ text: z.string().trim() })) });
-  const stored = {
-    items: [
-      { text, x: 1 },
-      { text: 'b', x: 2 },
-    ],
-  };
-  const record = await after(schema, stored, (rows, { items }) =>
-    rows.set('k', { items: items.map((item, at) => (at === 0 ? first : second)(item)) }),
+it('keeps the unknown fields of an item that the schema makes equal to another', async () => {
+  const Item = z.object({ text: z.string().trim(), n: z.number().default(0) });
+  const items = [a, { text: 'b', by: 'bob' }];
+  const found = await after(z.object({ items: z.array(Item) }), { items }, (rows, row) =>
+    rows.set('k', { items: [{ ...row.items[0], text: 'b ' }, row.items[1]] }),
   );
-  expect(record).toEqual({
-    items: [
-      { text: 'b', x: 1 },
-      { text: 'b', x: 2 },
-    ],
+  expect(found).toEqual({ items: items.map(({ by }) => ({ text: 'b', n: 0, by })) });
+});
+
+describe('patch', () => {
+  const Doubled = z.number().transform((n) => n * 2);
+  const Pair = z.object({ n: Doubled, m: Doubled });
+
+  it('transforms only the fields that it changes', async () => {
+    const found = await after(Pair, { n: 2, m: 2 }, (rows) => rows.patch('k', { n: 5 }));
+    expect(found).toEqual({ n: 10, m: 2 });
   });
+
+  it.each<[string, object, object, string]>([
+    ['the removal of a required field', { n: 2, m: 2 }, { n: undefined }, 'is invalid: n:'],
+    ['a field that the schema strips', { n: 2, m: 2 }, { junk: 1 }, 'drop the field junk'],
+    ['a record that is no object', [1], { n: 1 }, 'use set'],
+    ['changes that are no object', { n: 2, m: 2 }, [1], 'use set'],
+  ])('fails for %s', async (_, record, changes, text) => {
+    expect(await after(Pair, record, (rows) => rows.patch('k', changes))).toMatch(text);
+  });
+
+  it('needs a record, obeys indexes, and stores no default', async () => {
+    const cluster = await having({ a: { cents: 1 }, b: { cents: 2 } });
+    const rows = table(Seat, { defaults: { tags: [] }, indexes: { by: { unique: ['cents'] } } });
+    const node = await cluster.deploy(
+      program({ rows }, (db) => {
+        const refused = (code: string): Error => expect.objectContaining({ code }) as Error;
+        expect(() => db.rows.patch('c', { cents: 3 })).toThrow(refused('missing'));
+        expect(() => db.rows.patch('a', { cents: 2 })).toThrow(refused('duplicate'));
+        db.rows.patch('a', { cents: 3 });
+        expect(db.rows.by().keys()).toEqual(['b', 'a']);
+      }),
+    );
+    await cluster.settle(node.command.run());
+    await cluster.deploy(program({ rows: table(z.unknown()) }));
+    expect(await cluster.select((db) => db.rows.values())).toEqual([{ cents: 3 }, { cents: 2 }]);
+  });
+
+  it('yields to an index of its name, as page does', async () => {
+    const rows = table(Pair, { indexes: { patch: ['n'], page: ['m'] } });
+    const cluster = new SteppedCluster(
+      program({ rows }, (db) => {
+        db.rows.set('k', { n: 1, m: 2 });
+        expect([db.rows.patch(2).keys(), db.rows.page(4).keys()]).toEqual([['k'], ['k']]);
+      }),
+    );
+    await cluster.settle(cluster.node('a').command.run());
+  });
+
+  it('is typed, and a mock of Database does not need it', async () => {
+    const tables = { pairs: table(Pair), texts: table(z.string()) };
+    const wrong = program(tables, (db) => {
+      // @ts-expect-error There is no such field.
+      db.pairs.patch('k', { x: 1 });
+      // @ts-expect-error A text has no fields.
+      db.texts.patch('k', 'text');
+    });
+    const cluster = new SteppedCluster(wrong);
+    expect(await cluster.codeOf(cluster.node('a').command.run())).toBe('missing');
+    type Mock = TableReader<string, object> & Pick<TableWriter<string>, 'set' | 'delete'>;
+    expectTypeOf<Mock>().toExtend<Database<typeof tables>['texts']>();
+  });
+});
+
+describe('db', () => {
+  const Any = table(z.unknown());
+
+  it('lists its tables, and keeps a change for one run', async () => {
+    const cluster = new SteppedCluster(
+      program({ x: Any, y: Any, z: Any }, (db) => {
+        expect(['z' in db, db.y.get('k')]).toEqual([true, undefined]);
+        db.y.get = () => 'wrapped';
+        Object.assign(db, { x: db.y });
+        Reflect.deleteProperty(db, 'z');
+        expect(Object.keys(db)).toEqual(['x', 'y']);
+        expect([{ ...db }.x.get('k'), db.z]).toEqual(['wrapped', undefined]);
+      }),
+    );
+    await cluster.settle(cluster.node('a').command.run());
+    await cluster.settle(cluster.node('a').command.run());
+    expect(await cluster.select((db) => Object.freeze(db).x.count())).toBe(0);
+  });
+
+  it('waits only for the migration of a table that is used', async () => {
+    const cluster = await having({ k: 1 });
+    const rows = table(Seat, { migrations: { broken: () => 1 } });
+    let use = (db: CommandDatabase<{ rows: typeof rows }>): unknown => ({ ...db });
+    const node = await cluster.deploy(program({ rows }, (db) => use(db)));
+    await cluster.settle(node.command.run());
+    const uses: (typeof use)[] = [
+      (db) => db.rows.get('k'),
+      (db) => db.rows.count(),
+      (db) => db.rows.set('k', { tags: [] }),
+      (db) => db.rows.patch('k', {}),
+      (db) => db.rows.delete('k'),
+    ];
+    for (use of uses) expect(await cluster.codeOf(node.command.run())).toBe('rxraft/unavailable');
+  });
+});
+
+it('continues after a record without the field of the index, if a refinement throws', async () => {
+  const cluster = await having({ k: { link: 'ws://a' } });
+  const Link = z.object({ link: z.string().optional() }).refine(({ link = '' }) => new URL(link));
+  const node = await cluster.deploy(program({ rows: table(Link, { indexes: { by: ['link'] } }) }));
+  expect(await cluster.settle(node.read((db) => db.rows.by().after('k', {}).count()))).toBe(1);
 });

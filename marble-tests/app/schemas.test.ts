@@ -1,10 +1,10 @@
 /** What callers and developers learn when a schema or a command refuses. */
 import { firstValueFrom } from 'rxjs';
 import * as v from 'valibot';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { z } from 'zod';
 import { z as z3 } from 'zod/v3';
-import { AppError, ConfigError, defineApp, Refused, table } from '../../adapters/app/index.js';
+import { AppError, defineApp, Refused, table } from '../../adapters/app/index.js';
 import type { Schema } from '../../adapters/app/schema.js';
 import { parseInput } from '../../adapters/app/schema.js';
 import { SteppedCluster, upTo } from './stepped-cluster.js';
@@ -113,7 +113,7 @@ describe('an exception in a schema', () => {
   });
 });
 
-describe('the start', () => {
+describe('an async schema', () => {
   const checked = z.string().refine(async () => true);
 
   it.each<[string, Schema]>([
@@ -125,34 +125,17 @@ describe('the start', () => {
     ['superRefine', z.string().superRefine(async () => undefined)],
     ['a refinement of zod 3', z3.object({ name: z3.string().refine(async () => true) })],
     ['a transform of zod 3', z3.string().transform(async (text) => text)],
-  ])('refuses a schema that is always async: %s', (_, schema) => {
-    const tables = { rows: table(schema) };
-    for (const start of [
-      () => app({ run: command(schema, () => null) }),
-      () => defineApp({ user: schema, tables: {} }),
-      () => new SteppedCluster(defineApp({ user: z.string(), tables }).app({})),
-    ]) {
-      expect(start).toThrow(ConfigError);
-      expect(start).toThrow('must not be async');
-    }
-  });
-
-  const trimmed = z.preprocess((text: string) => text.trim(), z.string());
-
-  it.each<[string, Schema]>([
-    ['throws for other types', trimmed],
-    ['rejects for other types', custom(trimmed['~standard'].validate)],
-    ['throws for most values', custom(refuse)],
-    ['is async only for an optional field', z.object({ name: checked.optional() })],
-    ['has a superRefine', z.string().superRefine((_, context) => context.addIssue('no'))],
-    ['throws in zod 3', z3.string().refine(refuse)],
-    ['is optional in zod 3', z3.optional(z3.string().refine(async () => true))],
-    ['is recursive', z.json()],
-  ])('accepts a schema that %s', (_, schema) => {
+  ])('fails at its first promise: %s', (name, schema) => {
     expect(() => app({ run: command(schema, () => null) })).not.toThrow();
+    const input = name.includes('refinement') ? { name: '' } : '';
+    expect(faultOf(schema, input).message).toMatch('a schema must not be async');
   });
 
-  it('leaves a schema that is sometimes async to fail its request', () => {
-    expect(faultOf(checked.optional(), '').message).toMatch('must not be async');
+  it('is not called at the start', () => {
+    const validate = vi.fn(async (value: unknown) => ({ value }));
+    const schema = custom(validate);
+    const own = defineApp({ user: schema, tables: { rows: table(schema) } });
+    new SteppedCluster(own.app({ run: own.command(schema, () => null) }));
+    expect(validate).not.toHaveBeenCalled();
   });
 });

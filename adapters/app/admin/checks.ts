@@ -1,9 +1,10 @@
 /** Applies the schema of a table to a record of an operator. This runs code of the app. */
 import { errorMessage } from '../../errors.js';
 import type { TableLayout } from '../data/layout.js';
-import { hasFields, withDefaults } from '../data/rows.js';
+import { countPaths, withDefaults } from '../data/rows.js';
 import { InvalidRecord, UnknownFields } from '../data/unknown-fields.js';
 import { AppError, codes } from '../errors.js';
+import type { Schema } from '../schema.js';
 import { adminCodes } from './errors.js';
 
 /**
@@ -11,12 +12,15 @@ import { adminCodes } from './errors.js';
  * `known` have it, with the same value. Throws an AppError instead of dropping a field.
  */
 export function checkedRecord(table: TableLayout, given: unknown, known: unknown): unknown {
-  const counts = new Map<string, number>();
   // Count first: a schema may change its input in place.
-  countFields(given, '', 1, counts);
-  const record = parsed(table, withDefaults(table, given), known);
-  countFields(record, '', -1, counts);
-  const [dropped] = [...counts].find(([, count]) => count > 0) ?? [];
+  const before = countPaths(given);
+  const row = withDefaults(table, given);
+  const record =
+    table.schema === null
+      ? row
+      : checked(table.schema, known, (fields) => fields.restore(row, fields.parse(row)));
+  const after = countPaths(record);
+  const [dropped] = [...before].find(([path, count]) => count > (after.get(path) ?? 0)) ?? [];
   if (dropped === undefined) return record;
   const text = `the schema would drop the field ${dropped}: correct it, or leave it out`;
   throw new AppError(adminCodes.unknownField, text);
@@ -25,36 +29,23 @@ export function checkedRecord(table: TableLayout, given: unknown, known: unknown
 /** Says how a stored record breaks the schema, or null. It may change the record. */
 export function faultOf(table: TableLayout, record: unknown): string | null {
   try {
-    parsed(table, record, record);
+    if (table.schema !== null) checked(table.schema, record, (fields) => fields.parse(record));
     return null;
   } catch (error) {
     return errorMessage(error).slice(0, 1000);
   }
 }
 
-function parsed({ schema }: TableLayout, given: unknown, known: unknown): unknown {
-  if (schema === null) return given;
-  const read = [known];
+function checked(
+  schema: Schema,
+  known: unknown,
+  check: (fields: UnknownFields) => unknown,
+): unknown {
+  const stored = [known];
+  const toError = (issue: string): Error => new InvalidRecord(issue);
   try {
-    const fields = new UnknownFields(schema, () => read.pop());
-    return fields.parse(given, undefined, (issue) => new InvalidRecord(issue));
+    return check(new UnknownFields(schema, () => stored.pop(), toError));
   } catch (error) {
     throw new AppError(codes.invalid, `the record breaks the schema: ${errorMessage(error)}`);
-  }
-}
-
-/** The items of a list share their path, because a schema may sort them. */
-function countFields(
-  value: unknown,
-  path: string,
-  step: number,
-  counts: Map<string, number>,
-): void {
-  if (Array.isArray(value)) for (const item of value) countFields(item, `${path}[]`, step, counts);
-  if (!hasFields(value)) return;
-  for (const [field, part] of Object.entries(value)) {
-    const below = path === '' ? field : `${path}.${field}`;
-    if (part !== undefined) counts.set(below, (counts.get(below) ?? 0) + step);
-    countFields(part, below, step, counts);
   }
 }

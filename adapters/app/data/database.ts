@@ -1,7 +1,8 @@
 /** The `db` of commands and queries. */
 import type { Key } from '../../store/index.js';
-import { maxValueBytes } from '../../store/index.js';
+import { maxValueBytes, valueOf } from '../../store/index.js';
 import { AppError, codes, Refused } from '../errors.js';
+import type { Schema } from '../schema.js';
 import { parse } from '../schema.js';
 import type { TableWriter } from '../table.js';
 import { plainValues } from '../users.js';
@@ -10,24 +11,39 @@ import { collisionsOf, indexChanges, listWeightOf, requireShortLists } from './e
 import type { TableLayout } from './layout.js';
 import { keyOfText, loneSurrogate, timersTable } from './layout.js';
 import type { Reader } from './reader.js';
-import { copyOf, withDefaults } from './rows.js';
+import { copyOf, fieldOf, hasFields, withDefaults } from './rows.js';
 import type { Source } from './selection.js';
-import { readRow, rowOf, Selected, withValues } from './selection.js';
+import { readRow, requireUsable, rowOf, Selected, withValues } from './selection.js';
 import { InvalidRecord, UnknownFields } from './unknown-fields.js';
 
 const maxKeyBytes = 2048;
 /** A `set` after a `get` of such a record does not find and decode it again. */
 const remembered = { records: 8, bytes: 1024 };
 
-/** Throws an AppError for a table that is being migrated, when that is used. */
+const unopened = Symbol('table');
+const unopenedTables = new WeakMap<object, object>();
+
+/**
+ * Makes the `db` of one run, which behaves like a plain object of tables. A table is opened at its
+ * first access. If it is being migrated, reading or writing its records throws an AppError.
+ */
 export function databaseOf(reader: Reader): object {
-  const opened: Record<string, Table> = {};
-  return new Proxy(opened, {
-    get: (_, name: string) => {
-      const layout = name === timersTable ? undefined : reader.state.tables.get(name);
-      if (layout === undefined || Object.hasOwn(opened, name)) return opened[name];
-      reader.requireUsable(layout);
-      return (opened[name] = new Table(reader, layout));
+  const { tables } = reader.state;
+  if (!unopenedTables.has(tables)) {
+    const names = [...tables.keys()].filter((name) => name !== timersTable);
+    unopenedTables.set(tables, Object.fromEntries(names.map((name) => [name, unopened])));
+  }
+  const open = (db: Record<string, unknown>, name: string): unknown => {
+    if (db[name] !== unopened) return db[name];
+    const layout = tables.get(name) as TableLayout;
+    return (db[name] = new Table(reader, layout, { checksMigration: true }));
+  };
+  const db: Record<string, unknown> = { ...unopenedTables.get(tables) };
+  return new Proxy(db, {
+    get: open,
+    getOwnPropertyDescriptor: (_, name: string) => {
+      open(db, name);
+      return Reflect.getOwnPropertyDescriptor(db, name);
     },
   });
 }
@@ -38,10 +54,20 @@ export class Table extends Selected implements TableWriter<unknown> {
   readonly #source: Source;
   /** Copies, because the code of the app may change what it has read. */
   readonly #rows = new Map<Key, unknown>();
+  /** The record that the current write replaces, until `#unknownFields` takes it. */
+  #replaced: unknown[] = [];
   #unknownFields: UnknownFields | undefined;
 
-  constructor(reader: Reader, table: TableLayout) {
-    const source = { reader, table, index: null, prefix: table.prefix, fields: [], read: [] };
+  constructor(reader: Reader, table: TableLayout, { checksMigration = false } = {}) {
+    const source = {
+      reader,
+      table,
+      index: null,
+      prefix: table.prefix,
+      fields: [],
+      read: [],
+      checksMigration,
+    };
     super(source);
     this.#source = source;
     this.#reader = reader;
@@ -60,6 +86,7 @@ export class Table extends Selected implements TableWriter<unknown> {
   }
 
   get(key: string): unknown {
+    requireUsable(this.#source);
     const id = keyOfText(key);
     const record = this.#reader.get(this.#layout.prefix + id);
     const row = readRow(this.#source, record);
@@ -70,35 +97,78 @@ export class Table extends Selected implements TableWriter<unknown> {
   }
 
   set(key: string, given: unknown): void {
+    requireUsable(this.#source);
     const table = this.#layout;
-    const { schema, name, isMigrating } = table;
-    const invalid = (issue: string): Error =>
-      new InvalidRecord(`a record of ${name} is invalid: ${issue}`);
+    const { schema, isMigrating } = table;
     const id = keyOfText(key);
-    if (id !== key && loneSurrogate.test(key)) throw invalid('its key has a lone surrogate');
+    if (id !== key && loneSurrogate.test(key)) throw this.#invalid('its key has a lone surrogate');
     const before = this.#storedRow(id);
     let record = given;
-    if (schema !== null && isMigrating) record = parse(schema, withDefaults(table, given), invalid);
-    else if (schema !== null) {
-      const { read } = this.#source;
-      this.#unknownFields ??= new UnknownFields(schema, () => rowOf(table, read.pop() ?? null));
-      record = this.#unknownFields.parse(given, before, invalid);
+    if (schema !== null && isMigrating) {
+      record = parse(schema, withDefaults(table, given), (issue) => this.#invalid(issue));
+    } else if (schema !== null) {
+      const fields = this.#unknownFieldsFor(schema, before);
+      record = fields.restore(given, fields.parse(given));
     }
-    if (record === undefined) throw invalid('it is undefined');
-    const value = plainValues.encode(record);
-    if (id.length > maxKeyBytes || value.length > maxValueBytes) {
-      const text = `a key has at most ${maxKeyBytes} bytes, and a record ${maxValueBytes}`;
-      throw new AppError(codes.limit, text);
+    this.#store(id, before, record);
+  }
+
+  patch(key: string, changes: unknown): void {
+    requireUsable(this.#source);
+    const table = this.#layout;
+    const id = keyOfText(key);
+    const stored = this.#reader.peek(table.prefix + id);
+    if (stored === null) throw new Refused('missing', 'there is no such record');
+    const record = plainValues.decode(valueOf(stored));
+    const isObject = Object.prototype.toString.call(changes) === '[object Object]';
+    if (!hasFields(record) || !isObject || table.schema === null) {
+      throw new TypeError(`to patch ${table.name}, record and changes must be objects: use set`);
     }
-    this.#write(id, before, withDefaults(table, record), value);
+    const before = withDefaults(table, record);
+    const given = { ...(changes as object) };
+    // The schema gets copies, because it may change its input in place.
+    const fields = this.#unknownFieldsFor(table.schema, copyOf(before));
+    const whole = withFields(copyOf(before) as object, Object.entries(given));
+    const output = fields.restore(given, fields.parse(whole));
+    // Take only the changed fields: the schema has transformed the others a second time.
+    const changed = Object.entries(given).map(([field, value]): [string, unknown] => {
+      const isDropped = value !== undefined && !Object.hasOwn(output ?? {}, field);
+      if (!isDropped) return [field, fieldOf(output, field)];
+      throw this.#invalid(`the schema would drop the field ${field}: leave it out, or use set`);
+    });
+    this.#store(id, before, withFields(record, changed));
   }
 
   delete(key: string): boolean {
+    requireUsable(this.#source);
     const id = keyOfText(key);
     const exists = this.#reader.get(this.#layout.prefix + id) !== null;
     const before = exists && this.#layout.indexes.length > 0 ? this.#storedRow(id) : undefined;
     if (exists) this.#write(id, before, undefined, null);
     return exists;
+  }
+
+  #invalid(issue: string): InvalidRecord {
+    return new InvalidRecord(`a record of ${this.#layout.name} is invalid: ${issue}`);
+  }
+
+  #unknownFieldsFor(schema: Schema, before: unknown): UnknownFields {
+    this.#replaced = [before];
+    return (this.#unknownFields ??= new UnknownFields(
+      schema,
+      () => this.#replaced.pop() ?? rowOf(this.#layout, this.#source.read.pop() ?? null),
+      (issue) => this.#invalid(issue),
+    ));
+  }
+
+  #store(id: Key, before: unknown, record: unknown): void {
+    if (record === undefined) throw this.#invalid('it is undefined');
+    const value = plainValues.encode(record);
+    if (id.length > maxKeyBytes || value.length > maxValueBytes) {
+      const text = `a key has at most ${maxKeyBytes} bytes, and a record ${maxValueBytes}`;
+      throw new AppError(codes.limit, text);
+    }
+    this.#write(id, before, withDefaults(this.#layout, record), value);
   }
 
   #storedRow(id: Key): unknown {
@@ -131,4 +201,11 @@ export class Table extends Selected implements TableWriter<unknown> {
     if (this.#reader.list(range, false, 1).length === 0) return;
     throw new Refused('duplicate', `another record has this ${index.fields.join(' and ')}`);
   }
+}
+
+/** Copies the record with these fields. `undefined` removes a field. */
+function withFields(record: object, fields: readonly [string, unknown][]): object {
+  const copy = { ...record, ...Object.fromEntries(fields) };
+  for (const [field, value] of fields) if (value === undefined) Reflect.deleteProperty(copy, field);
+  return copy;
 }

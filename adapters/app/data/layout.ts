@@ -56,6 +56,7 @@ export interface TableLayout {
   readonly isMigrating?: boolean;
 }
 
+/** `page` and `patch` are not reserved: an index of such a name hides the method. */
 const methods = 'get set delete range reverse after take keys values entries first count'.split(
   ' ',
 );

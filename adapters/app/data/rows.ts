@@ -59,3 +59,24 @@ export function copyOf(value: unknown): unknown {
   }
   return copy;
 }
+
+/** Lists the fields at all depths. The items of a list share their path, such as `tags[].name`. */
+export function* nestedFields(
+  value: unknown,
+  path = '',
+): Generator<[path: string, field: string, value: unknown], void> {
+  if (Array.isArray(value)) for (const item of value) yield* nestedFields(item, `${path}[]`);
+  if (!hasFields(value)) return;
+  for (const [field, part] of Object.entries(value)) {
+    const below = path === '' ? field : `${path}.${field}`;
+    if (part !== undefined) yield [below, field, part];
+    yield* nestedFields(part, below);
+  }
+}
+
+/** Counts how often each path of `nestedFields` occurs. */
+export function countPaths(value: unknown): ReadonlyMap<string, number> {
+  const counts = new Map<string, number>();
+  for (const [path] of nestedFields(value)) counts.set(path, (counts.get(path) ?? 0) + 1);
+  return counts;
+}

@@ -11,7 +11,7 @@ import {
   valueOf,
   withPrefix,
 } from '../../store/index.js';
-import { firstIssues } from '../schema.js';
+import { firstIssues, synchronous } from '../schema.js';
 import type { Bounds, Page, PageRequest, Selection } from '../table.js';
 import { entriesOf } from './entries.js';
 import type { IndexLayout, TableLayout } from './layout.js';
@@ -30,6 +30,14 @@ export interface Source {
   readonly fields: readonly string[];
   /** The records that this run has read from the table. */
   readonly read: StoredRecord[];
+  /** The next use must first check that the table is not being migrated. */
+  checksMigration: boolean;
+}
+
+/** Throws an AppError if the code of the app has to wait for a migration of the table. */
+export function requireUsable(source: Source): void {
+  if (source.checksMigration) source.reader.requireUsable(source.table);
+  source.checksMigration = false;
 }
 
 interface Window {
@@ -63,6 +71,7 @@ export class Selected implements Selection<unknown, unknown> {
   }
 
   after(key: string, record?: object): Selected {
+    requireUsable(this.#source);
     const { index, prefix, fields, reader } = this.#source;
     if (index === null || fields.length === 0)
       return this.#with({ after: [prefix + keyOfText(key)] });
@@ -137,6 +146,7 @@ export class Selected implements Selection<unknown, unknown> {
   }
 
   #range(): Range {
+    requireUsable(this.#source);
     const { range, after: entries, isReversed } = this.#window;
     const own = intersect(range, withPrefix(this.#source.prefix));
     const after = entries.find((entry) => contains(own, entry)) ?? entries[0];
@@ -204,9 +214,13 @@ function mayLack({ table, reader }: Source, key: string, row: object, field: str
   const stored = rowOf(table, reader.peek(table.prefix + keyOfText(key)));
   if (table.schema === null || fieldOf(stored, field) === undefined) return true;
   const whole = { ...(stored as object), ...row, [field]: undefined };
-  const result = table.schema['~standard'].validate(whole);
-  const issues = 'issues' in result ? firstIssues(result.issues ?? []) : [];
-  return !issues.some(({ path }) => path[0] === field);
+  try {
+    const { issues = [] } = synchronous(table.schema['~standard'].validate(whole), 'a schema');
+    return !firstIssues(issues).some(({ path }) => path[0] === field);
+  } catch {
+    // An exception does not say which field is required.
+    return true;
+  }
 }
 
 const dateInJson = /^\d{4}-\d\d-\d\dT[\d:]{8}\.\d{3}Z$/;

@@ -1,129 +1,126 @@
 /**
- * Keeps the fields that another version of the program has stored.
+ * Keeps the fields of another version of the program when a command copies them, as by a spread.
  *
- * A Standard Schema does not list its fields. So a field is unknown if the schema strips it from a
- * stored record, or refuses it as undeclared. It stays in its place, and it goes with an object
- * that a command copies to another place. Its value always comes from a stored record.
+ * A Standard Schema does not list its fields, so a field is unknown if the schema strips it, or
+ * refuses it as undeclared. An unknown field of a new value is stored only if the replaced record,
+ * or one that the run has read from the table, has that unknown field with the same value.
+ *
+ *     stored                new value                          result
+ *     { n: 1, note: 'a' }   { n: 2, note: 'a' }                { n: 2, note: 'a' }
+ *     { n: 1, note: 'a' }   { n: 2 }                           { n: 2 }
+ *     { n: 1, note: 'a' }   { n: 2, note: 'b', secret: 'c' }   { n: 2 }
  */
 import { toKey } from '../../store/index.js';
 import type { Schema } from '../schema.js';
 import { parse } from '../schema.js';
 import { plainValues } from '../users.js';
-import { fieldOf, hasFields } from './rows.js';
+import { countPaths, fieldOf, hasFields, nestedFields } from './rows.js';
 import { withoutUndeclared } from './strict-schemas.js';
 
-/** A part of a record, before and after the schema. Without `output`, the record is invalid. */
-interface Parsed {
-  readonly input: unknown;
-  readonly output: unknown;
-}
-
-const nothing: Parsed = { input: undefined, output: undefined };
+export class InvalidRecord extends TypeError {}
 
 /** For one table in one run of a command. */
 export class UnknownFields {
   /** The unknown fields of stored records, with their values. */
-  private readonly seen = new Set<string | null>();
+  private readonly stored = new Set<string | null>();
 
-  /** `nextRead`: takes one of the records that the command has read. Undefined: none is left. */
+  /** `nextStored`: takes a record that may be the source of a field. Undefined: none is left. */
   constructor(
     private readonly schema: Schema,
-    private readonly nextRead: () => unknown,
+    private readonly nextStored: () => unknown,
+    private readonly toError: (issue: string) => InvalidRecord,
   ) {}
 
-  /** The record that replaces `before`. Throws as `parse` does. */
-  parse(given: unknown, before: unknown, toError: (issue: string) => Error): unknown {
-    const { schema } = this;
-    let output: unknown, old: Parsed | undefined;
+  /** Returns the output of the schema. A strict schema does not see the stored unknown fields. */
+  parse(given: unknown): unknown {
+    const { schema, toError } = this;
     try {
-      output = parse(schema, given, toError);
-      if (!mayHaveMore(given, output) && !mayHaveMore(before, output)) return output;
+      return parse(schema, given, toError);
     } catch (error) {
       if (!(error instanceof InvalidRecord)) throw error;
-      old = this.inspect(before);
       const declared = withoutUndeclared(schema, given, (...field) => this.isStored(...field));
-      output = parse(schema, declared, toError);
+      return parse(schema, declared, toError);
     }
-    old ??= this.inspect(before);
-    if (this.seen.size === 0 && !mayHaveMore(given, output)) return output;
-    return this.restore({ input: given, output }, old);
   }
 
-  private restore(next: Parsed, old: Parsed): unknown {
-    const { output } = next;
-    if (!isContainer(output)) return output;
-    if (Array.isArray(output)) return this.restoreList(itemsOf(next), itemsOf(old));
-    const known = Object.keys(output).map((field) => [
+  /** Adds the stored unknown fields of `given` to the output that the schema has made of it. */
+  restore(given: unknown, output: unknown, path = ''): unknown {
+    if (!mayHaveMore(given, output)) return output;
+    if (Array.isArray(given) && Array.isArray(output)) return this.restoreList(given, output, path);
+    if (!hasFields(given) || !hasFields(output)) return output;
+    const known = Object.entries(output).map(([field, part]) => [
       field,
-      this.restore(partOf(next, field), partOf(old, field)),
+      this.restore(fieldOf(given, field), part, path === '' ? field : `${path}.${field}`),
     ]);
-    const kept = hasFields(old.output) ? strippedOf(old) : [];
-    const copied = strippedOf(next).filter((field) => this.isStored(...field));
-    const unknown = [...kept, ...copied].filter(([field]) => !Object.hasOwn(output, field));
+    const unknown = Object.entries(given).filter(
+      ([field, part]) => !Object.hasOwn(output, field) && this.isStored(field, part),
+    );
     return Object.fromEntries([...known, ...unknown]);
   }
 
-  /** Items change their places, so an item replaces the one with its id, or else an equal one. */
-  private restoreList(items: readonly Parsed[], oldItems: readonly Parsed[]): unknown[] {
-    const identityOf = ({ output }: Parsed): string | null =>
-      isContainer(output) ? textOf(fieldOf(output, 'id') ?? output) : null;
-    const byIdentity = new Map<string | null, Parsed>();
-    for (const item of oldItems) {
-      const identity = identityOf(item);
-      byIdentity.set(identity, identity === null || byIdentity.has(identity) ? nothing : item);
+  /**
+   * Restores items by their positions. A schema that moves items changes the length or at least two
+   * positions, and then the write fails if it would lose an unknown field.
+   */
+  private restoreList(given: unknown[], output: unknown[], path: string): unknown[] {
+    const hasAllItems = given.length === output.length;
+    if (hasAllItems && given.filter((item, at) => this.isChanged(item, output[at])).length < 2) {
+      return output.map((item, at) => this.restore(given[at], item, `${path}[]`));
     }
-    const isInPlace =
-      items.length === oldItems.length &&
-      items.every(
-        (item, at) =>
-          identityOf(item) === identityOf(oldItems[at] as Parsed) &&
-          !mayHaveMore(item.input, item.output),
+    if (!output.some(isContainer)) return output;
+    const [before, after] = [countPaths(given), countPaths(output)];
+    for (const [below, field, value] of nestedFields(given)) {
+      const isStripped = hasAllItems ? before.get(below) !== after.get(below) : !after.has(below);
+      if (!isStripped || !this.isStored(field, value)) continue;
+      throw this.toError(
+        `the schema moves or changes the items of a list, so it can't keep the unknown field ` +
+          `${path}${below}. Declare the field, leave it out, or change the list before the write`,
       );
-    return items.map((item, at) =>
-      this.restore(item, (isInPlace ? oldItems[at] : byIdentity.get(identityOf(item))) ?? nothing),
+    }
+    return output;
+  }
+
+  /** Whether the schema has done more than add fields, and strip stored unknown ones. */
+  private isChanged(given: unknown, output: unknown): boolean {
+    if (given === output || given === undefined) return false;
+    if (!isContainer(given) || !isContainer(output)) return textOf(given) !== textOf(output);
+    return Object.entries(given).some(([field, part]) =>
+      Object.hasOwn(output, field)
+        ? this.isChanged(part, fieldOf(output, field))
+        : !this.isStored(field, part),
     );
   }
 
   private isStored(field: string, value: unknown): boolean {
     const text = textOf([field, value]);
     if (text === null) return false;
-    while (!this.seen.has(text)) {
-      const record = this.nextRead();
+    while (!this.stored.has(text)) {
+      const record = this.nextStored();
       if (record === undefined) return false;
-      this.inspect(record);
+      try {
+        this.noteStripped(record, knownPartOf(this.schema, record));
+      } catch {
+        // Any field of an invalid record may be unknown.
+        this.noteStripped(record, undefined);
+      }
     }
     return true;
   }
 
-  /** Notes the unknown fields of a stored record. Any field of an invalid one may be unknown. */
-  private inspect(input: unknown): Parsed {
-    if (!isContainer(input)) return nothing;
-    const parsed = { input, output: knownPartOf(this.schema, input) };
-    this.note(parsed);
-    return parsed;
-  }
-
-  private note(parsed: Parsed): void {
-    const { input, output } = parsed;
-    if (!isContainer(input)) return;
-    for (const field of strippedOf(parsed)) this.seen.add(textOf(field));
-    const parts = Array.isArray(output)
-      ? itemsOf(parsed)
-      : Object.keys(input).map((field) => partOf(parsed, field));
-    for (const part of parts) this.note(part);
+  private noteStripped(value: unknown, output: unknown): void {
+    if (!isContainer(value)) return;
+    for (const [field, part] of Object.entries(value)) {
+      const isKnown = Array.isArray(value) || Object.hasOwn(output ?? {}, field);
+      if (!isKnown) this.stored.add(textOf([field, part]));
+      this.noteStripped(part, fieldOf(output, field));
+    }
   }
 }
 
-/** What `toError` returns. */
-export class InvalidRecord extends TypeError {}
-
+/** Applies the schema to a stored record without its unknown fields. Throws as `parse` does. */
 function knownPartOf(schema: Schema, record: unknown): unknown {
-  try {
-    const declared = withoutUndeclared(schema, record, () => true);
-    return parse(schema, declared, (issue) => new InvalidRecord(issue));
-  } catch {
-    return undefined;
-  }
+  const declared = withoutUndeclared(schema, record, () => true);
+  return parse(schema, declared, (issue) => new InvalidRecord(issue));
 }
 
 function isContainer(value: unknown): value is object {
@@ -142,39 +139,6 @@ function mayHaveMore(value: unknown, other: unknown): boolean {
     if (!Object.hasOwn(other, field) || mayHaveMore(value[field], other[field])) return true;
   }
   return false;
-}
-
-function strippedOf({ input, output }: Parsed): [field: string, value: unknown][] {
-  const fields = hasFields(input) ? Object.entries(input) : [];
-  return hasFields(output) ? fields.filter(([field]) => !Object.hasOwn(output, field)) : fields;
-}
-
-function partOf({ input, output }: Parsed, field: string): Parsed {
-  return { input: fieldOf(input, field), output: fieldOf(output, field) };
-}
-
-/** A schema may sort or filter a list, so an item of its output may come from another place. */
-function itemsOf({ input, output }: Parsed): Parsed[] {
-  if (!Array.isArray(output)) return [];
-  const inputs: readonly unknown[] = Array.isArray(input) ? input : [];
-  return output.map((item: unknown, at) => {
-    const isSource = (each: unknown): boolean => each !== undefined && agrees(each, item);
-    if (!isContainer(item) || isSource(inputs[at])) return { input: inputs[at], output: item };
-    const inPlace = inputs.length === output.length ? inputs[at] : undefined;
-    const isMoved = (each: unknown, from: number): boolean =>
-      isSource(each) && !(from < output.length && agrees(each, output[from]));
-    return { input: inputs.find(isMoved) ?? inPlace ?? inputs.find(isSource), output: item };
-  });
-}
-
-/** Whether the fields that both have are equal. */
-function agrees(input: unknown, output: unknown): boolean {
-  if (input === output || input === undefined) return true;
-  if (!isContainer(output)) return typeof output === 'object' && textOf(input) === textOf(output);
-  if (!isContainer(input)) return false;
-  return Object.keys(output).every((field) =>
-    agrees(fieldOf(input, field), fieldOf(output, field)),
-  );
 }
 
 /** The same for equal values. Null: no record can have this value. */
