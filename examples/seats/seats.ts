@@ -37,8 +37,8 @@ export const seats = app({
     const own = db.seats.byOwner(user.id).entries();
     const held = own.filter(([, seat]) => !seat.ticket);
     if (held.length === 0) throw new Refused('expired', 'Your hold has expired.');
-    for (const [id, seat] of held) {
-      db.seats.set(id, { ...seat, ticket: { name, code: crypto.randomUUID().slice(-12) } });
+    for (const [id] of held) {
+      db.seats.patch(id, { ticket: { name, code: crypto.randomUUID().slice(-12) } });
       cancel('expire', id);
     }
   }),

@@ -36,7 +36,7 @@ function rankBefore(db: ContextOf<typeof command>['db'], board: string, id: stri
   const rank = (previous + next.rank) / 2;
   if (previous < rank && rank < next.rank) return rank;
   // A gap can be halved about 50 times. Then number the cards again.
-  cards.entries().forEach(([key, card], at) => db.cards.set(key, { ...card, rank: at }));
+  cards.keys().forEach((key, at) => db.cards.patch(key, { rank: at }));
   return rankBefore(db, board, id);
 }
 
@@ -72,11 +72,11 @@ export const edit = cardCommand(Edit, ({ db, now, card }, input) => {
   if (tags.length > limits.tags)
     throw new Refused('full', `A card has at most ${limits.tags} tags.`);
   const words = [title, ...tags].flatMap(wordsOf);
-  db.cards.set(id, { ...card, title, tags, words, changedAt: now });
+  db.cards.patch(id, { title, tags, words, changedAt: now });
 });
 
-export const move = cardCommand(Move, ({ db, now, card }, { board, id, column, before }) =>
-  db.cards.set(id, { ...card, column, rank: rankBefore(db, board, before), changedAt: now }),
+export const move = cardCommand(Move, ({ db, now }, { board, id, column, before }) =>
+  db.cards.patch(id, { column, rank: rankBefore(db, board, before), changedAt: now }),
 );
 
 export const remove = cardCommand(OnCard, ({ db, schedule }, { board, id }) => {

@@ -26,7 +26,7 @@ export const setRole = ownerCommand(NewRole, ({ db }, { board, id, role }) => {
   const found = db.members.get(`${board}/${id}`);
   if (!found) throw new Refused('missing', 'This board has no such member.');
   if (found.role === 'owner') throw new Refused('owner', 'A board keeps its owner.');
-  db.members.set(`${board}/${id}`, { ...found, role });
+  db.members.patch(`${board}/${id}`, { role });
 });
 
 /** The owner removes others, and the others remove themselves. */
