@@ -66,7 +66,7 @@ export class ReducerMachine<State, Command, Result> implements Machine {
     this.purity = new PurityWarning(warn, source);
     this.replay = new ReplayCheck({
       versions: this.versions,
-      allowsDifferences: reducer.allowReplayDifferences === true,
+      allowsDifferences: reducer.allowReplayDifferences,
       source,
       fingerprint: (state) => this.fingerprint(state),
       isImpure: () => this.purity.hasWarned,

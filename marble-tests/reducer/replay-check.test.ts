@@ -194,6 +194,12 @@ it('an edit of a reducer that has called a clock is refused', async () => {
   expect(await ending()).toMatchObject({ name: 'ReplayDiffers' });
 });
 
+it('allowReplayDifferences: false refuses an edited helper after a call of a clock', async () => {
+  await begin(selling((seat) => (performance.now(), seat)));
+  await restart({ ...dearer, allowReplayDifferences: false });
+  expect(await ending()).toMatchObject({ name: 'ReplayDiffers' });
+});
+
 it('an edit that adds a random function is refused', async () => {
   await begin();
   await restart(selling(() => Math.random()));

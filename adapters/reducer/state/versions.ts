@@ -51,7 +51,8 @@ export interface VersionedReducer<State, Command, Result> {
   /**
    * A restarted node ends with a ReplayDiffers if the reducer makes something else of its log than
    * before. True: it warns, and continues with the new state, which may lack acknowledged commands.
-   * For a reducer that is not deterministic, or whose old code is lost. Default false.
+   * For a reducer that is not deterministic, or whose old code is lost. Default false, unless the
+   * reducer has called a clock or a random function, and its own source text is unchanged.
    */
   readonly allowReplayDifferences?: boolean;
 }
