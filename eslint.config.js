@@ -111,6 +111,10 @@ const importsGoDown = [
     ...refusedIn('cli'),
     refuse('(key-value|store)/', 'Administration works on any node: use the node protocol.'),
   ]),
+  importsOf('app/leader/*', [
+    ...refusedIn('app'),
+    refuse('(admin|cron|live)/', 'These folders use the leader: connect them in app/machine.ts.'),
+  ]),
   importsOf('testing/*-cluster', [
     refuse('app/machine|replica/node\\.', 'Use the assembly that ships.'),
   ]),

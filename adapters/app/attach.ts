@@ -31,6 +31,7 @@ import { loginsOfRequests } from './live/logins.js';
 import type { Sessions } from './live/sessions.js';
 import { SocketPeer } from './live/socket.js';
 import { rarely } from './live/warnings.js';
+import { pageTimes } from './time-limits.js';
 import type { Caller } from './users.js';
 import { callerOf } from './users.js';
 
@@ -44,11 +45,6 @@ export interface AttachOptions<User> {
   /** Pages of these origins may connect, too: `https://shop.example`. Default: only the own. */
   readonly origins?: readonly string[];
 }
-
-const authenticationMs = 10_000;
-
-/** A page can't tell a slow handshake from a dead node, so its socket opens after this time. */
-const handshakeMs = 2000;
 
 /** Throws a ConfigError. */
 export function attach(
@@ -100,11 +96,11 @@ export function attach(
     const refused$ = closing$.pipe(
       tap(() => accepted ?? reject(stream, '503 Service Unavailable: this node stops')),
     );
-    const early = timer(handshakeMs, scheduler).subscribe(() => accept(noop));
-    const late$ = throwError(() => new Error(`it took more than ${authenticationMs} ms`));
+    const early = timer(pageTimes.handshakeMs, scheduler).subscribe(() => accept(noop));
+    const late$ = throwError(() => new Error(`it took more than ${pageTimes.authenticationMs} ms`));
     authenticated(sessions, request, options)
       .pipe(
-        timeout({ first: authenticationMs, with: () => late$, scheduler }),
+        timeout({ first: pageTimes.authenticationMs, with: () => late$, scheduler }),
         finalize(() => early.unsubscribe()),
         takeUntil(merge(refused$, fromEvent(stream, 'error'), fromEvent(stream, 'close'))),
       )

@@ -31,6 +31,18 @@ export interface When {
   readonly key?: string;
 }
 
+type Timed = Procedure<'command' | 'task'>;
+type Runnable = Procedure<'command' | 'query'>;
+type InputArgs<P extends Procedure> = NonNullable<P['args']>;
+
+/* eslint-disable @typescript-eslint/no-explicit-any, @typescript-eslint/no-unused-vars */
+/**
+ * A wrapper or fake of `schedule`, `cancel` or `run` may take its target for a name. TypeScript
+ * types its parameters as the unions of all overloads, if those have equal type parameters. So each
+ * has an overload with this type, which `this: never` hides from calls.
+ */
+type AnyTarget = any;
+
 export interface CommandContext<User, Tables extends TableDefinitions> {
   readonly db: Database<Tables>;
   readonly user: User;
@@ -40,15 +52,15 @@ export interface CommandContext<User, Tables extends TableDefinitions> {
   readonly cronTime?: number | undefined;
   /** Runs a command or task later, for the same user, if this command is applied. */
   readonly schedule: {
-    <Args extends unknown[]>(
-      when: When,
-      procedure: Procedure<'command' | 'task', boolean, Args>,
-      ...input: NoInfer<Args>
-    ): void;
-    (when: When, name: string, input?: unknown): void;
+    <P extends Timed>(when: When, procedure: P, ...input: InputArgs<P>): void;
+    <_ extends Timed>(this: never, when: When, name: AnyTarget, input?: unknown): void;
+    <_ extends Timed>(when: When, name: string, input?: unknown): void;
   };
   /** False: there is no such timer. A task that has begun runs on. */
-  readonly cancel: (name: string | Procedure<'command' | 'task'>, key: string) => boolean;
+  readonly cancel: {
+    <P extends Timed>(name: string | P, key: string): boolean;
+    <_ extends Timed>(this: never, name: AnyTarget, key: string): boolean;
+  };
 }
 
 export interface TaskContext<User> {
@@ -63,13 +75,15 @@ export interface TaskContext<User> {
   readonly signal: AbortSignal;
   /** Runs a command, for example to store a result, or reads a query once. */
   readonly run: {
-    <Args extends unknown[], Result>(
-      procedure: Procedure<'command' | 'query', boolean, Args, Result>,
-      ...input: NoInfer<Args>
-    ): Promise<AsJson<Result>>;
-    (name: string, input?: unknown): Promise<unknown>;
+    <P extends Runnable>(
+      procedure: P,
+      ...input: InputArgs<P>
+    ): Promise<AsJson<ReturnType<P['run']>>>;
+    <_ extends Runnable>(this: never, name: AnyTarget, input?: unknown): Promise<unknown>;
+    <_ extends Runnable>(name: string, input?: unknown): Promise<unknown>;
   };
 }
+/* eslint-enable @typescript-eslint/no-explicit-any, @typescript-eslint/no-unused-vars */
 
 export interface TaskOptions {
   /** Default 20, which take about 8 hours. */
@@ -137,6 +151,47 @@ export interface Guardable<K extends Kind, IsPublic extends boolean, Context, Ne
     guard: (context: Context, input: Input) => Added,
   ) => Guardable<K, IsPublic, Guarded<Context, Added>, Needed & Input>;
 }
+
+export interface GuardableQuery<
+  IsPublic extends boolean,
+  Context,
+  Needed = unknown,
+> extends Guardable<'query', IsPublic, Context, Needed> {
+  /** Returns a function like this one, whose queries first pass the guard. */
+  readonly use: <Added extends Additions, Input = Needed>(
+    guard: (context: Context, input: Input) => Added,
+  ) => GuardableQuery<IsPublic, Guarded<Context, Added>, Needed & Input>;
+  /**
+   * Defines a query whose body runs once for all users who have the same input, and for whom the
+   * guards return the same primitives. The body has no `user`. The guards run for each user.
+   *
+   *     query.use(member).shared(Board, ({ db, role }, { board }) => cardsFor(db, board, role))
+   */
+  readonly shared: [ObjectFields<Context>] extends [never]
+    ? DefineShared<IsPublic, Omit<Context, 'user'>, Needed>
+    : { readonly 'the guards of a shared query must return primitives': ObjectFields<Context> };
+}
+
+export interface DefineShared<IsPublic extends boolean, Context, Needed> {
+  <S extends Schema<unknown, Needed>, Result>(
+    input: S,
+    run: (context: Context, input: OutputOf<S>) => Result,
+  ): Procedure<'query', IsPublic, ArgsOf<InputOf<S>>, Result>;
+  <Result>(
+    run: WithoutInput<Needed, (context: Context) => Result>,
+  ): Procedure<'query', IsPublic, [], Result>;
+}
+
+/** The fields of guards that are known to be no primitives. */
+type ObjectFields<Context> = keyof {
+  [
+    Field in Exclude<keyof Context, 'db' | 'user' | 'page'> as unknown extends Context[Field]
+      ? never
+      : Context[Field] extends string | number | boolean | bigint | null | undefined
+        ? never
+        : Field
+  ]: unknown;
+};
 
 type WithoutInput<Needed, Run> = undefined extends Needed ? Run : never;
 
@@ -206,8 +261,8 @@ export interface AppBuilder<U extends Schema, Tables extends TableDefinitions> {
     readonly internal: Guardable<'command', false, CommandContext<OutputOf<U> | null, Tables>>;
   };
   /** Runs again when a record that it has read changes. It must depend on nothing else. */
-  readonly query: Guardable<'query', true, QueryContext<OutputOf<U>, Tables> & Paging> & {
-    readonly internal: Guardable<'query', false, QueryContext<OutputOf<U> | null, Tables> & Paging>;
+  readonly query: GuardableQuery<true, QueryContext<OutputOf<U>, Tables> & Paging> & {
+    readonly internal: GuardableQuery<false, QueryContext<OutputOf<U> | null, Tables> & Paging>;
   };
   /** A query whose subscription keeps a record in the table. Its value is the key of that. */
   readonly presence: DefinePresence<Tables, QueryContext<OutputOf<U>, Tables>>;
@@ -236,8 +291,10 @@ export function defineApp<U extends Schema, Tables extends TableDefinitions>(
   requireSchema('user', schema.user);
   if (typeof schema.tables !== 'object')
     throw new ConfigError('tables', 'give { name: table(schema) }');
+  const builderOf = (kind: Kind, isPublic: boolean): object =>
+    guardable(definer(kind, isPublic), kind === 'query' ? definer(kind, isPublic, true) : null);
   const both = (kind: Kind): unknown =>
-    Object.assign(guardable(definer(kind, true)), { internal: guardable(definer(kind, false)) });
+    Object.assign(builderOf(kind, true), { internal: builderOf(kind, false) });
   const presence: Definer = (guards, table, ...rest) => ({
     ...definer('query', true)(guards, ...rest),
     table: typeof table === 'string' ? table : '',
@@ -245,7 +302,7 @@ export function defineApp<U extends Schema, Tables extends TableDefinitions>(
   return {
     command: both('command'),
     query: both('query'),
-    presence: guardable(presence),
+    presence: guardable(presence, null),
     task: (...given: unknown[]) =>
       definer('task', false)(
         [],
@@ -261,15 +318,16 @@ export function defineApp<U extends Schema, Tables extends TableDefinitions>(
 
 type Definer = (guards: readonly Code[], ...given: unknown[]) => object;
 
-function definer(kind: Kind, isPublic: boolean): Definer {
+function definer(kind: Kind, isPublic: boolean, isShared = false): Definer {
   return (guards, first, second, options = {}) => {
     const [input, body] = second === undefined ? [null, first] : [first, second];
-    return { kind, isPublic, options, input, run: guarded(guards, body as Code) };
+    return { kind, isPublic, options, input, run: guarded(guards, body as Code, isShared) };
   };
 }
 
-function guardable(define: Definer, guards: readonly Code[] = []): object {
+function guardable(define: Definer, shared: Definer | null, guards: readonly Code[] = []): object {
   return Object.assign((...given: unknown[]) => define(guards, ...given), {
-    use: (guard: Code) => guardable(define, [...guards, guard]),
+    use: (guard: Code) => guardable(define, shared, [...guards, guard]),
+    ...(shared && { shared: (...given: unknown[]) => shared(guards, ...given) }),
   });
 }

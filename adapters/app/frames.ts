@@ -75,7 +75,7 @@ export interface HelloFrame {
   readonly patches?: boolean | undefined;
 }
 
-/** A sign of life. `busyMs`: the node may now be silent for this time. */
+/** A sign of life. `busyMs`: the node may be silent for this time before its next answer. */
 export interface AliveFrame {
   readonly type: 'alive';
   readonly busyMs?: number;

@@ -7,6 +7,8 @@ export type Code = (context: object, input: unknown) => unknown;
 interface Parts {
   readonly guards: readonly Code[];
   readonly body: Code;
+  /** Of a query: users for whom the guards return the same get one run of the body. */
+  readonly isShared: boolean;
 }
 
 /** The fields that a guard returns replace those of its context. */
@@ -17,14 +19,14 @@ export type Guarded<Context, Added> = [Added] extends [object]
     : Context & Partial<Extract<Added, object>>;
 
 /** A call runs the guards, too. Only live queries take the parts apart. */
-export function guarded(guards: readonly Code[], body: Code): Code {
-  if (guards.length === 0 || typeof body !== 'function') return body;
+export function guarded(guards: readonly Code[], body: Code, isShared: boolean): Code {
+  if ((guards.length === 0 && !isShared) || typeof body !== 'function') return body;
   const run: Code = (context, input) => body(passGuards(guards, context, input), input);
-  return Object.assign(run, { parts: { guards, body } });
+  return Object.assign(run, { parts: { guards, body, isShared } });
 }
 
 export function partsOf(run: Code & { readonly parts?: Parts }): Parts {
-  return run.parts ?? { guards: [], body: run };
+  return run.parts ?? { guards: [], body: run, isShared: false };
 }
 
 /** Returns the context for the body. */

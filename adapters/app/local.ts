@@ -62,32 +62,32 @@ export function assembleApp<A extends App>(
     if (procedureOf(runtime.app, name)?.kind !== 'query') return calls.command(name, input);
     return observablePromise(calls.query(name, input).pipe(first()), node.scheduler);
   };
-  const { node, ended } = start(appMachine(runtime, callAs));
+  const machine = appMachine(runtime, callAs);
+  const { node, ended } = start(machine);
   const sessions = new Sessions(runtime, node);
-  sessions.ended$.subscribe(() => runtime.taskWatcher?.close());
-  return { local: localApp<A>(sessions, ended), sessions };
+  const stop = (): void => void machine.beforeStop$.subscribe({ complete: () => node.stop() });
+  return { local: localApp<A>(sessions, ended, stop), sessions };
 }
 
-function localApp<A extends App>(sessions: Sessions, ended: Promise<void>): LocalApp<A> {
+function localApp<A extends App>(
+  sessions: Sessions,
+  ended: Promise<void>,
+  stop: () => void,
+): LocalApp<A> {
   const {
     node,
-    runtime: { app, state, taskWatcher },
+    runtime: { app, state },
   } = sessions;
   const own = localCalls(sessions, serverFor(null));
   return {
     ...handleOf({ node, ended }),
     stop: () => {
-      sessions.gateway.close(() => node.stop());
+      sessions.gateway.close(stop);
       return ended;
     },
     ...apiOf<A, false>(own),
     as: (user) => apiOf(localCalls(sessions, callerOf(app, user, true))),
-    read: (selector, how) => {
-      const part = readTables(node, state, selector, how);
-      // See `turnsOf`.
-      const turn = (): Promise<void> => new Promise((resolve) => node.scheduler.schedule(resolve));
-      return taskWatcher === undefined ? part : part.finally(turn);
-    },
+    read: (selector, how) => readTables(node, state, selector, how),
     changes$: (table) => changesOf(sessions, table),
     disconnect: (user) => {
       const { id } = callerOf(app, user, true);
@@ -100,7 +100,6 @@ function localApp<A extends App>(sessions: Sessions, ended: Promise<void>): Loca
 export function localCalls(sessions: Sessions, caller: Caller): Calls {
   const {
     node: { scheduler, tracker },
-    runtime,
     ended$,
   } = sessions;
   const observers = new Map<unknown, Observer<unknown>>();
@@ -113,11 +112,7 @@ export function localCalls(sessions: Sessions, caller: Caller): Calls {
   };
   const session = sessions.openTrusted(caller, {
     isBusy: false,
-    send: (texts) => {
-      const frames = texts.map((text) => JSON.parse(text) as Frame);
-      if (runtime.taskWatcher === undefined) return frames.forEach(onFrame);
-      for (const turn of turnsOf(frames)) scheduler.schedule(() => turn.forEach(onFrame));
-    },
+    send: (texts) => texts.forEach((text) => onFrame(JSON.parse(text) as Frame)),
     close: () => undefined,
   });
   const endedError = (): AppError => {
@@ -150,18 +145,4 @@ export function localCalls(sessions: Sessions, caller: Caller): Calls {
     command: (name, input) => observablePromise(ask('command', name, input), scheduler),
     query: (name, input, page) => ask('subscribe', name, input, page),
   };
-}
-
-/**
- * A task may await an answer and loop, and its stop drops all microtasks of that turn. So only the
- * values of queries, which move together, share one.
- */
-function turnsOf(frames: readonly Frame[]): Frame[][] {
-  const turns: Frame[][] = [];
-  for (const frame of frames) {
-    const last = turns.at(-1);
-    if (frame.type === 'next' && last?.[0]?.type === 'next') last.push(frame);
-    else turns.push([frame]);
-  }
-  return turns;
 }

@@ -1,61 +1,98 @@
 /** An app as a machine. The leader runs its code, and the log has only the resulting writes. */
-import { auditTime, EMPTY, filter, merge, of, switchMap, take, takeUntil, timer } from 'rxjs';
+import type { Observable } from 'rxjs';
+import {
+  auditTime,
+  defer,
+  distinctUntilChanged,
+  EMPTY,
+  filter,
+  ignoreElements,
+  map,
+  merge,
+  of,
+  startWith,
+  switchMap,
+  take,
+  timer,
+} from 'rxjs';
 import { CommandFailed } from '../errors.js';
 import { describeWrite, keyQueries, storeStatus } from '../key-value/reads.js';
 import type { Machine, NodeView, Service } from '../replica/index.js';
 import { onEach, plainService } from '../replica/index.js';
 import { stateOf } from '../store/index.js';
+import type { Edit } from './admin/edits.js';
+import { editCall, runEdits } from './admin/edits.js';
+import { fireCrons } from './cron/firings.js';
 import { onlyCommands } from './data/app-state.js';
 import { isAtOddsWithData, noticeOf, unreadinessOf } from './data/notices.js';
-import { isAnnounced } from './leader/announcements.js';
+import { patienceMsFor } from './leader/announcements.js';
 import { isCall } from './leader/calls.js';
-import type { Leader } from './leader/chain.js';
-import { Chain } from './leader/chain.js';
+import type { ServerCall } from './leader/commands.js';
 import { Commands } from './leader/commands.js';
 import { expireOutcomes } from './leader/expiry.js';
 import { expireHolders } from './leader/holders.js';
-import { migrateTables, progressMs } from './leader/migrations.js';
+import { leaderOf, untilLogged } from './leader/leader.js';
+import { migrateTables } from './leader/migrations.js';
+import { recordHandOvers, recordStop } from './leader/orderly-ends.js';
+import { TransactionPipeline } from './leader/pipeline.js';
 import { rankByMigrations } from './leader/rank.js';
-import { announceSlowQueries, patienceForQueries } from './leader/slow-queries.js';
 import type { CallAs } from './leader/task-attempt.js';
+import { Tasks } from './leader/tasks.js';
 import { Timers } from './leader/timers.js';
 import type { Runtime } from './runtime.js';
-import { maxRunMs } from './runtime.js';
+import { nodeTimes, queryTimes } from './time-limits.js';
 
-const patienceMs = maxRunMs + 2000;
+export interface AppMachine extends Machine {
+  /** Subscribe before an orderly stop. Completes when the node may stop. */
+  readonly beforeStop$: Observable<never>;
+}
 
-export function appMachine(runtime: Runtime, callAs: CallAs): Machine {
-  const { state, warn } = runtime;
+export function appMachine(runtime: Runtime, callAs: CallAs): AppMachine {
+  const { state, warn, runLimit } = runtime;
   const { store } = state;
+  let beforeStop = (): Observable<never> => EMPTY;
   return {
     ...stateOf(store),
     queries: keyQueries(store),
     describe: describeWrite,
     validate: (command) => (isCall(command) ? null : onlyCommands),
-    start: (node) => serve(runtime, node, callAs),
-    status: () => ({
-      ...storeStatus(store),
-      isApp: true,
-      notice: state.ifLoaded(() => noticeOf(state)),
-      unreadiness: state.ifLoaded(() => unreadinessOf(state)),
-    }),
+    start: (node) => {
+      const pipeline = new TransactionPipeline(runtime, leaderOf(node));
+      beforeStop = () => (pipeline.hasCountedWork ? recordStop(node, pipeline.commit$) : EMPTY);
+      return serve(runtime, node, pipeline, callAs);
+    },
+    beforeStop$: defer(() => beforeStop()),
+    status: () => {
+      const notices = [runLimit.notice, state.tryRead(() => noticeOf(state))];
+      return {
+        ...storeStatus(store),
+        isApp: true,
+        notice: notices.filter(Boolean).join('; ') || undefined,
+        unreadiness: state.tryRead(() => unreadinessOf(state)),
+      };
+    },
     warn,
   };
 }
 
-function serve(runtime: Runtime, node: NodeView, callAs: CallAs): Service {
-  const { state, warn } = runtime;
-  const { id, tracker, scheduler } = node;
-  const { filling, fillingChanged$ } = state.indexes;
-  const chain = new Chain(runtime, leaderOf(node));
-  const commands = new Commands(runtime, chain, scheduler);
-  const mismatch$ = merge(tracker.applied$, fillingChanged$).pipe(
-    auditTime(1000, scheduler),
-    filter(() => isAtOddsWithData(state)),
-    take(1),
-  );
-  const stillFilling$ = merge(of(0), fillingChanged$, state.store.dropped$).pipe(
-    switchMap(() => (filling.size > 0 ? timer(progressMs, progressMs, scheduler) : EMPTY)),
+function serve(
+  runtime: Runtime,
+  node: NodeView,
+  pipeline: TransactionPipeline,
+  callAs: CallAs,
+): Service {
+  const { app, state } = runtime;
+  const { tracker, scheduler } = node;
+  const edit: ServerCall = (draft, edits) =>
+    runEdits(app, draft, edits as Edit<Uint8Array>[], scheduler);
+  const commands = new Commands(runtime, pipeline, scheduler, new Map([[editCall, edit]]));
+  const leading$ = merge(
+    expireOutcomes(state, node, pipeline),
+    expireHolders(state, node, pipeline),
+    migrateTables(runtime, node, pipeline),
+    defer(() => new Timers(runtime, node, pipeline).run()),
+    defer(() => new Tasks(runtime, node, pipeline, callAs).run()),
+    defer(() => fireCrons(runtime, node, pipeline)),
   );
   return {
     ...plainService(node),
@@ -63,33 +100,51 @@ function serve(runtime: Runtime, node: NodeView, callAs: CallAs): Service {
       if (isCall(command)) commands.answer(command, receiver);
       else receiver.reject(new CommandFailed(onlyCommands));
     },
-    patienceMs: (term) => (isAnnounced(state, term) ? patienceMs : patienceForQueries(state, term)),
+    patienceMs: (term) => patienceMsFor(runtime, term),
     rank$: rankByMigrations(state, node),
     duties: [
-      () => onEach(mismatch$, () => warn(`${id} ${noticeOf(state) ?? ''}`)),
-      () => onEach(stillFilling$, () => warn(`${id} ${unreadinessOf(state) ?? ''}`)),
+      () => recordHandOvers(node, pipeline.commit$),
       () => onEach(tracker.whileLeader(of(0)), () => commands.onElected(node.lastPosition().term)),
-      () => expireOutcomes(state, node, chain),
-      () => expireHolders(state, node, chain),
-      () => announceSlowQueries(runtime, node, chain),
-      () => migrateTables(runtime, node, chain),
-      () => new Timers(runtime, node, chain, callAs).run(),
+      () => announceSlowQueries(runtime, node, pipeline),
+      () => state.whileLoaded(warnOfData(runtime, node), scheduler),
+      () => state.whileLoaded(tracker.whileLeader(leading$), scheduler),
     ],
   };
 }
 
-function leaderOf({ id, tracker, scheduler, log: { requests } }: NodeView): Leader {
-  const lost$ = merge(
-    tracker.leader$.pipe(filter((leader) => leader !== id)),
-    tracker.phase$.pipe(filter((phase) => phase === 'ended')),
+/** A query of several seconds still moves the leadership away, which frees the other nodes. */
+function announceSlowQueries(
+  { slowQuery$ }: Runtime,
+  { tracker, scheduler }: NodeView,
+  { announcements }: TransactionPipeline,
+): Observable<never> {
+  const announced$ = announcements.announce$('short').pipe(untilLogged(scheduler));
+  const isRecent$ = timer(queryTimes.announcedForMs, scheduler).pipe(
+    map(() => false),
+    startWith(true),
   );
-  return {
-    scheduler,
-    term: () =>
-      tracker.leader$.value === id && tracker.phase !== 'ended' ? tracker.current.term : null,
-    wait: (ms, work) =>
-      void timer(ms, scheduler).pipe(takeUntil(lost$)).subscribe({ complete: work }),
-    log: (command, receiver) => requests.dispatch({ requestId: null, command }, receiver),
-    confirm: (receiver) => requests.read(receiver),
-  };
+  return slowQuery$.pipe(
+    switchMap(() => isRecent$),
+    distinctUntilChanged(),
+    switchMap((isRecent) => (isRecent ? tracker.whileLeader(announced$) : EMPTY)),
+    ignoreElements(),
+  );
+}
+
+function warnOfData({ state, warn }: Runtime, node: NodeView): Observable<never> {
+  const { id, tracker, scheduler } = node;
+  const { filling, fillingChanged$ } = state.indexes;
+  const { progressMs, mismatchCheckMs } = nodeTimes;
+  const mismatch$ = merge(of(0), tracker.applied$, fillingChanged$).pipe(
+    auditTime(mismatchCheckMs, scheduler),
+    filter(() => isAtOddsWithData(state)),
+    take(1),
+  );
+  const stillFilling$ = merge(of(0), fillingChanged$).pipe(
+    switchMap(() => (filling.size > 0 ? timer(progressMs, progressMs, scheduler) : EMPTY)),
+  );
+  return merge(
+    onEach(mismatch$, () => warn(`${id} ${noticeOf(state) ?? ''}`)),
+    onEach(stillFilling$, () => warn(`${id} ${unreadinessOf(state) ?? ''}`)),
+  );
 }

@@ -25,7 +25,6 @@ import type { LocalApp, UserOf } from './local.js';
 import { assembleApp } from './local.js';
 import type { RuntimeOptions } from './runtime.js';
 import { runtimeOf } from './runtime.js';
-import { TaskWatchdog } from './task-watchdog.js';
 import { watchdogOf } from './watchdog.js';
 
 export { ConfigError } from '../../lib/config.js';
@@ -71,7 +70,6 @@ export function startApp<A extends App>(app: A, options: AppOptions = {}): AppNo
     warn,
     now: () => Date.now(),
     watchdog: watchdogOf(),
-    watchTasks: () => new TaskWatchdog(warn),
   });
   const named = { ...options, id, cluster, folder, nodes };
   let audit: Audit;

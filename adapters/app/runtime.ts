@@ -1,13 +1,15 @@
 /** What the parts of an app share on one node. */
-import type { Observable } from 'rxjs';
 import { Subject } from 'rxjs';
 import type { OpenPageFile } from '../store/index.js';
 import { AppState } from './data/app-state.js';
 import type { App } from './define.js';
 import type { OnError } from './errors.js';
 import { AppError, codes, isUnavailable } from './errors.js';
+import type { Watchdog } from './run-limit.js';
+import { RunLimit } from './run-limit.js';
 import type { Ending } from './statistics.js';
 import { Statistics } from './statistics.js';
+import { nodeTimes, runTimes } from './time-limits.js';
 import type { UserLimits } from './users.js';
 import { userLimitsOf } from './users.js';
 import { ConfigError } from '../../lib/config.js';
@@ -18,38 +20,11 @@ export interface RuntimeOptions {
   readonly onError?: OnError;
   /** Default: see `UserLimits`. */
   readonly userLimits?: Partial<UserLimits>;
-}
-
-/** The longest run of the app's code. */
-export const maxRunMs = 10_000;
-
-/** A run of this length gets a warning. A few times as long, it would start an election. */
-export const slowMs = 100;
-
-const warningMs = 60_000;
-
-/** Runs the work. False: it was stopped at the limit, and no `finally` in it has run. */
-export type Watchdog = (work: () => void, limitMs?: number) => boolean;
-
-export interface WatchedTask {
-  /** Such as `task welcome`. */
-  readonly name: string;
-  /** It has the place of the tasks that run one at a time. */
-  readonly isAlone: boolean;
-  /** Set when the task is stopped. The error of the attempt follows in a later turn. */
-  fault: Error | null;
-}
-
-export interface TaskWatcher {
-  watch(task: WatchedTask, attempt$: Observable<never>): Observable<never>;
-  close(): void;
-}
-
-/** With the full time for each, a burst of looping tasks would block the node for many minutes. */
-export class CutShort extends Error {
-  constructor() {
-    super('it blocked its node soon after a loop of that name, and will run again, alone');
-  }
+  /**
+   * The time limit for one run of a command, timer, query or migration, but not of a task. Give all
+   * nodes the same. It does not apply under a debugger. Default 10,000.
+   */
+  readonly maxRunMs?: number;
 }
 
 export interface Runtime {
@@ -60,9 +35,9 @@ export interface Runtime {
   /** Never throws. */
   readonly report: OnError;
   readonly warn: (text: string) => void;
-  readonly watchdog: Watchdog;
-  /** Undefined: the app has no tasks, or they are never stopped. */
-  readonly taskWatcher?: TaskWatcher | undefined;
+  /** Warns of each subject only once. The app's definition must limit the subjects. */
+  readonly warnOnce: (subject: string, text: string) => void;
+  readonly runLimit: RunLimit;
   /** Warns of a slow run, once a minute for each name. `name`: such as `command hold`. */
   readonly timed: (name: string, ms: number) => void;
   /** Emits when a query has blocked the node for half an election timeout. */
@@ -77,10 +52,8 @@ export interface RuntimeSettings extends Pick<Runtime, 'commitsEach'> {
   readonly openFile?: OpenPageFile | undefined;
   readonly warn: (text: string) => void;
   readonly now: () => number;
-  /** Default: work is never stopped. */
+  /** Default: code is never stopped by force. */
   readonly watchdog?: Watchdog;
-  /** Called if the app has tasks. */
-  readonly watchTasks?: () => TaskWatcher;
 }
 
 /** Throws a ConfigError. */
@@ -88,7 +61,8 @@ export function runtimeOf(app: App, options: RuntimeOptions, settings: RuntimeSe
   if (typeof app?.procedures !== 'object') {
     throw new ConfigError('app', 'give what app({ … }) of defineApp returns');
   }
-  const { maxStateBytes, warn, now, watchdog = runToEnd, commitsEach } = settings;
+  const { maxStateBytes, warn, now, watchdog, commitsEach } = settings;
+  const runLimit = new RunLimit(warn, watchdog, options.maxRunMs);
   const { onError = (error, source) => warn(`${source} has failed: ${describe(error)}`) } = options;
   const report: OnError = (error, source) => {
     try {
@@ -99,18 +73,24 @@ export function runtimeOf(app: App, options: RuntimeOptions, settings: RuntimeSe
   };
   const warnedAt = new Map<string, number>();
   const timed = (name: string, ms: number): void => {
-    if (ms < slowMs || Math.abs(now() - (warnedAt.get(name) ?? -Infinity)) < warningMs) return;
+    if (ms < runTimes.slowMs) return;
+    if (Math.abs(now() - (warnedAt.get(name) ?? -Infinity)) < nodeTimes.warningMs) return;
     warnedAt.set(name, now());
     const remedy = name.startsWith('query ')
       ? 'read fewer records, with an index or take()'
       : 'split it, or compute in a worker thread';
-    const advice = `${remedy}. It fails after ${maxRunMs} ms`;
+    const isLimited = !name.startsWith('task ') && runLimit.maxRunMs < Infinity;
+    const advice = isLimited ? `${remedy}. It fails after ${runLimit.maxRunMs} ms` : remedy;
     warn(`${name} is slow, and has blocked its node for ${Math.round(ms)} ms: ${advice}`);
   };
   const state = new AppState(app, maxStateBytes, now, settings.openFile);
   const limits = userLimitsOf(options.userLimits);
-  const hasTasks = Object.values(app.procedures).some(({ kind }) => kind === 'task');
-  const taskWatcher = hasTasks ? settings.watchTasks?.() : undefined;
+  const warned = new Set<string>();
+  const warnOnce = (subject: string, text: string): void => {
+    if (warned.has(subject)) return;
+    warned.add(subject);
+    warn(text);
+  };
   const slowQuery$ = new Subject<void>();
   return {
     app,
@@ -119,23 +99,17 @@ export function runtimeOf(app: App, options: RuntimeOptions, settings: RuntimeSe
     statistics: new Statistics(app, now),
     report,
     warn,
-    watchdog,
-    taskWatcher,
+    warnOnce,
+    runLimit,
     timed,
     slowQuery$,
     commitsEach,
   };
 }
 
-function runToEnd(work: () => void): boolean {
-  work();
-  return true;
-}
-
-/** `name`: such as `command hold`. */
-export function tooLongError(name: string): AppError {
-  const advice = 'look for an endless loop, or split the work';
-  return new AppError(codes.aborted, `${name} ran for more than ${maxRunMs} ms: ${advice}`);
+/** Warns once of a value that JSON changes, such as NaN. `name`: such as `command hold`. */
+export function jsonWarningOf({ warnOnce }: Runtime, name: string): (text: string) => void {
+  return (text) => warnOnce(`JSON of ${name}`, `${name}: ${text}`);
 }
 
 /** Whether the developer has to act, and not the caller. */

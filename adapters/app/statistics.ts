@@ -3,11 +3,10 @@ import type { Figures, ProcedureFigures } from '../replica/index.js';
 import { sumOfFigures } from '../replica/index.js';
 import type { App } from './define.js';
 import { partsOf } from './guards.js';
+import { nodeTimes } from './time-limits.js';
 
 /** `held`: a migration has ended the run, and it will be repeated. */
 export type Ending = 'result' | 'refusal' | 'fault' | 'held';
-
-const periodMs = 300_000;
 
 export class Tally {
   subscribers = 0;
@@ -48,7 +47,7 @@ export class Tally {
   }
 
   private advance(): void {
-    const period = Math.floor(this.now() / periodMs);
+    const period = Math.floor(this.now() / nodeTimes.statisticsMs);
     for (let steps = Math.min(Math.abs(period - this.period), 2); steps > 0; steps -= 1) {
       this.earlier = sumOfFigures(this.earlier, this.previous);
       this.previous = this.current;

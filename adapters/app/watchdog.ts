@@ -1,15 +1,14 @@
 /** Stops code of the app that does not return. */
 import { createContext, Script } from 'node:vm';
 import { clearSource } from 'msgpackr';
-import type { Watchdog } from './runtime.js';
-import { maxRunMs } from './runtime.js';
+import type { Watchdog } from './run-limit.js';
 
 /** The timeout of a script also covers the functions that it calls. */
 export function watchdogOf(): Watchdog {
   const script = new Script('work()');
   const globals: { work: (() => void) | null } = { work: null };
   const context = createContext(globals);
-  return (work, limitMs = maxRunMs) => {
+  return (work, limitMs) => {
     globals.work = work;
     try {
       script.runInContext(context, { timeout: Math.ceil(limitMs), displayErrors: false });

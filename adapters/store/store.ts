@@ -5,7 +5,7 @@
  * size. So all bytes that enter or leave it are copied.
  */
 import type { Observable } from 'rxjs';
-import { Subject } from 'rxjs';
+import { BehaviorSubject, distinctUntilChanged, Subject } from 'rxjs';
 import type { LogIndex } from '../../lib/position.js';
 import { DecodeError } from '../codec/values.js';
 import { NotApplied } from '../errors.js';
@@ -78,6 +78,9 @@ export class Store {
   readonly commit$: Observable<Commit> = this.committed$.asObservable();
   /** Emits when a snapshot begins to replace the state. No commit describes that. */
   readonly dropped$: Observable<void> = this.restoring$.asObservable();
+  protected readonly isShown$ = new BehaviorSubject(true);
+  /** Emits at once whether the keys can be read, and at each change, even within a failing read. */
+  readonly isLoaded$: Observable<boolean> = this.isShown$.pipe(distinctUntilChanged());
   /** Null while a snapshot is being loaded. */
   protected current: Keyspace | null = emptyKeyspace();
   /** The budget and the status use these numbers while a snapshot is being loaded. */
@@ -221,6 +224,7 @@ export class Store {
     return () => {
       this.current = keyspace;
       format.active = hasTransactions ? logFormats.transactions : 0;
+      this.isShown$.next(true);
     };
   }
 
@@ -228,6 +232,7 @@ export class Store {
     this.dropped = { size: this.size, bytes: this.bytes };
     this.current = null;
     this.derived = new OrderedMap();
+    this.isShown$.next(false);
   }
 
   private get isFollowed(): boolean {

@@ -149,7 +149,9 @@ export class AppCluster<A extends App> extends MemoryCluster<LocalApp<A> & Membe
 }
 
 function nextTimer(state: AppState): number {
-  return Math.min(nextDue(state, 'command'), nextDue(state, 'task'));
+  return (
+    state.tryRead(() => Math.min(nextDue(state, 'command'), nextDue(state, 'task'))) ?? Infinity
+  );
 }
 
 /** While a query or `changes$` is subscribed, a diagram waits for the timers of the app. */

@@ -100,8 +100,12 @@ export class TimeOfDay {
     return state.store.commit$.pipe(
       startWith(null),
       auditTime(0, scheduler),
-      map(() => Math.min(...queues.map((queue) => nextDue(state, queue)))),
-      first((due) => due > now() && state.store.loaded !== null && !hasRunningTask(state)),
+      map(
+        () =>
+          state.tryRead(() => Math.min(...queues.map((queue) => nextDue(state, queue)))) ??
+          -Infinity,
+      ),
+      first((due) => due > now() && !hasRunningTask(state)),
       map((due) => {
         this.skippedMs += Math.max(Math.min(due, end) - now(), 0);
         return due > end;

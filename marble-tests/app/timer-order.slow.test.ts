@@ -4,7 +4,7 @@ import { expect, it } from 'vitest';
 import { z } from 'zod';
 import type { App, TaskOptions } from '../../adapters/app/index.js';
 import { defineApp, table } from '../../adapters/app/index.js';
-import { TaskPlaces } from '../../adapters/app/leader/task-places.js';
+import { TaskSlots } from '../../adapters/app/leader/task-slots.js';
 import type { AppClusterOptions } from '../../adapters/testing/app-cluster.js';
 import { SteppedCluster, upTo } from './stepped-cluster.js';
 
@@ -115,7 +115,7 @@ it.each([
 });
 
 it('gives a free place to the next user, whatever the backlog of the others', () => {
-  const places = new TaskPlaces();
+  const places = new TaskSlots();
   for (const at of upTo(10_000)) places.add(`${at}`, { name: 'hook', user: `${at % 2}` });
   const taken = upTo(64).map(() => places.take());
   places.add('late', { name: 'hook', user: 'cy' });

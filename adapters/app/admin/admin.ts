@@ -10,6 +10,7 @@ import type { Identity } from '../../server/index.js';
 import { includesRole } from '../../server/index.js';
 import type { Range } from '../../store/index.js';
 import { maxValueBytes, withPrefix } from '../../store/index.js';
+import { NotLoaded } from '../data/app-state.js';
 import { keyOfText, loneSurrogate, timersTable } from '../data/layout.js';
 import { readTables } from '../data/read.js';
 import type { ErrorFields } from '../errors.js';
@@ -56,13 +57,13 @@ export class Admin {
     return this.read(how, () => {
       this.requireTable(table);
       const stored = runtime.state.store.keys.get(keyOfText(path));
-      return stored && (firstRows(runtime, [stored])[0] as Row);
+      return stored && (firstRows(this.sessions, [stored])[0] as Row);
     });
   }
 
   /** A page of the readable records whose `TABLE/KEY` has this prefix. */
   list(prefix: string, how: ListOptions & ReadOptions = {}): Promise<Rows> {
-    return this.read(how, () => listRows(this.sessions.runtime, this.ranges('list', prefix), how));
+    return this.read(how, () => listRows(this.sessions, this.ranges('list', prefix), how));
   }
 
   /** All such records, at one revision. It needs the right to all of them. */
@@ -71,11 +72,10 @@ export class Admin {
     this.require('read', prefix, what);
     const ranges = await this.read({}, () => this.ranges('export', prefix));
     this.audit(this.who, what, 'begun');
-    const { runtime, gateway } = this.sessions;
     try {
-      yield* exportRows(runtime, ranges, gateway.revision);
+      yield* exportRows(this.sessions, ranges, this.sessions.gateway.revision);
     } catch (error) {
-      if (runtime.state.store.loaded !== null) throw error;
+      if (!(error instanceof NotLoaded)) throw error;
       const text = 'the node has stopped or reloaded its data during the export: start it again';
       throw new AppError(codes.unavailable, text);
     }

@@ -1,5 +1,6 @@
 /** Runs the writes of an operator on the leader, as one call among the commands. */
 import type { SchedulerLike } from 'rxjs';
+import { TimeSlice } from '../../clock/slices.js';
 import type { StoredRecord } from '../../store/index.js';
 import { keyOf, revisionOf } from '../../store/index.js';
 import { decodeRecord } from '../data/app-state.js';
@@ -23,7 +24,7 @@ import { adminCodes, noSuchTable } from './errors.js';
 export const editCall = '$edit';
 
 /** With the earlier calls of a batch, they still fit a transaction. */
-export const maxEdits = { count: 500, bytes: 256 << 10, ms: 15 };
+export const maxEdits = { count: 500, bytes: 256 << 10 };
 
 export interface EditOptions {
   /** Only if the record still has this revision. 0: only if there is no record. */
@@ -50,7 +51,7 @@ export function runEdits(
   edits: readonly Edit<Uint8Array>[],
   clock: SchedulerLike,
 ): Edited {
-  const end = clock.now() + maxEdits.ms;
+  const slice = new TimeSlice(clock);
   let count = 0;
   let readBytes = 0;
   for (const edit of edits) {
@@ -66,7 +67,7 @@ export function runEdits(
       break;
     }
     count += 1;
-    if (count === maxEdits.count || draft.loggedBytes > maxEdits.bytes || clock.now() > end) break;
+    if (count === maxEdits.count || draft.loggedBytes > maxEdits.bytes || slice.isOver) break;
   }
   return { count };
 }

@@ -1,5 +1,6 @@
 /** Reads records for an operator, as this node has them, whether they fit their schema or not. */
-import { setImmediate } from 'node:timers/promises';
+import type { SchedulerLike } from 'rxjs';
+import { TimeSlice } from '../../clock/slices.js';
 import { readableRanges } from '../../key-value/index.js';
 import type { Identity } from '../../server/index.js';
 import type { Range, StoredRecord } from '../../store/index.js';
@@ -18,7 +19,6 @@ import { keyOfText, textOfKey, timersTable } from '../data/layout.js';
 import { withDefaults } from '../data/rows.js';
 import { AppError, codes } from '../errors.js';
 import type { Runtime } from '../runtime.js';
-import { tooLongError } from '../runtime.js';
 import { faultOf } from './checks.js';
 import { adminCodes } from './errors.js';
 import { recordText } from './record-text.js';
@@ -62,7 +62,12 @@ export interface ExportedRows extends Rows {
   readonly revision: number;
 }
 
-const page = { rows: 500, bytes: 256 << 10, ms: 10 };
+interface ReadingNode {
+  readonly runtime: Runtime;
+  readonly scheduler: SchedulerLike;
+}
+
+const page = { rows: 500, bytes: 256 << 10 };
 
 /** The old records that all exports and watches of a node keep while writes replace them. */
 const maxKeptBytes = 128 << 20;
@@ -83,8 +88,8 @@ export function summariesOf(state: AppState, who: Identity): TableSummary[] {
   });
 }
 
-export function listRows(runtime: Runtime, ranges: readonly Range[], how: ListOptions): Rows {
-  const { state } = runtime;
+export function listRows(node: ReadingNode, ranges: readonly Range[], how: ListOptions): Rows {
+  const { state } = node.runtime;
   const { after, isReversed = false, limit = page.rows } = how;
   const key = keyOfText(after ?? '');
   const rest = isReversed ? { ...allKeys, end: key } : { ...allKeys, start: keyAfter(key) };
@@ -93,30 +98,35 @@ export function listRows(runtime: Runtime, ranges: readonly Range[], how: ListOp
       yield* state.store.keys.scan(after ? intersect(range, rest) : range, isReversed);
     }
   }
-  const rows = firstRows(runtime, records(), Math.min(limit, page.rows));
+  const rows = firstRows(node, records(), Math.min(limit, page.rows));
   return { rows, total: countOf(state, ranges) };
 }
 
 /** Yields the records of one revision in slices, and then an empty page. Throws an AppError. */
 export async function* exportRows(
-  runtime: Runtime,
+  node: ReadingNode,
   ranges: readonly Range[],
   revision: number,
 ): AsyncGenerator<ExportedRows> {
-  const { state } = runtime;
-  requireOneShape(state, ranges);
+  const { state } = node.runtime;
+  const total = state.read(() => {
+    requireOneShape(state, ranges);
+    return countOf(state, ranges);
+  });
   const { keys } = state.store;
-  const total = countOf(state, ranges);
   const frozen = ranges.map((range) => new FrozenRange(keys, range, maxKeptBytes));
   const release = (): void => frozen.forEach((range) => range.release());
   const dropped = state.store.dropped$.subscribe(release);
   try {
     for (const range of frozen) {
-      for (let records = nextOf(range); records.length > 0;) {
-        const rows = firstRows(runtime, records);
+      for (let records = state.read(() => nextOf(range)); records.length > 0;) {
+        const rows = state.read(() => firstRows(node, records));
         yield { rows, total, revision };
-        await setImmediate();
-        records = rows.length < records.length ? records.slice(rows.length) : nextOf(range);
+        await new Promise((resolve) => node.scheduler.schedule(resolve));
+        records =
+          rows.length < records.length
+            ? records.slice(rows.length)
+            : state.read(() => nextOf(range));
       }
     }
     yield { rows: [], total, revision };
@@ -145,21 +155,21 @@ function requireOneShape(state: AppState, ranges: readonly Range[]): void {
 
 /** As many as fit into a slice, and at least one. */
 export function firstRows(
-  { state, watchdog }: Runtime,
+  { runtime: { state, runLimit }, scheduler }: ReadingNode,
   records: Iterable<StoredRecord>,
   limit: number = page.rows,
 ): Row[] {
   const rows: Row[] = [];
-  const hasEnded = watchdog(() => {
-    const end = performance.now() + page.ms;
+  const stop = runLimit.watch('the schema of a table', () => {
+    const slice = new TimeSlice(scheduler);
     let bytes = 0;
     for (const record of records) {
       rows.push(rowOf(state, record));
       bytes += record.length;
-      if (rows.length >= limit || bytes > page.bytes || performance.now() > end) return;
+      if (rows.length >= limit || bytes > page.bytes || slice.isOver) return;
     }
   });
-  if (!hasEnded) throw tooLongError('the schema of a table');
+  if (stop !== null) throw stop;
   return rows;
 }
 

@@ -3,6 +3,7 @@ import * as v from 'valibot';
 import type { CommandContext, Procedures } from '../define.js';
 import { defineApp } from '../define.js';
 import type { TableDefinitions } from '../table.js';
+import { loginTimes } from '../time-limits.js';
 import { plainValues } from '../users.js';
 import type { Models } from './models.js';
 import { byIndex, tableOf } from './models.js';
@@ -13,10 +14,6 @@ import type { Sliced } from './search.js';
 type Context = CommandContext<unknown, TableDefinitions>;
 
 const expiring = ['session', 'verification'];
-
-/** While an expired record exists, Better Auth can answer "expired" instead of "invalid". */
-const keptMs = 3_600_000;
-const sweepMs = 60_000;
 
 export function commandsOf(models: Models): Procedures {
   const tables: TableDefinitions = {};
@@ -38,7 +35,13 @@ export function commandsOf(models: Models): Procedures {
       const operation: Operation = {
         type: 'delete',
         model,
-        where: [{ field: 'expiresAt', operator: 'lte', value: new Date(context.now - keptMs) }],
+        where: [
+          {
+            field: 'expiresAt',
+            operator: 'lte',
+            value: new Date(context.now - loginTimes.keepExpiredMs),
+          },
+        ],
         sortBy: { field: 'expiresAt', direction: 'asc' },
       };
       run(context, models, (writer) => applyInBatches(writer, operation));
@@ -71,6 +74,10 @@ function run<T>(context: Context, models: Models, work: (writer: Writer) => Slic
 function scheduleSweep({ db, now, schedule }: Context, model: string): void {
   const oldest = byIndex(tableOf(db, model), ['expiresAt']).range({ gte: -Infinity }).first();
   if (oldest === undefined) return;
-  const due = Math.max(Number(oldest['expiresAt']) + keptMs, now + 1);
-  schedule({ at: Math.ceil(due / sweepMs) * sweepMs, key: model }, 'auth.sweep', model);
+  const due = Math.max(Number(oldest['expiresAt']) + loginTimes.keepExpiredMs, now + 1);
+  schedule(
+    { at: Math.ceil(due / loginTimes.sweepMs) * loginTimes.sweepMs, key: model },
+    'auth.sweep',
+    model,
+  );
 }

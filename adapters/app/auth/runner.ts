@@ -5,6 +5,7 @@ import type { ReadOptions } from '../../replica/index.js';
 import type { Target } from '../client/api.js';
 import { targetOf } from '../client/api.js';
 import { AppError, codes } from '../errors.js';
+import { loginTimes } from '../time-limits.js';
 import { plainValues } from '../users.js';
 import { equal } from './filter.js';
 import type { Models, Row } from './models.js';
@@ -22,7 +23,6 @@ export interface LoginNode {
 export type Run = (operation: Operation) => Promise<Result>;
 
 const maxAttempts = 20;
-const maxPauseMs = 500;
 
 export class Runner {
   /** Better Auth keeps its transaction in the async context, which tasks must not inherit. */
@@ -75,7 +75,7 @@ export class Runner {
         throw new AppError(codes.limit, `${text} (${error.message})`);
       }
       if (attempt === maxAttempts || !hasCode(error, 'conflict', 'duplicate')) throw error;
-      await setTimeout(Math.random() * Math.min(4 ** attempt, maxPauseMs));
+      await setTimeout(Math.random() * Math.min(4 ** attempt, loginTimes.maxConflictPauseMs));
       return this.transaction(work, attempt + 1);
     }
     return working;

@@ -114,6 +114,8 @@ export class Connection {
           silentChecks = Math.min(silentChecks, -1 - Math.ceil((frame.busyMs ?? 0) / checkMs));
           return;
         }
+        // An answer ends the time that the node has asked for.
+        silentChecks = -1;
         if (frame.type === 'pong') this.mayUpload = false;
         step.push(frame);
         isLive ||= frame.type === 'pong';

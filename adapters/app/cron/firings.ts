@@ -3,55 +3,52 @@
  * the next one, so no failover repeats or loses a firing.
  */
 import type { Observable } from 'rxjs';
-import { concat, EMPTY, ignoreElements, merge, retry, tap, timer as wait } from 'rxjs';
+import { concat, EMPTY, ignoreElements, merge, tap } from 'rxjs';
 import { errorMessage } from '../../errors.js';
 import type { NodeView } from '../../replica/index.js';
 import { onEach } from '../../replica/index.js';
 import { atDeadlines } from '../../store/index.js';
+import { nextFiring } from '../calendar.js';
 import { Reader } from '../data/reader.js';
 import type { App, Procedure } from '../define.js';
 import { AppError, codes } from '../errors.js';
-import type { Chain } from '../leader/chain.js';
+import { untilLogged } from '../leader/leader.js';
+import type { TransactionPipeline } from '../leader/pipeline.js';
 import type { Repetition, Timer } from '../leader/context.js';
 import { setCron, setTimer, timersOf } from '../leader/context.js';
 import type { Draft } from '../leader/draft.js';
 import type { Entry, Failure } from '../leader/timer-queue.js';
-import { commit, pageOf, queueOf, timerChanges } from '../leader/timer-queue.js';
+import { pageOf, queueOf, timerChanges } from '../leader/timer-queue.js';
 import { namesOf, procedureOf } from '../procedures.js';
 import type { Runtime } from '../runtime.js';
-import { nextFiring } from './calendar.js';
+import { cronTimes } from '../time-limits.js';
 
 /** The keys of other timers begin with a letter. */
 const declared = { prefix: '$cron/' };
 
-/** Of the firings that are later than this, only the first one runs. */
-const catchUpMs = 300_000;
-/** During a deploy, the next leader may declare it again. */
-const keepUndeclaredMs = 86_400_000;
 const undeclared = 'the program of the leader does not declare it';
 /** The timers of one cron, with the failed ones. */
 const maxOpenFirings = 1000;
-const retryMs = { log: 100, least: 60_000, most: 3_600_000 };
 
 /** For one term of a leader. */
-export function fireCrons(runtime: Runtime, node: NodeView, chain: Chain): Observable<never> {
+export function fireCrons(
+  runtime: Runtime,
+  node: NodeView,
+  pipeline: TransactionPipeline,
+): Observable<never> {
   const { app, state, report } = runtime;
   const { scheduler } = node;
   const hasDeclared =
     Object.values(app.procedures).some(({ cron }) => cron) ||
-    (state.store.loaded !== null && timersOf(new Reader(state)).range(declared).count() > 0);
-  const declare$ = commit(chain, scheduler, (draft) => declare(app, draft)).pipe(
-    retry({ delay: () => wait(retryMs.log, scheduler) }),
-    ignoreElements(),
-  );
-  const fire$ = commit(chain, scheduler, (draft) => fireDue(app, chain, draft)).pipe(
-    tap((failures) => failures.forEach((failure) => report(...failure))),
-  );
+    timersOf(new Reader(state)).range(declared).count() > 0;
+  const declare$ = pipeline
+    .commit$((draft) => declare(app, draft))
+    .pipe(untilLogged(scheduler), ignoreElements());
+  const fire$ = pipeline
+    .commit$((draft) => fireDue(app, pipeline, draft))
+    .pipe(tap((failures) => failures.forEach((failure) => report(...failure))));
   let due: number | null = null;
-  const next = (): number =>
-    state.store.loaded === null
-      ? Infinity
-      : (due ??= queueOf(new Reader(state), 'cron').first()?.at ?? Infinity);
+  const next = (): number => (due ??= queueOf(new Reader(state), 'cron').first()?.at ?? Infinity);
   return merge(
     onEach(timerChanges(state), () => (due = null)),
     concat(
@@ -90,10 +87,15 @@ function queueIn(app: App, name: string): Timer['queue'] {
 
 function retire(draft: Draft, [key, timer]: Entry): void {
   if (timer.error === undeclared) timersOf(draft).delete(key);
-  else timersOf(draft).set(key, { ...timer, at: draft.now + keepUndeclaredMs, error: undeclared });
+  else
+    timersOf(draft).set(key, {
+      ...timer,
+      at: draft.now + cronTimes.keepUndeclaredMs,
+      error: undeclared,
+    });
 }
 
-function fireDue(app: App, chain: Chain, draft: Draft): Failure[] {
+function fireDue(app: App, pipeline: TransactionPipeline, draft: Draft): Failure[] {
   const failures: Failure[] = [];
   const due = pageOf(draft, queueOf(draft, 'cron').range({ lte: draft.now }));
   const works = due.map((entry) => ({
@@ -102,7 +104,7 @@ function fireDue(app: App, chain: Chain, draft: Draft): Failure[] {
     isRepeated: false,
     entry,
   }));
-  for (const { name, entry } of chain.admit(draft, works)) {
+  for (const { name, entry } of pipeline.admit(draft, works)) {
     const [key, timer] = entry;
     try {
       if (timer.cron?.isDeclared && !calendarIn(app, timer.name)) retire(draft, entry);
@@ -111,7 +113,7 @@ function fireDue(app: App, chain: Chain, draft: Draft): Failure[] {
       // This leader lacks the name or the time zone. The cron is data, so it only waits.
       const error = errorMessage(cause).slice(0, 200);
       const lateMs = draft.now - (timer.cron as Repetition).next;
-      const pauseMs = Math.min(Math.max(lateMs, retryMs.least), retryMs.most);
+      const pauseMs = Math.min(Math.max(lateMs, cronTimes.retryMs.least), cronTimes.retryMs.most);
       timersOf(draft).set(key, { ...timer, at: draft.now + pauseMs, error });
       if (error !== timer.error) failures.push([cause, name]);
     }
@@ -125,7 +127,7 @@ function fire(app: App, draft: Draft, [key, timer]: Entry): boolean {
   const cron = timer.cron as Repetition;
   const queue = queueIn(app, name);
   const cronTime = cron.next;
-  const next = nextFiring(cron, Math.max(cronTime, draft.now - catchUpMs));
+  const next = nextFiring(cron, Math.max(cronTime, draft.now - cronTimes.catchUpMs));
   const timers = timersOf(draft);
   const moved = { id, name, input, user, queue: 'cron', order: 0, attempts: 0 } as const;
   if (next === null) timers.delete(key);

@@ -1,4 +1,11 @@
-/** The store of an app, with what each node derives from it. No code of the user runs here. */
+/**
+ * The store of an app, with what each node derives from it. No code of the user runs here.
+ *
+ * The data is gone while the node loads a snapshot or rebuilds its file. Only this class asks the
+ * store about that: duties and live queries run in `whileLoaded`, and single requests in `read`.
+ */
+import type { Observable, SchedulerLike } from 'rxjs';
+import { EMPTY, subscribeOn, switchMap } from 'rxjs';
 import type { Key, OpenPageFile, Records, Store, StoredRecord } from '../../store/index.js';
 import { createStore, valueOf } from '../../store/index.js';
 import type { App } from '../define.js';
@@ -9,14 +16,17 @@ import { Indexes } from './indexes.js';
 import type { IndexLayout, TableLayout } from './layout.js';
 import { isIndexKey, layoutOf } from './layout.js';
 
-/** A failed timer is due for its removal after this time. */
-export const keepFailedMs = 7 * 86_400_000;
-
 const notMigrated: MigrationProgress = { names: [], next: null };
 
 /** Any other write would bypass the schemas, the unique indexes and the chain of transactions. */
 export const onlyCommands =
   'this node runs an app: only its commands and rxraft set change its data';
+
+export class NotLoaded extends AppError {
+  constructor() {
+    super(codes.unavailable, 'the node is loading its data');
+  }
+}
 
 export class AppState {
   readonly tables: ReadonlyMap<string, TableLayout>;
@@ -43,21 +53,36 @@ export class AppState {
     return isIndexKey(key) ? this.store.derived : this.store.keys;
   }
 
-  /**
-   * Call it after work that may catch exceptions. A failed read of a file unloads the store, and so
-   * voids that work.
-   */
-  requireLoaded(): void {
-    if (this.store.loaded === null) throw loadingError();
+  /** Subscribes to `work$` whenever the data is loaded, and unsubscribes at once when it is not. */
+  whileLoaded<T>(work$: Observable<T>, scheduler: SchedulerLike): Observable<T> {
+    return this.store.isLoaded$.pipe(
+      switchMap((isLoaded, at) => {
+        if (!isLoaded) return EMPTY;
+        // The node learns the position of loaded data later in the same turn.
+        return at === 0 ? work$ : work$.pipe(subscribeOn(scheduler));
+      }),
+    );
   }
 
-  /** Undefined: the store is not loaded, or this read has found its file damaged. */
-  ifLoaded<T>(read: (keys: Records) => T): T | undefined {
-    const keys = this.store.loaded;
+  /**
+   * For a request, which can come at any time. Throws a NotLoaded unless the data is loaded before
+   * and after the work: a failed read of the file voids work that has caught its exception.
+   */
+  read<T>(work: (keys: Records) => T): T {
+    const keys = this.loadedKeys();
     try {
-      return keys === null ? undefined : read(keys);
+      return work(keys);
+    } finally {
+      this.loadedKeys();
+    }
+  }
+
+  /** Like `read`, but returns undefined instead of throwing a NotLoaded. */
+  tryRead<T>(work: (keys: Records) => T): T | undefined {
+    try {
+      return this.store.loaded === null ? undefined : this.read(work);
     } catch (error) {
-      if (this.store.loaded === null) return undefined;
+      if (error instanceof NotLoaded) return undefined;
       throw error;
     }
   }
@@ -100,14 +125,16 @@ export class AppState {
   fillingOf({ indexes }: TableLayout): IndexLayout[] {
     return indexes.filter((index) => this.indexes.filling.has(index));
   }
+
+  private loadedKeys(): Records {
+    const keys = this.store.loaded;
+    if (keys === null) throw new NotLoaded();
+    return keys;
+  }
 }
 
 export function fillText(table: TableLayout, index: IndexLayout): string {
   return `fills the index ${table.name}.${index.name}`;
-}
-
-export function loadingError(): AppError {
-  return new AppError(codes.unavailable, 'the node is loading its data');
 }
 
 export function decodeRecord(record: StoredRecord | null): unknown {

@@ -22,9 +22,18 @@ export interface MigrationProgress {
   readonly next: string | null;
   /** Of the last batch. */
   readonly failure?: MigrationFailure;
+  readonly running?: {
+    /** Of the leader that runs the batches. Undefined: it pauses. */
+    readonly term?: number;
+    /** As in a failure. */
+    readonly code: number;
+    /** Since the last batch that was stored. */
+    readonly lostLeaders: number;
+  };
 }
 
 export interface MigrationFailure {
+  /** `crash`: several leaders were lost in a row, for whatever cause. */
   readonly kind: 'error' | 'loop' | 'crash' | 'full';
   readonly key: string;
   /** The digest of the source text of the migration, and how often that has failed in a row. */

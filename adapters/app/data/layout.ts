@@ -18,13 +18,17 @@ export const ownKeys = {
   chain: '$chain',
   /** The user whose connections were ended last. */
   disconnect: '$disconnect',
-  /** The term of the leader, while it has announced work. */
-  announced: '$announced',
-  /** The same, while it runs announced tasks. */
-  tasks: '$tasks',
-  /** The same, while it has slow queries. */
-  queries: '$queries',
+  /** The term of the leader, while it has announced slow work. */
+  longPatience: '$announced',
+  shortPatience: '$queries',
+  /** Older leaders store their term here during slow tasks. */
+  taskPatience: '$tasks',
+  /** The last terms whose leaders have stopped or handed over in good order. */
+  orderlyEnds: '$orderly',
+  /** For each command or timer: the leaders that were lost during it. */
   attempts: '$attempts/',
+  /** The commands and timers that are under way, and whose attempts are counted. */
+  running: '$attempts/$running',
   /** The revisions by which outcomes expire. */
   ages: '$ages',
   /** For each running node with records of presence: the tables that have them. */

@@ -1,8 +1,9 @@
 /** What an operator should know about the data of an app. Each text follows the id of the node. */
 import type { Key } from '../../store/index.js';
 import { allKeys, keyAfter, keyOf, withPrefix } from '../../store/index.js';
+import { timerTimes } from '../time-limits.js';
 import type { AppState } from './app-state.js';
-import { fillText, keepFailedMs } from './app-state.js';
+import { fillText } from './app-state.js';
 import type { MigrationFailure } from './indexes.js';
 import type { IndexLayout, TableLayout } from './layout.js';
 import { keyOfText, keyOfValue, timersTable } from './layout.js';
@@ -10,7 +11,7 @@ import { keyOfText, keyOfValue, timersTable } from './layout.js';
 const failureTexts: Record<MigrationFailure['kind'], string> = {
   error: 'it has failed: see onError of the leader',
   loop: 'it has run for too long: see onError of the leader',
-  crash: 'it has crashed its leaders: see onError of the leader',
+  crash: 'several leaders were lost during it: see onError of the leader',
   full: 'the store has no room for it: delete other records',
 };
 
@@ -19,7 +20,7 @@ const maxNamedTables = 5;
 export function noticeOf(state: AppState): string | undefined {
   const [byTime] = state.tables.get(timersTable)?.indexes as [IndexLayout];
   const { start, end } = withPrefix(byTime.prefix + keyOfValue('failed'));
-  const anHourAgo = keyOfValue(state.now() - 3_600_000 + keepFailedMs);
+  const anHourAgo = keyOfValue(state.now() - 3_600_000 + timerTimes.keepFailedMs);
   const failed = state.store.derived.count({ start: start + anHourAgo, end });
   const notices = [...fillNotices(state), ...migrationNotices(state)];
   const unknown = unknownTables(state).join(', ');
@@ -83,7 +84,7 @@ function migrationNotices(state: AppState): string[] {
 function unknownTables(state: AppState): string[] {
   const found: string[] = [];
   for (let start = withPrefix('$').end; found.length < maxNamedTables;) {
-    const record = state.store.loaded?.scan({ ...allKeys, start }).next().value;
+    const record = state.store.keys.scan({ ...allKeys, start }).next().value;
     if (record === undefined) break;
     const key = keyOf(record);
     const [name = ''] = key.split('/', 1);
@@ -95,6 +96,6 @@ function unknownTables(state: AppState): string[] {
 
 function doneBefore(state: AppState, table: TableLayout, end: Key): string {
   const all = withPrefix(table.prefix);
-  const keys = state.store.loaded;
-  return `${keys?.count({ ...all, end }) ?? 0} of ${keys?.count(all) ?? 0} records are done`;
+  const { keys } = state.store;
+  return `${keys.count({ ...all, end })} of ${keys.count(all)} records are done`;
 }

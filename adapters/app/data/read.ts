@@ -5,6 +5,7 @@ import { promiseOf } from '../../clock/virtual-time.js';
 import type { ReadOptions, ReplicaNode } from '../../replica/index.js';
 import { AppError, codes } from '../errors.js';
 import type { AppState } from './app-state.js';
+import { NotLoaded } from './app-state.js';
 import { databaseOf } from './database.js';
 import { unreadinessOf } from './notices.js';
 import { Reader } from './reader.js';
@@ -24,17 +25,17 @@ export function readTables<Part>(
     try {
       return receiver.resolve(readOnce(state, selector, reader));
     } catch (error) {
-      if (reader.awaited === null && state.store.loaded !== null) return receiver.reject(error);
+      if (reader.awaited === null && !(error instanceof NotLoaded)) return receiver.reject(error);
     }
     const { awaited } = reader;
-    const isUsable = (): boolean => state.store.loaded !== null && (awaited?.() ?? true);
+    const isUsable = (): boolean => state.tryRead(() => awaited?.() ?? true) ?? false;
     const late$ = timer(Math.min(deadline - scheduler.now(), timeoutMs), scheduler);
     const changed$ = merge(tracker.applied$, state.indexes.fillingChanged$);
     merge(changed$.pipe(filter(isUsable)), late$, node.stop$)
       .pipe(take(1), observeOn(scheduler))
       .subscribe(() => {
         if (isUsable()) return select(receiver);
-        const cause = state.ifLoaded(() => unreadinessOf(state)) ?? 'is loading its data';
+        const cause = state.tryRead(() => unreadinessOf(state)) ?? 'is loading its data';
         receiver.reject(new AppError(codes.unavailable, `${id} ${cause}`));
       });
   };

@@ -3,14 +3,14 @@ import type { Fields, Key, Range, StoredRecord } from '../../store/index.js';
 import { keyAfter, keyOf } from '../../store/index.js';
 import { AppError, codes } from '../errors.js';
 import { synchronous } from '../schema.js';
+import { nodeTimes } from '../time-limits.js';
 import type { AppState } from './app-state.js';
+import { NotLoaded } from './app-state.js';
 import type { IndexLayout, TableLayout } from './layout.js';
 import { firstRecords } from './rows.js';
 
 /** A step of rxraft's own work reads no further record beyond this. */
 export const stepBytes: number = 2 << 20;
-/** Nor after this time on a slow disk. Other work runs while it waits for its commit or client. */
-export const stepMs = 40;
 
 export interface Reads {
   readonly keys: readonly Key[];
@@ -25,6 +25,8 @@ export class Reader implements Reads {
   isClosed = false;
   /** Set if a migration or a new index has ended the run. It says whether that is complete. */
   awaited: (() => boolean) | null = null;
+  /** Called at each read and write. It throws when the time of the run is over. */
+  onAccess: (() => void) | undefined;
   private maxCost = Infinity;
   private name = '';
   private fault: AppError | null = null;
@@ -36,14 +38,11 @@ export class Reader implements Reads {
     this.name = name;
     this.maxCost = this.cost + maxCost;
     try {
-      this.state.requireLoaded();
-      const result = synchronous(work(), name);
-      this.state.requireLoaded();
+      const result = this.state.read(() => synchronous(work(), name));
       if (this.fault !== null) throw this.fault;
       return result;
     } catch (error) {
-      this.state.requireLoaded();
-      throw this.fault ?? error;
+      throw error instanceof NotLoaded ? error : (this.fault ?? error);
     } finally {
       this.maxCost = Infinity;
       this.fault = null;
@@ -98,7 +97,7 @@ export class Reader implements Reads {
 
   /** For a step of rxraft's own work. Large records and a slow disk end it before the limit. */
   listSome(range: Range, limit: number): StoredRecord[] {
-    const isLate = this.state.mapOf(range.start).beginStep?.(stepMs);
+    const isLate = this.state.mapOf(range.start).beginStep?.(nodeTimes.stepMs);
     return [...firstRecords(this.scan(range, false), limit, stepBytes, isLate)];
   }
 
@@ -128,6 +127,7 @@ export class Reader implements Reads {
 
   protected charge(cost: number): void {
     if (this.isClosed) throw new TypeError('db is valid only until its command or query returns');
+    this.onAccess?.();
     this.cost += cost;
     if (this.cost <= this.maxCost) return;
     const text = `the limit userLimits.recordsRead is reached by ${this.name}`;

@@ -1,88 +1,166 @@
-/** Times the runs of the app's code on the leader, and decides which work must be announced. */
-import type { SchedulerLike } from 'rxjs';
-import type { Reader } from '../data/reader.js';
-import { AppError, codes } from '../errors.js';
-import type { Runtime } from '../runtime.js';
-import { endingOf, maxRunMs, slowMs, tooLongError } from '../runtime.js';
-import type { Ending } from '../statistics.js';
-import type { Announcements, Work } from './announcements.js';
+/**
+ * Counts the leaders that are lost during a command or timer, so that one that ends its process
+ * fails at last. Only work that is repeated or known to be slow takes this way.
+ *
+ * A round announces its work, stores a list of it, runs it, and deletes the list. So a list of an
+ * earlier term names lost attempts. First attempts share a round. A second one has its own, so that
+ * only the work that ends its process fails.
+ */
+import { combineLatest, finalize } from 'rxjs';
+import type { Subscription } from 'rxjs';
+import type { Receiver } from '../../clock/virtual-time.js';
+import type { Key } from '../../store/index.js';
+import { decodeRecord } from '../data/app-state.js';
+import { keyOfText, ownKeys } from '../data/layout.js';
+import { nodeTimes, runTimes } from '../time-limits.js';
+import { plainValues } from '../users.js';
+import type { Announcements } from './announcements.js';
+import type { Draft } from './draft.js';
+import type { Commit, Leader } from './leader.js';
+import { hasEndedInOrder } from './orderly-ends.js';
 
-const maxLostAttempts = 2;
-/** A name is no longer slow after this many quick runs in a row. */
-const quickRuns = 100;
-const maxStopped = 1000;
+/** One run of the app's code. */
+export interface Work {
+  /** The same on each leader. */
+  readonly id: string;
+  /** Such as `command hold`. */
+  readonly name: string;
+  /** Such as `hold`, for the statistics. A migration has none. */
+  readonly procedure?: string;
+  /** A leader may have been lost while it ran this. */
+  readonly isRepeated: boolean;
+}
 
-export class Attempts {
-  /** The quick runs that each slow name still needs. */
-  private readonly slowNames = new Map<string, number>();
-  /** The ids of the work that the watchdog has stopped. */
-  private readonly stopped = new Set<string>();
-  private running: Work | null = null;
+interface Request {
+  readonly works: readonly Work[];
+  readonly receiver: Receiver<void>;
+}
+
+interface Round {
+  readonly term: number;
+  readonly requests: Request[];
+  /** By the id of each work. */
+  readonly lostAttempts: Map<string, number>;
+}
+
+/** The stored list of a round, with the counts that hold if its leader is lost. */
+interface Running {
+  readonly term: number;
+  readonly counts: [id: string, lostAttempts: number][];
+}
+
+/** Counting a lost round must fit one transaction. */
+const maxRound = { works: 300, idLength: 64 << 10 };
+
+export class AttemptRounds {
+  private readonly waiting = new Set<Request>();
+  /** Its work may run now. */
+  private current: Round | null = null;
+  private isBusy = false;
+  private pauseMs = 0;
 
   constructor(
-    private readonly runtime: Runtime,
+    private readonly leader: Leader,
+    private readonly commit$: Commit,
     private readonly announcements: Announcements,
-    private readonly scheduler: SchedulerLike,
   ) {}
 
-  isSuspect({ id, name, isRepeated }: Work): boolean {
-    return (
-      (isRepeated || (this.slowNames.size > 0 && this.slowNames.has(name))) && !this.stopped.has(id)
-    );
+  /** Undefined: the work is not in the current round. */
+  lostAttempts({ id }: Work): number | undefined {
+    const { current, leader } = this;
+    return current && current.term === leader.term() ? current.lostAttempts.get(id) : undefined;
   }
 
-  /** Throws the exception of the code, or an AppError `aborted`. */
-  run<T>(work: Work, code: () => T, reader: Reader | null): T {
-    const tally = this.runtime.statistics.of(work.procedure ?? '');
-    if (this.stopped.size > 0 && this.stopped.has(work.id)) {
-      this.announcements.onSlowRun(maxRunMs);
-      throw tooLongError(work.name);
-    }
-    if ((this.announcements.lostAttempts(work) ?? 0) >= maxLostAttempts) {
-      const advice = 'check whether it ends its process, or runs out of memory';
-      tally?.add('fault', 0);
-      throw new AppError(codes.aborted, `two leaders were lost during ${work.name}: ${advice}`);
-    }
-    const begin = this.scheduler.now();
-    const cost = reader?.cost ?? 0;
-    let ending: Ending = 'result';
-    this.running = work;
-    try {
-      return code();
-    } catch (error) {
-      ending = endingOf(error);
-      throw error;
-    } finally {
-      this.running = null;
-      const ms = this.scheduler.now() - begin;
-      tally?.add(ms > maxRunMs ? 'fault' : ending, ms, (reader?.cost ?? 0) - cost);
-      this.onEnd(work, ms);
+  /** Resolves when at least the first work is in the round. Then its job must be queued at once. */
+  request(works: readonly Work[], receiver: Receiver<void>): void {
+    this.waiting.add({ works, receiver });
+    if (!this.isBusy) this.begin();
+  }
+
+  /** The other work of the round has to wait for another one. */
+  onSlowRun(ms: number): void {
+    if (this.current === null) return;
+    this.current = null;
+    this.pauseMs = runTimes.pauseShare * ms;
+  }
+
+  private begin(): void {
+    this.pauseMs = 0;
+    this.isBusy = this.waiting.size > 0;
+    if (!this.isBusy) return;
+    const round$ = this.commit$((draft) => this.store(draft));
+    const announced: Subscription = combineLatest([
+      round$,
+      this.announcements.announce$('long'),
+    ]).subscribe({
+      next: ([round]) => {
+        this.current = round;
+        for (const { receiver } of this.take(round.requests)) receiver.resolve();
+        this.end(round, announced);
+      },
+      error: (error: unknown) => {
+        for (const { receiver } of this.take([...this.waiting])) receiver.reject(error);
+        this.begin();
+      },
+    });
+  }
+
+  private store(draft: Draft): Round {
+    const term = this.leader.term() ?? 0;
+    const round: Round = { term, requests: [], lostAttempts: new Map() };
+    countLostRound(draft, term);
+    const running: Running = { term, counts: [...this.fill(draft, round)] };
+    draft.put(ownKeys.running, plainValues.encode(running));
+    return round;
+  }
+
+  private *fill(draft: Draft, { requests, lostAttempts }: Round): Generator<[string, number]> {
+    let idLength = 0;
+    for (const request of this.waiting) {
+      for (const { id } of request.works) {
+        const lost = Number(decodeRecord(draft.get(keyOfWork(id))) ?? 0);
+        if (lost > 0 && requests.length > 0) return;
+        const isFirst = requests.at(-1) !== request;
+        if (isFirst) requests.push(request);
+        lostAttempts.set(id, lost);
+        // A job may not get to its later works, so they keep both attempts of their own.
+        const attempt = isFirst ? 1 : 0.5;
+        yield [id, lost + attempt];
+        idLength += id.length;
+        if (lost > 0 || lostAttempts.size >= maxRound.works || idLength > maxRound.idLength) return;
+      }
     }
   }
 
-  /** The watchdog has stopped the current run. It fails when its job runs again. */
-  onStopped(): void {
-    const { running, stopped } = this;
-    if (running === null) return;
-    this.running = null;
-    this.runtime.statistics.of(running.procedure ?? '')?.add('fault', maxRunMs);
-    this.slowNames.set(running.name, quickRuns);
-    const [oldest] = stopped.add(running.id);
-    if (stopped.size > maxStopped) stopped.delete(oldest as string);
+  private end(round: Round, announced: Subscription): void {
+    const { leader } = this;
+    this.commit$((draft) => {
+      this.current = null;
+      draft.write(ownKeys.running, null);
+      for (const [id, lost] of round.lostAttempts) if (lost > 0) draft.write(keyOfWork(id), null);
+    })
+      .pipe(finalize(() => announced.unsubscribe()))
+      .subscribe({
+        next: () => leader.wait(this.pauseMs, () => this.begin()),
+        error: () => {
+          if (leader.term() !== round.term) return this.begin();
+          leader.wait(nodeTimes.retryMs, () => this.end(round, announced));
+        },
+      });
   }
 
-  /** Throws beyond the limit, so that a node without a watchdog has the same rule. */
-  private onEnd({ name }: Work, ms: number): void {
-    const { slowNames } = this;
-    if (ms >= slowMs) {
-      slowNames.set(name, quickRuns);
-      this.announcements.onSlowRun(Math.min(ms, maxRunMs));
-      if (ms > maxRunMs) throw tooLongError(name);
-      this.runtime.timed(name, ms);
-    } else if (slowNames.size > 0) {
-      const left = (slowNames.get(name) ?? 0) - 1;
-      if (left > 0) slowNames.set(name, left);
-      else slowNames.delete(name);
-    }
+  private take(requests: readonly Request[]): readonly Request[] {
+    for (const request of requests) this.waiting.delete(request);
+    return requests;
   }
+}
+
+function countLostRound(draft: Draft, ownTerm: number): void {
+  const last = decodeRecord(draft.get(ownKeys.running)) as Running | undefined;
+  if (last === undefined || last.term === ownTerm || hasEndedInOrder(draft, last.term)) return;
+  for (const [id, count] of last.counts) draft.put(keyOfWork(id), plainValues.encode(count));
+}
+
+function keyOfWork(id: string): Key {
+  return ownKeys.attempts + keyOfText(id);
 }

@@ -16,8 +16,8 @@ import {
   writeNumber,
 } from '../../store/index.js';
 import type { AppState } from '../data/app-state.js';
-import { ownKeys } from '../data/layout.js';
-import type { PendingWrites } from './draft.js';
+import { isIndexKey, ownKeys } from '../data/layout.js';
+import type { PendingWrites, Write } from './draft.js';
 import { Draft } from './draft.js';
 
 /** Drafts that follow each other, and are not applied yet. */
@@ -55,14 +55,18 @@ export class Branch {
     this.bytes += draft.bytes;
   }
 
-  /** The next transaction, for the oldest drafts that have none. */
-  link(drafts: readonly Draft[]): Uint8Array {
+  /** The next transaction, for the oldest writes that have none. */
+  link(writes: readonly Write[]): Uint8Array {
     const id = new Uint8Array(2 * numberBytes);
     writeNumber(id, 0, this.id);
     writeNumber(id, numberBytes, (this.links += 1));
     const checks = [{ key: ownKeys.chain, expected: this.last }];
     const operations: Operation[] = [];
-    for (const draft of drafts) operations.push(...draft.finish());
+    for (const { key, fields, isReplaced } of writes) {
+      if (isReplaced || isIndexKey(key)) continue;
+      if (fields === null) operations.push({ type: 'delete', key });
+      else operations.push({ type: 'put', key, value: fields.value, ttlMs: 0, lease: 0 });
+    }
     operations.push({ type: 'put', key: ownKeys.chain, value: id, ttlMs: 0, lease: 0 });
     this.last = id;
     return encodeTransaction({ checks, operations }, this.state.now());

@@ -1,23 +1,22 @@
-/** Runs the batch of a client on the leader: its first calls, in order, in one transaction. */
+/** Runs the batch of a client on the leader: its first calls, in order, as one job. */
 import type { SchedulerLike } from 'rxjs';
 import type { Receiver } from '../../clock/virtual-time.js';
 import { textCodec } from '../../codec/values.js';
-import type { Edit } from '../admin/edits.js';
-import { editCall, runEdits } from '../admin/edits.js';
 import type { Answer } from '../answer.js';
 import { failure } from '../answer.js';
 import { ownKeys } from '../data/layout.js';
+import { strictJson } from '../json.js';
 import { procedureOf } from '../procedures.js';
 import { AppError, codes, isUnavailable, publicError } from '../errors.js';
 import { cancelCall } from '../frames.js';
 import type { Runtime } from '../runtime.js';
-import { isFault } from '../runtime.js';
-import { jsonOf } from '../schema.js';
+import { isFault, jsonWarningOf } from '../runtime.js';
+import { commandTimes } from '../time-limits.js';
 import { plainValues, reachable } from '../users.js';
-import type { Work } from './announcements.js';
+import type { Work } from './attempts.js';
 import type { Batch, Call } from './calls.js';
 import { decodeBatch, disconnectCall, encodeOutcomes, isOfProgram } from './calls.js';
-import type { Chain } from './chain.js';
+import type { TransactionPipeline } from './pipeline.js';
 import { runCommand } from './context.js';
 import type { Draft } from './draft.js';
 import { isOutdated } from './expiry.js';
@@ -29,14 +28,12 @@ import { hasOutcome, runOnce } from './outcomes.js';
 const maxResultLength = 64 << 10;
 const maxAnswersLength = 256 << 10;
 
-/**
- * Some clients do not mark their repetitions. Each of their calls counts as one for this time after
- * a failover, and until that user has run that command on the new leader.
- */
-const repetitionMs = 10_000;
 const maxProven = 10_000;
 
 const done: Answer = { type: 'result', json: undefined };
+
+/** A call that only the node itself sends, beside the commands of the app. Returns its result. */
+export type ServerCall = (draft: Draft, input: unknown) => unknown;
 
 interface Command extends Work {
   readonly call: Call;
@@ -55,8 +52,9 @@ export class Commands {
 
   constructor(
     private readonly runtime: Runtime,
-    private readonly chain: Chain,
+    private readonly pipeline: TransactionPipeline,
     private readonly scheduler: SchedulerLike,
+    private readonly serverCalls: ReadonlyMap<string, ServerCall>,
   ) {}
 
   onElected(term: number): void {
@@ -81,7 +79,7 @@ export class Commands {
       if (!isUnavailable(error) || batch.seen === null) return receiver.reject(error);
       receiver.resolve(encodeOutcomes([{ answer: this.heldAnswer(batch, error), revision: 0 }]));
     };
-    this.chain.run((draft) => this.runBatch(draft, batch), { resolve, reject });
+    this.pipeline.run((draft) => this.runBatch(draft, batch), { resolve, reject });
   }
 
   private heldAnswer({ isTrusted }: Batch, error: AppError): Answer {
@@ -99,7 +97,7 @@ export class Commands {
       const isRepeated =
         (call.isRepeated ?? this.mayBeRepeated(call)) &&
         (procedureOf(this.runtime.app, name.replace(presenceCall, '')) !== undefined ||
-          (name === editCall && isOfProgram(batch) && call.isRepeated === true)) &&
+          (this.serverCalls.has(name) && isOfProgram(batch) && call.isRepeated === true)) &&
         !hasOutcome(draft, call);
       return {
         id: `${owner}\n${requestId}\n${sequence}`,
@@ -112,7 +110,7 @@ export class Commands {
     const ran: Ran = { outcomes: [], faults: [] };
     let length = 0;
     let held: Outcome | undefined;
-    for (const command of this.chain.admit(draft, commands)) {
+    for (const command of this.pipeline.admit(draft, commands)) {
       try {
         const run = (): Answer => this.runOne(draft, batch, command, ran);
         const outcome = runOnce(draft, this.runtime.limits, command.call, run);
@@ -130,10 +128,16 @@ export class Commands {
     return ran;
   }
 
+  /**
+   * Some clients do not mark their repetitions. Each of their calls counts as one for a while after
+   * a failover, and until that user has run that command on the new leader.
+   */
   private mayBeRepeated({ owner, name }: Call): boolean {
     const { failoverAt, proven, scheduler } = this;
     if (failoverAt === null) return false;
-    return scheduler.now() - failoverAt < repetitionMs || !proven.has(`${owner}\n${name}`);
+    return (
+      scheduler.now() - failoverAt < commandTimes.repetitionMs || !proven.has(`${owner}\n${name}`)
+    );
   }
 
   private prove({ owner, name }: Call): void {
@@ -147,6 +151,7 @@ export class Commands {
     const { isTrusted } = batch;
     const { name } = work.call;
     if (name === cancelCall) return done;
+    const warn = jsonWarningOf(this.runtime, work.name);
     try {
       const [user, input] = [plainValues.decode(batch.user), plainValues.decode(work.call.input)];
       if (name === disconnectCall && isTrusted) {
@@ -155,29 +160,26 @@ export class Commands {
       }
       if (name.startsWith(presenceCall) && isTrusted) {
         const write = (): void => runPresence(app, draft, name, user, input as PresenceInput);
-        this.chain.attempt(work, () => draft.run('a presence', limits.recordsRead, write));
+        this.pipeline.attempt(work, () => draft.run('a presence', limits.recordsRead, write));
         return done;
       }
-      if (name === editCall && isOfProgram(batch)) {
-        const edits = input as Edit<Uint8Array>[];
-        return resultOf(
-          this.chain.attempt(work, () => runEdits(app, draft, edits, this.scheduler)),
-        );
-      }
+      const serverCall = isOfProgram(batch) && this.serverCalls.get(name);
+      if (serverCall)
+        return this.pipeline.attempt(work, () => resultOf(serverCall(draft, input), warn));
       const command = reachable(app, 'command', name, { user, isTrusted });
       if (work.call.isRepeated === null) this.prove(work.call);
-      const run = (): Answer => resultOf(runCommand(app, draft, command, { user, input }));
-      return this.chain.attempt(work, () => draft.run('a command', limits.recordsRead, run));
+      const run = (): Answer => resultOf(runCommand(app, draft, command, { user, input }), warn);
+      return this.pipeline.attempt(work, () => draft.run('a command', limits.recordsRead, run));
     } catch (error) {
       if (isUnavailable(error)) throw error;
       if (isFault(error)) faults.push([error, work.name]);
-      return failure(publicError(error));
+      return failure(publicError(error, warn));
     }
   }
 }
 
-function resultOf(value: unknown): Answer {
-  const json = jsonOf(value);
+function resultOf(value: unknown, warn: (text: string) => void): Answer {
+  const json = strictJson(value, 'the result', warn);
   if ((json?.length ?? 0) <= maxResultLength) return { type: 'result', json };
   const rule = `the result of a command has at most ${maxResultLength} characters`;
   throw new AppError(codes.limit, `${rule}: use a query`);

@@ -1,6 +1,6 @@
 /** Runs the code of a command, and keeps the timers that it sets. */
-import type { Calendar } from '../cron/calendar.js';
-import { calendarOf, nextFiring } from '../cron/calendar.js';
+import type { Calendar } from '../calendar.js';
+import { calendarOf, nextFiring } from '../calendar.js';
 import { databaseOf, Table } from '../data/database.js';
 import type { TableLayout } from '../data/layout.js';
 import { timersTable } from '../data/layout.js';
@@ -11,6 +11,7 @@ import { AppError, codes } from '../errors.js';
 import { randomId } from '../frames.js';
 import { parse, parseInput, synchronous } from '../schema.js';
 import type { TableReader, TableWriter } from '../table.js';
+import { cronTimes } from '../time-limits.js';
 import { plainValues } from '../users.js';
 import type { Draft } from './draft.js';
 
@@ -31,7 +32,9 @@ export interface Timer {
   /** The attempts that have ended with `codes.aborted`. Default 0. */
   readonly aborts?: number;
   /** Of a task that runs, valid while `until` is `at`. `lost`: attempts in a row without an end. */
-  readonly claim?: { readonly until: number; readonly lost: number };
+  readonly claim?: { readonly until: number; readonly lost: number; readonly term?: number };
+  /** The attempts that an orderly stop or hand-over has interrupted. Default 0. */
+  readonly excused?: number;
   /** In the queue `cron`, which leaders without crons ignore. Each firing sets another timer. */
   readonly cron?: Repetition;
   /** The firing that has set this timer. */
@@ -49,8 +52,6 @@ export interface Repetition extends Calendar {
 type Call = Pick<Timer, 'name' | 'input' | 'user' | 'queue' | 'cronTime'>;
 
 const maxTimerBytes = 256 << 10;
-/** A firing further in the future came from a wrong date, which must not suspend its cron. */
-const maxSkewMs = 86_400_000;
 
 type Timers = TableReader<Timer, { byTime: ['queue', 'at', 'order'] }> & TableWriter<Timer>;
 
@@ -122,7 +123,7 @@ export function setCron(
   const timers = timersOf(draft);
   const old = timers.get(key);
   const { last = 0, next: planned = Infinity } = old?.cron ?? {};
-  const isAhead = last > draft.now && last < draft.now + maxSkewMs;
+  const isAhead = last > draft.now && last < draft.now + cronTimes.maxSkewMs;
   const next = nextFiring(calendar, isAhead ? last : Math.min(planned - 1, draft.now));
   if (next === null) return void timers.delete(key);
   const id = old?.cron ? old.id : randomId();

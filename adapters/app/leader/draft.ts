@@ -1,5 +1,5 @@
 /** One job of the leader, on the applied state plus the writes that the leader has proposed. */
-import type { Fields, Key, Operation, Overlay, Range, StoredRecord } from '../../store/index.js';
+import type { Fields, Key, Overlay, Range, StoredRecord } from '../../store/index.js';
 import { addedBy, bytesPerKey, headBytes, noValue, scanWith, toRecord } from '../../store/index.js';
 import type { AppState } from '../data/app-state.js';
 import { isIndexKey } from '../data/layout.js';
@@ -69,6 +69,7 @@ export class Draft extends Reader {
   bytes = 0;
   /** What they add to the log at most. */
   loggedBytes = 0;
+  private readonly splits = [0];
   private written: Written | null = null;
 
   /** `freeBytes`: of the budget. */
@@ -156,20 +157,15 @@ export class Draft extends Reader {
     }
   }
 
-  /** The writes for the log. They can't be undone afterwards. */
-  finish(): Operation[] {
-    const operations: Operation[] = [];
-    for (const write of this.writes) {
-      const { key, fields } = write;
-      write.hidden = undefined;
-      if (write.isReplaced || isIndexKey(key)) continue;
-      operations.push(
-        fields
-          ? { type: 'put', key, value: fields.value, ttlMs: 0, lease: 0 }
-          : { type: 'delete', key },
-      );
-    }
-    return operations;
+  /** The writes so far are complete without the later ones, so a transaction may end here. */
+  allowSplit(): void {
+    this.splits.push(this.writes.length);
+  }
+
+  /** The writes, in parts that must each be applied as a whole. They can't be undone afterwards. */
+  finish(): Write[][] {
+    for (const write of this.writes) write.hidden = undefined;
+    return this.splits.map((start, at, all) => this.writes.slice(start, all[at + 1]));
   }
 
   protected override find(key: Key): StoredRecord | null {

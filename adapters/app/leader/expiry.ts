@@ -6,7 +6,6 @@ import type { Observable } from 'rxjs';
 import {
   catchError,
   concat,
-  defer,
   EMPTY,
   exhaustMap,
   expand,
@@ -14,17 +13,15 @@ import {
   ignoreElements,
   interval,
 } from 'rxjs';
-import { promiseOf } from '../../clock/virtual-time.js';
 import type { NodeView } from '../../replica/index.js';
 import type { Range } from '../../store/index.js';
 import { keyAfter, keyOf, revisionAt, revisionOf, valueOf, withPrefix } from '../../store/index.js';
 import type { AppState } from '../data/app-state.js';
 import { ownKeys } from '../data/layout.js';
+import { commandTimes } from '../time-limits.js';
 import { decodeList, encodeList } from './calls.js';
-import type { Chain } from './chain.js';
+import type { TransactionPipeline } from './pipeline.js';
 import type { Draft } from './draft.js';
-
-const markMs = 600_000;
 
 /**
  * In marks. A page repeats a command for half an hour at most, so each of its sendings is outdated
@@ -35,19 +32,20 @@ const maxAge = { outcome: 6, sending: 2 };
 const recordsPerStep = 1000;
 const ranges = [ownKeys.requests, ownKeys.attempts].map((prefix) => withPrefix(prefix));
 
-export function expireOutcomes(state: AppState, node: NodeView, chain: Chain): Observable<never> {
-  const { tracker, scheduler } = node;
-  const step$ = <T>(work: (draft: Draft) => T): Observable<T> =>
-    defer(() => promiseOf<T>((receiver) => chain.run(work, receiver), scheduler));
-  const mark$ = step$((draft) => {
+export function expireOutcomes(
+  state: AppState,
+  node: NodeView,
+  pipeline: TransactionPipeline,
+): Observable<never> {
+  const mark$ = pipeline.commit$((draft) => {
     const earlier = marksOf(draft).slice(0, maxAge.outcome);
     draft.put(ownKeys.ages, encodeList([revisionAt(node.log.appliedIndex), ...earlier]));
   });
   const delete$ = (range: Range | null): Observable<Range | null> =>
-    range === null ? EMPTY : step$((draft) => deleteSome(draft, range));
+    range === null ? EMPTY : pipeline.commit$((draft) => deleteSome(draft, range));
   const all$ = concat(mark$, ...ranges.map((range) => delete$(range).pipe(expand(delete$))));
-  return tracker.whileLeader(interval(markMs, scheduler)).pipe(
-    filter(() => ranges.some((range) => state.store.loaded?.count(range))),
+  return interval(commandTimes.ageMarkMs, node.scheduler).pipe(
+    filter(() => ranges.some((range) => state.store.keys.count(range))),
     // The next round deletes the rest.
     exhaustMap(() => all$.pipe(catchError(() => EMPTY))),
     ignoreElements(),

@@ -26,10 +26,10 @@ import type { App } from '../define.js';
 import { AppError, codes } from '../errors.js';
 import { procedureOf } from '../procedures.js';
 import { parseInput, synchronous } from '../schema.js';
+import { presenceTimes } from '../time-limits.js';
 import { plainValues } from '../users.js';
-import type { Chain } from './chain.js';
+import type { TransactionPipeline } from './pipeline.js';
 import type { Draft } from './draft.js';
-import { commit } from './timer-queue.js';
 
 /** The name of a call that renews or deletes. One that writes has the presence's name after it. */
 export const presenceCall = '$presence ';
@@ -41,7 +41,6 @@ export interface PresenceInput {
   readonly input?: Uint8Array;
 }
 
-export const renewalMs = 1000;
 /** Counting checks, and not time, spares the holders when the leader itself was blocked. */
 const maxMissed = 4;
 const recordsPerStep = 250;
@@ -76,11 +75,11 @@ type Holders = ReadonlyMap<Key, { readonly revision: number; readonly missed: nu
 
 export function expireHolders(
   state: AppState,
-  { tracker, scheduler }: NodeView,
-  chain: Chain,
+  { scheduler }: NodeView,
+  pipeline: TransactionPipeline,
 ): Observable<never> {
   const check = (before: Holders): Holders => {
-    const records = state.store.loaded?.scan(withPrefix(ownKeys.holders)) ?? [];
+    const records = state.store.keys.scan(withPrefix(ownKeys.holders));
     return new Map(
       Array.from(records, (record) => {
         const [last, revision] = [before.get(keyOf(record)), revisionOf(record)];
@@ -92,14 +91,14 @@ export function expireHolders(
     );
   };
   const delete$ = (key: Key, revision: number): Observable<boolean> => {
-    const step$ = commit(chain, scheduler, (draft) => deleteSome(draft, key, revision));
+    const step$ = pipeline.commit$((draft) => deleteSome(draft, key, revision));
     // The next check deletes the rest.
     return step$.pipe(
       expand((hasMore) => (hasMore ? step$ : EMPTY)),
       catchError(() => EMPTY),
     );
   };
-  const expiry$ = interval(renewalMs, scheduler).pipe(
+  return interval(presenceTimes.renewalMs, scheduler).pipe(
     scan(check, new Map()),
     map((holders) => [...holders].filter(([, { missed }]) => missed >= maxMissed)),
     exhaustMap((gone) =>
@@ -107,7 +106,6 @@ export function expireHolders(
     ),
     ignoreElements(),
   );
-  return tracker.whileLeader(expiry$);
 }
 
 /** Returns whether more is left. */

@@ -2,9 +2,10 @@
  * Migrates the next records of a table. Each batch stores its progress in its own transaction, so
  * each record is migrated once. A batch that fails stores only its failure.
  */
+import type { TimeSlice } from '../../clock/slices.js';
 import { errorMessage } from '../../errors.js';
 import { digestOf } from '../../replica/index.js';
-import { bytesPerKey, headBytes, keyOf, toBytes, withPrefix } from '../../store/index.js';
+import { keyOf, toBytes, withPrefix } from '../../store/index.js';
 import { decodeRecord } from '../data/app-state.js';
 import { Table } from '../data/database.js';
 import type { MigrationFailure, MigrationProgress } from '../data/indexes.js';
@@ -12,105 +13,139 @@ import type { TableLayout } from '../data/layout.js';
 import { keyOfText, ownKeys, textOfKey } from '../data/layout.js';
 import type { Reader } from '../data/reader.js';
 import { AppError, codes } from '../errors.js';
-import { tooLongError } from '../runtime.js';
+import { RanTooLong } from '../run-limit.js';
 import { synchronous } from '../schema.js';
+import type { Migration } from '../table.js';
 import { plainValues } from '../users.js';
-import type { Chain } from './chain.js';
 import type { Draft } from './draft.js';
+import { hasEndedInOrder } from './orderly-ends.js';
+import type { TransactionPipeline } from './pipeline.js';
 
-/** `chain.admit` also ends a batch by its size and time. */
+/** A batch also ends by its size and time. */
 export const recordsPerBatch = 250;
-
-/** With less, a slow migration would spend most of its time on commits. */
-const batchMs = 40;
 
 /** Fewer records say too little about the growth of their table. */
 const minSample = 50;
 
-export interface BatchOptions {
-  readonly maxRecords: number;
-  readonly isAnnounced: boolean;
-  /** This leader has paused since the last failure. */
-  readonly hasPaused: boolean;
-}
+/**
+ * What follows when this many leaders in a row were lost without storing a batch: followers wait
+ * for slow records; the migration pauses; before its first batch, the old program leads again.
+ */
+export const lostLeaders = { patient: 2, pausing: 3, yielding: 5 };
 
 /** It counts only when its transaction is applied. */
-export type BatchResult =
+export type StepResult =
   { readonly records: number } | { readonly failure: MigrationFailure; readonly error: Error };
 
-export function migrateBatch(
-  chain: Chain,
-  draft: Draft,
-  layout: TableLayout,
-  { maxRecords, isAnnounced, hasPaused }: BatchOptions,
-): BatchResult {
-  const progressKey = ownKeys.migrations + layout.name;
-  const store = (progress: MigrationProgress): void =>
-    draft.put(progressKey, plainValues.encode(progress));
-  const stored = decodeRecord(draft.get(progressKey)) as MigrationProgress | undefined;
-  const { names, next, failure: earlier } = stored ?? { names: [], next: null };
-  const place = names.length - Number(next !== null);
-  const [own, migrate] = layout.migrations[place] ?? [];
-  if (own === undefined || migrate === undefined) return { records: 0 };
-  const name = `migration ${own} of ${layout.name}`;
-  const code = codeOf(layout, place);
-  const failures = earlier?.code === code ? earlier.count : 0;
-  const fail = (
-    kind: MigrationFailure['kind'],
-    key: string,
-    cause: unknown,
-    count = failures + 1,
-  ): BatchResult => {
-    const failure = { kind, key, code, count };
-    draft.undo();
-    store({ names, next, failure });
-    return { failure, error: errorAt(`${own} of ${layout.name}`, failure, cause) };
-  };
-  // A crash restarts the node, so a restart is no sign of a correction.
-  if (earlier?.kind === 'crash' && failures > 0 && !hasPaused) {
-    return fail('crash', earlier.key, new AppError(codes.aborted, 'it has crashed'), failures);
+/** One transaction of the first open migration of a table. */
+export class MigrationStep {
+  private readonly progress: MigrationProgress;
+  private readonly place: number;
+  private readonly code: number;
+  /** Of this code, in a row. */
+  private readonly failures: number;
+
+  constructor(
+    private readonly pipeline: TransactionPipeline,
+    private readonly draft: Draft,
+    private readonly layout: TableLayout,
+    private readonly term: number,
+  ) {
+    const stored = decodeRecord(draft.get(ownKeys.migrations + layout.name));
+    this.progress = (stored as MigrationProgress | undefined) ?? { names: [], next: null };
+    const { names, next, failure } = this.progress;
+    this.place = names.length - Number(next !== null);
+    this.code = codeOf(layout, this.place);
+    this.failures = failure?.code === this.code ? failure.count : 0;
   }
 
-  const table = new Table(draft, layoutAfter(layout, place));
-  const { prefix } = layout;
-  const keys = draft
-    .listSome({ ...withPrefix(prefix), start: prefix + keyOfText(next ?? '') }, maxRecords)
-    .map((record) => textOfKey(keyOf(record).slice(prefix.length)));
-  const works = keys.map((key) => {
-    const id = `m ${code} ${digestOfText(layout.prefix + key)}`;
-    return { id, name, isRepeated: isAnnounced, key };
-  });
-  let records = 0;
-  for (const work of chain.admit(draft, works, batchMs)) {
-    const { key } = work;
-    try {
-      chain.attempt(work, () => {
-        const old = decodeRecord(draft.get(layout.prefix + keyOfText(key)));
-        const record = synchronous(migrate(old as never, key), 'a migration');
-        if (record === null) table.delete(key);
-        else table.set(key, record);
-      });
-    } catch (cause) {
-      return fail(kindOf(cause, name), key, cause);
+  /**
+   * Stores this leader's term before its first batch, so that the next leader can count a loss.
+   * Null: the term is stored already. `hasPaused`: this leader has waited after a failure.
+   */
+  begin(hasPaused: boolean): StepResult | null {
+    const { progress, code, term } = this;
+    if (this.place >= this.layout.migrations.length) return { records: 0 };
+    const last = progress.running?.code === code ? progress.running : undefined;
+    if (last?.term === term) return null;
+    const isLost = last?.term !== undefined && !hasEndedInOrder(this.draft, last.term);
+    const running = { code, lostLeaders: (last?.lostLeaders ?? 0) + Number(isLost) };
+    if (running.lostLeaders < lostLeaders.pausing || hasPaused) {
+      this.store({ ...progress, running: { ...running, term } });
+      return { records: 0 };
     }
-    records += 1;
+    const text =
+      `${running.lostLeaders} leaders in a row were lost in the batch that begins there. It goes ` +
+      'on after a pause: check their network, and whether the migration ends its process';
+    const count = running.lostLeaders - lostLeaders.pausing + 1;
+    const failure = { kind: 'crash', key: this.nextKeys(1)[0] ?? '', code, count } as const;
+    this.store({ ...progress, failure, running });
+    return { failure, error: errorAt(this.name, failure, new AppError(codes.aborted, text)) };
   }
-  const last = keys[records - 1];
-  const rest = last === undefined ? table.take(0) : table.after(last);
 
-  // Before the first batch is stored, the old program can still return. So that one looks ahead.
-  const looksAhead = next === null && records >= minSample;
-  if (looksAhead || draft.room < 0) {
-    const growth = draft.growth();
-    const left = rest.count();
-    const expected = growth * (1 + left / records);
-    const free = draft.freeBytes + announcedBytes(draft);
-    if ((looksAhead ? expected : growth) > Math.max(free, 0)) {
-      return fail('full', keys[0] ?? '', fullError(draft.state, expected - free));
+  migrate(maxRecords: number, slice: TimeSlice): StepResult {
+    const { draft, layout, place, progress, term, code } = this;
+    const [own, migrate] = layout.migrations[place] as [string, Migration];
+    const name = `migration ${this.name}`;
+    const table = new Table(draft, layoutAfter(layout, place));
+    const keys = this.nextKeys(maxRecords);
+    let records = 0;
+    for (const key of keys) {
+      const work = { id: `${name} ${this.failures} ${key}`, name, isRepeated: false };
+      try {
+        this.pipeline.attempt(work, () => {
+          const old = decodeRecord(draft.get(layout.prefix + keyOfText(key)));
+          const record = synchronous(migrate(old as never, key), 'a migration');
+          if (record === null) table.delete(key);
+          else table.set(key, record);
+        });
+      } catch (cause) {
+        return this.fail(cause instanceof RanTooLong ? 'loop' : 'error', key, cause);
+      }
+      records += 1;
+      if (draft.isLarge || slice.isOver) break;
     }
+    const last = keys[records - 1];
+    const rest = last === undefined ? table.take(0) : table.after(last);
+
+    // Before the first batch is stored, the old program can still return. So that one looks ahead.
+    const looksAhead = progress.next === null && records >= minSample;
+    if (looksAhead || draft.room < 0) {
+      const growth = draft.growth();
+      const expected = growth * (1 + rest.count() / records);
+      if ((looksAhead ? expected : growth) > Math.max(draft.freeBytes, 0)) {
+        return this.fail('full', keys[0] ?? '', fullError(draft.state, expected - draft.freeBytes));
+      }
+    }
+    const names = [...progress.names.slice(0, place), own];
+    const next = rest.take(1).keys()[0] ?? null;
+    this.store({ names, next, ...(next !== null && { running: { term, code, lostLeaders: 0 } }) });
+    return { records };
   }
-  store({ names: [...names.slice(0, place), own], next: rest.take(1).keys()[0] ?? null });
-  return { records };
+
+  /** Such as `addPrice of seats`. */
+  private get name(): string {
+    return `${this.layout.migrations[this.place]?.[0] ?? ''} of ${this.layout.name}`;
+  }
+
+  private nextKeys(count: number): string[] {
+    const { prefix } = this.layout;
+    const range = { ...withPrefix(prefix), start: prefix + keyOfText(this.progress.next ?? '') };
+    const records = this.draft.listSome(range, count);
+    return records.map((record) => textOfKey(keyOf(record).slice(prefix.length)));
+  }
+
+  private fail(kind: MigrationFailure['kind'], key: string, cause: unknown): StepResult {
+    const { names, next } = this.progress;
+    const failure = { kind, key, code: this.code, count: this.failures + 1 };
+    this.draft.undo();
+    this.store({ names, next, failure });
+    return { failure, error: errorAt(this.name, failure, cause) };
+  }
+
+  private store(progress: MigrationProgress): void {
+    this.draft.put(ownKeys.migrations + this.layout.name, plainValues.encode(progress));
+  }
 }
 
 /** Only the last migration leads to the shape of the schema. */
@@ -122,22 +157,7 @@ function layoutAfter(layout: TableLayout, place: number): TableLayout {
 
 /** The digest of the name and the source text of a migration. */
 export function codeOf({ migrations }: TableLayout, place: number): number {
-  return digestOfText(String(migrations[place]));
-}
-
-function digestOfText(text: string): number {
-  return digestOf(toBytes(keyOfText(text)));
-}
-
-function kindOf(error: unknown, name: string): MigrationFailure['kind'] {
-  if (!(error instanceof AppError) || error.code !== codes.aborted) return 'error';
-  return error.message === tooLongError(name).message ? 'loop' : 'crash';
-}
-
-/** They are free again after the batch. */
-export function announcedBytes(reader: Reader): number {
-  const records = reader.list(withPrefix(ownKeys.attempts), false, recordsPerBatch);
-  return records.reduce((sum, { length }) => sum + length - headBytes + bytesPerKey, 0);
+  return digestOf(toBytes(keyOfText(String(migrations[place]))));
 }
 
 function fullError({ store }: Reader['state'], missingBytes: number): AppError {
@@ -149,7 +169,7 @@ function fullError({ store }: Reader['state'], missingBytes: number): AppError {
 }
 
 function errorAt(name: string, { kind, key }: MigrationFailure, cause: unknown): Error {
-  const advice = kind === 'full' ? '' : '. Correct it, and restart';
+  const advice = kind === 'full' || kind === 'crash' ? '' : '. Correct it, and restart';
   const text = `${name}, at the key ${JSON.stringify(key)}: ${errorMessage(cause)}${advice}`;
   if (!(cause instanceof AppError)) return new Error(text, { cause });
   return Object.assign(new AppError(cause.code, text), { cause });

@@ -81,7 +81,7 @@ export function outcomeRevision(
   state: AppState,
   call: Pick<Call, 'owner' | 'requestId' | 'sequence'>,
 ): number {
-  const record = state.ifLoaded((keys) => keys.get(prefixOf(call) + keyOfText(call.requestId)));
+  const record = state.tryRead((keys) => keys.get(prefixOf(call) + keyOfText(call.requestId)));
   const isStored = record && (decodeList(valueOf(record)) as Stored)[0] >= call.sequence;
   return isStored ? revisionOf(record) : Infinity;
 }

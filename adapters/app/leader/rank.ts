@@ -11,10 +11,8 @@ import { revisionAt, revisionOf } from '../../store/index.js';
 import type { AppState } from '../data/app-state.js';
 import type { TableLayout } from '../data/layout.js';
 import { ownKeys } from '../data/layout.js';
-import { codeOf } from './migration-batch.js';
-
-/** A leader rises first and falls last, so it does not hand over to a node with its program. */
-const delaysMs = { leader: { rise: 0, fall: 2000 }, other: { rise: 1000, fall: 0 } };
+import { migrationTimes } from '../time-limits.js';
+import { codeOf, lostLeaders } from './migration-batch.js';
 
 export function rankByMigrations(state: AppState, node: NodeView): Observable<Rank> {
   const { tracker, scheduler } = node;
@@ -34,7 +32,7 @@ export function rankByMigrations(state: AppState, node: NodeView): Observable<Ra
     map(() => ({ rank: rankNow(), leads: tracker.current.role === 'leader' })),
     distinctUntilChanged((a, b) => a.rank === b.rank && a.leads === b.leads),
     switchMap(({ rank, leads }) => {
-      const { rise, fall } = leads ? delaysMs.leader : delaysMs.other;
+      const { rise, fall } = migrationTimes.rankDelaysMs[leads ? 'leader' : 'other'];
       const rises = rank === 'first' || (leads && current === 'last');
       return timer(rises ? rise : fall, scheduler).pipe(map(() => (current = rank)));
     }),
@@ -44,9 +42,12 @@ export function rankByMigrations(state: AppState, node: NodeView): Observable<Ra
 
 /** Then the old program can still serve the table. A restart may have corrected the migration. */
 function couldNotBegin(state: AppState, table: TableLayout, startRevision: number): boolean {
-  const { names, next, failure } = state.progressOf(table);
+  const { names, next, failure, running } = state.progressOf(table);
   if (next !== null || failure === undefined || failure.code !== codeOf(table, names.length))
     return false;
-  const record = state.store.loaded?.get(ownKeys.migrations + table.name) ?? null;
+  if (running && (running.term !== undefined || running.lostLeaders < lostLeaders.yielding)) {
+    return false;
+  }
+  const record = state.tryRead((keys) => keys.get(ownKeys.migrations + table.name)) ?? null;
   return record !== null && revisionOf(record) > startRevision;
 }

@@ -1,20 +1,18 @@
 /** Reads the timers of a queue in their order, and records their failures. */
-import type { Observable, SchedulerLike } from 'rxjs';
-import { defer, map } from 'rxjs';
-import { promiseOf } from '../../clock/virtual-time.js';
+import type { Observable } from 'rxjs';
+import { map } from 'rxjs';
 import { errorMessage } from '../../errors.js';
 import { changesUnder } from '../../store/index.js';
 import type { AppState } from '../data/app-state.js';
-import { keepFailedMs } from '../data/app-state.js';
 import { textOfKey, timersTable } from '../data/layout.js';
 import type { Reader } from '../data/reader.js';
 import type { App, TaskOptions } from '../define.js';
 import { procedureOf } from '../procedures.js';
 import { AppError, codes, Refused } from '../errors.js';
-import { tooLongError } from '../runtime.js';
+import { RanTooLong } from '../run-limit.js';
 import type { Selection } from '../table.js';
+import { taskTimes, timerTimes } from '../time-limits.js';
 import { plainValues } from '../users.js';
-import type { Chain } from './chain.js';
 import type { Timer } from './context.js';
 import { setTimer, timersOf } from './context.js';
 import type { Draft } from './draft.js';
@@ -27,10 +25,7 @@ export type Cursor = Entry | null;
 /** For `onError`, after the commit. */
 export type Failure = readonly [error: unknown, source: string];
 
-const defaults = { attempts: 20, backoffMs: 1000, timeoutMs: 30_000 };
-const maxBackoffMs = 3_600_000;
-/** Leaders are also lost to the network, which must not cost a sound timer. */
-const abortPausesMs = [60_000, 600_000];
+const defaults = { attempts: 20, backoffMs: timerTimes.backoffMs, timeoutMs: taskTimes.timeoutMs };
 /** A page ends at the first of them. A record costs one for each KiB. */
 const page = { timers: 128, cost: 2000, step: 16 };
 
@@ -42,8 +37,9 @@ export function mayBeUnrun({ error = leaderWasLost }: Timer): boolean {
   return error === leaderWasLost;
 }
 
-export function optionsOf(app: App, { name }: Timer): typeof defaults & TaskOptions {
-  return { ...defaults, ...procedureOf(app, name)?.options };
+export function optionsOf(app: App, { name, excused = 0 }: Timer): typeof defaults & TaskOptions {
+  const options = { ...defaults, ...procedureOf(app, name)?.options };
+  return { ...options, attempts: options.attempts + excused };
 }
 
 export function queueOf(
@@ -94,29 +90,19 @@ export function isCurrent(reader: Reader, [key, seen]: Entry): boolean {
   return timer?.id === seen.id && timer.at === seen.at && timer.attempts === seen.attempts;
 }
 
-/** Emits the result of the job when its writes are applied. */
-export function commit<T>(
-  chain: Chain,
-  scheduler: SchedulerLike,
-  job: (draft: Draft) => T,
-): Observable<T> {
-  return defer(() => promiseOf<T>((receiver) => chain.run(job, receiver), scheduler));
-}
-
 /** Sets the next attempt. A refusal and a loop end the timer. */
 export function recordFailure(app: App, draft: Draft, entry: Entry, error: unknown): Failure {
   const [key, timer] = entry;
-  const { id, name, input, user, order, attempts, queue, cronTime } = timer;
+  const { id, name, input, user, order, attempts, queue, cronTime, excused } = timer;
   const firing = cronTime === undefined ? {} : { cronTime };
   const { attempts: allowed, backoffMs, onFailed } = optionsOf(app, timer);
   const isAborted = error instanceof AppError && error.code === codes.aborted;
   const aborts = (timer.aborts ?? 0) + Number(isAborted);
   const pauseMs = isAborted
-    ? abortPausesMs[aborts - 1]
-    : Math.min(backoffMs * 2 ** (attempts - 1), Math.max(backoffMs, maxBackoffMs));
-  const isTooLong = isAborted && error.message === tooLongError(`${queue} ${name}`).message;
+    ? timerTimes.abortPausesMs[aborts - 1]
+    : Math.min(backoffMs * 2 ** (attempts - 1), Math.max(backoffMs, timerTimes.maxBackoffMs));
   // A pause of the process looks the same, and must not cost a timer its only run.
-  const isLoop = isTooLong && (queue === 'task' || aborts > 1);
+  const isLoop = error instanceof RanTooLong && aborts > 1;
   const isOwed = isAborted && error.message === leaderWasLost && mayBeUnrun(timer);
   const isUsedUp = attempts >= allowed && !isOwed;
   const isLast = error instanceof Refused || isLoop || isUsedUp || pauseMs === undefined;
@@ -128,9 +114,10 @@ export function recordFailure(app: App, draft: Draft, entry: Entry, error: unkno
     order,
     attempts,
     aborts,
+    ...(excused && !isLast ? { excused } : {}),
     ...firing,
     queue: isLast ? 'failed' : queue,
-    at: draft.now + (isLast ? keepFailedMs : pauseMs),
+    at: draft.now + (isLast ? timerTimes.keepFailedMs : pauseMs),
     error: errorMessage(error)
       .slice(0, 200)
       .replace(/\p{Surrogate}/gu, ''),

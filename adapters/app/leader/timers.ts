@@ -1,24 +1,20 @@
-/** Runs the commands that are due in batches, on the leader, and tasks and crons beside them. */
+/** Runs the commands that are due in batches, on the leader. */
 import type { Observable } from 'rxjs';
-import { merge, startWith, switchMap, tap } from 'rxjs';
+import { merge, tap } from 'rxjs';
 import type { NodeView } from '../../replica/index.js';
 import { onEach } from '../../replica/index.js';
 import { atDeadlines } from '../../store/index.js';
-import { fireCrons } from '../cron/firings.js';
 import type { AppState } from '../data/app-state.js';
 import { Reader } from '../data/reader.js';
 import { isUnavailable, Refused } from '../errors.js';
 import type { Runtime } from '../runtime.js';
 import { reachable } from '../users.js';
-import type { Chain } from './chain.js';
+import type { TransactionPipeline } from './pipeline.js';
 import type { Timer } from './context.js';
 import { runCommand, timersOf } from './context.js';
 import type { Draft } from './draft.js';
-import type { CallAs } from './task-attempt.js';
-import { Tasks } from './tasks.js';
 import type { Cursor, Failure } from './timer-queue.js';
 import {
-  commit,
   cursorBefore,
   isCurrent,
   isPassed,
@@ -28,33 +24,9 @@ import {
   timerChanges,
 } from './timer-queue.js';
 
-export type { CallAs };
-
 /** Infinity: the queue is empty. */
 export function nextDue(state: AppState, queue: Timer['queue'], cursor: Cursor = null): number {
-  return state.ifLoaded(() => queueOf(new Reader(state), queue, cursor).first()?.at) ?? Infinity;
-}
-
-export class Timers {
-  constructor(
-    private readonly runtime: Runtime,
-    private readonly node: NodeView,
-    private readonly chain: Chain,
-    private readonly callAs: CallAs,
-  ) {}
-
-  run(): Observable<never> {
-    const { runtime, node, chain, callAs } = this;
-    const serve = (): Observable<never> =>
-      merge(
-        new DueCommands(runtime, node, chain).run(),
-        new Tasks(runtime, node, chain, callAs).run(),
-        fireCrons(runtime, node, chain),
-      );
-    return node.tracker.whileLeader(
-      runtime.state.store.dropped$.pipe(startWith(0), switchMap(serve)),
-    );
-  }
+  return queueOf(new Reader(state), queue, cursor).first()?.at ?? Infinity;
 }
 
 interface Batch {
@@ -67,7 +39,7 @@ interface Batch {
  * For one term of a leader. One batch is under way, so none overtakes another. The timers that a
  * migration holds up stay unchanged at the start of the queue, and batches continue after them.
  */
-class DueCommands {
+export class Timers {
   /** The last held timer, while the tables and indexes `blocked` are unusable. */
   private held: Cursor = null;
   private blocked = '';
@@ -80,16 +52,16 @@ class DueCommands {
   constructor(
     private readonly runtime: Runtime,
     private readonly node: NodeView,
-    private readonly chain: Chain,
+    private readonly pipeline: TransactionPipeline,
   ) {
     this.began = runtime.state.now();
   }
 
   run(): Observable<never> {
-    const { node, chain } = this;
+    const { node, pipeline } = this;
     const { state } = this.runtime;
     const { now } = state;
-    const remove$ = commit(chain, node.scheduler, removeFailed);
+    const remove$ = pipeline.commit$(removeFailed);
     return merge(
       onEach(timerChanges(state), ([, timer]) => this.onChange(timer)),
       atDeadlines(node, {
@@ -104,7 +76,6 @@ class DueCommands {
 
   private next(queue: Timer['queue']): number {
     const { state } = this.runtime;
-    if (state.store.loaded === null) return Infinity;
     if (queue === 'command' && this.held !== null) return nextDue(state, queue, this.cursor());
     if (!this.due.has(queue)) this.due.set(queue, nextDue(state, queue));
     return this.due.get(queue) ?? Infinity;
@@ -127,13 +98,15 @@ class DueCommands {
   private runBatch(): Observable<unknown> {
     this.held = this.cursor();
     this.earliestSet = null;
-    return commit(this.chain, this.node.scheduler, (draft) => this.fire(draft)).pipe(
-      tap(({ held, blocked, failures }) => {
-        this.held = held;
-        this.blocked = blocked;
-        for (const failure of failures) this.runtime.report(...failure);
-      }),
-    );
+    return this.pipeline
+      .commit$((draft) => this.fire(draft))
+      .pipe(
+        tap(({ held, blocked, failures }) => {
+          this.held = held;
+          this.blocked = blocked;
+          for (const failure of failures) this.runtime.report(...failure);
+        }),
+      );
   }
 
   private fire(draft: Draft): Batch {
@@ -151,7 +124,7 @@ class DueCommands {
       };
     });
     const timers = timersOf(draft);
-    for (const work of this.chain.admit(draft, works)) {
+    for (const work of this.pipeline.admit(draft, works)) {
       const [key, timer] = work.entry;
       // An earlier timer of the batch may have cancelled this one, or set one that comes before it.
       if (!isCurrent(draft, work.entry)) continue;
@@ -162,7 +135,7 @@ class DueCommands {
       timers.delete(key);
       try {
         const command = reachable(app, 'command', call.name, { user: call.user, isTrusted: true });
-        this.chain.attempt(work, () =>
+        this.pipeline.attempt(work, () =>
           draft.run('a command', limits.recordsRead, () => runCommand(app, draft, command, call)),
         );
       } catch (error) {

@@ -19,7 +19,7 @@ export class Budget {
   }
 }
 
-/** A body that several pages of the user share counts once. */
+/** A query that several pages of the user have open counts once. */
 export class ReadBudget extends Budget {
   private readonly charges = new Map<unknown, { cost: number; holders: number }>();
 
@@ -27,7 +27,7 @@ export class ReadBudget extends Budget {
   growthBy(results: QueryResult): number {
     const { charges } = this;
     return results.reduce(
-      (sum, each) => sum + each.cost - (charges.get(each.key ?? each)?.cost ?? 0),
+      (sum, each) => sum + each.cost - (charges.get(each.budgetKey ?? each)?.cost ?? 0),
       0,
     );
   }
@@ -35,17 +35,17 @@ export class ReadBudget extends Budget {
   take(name: string, results: QueryResult): void {
     this.add(name, this.growthBy(results));
     for (const result of results) {
-      const holders = this.charges.get(result.key ?? result)?.holders ?? 0;
-      this.charges.set(result.key ?? result, { cost: result.cost, holders: holders + 1 });
+      const holders = this.charges.get(result.budgetKey ?? result)?.holders ?? 0;
+      this.charges.set(result.budgetKey ?? result, { cost: result.cost, holders: holders + 1 });
     }
   }
 
   release(name: string, results: QueryResult): void {
     for (const result of results) {
-      const charge = this.charges.get(result.key ?? result);
+      const charge = this.charges.get(result.budgetKey ?? result);
       if (charge !== undefined) charge.holders -= 1;
       if (charge?.holders !== 0) continue;
-      this.charges.delete(result.key ?? result);
+      this.charges.delete(result.budgetKey ?? result);
       this.add(name, -charge.cost);
     }
   }

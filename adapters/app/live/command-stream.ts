@@ -14,6 +14,7 @@ import type { CommandFrame, Lane, Lanes } from '../frames.js';
 import { cancelCall } from '../frames.js';
 import type { Batch, Call, CallOutcome } from '../leader/calls.js';
 import { encodedNull, maxCalls } from '../leader/calls.js';
+import { commandTimes } from '../time-limits.js';
 import type { Caller } from '../users.js';
 
 export interface StreamHost {
@@ -45,12 +46,9 @@ interface Entry {
 }
 
 const maxBatchBytes = 256 << 10;
-const retryMs = 50;
-/** How long a deposed leader may still answer. */
-const lastAnswersMs = 200;
 
-/** A lost attempt may have been slow code, so the timeout begins anew, within these limits. */
-const renewals = { count: 3, attemptMs: 60_000 };
+/** A lost attempt may have been slow code, so the timeout begins anew, this often. */
+const maxRenewals = 3;
 
 const tooLate = new AppError(codes.unavailable, 'the command has waited beyond its timeout');
 
@@ -81,7 +79,7 @@ export class CommandStream {
   onLeaderChanged(): void {
     if (this.sent === null) return this.after(0, () => this.send());
     const lost = new AppError(codes.unavailable, 'the leader was lost', 'unknown');
-    this.after(this.host.hasEnded ? 0 : lastAnswersMs, () => this.onEnd(lost));
+    this.after(this.host.hasEnded ? 0 : commandTimes.lastAnswersMs, () => this.onEnd(lost));
   }
 
   private after(delayMs: number, work: () => void): void {
@@ -155,7 +153,7 @@ export class CommandStream {
       if (!entry.isCancelled) entry.command.onOutcome(outcome);
     });
     this.entries.unshift(...open.keys());
-    let delayMs = open.size > 0 ? retryMs : 0;
+    let delayMs = open.size > 0 ? commandTimes.retryMs : 0;
     for (const [entry, answer] of open) {
       const isHeldUp = answer.type === 'error' && answer.error.code === codes.unavailable;
       const isRepeatedByPage = entry.command.frame.oldest !== undefined;
@@ -176,14 +174,14 @@ export class CommandStream {
     }
     const isLost = error.outcome === 'unknown';
     if (isLost) for (const entry of sent) entry.lost += 1;
-    const isRenewed = !this.isFailing || (isLost && (sent[0]?.lost ?? 0) <= renewals.count);
-    if (isRenewed && now - sentAt < renewals.attemptMs) this.failingSince = now;
+    const isRenewed = !this.isFailing || (isLost && (sent[0]?.lost ?? 0) <= maxRenewals);
+    if (isRenewed && now - sentAt < commandTimes.renewableMs) this.failingSince = now;
     this.isFailing = true;
     const answer = failure(new AppError(error.code, error.message));
     this.giveUp(answer, (entry) => hasEnded || (!entry.isCancelled && this.timeLeft(entry) <= 0));
     const next = this.entries.find((entry) => !entry.isCancelled);
-    if (hasLeader) return retryMs;
-    return next === undefined ? Math.max(timeoutMs, retryMs) : this.timeLeft(next);
+    if (hasLeader) return commandTimes.retryMs;
+    return next === undefined ? Math.max(timeoutMs, commandTimes.retryMs) : this.timeLeft(next);
   }
 
   private endFirst(answer: Answer): number {

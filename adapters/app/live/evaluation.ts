@@ -1,21 +1,25 @@
-/** One run of a query: its guards, and its body. The watchdog may stop it anywhere. */
+/**
+ * One run of a query for one user: guards and body together, on one `db`. Other users get the same
+ * result in two cases only: the query is `shared`, or it has no guards and has not touched `user`.
+ */
 import type { TimestampProvider } from 'rxjs';
+import { toKey } from '../../store/index.js';
 import type { Answer } from '../answer.js';
 import { failure } from '../answer.js';
 import { databaseOf } from '../data/database.js';
 import type { Reader, Reads } from '../data/reader.js';
-import type { Fields } from '../data/rows.js';
 import type { Procedure } from '../define.js';
 import { isUnavailable, publicError } from '../errors.js';
+import type { Code } from '../guards.js';
 import { partsOf, passGuards } from '../guards.js';
+import { strictJson } from '../json.js';
 import type { Runtime } from '../runtime.js';
-import { isFault } from '../runtime.js';
-import { jsonOf, parseInput, synchronous } from '../schema.js';
+import { isFault, jsonWarningOf } from '../runtime.js';
+import { parseInput, synchronous } from '../schema.js';
 import type { PageRequest } from '../table.js';
 import type { Caller } from '../users.js';
 import { reachable } from '../users.js';
-import type { Path } from './admission.js';
-import { Admission, printOf } from './admission.js';
+import { passSharedGuards } from './sharing.js';
 
 export interface QueryCall {
   readonly name: string;
@@ -26,108 +30,132 @@ export interface QueryCall {
   readonly caller: Caller;
 }
 
-interface Outcome {
-  /** Of guards that have passed. */
-  readonly admission?: Admission;
-  /** Without both, a table that it needs is being migrated. */
-  readonly answer?: Answer;
-  /** Of a body that others may share: what it has read from the context, and the key for that. */
-  readonly paths?: readonly Path[];
-  readonly key?: string;
+/** What some code has read, and what it has come to. */
+export interface Result extends Reads {
+  /** Undefined: it is of the guards alone, or the query waits, as for a migration. */
+  answer?: Answer | undefined;
   /** For `onError`. */
   readonly fault?: unknown;
-}
-
-/** Of the guards, or of the body. */
-export interface Result extends Outcome, Reads {
+  /** Users with this key may get the same result. */
+  readonly sharedKey?: string | undefined;
+  /** The results of a user that have one key count once towards `recordsRead`. */
+  readonly budgetKey?: string | undefined;
   readonly cost: number;
   readonly endedAt: number;
   tookMs: number;
   isStale: boolean;
 }
 
-/** That of the guards, and if they have passed, that of the body. */
+/** The last one has the answer. In a `shared` query, the user's own guards come before it. */
 export type QueryResult = readonly Result[];
 
-export function failed(error: unknown): Result {
-  const outcome = isUnavailable(error) ? {} : { answer: failure(publicError(error)) };
-  const nothing = { keys: [], ranges: [], cost: 0, endedAt: 0, tookMs: 0, isStale: false };
-  return { ...nothing, ...outcome, ...(isFault(error) && { fault: error }) };
+export function waiting(): Result {
+  return { keys: [], ranges: [], cost: 0, endedAt: 0, tookMs: 0, isStale: false };
+}
+
+export function failed(error: unknown, warn?: (text: string) => void): Result {
+  const answer = isUnavailable(error) ? undefined : failure(publicError(error, warn));
+  return { ...waiting(), answer, ...(isFault(error) && { fault: error }) };
 }
 
 export class Evaluation {
-  /** Set if the guards have run in this evaluation. */
-  private passed: { readonly fields: Fields; readonly input: unknown } | undefined;
+  /** Set while the running code depends on no user. */
+  sharedKey: string | undefined;
+  /** The answer came from an earlier run of the body. */
+  isReused = false;
+  private readonly results: Result[] = [];
+  private readonly warn: (text: string) => void;
+  private taken: { readonly cost: number; readonly at: number };
 
+  /** `find`: the valid result that has this shared key. */
   constructor(
     private readonly runtime: Runtime,
     private readonly clock: TimestampProvider,
-    private readonly query: QueryCall,
-    private readonly reader: Reader,
-  ) {}
-
-  runGuards(): Result {
-    return this.run(0, (procedure, db) => {
-      const { caller, page } = this.query;
-      const { guards } = partsOf(procedure.run);
-      const input = parseInput(procedure.input, this.query.input());
-      const print = (): string | null => (guards.length === 0 ? '' : printOf(input));
-      const before = print();
-      const fields = passGuards(
-        guards,
-        { db, user: caller.user, page: { ...page } },
-        input,
-      ) as Fields;
-      const after = print();
-      if (fields['db'] === db) delete fields['db'];
-      this.passed = { fields, input };
-      const isUnchanged = after !== null && after === before;
-      return { admission: new Admission(fields, caller.user, isUnchanged ? '' : after) };
-    });
+    readonly query: QueryCall,
+    readonly reader: Reader,
+    private readonly find: (sharedKey: string) => Result | undefined,
+  ) {
+    this.warn = jsonWarningOf(runtime, `query ${query.name}`);
+    this.taken = { cost: 0, at: clock.now() };
   }
 
-  runBody(admission: Admission, costOfGuards: number): Result {
-    return this.run(costOfGuards, (procedure, db) => {
-      const { fields, input } = this.passed ?? {
-        fields: admission.fields as Fields,
-        input: parseInput(procedure.input, this.query.input()),
-      };
-      let json: string | undefined;
-      const paths = admission.track(fields, db, (context) => {
-        // The leader runs the body of a presence.
-        if (procedure.table !== undefined) return;
-        json = jsonOf(synchronous(partsOf(procedure.run).body(context, input), 'a query'));
-      });
-      const key = admission.keyOf(paths);
-      return { answer: { type: 'next', json }, ...(key && { paths, key: this.query.call + key }) };
-    });
-  }
-
-  private run(spent: number, work: (procedure: Procedure, db: object) => Outcome): Result {
-    const { reader, clock } = this;
-    const { app, limits } = this.runtime;
+  /** The watchdog may stop this anywhere. */
+  run(): QueryResult {
+    const { reader, clock, results } = this;
+    const { app, limits, runLimit } = this.runtime;
     const { name, caller } = this.query;
-    const begin = clock.now();
-    let outcome: Outcome;
-    reader.cost = 0;
-    reader.isClosed = false;
     try {
       const procedure = reachable(app, 'query', name, caller);
-      outcome = reader.run(`the query ${name}`, limits.recordsRead - spent, () =>
-        work(procedure, databaseOf(reader)),
+      const last = runLimit.run(`query ${name}`, reader, clock, () =>
+        reader.run(`the query ${name}`, limits.recordsRead, () => this.evaluate(procedure)),
       );
+      return [...results, last];
     } catch (error) {
-      outcome = failed(error);
+      return [...results, { ...failed(error, this.warn), ...this.takeReads() }];
+    } finally {
+      reader.isClosed = true;
     }
-    reader.isClosed = true;
-    const endedAt = clock.now();
-    const reads = { keys: reader.keys.splice(0), ranges: reader.ranges.splice(0) };
+  }
+
+  private evaluate({ run, input: schema, table }: Procedure): Result {
+    const { reader, query } = this;
+    const { guards, body, isShared } = partsOf(run);
+    const { user } = query.caller;
+    const page = { ...query.page };
+    const input = parseInput(schema, query.input());
+    const db = databaseOf(reader);
+    if (isShared) {
+      const { key, context } = passSharedGuards(guards, { db, user, page }, input);
+      this.results.push(this.takeReads());
+      return this.runShared(key && JSON.stringify(query.call) + key, body, context, input);
+    }
+    if (guards.length === 0 && table === undefined) {
+      return this.runShared(query.call, body, this.withWatchedUser({ db, page }), input);
+    }
+    const context = passGuards(guards, { db, user, page }, input);
+    // The leader runs the body of a presence.
+    return this.resultOf(table === undefined ? body(context, input) : undefined);
+  }
+
+  private runShared(key: string | undefined, body: Code, context: object, input: unknown): Result {
+    const found = key === undefined ? undefined : this.find(key);
+    this.sharedKey = key;
+    this.isReused = found !== undefined;
+    return found ?? this.resultOf(body(context, input));
+  }
+
+  private withWatchedUser(context: object): object {
+    let { user } = this.query.caller;
+    return Object.defineProperty(context, 'user', {
+      enumerable: true,
+      get: () => {
+        this.sharedKey = undefined;
+        return user;
+      },
+      set: (other: unknown) => void (user = other),
+    });
+  }
+
+  private resultOf(value: unknown): Result {
+    const { call, caller } = this.query;
+    // First, because a getter or `toJSON` of the value may still use `db` or `user`.
+    const json = strictJson(synchronous(value, 'a query'), 'the result', this.warn);
+    const { sharedKey } = this;
+    const budgetKey = sharedKey ?? call + toKey(caller.encodedUser);
+    return { ...this.takeReads(), answer: { type: 'next', json }, sharedKey, budgetKey };
+  }
+
+  /** What was read since the last call. */
+  private takeReads(): Result {
+    const { reader, taken } = this;
+    const endedAt = this.clock.now();
+    this.taken = { cost: reader.cost, at: endedAt };
     return {
-      ...outcome,
-      ...reads,
-      cost: reader.cost,
+      keys: reader.keys.splice(0),
+      ranges: reader.ranges.splice(0),
+      cost: reader.cost - taken.cost,
       endedAt,
-      tookMs: endedAt - begin,
+      tookMs: endedAt - taken.at,
       isStale: false,
     };
   }

@@ -17,22 +17,18 @@ import { Overloaded } from '../../errors.js';
 import type { Failure, NodeAnswer, ReplicaNode } from '../../replica/index.js';
 import { ownProgram } from '../../replica/index.js';
 import { revisionAt, toKey } from '../../store/index.js';
-import type { AppState } from '../data/app-state.js';
 import { AppError, codes } from '../errors.js';
 import type { CommandFrame } from '../frames.js';
 import { Lanes } from '../frames.js';
-import { isAnnounced } from '../leader/announcements.js';
+import { patienceMsFor } from '../leader/announcements.js';
 import type { Batch, CallOutcome } from '../leader/calls.js';
 import { decodeOutcomes, encodeBatch } from '../leader/calls.js';
+import type { Runtime } from '../runtime.js';
+import { nodeTimes, pageTimes } from '../time-limits.js';
 import type { Caller } from '../users.js';
 import type { StreamHost } from './command-stream.js';
 import { CommandStream } from './command-stream.js';
 import { encodeInput } from './input.js';
-
-/** Pages outlast an election of this length on their node. */
-export const stallMs = 2000;
-const retryMs = 100;
-const closeMs = 1000;
 
 export class Gateway implements StreamHost {
   readonly scheduler: SchedulerLike;
@@ -50,7 +46,7 @@ export class Gateway implements StreamHost {
 
   constructor(
     readonly node: ReplicaNode,
-    private readonly state: AppState,
+    private readonly runtime: Runtime,
   ) {
     this.scheduler = node.upkeep;
     this.timeoutMs = node.timeoutMs;
@@ -123,7 +119,7 @@ export class Gateway implements StreamHost {
     const { ownPending$, scheduler } = this;
     this.isClosing = true;
     if (ownPending$.value === 0 || !this.hasLeader) return onClosed();
-    race(ownPending$.pipe(first((count) => count === 0)), timer(closeMs, scheduler))
+    race(ownPending$.pipe(first((count) => count === 0)), timer(nodeTimes.stopMs, scheduler))
       // The last outcome arrives while the node applies an entry.
       .subscribe(() => scheduler.schedule(onClosed));
   }
@@ -147,7 +143,7 @@ export class Gateway implements StreamHost {
     const { id } = this.node.options;
     // A migrating leader without batches makes the forwarding wait, as if there were none.
     const isHeldUp = isRefused && answer.reason === 'noLeader' && this.node.hasLeader;
-    const obstacles = isHeldUp ? this.state.obstacles() : [];
+    const obstacles = isHeldUp ? this.runtime.state.obstacles() : [];
     const cause =
       obstacles.length > 0 ? `${id} ${obstacles.join('; ')}` : 'text' in answer && answer.text;
     // The details name nodes and their addresses.
@@ -167,17 +163,18 @@ export class Gateway implements StreamHost {
     scheduler.schedule(() => {
       const asked = [...waiting];
       defer(() => promiseOf<null>((receiver) => node.client.confirm(receiver), node.scheduler))
-        .pipe(timeout({ first: stallMs, scheduler }), takeUntil(node.stop$))
+        .pipe(timeout({ first: pageTimes.stallMs, scheduler }), takeUntil(node.stop$))
         .subscribe({
           next: () => {
             for (const each of asked) if (waiting.delete(each)) each();
             next(0);
           },
           error: (error: unknown) => {
-            const isBusy = this.hasLeader && isAnnounced(this.state, node.tracker.current.term);
+            const patienceMs = patienceMsFor(this.runtime, node.tracker.current.term);
+            const isBusy = this.hasLeader && patienceMs > pageTimes.stallMs;
             // Pages that reconnect would add to the load.
             if (!isBusy && !(error instanceof Overloaded)) this.stalled$.next();
-            next(retryMs);
+            next(nodeTimes.retryMs);
           },
         });
     }, delayMs);

@@ -5,15 +5,13 @@ import type { Key } from '../../store/index.js';
 import type { AppState } from '../data/app-state.js';
 import { readOnce } from '../data/read.js';
 import { Reader } from '../data/reader.js';
+import { loginTimes } from '../time-limits.js';
 
 /** Returns the time at which a login ends. It reads by `get`, and always the same keys. */
 export type ValidUntil = (db: object, user: unknown) => number;
 
 /** Set during `authenticate`. The request is the key, so that wrapping that function is safe. */
 export const loginsOfRequests: WeakMap<object, ValidUntil> = new WeakMap();
-
-/** Timers do not follow a clock that is corrected. */
-const recheckMs = 600_000;
 
 export class Logins {
   private readonly checks = new Map<Key, Set<() => void>>();
@@ -37,7 +35,8 @@ export class Logins {
         timer.unsubscribe();
         try {
           const leftMs = readOnce(state, (db) => validUntil(db, user), reader) - Date.now();
-          if (leftMs > 0) timer = scheduler.schedule(() => check(), Math.min(leftMs, recheckMs));
+          if (leftMs > 0)
+            timer = scheduler.schedule(() => check(), Math.min(leftMs, loginTimes.recheckMs));
           else subscriber.next();
         } catch (error) {
           subscriber.error(error);

@@ -6,9 +6,8 @@ import { uniqueNodes } from '../../../lib/cluster-config.js';
 import type { ReplicaNode } from '../../replica/index.js';
 import type { AppState } from '../data/app-state.js';
 import type { TableLayout } from '../data/layout.js';
+import { pageTimes } from '../time-limits.js';
 
-/** A page that returns has found no better node, so it stays longer each time. */
-const staysMs = [2000, 10_000, 60_000];
 const maxPages = 10_000;
 
 export class Moves {
@@ -23,11 +22,11 @@ export class Moves {
   take(page: string, waitedMs: number): boolean {
     const { counts, node, state } = this;
     const count = counts.get(page) ?? 0;
-    if (waitedMs < (staysMs[count] ?? 0)) return false;
+    if (waitedMs < (pageTimes.staysMs[count] ?? 0)) return false;
     if (uniqueNodes(node.tracker.current.config).length < 2) return false;
     if (![...state.tables.values()].some((table) => this.isUsableElsewhere(table))) return false;
     if (counts.size >= maxPages) counts.clear();
-    counts.set(page, Math.min(count + 1, staysMs.length - 1));
+    counts.set(page, Math.min(count + 1, pageTimes.staysMs.length - 1));
     return true;
   }
 

@@ -7,9 +7,10 @@ import { AppError, codes, publicError } from '../errors.js';
 import { randomId } from '../frames.js';
 import type { CallOutcome } from '../leader/calls.js';
 import type { PresenceInput } from '../leader/holders.js';
-import { presenceCall, renewalMs } from '../leader/holders.js';
+import { presenceCall } from '../leader/holders.js';
 import { procedureOf } from '../procedures.js';
 import type { Runtime } from '../runtime.js';
+import { presenceTimes } from '../time-limits.js';
 import type { Caller } from '../users.js';
 import { plainValues, serverFor } from '../users.js';
 import type { Budget } from './budgets.js';
@@ -39,8 +40,6 @@ interface Place {
   isWriting: boolean;
 }
 
-/** A page changes its record by subscribing with another input, which must not flicker. */
-const vacancyMs = 500;
 /** A leader with an older program lacks the presence. */
 const passing: readonly string[] = [codes.unavailable, codes.notFound];
 
@@ -58,7 +57,7 @@ export class Presence {
     private readonly ended$: Observable<void>,
   ) {
     const { store } = runtime.state;
-    this.renewing$ = interval(renewalMs, gateway.scheduler).pipe(
+    this.renewing$ = interval(presenceTimes.renewalMs, gateway.scheduler).pipe(
       exhaustMap(() => this.call(callerFor(null, ''), '', {})),
       takeUntil(ended$),
       share(),
@@ -88,7 +87,7 @@ export class Presence {
       return () => {
         place.visit = null;
         vacant.add(place);
-        place.vacancy = this.after(vacancyMs, () => {
+        place.vacancy = this.after(presenceTimes.vacancyMs, () => {
           vacant.delete(place);
           place.vacancy = Subscription.EMPTY;
           this.write(place);
@@ -142,7 +141,7 @@ export class Presence {
     };
     if (answer.type === 'error' && (visit === null || passing.includes(answer.error.code))) {
       place.isDirty = true;
-      return void this.after(renewalMs, next);
+      return void this.after(presenceTimes.renewalMs, next);
     }
     place.mustDelete = answer.type === 'error';
     place.isDirty ||= visit === null || place.mustDelete;

@@ -3,19 +3,23 @@
  * second slice. Each costly name has its own, and those take turns.
  */
 import type { SchedulerLike } from 'rxjs';
-import { Subscription } from 'rxjs';
+import { Observable, Subject, Subscription } from 'rxjs';
+import type { TimeSlice } from '../../clock/slices.js';
+import { sliceMs, Slices } from '../../clock/slices.js';
 import { isBookkeeping, ownKeys } from '../data/layout.js';
 import { AppError, codes } from '../errors.js';
 import { procedureOf } from '../procedures.js';
+import type { RanTooLong } from '../run-limit.js';
 import type { Runtime } from '../runtime.js';
+import { nodeTimes, queryTimes } from '../time-limits.js';
 import { EarlierState } from './earlier-state.js';
-import { failed } from './evaluation.js';
-import { queryLimitsMs, QueryTimes } from './query-times.js';
-import { Rests } from './rests.js';
+import { EqualValues } from './equal-values.js';
 import type { LiveQuery } from './results.js';
 import { Results } from './results.js';
-import type { Batch } from './round.js';
+import type { Batch, RoundHost } from './round.js';
 import { Round } from './round.js';
+import { StoppedQueries } from './stopped-queries.js';
+import { QueryThrottle } from './throttle.js';
 
 interface Queue {
   /** For the next round. */
@@ -23,22 +27,24 @@ interface Queue {
   round: Round | null;
 }
 
-/** A slice ends at the first of them. */
-const slice = { ms: 10, cost: 20_000 };
+/** A slice also ends after this many records, so that virtual time has slices, too. */
+const maxSliceCost = 20_000;
 
 /** The name of the queue for cheap queries. */
 const cheap = '';
-const maxPauseMs = 1000;
-const reportMs = 60_000;
 
-export class Queries {
+export class Queries implements RoundHost {
   /** The end of the last slice that took a second or more. */
   blockedUntil = -Infinity;
-  private readonly results = new Results();
-  private readonly rests: Rests;
+  /** Emits when the queries stop running, because the data is no longer loaded. */
+  readonly paused$ = new Subject<void>();
+  readonly results = new Results();
+  readonly equalValues: EqualValues;
+  readonly stopped: StoppedQueries;
+  private readonly throttle: QueryThrottle;
+  private readonly slices: Slices;
   private readonly queues = new Map<string, Queue>();
   private readonly queued = new Set<Batch>();
-  private readonly times: QueryTimes;
   /** By name, as an estimate for new subscriptions. */
   private readonly lastMs = new Map<string, number>();
   private readonly crashReportedAt = new Map<string, number>();
@@ -46,23 +52,43 @@ export class Queries {
   /** Costly queues wait as long as the last slice has overrun, so that commands have the node. */
   private pausedUntil = -Infinity;
   private pause = Subscription.EMPTY;
-  private isSliceDue = false;
+  private isRunning = false;
 
   constructor(
-    private readonly runtime: Runtime,
-    private readonly scheduler: SchedulerLike,
-    private readonly revision: () => number,
+    readonly runtime: Runtime,
+    readonly scheduler: SchedulerLike,
+    private readonly appliedRevision: () => number,
+    ended$: Observable<unknown>,
   ) {
-    const { state } = runtime;
-    this.times = new QueryTimes(scheduler);
-    this.rests = new Rests(scheduler, (batch) => this.enqueue(batch, this.queueFor(batch)));
+    const { state, runLimit } = runtime;
+    this.equalValues = new EqualValues(runtime.warnOnce);
+    this.stopped = new StoppedQueries(
+      runLimit.maxRunMs,
+      scheduler,
+      ended$,
+      this.results.invalidate,
+    );
+    this.throttle = new QueryThrottle(scheduler, (batch) =>
+      this.enqueue(batch, this.queueFor(batch)),
+    );
+    this.slices = new Slices(scheduler);
     let usable = '';
     const onTables = (now: string): void => {
       usable = now;
       this.queues.forEach(endRound);
       this.results.invalidateAll();
     };
-    state.store.dropped$.subscribe(() => onTables(''));
+    const running$ = new Observable<never>(() => {
+      this.isRunning = true;
+      this.sliceLater();
+      return () => {
+        this.isRunning = false;
+        this.slices.cancel(this.takeTurn);
+        onTables('');
+        this.paused$.next();
+      };
+    });
+    state.whileLoaded(running$, scheduler).subscribe();
     state.indexes.fillingChanged$.subscribe(() => onTables(usable));
     state.store.commit$.subscribe(({ changes }) => {
       let isMigrating = false;
@@ -77,9 +103,14 @@ export class Queries {
     });
   }
 
+  /** The revision that a query would show now. 0: no query can run. */
+  get revision(): number {
+    return this.isRunning ? this.appliedRevision() : 0;
+  }
+
   /** A batch that waits already keeps its place. `isAwaited`: another answer waits for it. */
   request(batch: Batch, isAwaited: boolean): void {
-    if (!this.queued.has(batch)) this.rests.add(batch, isAwaited);
+    if (!this.queued.has(batch)) this.throttle.add(batch, isAwaited);
   }
 
   /** Any page can claim this, so a name is reported only once a minute. */
@@ -88,7 +119,7 @@ export class Queries {
     const text = `a page has lost two nodes during the query ${name}: ${advice}`;
     const error = new AppError(codes.aborted, text);
     const now = this.scheduler.now();
-    if (now - (this.crashReportedAt.get(name) ?? -Infinity) < reportMs) return error;
+    if (now - (this.crashReportedAt.get(name) ?? -Infinity) < nodeTimes.warningMs) return error;
     this.crashReportedAt.set(name, now);
     this.runtime.report(error, `query ${name}`);
     return error;
@@ -96,7 +127,7 @@ export class Queries {
 
   forget(query: LiveQuery, batch: Batch): void {
     this.results.release(query);
-    if (batch.stale.size === 0) this.rests.remove(batch);
+    if (batch.stale.size === 0) this.throttle.remove(batch);
   }
 
   private queueFor({ stale }: Batch): string {
@@ -106,7 +137,7 @@ export class Queries {
       sum += ms;
       if (ms > most) [most, costliest] = [ms, name];
     }
-    return sum > slice.ms ? costliest : cheap;
+    return sum > sliceMs ? costliest : cheap;
   }
 
   private enqueue(batch: Batch, name: string): void {
@@ -118,25 +149,12 @@ export class Queries {
   }
 
   private sliceLater(): void {
-    if (this.isSliceDue || this.queues.size === 0) return;
-    this.isSliceDue = true;
+    if (!this.isRunning || this.queues.size === 0) return;
     this.pause.unsubscribe();
-    this.scheduler.schedule(() => {
-      this.isSliceDue = false;
-      if (this.runtime.state.store.loaded === null) this.turnAway();
-      else this.takeTurn();
-    });
+    this.slices.runLater(this.takeTurn);
   }
 
-  /** The sessions ask again when the snapshot is loaded. */
-  private turnAway(): void {
-    this.queues.forEach(endRound);
-    this.queues.clear();
-    for (const batch of this.queued) batch.onDone(new Map(), 0);
-    this.queued.clear();
-  }
-
-  private takeTurn(): void {
+  private readonly takeTurn = (slice: TimeSlice): void => {
     const { queues, scheduler } = this;
     const pauseMs = this.pausedUntil - scheduler.now();
     const costly = pauseMs > 0 ? undefined : [...queues.keys()].find((name) => name !== cheap);
@@ -151,61 +169,46 @@ export class Queries {
       return;
     }
     this.lastQueue = name;
-    const round = (queue.round ??= this.beginRound(queue, name === cheap ? slice.ms : Infinity));
-    this.runSlice(round);
-    if (this.runtime.state.store.loaded === null) return this.turnAway();
+    const round = (queue.round ??= this.beginRound(queue, name === cheap ? sliceMs : Infinity));
+    this.runSlice(round, slice);
+    // A failed read of the file has ended the round.
+    if (queue.round !== round) return;
     this.finishSlice(queue, round);
     queues.delete(name);
     if (round.runs.size + queue.waiting.length > 0) queues.set(name, queue);
     this.sliceLater();
-  }
+  };
 
   private beginRound({ waiting }: Queue, msPerName: number): Round {
-    const round = new Round(this.runtime, this.results, this.revision(), msPerName);
+    const round = new Round(this, this.revision, msPerName);
     for (const batch of waiting.splice(0)) round.add(batch);
     return round;
   }
 
-  private runSlice(round: Round): void {
-    const { runtime, scheduler, times } = this;
-    const [first] = round.pending();
-    if (first === undefined) return;
-    const limitMs = times.limitMsOf(first[0]);
-    const isSlow = limitMs === queryLimitsMs.slow;
-    if (isSlow) this.announce(first[0], limitMs);
-    const begin = scheduler.now();
-    let current = first[1].batch;
-    const hasEnded = runtime.watchdog(() => {
+  private runSlice(round: Round, slice: TimeSlice): void {
+    const { runtime, scheduler } = this;
+    let current: Batch | undefined;
+    let tooLong: RanTooLong | null = null;
+    const stop = runtime.runLimit.watch('a query', () => {
       let cost = 0;
       for (const [query, run] of round.pending()) {
-        if (times.limitMsOf(query) !== limitMs || (isSlow && query.name !== first[0].name)) return;
-        if (run.batch !== current) current.onRun(null);
-        (current = run.batch).onRun(query);
+        if (run.batch !== current) current?.onRun(null);
+        current = run.batch;
         const before = run.cost;
-        round.advance(query, run, scheduler);
+        tooLong = round.advance(query, run);
         cost += 1 + run.cost - before;
-        if (cost > slice.cost || scheduler.now() - begin > slice.ms) return;
+        if (tooLong !== null || cost > maxSliceCost || slice.isOver) return;
       }
-    }, limitMs);
-    current.onRun(null);
-    const end = scheduler.now();
-    const overrunMs = Math.min(end - begin - slice.ms, maxPauseMs);
+    });
+    current?.onRun(null);
+    tooLong ??= stop;
+    if (tooLong !== null) round.onTooLong(tooLong);
+    const { spentMs } = slice;
+    const overrunMs = Math.min(spentMs - sliceMs, queryTimes.maxYieldMs);
     // Cheap slices must not prolong a pause, or the costly queues would get no turn.
-    if (this.lastQueue !== cheap) this.pausedUntil = end + overrunMs;
-    if (end - begin >= queryLimitsMs.suspect) runtime.slowQuery$.next();
-    if (end - begin >= queryLimitsMs.usual) this.blockedUntil = end;
-    const [stopped] = hasEnded ? [] : round.pending();
-    const fault = stopped && times.onStopped(stopped[0], limitMs);
-    if (fault) stopped[1].results.push([failed(fault)]);
-    if (stopped)
-      runtime.statistics.ofQuery(stopped[0].name)?.add(fault ? 'fault' : 'result', limitMs);
-  }
-
-  /** Pages without this query may leave for another node. */
-  private announce({ name }: LiveQuery, ms: number): void {
-    for (const batch of this.queued) {
-      if ([...batch.stale].some((query) => query.name === name)) batch.onSlow(ms);
-    }
+    if (this.lastQueue !== cheap) this.pausedUntil = scheduler.now() + overrunMs;
+    if (spentMs >= queryTimes.announcedFromMs) runtime.slowQuery$.next();
+    if (spentMs >= queryTimes.blockingMs) this.blockedUntil = scheduler.now();
   }
 
   private finishSlice(queue: Queue, round: Round): void {

@@ -1,14 +1,17 @@
-/** Runs the stale queries of several sessions at one revision, so that they share their bodies. */
+/** Runs the stale queries of several sessions at one revision, in one or more time slices. */
 import type { TimestampProvider } from 'rxjs';
 import { Reader } from '../data/reader.js';
 import { procedureOf } from '../procedures.js';
+import { RanTooLong } from '../run-limit.js';
 import type { Runtime } from '../runtime.js';
 import type { Ending } from '../statistics.js';
 import type { EarlierState } from './earlier-state.js';
 import { EarlierReader } from './earlier-state.js';
+import type { EqualValues } from './equal-values.js';
 import type { QueryResult, Result } from './evaluation.js';
-import { Evaluation } from './evaluation.js';
+import { Evaluation, failed } from './evaluation.js';
 import type { LiveQuery, Moment, Results } from './results.js';
+import type { StoppedQueries } from './stopped-queries.js';
 
 /** Null: the query did not run, because those before it have read too much. */
 export type QueryResults = ReadonlyMap<LiveQuery, QueryResult | null>;
@@ -17,8 +20,6 @@ export type QueryResults = ReadonlyMap<LiveQuery, QueryResult | null>;
 export interface Batch {
   /** Each query is removed when it has its result. */
   readonly stale: Set<LiveQuery>;
-  /** The node is about to be silent for up to this time. */
-  onSlow(ms: number): void;
   /** Just before a query runs. Null: other work follows. */
   onRun(query: LiveQuery | null): void;
   onDone(results: QueryResults, revision: number): void;
@@ -28,10 +29,19 @@ export interface Run {
   readonly batch: Batch;
   readonly queries: readonly LiveQuery[];
   readonly results: (QueryResult | null)[];
-  /** Of the code that has run for it. */
+  /** The records that this page's queries have read in this round. */
   cost: number;
   /** The batch leaves the round, because this name has used up its time. */
   leavesFor?: string;
+}
+
+/** What outlasts a round. */
+export interface RoundHost {
+  readonly runtime: Runtime;
+  readonly scheduler: TimestampProvider;
+  readonly results: Results;
+  readonly equalValues: EqualValues;
+  readonly stopped: StoppedQueries;
 }
 
 export class Round implements Moment {
@@ -39,11 +49,11 @@ export class Round implements Moment {
   readonly runs = new Set<Run>();
   earlier: EarlierState | undefined;
   private readonly spentMs = new Map<string, number>();
+  private running: { readonly evaluation: Evaluation; readonly run: Run } | null = null;
 
   /** `msPerName`: for all queries of one name. */
   constructor(
-    private readonly runtime: Runtime,
-    private readonly results: Results,
+    private readonly host: RoundHost,
     readonly revision: number,
     private readonly msPerName: number,
   ) {}
@@ -63,26 +73,33 @@ export class Round implements Moment {
     }
   }
 
-  /** The watchdog may stop this anywhere. */
-  advance(query: LiveQuery, run: Run, clock: TimestampProvider): void {
-    const { results, runtime } = this;
-    const guards = results.validAt(this, query.held[0]);
-    const body = guards?.admission && results.find(query, guards.admission, this);
-    const spentMs = this.spentMs.get(query.name) ?? 0;
+  /** The watchdog may stop this anywhere. Returns the error of a query that ran too long. */
+  advance(query: LiveQuery, run: Run): RanTooLong | null {
+    const { results, runtime, stopped } = this.host;
+    const { held, name, caller } = query;
+    const heldBack = stopped.resultFor(query);
+    // Its batch has left an earlier round after this query had run.
+    const hasRun = held.length > 0 && held.every((each) => results.validAt(this, each));
     // Queries that fail get the limit once more, which bounds the work of a batch.
-    const isExhausted = !query.caller.isTrusted && run.cost > 2 * runtime.limits.recordsRead;
-    if (body) run.results.push([guards, body]);
+    const isExhausted = !caller.isTrusted && run.cost > 2 * runtime.limits.recordsRead;
+    if (hasRun) run.results.push(held);
+    else if (heldBack) run.results.push([heldBack]);
     else if (isExhausted) run.results.push(null);
-    else if (spentMs > this.msPerName) run.leavesFor = query.name;
-    else {
-      const begin = clock.now();
-      const { cost } = run;
-      const { result, isShared } = this.evaluate(query, run, clock, guards);
-      const ms = clock.now() - begin;
-      run.results.push(result);
-      this.spentMs.set(query.name, spentMs + ms);
-      runtime.statistics.ofQuery(query.name, isShared)?.add(endingOf(result), ms, run.cost - cost);
-    }
+    else if ((this.spentMs.get(name) ?? 0) > this.msPerName) run.leavesFor = name;
+    else return this.evaluate(query, run);
+    return null;
+  }
+
+  /** Ends the running query, which has exceeded its limit, or was stopped by force. */
+  onTooLong(error: RanTooLong): void {
+    if (this.running === null) return;
+    const { runtime, stopped } = this.host;
+    const { query, sharedKey, reader } = this.running.evaluation;
+    reader.isClosed = true;
+    this.running.run.results.push([failed(error)]);
+    this.running = null;
+    stopped.add(query, sharedKey, error);
+    runtime.statistics.ofQuery(query.name)?.add('fault', runtime.runLimit.maxRunMs, reader.cost);
   }
 
   /** Removes the runs that are over, and gives each complete one to its batch. */
@@ -95,32 +112,36 @@ export class Round implements Moment {
     }
   }
 
-  private evaluate(
-    query: LiveQuery,
-    run: Run,
-    clock: TimestampProvider,
-    known?: Result,
-  ): { readonly result: QueryResult; readonly isShared?: boolean } {
-    const { runtime, results, earlier } = this;
-    const { state } = runtime;
+  private evaluate(query: LiveQuery, run: Run): RanTooLong | null {
+    const { earlier, spentMs } = this;
+    const { runtime, scheduler, results, stopped, equalValues } = this.host;
+    const { state, statistics } = runtime;
     const reader = earlier?.replaced.size
       ? new EarlierReader(state, earlier.replaced)
       : new Reader(state);
-    const evaluation = new Evaluation(runtime, clock, query, reader);
-    const guards = known?.admission?.fields ? known : evaluation.runGuards();
-    if (guards !== known) run.cost += guards.cost;
-    if (guards.admission === undefined) return { result: [guards] };
-    const shared = results.find(query, guards.admission, this);
-    if (shared !== undefined) return { result: [guards, shared], isShared: true };
-    const body = evaluation.runBody(guards.admission, guards.cost);
-    run.cost += body.cost;
-    results.offer(query, body, this);
-    return { result: [guards, body] };
+    const find = (key: string): Result | undefined =>
+      results.findShared(key, this) ?? stopped.sharedResult(key);
+    run.batch.onRun(query);
+    const evaluation = new Evaluation(runtime, scheduler, query, reader, find);
+    const begin = scheduler.now();
+    this.running = { evaluation, run };
+    const result = evaluation.run();
+    const last = result.at(-1) as Result;
+    if (last.fault instanceof RanTooLong) return last.fault;
+    this.running = null;
+    const ms = scheduler.now() - begin;
+    if (last.sharedKey !== undefined) this.bodies.set(last.sharedKey, last);
+    else if (last.answer?.type === 'next') last.answer = equalValues.intern(query, last.answer, ms);
+    run.cost += reader.cost;
+    run.results.push(result);
+    statistics.ofQuery(query.name, evaluation.isReused)?.add(endingOf(result), ms, reader.cost);
+    spentMs.set(query.name, (spentMs.get(query.name) ?? 0) + ms);
+    return null;
   }
 
   /** A batch that leaves keeps its results, so that its next round finds those that are valid. */
   private deliver({ batch, queries, results, leavesFor }: Run): void {
-    const { app, report, timed } = this.runtime;
+    const { app, report, timed } = this.host.runtime;
     const done = new Map<LiveQuery, QueryResult | null>();
     results.forEach((result, at) => {
       const query = queries[at] as LiveQuery;
@@ -131,7 +152,7 @@ export class Round implements Moment {
       if (!batch.stale.has(query)) return;
       if (leavesFor === undefined) batch.stale.delete(query);
       done.set(query, result);
-      this.results.hold(query, result && last?.answer?.type !== 'error' ? result : [], this);
+      this.host.results.hold(query, result && last?.answer?.type !== 'error' ? result : [], this);
     });
     if (leavesFor === undefined) batch.onDone(done, this.revision);
   }

@@ -21,12 +21,12 @@ import { closeCodes } from '../frames.js';
 import type { CallOutcome } from '../leader/calls.js';
 import type { Runtime } from '../runtime.js';
 import type { Slices } from '../../clock/slices.js';
+import { pageTimes } from '../time-limits.js';
 import type { Caller } from '../users.js';
 import { limitError } from '../users.js';
 import type { Budget, ReadBudget } from './budgets.js';
 import { afterRefusal, unstored } from './command-stream.js';
 import type { Gateway } from './gateway.js';
-import { stallMs } from './gateway.js';
 import { Marks } from './marks.js';
 import type { Moves } from './moves.js';
 import { partsOf } from './parts.js';
@@ -72,14 +72,6 @@ export interface Reply {
   readonly isShortage?: true;
 }
 
-const recheckMs = 500;
-
-/** A page whose bytes have got no answer for this time gets a sign of life. */
-const aliveMs = 500;
-
-/** A connection beyond the limit has this time to name the one that it replaces. */
-const helloMs = 5000;
-
 export function aliveText(busyMs?: number, running?: string): string {
   return JSON.stringify({ id: null, type: 'alive', busyMs, running, revision: 0 });
 }
@@ -93,6 +85,7 @@ export class Session {
   private pong: Reply | null = null;
   private greeting: 'none' | 'done' | (() => void) = 'none';
   private unansweredSince: number | null = null;
+  private announcedAt = -Infinity;
   private awaitingRoom: Subscription | null = null;
   private isRecheckDue = false;
   /** A command has got an answer that is not stored, and so may come again. */
@@ -138,12 +131,20 @@ export class Session {
   onProgress(): void {
     const now = this.host.scheduler.now();
     this.unansweredSince ??= now;
-    if (now - this.unansweredSince >= aliveMs && !this.peer.isBusy) this.sendAlive();
+    if (now - this.unansweredSince >= pageTimes.aliveMs && !this.peer.isBusy) this.sendAlive();
   }
 
   sendAlive(busyMs?: number, running?: string): void {
     this.unansweredSince = null;
     if (this.hello !== null && !this.isClosed) this.peer.send([aliveText(busyMs, running)]);
+  }
+
+  /** Asks the page to wait until the next answer, so that it carries no slow query to other nodes. */
+  announceRun(running: string | undefined): void {
+    const { scheduler, runtime } = this.host;
+    if (scheduler.now() - this.announcedAt < pageTimes.aliveMs) return;
+    this.announcedAt = scheduler.now();
+    this.sendAlive(runtime.runLimit.patienceMs, running);
   }
 
   onHistory(): void {
@@ -152,7 +153,7 @@ export class Session {
 
   /** For a connection beyond the limit. Its first frame must replace another one. */
   awaitRoom(): void {
-    this.awaitingRoom = this.host.scheduler.schedule(() => this.requireRoom(), helloMs);
+    this.awaitingRoom = this.host.scheduler.schedule(() => this.requireRoom(), pageTimes.helloMs);
   }
 
   close(): void {
@@ -235,22 +236,19 @@ export class Session {
   private readonly step = (): void => {
     if (this.isClosed || this.peer.isBusy) return;
     const now = this.host.scheduler.now();
-    const { gateway, runtime } = this.host;
     const isAwaited = this.results.length > 0 || this.marks.synced !== null;
     const { replies, revision } = this.subscriptions.take(isAwaited);
-    const applied = runtime.state.store.loaded === null ? 0 : gateway.revision;
+    const applied = this.host.queries.revision;
     // The server can't move to another node, so it gets a result without its queries.
     const isDue = (each: (typeof this.results)[number]): boolean =>
       each.revision <= revision ||
-      (this.caller.isTrusted && each.revision > applied && now - each.since >= stallMs);
+      (this.caller.isTrusted && each.revision > applied && now - each.since >= pageTimes.stallMs);
     const due = this.results.filter(isDue);
     this.results = this.results.filter((each) => !isDue(each));
     this.usage.pendingCommands -= due.length;
     const answers: Reply[] = [...replies, ...this.marks.take(revision, replies.length > 0), ...due];
-    // Without its marks, a page would add optimistic updates to values that already have them.
-    if (replies.length > 0 && !this.caller.isTrusted && runtime.state.store.loaded === null) {
-      return this.peer.close(closeCodes.tryAgain, 'this node is loading its data');
-    }
+    // A failed read of the marks closes the session of a page.
+    if (this.isClosed) return;
     if (this.pong !== null && this.subscriptions.awaited.size === 0) {
       answers.push(this.pong);
       this.pong = null;
@@ -261,20 +259,22 @@ export class Session {
 
   /** Sends a page to another node if that may serve it sooner. */
   private waitOrMove(now: number): void {
-    const { gateway, behind, runtime, moves, queries } = this.host;
+    const { gateway, behind, moves, queries } = this.host;
     const { isTrusted, id } = this.caller;
-    const { held, stale, entered } = this.subscriptions;
+    const { held, entered } = this.subscriptions;
     const [heldSince] = isTrusted ? [] : held.values();
     const ahead = this.results.find(({ revision }) => revision > gateway.revision);
-    if (ahead && !isTrusted && now - Math.max(ahead.since, queries.blockedUntil) >= stallMs) {
+    if (
+      ahead &&
+      !isTrusted &&
+      now - Math.max(ahead.since, queries.blockedUntil) >= pageTimes.stallMs
+    ) {
       return this.peer.close(closeCodes.tryAgain, 'this node is behind');
     }
     if (heldSince !== undefined && moves.take(id + (this.hello?.page ?? ''), now - heldSince)) {
       return this.peer.close(closeCodes.tryAgain, 'this node has other migrations than the data');
     }
-    const isBehind =
-      this.results.length + entered.size > 0 ||
-      (stale.size > 0 && runtime.state.store.loaded === null);
+    const isBehind = this.results.length + entered.size > 0;
     if (isBehind) behind.add(this);
     else behind.delete(this);
     if (isBehind || heldSince !== undefined) this.recheckLater();
@@ -286,7 +286,7 @@ export class Session {
     this.host.scheduler.schedule(() => {
       this.isRecheckDue = false;
       this.wake();
-    }, recheckMs);
+    }, pageTimes.recheckMs);
   }
 
   private send(answers: readonly Reply[]): void {
@@ -297,6 +297,7 @@ export class Session {
       return `{"id":${JSON.stringify(id)},${fields}"revision":${revision}${retry}${more}}`;
     });
     this.unansweredSince = null;
+    this.announcedAt = -Infinity;
     this.peer.send(this.hello === null ? frames : frames.flatMap(partsOf));
   }
 }

@@ -1,4 +1,20 @@
-/** All sessions of a node, by their users. */
+/**
+ * All sessions of a node, by their users. Start reading here. In this timeline, Ann and Bob have
+ * the `shared` query `cards` open, and Ann moves a card:
+ *
+ *     0 ms  Her frame arrives (socket.ts). Her session (session.ts) sends the command to the leader
+ *           (gateway.ts), in the order of her page (command-stream.ts).
+ *     4 ms  The outcome comes back with revision 7. Her session holds it: her list shows 6.
+ *     5 ms  This node applies 7. The result of `cards` has read the changed key (dependencies.ts),
+ *           so both subscriptions become stale (results.ts), and their sessions ask for a run.
+ *     6 ms  A round at revision 7 begins (queries.ts, round.ts). Ann's guard runs, and then the
+ *           body (evaluation.ts). Bob's guard returns the same role, so he gets her result
+ *           (sharing.ts). Without `shared`, the body would run for him, too.
+ *     7 ms  One patch is computed for both (updates.ts). Ann gets it, and then her outcome.
+ *
+ * A round that needs several time slices goes on reading revision 7 (earlier-state.ts), and a
+ * costly query waits before its next run (throttle.ts).
+ */
 import type { Observable, SchedulerLike } from 'rxjs';
 import { AsyncSubject, filter, first, interval, merge, share, Subject, takeUntil, tap } from 'rxjs';
 import { textCodec } from '../../codec/values.js';
@@ -8,10 +24,11 @@ import { ownKeys } from '../data/layout.js';
 import { closeCodes } from '../frames.js';
 import type { Runtime } from '../runtime.js';
 import { Slices } from '../../clock/slices.js';
+import { pageTimes } from '../time-limits.js';
 import type { Caller } from '../users.js';
 import { limitError } from '../users.js';
 import { Budget, ReadBudget } from './budgets.js';
-import { Gateway, stallMs } from './gateway.js';
+import { Gateway } from './gateway.js';
 import { Logins } from './logins.js';
 import { Moves } from './moves.js';
 import { Presence } from './presence.js';
@@ -32,12 +49,6 @@ export interface Opened {
   readonly user: UserSessions;
   readonly close: () => void;
 }
-
-/** While pages are connected, the node confirms this often that it is up to date. */
-const confirmMs = 1000;
-
-/** A user may send the frames of this time at once. */
-export const burstMs = 1000;
 
 export class Sessions implements SessionHost {
   readonly gateway: Gateway;
@@ -61,16 +72,16 @@ export class Sessions implements SessionHost {
     readonly node: ReplicaNode,
   ) {
     const { state } = runtime;
-    const gateway = (this.gateway = new Gateway(node, state));
+    const gateway = (this.gateway = new Gateway(node, runtime));
     const scheduler = (this.scheduler = gateway.scheduler);
-    this.queries = new Queries(runtime, scheduler, () => gateway.revision);
+    this.queries = new Queries(runtime, scheduler, () => gateway.revision, this.ended$);
     this.presence = new Presence(runtime, gateway, this.ended$);
     this.logins = new Logins(state, scheduler);
     this.moves = new Moves(node, state);
     this.warn = rarely(runtime.warn, scheduler);
     this.slices = new Slices(scheduler);
     const nothing = (): void => undefined;
-    this.confirming$ = interval(confirmMs, scheduler).pipe(
+    this.confirming$ = interval(pageTimes.confirmMs, scheduler).pipe(
       tap(() => gateway.confirm(nothing)),
       takeUntil(this.ended$),
       share(),
@@ -84,13 +95,13 @@ export class Sessions implements SessionHost {
     });
     // A page must not carry a query that has blocked this node to the next one.
     const stalled$ = gateway.stalled$.pipe(
-      filter(() => scheduler.now() >= this.queries.blockedUntil + stallMs),
+      filter(() => scheduler.now() >= this.queries.blockedUntil + pageTimes.stallMs),
     );
     node.tracker.history$.subscribe(() => {
       for (const { sessions } of this.users.values()) sessions.forEach((each) => each.onHistory());
     });
     // A snapshot may skip a `disconnect`.
-    merge(stalled$, state.store.dropped$, this.ended$).subscribe(() => {
+    merge(stalled$, this.queries.paused$, state.store.dropped$, this.ended$).subscribe(() => {
       for (const id of this.users.keys()) {
         this.end(id, closeCodes.tryAgain, 'this node has stopped, is behind, or reaches no leader');
       }
@@ -141,12 +152,12 @@ export class Sessions implements SessionHost {
     lingering.add(id);
     const isUsed = (): boolean =>
       user.pendingCommands + user.subscriptions.used > 0 ||
-      user.framesUntil > scheduler.now() - burstMs;
+      user.framesUntil > scheduler.now() - pageTimes.burstMs;
     const complete = (): void => {
       lingering.delete(id);
       if (user.sessions.size === 0) this.users.delete(id);
     };
-    interval(burstMs, scheduler)
+    interval(pageTimes.burstMs, scheduler)
       .pipe(
         first(() => user.sessions.size > 0 || !isUsed()),
         takeUntil(this.ended$),

@@ -6,12 +6,12 @@ import type { WebSocket } from 'ws';
 import { validateRequestId } from '../../replica/index.js';
 import { AppError, codes } from '../errors.js';
 import { closeCodes, isPageSize, maxSubscribeBytes } from '../frames.js';
+import { pageTimes } from '../time-limits.js';
 import type { Caller } from '../users.js';
 import { piecesOf } from './parts.js';
 import { aliveText } from './session.js';
 import type { Peer, Session } from './session.js';
 import type { Opened, Sessions } from './sessions.js';
-import { burstMs } from './sessions.js';
 
 const id = v.union([v.pipe(v.number(), v.finite()), v.pipe(v.string(), v.maxLength(128))]);
 const count = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
@@ -61,15 +61,8 @@ const windowLength = 32 << 10;
 /** Refusals are sent to a busy page, too. */
 const maxUnreadRefusals = 20_000;
 
-/** A page that sends no byte within one to two times this is gone. */
-const pingMs = 30_000;
-const closeTimeoutMs = 1000;
-
 /** Until `authenticate` returns, the socket stops reading after this many bytes. */
 const maxAnonymousBytes = 1024;
-
-/** While its frames wait, a page gets a sign of life this often. */
-const waitingMs = 500;
 
 interface Received {
   readonly bytes: number;
@@ -135,7 +128,7 @@ export class SocketPeer implements Peer {
       this.ping();
     };
     open.add(opened.close);
-    open.add(interval(pingMs, sessions.scheduler).subscribe(check));
+    open.add(interval(pageTimes.pingMs, sessions.scheduler).subscribe(check));
     this.pace(opened);
   }
 
@@ -161,7 +154,7 @@ export class SocketPeer implements Peer {
     this.open.unsubscribe();
     this.socket.close(code, reason);
     this.socket.resume();
-    setTimeout(() => this.socket.terminate(), closeTimeoutMs).unref();
+    setTimeout(() => this.socket.terminate(), pageTimes.closeMs).unref();
   }
 
   private ping(): void {
@@ -177,7 +170,7 @@ export class SocketPeer implements Peer {
   /** Repeats `signal` until no frame waits. */
   private reassure(signal: () => void): void {
     if (!this.reassuring.closed) return;
-    this.reassuring = timer(0, waitingMs, this.sessions.scheduler).subscribe(signal);
+    this.reassuring = timer(0, pageTimes.aliveMs, this.sessions.scheduler).subscribe(signal);
     this.open.add(this.reassuring);
   }
 
@@ -188,7 +181,7 @@ export class SocketPeer implements Peer {
     const { user, session } = opened;
     while (waiting[0] !== undefined && !open.closed) {
       const now = scheduler.now();
-      const turn = Math.max(user.framesUntil, now - burstMs);
+      const turn = Math.max(user.framesUntil, now - pageTimes.burstMs);
       const frames = 1 + (waiting[0].bytes >> 12);
       user.framesUntil = turn + (1000 * frames) / runtime.limits.framesPerSecond;
       if (turn > now) {

@@ -6,6 +6,7 @@ import { AppError } from '../errors.js';
 import type { FrameId, SubscribeFrame } from '../frames.js';
 import { pageSizes } from '../frames.js';
 import { procedureOf } from '../procedures.js';
+import { queryTimes } from '../time-limits.js';
 import type { Caller } from '../users.js';
 import { limitError, plainValues, reachable } from '../users.js';
 import type { Share } from './budgets.js';
@@ -36,12 +37,9 @@ type Limit = 'subscriptions' | 'recordsRead';
 const firstPage = { size: pageSizes.usual };
 const maxCrashes = 2;
 
-/** Other work may have ended the process, and is repeated at the same moment as the query. */
-const suspectDelayMs = 1000;
-
 export class Subscriptions implements Batch {
   readonly stale = new Set<Subscribed>();
-  /** Those that wait for a table, and since when. */
+  /** Those that wait for a table or after a stop, and since when. */
   readonly held = new Map<Subscribed, number>();
   /** Those that the first pong waits for. */
   readonly awaited = new Set<Subscribed>();
@@ -81,7 +79,8 @@ export class Subscriptions implements Batch {
       this.session.wake();
     };
     const open = new Subscription();
-    const startLater = (): void => open.add(host.scheduler.schedule(onStale, suspectDelayMs));
+    const startLater = (): void =>
+      open.add(host.scheduler.schedule(onStale, queryTimes.afterCrashMs));
     open.add(host.gateway.confirm(crashes > 0 ? startLater : onStale));
     const query: Subscribed = {
       id,
@@ -104,6 +103,7 @@ export class Subscriptions implements Batch {
     usage.subscriptions.add(known, 1);
     open.add(() => usage.subscriptions.add(known, -1));
     open.add(host.runtime.statistics.addSubscriber(name));
+    open.add(host.queries.equalValues.subscribe(query));
     if (isPresence) this.enter(query);
     return null;
   }
@@ -145,10 +145,8 @@ export class Subscriptions implements Batch {
     const isSuspect = !!this.session.hello?.attempt && this.awaited.has(query as Subscribed);
     const name = isSuspect ? query?.name : undefined;
     if (name !== this.running) this.session.sendAlive(undefined, (this.running = name));
-  }
-
-  onSlow(ms: number): void {
-    this.session.sendAlive(ms);
+    const mayBlock = query && (query.held.length === 0 || query.tookMs >= queryTimes.blockingMs);
+    if (mayBlock) this.session.announceRun(name);
   }
 
   onDone(results: QueryResults, revision: number): void {
@@ -159,11 +157,9 @@ export class Subscriptions implements Batch {
   private takeResults(isAwaited: boolean): Values {
     const { done, host, stale } = this;
     this.done = null;
-    // After a fault of the file, the revision advances without making any query stale.
-    const isUnknown = this.all.size > 0 && host.runtime.state.store.loaded === null;
-    const isBehind = stale.size > 0 || isUnknown;
+    const isBehind = stale.size > 0;
     if (done === null) {
-      if (stale.size > 0 && host.runtime.state.store.loaded !== null) {
+      if (isBehind) {
         host.queries.request(
           this,
           isAwaited || [...stale].some(({ sent, isPresence }) => !sent && !isPresence),
@@ -173,7 +169,7 @@ export class Subscriptions implements Batch {
     }
     const { results } = done;
     const revision = isBehind ? done.revision : host.gateway.revision;
-    if (stale.size > 0) this.session.wake();
+    if (isBehind) this.session.wake();
     const ran = ([...results.keys()] as Subscribed[]).filter(
       (query) => this.all.get(query.id) === query,
     );

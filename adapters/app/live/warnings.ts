@@ -1,9 +1,9 @@
 /** Warnings that pages can cause at any rate. */
 import type { TimestampProvider } from 'rxjs';
+import { nodeTimes } from '../time-limits.js';
 
 export type RareWarning = (subject: string, text: () => string) => void;
 
-const periodMs = 60_000;
 const maxSubjects = 10;
 
 /** In a minute, warns of ten subjects at most, and of each once. */
@@ -11,7 +11,7 @@ export function rarely(warn: (text: string) => void, clock: TimestampProvider): 
   const subjects = new Set<string>();
   let begin = -Infinity;
   return (subject, text) => {
-    if (clock.now() - begin >= periodMs) {
+    if (clock.now() - begin >= nodeTimes.warningMs) {
       begin = clock.now();
       subjects.clear();
     }

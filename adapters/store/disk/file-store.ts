@@ -126,9 +126,9 @@ export class FileStore extends Store implements StateFile {
 
   unseen(work: () => void): void {
     const { revision, dropped } = this;
-    this.show();
     this.isSilent = true;
     try {
+      this.show();
       work();
       if (this.loaded === null) throw new FileFault();
     } finally {
@@ -202,6 +202,7 @@ export class FileStore extends Store implements StateFile {
   private show(): void {
     this.current = this.opened.keyspace;
     this.derived = this.opened.derived;
+    if (!this.isSilent) this.isShown$.next(true);
   }
 
   private beginFile(): Promise<Content> {

@@ -22,7 +22,7 @@ export async function answerApp(
   try {
     switch (request.type) {
       case 'browse':
-        return browse(state, request, admin.who);
+        return state.read(() => browse(state, request, admin.who));
       case 'open':
         return opened(await admin.get(request.table, request.key, { consistency: 'stale' }));
       case 'save':

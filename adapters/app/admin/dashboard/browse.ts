@@ -8,10 +8,11 @@ import { entriesOf } from '../../data/entries.js';
 import type { IndexLayout, TableLayout } from '../../data/layout.js';
 import { keyOfText, textOfKey, timersTable } from '../../data/layout.js';
 import { unreadinessOf } from '../../data/notices.js';
-import { Reader, stepBytes, stepMs } from '../../data/reader.js';
+import { Reader, stepBytes } from '../../data/reader.js';
 import { rowOf } from '../../data/selection.js';
 import { AppError, codes } from '../../errors.js';
 import { queueOf } from '../../leader/timer-queue.js';
+import { nodeTimes } from '../../time-limits.js';
 import { rangesOf, summariesOf } from '../reads.js';
 import type { Entry } from './cells.js';
 import { decodedBytes, recordCells, timerCells } from './cells.js';
@@ -32,7 +33,6 @@ const maxPlaceLength = 4096;
 
 /** Throws an AppError. */
 export function browse(state: AppState, request: BrowseRequest, who: Identity): PageAnswer {
-  state.requireLoaded();
   const sheet: Sheet = {
     tables: summariesOf(state, who),
     queues: mayReadAll(who, timersTable) ? queuesOf(state) : null,
@@ -102,7 +102,7 @@ function readPage(
   const { length: prefixLength } = (index ?? table).prefix;
   const entries: Entry[] = [];
   const spent = { bytes: 0, entries: 0, read: 0 };
-  const isLate = state.store.keys.beginStep?.(stepMs);
+  const isLate = state.store.keys.beginStep?.(nodeTimes.stepMs);
   let next: Cursor | null = null;
   for (const found of scan(state, search, request)) {
     const isFull = entries.length === page.rows || spent.bytes > page.bytes;

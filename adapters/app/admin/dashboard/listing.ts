@@ -20,7 +20,7 @@ const timerColumns = ['key', 'due', 'attempts', 'error', 'input'];
 /** The prefix of the request is that of the keys in each table. Rights name `TABLE/KEY`. */
 export function answerPage(state: AppState, request: PageRequest, who: Identity): PageAnswer {
   if (request.type !== 'list') return { outcome: 'refused', text: onlyCommands };
-  const answer = state.ifLoaded(() => listTables(state, request.prefix, who));
+  const answer = state.tryRead(() => listTables(state, request.prefix, who));
   return answer ?? { outcome: 'refused', text: 'the node is loading its data' };
 }
 

@@ -1,4 +1,4 @@
-/** Shares the places for running tasks: names take turns, and within a name its users do. */
+/** Shares the slots for running tasks: names take turns, and within a name its users do. */
 
 /** The tasks of one name and one user. They begin in their order. */
 export interface Lane {
@@ -9,7 +9,7 @@ export interface Lane {
 /** Its tasks run one at a time. No task has this name, and no user this id. */
 export const singleLane: Lane = { name: '', user: '' };
 
-const places = { all: 128, name: 64, user: 64, lane: 32 };
+const slots = { all: 128, name: 64, user: 64, lane: 32 };
 
 /** A map that continues where its last search has ended. */
 class Rotation<V> extends Map<string, V> {
@@ -30,7 +30,7 @@ interface WaitingLane extends Lane {
 }
 
 /** Holds one key for each due task of the store. A search skips only what is full, which is few. */
-export class TaskPlaces {
+export class TaskSlots {
   private readonly names = new Rotation<{ name: string; lanes: Rotation<WaitingLane> }>();
   private readonly waiting = new Map<string, WaitingLane>();
   private readonly taken: Lane[] = [];
@@ -55,16 +55,16 @@ export class TaskPlaces {
     if (lanes?.size === 0) this.names.delete(lane.name);
   }
 
-  /** Gives a place to the next task, if one may begin. */
+  /** Gives a slot to the next task, if one may begin. */
   take(): { key: string; release: () => void } | undefined {
     const { taken } = this;
-    if (taken.length >= places.all) return undefined;
+    if (taken.length >= slots.all) return undefined;
     const lane = this.names.find(({ name, lanes }) => {
       const ofName = taken.filter((each) => each.name === name);
-      if (ofName.length >= (name === singleLane.name ? 1 : places.name)) return undefined;
+      if (ofName.length >= (name === singleLane.name ? 1 : slots.name)) return undefined;
       return lanes.find((next) => {
         const count = (all: Lane[]): number => all.filter(({ user }) => user === next.user).length;
-        return count(ofName) < places.lane && count(taken) < places.user ? next : undefined;
+        return count(ofName) < slots.lane && count(taken) < slots.user ? next : undefined;
       });
     });
     const key = lane?.keys.find((first) => first);

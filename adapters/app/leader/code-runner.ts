@@ -1,0 +1,92 @@
+/** Runs the app's code on the leader within its time limit, and notes which names are slow. */
+import type { SchedulerLike } from 'rxjs';
+import type { Reader } from '../data/reader.js';
+import { AppError, codes } from '../errors.js';
+import type { RanTooLong } from '../run-limit.js';
+import type { Runtime } from '../runtime.js';
+import { endingOf } from '../runtime.js';
+import type { Ending } from '../statistics.js';
+import { runTimes } from '../time-limits.js';
+import type { AttemptRounds, Work } from './attempts.js';
+
+const maxLostAttempts = 2;
+/** A name is no longer slow after this many quick runs in a row. */
+const quickRuns = 100;
+const maxStopped = 1000;
+
+export class CodeRunner {
+  /** The quick runs that each slow name still needs. */
+  private readonly slowNames = new Map<string, number>();
+  /** By the id of each work that the watchdog has stopped. */
+  private readonly stopped = new Map<string, RanTooLong>();
+  private running: Work | null = null;
+
+  constructor(
+    private readonly runtime: Runtime,
+    private readonly rounds: AttemptRounds,
+    private readonly scheduler: SchedulerLike,
+  ) {}
+
+  /** Whether the work may depose its leader. */
+  needsRound({ id, name, isRepeated }: Work): boolean {
+    return (
+      (isRepeated || (this.slowNames.size > 0 && this.slowNames.has(name))) && !this.stopped.has(id)
+    );
+  }
+
+  /** Throws the exception of the code, or an AppError `aborted`. */
+  run<T>(work: Work, code: () => T, reader: Reader): T {
+    const { statistics, runLimit } = this.runtime;
+    const tally = statistics.of(work.procedure ?? '');
+    const stop = this.stopped.size > 0 && this.stopped.get(work.id);
+    if (stop) {
+      this.rounds.onSlowRun(runLimit.maxRunMs);
+      throw stop;
+    }
+    if ((this.rounds.lostAttempts(work) ?? 0) >= maxLostAttempts) {
+      const advice = 'check whether it ends its process, or whether their network has failed';
+      tally?.add('fault', 0);
+      throw new AppError(codes.aborted, `two leaders were lost during ${work.name}: ${advice}`);
+    }
+    const begin = this.scheduler.now();
+    const { cost } = reader;
+    let ending: Ending = 'result';
+    this.running = work;
+    try {
+      return runLimit.run(work.name, reader, this.scheduler, code);
+    } catch (error) {
+      ending = endingOf(error);
+      throw error;
+    } finally {
+      this.running = null;
+      const ms = this.scheduler.now() - begin;
+      tally?.add(ending, ms, reader.cost - cost);
+      this.onEnd(work, ms);
+    }
+  }
+
+  /** The watchdog has stopped the current run. It fails when its job runs again. */
+  onStopped(error: RanTooLong): void {
+    const { running, stopped } = this;
+    const { statistics, runLimit } = this.runtime;
+    if (running === null) return;
+    this.running = null;
+    statistics.of(running.procedure ?? '')?.add('fault', runLimit.maxRunMs);
+    this.slowNames.set(running.name, quickRuns);
+    const [oldest] = stopped.set(running.id, error).keys();
+    if (stopped.size > maxStopped) stopped.delete(oldest as string);
+  }
+
+  private onEnd({ name }: Work, ms: number): void {
+    const { slowNames, runtime } = this;
+    if (ms >= runTimes.slowMs) {
+      slowNames.set(name, quickRuns);
+      this.rounds.onSlowRun(Math.min(ms, runtime.runLimit.maxRunMs));
+      runtime.timed(name, ms);
+    } else if (slowNames.size > 0) {
+      const left = (slowNames.get(name) ?? 0) - 1;
+      if (left > 0) slowNames.set(name, left);
+      else slowNames.delete(name);
+    }
+  }
+}
