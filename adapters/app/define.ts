@@ -6,7 +6,13 @@ import { guarded } from './guards.js';
 import { proceduresOf, requireSchema } from './procedures.js';
 import type { AsJson, InputOf, OutputOf, Schema } from './schema.js';
 import { isSchema } from './schema.js';
-import type { Database, PageRequest, ReadOnlyDatabase, TableDefinitions } from './table.js';
+import type {
+  CommandDatabase,
+  Database,
+  PageRequest,
+  ReadOnlyDatabase,
+  TableDefinitions,
+} from './table.js';
 
 export interface QueryContext<User, Tables extends TableDefinitions> {
   readonly db: ReadOnlyDatabase<Tables>;
@@ -43,8 +49,9 @@ type InputArgs<P extends Procedure> = NonNullable<P['args']>;
  */
 type AnyTarget = any;
 
-export interface CommandContext<User, Tables extends TableDefinitions> {
-  readonly db: Database<Tables>;
+/** A command gets a `CommandDatabase`, which also has `patch`. A fake needs only the default. */
+export interface CommandContext<User, Tables extends TableDefinitions, Db = Database<Tables>> {
+  readonly db: Db;
   readonly user: User;
   /** `Date.now()` of the leader. In a marble diagram, the virtual time. */
   readonly now: number;
@@ -256,9 +263,17 @@ export interface AppBuilder<U extends Schema, Tables extends TableDefinitions> {
    * Changes records, in one transaction on the leader. It may run more than once, and is applied
    * once. So it is synchronous, and schedules a task for any other effect.
    */
-  readonly command: Guardable<'command', true, CommandContext<OutputOf<U>, Tables>> & {
+  readonly command: Guardable<
+    'command',
+    true,
+    CommandContext<OutputOf<U>, Tables, CommandDatabase<Tables>>
+  > & {
     /** For timers, tasks and the server. No page reaches it. */
-    readonly internal: Guardable<'command', false, CommandContext<OutputOf<U> | null, Tables>>;
+    readonly internal: Guardable<
+      'command',
+      false,
+      CommandContext<OutputOf<U> | null, Tables, CommandDatabase<Tables>>
+    >;
   };
   /** Runs again when a record that it has read changes. It must depend on nothing else. */
   readonly query: GuardableQuery<true, QueryContext<OutputOf<U>, Tables> & Paging> & {

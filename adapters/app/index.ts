@@ -35,6 +35,7 @@ export type { AsJson } from './schema.js';
 export { table } from './table.js';
 export type {
   Bounds,
+  CommandDatabase,
   Database,
   IndexDefinition,
   Migration,

@@ -3,7 +3,7 @@ import type { StandardSchemaV1 } from '@standard-schema/spec';
 import { errorMessage } from '../errors.js';
 import type { InputIssue } from './errors.js';
 import { AppError, codes, maxDetailLength } from './errors.js';
-import { strictJson, textOfPath } from './json.js';
+import { textOfPath } from './json.js';
 
 export type Schema<Input = unknown, Output = Input> = StandardSchemaV1<Input, Output>;
 export type InputOf<S extends Schema> = StandardSchemaV1.InferInput<S>;
@@ -113,9 +113,4 @@ export function asyncError(name: string): TypeError {
     `${name} must not be async: it runs within one transaction, and may run again. Schedule a ` +
       'task for the async work',
   );
-}
-
-/** Undefined: there is no value. Throws a TypeError where JSON would lose data. */
-export function jsonOf(value: unknown): string | undefined {
-  return strictJson(value, 'the result');
 }

@@ -9,6 +9,7 @@ import type { MonoTypeOperatorFunction, Observable } from 'rxjs';
 import { defer, EMPTY, ignoreElements, merge, Subject, takeUntil, tap, timer } from 'rxjs';
 import { upkeepOf } from '../clock/node-time.js';
 import { NotApplied } from '../errors.js';
+import { warningHandlers } from '../replica/warnings.js';
 import type { ReplicaPart } from './slices.js';
 import { pathOf } from './slices.js';
 
@@ -67,7 +68,8 @@ function waitFor(node: Node, holder: Holder): Observable<never> {
     return timer(ms, upkeepOf(node)).pipe(tap(() => report(`${text} on its own node. ${advice}`)));
   };
   const warning$ = after(warnAfterMs, (text) => {
-    if (!holder.hasWarned) console.warn(`rxraft: ${text}`);
+    const warn = warningHandlers.get(node.status$) ?? console.warn;
+    if (!holder.hasWarned) warn(text);
     holder.hasWarned = true;
   });
   const failure$ = after(failAfterMs, (text) => {

@@ -1,6 +1,5 @@
 /** The `Replica` that a program holds. */
 import { BehaviorSubject, defer, filter, map, merge } from 'rxjs';
-import { keepContext } from '../clock/async-context.js';
 import { converting, promiseOf } from '../clock/virtual-time.js';
 import { NotApplied } from '../errors.js';
 import { encoded } from '../replica/cluster-client.js';
@@ -44,7 +43,6 @@ export function replicaOn<State, Command, Result>(
   const state$ = current$.pipe(
     filter((state) => state !== notLoaded),
     map(() => machine.state),
-    keepContext,
   );
   const { scheduler, client } = node;
   const dispatch: Replica<State, Command, Result>['dispatch'] = (command, how = {}) =>

@@ -18,7 +18,6 @@ import {
   Subject,
   switchMap,
 } from 'rxjs';
-import { keepContext } from '../clock/async-context.js';
 import { diffKeys } from '../codec/changed-keys.js';
 
 /** A key of a map, an index of a list, or the name of a property. */
@@ -88,7 +87,6 @@ export function selectFrom<State>(state$: Observable<State>, current?: () => Sta
       endWith(null),
       switchMap((root) => (current ? root?.advance(current()) : root)?.follow(path) ?? EMPTY),
       distinctUntilChanged(Object.is),
-      keepContext,
     ) as Observable<never>;
   };
 }

@@ -3,13 +3,13 @@ import type { Observable, SchedulerLike } from 'rxjs';
 import { distinctUntilChanged, map } from 'rxjs';
 import type { Role } from '../../lib/action.js';
 import type { NodeId } from '../../lib/position.js';
-import { keepContext } from '../clock/async-context.js';
 import { withoutContext } from '../clock/start-context.js';
 import { promiseOf } from '../clock/virtual-time.js';
 import { errorMessage, NotApplied } from '../errors.js';
 import { validateVoters } from './protocol.js';
 import type { StartedNode } from './replica-node.js';
 import type { ReplicaStatus } from './status.js';
+import { warningHandlers } from './warnings.js';
 
 export interface NodeHandle {
   readonly id: NodeId;
@@ -69,6 +69,8 @@ export function handleOf({ node, ended }: StartedNode): NodeHandle {
     node.scheduler,
   );
   started.catch(() => undefined);
+  const publicStatus$ = status$.asObservable();
+  warningHandlers.set(publicStatus$, (text) => machine.warn(text));
   return {
     id,
     started,
@@ -77,7 +79,7 @@ export function handleOf({ node, ended }: StartedNode): NodeHandle {
     role$: part(status$, ({ role }) => role),
     leader$: part(status$, ({ leaderId }) => leaderId),
     isLeader$: part(status$, ({ role, priority }) => role === 'leader' && priority !== 0),
-    status$: keepContext(status$),
+    status$: publicStatus$,
     changeVoters: async (voters) => {
       const fault = validateVoters(voters);
       if (fault !== null) throw new NotApplied(fault);
@@ -91,5 +93,5 @@ export function handleOf({ node, ended }: StartedNode): NodeHandle {
 }
 
 function part<T, Part>(source$: Observable<T>, selector: (value: T) => Part): Observable<Part> {
-  return source$.pipe(map(selector), distinctUntilChanged(), keepContext);
+  return source$.pipe(map(selector), distinctUntilChanged());
 }

@@ -18,7 +18,7 @@ function program<Tables extends TableDefinitions>(
   work: (db: CommandDatabase<Tables>) => unknown = () => null,
 ) {
   const { command, app } = defineApp({ user: z.string(), tables });
-  return app({ run: command.internal(({ db }) => void work(db as never)) });
+  return app({ run: command.internal(({ db }) => void work(db)) });
 }
 
 async function having(records: Record<string, unknown>) {

@@ -40,9 +40,9 @@ export const groups = {
         else db.cards.set(key, { rank, title: `the card ${key}` });
       }
     }),
-    all: query.use(member)(({ db }) => ran(db.cards.byRank().entries())),
+    all: query.use(member).shared(({ db }) => ran(db.cards.byRank().entries())),
     keys: query(({ db }) => db.cards.byRank().keys()),
-    list: query.use(member)(z.boolean(), ({ db, page }, isReversed) => {
+    list: query.use(member).shared(z.boolean(), ({ db, page }, isReversed) => {
       const found = (isReversed ? db.cards.byRank().reverse() : db.cards.byRank()).page(page);
       return { ...found, items: found.items.map(([key]) => key) };
     }),

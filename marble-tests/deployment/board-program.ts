@@ -44,10 +44,10 @@ export function boardGroup(compute: (ms: number) => void) {
       for (const key of keys) db.notes.delete(key);
     }),
     /** `run` shows which users have shared a run of the body. */
-    all: read(({ db }) => ({ run: Math.random(), items: db.notes.byRank().entries() })),
-    up: read(({ db, page }) => db.notes.byRank().page(page)),
+    all: read.shared(({ db }) => ({ run: Math.random(), items: db.notes.byRank().entries() })),
+    up: read.shared(({ db, page }) => db.notes.byRank().page(page)),
     down: read(({ db, page }) => db.notes.byRank().reverse().page(page)),
-    ofRole: read(({ db, role }) => {
+    ofRole: read.shared(({ db, role }) => {
       compute(12);
       return { role, count: db.notes.count() };
     }),

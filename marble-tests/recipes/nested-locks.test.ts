@@ -25,9 +25,8 @@ const tokenOf = ({ token }: LockLease) => of(token);
 
 function start(ids = ['a']) {
   vi.useFakeTimers();
-  const onWarning = vi.spyOn(console, 'warn').mockReturnValue();
-  onTestFinished(() => onWarning.mockRestore());
-  const cluster = new ReplicaCluster({ ...locks, ids });
+  const onWarning = vi.fn();
+  const cluster = new ReplicaCluster({ ...locks, ids, onWarning });
   onTestFinished(async () => {
     await settle(cluster.stop());
     vi.useRealTimers();

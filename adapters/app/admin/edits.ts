@@ -107,7 +107,7 @@ function set(
   const known = edit.keepsUnknown ? plainValues.decode(edit.record) : before;
   const record = checkedRecord(table, plainValues.decode(edit.record), known);
   if (record === undefined) throw new AppError(codes.invalid, "a record can't be undefined");
-  // With its schema, the table would bring back the unknown fields that were left out.
+  // The record has passed the schema, which must not transform it twice.
   try {
     new Table(draft, { ...table, schema: null }).set(edit.key, record);
   } catch (error) {

@@ -50,8 +50,8 @@ class NeedsRound extends Error {
 
 export class TransactionPipeline {
   readonly announcements: Announcements;
-  readonly commit$: Commit = (work) =>
-    defer(() => promiseOf((receiver) => this.run(work, receiver), this.leader.scheduler));
+  readonly commit$: Commit = <T>(work: (draft: Draft) => T) =>
+    defer(() => promiseOf<T>((receiver) => this.run(work, receiver), this.leader.scheduler));
   /** Whether this node has begun work whose attempts are counted. */
   hasCountedWork = false;
   private jobs: Job[] = [];

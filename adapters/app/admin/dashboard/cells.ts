@@ -3,13 +3,14 @@ import { stripControlChars } from '../../../codec/text.js';
 import type { Sheet, SheetRow } from '../../../server/index.js';
 import type { StoredRecord } from '../../../store/index.js';
 import { valueOf } from '../../../store/index.js';
-import { decodeRecord, keepFailedMs } from '../../data/app-state.js';
+import { decodeRecord } from '../../data/app-state.js';
 import type { TableLayout } from '../../data/layout.js';
 import { timersTable } from '../../data/layout.js';
 import type { Fields } from '../../data/rows.js';
 import { fieldOf, hasFields } from '../../data/rows.js';
 import { rowOf } from '../../data/selection.js';
 import type { Timer } from '../../leader/context.js';
+import { timerTimes } from '../../time-limits.js';
 
 export type Entry = readonly [key: string, stored: StoredRecord];
 type Cells = Pick<Sheet, 'columns' | 'rows'>;
@@ -45,7 +46,9 @@ export function timerCells(entries: readonly Entry[], now: number): Cells {
     const timer = decodeRecord(stored) as Timer;
     const { queue, at, attempts, error, input, cron, claim } = timer;
     const isRunning = claim?.until === at && at > now;
-    const time = isRunning ? undefined : new Date(queue === 'failed' ? at - keepFailedMs : at);
+    const time = isRunning
+      ? undefined
+      : new Date(queue === 'failed' ? at - timerTimes.keepFailedMs : at);
     const state = isRunning ? 'running' : stateOf(timer);
     const actions: ('retry' | 'cancel')[] = cron?.isDeclared ? [] : ['cancel'];
     if (error !== undefined && !cron && !isRunning) actions.unshift('retry');

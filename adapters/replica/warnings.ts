@@ -1,0 +1,5 @@
+/**
+ * The `onWarning` of each node, for recipes. The key is the `status$` of its handle, which all
+ * slices of a replica share.
+ */
+export const warningHandlers = new WeakMap<object, (text: string) => void>();
