@@ -9,11 +9,10 @@ const sources = ['lib', 'adapters']
   .filter((path) => path.endsWith('.ts'))
   .map((path) => ({ path, text: readFileSync(path, 'utf8') }));
 
-it('imports only statistics and promise hooks from node:v8', () => {
+it('imports only statistics from node:v8', () => {
   const lines = sources.flatMap(({ text }) => text.match(/^.*'(node:)?v8'.*$/gm) ?? []);
   expect(lines).not.toEqual([]);
-  for (const line of lines)
-    expect(line).toMatch(/^import \{( getHeap\w*Statistics,?)+ \}|const \{ promiseHooks \} =/);
+  for (const line of lines) expect(line).toMatch(/^import \{( getHeap\w*Statistics,?)+ \}/);
 });
 
 it('imports from node:vm only what the watchdog needs for a timeout', () => {
@@ -21,17 +20,14 @@ it('imports from node:vm only what the watchdog needs for a timeout', () => {
   expect(lines).toEqual(["import { createContext, Script } from 'node:vm';"]);
 });
 
-it('uses the inspector, which could reach the collector, only to stop a task', () => {
-  const users = sources.filter(({ text }) => text.includes("'node:inspector"));
-  expect(users.map(({ path }) => path)).toEqual(['adapters/app/block-monitor.ts']);
-  expect(users[0]?.text.match(/\.(post|open)\([^,)]*/g)).toEqual([
-    ".post('Runtime.evaluate'",
-    ".post('Runtime.terminateExecution'",
-  ]);
+it('opens no inspector session, and only asks whether a debugger can attach', () => {
+  const uses = sources.flatMap(({ text }) => text.match(/'(node:)?inspector.*/g) ?? []);
+  expect(uses).toEqual(["'node:inspector').url() !== undefined;"]);
 });
 
 it.each([
   ['sets a flag', /setFlagsFromString|expose[-_]gc/],
+  ['sets a promise hook or an async hook', /promiseHooks|createHook|new .*AsyncLocalStorage/],
   ['calls the collector', /\bgc(\?\.)?\(|\.gc\b|\{ gc \}/],
   ['provokes a collection with an unused buffer', /^\s*Buffer\.alloc\w*\([^()]*\);/m],
 ])('no file %s', (_, pattern) => {

@@ -51,6 +51,27 @@ it('emits the write of each command of a turn', async () => {
   expect(seen).toEqual(upTo(50));
 });
 
+it.each([1, 5])('gives each change of a key a higher revision, with %d clients', async (count) => {
+  const cluster = await started();
+  const revisions: number[] = [];
+  cluster
+    .node('b')
+    .changes$('prices')
+    .subscribe(({ revision }) => revisions.push(revision));
+  await cluster.settle(
+    Promise.all(
+      upTo(50).map((at) =>
+        cluster
+          .node('a')
+          .as(`${at % count}`)
+          .command.set(at),
+      ),
+    ),
+  );
+  await cluster.pass(500);
+  expect(revisions.filter((revision, at) => revision > (revisions[at - 1] ?? 0))).toHaveLength(50);
+});
+
 it('emits the changes that replace the end of the stored log', async () => {
   const cluster = await started();
   cluster.cut$.next(['a']);

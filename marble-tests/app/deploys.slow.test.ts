@@ -26,11 +26,6 @@ class Deployed extends SteppedCluster<ReturnType<typeof version>> {
     return cluster;
   }
 
-  get leading(): string {
-    const all = [...this.sessions.values()].map(({ node }) => node.status());
-    return all.sort((a, b) => b.term - a.term).find(({ role }) => role === 'leader')?.id ?? '';
-  }
-
   unreadiness(id = 'b'): string | undefined {
     return this.sessions.get(id)?.node.options.machine.status().unreadiness;
   }
@@ -88,8 +83,8 @@ it('ends a batch by time', async () => {
   const seen = new Set<unknown>();
   await cluster.deploy(
     version((old) => {
-      cluster.virtual.frame += 4;
-      cluster.virtual.maxFrames += 4;
+      cluster.virtual.frame += 5;
+      cluster.virtual.maxFrames += 5;
       seen.add(cluster.unreadiness(cluster.leading));
       return `${old}b`;
     }),
@@ -99,7 +94,7 @@ it('ends a batch by time', async () => {
   expect(seen.size).toBeGreaterThanOrEqual(100);
 });
 
-it('names the record at which leaders are lost, and does not run it after a restart', async () => {
+it('names the batch at which leaders are lost, and pauses longer each time', async () => {
   const cluster = await Deployed.filled({ writeMs: { a: 30, b: 30, c: 30 } });
   let crashes = 0;
   const crashing = version((old, key) => {
@@ -109,17 +104,22 @@ it('names the record at which leaders are lost, and does not run it after a rest
     throw new Error('this leader logs nothing more');
   });
   await cluster.deploy(crashing);
-  for (const count of [1, 2, 3, 4]) {
+  const times: number[] = [];
+  for (const count of [1, 2, 3, 4, 5, 6]) {
     await cluster.until(() => crashes === count);
+    times.push(cluster.virtual.now());
     const lost = cluster.leading;
     await cluster.until(() => ![lost, ''].includes(cluster.leading));
     cluster.cut$.next([]);
   }
   await cluster.until(() => cluster.reported.length > 0);
-  expect(cluster.reported[0]).toContain('change of rows, at the key "1510": two leaders were lost');
+  expect(cluster.reported[0]).toContain('change of rows, at the key "1500": 3 leaders in a row');
+  const gaps = times.slice(1).map((time, at) => time - (times[at] ?? 0));
+  expect(Math.max(...gaps.slice(0, 2))).toBeLessThan(4000);
+  expect(gaps.at(-1)).toBeGreaterThan(32_000);
   await cluster.deploy(crashing);
   await cluster.pass(30_000);
-  expect(crashes).toBe(4);
+  expect(crashes).toBe(6);
   await cluster.deploy(version(append));
   expect(await cluster.values()).toEqual(['ab']);
 });

@@ -14,11 +14,8 @@ async function withCosts() {
   });
   const cluster = new SteppedCluster(app({ ...groups, total }));
   function block(ms: number): void {
-    const { virtual } = cluster;
     counts.runs += 1;
-    virtual.frame += ms;
-    virtual.maxFrames = Math.max(virtual.maxFrames, virtual.frame);
-    for (const action of virtual.actions) action.delay = Math.max(action.delay, virtual.frame);
+    cluster.block(ms);
   }
   await cluster.pass(1000);
   return { cluster, counts, bob: cluster.connect({ name: 'bob' }) };

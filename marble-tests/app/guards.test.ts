@@ -3,36 +3,25 @@ import type { Observable } from 'rxjs';
 import { firstValueFrom, noop } from 'rxjs';
 import { describe, expect, expectTypeOf, it } from 'vitest';
 import { z } from 'zod';
-import type { ContextOf, Procedure } from '../../adapters/app/index.js';
+import type { Procedure } from '../../adapters/app/index.js';
 import { Refused } from '../../adapters/app/index.js';
 import { seen } from './slow-link.js';
 import { SteppedCluster } from './stepped-cluster.js';
-import {
-  app,
-  command,
-  groups,
-  member,
-  presence,
-  query,
-  ran,
-  runs,
-  started,
-  task,
-} from './tracker.js';
+import { app, command, groups, member, presence, query, runs, started, task } from './tracker.js';
 
 const users = [{ name: 'ann' }, { name: 'bob' }, { name: 'eve', team: 'blue' }];
 
 describe('a guard', () => {
-  it('runs again only for what it has read, and the body once for all', async () => {
+  it('runs for each user before each delivery, and a shared body once for all', async () => {
     const { cluster, put, setRole } = await started(3);
     for (const user of users) seen(cluster.connect(user).query.cards.all());
     await cluster.pass(100);
     expect(runs.splice(0)).toEqual(['guard', 'body', 'guard', 'guard']);
     await put({ c0: 7 });
     // The first is that of the command.
-    expect(runs.splice(0)).toEqual(['guard', 'body']);
+    expect(runs.splice(0)).toEqual(['guard', 'guard', 'body', 'guard', 'guard']);
     await setRole('ann', 'admin');
-    expect(runs).toEqual(['guard']);
+    expect(runs).toEqual(['guard', 'body']);
   });
 
   it('keeps a shared value and a command from a user who has lost the right', async () => {
@@ -59,113 +48,7 @@ describe('a guard', () => {
   );
 });
 
-type Context = ContextOf<typeof query>;
-const constants = { red: { level: 1 }, blue: { level: 2 } };
 const Input = z.object({ name: z.string().optional() });
-
-/** Its value follows the number of cards. */
-function behind<Added extends object>(
-  guard: (context: Context, input: z.infer<typeof Input>) => Added,
-  body: (context: Context & Added, input: z.infer<typeof Input>) => unknown,
-) {
-  return query.use(guard as unknown as () => object)(Input, (context, input) =>
-    ran([(context as Context).db.cards.count(), body(context as never, input)]),
-  );
-}
-
-it.each([
-  [
-    'nothing',
-    1,
-    '0,0,0',
-    behind(
-      ({ user }) => ({ who: user.name }),
-      () => 0,
-    ),
-  ],
-  ['a field of the user', 2, 'red,red,blue', behind(member, ({ user }) => user.team)],
-  ['the whole user', 3, 'ann,bob,eve', behind(member, ({ user }) => structuredClone(user).name)],
-  [
-    'a field of the guard',
-    2,
-    'r,r,b',
-    behind(
-      ({ user }) => ({ x: user.team[0] }),
-      ({ x }) => x,
-    ),
-  ],
-  [
-    'a set',
-    2,
-    'true,true,false',
-    behind(
-      ({ user }) => ({ x: new Set([user.team]) }),
-      ({ x }) => x.has('red'),
-    ),
-  ],
-  [
-    'a constant',
-    2,
-    'true,true,false',
-    behind(
-      ({ user }) => ({ x: constants[user.team as 'red'] }),
-      ({ x }) => x === constants.red,
-    ),
-  ],
-  [
-    'whether a field exists',
-    2,
-    'true,false,false',
-    behind(
-      ({ user }) => (user.name === 'ann' ? { x: 1 } : {}),
-      (context) => 'x' in context,
-    ),
-  ],
-  [
-    'a list that it changes',
-    1,
-    '2,2,2',
-    behind(
-      () => ({ x: [1] }),
-      ({ x }) => x.push(1),
-    ),
-  ],
-  [
-    'a function',
-    3,
-    'ann,bob,eve',
-    behind(
-      ({ db, user }) => ({ x: () => db.roles.get('') ?? user.name }),
-      ({ x }) => x(),
-    ),
-  ],
-  [
-    'the db of the guard',
-    3,
-    '0,0,0',
-    behind(
-      ({ db }) => ({ x: db }),
-      ({ x }) => x.roles.count(),
-    ),
-  ],
-  [
-    'a changed input',
-    3,
-    'ann,bob,eve',
-    behind(
-      ({ user }, input) => Object.assign(input, { name: user.name }),
-      (_, { name }) => name,
-    ),
-  ],
-])('a body that reads %s runs %d times for three users', async (_, count, values, get) => {
-  const cluster = new SteppedCluster(app({ ...groups, get }));
-  const all = users.map((user) => seen(cluster.connect(user).query.get({})) as unknown[][]);
-  await cluster.pass(1000);
-  runs.length = 0;
-  await cluster.settle(cluster.connect({ name: 'ann' }).command.cards.put({ c: 1 }));
-  expect(runs.filter((name) => name === 'body')).toHaveLength(count);
-  for (const at of [0, 1]) expect(all.map((each) => each[at]?.[1]).join()).toBe(values);
-});
 
 it('timers and tasks take procedures, and a task reads a query', async () => {
   const found: unknown[] = [];

@@ -1,4 +1,4 @@
-/** Queries that are slow, loop, wait for a migration, or meet restored data. */
+/** Queries that are slow, wait for a migration, or meet restored data. */
 import { createServer } from 'node:http';
 import { join } from 'node:path';
 import { Command } from 'commander';
@@ -11,6 +11,7 @@ import { Reader } from '../../adapters/app/data/reader.js';
 import { defineApp, table } from '../../adapters/app/index.js';
 import { EarlierReader, EarlierState } from '../../adapters/app/live/earlier-state.js';
 import { addBackupCommands } from '../../adapters/cli/backup-commands.js';
+import { Slices } from '../../adapters/clock/slices.js';
 import { toBytes } from '../../adapters/store/keys.js';
 import { ann } from './notes.js';
 import { authenticate, listen, newFolder, page, patiently, startOne } from './served.js';
@@ -79,16 +80,16 @@ describe('slow queries', () => {
     const cluster = new LinkedCluster(version({}, (ms) => (spentMs += ms)));
     const { queries, runtime, scheduler } = cluster.sessionsOf('b');
     const slices: number[] = [];
-    Object.assign(queries, {
-      scheduler: {
-        now: () => spentMs,
-        schedule: (work: () => void) => scheduler.schedule(work, 10),
-      },
-    });
-    vi.spyOn(runtime, 'watchdog').mockImplementation((work) => {
+    const own = {
+      now: () => spentMs,
+      schedule: (work: () => void) => scheduler.schedule(work, 10),
+    };
+    Object.assign(queries, { scheduler: own, slices: new Slices(own) });
+    vi.spyOn(runtime.runLimit, 'watch').mockImplementation((_, work) => {
       const before = spentMs;
       work();
-      return slices.push(spentMs - before) > 0;
+      slices.push(spentMs - before);
+      return null;
     });
     await cluster.pass(1000);
     return { cluster, slices, warn, api: cluster.connect('ann', ['b']) };
@@ -139,44 +140,6 @@ describe('slow queries', () => {
     });
     fc.assert(property, { numRuns: 1000 });
   });
-});
-
-it('a looping query fails by name on one node, and then costs little', async () => {
-  // Like the watchdog, this passes the `catch` around a query: `instanceof` throws for it.
-  const { proxy: stop, revoke } = Proxy.revocable(new Error(), {});
-  revoke();
-  const warn = vi.spyOn(console, 'warn').mockReturnValue();
-  onTestFinished(() => warn.mockRestore());
-  const cluster = new LinkedCluster(
-    version({}, (ms) => {
-      if (ms < 0) throw stop;
-    }),
-  );
-  const limits: number[] = [];
-  vi.spyOn(cluster.sessionsOf('b').runtime, 'watchdog').mockImplementation((work, limitMs = 0) => {
-    try {
-      work();
-      return true;
-    } catch {
-      cluster.silentUntil = Math.max(cluster.silentUntil, cluster.virtual.now()) + limitMs;
-      limits.push(limitMs);
-      return false;
-    }
-  });
-  const api = cluster.page({ authenticate: () => 'ann' });
-  const other = cluster.page({ authenticate: () => 'bob' });
-  for (const expected of [
-    [1000, 10_000, 200],
-    [200, 200],
-  ]) {
-    const values = [0, -1, 1].map((ms) => seen(api.query('count', ms)));
-    values.push(seen(other.query('count', -2)));
-    await cluster.pass(15_000);
-    expect(values).toEqual([[0], ['rxraft/aborted'], [0], ['rxraft/aborted']]);
-    expect(limits.splice(0)).toEqual(expected);
-  }
-  expect(cluster.connections).toBe(2);
-  expect(cluster.reported[0]).toMatch(/^query count: .*endless loop/);
 });
 
 it('a page learns that the data was restored, and goes on with it', async () => {

@@ -1,4 +1,4 @@
-/** In an app with tasks, the answers to its own program arrive in turns of their own. */
+/** The order in which the program of a node gets its answers. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -9,14 +9,13 @@ import { defineApp, table } from '../../adapters/app/index.js';
 import { startApp } from '../../adapters/app/node.js';
 import { freeAddresses } from '../free-addresses.js';
 
-const { command, query, task, app } = defineApp({
+const { command, query, app } = defineApp({
   user: z.string(),
   tables: { counts: table(z.number()) },
 });
 const program = app({
   set: command.internal(({ db }) => db.counts.set('n', 1)),
   times: query.internal(z.number(), ({ db }, factor) => factor * (db.counts.get('n') ?? 0)),
-  unused: task(z.null(), async () => undefined),
 });
 
 it('moves its queries together, and before the result of the command', async () => {

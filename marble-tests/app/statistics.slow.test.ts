@@ -27,7 +27,9 @@ const measured = app({
     schedule({}, 'work', how);
     schedule({}, 'due');
   }),
-  shared: query.use(({ db, user }) => void db.items.get(user))(({ db }) => db.items.get('a')),
+  shared: query
+    .use(({ db, user }) => void db.items.get(user))
+    .shared(({ db }) => db.items.get('a')),
   here: presence('viewers', z.string(), (_, place) => place),
 });
 

@@ -72,12 +72,29 @@ export class SteppedCluster<A extends App> extends AppCluster<A> {
     return frame.type === 'error' ? frame.error.code : frame.value;
   }
 
+  /** Stands for code that computes: the time passes, and all due work waits. */
+  block(ms: number): void {
+    const { virtual } = this;
+    virtual.frame += ms;
+    virtual.maxFrames = Math.max(virtual.maxFrames, virtual.frame);
+    for (const action of virtual.actions) action.delay = Math.max(action.delay, virtual.frame);
+  }
+
+  get leading(): string {
+    const all = [...this.sessions.values()].map(({ node }) => node.status());
+    return all.sort((a, b) => b.term - a.term).find(({ role }) => role === 'leader')?.id ?? '';
+  }
+
+  stateOf(id: string) {
+    return this.sessions.get(id)?.runtime.state;
+  }
+
   get statusOfB() {
     return this.sessions.get('b')?.node.options.machine.status();
   }
 
   get storeOfB() {
-    return this.sessions.get('b')?.runtime.state;
+    return this.stateOf('b');
   }
 }
 

@@ -23,7 +23,7 @@ export function member({ db, user }: ContextOf<typeof query>) {
   return { role };
 }
 
-export function ran<Value>(value: Value): Value {
+function ran<Value>(value: Value): Value {
   runs.push('body');
   return value;
 }

@@ -1,8 +1,10 @@
 /** Types from the schemas to the page. The compiler checks this file. */
 import type { Observable } from 'rxjs';
+import { firstValueFrom } from 'rxjs';
 import * as v from 'valibot';
-import { expect, expectTypeOf, it } from 'vitest';
+import { expect, expectTypeOf, it, onTestFinished, vi } from 'vitest';
 import { z } from 'zod';
+import type { CommandContext, TaskContext } from '../../adapters/app/index.js';
 import { defineApp, table } from '../../adapters/app/index.js';
 import { SteppedCluster } from './stepped-cluster.js';
 
@@ -43,6 +45,42 @@ it('infers inputs and results from valibot and zod', async () => {
   // @ts-expect-error The page gives the input of the schema, not its output.
   const invalid = page.command.post({ at: 1 });
   await expect(cluster.settle(invalid)).rejects.toThrow('the input is invalid: at:');
+});
+
+it('lets a program wrap and fake the functions that take a name or a procedure', async () => {
+  const names: string[] = [];
+  type Context = CommandContext<string, Record<string, never>> & Pick<TaskContext<string>, 'run'>;
+  const fake: Context = {
+    db: {},
+    user: 'ann',
+    now: 0,
+    schedule: (_, name: string) => void names.push(name),
+    cancel: (name: string) => names.includes(name),
+    run: async (name: string) => names.push(name),
+  };
+  const wrapped: Context = {
+    ...fake,
+    schedule: (when, name, input) => fake.schedule({ ...when, key: fake.user }, name, input),
+    run: (name, input) => fake.run(name, input),
+  };
+  wrapped.schedule({}, 'mail');
+  expect([await wrapped.run('post'), wrapped.cancel('mail', 'ann')]).toEqual([2, true]);
+});
+
+it('sends NaN as null, and warns once for each procedure', async () => {
+  const warn = vi.spyOn(console, 'warn').mockReturnValue();
+  onTestFinished(() => warn.mockRestore());
+  const rating = () => ({ stars: [NaN] });
+  const cluster = new SteppedCluster(app({ rate: command(rating), rating: query(rating) }));
+  for (const id of ['ann', 'bob']) {
+    const page = cluster.connect({ id });
+    const values = [page.command.rate(), firstValueFrom(page.query.rating())];
+    expect(await cluster.settle(Promise.all(values))).toEqual(Array(2).fill({ stars: [null] }));
+  }
+  expect(warn.mock.calls.flat().sort()).toEqual([
+    expect.stringMatching(/^command rate: .*stars\.0/),
+    expect.stringMatching(/^query rating: .*stars\.0/),
+  ]);
 });
 
 // @ts-expect-error There is no such field.

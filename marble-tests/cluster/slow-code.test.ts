@@ -44,6 +44,7 @@ async function supervise(size: number, fault: Fault) {
     command: page.command as unknown as Commands,
     query: page.query as unknown as { workView: () => Observable<unknown> },
     urls,
+    killAll,
     output: () => runs.map(({ output }) => output).join(''),
     deployMigration: () => {
       migrates = true;
@@ -81,6 +82,21 @@ it.concurrent(
   },
 );
 
+it.concurrent(
+  'ends a looping task after a liveness probe has restarted its node',
+  async (context) => {
+    const { command, output, killAll, stop } = await supervise(1, 'looping');
+    context.onTestFinished(stop);
+    await command.plan('workLater');
+    for (const count of [1, 2, 3]) {
+      await until('the loop', async () => output().match(/RUN/g)?.length === count, timeoutMs);
+      killAll();
+    }
+    await until('a report', async () => output().includes('ERROR'), timeoutMs);
+    context.expect(output()).toMatch(/ERROR rxraft\/aborted task workLater/);
+  },
+);
+
 it('keeps its leader while a costly query blocks each node again and again', async (context) => {
   const { command, urls, output, stop } = await supervise(3, 'slow');
   const pages = urls.map((url) => connect(url, { webSocket: WebSocket }));
@@ -105,8 +121,7 @@ it.concurrent.for<[Fault, Kind, number]>([
   ['crashing', 'task', 1],
   ...inCampaign<[Fault, Kind, number]>(
     ['looping', 'timer', 5],
-    ['looping', 'task', 3],
-    ['looping', 'task after an await', 3],
+    ['looping', 'query', 3],
     ['slow', 'task after an await', 3],
     ['slow', 'command', 5],
     ['slow', 'migration', 3],
@@ -143,5 +158,7 @@ it.concurrent.for<[Fault, Kind, number]>([
     if (kind !== 'migration') expect(await command.count()).toBe(0);
   }
   await command.note();
-  expect(output().match(/RUN/g)?.length).toBeLessThanOrEqual(fault === 'slow' ? 2 : 3);
+  expect(output().match(/RUN/g)?.length).toBeLessThanOrEqual(
+    fault === 'slow' && kind !== 'migration' ? 2 : 3,
+  );
 });

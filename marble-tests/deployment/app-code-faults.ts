@@ -5,6 +5,7 @@ import type { AppCluster } from './app-faults.js';
 import { anyPage, succeeds } from './app-faults.js';
 import type { Behavior } from './app-program.js';
 import { fileCount } from './app-program.js';
+import type { Member } from './cluster.js';
 
 type Kind = 'slow' | 'looping' | 'crashing';
 
@@ -82,6 +83,43 @@ async function inMigration(cluster: AppCluster, kind: Kind): Promise<void> {
   cluster.hold(migrated === fileCount, `${name} leaves ${JSON.stringify(files)}`);
   cluster.hold(lost <= 1, `${name} costs ${lost} leaders`);
 }
+
+/** In a rolling deploy, two leaders in a row are lost during a sound migration. */
+async function interruptMigration(cluster: AppCluster, how: 'freeze' | 'isolate'): Promise<void> {
+  const { workload, system } = cluster;
+  const name = `${how}Migration`;
+  await succeeds(cluster, (command, id) => command.resetFiles(id));
+  workload.migrations = { ...workload.migrations, [name]: 45 };
+  const first = cluster.any(await cluster.elected());
+  const redeploy = async (member: Member): Promise<void> => {
+    cluster.end(member, 'stop');
+    await cluster.ended(member);
+    cluster.start(member);
+  };
+  await redeploy(first);
+  const [begin, errors] = [system.now, workload.errors.length];
+  for (let losses = 0; losses < 2; losses += 1) {
+    const { length } = workload.runs;
+    await cluster.until('the migration goes on', () => workload.runs.length > length);
+    const leaders = workload.terms.size;
+    cluster[how](first);
+    await cluster.until('another node leads', () => workload.terms.size > leaders);
+    cluster.heal();
+    await cluster.until('the lost leader follows', () => first.status?.role === 'follower');
+  }
+  for (const member of cluster.others(first)) await redeploy(member);
+  const { api, process } = anyPage(cluster);
+  const files = await cluster.run(() => firstValueFrom(api.query.files()), process);
+  const migrated = files.filter((names) => names.join() === name).length;
+  cluster.hold(migrated === fileCount, `${name} leaves ${JSON.stringify(files)}`);
+  cluster.hold(workload.errors.length === errors, `${name} is reported as a failure`);
+  cluster.hold(system.now - begin < 20_000, `the deploy takes ${system.now - begin} virtual ms`);
+}
+
+export const migrationFaults = {
+  'two frozen leaders': (cluster: AppCluster) => interruptMigration(cluster, 'freeze'),
+  'two cut-off leaders': (cluster: AppCluster) => interruptMigration(cluster, 'isolate'),
+};
 
 export const codeFaults = Object.fromEntries(
   (['slow', 'looping', 'crashing'] as const).flatMap((kind) =>

@@ -1,5 +1,5 @@
 /** The simulated deployments of an app. A scenario and a seed determine the run. */
-import { codeFaults } from './app-code-faults.js';
+import { codeFaults, migrationFaults } from './app-code-faults.js';
 import { boardFaults, deployFaults, networkFaults } from './app-faults.js';
 import { AppWorkload } from './app-workload.js';
 import type { Cluster } from './cluster.js';
@@ -29,6 +29,7 @@ const plans = {
     nodes: 3,
   },
   'faults of the only file': { faults: { ...fileFaults, 'a new index': changeIndex }, nodes: 1 },
+  'lost leaders during a migration': { faults: migrationFaults, nodes: 3 },
 } satisfies Record<string, Plan<AppWorkload>>;
 
 export type AppScenario = keyof typeof plans;
