@@ -27,7 +27,7 @@ export const tracker = app({
   join: command(({ db, user }) => db.members.set(user, true)),
   put: command.use(member)(z.tuple([z.string(), Card]), ({ db }, entry) => db.cards.set(...entry)),
   remove: command.use(member)(z.string(), ({ db }, key) => db.cards.delete(key)),
-  board: query.use(member)(z.string(), ({ db }, board) => db.cards.byBoard(board).entries()),
+  board: query.use(member).shared(z.string(), ({ db }, board) => db.cards.byBoard(board).entries()),
 });
 
 export function cardAt(number: number, changed: Partial<Entry[1]> = {}): Entry {

@@ -10,7 +10,7 @@ export const mine = query(({ db, user }) =>
     .sort((a, b) => a.title.localeCompare(b.title, 'en')),
 );
 
-export const get = memberQuery(OnBoard, ({ db, role }, { board }) => ({
+export const get = memberQuery.shared(OnBoard, ({ db, role }, { board }) => ({
   title: db.boards.get(board)?.title,
   role,
 }));

@@ -40,7 +40,7 @@ function rankBefore(db: ContextOf<typeof command>['db'], board: string, id: stri
   return rankBefore(db, board, id);
 }
 
-export const list = memberQuery(OnBoard, ({ db }, { board }): CardView[] =>
+export const list = memberQuery.shared(OnBoard, ({ db }, { board }): CardView[] =>
   db.cards
     .byBoard(board)
     .entries()
@@ -48,7 +48,7 @@ export const list = memberQuery(OnBoard, ({ db }, { board }): CardView[] =>
 );
 
 /** Returns the ids of the cards with a `#tag`, or with words that begin like all those given. */
-export const search = memberQuery(Search, ({ db }, { board, text }) => {
+export const search = memberQuery.shared(Search, ({ db }, { board, text }) => {
   if (text.startsWith('#')) return db.cards.byTag(board, text.slice(1).toLowerCase()).keys();
   const [first = [], ...others] = wordsOf(text).map((prefix) =>
     db.cards.byWord(board).range({ prefix }).keys(),

@@ -4,7 +4,7 @@ import { memberCommand, memberQuery, withCard } from './guards.js';
 
 const NewComment = OnCard.extend({ text: z.string().trim().min(1, 'Write a comment.').max(1000) });
 
-export const list = memberQuery(OnCard, ({ db, page }, { board, id }) =>
+export const list = memberQuery.shared(OnCard, ({ db, page }, { board, id }) =>
   db.comments.byCard(board, id).reverse().page(page),
 );
 

@@ -44,7 +44,7 @@ export const sendNow = ownerCommand(OnBoard, (context, { board }) => {
   if (!compose(context, board)) throw new Refused('no-news', 'No card has changed.');
 });
 
-export const latest = memberQuery(
+export const latest = memberQuery.shared(
   OnBoard,
   ({ db }, { board }) => db.digests.get(board)?.lines ?? [],
 );

@@ -7,7 +7,7 @@ import { mayJoin, memberQuery, ownerCommand } from './guards.js';
 const ToAddress = OnBoard.extend({ email: z.email().max(254).toLowerCase() });
 const Invite = ToAddress.extend({ role: z.enum(['editor', 'reader']) });
 
-export const list = memberQuery(OnBoard, ({ db }, { board }) =>
+export const list = memberQuery.shared(OnBoard, ({ db }, { board }) =>
   db.invitations.byBoard(board).values(),
 );
 

@@ -12,7 +12,7 @@ export const here = presence.use(member)('viewers', OnBoard, ({ user }, { board 
   id: user.id,
 }));
 
-export const list = memberQuery(OnBoard, ({ db }, { board }) => {
+export const list = memberQuery.shared(OnBoard, ({ db }, { board }) => {
   const viewers = db.viewers.byBoard(board).values();
   const online = new Set(viewers.map(({ id }) => id));
   return db.members
