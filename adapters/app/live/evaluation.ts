@@ -10,7 +10,6 @@ import { databaseOf } from '../data/database.js';
 import type { Reader, Reads } from '../data/reader.js';
 import type { Procedure } from '../define.js';
 import { isUnavailable, publicError } from '../errors.js';
-import type { Code } from '../guards.js';
 import { partsOf, passGuards } from '../guards.js';
 import { strictJson } from '../json.js';
 import type { Runtime } from '../runtime.js';
@@ -25,7 +24,7 @@ export interface QueryCall {
   readonly name: string;
   readonly input: () => unknown;
   readonly page: PageRequest;
-  /** These three as a text. */
+  /** These three as a text. No such text begins with another. */
   readonly call: string;
   readonly caller: Caller;
 }
@@ -107,21 +106,21 @@ export class Evaluation {
     if (isShared) {
       const { key, context } = passSharedGuards(guards, { db, user, page }, input);
       this.results.push(this.takeReads());
-      return this.runShared(key && JSON.stringify(query.call) + key, body, context, input);
+      return this.runShared(key && query.call + key, () => body(context(), input));
     }
     if (guards.length === 0 && table === undefined) {
-      return this.runShared(query.call, body, this.withWatchedUser({ db, page }), input);
+      return this.runShared(query.call, () => body(this.withWatchedUser({ db, page }), input));
     }
     const context = passGuards(guards, { db, user, page }, input);
     // The leader runs the body of a presence.
     return this.resultOf(table === undefined ? body(context, input) : undefined);
   }
 
-  private runShared(key: string | undefined, body: Code, context: object, input: unknown): Result {
+  private runShared(key: string | undefined, runBody: () => unknown): Result {
     const found = key === undefined ? undefined : this.find(key);
     this.sharedKey = key;
     this.isReused = found !== undefined;
-    return found ?? this.resultOf(body(context, input));
+    return found ?? this.resultOf(runBody());
   }
 
   private withWatchedUser(context: object): object {

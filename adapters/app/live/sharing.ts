@@ -1,7 +1,9 @@
 /** The guards of a `shared` query. All that they pass to the body becomes part of its key. */
 import { toKey } from '../../store/index.js';
+import type { Fields } from '../data/rows.js';
 import type { Code } from '../guards.js';
 import { passGuards } from '../guards.js';
+import { isEqual } from '../patch.js';
 import { plainValues } from '../users.js';
 
 interface Context {
@@ -13,24 +15,33 @@ interface Context {
 export interface Passed {
   /** Equal for users whose bodies get equal arguments. Undefined: those can't be compared. */
   readonly key: string | undefined;
-  readonly context: object;
+  /** Makes the context of the body, which runs only for the first of those users. */
+  readonly context: () => object;
 }
 
 const remedy = 'return primitives such as an id from the guard, or remove shared';
 
 /** Throws the exception of a guard, or a TypeError for what the key can't hold. */
 export function passSharedGuards(guards: readonly Code[], first: Context, input: unknown): Passed {
-  const lockedDb = locked(first.db);
-  const passed = passGuards(guards, { ...first, db: lockedDb }, input) as Context;
-  if (passed.db !== lockedDb) refuseChange();
-  const fields = Object.entries(passed).filter(([name]) => !Object.hasOwn(first, name));
-  const texts = JSON.stringify(fields.map(([name, value]) => [name, textOf(name, value)]));
-  const context = { ...Object.fromEntries(fields), db: first.db, page: passed.page };
-  Object.defineProperty(context, 'user', { get: refuseUser });
+  const { db, user, page: asked } = first;
+  const lockedDb = new Proxy(db, locking);
+  const passed = passGuards(guards, { db: lockedDb, user, page: { ...asked } }, input) as Fields;
+  if (passed['db'] !== lockedDb) refuseChange();
+  const fields: Fields = { db, page: passed['page'] };
+  let key = '';
+  for (const name of Object.keys(passed)) {
+    if (Object.hasOwn(first, name)) continue;
+    key += JSON.stringify([name, textOf(name, (fields[name] = passed[name]))]);
+  }
+  const context = (): object => Object.defineProperty(fields, 'user', { get: refuseUser });
+  // A guard may have changed the page, or an input that is an object.
+  const isUnchanged =
+    guards.length === 0 || (Object(input) !== input && isEqual(asked, fields['page']));
   try {
-    // A guard may have changed the input or the page in place.
-    const changeable = guards.length === 0 ? null : [input, passed.page];
-    return { key: texts + toKey(plainValues.encode(changeable)), context };
+    return {
+      key: `${key}/${isUnchanged ? '' : toKey(plainValues.encode([input, fields['page']]))}`,
+      context,
+    };
   } catch {
     return { key: undefined, context };
   }
@@ -44,19 +55,17 @@ function textOf(name: string, value: unknown): string {
 }
 
 /** Refuses changes to `db` and its tables: a guard that narrows them would do so for all users. */
-function locked(target: object): object {
-  return new Proxy(target, {
-    get: (_, name): unknown => {
-      const value: unknown = Reflect.get(target, name);
-      if (typeof value === 'function') return value.bind(target);
-      return typeof value === 'object' && value !== null ? locked(value) : value;
-    },
-    set: refuseChange,
-    defineProperty: refuseChange,
-    deleteProperty: refuseChange,
-    setPrototypeOf: refuseChange,
-  });
-}
+const locking: ProxyHandler<object> = {
+  get: (target, name): unknown => {
+    const value: unknown = Reflect.get(target, name);
+    if (typeof value === 'function') return value.bind(target);
+    return typeof value === 'object' && value !== null ? new Proxy(value, locking) : value;
+  },
+  set: refuseChange,
+  defineProperty: refuseChange,
+  deleteProperty: refuseChange,
+  setPrototypeOf: refuseChange,
+};
 
 function refuseChange(): never {
   throw new TypeError(`the guard of a shared query can't change db: ${remedy}`);

@@ -94,8 +94,8 @@ export const apps: readonly Mutant[] = [
     name: 'users with different roles share a body',
     failure: 'E10',
     file: 'adapters/app/live/sharing.ts',
-    before: 'texts + toKey',
-    after: 'toKey',
+    before: 'key += JSON.stringify',
+    after: 'JSON.stringify',
     scenario: { app: 'a busy board' },
   },
   {
@@ -103,7 +103,8 @@ export const apps: readonly Mutant[] = [
     failure: 'E10',
     file: 'adapters/app/live/evaluation.ts',
     before: 'return this.resultOf(table === undefined ? body(context, input) : undefined);',
-    after: 'return table ? this.resultOf() : this.runShared(query.call, body, context, input);',
+    after:
+      'return table ? this.resultOf() : this.runShared(query.call, () => body(context, input));',
     scenario: { app: 'a busy board' },
   },
   {
