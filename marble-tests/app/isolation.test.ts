@@ -152,6 +152,14 @@ describe('three users of two tenants', () => {
           (_, ids) => ran([...ids]),
         ),
     ],
+    [
+      'is shared, with an input that its guard marks with a symbol',
+      3,
+      'ann,bob,eve',
+      query
+        .use(({ user }, input: object) => void Reflect.set(input, Symbol.for('id'), user.id))
+        .shared(Filter, (_, input) => ran<unknown>(Reflect.get(input, Symbol.for('id')))),
+    ],
   ])('get a query that %s in %d runs', async (_, count, expected, get) => {
     const { values } = await opened(get);
     expect([values, runs]).toEqual([expected, count]);

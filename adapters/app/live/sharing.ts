@@ -35,16 +35,29 @@ export function passSharedGuards(guards: readonly Code[], first: Context, input:
   }
   const context = (): object => Object.defineProperty(fields, 'user', { get: refuseUser });
   // A guard may have changed the page, or an input that is an object.
-  const isUnchanged =
-    guards.length === 0 || (Object(input) !== input && isEqual(asked, fields['page']));
+  const isPageKept = isEqual(asked, fields['page']) && !hasHiddenFields(fields['page']);
+  const isKept = guards.length === 0 || (Object(input) !== input && isPageKept);
+  const rest = isKept ? '' : keyOfData([input, fields['page']]);
+  return { key: rest === undefined ? undefined : `${key}/${rest}`, context };
+}
+
+/** Undefined: the value is more than plain data. */
+function keyOfData(value: unknown): string | undefined {
   try {
-    return {
-      key: `${key}/${isUnchanged ? '' : toKey(plainValues.encode([input, fields['page']]))}`,
-      context,
-    };
+    const encoded = plainValues.encode(value);
+    return hasHiddenFields(value) ? undefined : toKey(encoded);
   } catch {
-    return { key: undefined, context };
+    return undefined;
   }
+}
+
+/** Whether it has properties that an encoding leaves out, such as symbols. */
+function hasHiddenFields(value: unknown): boolean {
+  if (typeof value !== 'object' || value === null) return false;
+  const parts: unknown[] = Array.isArray(value)
+    ? [value.length, ...(value as unknown[])]
+    : Object.values(value);
+  return Reflect.ownKeys(value).length !== parts.length || parts.some(hasHiddenFields);
 }
 
 function textOf(name: string, value: unknown): string {
