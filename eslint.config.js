@@ -243,6 +243,14 @@ export default defineConfig(
     ],
     rules: { '@typescript-eslint/no-deprecated': 'off' },
   },
+  {
+    // The comment on `AnyTarget` says why its overloads need both.
+    files: ['adapters/app/define.ts'],
+    rules: {
+      '@typescript-eslint/no-explicit-any': 'off',
+      '@typescript-eslint/no-unused-vars': ['error', { varsIgnorePattern: '^_' }],
+    },
+  },
   { files: operatorFiles, rules: { 'no-restricted-imports': importsOfLib('^(?!rxjs$)[^.]') } },
   {
     files: ['**/*.config.{js,ts}', 'examples/board/app/*.{ts,tsx}'],

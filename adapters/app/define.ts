@@ -37,15 +37,11 @@ export interface When {
   readonly key?: string;
 }
 
-type Timed = Procedure<'command' | 'task'>;
-type Runnable = Procedure<'command' | 'query'>;
-type InputArgs<P extends Procedure> = NonNullable<P['args']>;
-
-/* eslint-disable @typescript-eslint/no-explicit-any, @typescript-eslint/no-unused-vars */
 /**
- * A wrapper or fake of `schedule`, `cancel` or `run` may take its target for a name. TypeScript
- * types its parameters as the unions of all overloads, if those have equal type parameters. So each
- * has an overload with this type, which `this: never` hides from calls.
+ * A wrapper or fake of `schedule`, `cancel` or `run` may take its target for a name. Two things let
+ * it compile. Its untyped parameter gets this type, from an overload that `this: never` hides from
+ * calls; for that, all overloads need the same type parameters. And a parameter of the type
+ * `string` fits `Target & Procedure`, because TypeScript erases `Target` in an assignment.
  */
 type AnyTarget = any;
 
@@ -59,14 +55,23 @@ export interface CommandContext<User, Tables extends TableDefinitions, Db = Data
   readonly cronTime?: number | undefined;
   /** Runs a command or task later, for the same user, if this command is applied. */
   readonly schedule: {
-    <P extends Timed>(when: When, procedure: P, ...input: InputArgs<P>): void;
-    <_ extends Timed>(this: never, when: When, name: AnyTarget, input?: unknown): void;
-    <_ extends Timed>(when: When, name: string, input?: unknown): void;
+    <Args extends unknown[], Target = unknown>(
+      when: When,
+      procedure: Target & Procedure<'command' | 'task', boolean, Args>,
+      ...input: NoInfer<Args>
+    ): void;
+    <_Args extends unknown[], _Target = unknown>(
+      this: never,
+      when: When,
+      name: AnyTarget,
+      input?: unknown,
+    ): void;
+    <_Args extends unknown[], _Target = unknown>(when: When, name: string, input?: unknown): void;
   };
   /** False: there is no such timer. A task that has begun runs on. */
   readonly cancel: {
-    <P extends Timed>(name: string | P, key: string): boolean;
-    <_ extends Timed>(this: never, name: AnyTarget, key: string): boolean;
+    <_Target>(this: never, name: AnyTarget, key: string): boolean;
+    <Target>(name: string | (Target & Procedure<'command' | 'task'>), key: string): boolean;
   };
 }
 
@@ -82,15 +87,21 @@ export interface TaskContext<User> {
   readonly signal: AbortSignal;
   /** Runs a command, for example to store a result, or reads a query once. */
   readonly run: {
-    <P extends Runnable>(
-      procedure: P,
-      ...input: InputArgs<P>
-    ): Promise<AsJson<ReturnType<P['run']>>>;
-    <_ extends Runnable>(this: never, name: AnyTarget, input?: unknown): Promise<unknown>;
-    <_ extends Runnable>(name: string, input?: unknown): Promise<unknown>;
+    <Args extends unknown[], Result, Target = unknown>(
+      procedure: Target & Procedure<'command' | 'query', boolean, Args, Result>,
+      ...input: NoInfer<Args>
+    ): Promise<AsJson<Result>>;
+    <_Args extends unknown[], _Result, _Target = unknown>(
+      this: never,
+      name: AnyTarget,
+      input?: unknown,
+    ): Promise<unknown>;
+    <_Args extends unknown[], _Result, _Target = unknown>(
+      name: string,
+      input?: unknown,
+    ): Promise<unknown>;
   };
 }
-/* eslint-enable @typescript-eslint/no-explicit-any, @typescript-eslint/no-unused-vars */
 
 export interface TaskOptions {
   /** Default 20, which take about 8 hours. */

@@ -111,7 +111,7 @@ function recoveryTests(on: On): void {
 
   on('recovers appends in the order of their indexes', async (backend) => {
     // Keys that are sorted as text put 100 before 99.
-    // Keep this many writes: the sample test of release 0.1 counts them.
+    // Keep this many writes: tests of stores may count them.
     const appends = Array.from({ length: 120 }, (_, at) => ({
       entries: after({ term: 1, index: at + 1 }, command(at)),
     }));

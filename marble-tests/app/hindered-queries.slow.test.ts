@@ -84,7 +84,7 @@ describe('slow queries', () => {
       now: () => spentMs,
       schedule: (work: () => void) => scheduler.schedule(work, 10),
     };
-    Object.assign(queries, { scheduler: own, slices: new Slices(own) });
+    Object.assign(queries, { scheduler: own, slices: new Slices(own as never) });
     vi.spyOn(runtime.runLimit, 'watch').mockImplementation((_, work) => {
       const before = spentMs;
       work();

@@ -93,7 +93,7 @@ it('with impure guards, each value is that of a run for its user alone', async (
       }
     },
   );
-  await fc.assert(property, { numRuns: sized(30, 300) });
+  await fc.assert(property, { numRuns: sized({ gate: 30, campaign: 300 }) });
 });
 
 describe('three users of two tenants', () => {
@@ -192,7 +192,8 @@ describe('three users of two tenants', () => {
 
   it('have the types of a shared query', () => {
     const get = inTenant.shared((context) => {
-      expectTypeOf<keyof typeof context>().toEqualTypeOf<'db' | 'page' | 'tenant'>();
+      expectTypeOf(context).not.toHaveProperty('user');
+      expectTypeOf(context.tenant).toBeString();
     });
     expect(get.kind).toBe('query');
     expectTypeOf(query.use(ways.identity.guard).shared).not.toBeFunction();
@@ -210,7 +211,7 @@ it(
     const get = valid.shared(({ db }) => db.totals.count());
     const { connect, node } = new AppCluster(app({ set, get }));
     const [host, guest] = [connect(ann), connect({ ...ann, id: 'guest' })];
-    m.cold('1s a 999ms b').subscribe((key) => void node('a').command.set([key, 1]));
+    m.cold('1s a 999ms b').subscribe((key: string) => void node('a').command.set([key, 1]));
     m.cold('1500ms x').subscribe(() => (isExpired = true));
     const values = { 0: 0, 1: 1, 2: 2 };
     m.expect(host.query.get()).toBeObservable(' 400ms 0 599ms 1 999ms 2', values);

@@ -36,7 +36,9 @@ async function started(maxRunMs = 1000) {
     }
     return ms;
   }
-  const member = query.use((context) => void (context.user === 'bob' && work(context, 1e9)));
+  const member = query.use((context) => {
+    if (context.user === 'bob') work(context, 1e9);
+  });
   const program = app({
     act: command(z.number(), work),
     look: query(z.number(), work),

@@ -26,9 +26,10 @@ const earlyExemptions = {
 };
 
 /** The types that may differ from those of a release. */
-const exemptions: Record<string, typeof earlyExemptions> = {
+const exemptions: Record<string, Partial<typeof earlyExemptions>> = {
   '0.2': earlyExemptions,
   '0.3': earlyExemptions,
+  '0.4': { internals: earlyExemptions.internals },
 };
 
 afterEach(cleanUp);

@@ -67,6 +67,9 @@ export class TypeChanges {
 
   private compareAnew(old: ts.Type, now: ts.Type, maker: Maker): string[] {
     const { checker } = this;
+    // A program does not give a new type parameter, so it gets the default.
+    const fallback = old.flags & TypeFlags.TypeParameter ? undefined : now.getDefault();
+    if (fallback) return this.compare(old, fallback, maker);
     if (old.isUnion() || now.isUnion()) return this.compareUnions(old, now, maker);
     if (isObject(old) && isObject(now)) {
       const [a, b] = [this.foreignGeneric(old), this.foreignGeneric(now)];
@@ -85,7 +88,11 @@ export class TypeChanges {
     const [before, after] = [checker.typeToString(old), checker.typeToString(now)];
     const fits =
       before === after || taken.flags & TypeFlags.Void || checker.isTypeAssignableTo(given, taken);
-    return fits ? [] : [` was ${before}, and is ${after}`];
+    if (fits) return [];
+    if (!isSameConditional(old, now)) return [` was ${before}, and is ${after}`];
+    return (old.aliasTypeArguments ?? []).flatMap((each, at) =>
+      this.compare(each, now.aliasTypeArguments?.[at] ?? each, maker),
+    );
   }
 
   /** An array, a promise, an Observable …: only its type arguments can change. */
@@ -211,6 +218,12 @@ export class TypeChanges {
       ...within('()', this.compare(old.getReturnType(), now.getReturnType(), maker)),
     ];
   }
+}
+
+/** Whether both are an unresolved conditional type with the same definition. */
+function isSameConditional(old: ts.Type, now: ts.Type): boolean {
+  const [before, after] = [old, now].map((type) => type.aliasSymbol?.declarations?.[0]?.getText());
+  return !!(old.flags & now.flags & TypeFlags.Conditional) && !!before && before === after;
 }
 
 function propertiesOf(type: ts.Type): ReadonlyMap<string, ts.Symbol> {

@@ -139,7 +139,7 @@ export class Session {
     if (this.hello !== null && !this.isClosed) this.peer.send([aliveText(busyMs, running)]);
   }
 
-  /** Asks the page to wait until the next answer, so that it carries no slow query to other nodes. */
+  /** Asks the page to wait for its next answer, so that it carries no slow query elsewhere. */
   announceRun(running: string | undefined): void {
     const { scheduler, runtime } = this.host;
     if (scheduler.now() - this.announcedAt < pageTimes.aliveMs) return;

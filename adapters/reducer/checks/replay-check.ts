@@ -150,7 +150,7 @@ export class ReplayCheck implements Replay {
       : 'the unchanged reducer has called a clock or a random function';
     // No program can repeat such a run, so a refusal would lock the data away.
     const isUnchanged = this.store?.saved?.impureSource === this.source;
-    if ((allowsDifferences ?? isUnchanged) !== true) throw new ReplayDiffers(index, part);
+    if (!(allowsDifferences ?? isUnchanged)) throw new ReplayDiffers(index, part);
     this.expected = {};
     warn(
       `the reducer does not repeat the ${part} that it had before the restart, up to log entry ` +
