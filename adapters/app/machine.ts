@@ -50,6 +50,7 @@ export interface AppMachine extends Machine {
 export function appMachine(runtime: Runtime, callAs: CallAs): AppMachine {
   const { state, warn, runLimit } = runtime;
   const { store } = state;
+  let id = '';
   let beforeStop = (): Observable<never> => EMPTY;
   return {
     ...stateOf(store),
@@ -58,12 +59,14 @@ export function appMachine(runtime: Runtime, callAs: CallAs): AppMachine {
     validate: (command) => (isCall(command) ? null : onlyCommands),
     start: (node) => {
       const pipeline = new TransactionPipeline(runtime, leaderOf(node));
+      id = node.id;
       beforeStop = () => (pipeline.hasCountedWork ? recordStop(node, pipeline.commit$) : EMPTY);
       return serve(runtime, node, pipeline, callAs);
     },
     beforeStop$: defer(() => beforeStop()),
     status: () => {
-      const notices = [runLimit.notice, state.tryRead(() => noticeOf(state))];
+      const stopped = runLimit.notice && `${runLimit.notice}: restart ${id}`;
+      const notices = [stopped, state.tryRead(() => noticeOf(state))];
       return {
         ...storeStatus(store),
         isApp: true,

@@ -58,7 +58,7 @@ export class RunLimit {
   }
 
   /**
-   * Runs one time slice of such runs, since a watchdog for each would cost a thread each. Returns
+   * Runs up to one time slice of such runs, since each call starts a watchdog's thread. Returns
    * the error of a forced stop, or null. `name`: for code outside of `run`.
    */
   watch(name: string, slice: () => void): RanTooLong | null {
@@ -70,8 +70,8 @@ export class RunLimit {
     this.running = undefined;
     this.notice =
       `has stopped ${stopped} by force, which may have left objects of its program half ` +
-      'changed: restart it';
-    this.warn(`this node ${this.notice}`);
+      'changed';
+    this.warn(`this node ${this.notice}: restart it`);
     return new RanTooLong(stopped, this.maxRunMs);
   }
 }

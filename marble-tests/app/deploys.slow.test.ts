@@ -2,6 +2,8 @@
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { z } from 'zod';
 import { defineApp, table } from '../../adapters/app/index.js';
+import { CodeRunner } from '../../adapters/app/leader/code-runner.js';
+import { RanTooLong } from '../../adapters/app/run-limit.js';
 import type { AppClusterOptions } from '../../adapters/testing/app-cluster.js';
 import { SteppedCluster, upTo } from './stepped-cluster.js';
 
@@ -122,6 +124,24 @@ it('names the batch at which leaders are lost, and pauses longer each time', asy
   expect(crashes).toBe(6);
   await cluster.deploy(version(append));
   expect(await cluster.values()).toEqual(['ab']);
+});
+
+it('runs a record again that the watchdog has stopped on a frozen leader', async () => {
+  const cluster = await Deployed.filled();
+  await cluster.deploy(version(append), ['c']);
+  const { runLimit } = cluster.runtimeOf('c');
+  vi.spyOn(runLimit, 'run').mockImplementationOnce(() => {
+    // The watchdog ends the slice at the thaw, when the others have elected another leader.
+    const error = new RanTooLong('migration', 10_000);
+    (run.mock.contexts.at(-1) as CodeRunner).onStopped(error);
+    cluster.cut$.next(['c']);
+    throw error;
+  });
+  const run = vi.spyOn(CodeRunner.prototype, 'run');
+  await cluster.until(() => cluster.cut$.value.length > 0 && !['c', ''].includes(cluster.leading));
+  cluster.cut$.next([]);
+  await cluster.pass(5000);
+  expect([cluster.unreadiness('c'), cluster.reported]).toEqual([undefined, []]);
 });
 
 it('does not begin a migration that would fill the store', async () => {

@@ -48,8 +48,8 @@ const ways = {
     body: ({ db }) => db.totals.get(current),
   },
   context: {
-    guard: ({ user }) => storage.enterWith(user.tenant),
-    body: ({ db }) => db.totals.get(storage.getStore() ?? ''),
+    guard: ({ user }) => (user.tenant === 'north' ? storage.enterWith('north') : undefined),
+    body: ({ db }) => db.totals.get(storage.getStore() ?? 'south'),
   },
   identity: {
     guard: ({ user }) => ({ rights: user.tenant === 'north' ? northOnly : new Set() }),

@@ -44,7 +44,8 @@ describe.each([{ ids: ['b'] }, { ids: ['a', 'b', 'c'] }])('on the nodes $ids', (
     const lostByTerm = new Map<unknown, unknown>();
     const next = version({
       slow: (old: string) => {
-        const { running } = cluster.stateOf(cluster.leading)?.indexes.progress.get('rows') ?? {};
+        const { running } =
+          cluster.runtimeOf(cluster.leading).state.indexes.progress.get('rows') ?? {};
         if (!lostByTerm.has(running?.term)) lostByTerm.set(running?.term, running?.lostLeaders);
         cluster.block(50);
         return `${old}b`;

@@ -268,6 +268,12 @@ describe('patch', () => {
   const Doubled = z.number().transform((n) => n * 2);
   const Pair = z.object({ n: Doubled, m: Doubled });
 
+  it('stores a missing field that the schema fills in', async () => {
+    const schema = z.object({ n: z.number(), m: z.number().default(7) });
+    const found = await after(schema, { n: 2 }, (rows) => rows.patch('k', { n: 5 }));
+    expect(found).toEqual({ n: 5, m: 7 });
+  });
+
   it('transforms only the fields that it changes', async () => {
     const found = await after(Pair, { n: 2, m: 2 }, (rows) => rows.patch('k', { n: 5 }));
     expect(found).toEqual({ n: 10, m: 2 });

@@ -136,7 +136,7 @@ it('stops a loop without db by force, and then advises a restart', async () => {
   await expect(firstValueFrom(node.as('ann').query.loop())).rejects.toThrow('query loop ran for');
   expect(onError).toHaveBeenCalledOnce();
   const status = await fetch(`http://${listen}/status`);
-  expect(await status.text()).toMatch(/stopped query loop by force.*restart/);
+  expect(await status.text()).toMatch(/stopped query loop by force.*restart a/);
 });
 
 it.each([0, -1, NaN, '10', null])('refuses a maxRunMs of %o', (value) => {

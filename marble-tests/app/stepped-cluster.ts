@@ -4,6 +4,7 @@ import { onTestFinished } from 'vitest';
 import type { ServerFrame } from '../../adapters/app/frames.js';
 import type { App, AppError, ReadOnlyDatabase } from '../../adapters/app/index.js';
 import type { LocalApp } from '../../adapters/app/local.js';
+import type { Runtime } from '../../adapters/app/runtime.js';
 import { callerOf } from '../../adapters/app/users.js';
 import type { AppClusterOptions } from '../../adapters/testing/app-cluster.js';
 import { AppCluster } from '../../adapters/testing/app-cluster.js';
@@ -85,8 +86,8 @@ export class SteppedCluster<A extends App> extends AppCluster<A> {
     return all.sort((a, b) => b.term - a.term).find(({ role }) => role === 'leader')?.id ?? '';
   }
 
-  stateOf(id: string) {
-    return this.sessions.get(id)?.runtime.state;
+  runtimeOf(id: string) {
+    return this.sessions.get(id)?.runtime as Runtime;
   }
 
   get statusOfB() {
@@ -94,7 +95,7 @@ export class SteppedCluster<A extends App> extends AppCluster<A> {
   }
 
   get storeOfB() {
-    return this.stateOf('b');
+    return this.sessions.get('b')?.runtime.state;
   }
 }
 

@@ -14,6 +14,9 @@ const original = `
   interface Named<T> extends IteratorYieldResult<T> { name: string }
   export declare function nodes(): IteratorYieldResult<Node>;
   export interface Builder<T> { use<U>(guard: U): Builder<T & U>; size: 3 }
+  type Either<T, U> = T extends 1 ? U : T;
+  export declare function choose<T>(): Either<T, { left: 1 }>;
+  export interface Box { item: 'a' }
   export declare function stop(node: Node, force?: boolean): void;`;
 
 /** A text, its replacement, and the break. Null: programs keep working. */
@@ -26,6 +29,10 @@ const edits = [
   ['boolean): void', 'boolean, more?: 1): number', null],
   ['IteratorYieldResult<Node>', 'Named<Node>', null],
   ['IteratorYieldResult<Node>', 'Named<string>', 'nodes().value was Node'],
+  ['left: 1', 'left: 1; more: 1', null],
+  ['left: 1', 'right: 1', 'choose().left is removed'],
+  ["Box { item: 'a'", "Box<T = 'a'> { item: T", null],
+  ["Box { item: 'a'", 'Box<T = 1> { item: T', 'Box.item was "a"'],
   ['size: 3', 'size: 4', 'Builder.use().size was 3'],
   ['function stop', 'function end', 'stop is removed'],
   ['limit?: number;', '', 'start(options).limit is removed'],

@@ -54,9 +54,13 @@ export function runEdits(
   const slice = new TimeSlice(clock);
   let count = 0;
   let readBytes = 0;
+  const keys = new Set<string>();
   for (const edit of edits) {
-    if (readBytes > stepBytes) break;
-    readBytes += draft.peek(keyOfText(`${edit.table}/${edit.key}`))?.length ?? 0;
+    const key = keyOfText(`${edit.table}/${edit.key}`);
+    // A second edit of a record needs a revision of its own.
+    if (readBytes > stepBytes || keys.has(key)) break;
+    keys.add(key);
+    readBytes += draft.peek(key)?.length ?? 0;
     try {
       draft.run('an edit', Infinity, () => runEdit(app, draft, edit));
     } catch (error) {

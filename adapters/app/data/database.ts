@@ -136,7 +136,11 @@ export class Table extends Selected implements TableWriter<unknown> {
       if (!isDropped) return [field, fieldOf(output, field)];
       throw this.#invalid(`the schema would drop the field ${field}: leave it out, or use set`);
     });
-    this.#store(id, before, withFields(record, changed));
+    // The record may have passed the schema only thanks to a `.default()`.
+    const added = Object.entries(hasFields(output) ? output : {}).filter(
+      ([field]) => fieldOf(before, field) === undefined,
+    );
+    this.#store(id, before, withFields(record, [...added, ...changed]));
   }
 
   delete(key: string): boolean {

@@ -1,5 +1,4 @@
 /** Runs the app's code on the leader within its time limit, and notes which names are slow. */
-import type { SchedulerLike } from 'rxjs';
 import type { Reader } from '../data/reader.js';
 import { AppError, codes } from '../errors.js';
 import type { RanTooLong } from '../run-limit.js';
@@ -8,6 +7,7 @@ import { endingOf } from '../runtime.js';
 import type { Ending } from '../statistics.js';
 import { runTimes } from '../time-limits.js';
 import type { AttemptRounds, Work } from './attempts.js';
+import type { Leader } from './leader.js';
 
 const maxLostAttempts = 2;
 /** A name is no longer slow after this many quick runs in a row. */
@@ -17,20 +17,22 @@ const maxStopped = 1000;
 export class CodeRunner {
   /** The quick runs that each slow name still needs. */
   private readonly slowNames = new Map<string, number>();
-  /** By the id of each work that the watchdog has stopped. */
+  /** What the watchdog has stopped, by `stopKeyOf`. */
   private readonly stopped = new Map<string, RanTooLong>();
   private running: Work | null = null;
 
   constructor(
     private readonly runtime: Runtime,
     private readonly rounds: AttemptRounds,
-    private readonly scheduler: SchedulerLike,
+    private readonly leader: Leader,
   ) {}
 
   /** Whether the work may depose its leader. */
-  needsRound({ id, name, isRepeated }: Work): boolean {
+  needsRound(work: Work): boolean {
+    const { name, isRepeated } = work;
     return (
-      (isRepeated || (this.slowNames.size > 0 && this.slowNames.has(name))) && !this.stopped.has(id)
+      (isRepeated || (this.slowNames.size > 0 && this.slowNames.has(name))) &&
+      !this.stopped.has(this.stopKeyOf(work))
     );
   }
 
@@ -38,7 +40,7 @@ export class CodeRunner {
   run<T>(work: Work, code: () => T, reader: Reader): T {
     const { statistics, runLimit } = this.runtime;
     const tally = statistics.of(work.procedure ?? '');
-    const stop = this.stopped.size > 0 && this.stopped.get(work.id);
+    const stop = this.stopped.size > 0 && this.stopped.get(this.stopKeyOf(work));
     if (stop) {
       this.rounds.onSlowRun(runLimit.maxRunMs);
       throw stop;
@@ -48,18 +50,18 @@ export class CodeRunner {
       tally?.add('fault', 0);
       throw new AppError(codes.aborted, `two leaders were lost during ${work.name}: ${advice}`);
     }
-    const begin = this.scheduler.now();
+    const begin = this.leader.scheduler.now();
     const { cost } = reader;
     let ending: Ending = 'result';
     this.running = work;
     try {
-      return runLimit.run(work.name, reader, this.scheduler, code);
+      return runLimit.run(work.name, reader, this.leader.scheduler, code);
     } catch (error) {
       ending = endingOf(error);
       throw error;
     } finally {
       this.running = null;
-      const ms = this.scheduler.now() - begin;
+      const ms = this.leader.scheduler.now() - begin;
       tally?.add(ending, ms, reader.cost - cost);
       this.onEnd(work, ms);
     }
@@ -73,8 +75,13 @@ export class CodeRunner {
     this.running = null;
     statistics.of(running.procedure ?? '')?.add('fault', runLimit.maxRunMs);
     this.slowNames.set(running.name, quickRuns);
-    const [oldest] = stopped.set(running.id, error).keys();
+    const [oldest] = stopped.set(this.stopKeyOf(running), error).keys();
     if (stopped.size > maxStopped) stopped.delete(oldest as string);
+  }
+
+  /** A stop counts only in its term: a leader that was deposed meanwhile may have been frozen. */
+  private stopKeyOf({ id }: Work): string {
+    return `${this.leader.term() ?? 0} ${id}`;
   }
 
   private onEnd({ name }: Work, ms: number): void {

@@ -46,7 +46,7 @@ export function migrateTables(
 class Migrator {
   /** Follows the last batch, so that few records are listed in vain. */
   private maxRecords = recordsPerBatch;
-  /** A batch on this node has come close to the end of short patience. */
+  /** A batch of this term has come close to the end of short patience. */
   private isSlow = false;
   private loggedAt: number | undefined;
 
@@ -61,6 +61,7 @@ class Migrator {
     const { state } = this.runtime;
     return defer(() => {
       let hasPaused = false;
+      this.isSlow = false;
       const pause$ = (result: StepResult): Observable<unknown> => {
         if (!('failure' in result)) return EMPTY;
         this.runtime.report(result.error, 'a migration');

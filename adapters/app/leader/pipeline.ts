@@ -70,7 +70,7 @@ export class TransactionPipeline {
     this.slices = new Slices(leader.scheduler);
     this.announcements = new Announcements(leader, this.commit$);
     this.rounds = new AttemptRounds(leader, this.commit$, this.announcements);
-    this.runner = new CodeRunner(runtime, this.rounds, leader.scheduler);
+    this.runner = new CodeRunner(runtime, this.rounds, leader);
   }
 
   /**

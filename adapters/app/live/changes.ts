@@ -15,7 +15,6 @@ import {
   takeUntil,
 } from 'rxjs';
 import { errorMessage } from '../../errors.js';
-import type { Key, Change as StoreChange } from '../../store/index.js';
 import { revisionAt, valueOf } from '../../store/index.js';
 import { textOfKey } from '../data/layout.js';
 import { decodeRow } from '../data/rows.js';
@@ -45,14 +44,14 @@ export function changesOf(sessions: Sessions, name: string): Observable<Change<u
     const changes$ = state.store.commit$.pipe(
       filter(({ revision }) => revision > revisionAt(node.replayedIndex)),
       mergeMap(({ revision, changes }) =>
-        oncePerKey(changes.filter(({ key }) => key.startsWith(prefix))).map(
-          ({ key, old, value }) => ({
+        changes
+          .filter(({ key }) => key.startsWith(prefix))
+          .map(({ key, old, value }) => ({
             key: textOfKey(key.slice(prefix.length)),
             before: decodeRow(table, old && valueOf(old)),
             after: decodeRow(table, value),
             revision,
-          }),
-        ),
+          })),
       ),
       buffer(node.tracker.applied$),
       filter(({ length }) => length > 0),
@@ -66,15 +65,6 @@ export function changesOf(sessions: Sessions, name: string): Observable<Change<u
     const batches$ = merge(changes$, failAtGap(sessions)).pipe(concatWith(fault$));
     return batches$.pipe(observeOn(scheduler), mergeAll());
   });
-}
-
-/** An import or an older leader can write a key twice in one revision. That is one change. */
-function oncePerKey(changes: readonly StoreChange[]): StoreChange[] {
-  const byKey = new Map<Key, StoreChange>();
-  for (const change of changes) {
-    byKey.set(change.key, { ...(byKey.get(change.key) ?? change), value: change.value });
-  }
-  return [...byKey.values()].filter(({ old, value }) => old !== null || value !== null);
 }
 
 /** Errors at each snapshot, except for those with which the node starts. */

@@ -43,5 +43,5 @@ it('an operator gets the answer, or is told to export again', async () => {
     expect(await ask({ type: 'export', prefix: '' })).toMatch(/Paper jam|unavailable.*it again/);
     expect(await node.read((db) => db.tickets.count())).toBe(1);
   }, setImmediate);
-  for (const reader of ['notices', 'exportRows']) expect(places.join()).toContain(reader);
+  for (const reader of ['notices', 'nextOf']) expect(places.join()).toContain(reader);
 });
