@@ -66,6 +66,8 @@ const diskProjects = [
         'marble-tests/on-disk/by-default/*.test.ts',
         ...inCampaign('marble-tests/{store,key-value,app}/*.test.ts', 'examples/*/*.test.ts'),
       ],
+      // These two measure the store in memory.
+      exclude: [...unit.exclude, '**/store/engine.*', '**/key-value/options.*'],
       setupFiles: [...unit.setupFiles, 'marble-tests/on-disk/by-default/setup.ts'],
     },
   },

@@ -94,7 +94,7 @@ it.each<[keyof Node, string[], unknown[]]>([
   ['watch$', ['label'], [{ key: 'k', label: 'jobs' }]],
   ['watch$', ['revision'], [{ key: 'k' }, { after: 0, revision: 0 }]],
   ['watch$', ['prefix', 'after'], times(2, { prefix: 'k', after: 0 })],
-  ['get$', ['limit'], ['k', { consistency: 'stale', limit: 1 }]],
+  ['get$', ['limit'], ['k', { consistency: 'linearizable', limit: 1 }]],
   ['getEntry$', ['stale'], ['k', { stale: true }]],
   ['count$', ['consistency'], [{}, { consistency: 'stale' }]],
   ['delete$', ['consistency'], ['k', { consistency: 'linearizable' }]],
