@@ -64,10 +64,14 @@ const diskProjects = [
       name: 'by default',
       include: [
         'marble-tests/on-disk/by-default/*.test.ts',
-        ...inCampaign('marble-tests/{store,key-value,app}/*.test.ts', 'examples/*/*.test.ts'),
+        // The other tests of stores measure what the setup replaces: memory, cache and pace.
+        ...inCampaign(
+          'marble-tests/store/{commit,expiry,overdue,store}.*test.ts',
+          'marble-tests/key-value/{client,diagrams,embedded,http,limits,local-watch,model,watch}.*test.ts',
+          'marble-tests/app/*.test.ts',
+          'examples/*/*.test.ts',
+        ),
       ],
-      // These two measure the store in memory.
-      exclude: [...unit.exclude, '**/store/engine.*', '**/key-value/options.*'],
       setupFiles: [...unit.setupFiles, 'marble-tests/on-disk/by-default/setup.ts'],
     },
   },
