@@ -7,12 +7,12 @@
  * passed, and if not, waits for the rest.
  */
 import type { OperatorFunction, SchedulerLike, Subscriber, Subscription } from 'rxjs';
-import { Observable } from 'rxjs';
+import { asyncScheduler, defer, Observable } from 'rxjs';
 import type { ClockAction, Role } from '../../lib/action.js';
 import { ConfigError } from '../../lib/config.js';
 import type { ClockInput } from '../../lib/input.js';
-import { inBackground } from './diagram-end.js';
-import { currentScheduler, maxDelayMs } from './turn-scheduler.js';
+import { inBackground, stopAfterDiagram } from './diagram-end.js';
+import { currentScheduler, isInDiagram, maxDelayMs, turnScheduler } from './turn-scheduler.js';
 
 export interface ClockOptions {
   /**
@@ -28,7 +28,7 @@ export interface ClockOptions {
   readonly heartbeatMs?: number;
   /** Returns a number from 0 to 1, different on every node. Default `Math.random`. */
   readonly random?: () => number;
-  /** Its `now()` must be monotonic. Default `turnScheduler`. */
+  /** Its `now()` must be monotonic. Default `turnScheduler`, which follows a marble diagram. */
   readonly scheduler?: SchedulerLike;
   /**
    * Called when the timer fires, with the milliseconds by which it is late: how long the event loop
@@ -50,6 +50,19 @@ export interface ClockOptions {
  */
 export function clock(options: ClockOptions = {}): OperatorFunction<ClockAction, ClockInput> {
   const settings = settingsOf(options);
+  if ((options.scheduler ?? turnScheduler) !== turnScheduler) return timeouts(settings);
+  return (action$) =>
+    defer(() => {
+      if (!isInDiagram()) return action$.pipe(timeouts(settings));
+      // Timers in the background end with the diagram, so there is nothing else to stop.
+      return action$.pipe(
+        timeouts({ ...settings, scheduler: inBackground(asyncScheduler) }),
+        stopAfterDiagram(asyncScheduler, () => undefined),
+      );
+    });
+}
+
+function timeouts(settings: Settings): OperatorFunction<ClockAction, ClockInput> {
   return (action$) =>
     new Observable((subscriber) => {
       const timer = new ElectionTimer(settings, subscriber);

@@ -5,7 +5,7 @@ import type { Adapters } from '../../lib/loop.js';
 import { clock } from './clock.js';
 import { inBackground, stopAfterDiagram } from './diagram-end.js';
 import { ContextScheduler } from './start-context.js';
-import { currentScheduler } from './turn-scheduler.js';
+import { defaultScheduler } from './turn-scheduler.js';
 
 export interface NodeTime {
   readonly scheduler: SchedulerLike;
@@ -14,7 +14,7 @@ export interface NodeTime {
 }
 
 /** Both schedulers keep the async context of this call. Null stands for `asyncScheduler`. */
-export function nodeTime(given: SchedulerLike | null = currentScheduler()): NodeTime {
+export function nodeTime(given: SchedulerLike | null = defaultScheduler()): NodeTime {
   const scheduler = new ContextScheduler(given ?? asyncScheduler);
   return { scheduler, upkeep: inBackground(scheduler) };
 }
@@ -37,5 +37,5 @@ export function upkeepOf(
   leaseMs = 0,
 ): SchedulerLike {
   // The lease must run out before another node can react, so a diagram waits for two.
-  return inBackground(scheduler ?? currentScheduler(), 2 * leaseMs);
+  return inBackground(scheduler ?? defaultScheduler(), 2 * leaseMs);
 }

@@ -1,19 +1,28 @@
 /** An rxjs scheduler for turns of the event loop, on monotonic time. */
 import type { SchedulerAction, SchedulerLike } from 'rxjs';
-import { Subscription } from 'rxjs';
+import { asyncScheduler, Subscription } from 'rxjs';
 import { withoutContext } from './start-context.js';
 
 /**
  * Work without a delay runs in the next turn of the event loop, after the waiting input has been
- * read: by `setImmediate` on Node, by a `MessageChannel` in a browser, which throttles timers. Work
- * with a delay runs after at least that many milliseconds. A delay of 2^31 or more throws a
- * RangeError, because a timer would fire at once. `now()` is `performance.now()`, because the wall
- * clock can jump.
+ * read: by `setImmediate` on Node, by a `MessageChannel` in a browser, which throttles timers, and
+ * by a timer where both are missing. Work with a delay runs after at least that many milliseconds.
+ * A delay of 2^31 or more throws a RangeError, because a timer would fire at once. `now()` is
+ * `performance.now()`, because the wall clock can jump. In a marble diagram, its time is virtual.
  *
  * A microtask would run too early to batch inputs: Node runs microtasks after each socket that it
  * reads. Scheduled work keeps a Node process alive until it has run or is unsubscribed.
  */
-export const turnScheduler: SchedulerLike = schedulerOn(globalThis);
+export const turnScheduler: SchedulerLike = {
+  now: () => (isInDiagram() ? asyncScheduler : globalScheduler).now(),
+  schedule: <T>(work: Work<T>, delay?: number, state?: T): Subscription =>
+    (isInDiagram() ? asyncScheduler : globalScheduler).schedule(work, delay, state),
+};
+
+/** Within `TestScheduler.run`, `asyncScheduler` counts from 0. Otherwise it has `Date.now()`. */
+export function isInDiagram(): boolean {
+  return Date.now() / 2 > Math.abs(asyncScheduler.now());
+}
 
 type Timers = Pick<
   typeof globalThis,
@@ -30,18 +39,30 @@ const realTimers: Timers = {
 
 const realScheduler = schedulerOn(realTimers);
 
+/** Follows the fake timers of a test runner. */
+const globalScheduler = schedulerOn(globalThis);
+
 /**
- * The `turnScheduler` for a node or client that starts now. If it starts on real timers, it keeps
+ * The event loop for a node or client that starts now. If it starts on real timers, it keeps
  * them: a test runner discards the work on its fake timers when it restores the real ones.
  */
 export function currentScheduler(): SchedulerLike {
-  return setTimeout === realTimers.setTimeout ? realScheduler : turnScheduler;
+  return setTimeout === realTimers.setTimeout ? realScheduler : globalScheduler;
+}
+
+/**
+ * The default of the option `scheduler`, which is virtual in a marble diagram. Clients on real
+ * sockets use `currentScheduler`: in virtual time, they would reconnect without end.
+ */
+export function defaultScheduler(): SchedulerLike {
+  return isInDiagram() ? asyncScheduler : currentScheduler();
 }
 
 /** Whether the scheduler runs on the event loop, and so never in a marble diagram. */
 export function isTurnScheduler(scheduler: SchedulerLike | null): boolean {
   const base = scheduler && withoutContext(scheduler);
-  return base === realScheduler || base === turnScheduler;
+  if (base === turnScheduler) return !isInDiagram();
+  return base === realScheduler || base === globalScheduler;
 }
 
 /** The time of day, for deadlines that outlive a process. In virtual time, that time. */
@@ -107,7 +128,10 @@ class TurnAction<T> extends Subscription implements SchedulerAction<T> {
 }
 
 function later(timers: Timers, task: () => void, delay: number): Cancel {
-  if (!(delay > 0)) return nextTurn(task, timers);
+  if (!(delay > 0)) {
+    if (typeof timers.setImmediate === 'function') return immediateTurn(task, timers);
+    if (typeof MessageChannel === 'function') return (messageTurn ??= messageTurns())(task);
+  }
   if (delay > maxDelayMs) throw new RangeError(`a delay of ${delay} ms is too long for a timer`);
   // Browsers refuse to run them as methods of another object.
   const { setTimeout, clearTimeout } = timers;
@@ -115,17 +139,21 @@ function later(timers: Timers, task: () => void, delay: number): Cancel {
   return () => clearTimeout(timer);
 }
 
-const nextTurn: (task: () => void, timers: Timers) => Cancel =
-  typeof setImmediate === 'function' ? immediateTurn : messageTurns();
+/** Opened at its first use, so that an import opens nothing. */
+let messageTurn: ((task: () => void) => Cancel) | undefined;
 
 function immediateTurn(task: () => void, { setImmediate, clearImmediate }: Timers): Cancel {
   const immediate = setImmediate(task);
   return () => clearImmediate(immediate);
 }
 
-/** The part of MessageChannel that Node's types and the browser's have in common. */
+/** The used part of MessageChannel. Only Node's ports keep a process alive, and have `unref`. */
 interface Channel {
-  readonly port1: { onmessage: ((event: { readonly data: unknown }) => void) | null };
+  readonly port1: {
+    onmessage: ((event: { readonly data: unknown }) => void) | null;
+    ref?(): void;
+    unref?(): void;
+  };
   readonly port2: { postMessage(data: unknown): void };
 }
 
@@ -138,11 +166,13 @@ function messageTurns(): (task: () => void) => Cancel {
   port1.onmessage = ({ data }) => {
     const task = tasks.get(data);
     tasks.delete(data);
+    if (data === last) port1.unref?.();
     task?.();
   };
   return (task) => {
     const turn = (last += 1);
     tasks.set(turn, task);
+    port1.ref?.();
     port2.postMessage(turn);
     return () => tasks.delete(turn);
   };

@@ -3,23 +3,14 @@ import type { SchedulerLike } from 'rxjs';
 import { observeOn, of } from 'rxjs';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 
-/**
- * Without setImmediate, as in a browser. Afterwards its channel is closed, which would keep Node
- * alive.
- */
-async function inPage(): Promise<SchedulerLike> {
-  const channels: InstanceType<typeof MessageChannel>[] = [];
-  class Channel extends MessageChannel {
-    constructor() {
-      super();
-      channels.push(this);
-    }
-  }
+function inPage(): Promise<SchedulerLike> {
   vi.stubGlobal('setImmediate', undefined);
-  vi.stubGlobal('MessageChannel', Channel);
-  closeChannels = () => channels.forEach(({ port1 }) => port1.close());
-  vi.resetModules();
-  return (await import('../../adapters/clock/turn-scheduler.js')).turnScheduler;
+  return onNode();
+}
+
+function inJsdom(): Promise<SchedulerLike> {
+  vi.stubGlobal('MessageChannel', undefined);
+  return inPage();
 }
 
 async function onNode(): Promise<SchedulerLike> {
@@ -27,12 +18,9 @@ async function onNode(): Promise<SchedulerLike> {
   return (await import('../../adapters/clock/turn-scheduler.js')).turnScheduler;
 }
 
-let closeChannels = (): void => undefined;
-
 afterEach(() => {
-  closeChannels();
   vi.unstubAllGlobals();
-  // Later test files must not get the scheduler whose channel is closed.
+  // Later test files must not get the scheduler of a page.
   vi.resetModules();
   vi.useRealTimers();
 });
@@ -42,6 +30,7 @@ const pause = async (ms: number): Promise<void> => new Promise((done) => setTime
 describe.each([
   { where: 'Node', load: onNode },
   { where: 'a page', load: inPage },
+  { where: 'jsdom', load: inJsdom },
 ])('turnScheduler on $where', ({ load }) => {
   it('runs work in a later turn, after the microtasks, in order', async () => {
     const scheduler = await load();

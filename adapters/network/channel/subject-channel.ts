@@ -25,7 +25,7 @@ export interface SubjectChannelOptions {
   readonly reconnectDelayMs?: { readonly minimum: number; readonly maximum: number };
   /** Returns a number from 0 to below 1, different on every node. Default `Math.random`. */
   readonly random?: () => number;
-  /** Default `turnScheduler`. */
+  /** Default `turnScheduler`, which follows a marble diagram. */
   readonly scheduler?: SchedulerLike;
 }
 
@@ -49,21 +49,23 @@ export function subjectChannel(
   if (typeof subject !== 'function' && typeof subject?.next !== 'function') {
     throw new TypeError('subjectChannel takes a Subject: for a URL, use webSocketChannel');
   }
-  const settings: Settings = {
+  const checked = {
     peer: options.peer ?? null,
     silenceMs: options.silenceMs ?? 10_000,
     reconnectDelayMs: options.reconnectDelayMs ?? { minimum: 50, maximum: 1000 },
     random: options.random ?? Math.random,
-    scheduler: upkeepOf(options),
   };
-  checkNumbers(settings, { reconnectDelayMs: settings.reconnectDelayMs });
-  const delay = (error: unknown, failures: number): Observable<unknown> => {
-    options.onLost?.(causeOf(error));
-    return timer(backoffMs(failures, settings), settings.scheduler);
-  };
-  return defer(() =>
-    connection(typeof subject === 'function' ? subject() : subject, settings),
-  ).pipe(retry({ delay, resetOnSuccess: true }));
+  checkNumbers(checked, { reconnectDelayMs: checked.reconnectDelayMs });
+  return defer(() => {
+    const settings: Settings = { ...checked, scheduler: upkeepOf(options) };
+    const delay = (error: unknown, failures: number): Observable<unknown> => {
+      options.onLost?.(causeOf(error));
+      return timer(backoffMs(failures, settings), settings.scheduler);
+    };
+    return defer(() =>
+      connection(typeof subject === 'function' ? subject() : subject, settings),
+    ).pipe(retry({ delay, resetOnSuccess: true }));
+  });
 }
 
 /** Silence is counted in ticks, so a pause of this process counts only once. */
