@@ -44,7 +44,8 @@ async function bytesOf(contents: string): Promise<number> {
   const { outputFiles } = await build({
     stdin: { contents, resolveDir: root },
     ...{ bundle: true, minify: true, write: false, logLevel: 'silent' },
-    ...{ format: 'esm', platform: 'browser', target: 'es2022', external: ['rxjs', 'react'] },
+    ...{ format: 'esm', platform: 'browser', target: 'es2022' },
+    external: ['rxjs', 'react', '@angular/core'],
   });
   const sizes = outputFiles.map((each) => gzipSync(each.contents, { level: 9 }).length);
   return sizes.reduce((sum, each) => sum + each, 0);

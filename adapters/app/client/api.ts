@@ -3,6 +3,7 @@ import type { Observable } from 'rxjs';
 import type { App, Kind, Procedure } from '../define.js';
 import type { AsJson } from '../schema.js';
 import type { PageRequest } from '../table.js';
+import { stableQuery } from './inputs.js';
 import type { Screen } from './screen.js';
 
 type GroupsOf<A extends App> = A extends { readonly groups: infer G } ? G : A['procedures'];
@@ -43,6 +44,13 @@ export interface PageCalls extends Calls {
   readonly screen: Screen;
   /** For `screen.show`: the values of the node, which must not be changed, or `waiting`. */
   watch(name: string, input: unknown, page?: PageRequest): Observable<unknown>;
+  /** Lets a framework wrap the states of `paged`, as it wraps `query`. */
+  list?(
+    state$: Observable<unknown>,
+    name: string,
+    input: unknown,
+    first: PageRequest,
+  ): Observable<unknown>;
 }
 
 export interface Target<C extends Calls = Calls> {
@@ -70,12 +78,18 @@ export function pageTargetOf(member: unknown, kind: keyof Calls, user: string): 
   throw new TypeError(`${user} needs a ${kind} of connect itself, such as api.${kind}.name`);
 }
 
+function functionOf(calls: Calls, kind: keyof Calls, name: string): (input: unknown) => unknown {
+  return kind === 'query' && 'screen' in calls
+    ? stableQuery(calls, name, (input) => calls.query(name, input))
+    : (input) => calls[kind](name, input);
+}
+
 /**
  * A name always gives the same function, as the hooks of React need it. A page does not know which
  * names are groups, so each function is one, too.
  */
 function byName(calls: Calls, kind: keyof Calls, name = ''): object {
-  const base: unknown = name ? (input: unknown) => calls[kind](name, input) : Object.create(null);
+  const base: unknown = name ? functionOf(calls, kind, name) : Object.create(null);
   return new Proxy(base as Record<PropertyKey, unknown>, {
     get: (known, key) => {
       if (key === target) return { kind, name, calls };

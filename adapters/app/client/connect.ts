@@ -1,12 +1,13 @@
 /** Connects a page to its app. */
-import { BehaviorSubject, EMPTY, noop } from 'rxjs';
+import { BehaviorSubject, defer, EMPTY, noop } from 'rxjs';
 import { currentScheduler } from '../../clock/turn-scheduler.js';
 import type { App } from '../define.js';
 import type { PageCalls } from './api.js';
 import type { AppClient } from './client.js';
 import { apiOf } from './api.js';
 import { Client } from './client.js';
-import type { Dial } from './connection.js';
+import type { UrlFunction } from './dial.js';
+import { dialFunction, dialUrls, socketUrls, urlError } from './dial.js';
 import { Screen } from './screen.js';
 
 export { AppError, Refused } from '../errors.js';
@@ -14,6 +15,7 @@ export type { InputIssue } from '../errors.js';
 export type { ClientFrame, ServerFrame } from '../frames.js';
 export type { Api } from './api.js';
 export type { AppClient, ConnectionStatus } from './client.js';
+export type { UrlFunction } from './dial.js';
 export type { OptimisticView } from './optimistic.js';
 export { optimistic } from './optimistic.js';
 export type { Paged, PagedOptions, PagedState } from './paged.js';
@@ -39,15 +41,19 @@ const maxTimeoutMs = 1_800_000;
  *     const api = connect<typeof seats>('/live');
  *     api.query.mine().subscribe(render);
  *     await api.command.hold('A1');
+ *
+ * A function gives the URL for each connection:
+ *
+ *     connect<typeof seats>(async () => `/live?token=${await freshToken()}`);
  */
 export function connect<A extends App>(
-  url: string | readonly string[],
+  url: string | readonly string[] | UrlFunction,
   options: ConnectOptions = {},
 ): AppClient<A> {
   const { timeoutMs = 30_000, webSocket = globalThis.WebSocket } = options;
   if (!globalThis.location && String(url)[0] === '/') return idleClient();
-  const urls = [url].flat().map(socketUrl);
-  if (urls.length === 0) throw new TypeError('connect needs at least one URL');
+  const dial =
+    typeof url === 'function' ? dialFunction(url, webSocket) : dialUrls(socketUrls(url), webSocket);
   if (typeof webSocket !== 'function') {
     throw new TypeError(
       'there is no WebSocket: give that of the package ws as the option webSocket',
@@ -56,15 +62,6 @@ export function connect<A extends App>(
   if (!(timeoutMs > 0 && timeoutMs <= maxTimeoutMs)) {
     throw new TypeError(`timeoutMs must be from 1 to ${maxTimeoutMs}`);
   }
-  const dial: Dial = (attempt, events) => {
-    const socket = new webSocket(urls[attempt % urls.length] as string) as WebSocket;
-    socket.onopen = () => events.onOpen();
-    socket.onmessage = ({ data }) => events.onText(String(data));
-    socket.onclose = ({ code, reason }) => events.onClose(code, reason);
-    // On some runtimes, no `close` follows.
-    socket.onerror = () => events.onClose(1006, '');
-    return socket;
-  };
   const client = new Client({
     dial,
     timeoutMs,
@@ -83,7 +80,8 @@ function idleClient<A extends App>(): AppClient<A> {
   const calls: PageCalls = {
     screen: new Screen(),
     watch: () => EMPTY,
-    query: () => EMPTY,
+    // Not EMPTY itself, which is never collected, and so would keep its inputs in `stableQuery`.
+    query: () => defer(() => EMPTY),
     command: (_, __, onShown) => {
       onShown?.();
       return Promise.reject(urlError('a path'));
@@ -91,18 +89,4 @@ function idleClient<A extends App>(): AppClient<A> {
   };
   const status$ = new BehaviorSubject({ type: 'connecting' } as const);
   return { ...apiOf<A, true>(calls), status$, close: noop };
-}
-
-function urlError(what: string): TypeError {
-  return new TypeError(`${what} is no URL: write it as in ws://localhost:3000/live`);
-}
-
-function socketUrl(text: string): string {
-  try {
-    const url = new URL(text, globalThis.location?.href).href.replace(/^http/, 'ws');
-    if (/^wss?:/.test(url)) return url;
-  } catch {
-    // The same advice applies.
-  }
-  throw urlError(JSON.stringify(text));
 }

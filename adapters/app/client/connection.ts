@@ -13,6 +13,8 @@ export interface SocketEvents {
 export interface Socket {
   send(text: string): void;
   close(): void;
+  /** What it waits for, if that is not the server. */
+  awaited?(): string | undefined;
 }
 
 /** `attempt` counts from 0, to choose the node. No event may come before it returns. */
@@ -140,7 +142,7 @@ export class Connection {
       }
       if (silentChecks <= this.patience) return;
       this.patience = Math.min(2 * this.patience, maxPatience);
-      this.reconnect('the server does not answer');
+      this.reconnect(`${socket.awaited?.() ?? 'the server'} does not answer`);
     };
     own.add(() => socket.close());
     own.add(interval(checkMs, this.scheduler).subscribe(check));

@@ -1,6 +1,7 @@
 /** Shows the effect of a command before its outcome. */
 import type { Observable } from 'rxjs';
 import { pageTargetOf } from './api.js';
+import { typedCopy } from './inputs.js';
 import type { Update } from './overlay.js';
 import { keyOf, Overlay } from './overlay.js';
 
@@ -41,7 +42,9 @@ export function optimistic<Args extends unknown[], Result>(
   const overlay = (screen.overlay ??= new Overlay(screen));
   const keyAt = (query: unknown, input: unknown): string =>
     keyOf({ name: pageTargetOf(query, 'query', 'an optimistic update').name, input });
-  return (...[input]) => {
+  return (...[given]) => {
+    // The updates run again for each new value.
+    const input = typedCopy(given);
     const updates: Update[] = [];
     const view: OptimisticView = {
       get: (query, ...[of]) => overlay.current(keyAt(query, of)) as never,

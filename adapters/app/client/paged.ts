@@ -1,10 +1,11 @@
 /** A live list that loads page by page. */
 import type { Subscriber } from 'rxjs';
-import { map, Observable, ReplaySubject, share, Subscription } from 'rxjs';
+import { map, noop, Observable, ReplaySubject, share, Subscription, throwError } from 'rxjs';
 import { AppError, codes } from '../errors.js';
 import { isPageSize, pageSizes } from '../frames.js';
 import type { Page, PageRequest } from '../table.js';
 import { pageTargetOf } from './api.js';
+import { sentInput } from './inputs.js';
 import { waiting } from './screen.js';
 
 export interface PagedOptions {
@@ -42,12 +43,20 @@ export function paged<Args extends unknown[], Item>(
   const { name, calls } = pageTargetOf(query, 'query', 'paged');
   const { screen } = calls;
   const { size } = firstPage(options);
+  const sent = sentInput(calls, name, input);
+  if (sent instanceof AppError) return { state$: throwError(() => sent), more: noop };
   let pages: Pages | undefined;
   const joined$ = new Observable((subscriber) => {
-    const own = (pages = new Pages(size, (page) => calls.watch(name, input, page), subscriber));
+    const own = (pages = new Pages(
+      size,
+      (page) => calls.watch(name, sent.input, page),
+      subscriber,
+    ));
     return screen.settled$.subscribe(() => own.settle());
   });
-  const state$ = (screen.show(name, input, joined$) as Observable<PagedState<Item>>).pipe(
+  const shown$ = screen.show(name, sent.input, joined$);
+  const list$ = calls.list?.(shown$, name, sent.input, { size }) ?? shown$;
+  const state$ = (list$ as Observable<PagedState<Item>>).pipe(
     map(({ items, hasMore, isLoading }) => ({ items, hasMore, isLoading })),
     share({ connector: () => new ReplaySubject(1) }),
   );
@@ -58,6 +67,12 @@ export function paged<Args extends unknown[], Item>(
 export function firstPage({ size = pageSizes.usual }: PagedOptions): PageRequest {
   if (isPageSize(size)) return { size };
   throw new TypeError(`size must be a whole number from 1 to ${pageSizes.most}`);
+}
+
+/** The state of a list that has only this page. Throws a TypeError. */
+export function firstState(page: unknown): PagedState<unknown> {
+  const { items, hasMore } = asPage(page) as Page<unknown>;
+  return { items, hasMore, isLoading: false };
 }
 
 type Span = Omit<PageRequest, 'size'>;

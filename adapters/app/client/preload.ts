@@ -2,6 +2,7 @@
 import type { Observable } from 'rxjs';
 import { firstValueFrom, throwIfEmpty } from 'rxjs';
 import { targetOf } from './api.js';
+import { typedCopy } from './inputs.js';
 import type { PagedOptions } from './paged.js';
 import { firstPage } from './paged.js';
 
@@ -26,7 +27,8 @@ export async function preload<Args extends unknown[], Value>(
   const target = targetOf(query);
   if (target?.kind !== 'query') throw new TypeError(advice);
   const { name, calls } = target;
-  const value$ = calls.query(name, input, firstPage(options as PagedOptions));
+  const atCall = typedCopy(input);
+  const value$ = calls.query(name, atCall, firstPage(options as PagedOptions));
   const value = await firstValueFrom(value$.pipe(throwIfEmpty(() => new TypeError(advice))));
-  return { name, input, value: value as Value };
+  return { name, input: atCall, value: value as Value };
 }
