@@ -47,6 +47,19 @@ export interface StorageAction<C = unknown, S = unknown> {
   readonly snapshot: Snapshot<S> | null;
 }
 
+/** The recovered state with which a core started. */
+export interface CoreStart extends HardState {
+  readonly entries: LogEntries;
+}
+
+/**
+ * The first `persist` of `raft` lets the store check that the core started from its content. The
+ * property is not enumerable, so comparisons and copies of the action leave it out.
+ */
+export interface FirstWrite {
+  readonly startedFrom?: CoreStart;
+}
+
 /**
  * May be lost, repeated, delayed or reordered. The state that a message depends on is already
  * durable.

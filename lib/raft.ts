@@ -3,8 +3,9 @@
  */
 import type { OperatorFunction, SchedulerLike } from 'rxjs';
 import { Observable, Subscription } from 'rxjs';
-import type { Action } from './action.js';
+import type { Action, CoreStart } from './action.js';
 import type { RaftConfig } from './config.js';
+import { emptyEntries } from './entries.js';
 import type { Input } from './input.js';
 import { Node } from './node.js';
 
@@ -43,6 +44,11 @@ export function raft<C = unknown, S = unknown>(
     new Observable((subscriber) => {
       const node = checked ?? create(config);
       checked = null;
+      let start: CoreStart | null = {
+        currentTerm: node.currentTerm,
+        votedFor: node.votedFor,
+        entries: config.entries ?? emptyEntries(node.log.snapshotPosition),
+      };
       let step = Subscription.EMPTY;
       let waiting: Input<C, S>[] = [];
       let isRunning = true;
@@ -56,6 +62,10 @@ export function raft<C = unknown, S = unknown>(
         for (const input of inputs) node.handle(input);
         for (const action of node.take()) {
           if (subscriber.closed) return;
+          if (start !== null && action.type === 'persist') {
+            Object.defineProperty(action, 'startedFrom', { value: start });
+            start = null;
+          }
           subscriber.next(action);
         }
       };

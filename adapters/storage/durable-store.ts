@@ -7,7 +7,7 @@ import type { Recovered } from '../../lib/config.js';
 import { recoveredOf } from '../../lib/config.js';
 import type { LogEntries } from '../../lib/entries.js';
 import { contains } from '../../lib/entries.js';
-import type { LogPosition } from '../../lib/position.js';
+import type { LogIndex, LogPosition, NodeId } from '../../lib/position.js';
 import { origin } from '../../lib/position.js';
 import type { Snapshot } from '../../lib/snapshot.js';
 import { unpackEntries, unpackSnapshot } from '../codec/entries.js';
@@ -56,6 +56,8 @@ export interface Readable {
 export interface KeyValueBackend extends Readable {
   /** Writes all operations or none, and resolves when they survive a power loss. */
   batch(operations: readonly Operation[]): Promise<void>;
+  /** Writes a value that a power loss may undo. Without it, the store keeps no commit index. */
+  putUnsynced?(key: Uint8Array, value: Uint8Array): Promise<void>;
   close(): Promise<void>;
   /** Converts an error of the backend. */
   errorOf(cause: unknown): StoreError;
@@ -93,16 +95,20 @@ async function open<C, S>(backend: KeyValueBackend, place: Place<C, S>): Promise
   if (isNew) operations.push({ type: 'put', ...identity });
   await backend.batch(operations);
 
-  const savedMarks = await readMarks(backend, where);
+  const savedMarks = await readNote<ReplayMarks | null>(backend, marksKey, null);
+  const savedPeers = await readNote<readonly NodeId[]>(backend, peersKey, []);
+  const commitIndex = await readNote<LogIndex>(backend, committedKey, 0);
+  const commits = commitIndexWriter(backend, commitIndex);
   let unsaved: ReplayMarks | null = null;
   // Marks join the next batch: a transaction of their own would need another sync.
   const takeMarks = (): Operation[] => {
     if (unsaved === null) return [];
-    const value = sealNumbered(marksKey, 0, marksCodec.encode(unsaved));
+    const value = sealNote(marksKey, unsaved);
     unsaved = null;
     return [{ type: 'put', key: marksKey, value }];
   };
   const close = async (): Promise<void> => {
+    await commits.written();
     if (unsaved !== null) await backend.batch(takeMarks()).catch(() => undefined);
     await backend.close();
   };
@@ -124,23 +130,64 @@ async function open<C, S>(backend: KeyValueBackend, place: Place<C, S>): Promise
   };
   const save = (position: LogPosition): Promise<void> =>
     commit([{ type: 'put', key: lostKey, value: sealLost(position) }]);
+  const notePeers = (peers: readonly NodeId[]): void => {
+    // If the backend fails, the next write of the log reports it.
+    commit([{ type: 'put', key: peersKey, value: sealNote(peersKey, peers) }]).catch(() => null);
+  };
   return {
-    ...storeOf({ recovered: { ...recovered, generation }, where, write, close }),
+    ...storeOf({
+      recovered: { ...recovered, generation, ...(commitIndex > 0 && { commitIndex }) },
+      where,
+      write,
+      close,
+      noteCommitted: 'putUnsynced' in backend ? commits.note : undefined,
+    }),
+    knownPeers: { saved: savedPeers, note: notePeers },
     lostMark: { saved, save },
     marks: { saved: savedMarks, note: (marks) => (unsaved = marks) },
   };
 }
 
-const marksKey = new TextEncoder().encode('marks');
-const marksCodec = valueCodec<ReplayMarks>();
+/**
+ * Writes a higher commit index at once, because a tab can close at any time. One write runs at a
+ * time, and at most one waits. If a write fails, the older index stays valid.
+ */
+function commitIndexWriter(
+  backend: KeyValueBackend,
+  saved: LogIndex,
+): { readonly note: (index: LogIndex) => void; readonly written: () => Promise<void> } {
+  let newest = saved;
+  let isQueued = false;
+  let writing = Promise.resolve();
+  const write = async (): Promise<void> => {
+    isQueued = false;
+    await backend.putUnsynced?.(committedKey, sealNote(committedKey, newest));
+  };
+  const note = (index: LogIndex): void => {
+    if (index <= newest) return;
+    newest = index;
+    if (!isQueued) writing = writing.then(write).catch(() => undefined);
+    isQueued = true;
+  };
+  return { note, written: () => writing };
+}
 
-/** Damaged marks count as none, because the log is complete without them. */
-async function readMarks(database: Readable, where: string): Promise<ReplayMarks | null> {
+const marksKey = new TextEncoder().encode('marks');
+const committedKey = new TextEncoder().encode('committed');
+const peersKey = new TextEncoder().encode('peers');
+const noteCodec = valueCodec<unknown>();
+
+function sealNote(key: Uint8Array, note: unknown): Uint8Array {
+  return sealNumbered(key, 0, noteCodec.encode(note));
+}
+
+/** A damaged note counts as none, because the log is complete without it. */
+async function readNote<T>(database: Readable, key: Uint8Array, none: T): Promise<T> {
   try {
-    const sealed = await database.get(marksKey);
-    return sealed ? marksCodec.decode(openNumbered(marksKey, sealed, where).body) : null;
+    const sealed = await database.get(key);
+    return sealed ? (noteCodec.decode(openNumbered(key, sealed, 'a note').body) as T) : none;
   } catch {
-    return null;
+    return none;
   }
 }
 

@@ -3,11 +3,13 @@
  * `storeOf`, which all durable stores share.
  */
 import type { ObservableInput, OperatorFunction } from 'rxjs';
-import { defer, from, Observable } from 'rxjs';
-import type { StorageAction } from '../../lib/action.js';
+import { defer, finalize, from, Observable } from 'rxjs';
+import type { FirstWrite, StorageAction } from '../../lib/action.js';
 import type { Recovered } from '../../lib/config.js';
 import type { StorageInput } from '../../lib/input.js';
+import type { LogIndex } from '../../lib/position.js';
 import { errorMessage } from '../errors.js';
+import { requireStartFrom } from './start-check.js';
 import type { Store } from './store.js';
 import { StoreError } from './store.js';
 
@@ -87,30 +89,69 @@ export function invalidWrite(where: string, cause: unknown): StoreError {
   return new StoreError('failed', where, text, { cause });
 }
 
+/** The `close` of each store whose node has ended, by its place, until it is closed. */
+const ending = new Map<string, () => Promise<void>>();
+
+/** Resolves when no ended node of this program holds the folder or database. */
+export async function released(where: string): Promise<void> {
+  // `catchError` subscribes to the next node before it unsubscribes from the last one.
+  await Promise.resolve();
+  await ending.get(where)?.();
+}
+
 /** A store that is open. `write` is atomic, and rejects with a StoreError. */
 export function storeOf<C, S>(options: {
   readonly where: string;
   readonly recovered: Recovered<C, S>;
   readonly write: (actions: readonly StorageAction<C, S>[]) => Promise<void>;
   readonly close: () => Promise<void>;
+  readonly noteCommitted?: ((index: LogIndex) => void) | undefined;
 }): Store<C, S> {
-  const { where, recovered } = options;
+  const { where, recovered, noteCommitted } = options;
+  const checkStart = requireStartFrom(recovered, where);
+  let isKeptOpen = false;
+  let isWrittenByHand: boolean | undefined;
+  let releaseTimer: ReturnType<typeof setTimeout> | undefined;
   let used = false;
   let closed: Promise<void> | null = null;
   let inFlight: Promise<unknown> = Promise.resolve();
   const write = (actions: readonly StorageAction<C, S>[]): Promise<void> => {
     if (closed) throw new StoreError('failed', where, 'the store is closed: open a new one');
+    isWrittenByHand ??= (actions[0] as FirstWrite).startedFrom === undefined;
     return options.write(actions);
   };
   const storage: OperatorFunction<StorageAction<C, S>, StorageInput> = (action$) =>
     defer(() => {
       if (used) throw new StoreError('locked', where, 'the store was already used: open a new one');
       used = true;
-      return action$.pipe(groupCommit((batch) => (inFlight = write(batch))));
+      return action$.pipe(
+        checkStart,
+        groupCommit((batch) => (inFlight = write(batch))),
+        finalize(releaseSoon),
+      );
     });
   const close = async (): Promise<void> => {
+    clearTimeout(releaseTimer);
     await inFlight.catch(() => undefined);
     await options.close();
   };
-  return { recovered, storage, close: () => (closed ??= close()) };
+  const closeOnce = (): Promise<void> => (closed ??= close().finally(() => ending.delete(where)));
+  const releaseSoon = (): void => {
+    if (isKeptOpen || closed) return;
+    // The program gets a failure from its own call of `close`.
+    const release = (): Promise<void> => closeOnce().catch(() => undefined);
+    ending.set(where, release);
+    // A tool that writes its own actions may go on with the snapshots of the store.
+    if (isWrittenByHand) return;
+    // Code that awaits the end of the node can still save its last notes.
+    releaseTimer = setTimeout(() => void release());
+  };
+  const notes = noteCommitted && { noteCommitted };
+  return {
+    ...notes,
+    recovered,
+    storage: Object.assign(storage, notes),
+    keepOpen: () => void (isKeptOpen = true),
+    close: closeOnce,
+  };
 }

@@ -9,6 +9,7 @@ import type { NodeId } from '../../lib/position.js';
 import type { Codec } from '../codec/values.js';
 import type { KeyValueBackend } from './durable-store.js';
 import { openStore } from './durable-store.js';
+import { released } from './group-commit.js';
 import { damaged } from './records.js';
 import type { Store } from './store.js';
 import { StoreError } from './store.js';
@@ -56,6 +57,7 @@ export async function indexedDbStore<C, S>(
   const fault = validateNodeId(options.node);
   if (fault !== null) throw new ConfigError('node', fault);
   const where = `database ${JSON.stringify(options.database)}`;
+  await released(where);
   const lock = await holdLock(`rxraft ${options.database}`, where, options.waitMs ?? 1000);
   let database: IDBPDatabase;
   try {
@@ -118,6 +120,11 @@ function backendOf(database: IDBPDatabase, lock: HeldLock, where: string): KeyVa
         request.catch(() => undefined);
       }
       await write.done;
+    },
+    async putUnsynced(key, value) {
+      if (!lock.isHeld) return;
+      const write = database.transaction(records, 'readwrite', { durability: 'relaxed' });
+      await Promise.all([write.done, write.store.put(value, key as Key)]);
     },
     async close() {
       database.close();
@@ -195,7 +202,9 @@ export function holdLock(name: string, where: string, waitMs: number): Promise<H
     // Not acquired, released or stolen: a rejection has no effect after the promise was resolved.
     const onEnd = (): void => {
       isHeld = false;
-      const text = 'another tab or worker holds it: close that one, or use another database';
+      const text =
+        'another tab or worker holds it: close that one, or use another database. ' +
+        'If this page has opened it without running a node, close that store, as usingStore does';
       reject(new StoreError('locked', where, text));
     };
     const options =

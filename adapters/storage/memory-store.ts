@@ -13,11 +13,12 @@ import {
 } from 'rxjs';
 import type { HardState, StorageAction } from '../../lib/action.js';
 import type { Recovered } from '../../lib/config.js';
-import type { LogIndex, LogPosition } from '../../lib/position.js';
+import type { LogIndex, LogPosition, NodeId } from '../../lib/position.js';
 import type { Snapshot } from '../../lib/snapshot.js';
 import { groupCommit } from './group-commit.js';
 import { MutableLog } from './mutable-log.js';
 import type { ReplayMarks } from './replay-marks.js';
+import { requireStartFrom } from './start-check.js';
 import type { Store } from './store.js';
 import { StoreError } from './store.js';
 
@@ -37,6 +38,8 @@ export class MemoryDisk<C = unknown, S = unknown> {
   commitIndex: LogIndex = 0;
   /** See `lostMark` of `Store`. */
   lostMark: LogPosition | null = null;
+  /** See `knownPeers` of `Store`. */
+  knownPeers: readonly NodeId[] = [];
   /** What the reducer of a replica made of these entries. */
   marks: ReplayMarks | null = null;
   private readonly held$ = new BehaviorSubject(false);
@@ -121,6 +124,8 @@ export function memoryStore<C, S>(
 ): Store<C, S> {
   const { writeMs, scheduler = asyncScheduler, survivors = () => 0 } = options;
   const run = disk.open();
+  const { recovered } = disk;
+  const checkStart = requireStartFrom(recovered, 'the memory disk', disk);
   let unwritten: StorageAction<C, S>[] = [];
   const write = (batch: readonly StorageAction<C, S>[]) =>
     concat(writeMs ? timer(writeMs(), scheduler) : EMPTY, disk.free$).pipe(
@@ -137,16 +142,20 @@ export function memoryStore<C, S>(
     disk.end();
   };
   return {
-    recovered: disk.recovered,
+    recovered,
     storage: (action$) =>
       defer(() => {
         disk.begin(run);
-        const asked$ = action$.pipe(tap((action) => unwritten.push(action)));
+        const asked$ = action$.pipe(
+          checkStart,
+          tap((action) => unwritten.push(action)),
+        );
         return asked$.pipe(groupCommit(write), finalize(crash));
       }),
     noteCommitted: (index) => (disk.commitIndex = index),
     lostMark: { saved: disk.lostMark, save: async (position) => void (disk.lostMark = position) },
     marks: { saved: disk.marks, note: (marks) => (disk.marks = marks) },
+    knownPeers: { saved: disk.knownPeers, note: (peers) => (disk.knownPeers = peers) },
     close: () => Promise.resolve(),
   };
 }

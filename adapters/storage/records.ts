@@ -6,6 +6,8 @@
  *     head       the newest batch: its number, term and vote, and the range of live records
  *     snapshot   the number of its batch, and the snapshot
  *     lost       the `lostMark`, if one was saved
+ *     committed  the index of a committed entry; it may lag or be missing
+ *     peers      the `knownPeers`, if any were noted
  *     r number   the number of the previous record, and the entries of one append
  */
 import type { GenericSchema } from 'valibot';

@@ -8,7 +8,7 @@ import type { StorageAction } from '../../lib/action.js';
 import type { Recovered } from '../../lib/config.js';
 import type { LogEntries } from '../../lib/entries.js';
 import type { StorageInput } from '../../lib/input.js';
-import type { LogIndex, LogPosition } from '../../lib/position.js';
+import type { LogIndex, LogPosition, NodeId } from '../../lib/position.js';
 import type { ReplayMarkStore } from './replay-marks.js';
 
 /** An open store: one run of one node. */
@@ -29,6 +29,10 @@ export interface Store<C, S> {
    * write ends the stream with a StoreError 'failed', and nothing after it is acknowledged.
    * Unsubscribing is a crash: of the unacknowledged actions, the first few may have been written,
    * or none. A store takes one subscription; a second one ends with a StoreError 'locked'.
+   *
+   * The stores of rxraft close themselves when the subscription ends. If `raft` did not get this
+   * store's `recovered`, they write nothing, and end with a StoreError 'foreign'. Actions that the
+   * program made or copied are not checked, and leave the store open until it is opened again.
    */
   readonly storage: OperatorFunction<StorageAction<C, S>, StorageInput>;
   /**
@@ -49,6 +53,17 @@ export interface Store<C, S> {
     /** Resolves when the position survives a power loss. Called before `storage` is subscribed. */
     save(position: LogPosition): Promise<void>;
   };
+  /**
+   * The other nodes that this one has seen with data. Without it, a restarted `customReplica` can't
+   * tell a node that has lost its store from one that starts for the first time.
+   */
+  readonly knownPeers?: {
+    /** What an earlier run noted last, or an older list. */
+    readonly saved: readonly NodeId[];
+    note(peers: readonly NodeId[]): void;
+  };
+  /** Keeps the store open after `storage` has ended, until `close`. Call it before that end. */
+  readonly keepOpen?: () => void;
   /**
    * Waits for the write in flight, and releases the folder or database, which may then be opened
    * again. Complete or unsubscribe `storage` first. Further calls have no effect.
@@ -83,7 +98,7 @@ export type StoreFault =
   | 'gap'
   /** Written by another version of the format. */
   | 'version'
-  /** It belongs to another node or another cluster. */
+  /** It belongs to another node or another cluster, or the node did not get its `recovered`. */
   | 'foreign'
   /** A checksum is wrong, or the data is inconsistent. */
   | 'damaged'

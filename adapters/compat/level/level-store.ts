@@ -8,6 +8,7 @@ import type { Codec } from '../../codec/values.js';
 import { makeFolder, segmentsIn } from '../../storage/disk/folder.js';
 import type { KeyValueBackend } from '../../storage/durable-store.js';
 import { openStore } from '../../storage/durable-store.js';
+import { released } from '../../storage/group-commit.js';
 import type { Identity } from '../../storage/records.js';
 import { headKey, openHead } from '../../storage/records.js';
 import type { Store } from '../../storage/store.js';
@@ -41,6 +42,7 @@ export async function levelStore<C, S>(options: LevelStoreOptions<C, S>): Promis
   const fault = validateNodeId(options.node);
   if (fault !== null) throw new ConfigError('node', fault);
   const folder = resolve(options.folder);
+  await released(folder);
   let database: Database | undefined;
   try {
     await makeFolder(folder);
@@ -59,6 +61,7 @@ export async function levelStore<C, S>(options: LevelStoreOptions<C, S>): Promis
 /** The node and cluster of a folder, or null if it has no store. Rejects with a StoreError. */
 export async function ownerOf(folder: string): Promise<Identity | null> {
   if (!existsSync(join(folder, 'CURRENT'))) return null;
+  await released(resolve(folder));
   try {
     const database = await openDatabase(folder);
     return await identityOf(database, folder).finally(() => database.close());

@@ -24,6 +24,8 @@ export async function withStore<S>(
     const devices = opening instanceof Promise ? await opening : opening;
     if (devices === null) return;
     const { store } = devices;
+    // The last marks and the state file are written after the loop has ended.
+    store.keepOpen?.();
     let node: RunningNode | undefined;
     try {
       const checkpoint = file ? await openStateFile(file, store, options) : null;

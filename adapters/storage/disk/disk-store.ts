@@ -8,7 +8,7 @@ import { ConfigError, recoveredOf } from '../../../lib/config.js';
 import type { LogPosition, NodeId } from '../../../lib/position.js';
 import { comparePositions, origin, samePosition } from '../../../lib/position.js';
 import type { Codec } from '../../codec/values.js';
-import { storeOf } from '../group-commit.js';
+import { released, storeOf } from '../group-commit.js';
 import { damaged } from '../records.js';
 import type { SnapshotStore } from '../../codec/snapshot-store.js';
 import type { CommandReader, Store } from '../store.js';
@@ -89,6 +89,7 @@ export async function diskStore<C>(options: DiskStoreOptions<C>): Promise<DiskSt
   const fault = validateNodeId(options.node);
   if (fault !== null) throw new ConfigError('node', fault);
   const folder = resolve(options.folder);
+  await released(folder);
   try {
     await rejectUnmigrated(folder);
     await rejectForeignFolder(folder);
@@ -168,6 +169,10 @@ async function openStore<C>(
       await log.write(actions);
       acknowledged.note({ number: log.number });
     },
+    noteCommitted: (index) => {
+      // Never lower the saved commit index: a restarted node applies old entries again.
+      if (index >= Math.min(commitIndex, last.index)) acknowledged.note({ commitIndex: index });
+    },
     close: async () => {
       await snapshots.close();
       await log.close();
@@ -188,10 +193,6 @@ async function openStore<C>(
     marks: {
       saved: noted.marks ?? null,
       note: (marks, isUrgent) => acknowledged.note({ marks }, isUrgent),
-    },
-    noteCommitted: (index) => {
-      // Never lower the saved commit index: a restarted node applies old entries again.
-      if (index >= Math.min(commitIndex, last.index)) acknowledged.note({ commitIndex: index });
     },
     isOutdated: lostPosition !== null && samePosition(lostPosition, origin),
     setLostPosition: (position) => writeLostPosition(folder, position).catch(fail),

@@ -1,0 +1,38 @@
+/** A store refuses a core that did not start from its content: its writes would erase data. */
+import type { MonoTypeOperatorFunction } from 'rxjs';
+import { tap } from 'rxjs';
+import type { CoreStart, FirstWrite, StorageAction } from '../../lib/action.js';
+import type { Recovered } from '../../lib/config.js';
+import type { LogEntries } from '../../lib/entries.js';
+import { lastPosition } from '../../lib/entries.js';
+import { origin, samePosition } from '../../lib/position.js';
+import { StoreError } from './store.js';
+
+/** Where each recovered log was read. The logs of two clusters can end at the same position. */
+const sources = new WeakMap<LogEntries, unknown>();
+
+/**
+ * Errors with a StoreError 'foreign' at the first write of a core that started with another log,
+ * an earlier term, or without the saved vote. `source` identifies the folder, database or disk.
+ */
+export function requireStartFrom<C, S>(
+  { currentTerm, votedFor, entries }: Recovered<C, S>,
+  where: string,
+  source: unknown = where,
+): MonoTypeOperatorFunction<StorageAction<C, S>> {
+  const last = entries ? lastPosition(entries) : origin;
+  if (entries && last.index > 0) sources.set(entries, source);
+  const hasLog = (log: LogEntries): boolean =>
+    samePosition(lastPosition(log), last) && (sources.get(log) ?? source) === source;
+  const hasVote = (start: CoreStart): boolean =>
+    start.currentTerm === currentTerm
+      ? votedFor === null || start.votedFor === votedFor
+      : start.currentTerm > currentTerm;
+  return tap(({ startedFrom }: StorageAction<C, S> & FirstWrite) => {
+    if (!startedFrom || (hasLog(startedFrom.entries) && hasVote(startedFrom))) return;
+    const text =
+      'the node did not start from the content of this store, so nothing was written: open the ' +
+      'store for each run, and pass its `recovered`, as in raft({ id, ...store.recovered })';
+    throw new StoreError('foreign', where, text);
+  });
+}
