@@ -19,6 +19,7 @@ export {
   selectCommitted,
   selectLeader,
   selectRole,
+  shareNode,
 } from './selectors.js';
 
 // Inputs, actions and messages.

@@ -19,6 +19,7 @@ import type {
   StorageAction,
 } from './action.js';
 import type { ClockInput, Input, StateMachineInput, NetworkInput, StorageInput } from './input.js';
+import { checkedOperator } from './wiring.js';
 
 /**
  * Each adapter turns its actions into inputs, and completes when its actions complete.
@@ -61,7 +62,15 @@ export const adapterOf = {
  * complete, and the loop completes after the last adapter. Unsubscribing stops the node at once, as
  * a crash does.
  *
- *     loop(pipe(takeUntil(stop$), raft(config)), { clock, storage, network, stateMachine })
+ *     defer(() => {
+ *       const { recovered, storage } = memoryStore(disk);
+ *       const core = pipe(takeUntil(stop$), raft({ id, initialVoters, ...recovered }));
+ *       return loop(core, { clock: clock(), storage, network, stateMachine: machine.adapter });
+ *     })
+ *
+ * A store serves one subscription, so `retry` belongs after such a `defer`. If a loop has failed
+ * and can't start again, the new error gets the first one as its `cause`. A TypeError names an
+ * adapter that is not an operator.
  *
  * If a subscriber's own `next` throws, the loop goes on, but RxJS throws the error in a timer. That
  * ends a Node process unless `config.onUnhandledError` of RxJS is set.
@@ -70,6 +79,7 @@ export function loop<C, S>(
   core: OperatorFunction<Input<C, S>, Action<C, S>>,
   adapters: Adapters<C, S>,
 ): Observable<Action<C, S>> {
+  let firstError: unknown;
   return new Observable((subscriber) => {
     const outlets = {
       clock: new Outlet<ClockAction>(),
@@ -81,22 +91,34 @@ export function loop<C, S>(
     let inlet: Subscriber<Input<C, S>> | null = null;
     /** The number of streams that have not completed: the core and its adapters. */
     let underway = 1;
+    let isStarting = true;
+
+    const onError = (error: unknown): void => {
+      if (subscriber.closed) return;
+      if (!isStarting || firstError === undefined) firstError = error;
+      else if (error instanceof Error && error !== firstError && error.cause === undefined) {
+        // Unlike an assignment, this does not throw for a frozen error.
+        Reflect.set(error, 'cause', firstError);
+      }
+      subscriber.error(error);
+    };
 
     const onDone = (): void => {
       underway -= 1;
       if (underway === 0) subscriber.complete();
     };
 
-    const start = <A>(adapter: OperatorFunction<A, Input<C, S>>, action$: Observable<A>): void => {
+    const start = (name: AdapterName): void => {
       underway += 1;
-      const input$ = adapter(action$);
+      const adapter = adapters?.[name] as OperatorFunction<Action<C, S>, Input<C, S>>;
+      const input$ = checkedOperator(name, adapter)(outlets[name].action$);
       subscriber.add(
         input$.subscribe({
           next: (input) => {
             if (inlet === null) early.push(input);
             else inlet.next(input);
           },
-          error: (error: unknown) => subscriber.error(error),
+          error: onError,
           complete: onDone,
         }),
       );
@@ -109,25 +131,29 @@ export function loop<C, S>(
       for (const input of kept) listener.next(input);
     });
 
-    start(adapters.clock, outlets.clock.action$);
-    start(adapters.storage, outlets.storage.action$);
-    start(adapters.network, outlets.network.action$);
-    start(adapters.stateMachine, outlets.stateMachine.action$);
+    start('clock');
+    start('storage');
+    start('network');
+    start('stateMachine');
     if (subscriber.closed) return;
     subscriber.add(
-      core(input$).subscribe({
+      checkedOperator(
+        'core',
+        core,
+      )(input$).subscribe({
         next: (action) => {
           const name = adapterOf[action.type];
           if (name !== null) (outlets[name] as Outlet<Action<C, S>>).next(action);
           subscriber.next(action);
         },
-        error: (error: unknown) => subscriber.error(error),
+        error: onError,
         complete: () => {
           for (const outlet of Object.values(outlets)) outlet.complete();
           onDone();
         },
       }),
     );
+    isStarting = false;
   });
 }
 

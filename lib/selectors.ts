@@ -1,12 +1,53 @@
 /**
  * Operators that select what applications need from the actions of `raft(config)` or `loop(…)`.
  */
-import type { OperatorFunction } from 'rxjs';
-import { concatMap, distinctUntilChanged, filter, map, pipe } from 'rxjs';
+import type { MonoTypeOperatorFunction, OperatorFunction } from 'rxjs';
+import {
+  concatMap,
+  defer,
+  distinctUntilChanged,
+  filter,
+  from,
+  map,
+  merge,
+  pipe,
+  share,
+  tap,
+} from 'rxjs';
 import type { Action, Role } from './action.js';
 import { positionedEntries } from './entries.js';
 import type { PositionedEntry } from './entries.js';
 import type { LogIndex, NodeId } from './position.js';
+
+/**
+ * Like `share()`, but a late subscriber first gets the latest `roleChanged`, `configChanged` and
+ * `committed`. So its selectors start with the current role, leader and commit index. The node runs
+ * until its last subscriber leaves.
+ *
+ *     const action$ = loop(core, adapters).pipe(shareNode());
+ *
+ *     action$.pipe(selectRole())     f--c--l------f-
+ *     the same, subscribed later              l---f-
+ */
+export function shareNode<C, S>(): MonoTypeOperatorFunction<Action<C, S>> {
+  return (action$) => {
+    const latest = new Map<string, Action<C, S>>();
+    const clear = (): void => latest.clear();
+    const next = (action: Action<C, S>): void => {
+      const { type } = action;
+      if (type === 'roleChanged' || type === 'configChanged' || type === 'committed') {
+        latest.set(type, action);
+      }
+    };
+    const shared$ = action$.pipe(
+      tap({ next, error: clear, complete: clear, unsubscribe: clear }),
+      share(),
+    );
+    // A subscriber may make the node act during the replay.
+    const isCurrent = (action: Action<C, S>): boolean => latest.get(action.type) === action;
+    return defer(() => merge(shared$, from([...latest.values()]).pipe(filter(isCurrent))));
+  };
+}
 
 /**
  * Emits the actions of these types.

@@ -2,6 +2,7 @@
 import type { SchedulerLike } from 'rxjs';
 import { asyncScheduler, pipe } from 'rxjs';
 import type { Adapters } from '../../lib/loop.js';
+import { checkedOperator } from '../../lib/wiring.js';
 import { clock } from './clock.js';
 import { inBackground, stopAfterDiagram } from './diagram-end.js';
 import { ContextScheduler } from './start-context.js';
@@ -25,7 +26,7 @@ export function nodeClock(
   halt: () => void,
   given: Adapters['clock'] = clock({ scheduler }),
 ): Adapters['clock'] {
-  return pipe(given, stopAfterDiagram(scheduler, halt, timeoutMs));
+  return pipe(checkedOperator('clock', given), stopAfterDiagram(scheduler, halt, timeoutMs));
 }
 
 /**

@@ -241,7 +241,7 @@ class JobRuns<T> {
   }
 
   private attempt(firing: number): Observable<T> {
-    return cancellable((signal) => this.work(firing, signal));
+    return cancellable('the work of a job', (signal) => this.work(firing, signal));
   }
 
   private get known(): readonly number[] {

@@ -171,7 +171,11 @@ export function whileLocked<T>(
 ): Observable<T> {
   const attempts$ = acquireInTurn(r, name, options).pipe(
     limitNestedWait(r, { name, hasOwner: options.owner !== undefined, hasWork: true }),
-    switchMap((token) => cancellable((signal) => work({ token, signal })).pipe(materialize())),
+    switchMap((token) =>
+      cancellable('the work of whileLocked', (signal) => work({ token, signal })).pipe(
+        materialize(),
+      ),
+    ),
     retry({
       delay: (error: unknown) => (error instanceof LockLost ? of(null) : throwError(() => error)),
     }),

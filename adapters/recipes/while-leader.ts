@@ -48,7 +48,9 @@ export function whileLeader<T>(
   work: (leadership: Leadership) => ObservableInput<T>,
 ): Observable<T> {
   const lead = (term: Term): Observable<T> =>
-    caughtUp(node).pipe(switchMap(() => cancellable((signal) => work({ term, signal }))));
+    caughtUp(node).pipe(
+      switchMap(() => cancellable('the work of whileLeader', (signal) => work({ term, signal }))),
+    );
   return node.status$.pipe(
     map(({ role, term, priority }) => (role === 'leader' && priority !== 0 ? term : null)),
     distinctUntilChanged(),

@@ -4,6 +4,7 @@ import { defer, filter, NEVER, Subscription } from 'rxjs';
 import { positionedEntries } from '../../lib/entries.js';
 import type { NetworkInput } from '../../lib/input.js';
 import { hasInputShape } from '../../lib/shapes.js';
+import { checkedOperator } from '../../lib/wiring.js';
 import type { ChannelNetwork } from '../network/channel/channel-network.js';
 import type { OnAnswer } from '../rpc/forwarding.js';
 import { connectToPeer, servePeer } from '../rpc/peer-connection.js';
@@ -29,8 +30,9 @@ export function customNetwork(
   scheduler: SchedulerLike,
   warn: (text: string) => void,
 ): CustomNetwork {
-  const { id, network, timeoutMs = 5000 } = options;
-  const streams = options.connect === undefined ? network.streams : undefined;
+  const { id, timeoutMs = 5000 } = options;
+  const network = checkedOperator('network', options.network);
+  const streams = options.connect === undefined ? options.network.streams : undefined;
   // With short batches, the first commands of a burst end early on a slow link.
   const protocol = { ...nodeProtocol(), maxFrameBytes: 64 << 10 };
   const peers = { protocol, scheduler, silenceMs: timeoutMs };

@@ -3,6 +3,7 @@ import type { Observable, ObservableNotification, SchedulerLike, Subscription } 
 import { asyncScheduler, materialize } from 'rxjs';
 import type { RunHelpers } from 'rxjs/testing';
 import { TestScheduler } from 'rxjs/testing';
+import { diagramWarnings } from '../clock/diagram-promises.js';
 import { same, show } from './check.js';
 
 /** What a stream emits in a frame, as the TestScheduler of RxJS records it. */
@@ -38,6 +39,7 @@ export function compareDiagrams(actual: unknown, expected: unknown): void {
   const legend = new Legend([...expected, ...actual]);
   const [first = '', second = ''] = draw([expected, actual], legend);
   const lines = [`expected  ${first}`, `actual    ${second}`, ...legend.lines];
+  lines.push(...(diagramWarnings() ?? []));
   throw new Error(`the stream differs from its diagram\n${lines.join('\n')}`);
 }
 

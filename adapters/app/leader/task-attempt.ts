@@ -39,7 +39,7 @@ export function attemptTask(
     return isAsync ? (result as ObservableInput<unknown>) : EMPTY;
   };
   const late$ = throwError(() => new Error(`it took longer than its timeoutMs of ${timeoutMs}`));
-  return cancellable(work).pipe(
+  return cancellable(`the task ${name}`, work).pipe(
     ignoreElements(),
     timeout({ first: timeoutMs, with: () => late$, scheduler }),
   );
