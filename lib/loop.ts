@@ -19,7 +19,6 @@ import type {
   StorageAction,
 } from './action.js';
 import type { ClockInput, Input, StateMachineInput, NetworkInput, StorageInput } from './input.js';
-import { checkedOperator } from './wiring.js';
 
 /**
  * Each adapter turns its actions into inputs, and completes when its actions complete.
@@ -64,8 +63,9 @@ export const adapterOf = {
  *
  *     defer(() => {
  *       const { recovered, storage } = memoryStore(disk);
+ *       const { adapter } = stateMachine({ reducer, initialState });
  *       const core = pipe(takeUntil(stop$), raft({ id, initialVoters, ...recovered }));
- *       return loop(core, { clock: clock(), storage, network, stateMachine: machine.adapter });
+ *       return loop(core, { clock: clock(), storage, network, stateMachine: adapter });
  *     })
  *
  * A store serves one subscription, so `retry` belongs after such a `defer`. If a loop has failed
@@ -179,4 +179,41 @@ class Outlet<A> {
     this.isDone = true;
     for (const listener of this.listeners) listener.complete();
   }
+}
+
+const examples = {
+  core: 'raft(config)',
+  clock: 'clock()',
+  storage: 'store.storage',
+  network: 'channelNetwork(options) or memoryNetwork().node(id)',
+  stateMachine: 'stateMachine(options).adapter',
+};
+
+/** Throws a TypeError that says what to pass instead, now or when the operator is applied. */
+export function checkedOperator<A, B>(
+  name: keyof typeof examples,
+  operator: OperatorFunction<A, B>,
+): OperatorFunction<A, B> {
+  const wrong = (fault: string, options?: ErrorOptions): TypeError =>
+    new TypeError(`${name} must be an operator such as ${examples[name]}, but ${fault}`, options);
+  if (typeof operator !== 'function') throw wrong(`it is ${kindOf(operator)}`);
+  return (source$) => {
+    let result$: Observable<B>;
+    try {
+      result$ = operator(source$);
+    } catch (cause) {
+      // A factory that was not called takes the stream for its options.
+      throw cause instanceof TypeError ? wrong(`it throws "${cause.message}"`, { cause }) : cause;
+    }
+    if (typeof result$?.subscribe === 'function') return result$;
+    throw wrong(`its result is ${kindOf(result$)}`);
+  };
+}
+
+function kindOf(value: unknown): string {
+  if (value === undefined || value === null) return 'missing';
+  if (typeof value === 'function') return 'a function: call it first';
+  if (typeof value !== 'object') return `a ${typeof value}`;
+  if ('then' in value) return 'a promise: await it first';
+  return 'subscribe' in value ? 'an Observable' : 'an object';
 }

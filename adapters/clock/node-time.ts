@@ -2,7 +2,7 @@
 import type { SchedulerLike } from 'rxjs';
 import { asyncScheduler, pipe } from 'rxjs';
 import type { Adapters } from '../../lib/loop.js';
-import { checkedOperator } from '../../lib/wiring.js';
+import { checkedOperator } from '../../lib/loop.js';
 import { clock } from './clock.js';
 import { inBackground, stopAfterDiagram } from './diagram-end.js';
 import { ContextScheduler } from './start-context.js';

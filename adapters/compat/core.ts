@@ -55,7 +55,11 @@ export const defaultLimits = Object.freeze(
  * Connects the core with its adapters, and emits all actions of the core. An error of the core or
  * of an adapter ends the loop. Unsubscribing stops the node at once, as a crash does.
  *
- *     loop(pipe(takeUntil(stop$), raft(config)), { clock, storage, network, stateMachine })
+ *     const { recovered, storage } = store;
+ *     loop(raft({ id, initialVoters, ...recovered }), { clock, storage, network, stateMachine })
+ *
+ * A store serves one subscription: use `shareNode` for several subscribers, and `usingStore` to
+ * start again. A TypeError names an adapter that is not an operator.
  */
 export function loop<C, S>(
   core: OperatorFunction<Input<C, S>, Action<C, S>>,

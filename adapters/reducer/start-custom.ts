@@ -2,6 +2,7 @@
 import type { Observable } from 'rxjs';
 import { filter, map, merge, take } from 'rxjs';
 import { ConfigError } from '../../lib/config.js';
+import { warnOfPromise } from '../clock/diagram-promises.js';
 import { startCustomNode } from '../replica/custom-node.js';
 import { onEach } from '../replica/duties/duty.js';
 import { notMemberNotice } from '../replica/duties/membership-check.js';
@@ -23,6 +24,13 @@ export function startCustomReplica<State, Command, Result>(
     if (options[name] === undefined) throw new ConfigError(name, 'it is missing');
   }
   const { store } = options;
+  if (!('storage' in Object(store) || 'then' in Object(store))) {
+    throw new ConfigError(
+      'store',
+      'it must be a whole store such as memoryStore(), or its promise',
+    );
+  }
+  warnOfPromise(store, 'the option store', 'pass a memoryStore()');
   const machine = reducerMachine(options, null, Kind);
   const readable = (opened: Store<Uint8Array, Uint8Array>): typeof opened => ({
     ...opened,

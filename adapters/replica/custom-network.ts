@@ -4,7 +4,7 @@ import { defer, filter, NEVER, Subscription } from 'rxjs';
 import { positionedEntries } from '../../lib/entries.js';
 import type { NetworkInput } from '../../lib/input.js';
 import { hasInputShape } from '../../lib/shapes.js';
-import { checkedOperator } from '../../lib/wiring.js';
+import { checkedOperator } from '../../lib/loop.js';
 import type { ChannelNetwork } from '../network/channel/channel-network.js';
 import type { OnAnswer } from '../rpc/forwarding.js';
 import { connectToPeer, servePeer } from '../rpc/peer-connection.js';

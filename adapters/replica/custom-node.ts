@@ -1,6 +1,5 @@
 /** A node on a store and a network of the user, or of a test. */
 import type { NodeId } from '../../lib/position.js';
-import { warnOfPromise } from '../clock/diagram-promises.js';
 import { nodeTime } from '../clock/node-time.js';
 import { inlineSnapshots } from '../codec/snapshot-store.js';
 import type { Store } from '../storage/store.js';
@@ -35,10 +34,6 @@ export function startCustomNode(options: CustomNodeOptions): CustomNode {
   });
   const openAtOnce: OpenDevices = () => {
     const store = options.store();
-    if (!('storage' in Object(store) || 'then' in Object(store))) {
-      throw new TypeError('store must be a whole store such as memoryStore(), or a promise of one');
-    }
-    warnOfPromise(store, 'the option store', 'pass a memoryStore()');
     return 'storage' in store ? devicesOf(store) : store.then(devicesOf);
   };
   const { open, requests } = startRules

@@ -19,6 +19,7 @@ import { runtimeOf } from '../app/runtime.js';
 import type { Caller } from '../app/users.js';
 import { callerOf } from '../app/users.js';
 import { extendDiagramTo, inBackground } from '../clock/diagram-end.js';
+import { diagramWarnings } from '../clock/diagram-promises.js';
 import { wallClockOf } from '../clock/turn-scheduler.js';
 import type { Member, MemoryClusterOptions } from './memory-cluster.js';
 import { MemoryCluster } from './memory-cluster.js';
@@ -149,9 +150,9 @@ export class AppCluster<A extends App> extends MemoryCluster<LocalApp<A> & Membe
 }
 
 function nextTimer(state: AppState): number {
-  return (
-    state.tryRead(() => Math.min(nextDue(state, 'command'), nextDue(state, 'task'))) ?? Infinity
-  );
+  // A task that waits for a promise would be retried for hours of virtual time.
+  const nextTask = (): number => (diagramWarnings()?.size ? Infinity : nextDue(state, 'task'));
+  return state.tryRead(() => Math.min(nextDue(state, 'command'), nextTask())) ?? Infinity;
 }
 
 /** While a query or `changes$` is subscribed, a diagram waits for the timers of the app. */

@@ -68,7 +68,7 @@ interface Turn {
  * Records the nodes that `create` makes.
  *
  *     const recorder = new Recorder({ write: traceFile({ path }).write });
- *     loop(raft(config, scheduler, recorder.create), adapters)
+ *     loop(raft({ ...config, ...store.recovered }, scheduler, recorder.create), adapters)
  */
 export class Recorder {
   /** Whether the whole state must be written again. */

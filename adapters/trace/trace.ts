@@ -100,6 +100,7 @@ export interface TraceOptions<C = unknown, S = unknown> extends Partial<Recovere
  * Wraps the core with a trace: the same actions for the same inputs, in the same order and at the
  * same time. `options` must contain the configuration of the core; null returns the core itself.
  *
+ *     const config = { id, initialVoters, ...store.recovered };
  *     loop(traced(raft(config), { ...config, write }), adapters)
  *
  *     input$              -p----------r---

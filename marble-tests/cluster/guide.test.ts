@@ -181,20 +181,23 @@ it('runs three nodes from their parts', async () => {
   const folder = temporaryFolder();
   const [a, b, c] = await freeAddresses(3);
   const addresses = { a, b, c };
-  const nodes = await Promise.all(
-    Object.keys(addresses).map((id) => startNode(id, join(folder, id), addresses)),
-  );
-  const dispatched = (): Promise<number> =>
-    Promise.any(nodes.map(({ counter }) => counter.dispatch(7)));
-  expect(await vi.waitFor(dispatched, { timeout: 15_000, interval: 100 })).toBe(7);
-  await vi.waitFor(
-    () => expect(nodes.map(({ counter }) => counter.state)).toEqual([7, 7, 7]),
-    5000,
-  );
-  for (const { running, server } of nodes) {
-    running.unsubscribe();
-    server.close();
-    server.closeAllConnections();
+  // The second run goes on from the folders of the first.
+  for (const sum of [7, 14]) {
+    const nodes = await Promise.all(
+      Object.keys(addresses).map((id) => startNode(id, join(folder, id), addresses)),
+    );
+    const dispatched = (): Promise<number> =>
+      Promise.any(nodes.map(({ counter }) => counter.dispatch(7)));
+    expect(await vi.waitFor(dispatched, { timeout: 15_000, interval: 100 })).toBe(sum);
+    await vi.waitFor(
+      () => expect(nodes.map(({ counter }) => counter.state)).toEqual([sum, sum, sum]),
+      5000,
+    );
+    for (const { running, server } of nodes) {
+      running.unsubscribe();
+      server.close();
+      server.closeAllConnections();
+    }
+    await Promise.all(nodes.map(({ store }) => store.close()));
   }
-  await Promise.all(nodes.map(({ store }) => store.close()));
 });

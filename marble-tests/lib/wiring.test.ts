@@ -1,5 +1,5 @@
 /** Mistakes in the wiring of a loop, `retry`, and a loop with several subscribers. */
-import { firstValueFrom, NEVER, retry, Subject, tap, throwError } from 'rxjs';
+import { catchError, firstValueFrom, NEVER, of, retry, Subject, tap, throwError } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import { clock } from '../../adapters/clock/clock.js';
 import { memoryNetwork } from '../../adapters/network/memory-network.js';
@@ -42,9 +42,9 @@ describe('retry on a loop', () => {
       const { recovered, storage } = memoryStore();
       const network = () => m.cold<never>('--#', {}, cause);
       const action$ = loop(raft({ ...config, ...recovered }), { ...adapters, storage, network });
-      const error: unknown = expect.objectContaining({ name: 'StoreError', cause });
-      const role$ = action$.pipe(retry(3), selectRole());
-      m.expect(role$).toBeObservable('f-#', { f: 'follower' }, error);
+      const causeOf = (error: Error) => of([error.name, error.cause]);
+      const role$ = action$.pipe(retry(3), selectRole(), catchError(causeOf));
+      m.expect(role$).toBeObservable('f-(e|)', { f: 'follower', e: ['StoreError', cause] });
     }),
   );
 

@@ -2,7 +2,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { firstValueFrom, interval, map, Subject, timer, toArray, zip, type Observable } from 'rxjs';
+import { firstValueFrom, interval, lastValueFrom, map, Subject, zip, type Observable } from 'rxjs';
 import { afterAll, describe, expect, it } from 'vitest';
 import { clock } from '../../adapters/clock/clock.js';
 import { textCodec } from '../../adapters/codec/index.js';
@@ -11,9 +11,10 @@ import { channelNetwork } from '../../adapters/network/channel/channel-network.j
 import { memoryNetwork } from '../../adapters/network/memory-network.js';
 import { stateMachine } from '../../adapters/state-machine/state-machine.js';
 import type { Store } from '../../adapters/storage/index.js';
-import { memoryStore } from '../../adapters/storage/memory-store.js';
+import { MemoryDisk, memoryStore } from '../../adapters/storage/memory-store.js';
 import { networkAcceptance, storageAcceptance } from '../../adapters/testing/index.js';
-import type { Adapters } from '../../lib/index.js';
+import type { Action, Adapters } from '../../lib/index.js';
+import { selectRole } from '../../lib/index.js';
 import { Snippets } from '../snippets.js';
 
 const page = new Snippets('docs/OPERATOR.md', 'operator');
@@ -26,18 +27,28 @@ it('replicates a command without streams', async () => {
   expect(applied).toEqual(['a: hello', 'b: hello', 'c: hello']);
 });
 
-it('composes a node that stops with an observable', async () => {
-  type Program = { run: (adapters: Adapters, stop$: Observable<unknown>) => Observable<string> };
+it('runs a node twice on its data, and gives a late selector the role', async () => {
+  type Program = { run: (...parts: unknown[]) => Observable<Action> };
   const { run } = await page.start<Program>(compose, 'compose');
-  const adapters = {
+  const disk = new MemoryDisk();
+  const hardState = { currentTerm: 7, votedFor: 'b' };
+  disk.write({ type: 'persist', sequence: 1, hardState, entries: null, snapshot: null });
+  const adapters = () => ({
     clock: clock(),
-    storage: memoryStore().storage,
     network: memoryNetwork().node('a'),
     stateMachine: stateMachine({ reducer: () => ({ state: 0, result: 0 }), initialState: 0 })
       .adapter,
-  };
-  const role$ = run(adapters as Adapters, timer(1)).pipe(toArray());
-  expect(await firstValueFrom(role$)).toEqual(['follower']);
+  });
+  const stop$ = new Subject<void>();
+  const role$ = run(() => Promise.resolve(memoryStore(disk)), adapters, stop$).pipe(selectRole());
+  for (const generation of [1, 2]) {
+    const ended = lastValueFrom(role$);
+    await firstValueFrom(role$);
+    expect(await firstValueFrom(role$)).toBe('follower');
+    stop$.next();
+    await ended;
+    expect(disk.recovered).toMatchObject({ generation, ...hardState });
+  }
 });
 
 it('draws an election, and fails for another diagram', async () => {

@@ -6,8 +6,8 @@ const page = new Snippets('docs/TESTING.md', 'testing');
 
 afterAll(() => page.remove());
 
-it('has five programs', () => {
-  expect(page.programs).toHaveLength(5);
+it('has six programs', () => {
+  expect(page.programs).toHaveLength(6);
 });
 
 describe.each(page.programs.map((text, at) => ({ at, text })))(

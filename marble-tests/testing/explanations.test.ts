@@ -43,14 +43,20 @@ it('a diagram compares the code of a refusal, and its data if both have some', (
 });
 
 describe('a promise in a diagram', () => {
-  const { command, task, app } = defineApp({ user: z.string(), tables: {} });
+  const { command, query, task, app } = defineApp({ user: z.string(), tables: {} });
   const mailer = app({
     mail: task(() => Promise.resolve()),
+    open: query(() => true),
     order: command(({ schedule }) => void schedule({}, 'mail')),
   });
+  const order = () => {
+    const page = new AppCluster(mailer).connect('ann');
+    page.query.open().subscribe({ error: () => undefined });
+    return page.command.order();
+  };
 
   it.each([
-    ['the task mail', () => new AppCluster(mailer).node('a').as('ann').command.order()],
+    ['the task mail', order],
     ['whileLeader', () => whileLeader(replicaWith(), () => Promise.resolve()).subscribe()],
     ['the option store', () => replicaWith({ store: new Promise(() => undefined) })],
   ])('is named in one warning, and in the error: %s', (source, start) => {
@@ -77,7 +83,7 @@ describe('a promise in a diagram', () => {
 it.each([
   [/clock must be .* clock\(\)/, { clock }],
   [/network must be .*\.node\(id\)/, { network: memoryNetwork() }],
-  [/store must be .* memoryStore\(\)/, { store: memoryStore().storage }],
+  [/store: it must be .* memoryStore\(\)/, { store: memoryStore().storage }],
 ])('a custom replica names a wrong adapter: %s', async (message, wrong) => {
   const dispatch = async () => replicaWith({ ...wrong, onWarning: () => undefined }).dispatch(1);
   await expect(dispatch()).rejects.toThrow(message);
