@@ -56,7 +56,7 @@ const folders = [
   ['cli'],
   ['compat'],
   ['app'],
-  ['key-value', 'recipes'],
+  ['key-value', 'recipes', 'room'],
   ['store', 'reducer'],
   ['server'],
   ['replica'],

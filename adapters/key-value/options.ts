@@ -40,6 +40,7 @@ const refusals: Record<Foreign, string> = {
   connect: internal,
   identity: internal,
   isDown: internal,
+  steering: internal,
   addresses: internal,
   onAppRequest: internal,
   procedures: internal,

@@ -7,6 +7,7 @@ import { startCustomNode } from '../replica/custom-node.js';
 import { onEach } from '../replica/duties/duty.js';
 import { notMemberNotice } from '../replica/duties/membership-check.js';
 import type { NodeView } from '../replica/node-view.js';
+import type { NodeOptions } from '../replica/options.js';
 import type { Store } from '../storage/store.js';
 import { replicaOn } from './handle.js';
 import type { ReducerMachine } from './machine.js';
@@ -17,7 +18,7 @@ import { ofType } from '../../lib/selectors.js';
 
 /** Throws a ConfigError. */
 export function startCustomReplica<State, Command, Result>(
-  options: CustomReplicaOptions<State, Command, Result>,
+  options: CustomReplicaOptions<State, Command, Result> & Pick<NodeOptions, 'steering'>,
   Kind?: typeof ReducerMachine,
 ): CustomReplica<State, Command, Result> {
   for (const name of ['initialVoters', 'store', 'network'] as const) {

@@ -10,7 +10,7 @@ import { nameHistory } from './duties/history-naming.js';
 import { startPriority } from './duties/loading-priority.js';
 import { priorities } from './duties/loading.js';
 import { MembershipChanger } from './duties/membership.js';
-import { ownDuties } from './duties/own-duties.js';
+import { membershipDuties, ownDuties } from './duties/own-duties.js';
 import type { OwnView } from './duties/own-view.js';
 import type { Checkpoint } from './file/checkpoint.js';
 import type { FiledState } from './file/filed-state.js';
@@ -83,9 +83,11 @@ export function buildNode<S>(
     priority$.next({ type: 'priorityChanged', priority: next });
   const ranking$ = onEach(priorities(node, service.rank$, reader ? recovered : null), setPriority);
   const snapshotCheck$ = checkpoint === null ? EMPTY : checkSnapshot(parts, store, state);
+  const { steering } = options;
+  const crash$ = steering?.crash$.pipe(tap(() => tracker.phase$.next('ended'))) ?? EMPTY;
 
   const consensus: Consensus<S> = pipe(
-    mergeWith(priority$),
+    mergeWith(priority$, steering?.input$ ?? EMPTY),
     takeUntil(afterHandOver({ ...parts, log, setPriority })),
     tap((input) => {
       tracker.onInput(input);
@@ -115,9 +117,11 @@ export function buildNode<S>(
       () => ranking$.pipe(takeUntil(stop$)),
       () => snapshotCheck$,
       ...ownDuties,
+      ...(steering ? [steering.duty] : membershipDuties),
       ...duties,
       ...service.duties,
     ]),
+    takeUntil(crash$),
   );
   const leader = new LeaderRequests(node, service, log.transferLeadership);
   return { run$, leader, patience, core: core.node, log, stored, saved, snapshots, filed };

@@ -1,8 +1,8 @@
 /** The options of a node, and the devices on which it runs. */
-import type { OperatorFunction, SchedulerLike } from 'rxjs';
+import type { Observable, OperatorFunction, SchedulerLike } from 'rxjs';
 import type { Priority, Recovered } from '../../lib/config.js';
 import type { ClockAction, NetworkAction } from '../../lib/action.js';
-import type { ClockInput, NetworkInput } from '../../lib/input.js';
+import type { ClockInput, Input, NetworkInput } from '../../lib/input.js';
 import type { NodeId } from '../../lib/position.js';
 import type { SnapshotStore } from '../codec/snapshot-store.js';
 import type { Connection } from '../rpc/node-connection.js';
@@ -11,6 +11,7 @@ import type { SnapshotPolicy, StateMachineLimits } from '../state-machine/option
 import type { CommandReader, Store } from '../storage/store.js';
 import type { AddressBookOptions } from './duties/address-book.js';
 import type { Duty } from './duties/duty.js';
+import type { OwnView } from './duties/own-view.js';
 import type { Machine } from './machine.js';
 import type { NodeAnswer, NodeRequest, NodeStatus } from './protocol.js';
 import type { Batch } from './operators/unloading.js';
@@ -107,6 +108,16 @@ export interface Devices<S = Bytes> {
 /** Null: the node was stopped before it had a store. Without a promise the node starts at once. */
 export type OpenDevices<S = Bytes> = () => Promise<Devices<S> | null> | Devices<S>;
 
+/** Lets a room manage the members of its cluster, and the life of its node. */
+interface Steering {
+  /** Adds, promotes and removes the members. */
+  readonly duty: (node: OwnView) => Observable<never>;
+  /** Further inputs for the core. */
+  readonly input$: Observable<Input<never, never>>;
+  /** Ends the node at once, without its pending writes. */
+  readonly crash$: Observable<unknown>;
+}
+
 export interface NodeOptions {
   readonly id: NodeId;
   readonly machine: Machine;
@@ -149,6 +160,7 @@ export interface NodeOptions {
   readonly record?: ((line: string) => void) | undefined;
   readonly recordValues?: boolean | undefined;
   readonly priority?: Priority | undefined;
+  readonly steering?: Steering | undefined;
   /** Observes local requests. The returned function gets the answer. */
   readonly onRequest?: (request: NodeRequest) => (answer: NodeAnswer | Failure) => void;
 }

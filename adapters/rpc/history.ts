@@ -27,7 +27,7 @@ function partsOf(history: string): { readonly founding: string; readonly start: 
   return { founding, start: Number(start) };
 }
 
-function randomHex(length: number): string {
+export function randomHex(length: number): string {
   const bytes = crypto.getRandomValues(new Uint8Array(length));
   return Array.from(bytes, (byte) => byte.toString(16).padStart(2, '0')).join('');
 }

@@ -119,7 +119,7 @@ export class ChannelSender {
 
   /** The peer has restarted. */
   reset(peer: NodeId): void {
-    this.windows.get(peer)?.reset();
+    this.windows.delete(peer);
   }
 
   /** Returns false if the channel is closed. */
@@ -192,7 +192,7 @@ interface Group {
  * for an answer, and when the window is full, messages are dropped.
  */
 class PeerWindow {
-  private groups: Group[] = [];
+  private readonly groups: Group[] = [];
   private frames = 0;
   private bytes = 0;
   private probeAt = 0;
@@ -237,11 +237,6 @@ class PeerWindow {
       this.bytes -= bytes;
     }
     if (at >= 0) this.retryDelayMs = 0;
-  }
-
-  reset(): void {
-    this.groups = [];
-    this.frames = this.bytes = this.retryDelayMs = 0;
   }
 
   /** When the window is full, one message is sent after each delay, and the delays double. */

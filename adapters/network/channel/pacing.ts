@@ -49,6 +49,7 @@ export class PacedSender<C> extends ChannelSender {
   override reset(peer: NodeId): void {
     super.reset(peer);
     this.queues.get(peer)?.clear();
+    this.queues.delete(peer);
   }
 
   close(): void {

@@ -12,12 +12,13 @@ import { upgradeLog } from './upgrade.js';
 export const ownDuties: readonly ((node: OwnView) => Observable<never>)[] = [
   awaitStoredState,
   logAddresses,
-  checkMembership,
-  promoteNonVoters,
   upgradeLog,
   compareStates,
   expireSessions,
 ];
+
+/** The members of a cluster that an operator manages. `Steering` replaces these duties. */
+export const membershipDuties: typeof ownDuties = [checkMembership, promoteNonVoters];
 
 function logAddresses({ addresses, tracker }: OwnView): Observable<never> {
   return onEach(tracker.applied$, () => addresses.logMoves());

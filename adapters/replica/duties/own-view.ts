@@ -1,5 +1,6 @@
 /** What the node's own duties and requests see beyond `NodeView`. */
 import type { NodeId } from '../../../lib/position.js';
+import type { StateMachine } from '../../state-machine/state-machine.js';
 import type { Machine } from '../machine.js';
 import type { NodeView } from '../node-view.js';
 import type { Connect } from '../peers.js';
@@ -9,6 +10,8 @@ import type { AddressBook } from './address-book.js';
 import type { MembershipChanger } from './membership.js';
 
 export interface OwnView<S = unknown> extends NodeView<S> {
+  readonly log: NodeView['log'] &
+    Pick<StateMachine<unknown, never, unknown>, 'changeConfig' | 'transferLeadership'>;
   readonly machine: Machine;
   readonly initialVoters: readonly NodeId[];
   readonly connect: Connect;

@@ -1,0 +1,27 @@
+/** The limits and times of a room. */
+
+/** Each member receives all frames, so the relay's traffic grows with the square of this number. */
+export const maxMembers = 32;
+
+export const maxVoters = 5;
+
+/** Each announcement repeats the `about` of its member. */
+export const maxAboutBytes = 1024;
+
+/** Each member announces itself once per tick. A frozen page counts its pause as one tick. */
+export const tickMs = 1000;
+
+/** A member that is silent for more ticks is offline, and a learner takes its vote. */
+export const offlineTicks = 3;
+
+/** A learner that is silent for more ticks is removed. */
+export const awayTicks = 15;
+
+/** The timers of a hidden tab fire once per second, and that tab must be able to lead. */
+export const electionTimes = {
+  heartbeatMs: 200,
+  electionTimeoutMs: { minimum: 1500, jitter: 1000 },
+} as const;
+
+/** A request outlasts an election with a split vote. */
+export const defaultTimeoutMs = 10_000;

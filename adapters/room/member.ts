@@ -1,0 +1,168 @@
+/** One run of a member: a `customReplica` with the id, the channel and the membership of a room. */
+import type { Observable, SchedulerLike, Subscriber } from 'rxjs';
+import {
+  auditTime,
+  distinctUntilChanged,
+  filter,
+  map,
+  merge,
+  observeOn,
+  repeat,
+  ReplaySubject,
+  Subject,
+  timer,
+} from 'rxjs';
+import { sameIds, uniqueNodes } from '../../lib/cluster-config.js';
+import type { Input } from '../../lib/input.js';
+import { clock } from '../clock/clock.js';
+import { byteCodec } from '../codec/values.js';
+import { Overloaded } from '../errors.js';
+import { channelNetwork } from '../network/channel/channel-network.js';
+import type { NetworkEvent } from '../network/network.js';
+import type { Replica } from '../reducer/options.js';
+import { startCustomReplica } from '../reducer/start-custom.js';
+import { onEach } from '../replica/duties/duty.js';
+import type { OwnView } from '../replica/duties/own-view.js';
+import type { Identity } from './identity.js';
+import { identify, randomId } from './identity.js';
+import { electionTimes, maxMembers, tickMs } from './limits.js';
+import { isSettled, manageMembers } from './membership.js';
+import type { RoomOptions, RoomStore } from './options.js';
+import type { Announcement } from './presence.js';
+import { Presence } from './presence.js';
+import type { RoomView } from './view.js';
+import { viewOf } from './view.js';
+
+export interface Settings<State, Command, Result> extends RoomOptions<
+  State,
+  Command,
+  Result,
+  string
+> {
+  readonly about: string;
+  readonly timeoutMs: number;
+  readonly scheduler: SchedulerLike;
+}
+
+export class RunningMember<State, Command, Result> {
+  readonly identity: Identity;
+  readonly presence: Presence;
+  readonly replica: Replica<State, Command, Result>;
+  /** Emits at least once per tick, from the moment at which the store is read. */
+  readonly view$ = new ReplaySubject<RoomView>(1);
+  /** Further inputs for the core. */
+  readonly input$ = new Subject<Input<never, never>>();
+  /** Emits when the subscription has ended. */
+  readonly ended$ = new ReplaySubject<void>(1);
+  /** `startCustomReplica` passes it to the duty, before it opens the network. */
+  node!: OwnView;
+  isLeaving = false;
+  private readonly warnings = new Set<string>();
+
+  /** Runs as long as the subscriber. Throws a ConfigError or a StoreError. */
+  constructor(
+    readonly settings: Settings<State, Command, Result>,
+    opened: RoomStore,
+    readonly subscriber: Subscriber<never>,
+  ) {
+    const { name, scheduler, create = false } = settings;
+    const { identity, store } = identify(opened, name);
+    const { id } = (this.identity = identity);
+    const isFounder = create && identity.history === null;
+    if (isFounder) identity.history = randomId();
+    this.presence = new Presence(name, identity, () => this.announcement());
+    this.replica = startCustomReplica({
+      ...settings,
+      id,
+      store,
+      initialVoters: isFounder ? [id] : [],
+      // An empty store has a new id, so it can't vote as an old member.
+      startRules: false,
+      snapshotEvery: settings.snapshotEvery ?? { entries: 1000 },
+      clock: settings.clock ?? clock({ ...electionTimes, scheduler }),
+      network: channelNetwork({
+        id,
+        scheduler,
+        cluster: name,
+        channels: this.presence.around(settings.channels),
+        commands: byteCodec,
+        snapshots: byteCodec,
+        probeMs: { minimum: tickMs, maximum: tickMs },
+        onEvent: (event) => this.onNetworkEvent(event),
+      }),
+      steering: { duty: (node) => this.run(node), input$: this.input$, crash$: this.ended$ },
+    });
+    this.replica.status$.subscribe({ error: (error: unknown) => subscriber.error(error) });
+    subscriber.add(() => this.ended$.next());
+  }
+
+  get isOnlyVoter(): boolean {
+    const { voters, newVoters } = this.node.tracker.current.config;
+    return sameIds([...voters, ...newVoters], [this.identity.id]);
+  }
+
+  private run(node: OwnView): Observable<never> {
+    this.node = node;
+    const { presence, settings } = this;
+    const { tracker, stored, scheduler: upkeep } = node;
+    // A hidden tab delays a timer by a minute if another timer has set it.
+    const tick$ = timer(tickMs, upkeep).pipe(observeOn(upkeep), repeat());
+    const change$ = merge(tracker.status$, presence.changed$).pipe(auditTime(0, upkeep));
+    // The others wait for these changes, so they are announced before the next tick.
+    const news$ = change$.pipe(
+      map(() => {
+        const { role, appliedIndex } = tracker.current;
+        const { index } = tracker.config$.value;
+        return `${role} ${appliedIndex >= index && index}`;
+      }),
+      distinctUntilChanged(),
+    );
+    const loaded$ = change$.pipe(filter(() => tracker.current.appliedIndex >= stored.commit));
+    return merge(
+      onEach(tick$, () => presence.onTick()),
+      onEach(news$, () => presence.announce()),
+      onEach(loaded$, () => this.onView(viewOf(node, presence))),
+      manageMembers(node, presence, settings.version ?? 1),
+    );
+  }
+
+  private announcement(): Announcement {
+    const { current, config$ } = this.node.tracker;
+    const isLeader = current.role === 'leader';
+    return {
+      about: this.settings.about,
+      isLeaving: this.isLeaving,
+      isLeader,
+      appliedIndex: current.appliedIndex,
+      members: isLeader && isSettled(config$.value) ? uniqueNodes(current.config) : null,
+    };
+  }
+
+  private onView(view: RoomView): void {
+    const { role, hasRival } = view.status;
+    // The only voter need not wait for another leader.
+    if (role === 'follower' && this.isOnlyVoter) this.input$.next({ type: 'timedOut' });
+    if (hasRival) {
+      this.warn(
+        'another room has the same name, after a second create or a continueAlone. The two rooms ' +
+          'refuse each other. To change sides, open the room with a new database and without create',
+      );
+    }
+    this.view$.next(view);
+    if (view.othersIfOutside === maxMembers) {
+      const limit = `the room has ${maxMembers} members: try again when one has left`;
+      this.subscriber.error(new Overloaded(limit));
+    }
+  }
+
+  private onNetworkEvent(event: NetworkEvent): void {
+    if (event.type !== 'transferFailed' || event.cause !== 'too large') return;
+    this.warn("the state has more than 64 MiB, so newcomers can't get it: make it smaller");
+  }
+
+  private warn(text: string): void {
+    if (this.warnings.has(text)) return;
+    this.warnings.add(text);
+    this.node.machine.warn(`room ${JSON.stringify(this.settings.name)}: ${text}`);
+  }
+}

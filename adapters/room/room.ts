@@ -1,0 +1,102 @@
+/** A replicated reducer for a group whose members come and go, with no server but a relay. */
+import { isObservable, noop, Observable } from 'rxjs';
+import { ConfigError } from '../../lib/config.js';
+import { defaultScheduler, isInDiagram } from '../clock/turn-scheduler.js';
+import { byteCodec } from '../codec/values.js';
+import { maxNameLength } from '../network/network.js';
+import type { Returning } from '../state-machine/options.js';
+import { indexedDbStore } from '../storage/indexed-db-store.js';
+import { StoreError } from '../storage/store.js';
+import { encodeAbout } from './about.js';
+import { roomOn } from './handle.js';
+import { defaultTimeoutMs } from './limits.js';
+import { RunningMember } from './member.js';
+import type { Room, RoomOptions, RoomStore } from './options.js';
+
+export { ConfigError } from '../../lib/config.js';
+export {
+  CommandFailed,
+  NotApplied,
+  NotLeader,
+  OutcomeUnknown,
+  Overloaded,
+  RequestError,
+} from '../errors.js';
+export { StoreError } from '../storage/store.js';
+export type { Member, Room, RoomOptions, RoomStatus, RoomStore } from './options.js';
+
+/**
+ * Each subscription is one member: it opens the store, emits a `Room`, and joins. It completes
+ * after `leave`, and errors with what ends the member. Unsubscribing releases the store and the
+ * channel, and is a crash for the others. Throws a ConfigError for an invalid name, channel or
+ * `about`.
+ *
+ *     const channels = webSocketChannel('wss://example.com/relay');
+ *     const room$ = room({ name: 'game-7', channels, reducer, initialState: 0, create: isHost });
+ *     room$.pipe(switchMap(({ state$ }) => state$)).subscribe(render);
+ *
+ *     leave()          -----------l---
+ *     room             -r------------|      r: the store is open
+ *     r.state$         ----s--s'-----|      s: the member has joined
+ */
+export function room<
+  State,
+  Command,
+  Result,
+  About = undefined,
+  Returned extends { readonly result: unknown } = { readonly result: Result },
+>(
+  options: RoomOptions<State, Command, Result | Returned['result'], About> &
+    Returning<State, Command, Returned>,
+): Observable<Room<State, Command, Result | Returned['result'], About>> {
+  const { name, channels, timeoutMs = defaultTimeoutMs } = options;
+  if (typeof name !== 'string' || name === '' || name.length > maxNameLength) {
+    throw new ConfigError('name', `use a text of 1 to ${maxNameLength} characters`);
+  }
+  if (!isObservable(channels)) {
+    throw new ConfigError('channels', 'pass webSocketChannel(url) of rxraft/network/channel');
+  }
+  const given = { ...options, timeoutMs, about: encodeAbout(options.about) };
+  return new Observable((subscriber) => {
+    const settings = { ...given, scheduler: given.scheduler ?? defaultScheduler() };
+    const run = (store: RoomStore): void => {
+      try {
+        if (!subscriber.closed) {
+          return subscriber.next(roomOn(new RunningMember(settings, store, subscriber)));
+        }
+      } catch (error) {
+        subscriber.error(error);
+      }
+      // No node has taken the store.
+      store.close().catch(noop);
+    };
+    const opening = openStore(settings);
+    if ('storage' in opening) run(opening);
+    else opening.then(run, (error: unknown) => subscriber.error(error));
+  });
+}
+
+type StoreOptions = Pick<RoomOptions<never, never, never>, 'name' | 'database' | 'store'>;
+
+function openStore(options: StoreOptions): RoomStore | Promise<RoomStore> {
+  const { name, database = `room ${name}`, store } = options;
+  const given = typeof store === 'function' ? store() : store;
+  const refuse = (cause: string): never => {
+    throw new ConfigError('store', `${cause}: pass a store, as in store: () => memoryStore()`);
+  };
+  if (given !== undefined && !('then' in Object(given))) {
+    return 'storage' in Object(given) ? given : refuse('this is not a store');
+  }
+  if (isInDiagram()) refuse('IndexedDB and promises do not run in a marble diagram');
+  if (given !== undefined) return given;
+  if (typeof indexedDB === 'undefined') refuse('there is no IndexedDB here');
+  const codecs = { commands: byteCodec, snapshots: byteCodec };
+  const opening = indexedDbStore({ ...codecs, database, cluster: name, node: 'member' });
+  return opening.catch((cause: unknown) => {
+    if (!(cause instanceof StoreError) || cause.reason !== 'locked') throw cause;
+    const text =
+      'another tab or subscription is this member: close it, share one subscription with ' +
+      'shareReplay, or give each tab its own database';
+    throw new StoreError('locked', cause.location, text, { cause });
+  });
+}

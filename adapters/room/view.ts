@@ -1,0 +1,39 @@
+/** What a member shows of its room: the log's members, together with who is online. */
+import { isMember, isVoter } from '../../lib/cluster-config.js';
+import { hasQuorum } from '../../lib/quorum.js';
+import type { OwnView } from '../replica/duties/own-view.js';
+import type { Member, RoomStatus } from './options.js';
+import type { Presence } from './presence.js';
+
+/** Each `about` is still encoded. */
+export interface RoomView {
+  readonly members: readonly Member<string>[];
+  readonly status: RoomStatus<string>;
+  /** Null unless the leader has removed this member, or not added it yet: the number of others. */
+  readonly othersIfOutside: number | null;
+}
+
+export function viewOf({ id, tracker, replicated }: OwnView, presence: Presence): RoomView {
+  const { config, role } = tracker.current;
+  const { online, hasRival } = presence;
+  const members = [...replicated.notes].map(([each, about]) => ({
+    id: each,
+    about,
+    isVoter: isVoter(config, each),
+    isOnline: online.has(each),
+  }));
+  // A learner starts no election, so its core does not notice that the leader is gone.
+  const followed = tracker.current.leaderId;
+  const leaderId = followed !== null && online.get(followed)?.isLeader ? followed : null;
+  const { index } = tracker.config$.value;
+  const leaders = [...online.values()].filter(({ isLeader }) => isLeader);
+  const listed = leaders.find((each) => each.members && each.appliedIndex >= index)?.members;
+  const othersIfOutside = listed && !listed.includes(id) ? listed.length : null;
+  const isInside = replicated.notes.has(id) && isMember(config, id) && othersIfOutside === null;
+  const isWaiting = leaders.length === 0 && members.length > 0;
+  const isReady = isInside && leaderId !== null;
+  const phase = isReady ? 'ready' : isInside || isWaiting ? 'waiting' : 'joining';
+  const lacksMajority = isWaiting && !hasQuorum(config, (each) => online.has(each));
+  const waitingFor = members.filter((each) => lacksMajority && each.isVoter && !each.isOnline);
+  return { members, status: { phase, role, leaderId, waitingFor, hasRival }, othersIfOutside };
+}
