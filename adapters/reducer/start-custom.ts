@@ -40,6 +40,7 @@ export function startCustomReplica<State, Command, Result>(
   const started = startCustomNode({
     ...options,
     machine,
+    guardsVotes: options.startRules === undefined,
     store: () => ('storage' in store ? readable(store) : store.then(readable)),
     duties: [(node) => onEach(faultsOf(node), (text) => machine.warn(text))],
   });

@@ -8,6 +8,7 @@ import type { Devices, NodeEndpoint, NodeOptions, OpenDevices } from './options.
 import type { StartedNode } from './replica-node.js';
 import { ReplicaNode } from './replica-node.js';
 import { withStartRules } from './start/custom-start.js';
+import { guardEmptyVoters } from './start/empty-voters.js';
 
 type Bytes = Uint8Array;
 
@@ -15,6 +16,8 @@ export interface CustomNodeOptions extends NodeOptions, Pick<Devices, 'network' 
   /** It holds each snapshot as one byte array. */
   readonly store: () => Store<Bytes, Bytes> | Promise<Store<Bytes, Bytes>>;
   readonly startRules?: boolean | { readonly contacts: readonly NodeId[] };
+  /** Whether to distrust the vote of a member that has lost its store. Default false. */
+  readonly guardsVotes?: boolean;
 }
 
 export interface CustomNode extends StartedNode {
@@ -25,11 +28,19 @@ export interface CustomNode extends StartedNode {
 export function startCustomNode(options: CustomNodeOptions): CustomNode {
   const { machine, duties, startRules = false } = options;
   const { upkeep } = nodeTime(options.scheduler);
-  const peers = customNetwork(options, upkeep, (text) => machine.warn(text));
+  const warn = (text: string): void => machine.warn(text);
+  const peers = customNetwork(options, upkeep, warn);
   const node = new ReplicaNode({ ...options, connect: peers.connect });
   const devicesOf = (store: Store<Bytes, Bytes>): Devices => ({
     store: { ...store, snapshots: inlineSnapshots },
-    network: peers.network,
+    network: options.guardsVotes
+      ? guardEmptyVoters(peers.network, {
+          id: options.id,
+          knownPeers: store.knownPeers,
+          config: () => node.tracker.current.config,
+          warn,
+        })
+      : peers.network,
     duties,
   });
   const openAtOnce: OpenDevices = () => {

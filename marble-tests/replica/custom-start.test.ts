@@ -35,6 +35,54 @@ it('a node with an empty store helps to elect no leader that lacks a write', asy
   await cluster.stop();
 });
 
+/** Only a and b have the sum 42. Then all stop, and c returns with a b whose store is empty. */
+async function secondDevice(options: { readonly startRules?: false }) {
+  const onWarning = vi.fn();
+  const cluster = new ReplicaCluster({ ...sum, ...options, onWarning });
+  await outcomeOf(cluster.node('a').dispatch(2));
+  await outcomeOf(cluster.node('c').stop());
+  await outcomeOf(cluster.node('a').dispatch(40));
+  await outcomeOf(Promise.all(['a', 'b'].map((id) => cluster.node(id).stop())));
+  cluster.disks.set('b', new MemoryDisk());
+  cluster.start('b');
+  const c = cluster.start('c');
+  return { cluster, onWarning, read: () => outcomeOf(c.read((state) => state)) };
+}
+
+it('by default, the vote of a member that lost its store waits for the other voters', async () => {
+  const { cluster, onWarning, read } = await secondDevice({});
+  expect(await read()).toMatchObject({ name: 'NotLeader' });
+  expect(onWarning.mock.calls.join()).toContain('b has lost its store, so c needs the vote of a');
+  cluster.start('a');
+  expect(await read()).toBe(42);
+  await cluster.stop();
+});
+
+it('startRules: false neither protects nor warns', async () => {
+  const { cluster, onWarning, read } = await secondDevice({ startRules: false });
+  expect(await read()).toBe(2);
+  expect(onWarning).not.toHaveBeenCalled();
+  await cluster.stop();
+});
+
+it.each([
+  ['the third starts for the first time', 'c'],
+  ['one returns empty while the third has never run', 'a'],
+])('by default, two of three nodes begin, and go on with a warning if %s', async (_, id) => {
+  const onWarning = vi.fn();
+  const cluster = new ReplicaCluster({ ...sum, onWarning });
+  await outcomeOf(cluster.node('c').stop());
+  expect(await outcomeOf(cluster.node('a').dispatch(2))).toBe(2);
+  expect(onWarning).not.toHaveBeenCalled();
+  await outcomeOf(cluster.node('a').stop());
+  // b has taken over, and steps down without a majority.
+  await vi.advanceTimersByTimeAsync(5000);
+  cluster.disks.set(id, new MemoryDisk());
+  expect(await outcomeOf(cluster.start(id).dispatch(1))).toBe(3);
+  expect(onWarning.mock.calls.join()).toContain(`b counts the vote of ${id}`);
+  await cluster.stop();
+});
+
 it('a new node finds the cluster by its contacts', async () => {
   const cluster = new ReplicaCluster({ ...sum, startRules: true });
   const leader = await cluster.leader();
