@@ -44,7 +44,10 @@ export type NetworkInput<C = unknown, S = unknown> =
 
 /** `proposal` and `reads` are numbers chosen by the caller. The answer contains them. */
 export type StateMachineInput<C = unknown, S = unknown> =
-  /** Append commands to the log, one after another. Answered by `accepted` or `rejected`. */
+  /**
+   * Append commands to the log, one after another. Answered by `accepted` or `rejected`. The log
+   * keeps these very objects, so never change them afterwards.
+   */
   | { readonly type: 'proposed'; readonly proposal: number; readonly commands: readonly C[] }
   /** Change the members: `toJointConsensus`, `toDemoted`. Answered by `accepted` or `rejected`. */
   | {

@@ -9,7 +9,6 @@ import { askStore, settleWith } from './ask.js';
 import type { KeyValueStore } from './client-types.js';
 import type { Transport } from './methods.js';
 import { storeMethods } from './methods.js';
-import type { Request } from './protocol.js';
 import type { KeyValueCodecs } from './typed-transactions.js';
 import { watchThroughReconnects } from './watch-client.js';
 
@@ -75,11 +74,6 @@ export function keyValueClient(
   return storeMethods(connected(urls, { ...options, dialer: webDialer(urls, options) }), options);
 }
 
-/** A read may wait, and a codec may return bytes that the caller changes meanwhile. */
-function withOwnKey(request: Request): Request {
-  return request.type === 'get' ? { ...request, key: new Uint8Array(request.key) } : request;
-}
-
 function connected(urls: readonly string[], options: ClientSettings): Transport {
   const { reconnectDelayMs = { minimum: 50, maximum: 1000 }, random = Math.random } = options;
   const { dialer, connectTimeoutMs } = options;
@@ -88,8 +82,7 @@ function connected(urls: readonly string[], options: ClientSettings): Transport 
   return {
     scheduler: currentScheduler(),
     history: () => calls.currentHistory,
-    ask: (request, receiver) =>
-      settleWith(askStore(calls, 'keys' in options ? withOwnKey(request) : request), receiver),
+    ask: (request, receiver) => settleWith(askStore(calls, request), receiver),
     watch$: (request) =>
       watchThroughReconnects({
         ...{ ...request, urls, dialer, connectTimeoutMs, timeoutMs: Infinity },

@@ -6,6 +6,7 @@ import type { Receiver } from '../clock/virtual-time.js';
 import { converting, observablePromise, promiseOf } from '../clock/virtual-time.js';
 import { textCodec } from '../codec/values.js';
 import { errorMessage, LeaseEnded, NotApplied, OutcomeUnknown } from '../errors.js';
+import { builtNow } from '../replica/cluster-client.js';
 import type {
   Condition,
   KeyChange,
@@ -36,6 +37,10 @@ export interface Transport {
   readonly closed$: Observable<unknown>;
   readonly close: () => unknown;
 }
+
+type Prepared<Method extends (...given: never[]) => unknown> = (
+  ...given: Parameters<Method>
+) => () => ReturnType<Method>;
 
 /** No method is an async function, so that all of them work in marble diagrams. */
 export function storeMethods<Key, Value>(
@@ -87,6 +92,14 @@ export function storeMethods<Key, Value>(
         converting(receiver, (answer) => convert(answer, request)),
       );
     }, scheduler);
+  /** Builds a write now. Each call of the returned function sends it. */
+  const prepare = <Asked extends Request, T>(
+    build: () => Asked,
+    convert: (answer: StoreAnswer, request: Asked) => T,
+  ): (() => Promise<T>) => {
+    const built = builtNow(build);
+    return () => ask(built, convert);
+  };
   const run = <T>(
     build: () => Operation,
     convert: (result: OperationResult, revision: number) => T,
@@ -105,8 +118,8 @@ export function storeMethods<Key, Value>(
   const deletion = (of: Key, condition: Condition): Request =>
     changeRequest({ type: 'delete', key: key(of), condition });
 
-  const put: Store['put'] = (of, next, options) =>
-    ask(
+  const put: Prepared<Store['put']> = (of, next, options) =>
+    prepare(
       () =>
         changeRequest(
           { type: 'put', key: key(of), value: value(next), condition: null },
@@ -122,13 +135,13 @@ export function storeMethods<Key, Value>(
         return answer.type === 'missing' ? undefined : unexpected();
       },
     );
-  const remove: Store['delete'] = (of, extra?: object) =>
-    ask(
+  const remove: Prepared<Store['delete']> = (of, extra?: object) =>
+    prepare(
       () => deletion(alone('delete', of, extra), null),
       ({ type }) => (type === 'done' || type === 'missing' ? type : unexpected()),
     );
-  const compareAndSet: Store['compareAndSet'] = (of, expected, next, options) =>
-    ask(
+  const compareAndSet: Prepared<Store['compareAndSet']> = (of, expected, next, options) =>
+    prepare(
       () => {
         const condition = expected === undefined ? 'absent' : value(expected);
         const expiry = expiryOf(options, 'compareAndSet');
@@ -169,18 +182,15 @@ export function storeMethods<Key, Value>(
       (result) => result.count,
       () => range,
     );
-  const deleteRange$: Store['deleteRange$'] = (range, extra?: object) =>
-    inSteps(() =>
-      run(
-        () => ({
-          type: 'deleteSome',
-          range: typed.rangeToDelete(alone('deleteRange', range, extra)),
-        }),
-        (result) => result,
-      ),
-    );
-  const transaction: Store['transaction'] = (request, extra?: object) =>
-    ask(
+  const deleteRange$: Store['deleteRange$'] = (range, extra?: object) => {
+    const step = builtNow<Operation>(() => ({
+      type: 'deleteSome',
+      range: typed.rangeToDelete(alone('deleteRange', range, extra)),
+    }));
+    return inSteps(() => run(step, (result) => result));
+  };
+  const transaction: Prepared<Store['transaction']> = (request, extra?: object) =>
+    prepare(
       () => typed.request(alone('transaction', request, extra)),
       (answer, { transaction: { operations } }) => {
         if (answer.type === 'checkFailed')
@@ -194,17 +204,21 @@ export function storeMethods<Key, Value>(
     );
 
   return {
-    ...{ put, get, delete: remove, compareAndSet, getEntry, list, count, transaction, close },
+    ...{ get, getEntry, list, count, close },
+    put: (...given) => put(...given)(),
+    delete: (...given) => remove(...given)(),
+    compareAndSet: (...given) => compareAndSet(...given)(),
+    transaction: (...given) => transaction(...given)() as Promise<never>,
     deleteRange: (...given) => observablePromise(deleteRange$(...given), scheduler),
     deleteRange$,
-    put$: (...given) => defer(() => put(...given)),
+    put$: (...given) => defer(put(...given)),
     get$: (...given) => defer(() => get(...given)),
-    delete$: (...given) => defer(() => remove(...given)),
-    compareAndSet$: (...given) => defer(() => compareAndSet(...given)),
+    delete$: (...given) => defer(remove(...given)),
+    compareAndSet$: (...given) => defer(compareAndSet(...given)),
     getEntry$: (...given) => defer(() => getEntry(...given)),
     list$: (...given) => defer(() => list(...given)),
     count$: (...given) => defer(() => count(...given)),
-    transaction$: (...given) => defer(() => transaction(...given)),
+    transaction$: (...given) => defer(transaction(...given)) as Observable<never>,
     lease$: (options) =>
       defer(() => {
         const ttlMs = ttlOf(optionsOf(options, 'lease$', ofLease).ttlMs);

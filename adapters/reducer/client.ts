@@ -5,7 +5,7 @@ import { NotApplied, OutcomeUnknown } from '../errors.js';
 import type { RpcClientOptions } from '../rpc/client.js';
 import { webDialer } from '../rpc/connection.js';
 import { failureError, isFailure } from '../rpc/protocol.js';
-import { ClusterClient, encoded } from '../replica/cluster-client.js';
+import { builtNow, ClusterClient, encoded } from '../replica/cluster-client.js';
 import { validateRequestId } from '../replica/requests/command-log.js';
 import type { ReplicaCodecs } from './codecs.js';
 import { codecsOf } from './codecs.js';
@@ -57,24 +57,27 @@ export function client<Command, Result>(
 ): Client<Command, Result> {
   const { commands, results } = codecsOf(options.codecs);
   const rpc = new ClusterClient(urls, { ...options, dialer: webDialer(urls, options) });
-  const dispatch: Client<Command, Result>['dispatch'] = async (command, how = {}) => {
+  const encode = (command: Command): (() => Uint8Array) =>
+    builtNow(() => encoded(commands, command, 'command'));
+  const send = async (bytesOf: () => Uint8Array, how: DispatchOptions = {}): Promise<Result> => {
     const { requestId } = how;
     const fault = requestId === undefined ? null : validateRequestId(requestId);
     if (fault !== null) throw new NotApplied(fault);
-    const bytes = encoded(commands, command, 'command');
     const answer = await rpc.ask({
       type: 'dispatch',
       requestId: requestId ?? null,
-      // The command may wait, and a codec may return bytes that the caller changes meanwhile.
-      command: options.codecs?.commands ? new Uint8Array(bytes) : bytes,
+      command: bytesOf(),
     });
     if (isFailure(answer)) throw failureError(answer, null);
     if (answer.type === 'result') return results.decode(answer.result);
     throw new OutcomeUnknown('the node sent an unexpected answer');
   };
   return {
-    dispatch,
-    dispatch$: (command, how) => defer(() => dispatch(command, how)),
+    dispatch: (command, how) => send(encode(command), how),
+    dispatch$: (command, how) => {
+      const bytesOf = encode(command);
+      return defer(() => send(bytesOf, how));
+    },
     close: () => void rpc.close(),
   };
 }

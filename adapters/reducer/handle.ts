@@ -2,13 +2,13 @@
 import { BehaviorSubject, defer, filter, map, merge } from 'rxjs';
 import { converting, promiseOf } from '../clock/virtual-time.js';
 import { NotApplied } from '../errors.js';
-import { encoded } from '../replica/cluster-client.js';
+import { builtNow, encoded } from '../replica/cluster-client.js';
 import type { StartedNode } from '../replica/replica-node.js';
 import type { ReducerMachine } from './machine.js';
 import { validateRequestId } from '../replica/requests/command-log.js';
 import { purposeIn } from '../replica/requests/purpose.js';
 import { handleOf } from '../replica/handle.js';
-import type { Replica } from './options.js';
+import type { DispatchOptions, Replica } from './options.js';
 import { selectFrom } from './select.js';
 
 const notLoaded = Symbol('not loaded');
@@ -45,13 +45,15 @@ export function replicaOn<State, Command, Result>(
     map(() => machine.state),
   );
   const { scheduler, client } = node;
-  const dispatch: Replica<State, Command, Result>['dispatch'] = (command, how = {}) =>
+  const encode = (command: Command): (() => Uint8Array) =>
+    builtNow(() => encoded(codecs.commands, command, 'command'));
+  const send = (bytesOf: () => Uint8Array, how: DispatchOptions = {}): Promise<Result> =>
     promiseOf((receiver) => {
       const { requestId = null } = how;
       let bytes: Uint8Array;
       try {
         if (requestId !== null) refuse(validateRequestId(requestId));
-        bytes = encoded(codecs.commands, command, 'command');
+        bytes = bytesOf();
         refuse(node.admission.validate(bytes));
       } catch (error) {
         return receiver.reject(error);
@@ -68,8 +70,11 @@ export function replicaOn<State, Command, Result>(
       return machine.state;
     },
     select: selectFrom(state$, () => machine.state),
-    dispatch,
-    dispatch$: (command, how) => defer(() => dispatch(command, how)),
+    dispatch: (command, how) => send(encode(command), how),
+    dispatch$: (command, how) => {
+      const bytesOf = encode(command);
+      return defer(() => send(bytesOf, how));
+    },
     read: (selector, how = {}) =>
       promiseOf((receiver) => {
         const selecting = converting(receiver, () => selector(machine.state));

@@ -132,10 +132,28 @@ function bytesOf(request: NodeRequest): number {
   return request.type === 'query' ? request.query.length : 0;
 }
 
+/**
+ * Builds a request now, before the caller can change its parts. The returned function gives the
+ * request, or throws what `build` has thrown.
+ */
+export function builtNow<T>(build: () => T): () => T {
+  try {
+    const request = build();
+    return () => request;
+  } catch (error) {
+    return () => {
+      throw error;
+    };
+  }
+}
+
 /** Throws NotApplied. */
 export function encoded<T>(codec: Codec<T>, value: T, name: string): Uint8Array {
   try {
-    return codec.encode(value);
+    const bytes = codec.encode(value);
+    if (!ArrayBuffer.isView(bytes)) return bytes;
+    // The request may wait, and a codec may return bytes that the caller changes meanwhile.
+    return new Uint8Array(bytes);
   } catch (cause) {
     throw new NotApplied(`the ${name} can't be encoded: ${errorMessage(cause)}`, { cause });
   }

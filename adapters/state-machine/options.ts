@@ -94,6 +94,12 @@ export interface StateMachineOptions<
   readonly pack?: (commands: readonly Command[]) => Batch;
   readonly unpack?: (batch: Batch) => readonly Command[];
   /**
+   * `dispatch` copies the plain data of a command, so that the caller may change it afterwards. A
+   * command with other objects, such as class instances, ends its batch and is packed at once:
+   * `pack` must not keep those objects. Set false if commands never change. Default true.
+   */
+  readonly copyCommands?: boolean;
+  /**
    * Convert the state into the data of a snapshot, and back. Give both or none. Later commands must
    * not change the data. If one throws or rejects, the node ends. If `save` gives undefined, no
    * snapshot is taken and the log is kept. Commands are applied while `save` works; they wait while
@@ -159,6 +165,7 @@ export interface StateMachineSettings<State, Command, Result, Batch, Data> {
   readonly initialState: State;
   readonly pack: (commands: readonly Command[]) => Batch;
   readonly unpack: (batch: Batch) => readonly Command[];
+  readonly copyCommands: boolean;
   readonly save: (state: State) => Data | undefined | Promise<Data | undefined>;
   readonly load: (data: Data) => State | Promise<State>;
   readonly loadEntries: (
@@ -206,6 +213,7 @@ export function stateMachineSettings<State, Command, Result, Batch, Data>(
     // is the state.
     pack: options.pack ?? ((commands) => plain(commands) as Batch),
     unpack: options.unpack ?? ((batch) => batch as unknown as readonly Command[]),
+    copyCommands: options.copyCommands ?? true,
     save: options.save ?? ((state) => state as unknown as Data),
     load: options.load ?? ((data) => data as unknown as State),
     loadEntries: options.loadEntries ?? ((given) => given),

@@ -9,6 +9,7 @@ import type { StateMachineInput } from '../../lib/input.js';
 import type { LogPosition, NodeId } from '../../lib/position.js';
 import type { Receiver } from '../clock/virtual-time.js';
 import { CommandTooLarge, RequestError, NotApplied, refusalError } from '../errors.js';
+import { copyCommand } from './copy-command.js';
 import type { StateMachineSettings } from './options.js';
 import { byteLength } from './options.js';
 import type { Proposal, PendingRequest } from './pending.js';
@@ -46,12 +47,15 @@ export class Requests<State, Command, Result, Batch, Data> {
     if (bytes instanceof RequestError) return receiver.reject(bytes);
     const request = this.admission.admit(bytes, receiver);
     if (request === null) return;
+    const copied =
+      this.settings.copyCommands && typeof command === 'object' ? copyCommand(command) : null;
     const { maxBatchBytes, maxBatchCommands } = this.settings.limits;
     if (this.bytes + bytes > maxBatchBytes || this.commands.length >= maxBatchCommands)
       this.propose();
-    this.commands.push(command);
+    this.commands.push(copied ? copied.copy : command);
     this.pendingCommands.push(request);
     this.bytes += bytes;
+    if (copied?.isComplete === false) this.propose();
     this.endTurn();
   }
 

@@ -62,6 +62,7 @@ export function nodeState<S>(
   const log = stateMachine<ReplicatedState, LogItem, Bytes, Batch, S | Resumption<S>>({
     reducer: (state, item, at) => ({ state, result: state.apply(item, at) }),
     initialState: replicated,
+    copyCommands: false,
     pack: packBatch,
     unpack: (batch) => unpackBatch(batch as Bytes),
     loadEntries: (entries) => loadEntriesToApply(entries, store.reader),
