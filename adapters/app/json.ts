@@ -138,6 +138,6 @@ function isInstance(value: object): boolean {
   return typeof type === 'function' && type.prototype === prototype && type.name !== 'Object';
 }
 
-function tagOf(value: unknown): string {
+export function tagOf(value: unknown): string {
   return Object.prototype.toString.call(value).slice(8, -1);
 }

@@ -1,5 +1,5 @@
 /** An app as the program of its node uses it. */
-import { first, Observable } from 'rxjs';
+import { first, Observable, throwError } from 'rxjs';
 import type { Observer } from 'rxjs';
 import { observablePromise } from '../clock/virtual-time.js';
 import type { Machine, NodeHandle, ReadOptions, StartedNode } from '../replica/index.js';
@@ -14,6 +14,7 @@ import { disconnectCall } from './leader/calls.js';
 import type { CallAs } from './leader/task-attempt.js';
 import type { Change } from './live/changes.js';
 import { changesOf } from './live/changes.js';
+import { encodeInput } from './live/input.js';
 import { Sessions } from './live/sessions.js';
 import { appMachine } from './machine.js';
 import { procedureOf } from './procedures.js';
@@ -21,7 +22,7 @@ import type { Runtime } from './runtime.js';
 import type { InputOf } from './schema.js';
 import type { PageRequest, ReadOnlyDatabase, RowOf } from './table.js';
 import type { Caller } from './users.js';
-import { callerOf, serverFor } from './users.js';
+import { callerOf, plainValues, serverFor } from './users.js';
 import { errorMessage } from '../errors.js';
 
 export { readOnce } from './data/read.js';
@@ -141,8 +142,18 @@ export function localCalls(sessions: Sessions, caller: Caller): Calls {
         ),
       );
     });
+  // A procedure without an input may be the listener of an event.
+  const used = (name: string, input: unknown): unknown =>
+    procedureOf(sessions.runtime.app, name)?.input === null ? undefined : input;
   return {
-    command: (name, input) => observablePromise(ask('command', name, input), scheduler),
-    query: (name, input, page) => ask('subscribe', name, input, page),
+    command: (name, input) => observablePromise(ask('command', name, used(name, input)), scheduler),
+    query: (name, input, page) => {
+      try {
+        // The caller may change the input before a subscription, or between two.
+        return ask('subscribe', name, plainValues.decode(encodeInput(used(name, input))), page);
+      } catch (error) {
+        return throwError(() => error);
+      }
+    },
   };
 }

@@ -5,7 +5,8 @@ import { freeze } from '../codec/freeze.js';
 import type { App, Kind, Procedure } from './define.js';
 import { procedureOf } from './procedures.js';
 import { AppError, codes } from './errors.js';
-import { parse } from './schema.js';
+import { plainData } from './plain-data.js';
+import { parse, summaryOf } from './schema.js';
 
 /** For all pages of one user on one node. */
 export interface UserLimits {
@@ -58,7 +59,11 @@ export interface Caller {
 
 /** Throws a TypeError if the user is invalid. */
 export function callerOf(app: App, given: unknown, isTrusted: boolean): Caller {
-  const user = parse(app.user, given, (issue) => new TypeError(`the user is invalid: ${issue}`));
+  const invalid = (issue: string): TypeError => new TypeError(`the user is invalid: ${issue}`);
+  const { data: user, issues } = plainData(parse(app.user, given, invalid), 'user');
+  if (issues.length > 0) {
+    throw invalid(`${summaryOf(issues)[0]}. Pass only its data, or let its schema strip the rest`);
+  }
   const id = app.userId?.(user) ?? (user as { id?: unknown } | null)?.id ?? user;
   const encodedUser = plainValues.encode(user);
   const copy = freeze(plainValues.decode(encodedUser));

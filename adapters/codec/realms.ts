@@ -17,6 +17,10 @@ export function isForeign(value: unknown, type: 'Map' | 'Set' | 'Date'): boolean
   return Object.prototype.toString.call(value) === `[object ${type}]`;
 }
 
+export function isDate(value: unknown): value is Date {
+  return value instanceof Date || isForeign(value, 'Date');
+}
+
 export function isMap(value: object): value is Map<unknown, unknown> {
   return value instanceof Map || isForeign(value, 'Map');
 }

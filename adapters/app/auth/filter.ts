@@ -1,4 +1,5 @@
 /** The `where` of Better Auth: what it matches, and which index serves it. */
+import { isDate } from '../../codec/realms.js';
 import * as v from 'valibot';
 import { keyOfValue, missingValue } from '../data/layout.js';
 import { isEqual } from '../patch.js';
@@ -50,7 +51,7 @@ function groupsOf(where: readonly Condition[]): [all: Condition[], any: Conditio
 
 function meets(row: Row, { field, value, operator, mode }: Condition): boolean {
   const normal = (each: unknown): unknown => {
-    if (each instanceof Date) return each.getTime();
+    if (isDate(each)) return each.getTime();
     return mode === 'insensitive' && typeof each === 'string' ? each.toLowerCase() : each;
   };
   const [own, given] = [normal(row[field] ?? null), normal(value)];

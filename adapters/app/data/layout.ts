@@ -2,6 +2,7 @@
  * Where an app has its data in the store. A record is MessagePack at `TABLE/KEY`. The keys of
  * rxraft begin with `$`. Each node derives the entries of indexes: `#NUMBER/`, values, and the key.
  */
+import { isDate } from '../../codec/realms.js';
 import { ConfigError } from '../../../lib/config.js';
 import { textCodec } from '../../codec/values.js';
 import { errorMessage } from '../../errors.js';
@@ -153,7 +154,7 @@ export const missingValue: Key = '\x01';
 export function keyOfValue(value: unknown): Key {
   if (typeof value === 'string') return `${startOfText(value)}\0\x01`;
   if (typeof value === 'boolean') return value ? '\x03' : '\x02';
-  const number = value instanceof Date ? value.getTime() : value;
+  const number = isDate(value) ? value.getTime() : value;
   if (typeof number !== 'number' || Number.isNaN(number)) return missingValue;
   const size = numberKey(Math.abs(number));
   return number >= 0 ? `\x05${size}` : `\x04${toKey(toBytes(size).map((byte) => ~byte))}`;

@@ -1,4 +1,5 @@
 /** Runs the code of a command, and keeps the timers that it sets. */
+import { isDate } from '../../codec/realms.js';
 import type { Calendar } from '../calendar.js';
 import { calendarOf, nextFiring } from '../calendar.js';
 import { databaseOf, Table } from '../data/database.js';
@@ -93,9 +94,9 @@ export function runCommand(
 export function setTimer(draft: Draft, when: When, timer: Call): void {
   const id = randomId();
   const { afterMs, at: time, key = id, ...rest } = when;
-  const at = time instanceof Date ? time.getTime() : (time ?? draft.now + (afterMs ?? 0));
+  const at = isDate(time) ? time.getTime() : (time ?? draft.now + (afterMs ?? 0));
   const isClear = (afterMs === undefined || time === undefined) && Object.keys(rest).length === 0;
-  if (typeof when !== 'object' || when instanceof Date || !isClear || !Number.isFinite(at)) {
+  if (typeof when !== 'object' || isDate(when) || !isClear || !Number.isFinite(at)) {
     throw new TypeError('schedule takes { afterMs, key } or { at, key }, with a finite time');
   }
   requireSmall(timer);
