@@ -47,7 +47,7 @@ export function textOfPath(path: Path): string {
 }
 
 /** The fast path. False: `plainCopy` decides. */
-function isPlain(value: unknown, depth: number): boolean {
+export function isPlain(value: unknown, depth: number): boolean {
   if (typeof value === 'string' || typeof value === 'boolean') return true;
   if (value === null || value === undefined) return true;
   if (typeof value !== 'object') return Number.isFinite(value);

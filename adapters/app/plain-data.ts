@@ -2,7 +2,7 @@
 import { isDate, isRecord } from '../codec/realms.js';
 import { validateValue } from '../codec/values.js';
 import type { InputIssue } from './errors.js';
-import { tagOf } from './json.js';
+import { isPlain, tagOf } from './json.js';
 import { maxIssues } from './schema.js';
 
 /** That of `plainValues`. */
@@ -48,10 +48,13 @@ export function plainData(
       result[key] = copy(item);
       path.pop();
     }
+    const isEmptied = !isList && !isRecord(value) && Object.keys(result).length === 0;
+    if (isEmptied && membersOf(value).size > 0) add('an instance with only methods: add toJSON');
     return result;
   };
-  const isPlain = kind !== 'json' && validateValue(root, maxDepth) === null;
-  return { data: isPlain ? root : copy(root), issues };
+  const isValid =
+    validateValue(root, maxDepth) === null && (kind !== 'json' || isPlain(root, maxDepth));
+  return { data: isValid ? root : copy(root), issues };
 }
 
 /** False for dates and bytes, which keep their types. */

@@ -83,7 +83,8 @@ it('refuses content that it would lose, with its path', async () => {
   const { cluster, server } = started();
   const circle = new Box(null);
   circle.content = [circle, circle];
-  for (const content of [new Map(), new Set(), new Error(), new Date(NaN), [() => 1], circle]) {
+  const opaque = [new Map(), new Set(), new Error(), new Tenant()];
+  for (const content of [...opaque, new Date(NaN), [() => 1], circle]) {
     const input = new Box(content);
     const echo$ = server.query.echo(input);
     for (const ask of [() => server.command.put(input), () => firstValueFrom(echo$)]) {
