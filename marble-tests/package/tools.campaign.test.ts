@@ -45,34 +45,67 @@ beforeAll(async () => {
   write('package.json', '{}');
   await run(
     'npm',
-    'install --prefer-offline --no-audit --no-fund --ignore-scripts jest@30.5.2 pm2@7.0.4',
+    'install --prefer-offline --no-audit --no-fund --ignore-scripts ' +
+      'jest@30.5.2 jest-environment-jsdom@30.5.2 pm2@7.0.4',
   );
   const installed = join(project, 'node_modules/rxraft');
   for (const name of ['dist', 'package.json']) {
     cpSync(join(root, name), join(installed, name), { recursive: true });
   }
   symlinkSync(join(root, 'node_modules'), join(installed, 'node_modules'));
-  symlinkSync(join(root, 'node_modules/esbuild'), join(project, 'node_modules/esbuild'));
+  for (const name of ['node_modules/esbuild', 'node_modules/zod']) {
+    symlinkSync(join(root, name), join(project, name));
+  }
 }, 300_000);
 
 afterAll(() => rmSync(project, { recursive: true }));
 
-it('runs under Jest in CommonJS, with the documented configuration', async () => {
+/** Vitest would obey this word, too, if the name of an environment followed it here. */
+const pragma = '@jest-environment';
+const vmModules = '--experimental-vm-modules';
+
+it.each([
+  { version: 20, flag: '', type: 'cjs' },
+  { version: 20, flag: vmModules, type: 'mjs' },
+  { version: 24, flag: vmModules, type: 'cjs' },
+])('runs under Jest as documented: $type on Node $version $flag', async (mode) => {
   const page = readFileSync(join(root, 'docs/IMPORTS.md'), 'utf8');
   for (const [, name = '', code = ''] of page.matchAll(/\/\/ (jest\S+)\n([^]*?)```/g))
     write(name, code);
-  write(
-    'replica.test.js',
-    `const { replica } = require('rxraft/replica');
-    test('loads', () => expect(require('rxraft/testing').AppCluster).toBeDefined());
-    test('dispatches', async () => {
-      ${await replicaSource()}
-      const command = [await new Response('{"a":[{}]}').json(), structuredClone(new Date(5))];
-      expect(await node.dispatch(command).finally(node.stop)).toEqual([{ a: [{}] }, new Date(5)]);
-    }, 90000);`,
-  );
-  const report = await node('node_modules/jest/bin/jest.js -i --json --cacheDirectory cache');
-  expect(JSON.parse(report)).toMatchObject({ numPassedTests: 2 });
+  const load = mode.type === 'cjs' ? 'require' : 'await import';
+  const app = `const { AppCluster } = ${load}('rxraft/testing');
+    const { defineApp, Refused, table } = ${load}('rxraft/app');
+    const { z } = ${load}('zod');
+    test('runs an app', async () => {
+      const { app, command } = defineApp({ user: z.string(), tables: { days: table(z.date()) } });
+      const add = command(z.coerce.date(), ({ db, user }, day) => {
+        if (db.days.get(user)) throw new Refused('taken');
+        db.days.set(user, day);
+      });
+      const cluster = new AppCluster(app({ add }));
+      await cluster.node('a').as('ann').command.add(structuredClone(new Date(5)));
+      await expect(cluster.connect('ann').command.add(6)).rejects.toBeInstanceOf(Refused);
+      expect(await cluster.node('b').read((db) => db.days.get('ann'))).toStrictEqual(new Date(5));
+      await cluster.stop();
+    }, 90000);`;
+  const tests = {
+    node: `${app}
+      const { replica } = ${load}('rxraft/replica');
+      test('dispatches', async () => {
+        ${await replicaSource()}
+        const command = [await new Response('{"a":[{}]}').json(), structuredClone(new Date(5))];
+        expect(await node.dispatch(command).finally(node.stop)).toEqual([{ a: [{}] }, new Date(5)]);
+      }, 90000);`,
+    component: `/** ${pragma} jsdom */
+      const { connect } = ${load}('rxraft/app/client');
+      test('loads', () => expect(connect).toBeDefined());`,
+    cluster: `/** ${pragma} ./jest.jsdom.cjs */\n${app}`,
+  };
+  for (const [name, code] of Object.entries(tests)) write(`${name}.test.${mode.type}`, code);
+  const jest = `node_modules/jest/bin/jest.js test.${mode.type} -i --json --cacheDirectory cache`;
+  const args = [mode.version, 'node', mode.flag, jest].filter(Boolean).join(' ');
+  const report = await run(join(root, '.ci/with-node'), args);
+  expect(JSON.parse(report)).toMatchObject({ numPassedTests: 4 });
 });
 
 it('prints its events under PM2, and keeps its data through a reload', async () => {
