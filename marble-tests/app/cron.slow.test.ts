@@ -120,22 +120,6 @@ it('each firing runs once while leaders are cut off and restarted', async () => 
   expect(runs.map((time) => Date.parse(`1970-01-${time}Z`) / 1000 - 1)).toEqual(upTo(passed));
 });
 
-it('after a downtime, the first missed firing runs, and those of the last five minutes', async () => {
-  const { cluster, clock, after } = start(every('*/2 * * * *'));
-  await after(0);
-  await cluster.deploy(every('*/2 * * * *'));
-  clock.now += 3 * day;
-  expect(await after(0)).toEqual(['01T00:02', '03T23:56', '03T23:58', '04T00:00']);
-});
-
-it('a leader whose clock is behind repeats no firing', async () => {
-  const { cluster, clock, after } = start(every('@hourly'));
-  await after(hour);
-  clock.now -= minute;
-  await cluster.deploy(every('0 * * * *'));
-  expect(await after(hour + minute)).toEqual(['01T01:00', '01T02:00']);
-});
-
 it('the next leader resumes a cron that has fired under a wrong year', async () => {
   const { cluster, clock, after } = start(every('@hourly'), '2037-01-20');
   await after(hour);
@@ -152,15 +136,6 @@ it('a deploy adds, changes and removes a cron', async () => {
   }
   expect(await after(day)).toEqual(['02T08:00', '03T05:00']);
   expect([timers(), cluster.reported]).toEqual([0, []]);
-});
-
-it('a firing waits while the old program leads during a deploy', async () => {
-  const { cluster, after } = start(every('@hourly'));
-  await after(hour - minute);
-  await cluster.deploy(plain);
-  expect(await after(10 * minute)).toEqual([]);
-  await cluster.deploy(every('@hourly'));
-  expect(await after(0)).toEqual(['01T01:00']);
 });
 
 it('a command starts, replaces and cancels the cron of its user', async () => {

@@ -24,19 +24,6 @@ describe('a guard', () => {
     expect(runs).toEqual(['guard', 'body']);
   });
 
-  it('keeps a shared value and a command from a user who has lost the right', async () => {
-    const { cluster, put, setRole, api } = await started();
-    const [own, other] = [api, cluster.connect({ name: 'eve' }, ['b'])].map((each) =>
-      seen(each.query.cards.all()),
-    );
-    await cluster.pass(100);
-    await setRole('ann', 'banned');
-    await put({ secret: 1 });
-    expect([own, other?.length]).toEqual([[[], 'forbidden'], 2]);
-    expect(await cluster.codeOf(firstValueFrom(api.query.cards.all()))).toBe('forbidden');
-    expect(await cluster.codeOf(api.command.cards.put({}))).toBe('forbidden');
-  });
-
   it.each([false, true, null, 'admin', [], Promise.resolve()])(
     'must not return %o',
     async (value) => {

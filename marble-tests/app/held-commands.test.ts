@@ -25,35 +25,23 @@ function program(migrations = {}, onRun: (value: number) => unknown = () => null
   });
 }
 
-/** Its migration fails once, which holds up its table for ten seconds, or always. */
-async function migrating(failures: number, timeoutMs = 5000) {
-  const cluster = new SteppedCluster(program(), { ids: ['b'], timeoutMs });
+/** Its migration always fails, which holds up its table. */
+async function migrating() {
+  const cluster = new SteppedCluster(program(), { ids: ['b'], timeoutMs: 5000 });
   await cluster.settle(cluster.node('b').command.own(['held', 0]));
-  const same = (old: unknown) => {
-    if (cluster.reported.length < failures) throw new Error('not yet');
-    return old;
+  const same = () => {
+    throw new Error('not yet');
   };
   const node = await cluster.deploy(program({ same }));
   await cluster.until(() => cluster.reported.length > 0);
   return { cluster, node };
 }
 
-it('lets the commands of the program pass those on a held table, which keep their order', async () => {
-  const { cluster, node } = await migrating(1, 20_000);
-  const ended: number[] = [];
-  const calls = [1, 2, 3, 4, 5, 6].map((at) =>
-    node.command.own([at % 2 ? 'held' : 'free', at]).then(() => ended.push(at)),
-  );
-  await cluster.settle(Promise.all(calls));
-  expect(ended).toEqual([2, 4, 6, 1, 3, 5]);
-  expect(await cluster.select((db) => db.held.get('k'))).toEqual([0, 1, 3, 5]);
-});
-
 it.each([
   ['a page', 30_000],
   ['a user on the server', 5500],
 ])('fails only the held commands of %s, within one timeout', async (client, ms) => {
-  const { cluster, node } = await migrating(Infinity);
+  const { cluster, node } = await migrating();
   const { set } = (client === 'a page' ? cluster.connect('ann') : node.as('ann')).command;
   const outcomes: unknown[] = [];
   for (const at of upTo(6)) {

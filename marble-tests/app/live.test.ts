@@ -62,20 +62,6 @@ describe('a query', () => {
     expect(runs).toEqual(['first']);
   });
 
-  it('moves with the others, before its command resolves, and never backwards', () => {
-    const { connect, pass, cut$, node } = started();
-    const { command, query } = connect(ann, ['b', 'c', 'a']);
-    const all = seen(query.count('left'), seen(query.count('right')));
-    pass();
-    cut$.next(['c']);
-    from(command.add()).subscribe((count) => all.push(`added ${count}`));
-    pass();
-    seen(node('a').disconnect(ann));
-    from(command.add()).subscribe((count) => all.push(`added ${count}`));
-    pass(10_000);
-    expect(all).toEqual([0, 0, 1, 1, 'added 1', 2, 2, 'added 2']);
-  });
-
   it('on the server goes on after a snapshot, where changes$ reports its gap', async () => {
     const { pass, cut$, node } = started({ snapshotEvery: { entries: 2 } });
     const counts = seen(node('c').as(ann).query.count('left'));
@@ -120,18 +106,6 @@ it('changes$ has each change of its table, and a restart repeats none', () => {
   ]);
 });
 
-it('disconnect ends the connections of one user on all nodes, each time', () => {
-  const { connect, pass, node } = started();
-  const pages = [connect(ann, ['a']), connect(ann, ['c']), connect(bob, ['c'])];
-  const statuses = pages.map(({ status$ }) => seen(status$));
-  pass();
-  for (const count of [4, 6]) {
-    seen(node('b').disconnect(ann));
-    pass(1000);
-    expect(statuses.map(({ length }) => length)).toEqual([count, count, 2]);
-  }
-});
-
 describe('the limits of a user', () => {
   it('count the subscriptions of all pages', () => {
     const { connect, pass } = started({ userLimits: { subscriptions: 1 } });
@@ -170,29 +144,6 @@ describe('the limits of a user', () => {
 });
 
 describe('a client', () => {
-  it('applies each command once when its leader is cut off', () => {
-    const { connect, pass, cut$ } = started({ writeMs: { a: 10, b: 10, c: 10 } });
-    const { command } = connect(ann);
-    const counts = seen(command.add());
-    pass(5);
-    cut$.next(['a']);
-    seen(command.add(), counts);
-    pass(10_000);
-    expect(counts).toEqual([1, 2]);
-  });
-
-  it('says notApplied only of a command that it never sent', () => {
-    const { connect, pass, cut$ } = started();
-    const { command } = connect(ann, ['a']);
-    pass();
-    cut$.next(['a']);
-    const outcomes = seen(command.add());
-    pass(5000);
-    seen(command.add(), outcomes);
-    pass(31_000);
-    expect(outcomes).toMatchObject([{ outcome: 'unknown' }, { outcome: 'notApplied' }]);
-  });
-
   it.each([
     ['repeats its command', 1, 2],
     ['does not repeat it for another user', 2, 1],

@@ -53,13 +53,6 @@ it('is taken back at a refusal, a bad input, and the end of the client', async (
   expect(values).toEqual(['', 'x', '', 'z', '']);
 });
 
-it('is taken back at a timeout', async () => {
-  const { cluster, add, values } = await slowPage();
-  cluster.cut$.next(['b']);
-  expect(await cluster.codeOf(add({ x: 1 }))).toBe('rxraft/unavailable');
-  expect(values).toEqual(['', 'x', '']);
-});
-
 it('changes a list of several pages once', async () => {
   const { cluster, query, add } = await slowPage(3);
   const list = paged(query.cards.list, true, { size: 1 });

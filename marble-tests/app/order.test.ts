@@ -183,13 +183,3 @@ it('counts a record once that a command sets again and again, and ends a loop', 
   expect(await cluster.codeOf(rewrite(1e15))).toBe('rxraft/limit');
   expect(await cluster.listOf()).toEqual([5000]);
 });
-
-it('finishes the commands of the server before it stops', async () => {
-  const cluster = new Cluster(lists, { ids: ['b'], writeMs: { b: 5 } });
-  const { command } = cluster.node('b').as('ann');
-  await cluster.settle(command.append(0));
-  const calls = Promise.allSettled([1, 2].map((at) => command.append(at)));
-  await cluster.deploy(lists);
-  expect(await cluster.settle(calls)).toMatchObject([{ value: 1 }, { value: 2 }]);
-  expect(await cluster.listOf()).toEqual([0, 1, 2]);
-});

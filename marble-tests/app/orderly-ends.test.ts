@@ -60,3 +60,28 @@ describe.each([{ ids: ['b'] }, { ids: ['a', 'b', 'c'] }])('on the nodes $ids', (
     expect(new Set(lostByTerm.values())).toEqual(new Set([0]));
   });
 });
+
+it.each(['command', 'timer'])('a %s outlasts many hand-overs during its runs', async (kind) => {
+  const { app, command } = defineApp({ user: z.string(), tables: { runs: table(z.number()) } });
+  const stopped: string[] = [];
+  const program = app({
+    plan: command(({ schedule }) => schedule({ afterMs: 500 }, 'work')),
+    work: command(({ db }): void => {
+      db.runs.set(String(db.runs.count()), stopped.length);
+      if (stopped.length === restarts) return;
+      stopped.push(cluster.leading);
+      void cluster.node(cluster.leading).stop();
+    }),
+  });
+  const cluster = new SteppedCluster(program);
+  const { work, plan } = cluster.connect('ann').command;
+  const done = kind === 'command' ? work() : plan();
+  for (const count of upTo(restarts)) {
+    await cluster.until(() => stopped.length > count);
+    await cluster.deploy(program, stopped.slice(count, count + 1));
+  }
+  await cluster.settle(done);
+  await cluster.pass(3000);
+  expect(await cluster.select((db) => db.runs.values())).toEqual([restarts]);
+  expect(cluster.reported).toEqual([]);
+});

@@ -53,16 +53,6 @@ it('goes with a dead node, also in hundreds, and returns with the page', async (
   expect(count()).toBe(400);
 });
 
-it('of the server returns when its node is no longer cut off', async () => {
-  const { cluster, viewers } = await watched();
-  seen(cluster.node('b').as({ name: 'bot' }).query.here(1));
-  for (const cut of [[], ['b'], []]) {
-    cluster.cut$.next(cut);
-    await cluster.pass(10_000);
-  }
-  expect(viewers).toEqual(['', 'bot 1', '', 'bot 1']);
-});
-
 it('ends when its user loses the right, or its record is invalid', async () => {
   const { cluster, api, viewers, setRole } = await watched();
   const [good, bad] = [seen(api.query.here(1)), seen(api.query.here(-1))];

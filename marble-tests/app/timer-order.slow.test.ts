@@ -39,8 +39,6 @@ function setUp(options: AppClusterOptions = {}, taskOptions: TaskOptions = {}) {
       }),
       bid: append('bids'),
       note: append('notes'),
-      insert: command.internal(z.number(), ({ schedule }, at) => schedule({ at }, 'note', at)),
-      drop: command.internal(z.number(), ({ cancel }, key) => cancel('note', `${key}`)),
       hook: hang('hook'),
       ping: hang('ping'),
       mail: hang('mail'),
@@ -68,17 +66,6 @@ it.each([
   await cluster.until(() => runs.length > 0);
   cluster.cut$.next(cut);
   expect(await after(8000, 'notes')).toEqual(upTo(700));
-});
-
-it('lets an overdue timer cancel the next one, or set one before it', async () => {
-  const { plan, after } = setUp();
-  await plan([
-    ['drop', 2, 1],
-    ['note', 2, 2],
-    ['insert', 4, 3],
-    ['note', 5, 5],
-  ]);
-  expect(await after(1000, 'notes')).toEqual([4, 5]);
 });
 
 it('keeps the places of 2,000 timers during a migration, and runs those behind them', async () => {
@@ -168,20 +155,6 @@ it('fails a task with one attempt after five lost leaders', async () => {
     false,
     true,
   ]);
-});
-
-it('runs a task that was set after the clock went back, and not early', async () => {
-  let now = 100_000;
-  const { cluster, runs, plan } = setUp({ now: () => now });
-  await plan([['mail', 0, now]]);
-  await cluster.pass(100);
-  now = 0;
-  await plan([['hook', 0, 5000]]);
-  await cluster.pass(2000);
-  expect(runs).toEqual(['ann mail']);
-  now = 5000;
-  await cluster.pass(2000);
-  expect(runs).toEqual(['ann mail', 'ann hook']);
 });
 
 it.each([

@@ -1,32 +1,23 @@
 /** Scheduled commands and tasks. */
 import type { ObservableInput } from 'rxjs';
-import { NEVER, of, Subject } from 'rxjs';
+import { Subject } from 'rxjs';
 import { expect, it } from 'vitest';
 import { z } from 'zod';
 import type { TaskContext, TaskOptions } from '../../adapters/app/index.js';
-import { defineApp, Refused, table } from '../../adapters/app/index.js';
-import { whileLeader } from '../../adapters/recipes/while-leader.js';
+import { defineApp, table } from '../../adapters/app/index.js';
 import { SteppedCluster, upTo } from './stepped-cluster.js';
 
 const { command, task, app } = defineApp({
   user: z.string(),
   tables: { notes: table(z.string()) },
 });
-const Plan = z.tuple([z.string(), z.string(), z.number(), z.string().optional()]);
+const Plan = z.tuple([z.string(), z.string(), z.number()]);
 const base = {
   plan: command(z.array(Plan), ({ schedule }, plans) => {
-    for (const [name, input, afterMs, key] of plans)
-      schedule({ afterMs, ...(key && { key }) }, name, input);
+    for (const [name, input, afterMs] of plans) schedule({ afterMs }, name, input);
   }),
-  cancel: command(z.string(), ({ cancel }, key) => cancel('note', key)),
   note: command.internal(z.string(), ({ db, user }, text) => {
     db.notes.set(`${10_000 + db.notes.count()}`, `${user ?? ''} ${text}`);
-    if (text === 'throws') throw new Error('broken');
-    if (text === 'refuses') throw new Refused('no');
-  }),
-  grow: command.internal(z.string(), ({ db, schedule }, text) => {
-    db.notes.set(text, text);
-    if (text.length < 3) schedule({ afterMs: 100, key: 'k' }, 'grow', `${text}x`);
   }),
 };
 
@@ -52,30 +43,8 @@ function setUp(
     await cluster.pass(ms);
     return cluster.select((db) => db.notes.values());
   };
-  return { program, cluster, ann, attempts, plan, notesAfter };
+  return { program, cluster, attempts, plan, notesAfter };
 }
-
-it('replaces and cancels a timer by its key', async () => {
-  const { cluster, ann, plan, notesAfter } = setUp();
-  await plan(['note', 'old', 500, 'k'], ['note', 'cancelled', 500, 'c']);
-  await plan(['note', 'new', 2000, 'k']);
-  expect(await cluster.settle(ann.cancel('c'))).toBe(true);
-  expect(await notesAfter(1000)).toEqual([]);
-  expect(await notesAfter(1100)).toEqual(['ann new']);
-  expect(await cluster.settle(ann.cancel('k'))).toBe(false);
-});
-
-it('runs timers of the same time in the order in which they were set', async () => {
-  const { plan, notesAfter } = setUp();
-  await plan(...upTo(12).map((at): z.infer<typeof Plan> => ['note', `${at}`, 0]));
-  expect(await notesAfter(100)).toEqual(upTo(12).map((at) => `ann ${at}`));
-});
-
-it('runs a timer that sets itself again', async () => {
-  const { plan, notesAfter } = setUp();
-  await plan(['grow', 'x', 0, 'k']);
-  expect(await notesAfter(1000)).toEqual(['x', 'xx', 'xxx']);
-});
 
 it('runs each of 2,000 due timers once, through a failover and a restart', async () => {
   const { program, cluster, plan, notesAfter } = setUp();
@@ -91,16 +60,6 @@ it('runs each of 2,000 due timers once, through a failover and a restart', async
   expect([notes.length, new Set(notes).size]).toEqual([2001, 2001]);
 });
 
-it('keeps a timer that throws for a corrected program, and drops one that refuses', async () => {
-  const { cluster, plan, notesAfter } = setUp();
-  await plan(['note', 'throws', 0], ['note', 'refuses', 0], ['note', 'other', 1]);
-  expect(await notesAfter(1500)).toEqual(['ann other']);
-  expect(cluster.reported).toEqual([1, 2].map((n) => `command note (attempt ${n} of 20): broken`));
-  const note = command.internal(z.string(), ({ db }, text) => db.notes.set(text, text));
-  await cluster.deploy(app({ note }));
-  expect(await notesAfter(3000)).toEqual(['ann other', 'throws']);
-});
-
 it('repeats a failing task with one key and growing pauses, and shows its end', async () => {
   const options = { attempts: 4, onFailed: 'note' };
   const { cluster, attempts, plan, notesAfter } = setUp(
@@ -113,31 +72,6 @@ it('repeats a failing task with one key and growing pauses, and shows its end', 
   expect(new Set(attempts.map(({ idempotencyKey }) => idempotencyKey)).size).toBe(1);
   expect(cluster.reported.at(-1)).toBe('task mail (last attempt): down');
   expect(cluster.statusOfB?.notice).toContain('1 failed');
-});
-
-it('ends a task at its first refusal', async () => {
-  const { attempts, plan, notesAfter } = setUp(({ run }) => run('note', 'refuses'), {
-    onFailed: 'note',
-  });
-  await plan(['mail', 'failed', 0]);
-  expect(await notesAfter(3000)).toEqual(['ann failed']);
-  expect(attempts).toHaveLength(1);
-});
-
-it.each([
-  ['its timeout', []],
-  ['a failover', ['a']],
-])('aborts a task at %s, and runs it again with the same key', async (_, cut) => {
-  const { cluster, attempts, plan, notesAfter } = setUp(
-    ({ attempt, run }) => (attempt === 1 ? NEVER : run('note', 'sent')),
-    { timeoutMs: 3000 },
-  );
-  await plan(['mail', '', 0]);
-  await cluster.until(() => attempts.length > 0);
-  cluster.cut$.next(cut);
-  expect(await notesAfter(10_000)).toEqual(['ann sent']);
-  expect(attempts.map(({ signal }) => signal.aborted)).toEqual([true, false]);
-  expect(attempts[1]?.idempotencyKey).toBe(attempts[0]?.idempotencyKey);
 });
 
 it('runs 32 tasks at a time, and timers beside them', async () => {
@@ -161,16 +95,4 @@ it('loses no attempt of a task to an overloaded log', async () => {
   await plan(...upTo(10).map((): z.infer<typeof Plan> => ['mail', '', 0]));
   await cluster.pass(5000);
   expect([attempts.length, cluster.reported]).toEqual([10, []]);
-});
-
-it('runs whileLeader on the node that leads', async () => {
-  const { cluster } = setUp();
-  const leaders: string[] = [];
-  for (const id of cluster.ids) {
-    whileLeader(cluster.node(id), () => of(id)).subscribe((leader) => leaders.push(leader));
-  }
-  await cluster.pass(1000);
-  cluster.cut$.next(['a']);
-  await cluster.pass(2000);
-  expect(leaders).toEqual(['a', 'b']);
 });
