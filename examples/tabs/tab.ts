@@ -1,79 +1,93 @@
 /**
- * Three tabs of one browser share a number: each is a node, with its log in IndexedDB and a
- * BroadcastChannel to the others. With `?relay=8081&node=a`, pages of different browsers do the
- * same through the relay at that port.
+ * A shared mosaic. Each page is a member of a room, with its log in IndexedDB. With `?local`, the
+ * tabs of one browser use a BroadcastChannel instead of the relay.
  */
-import { fromEvent, mergeMap } from 'rxjs';
-import { clock, pageHidden, withoutCandidacy } from 'rxraft/clock';
-import { byteCodec } from 'rxraft/codec';
-import { broadcastChannel, channelNetwork, webSocketChannel } from 'rxraft/network/channel';
-import { customReplica } from 'rxraft/replica/custom';
-import { StoreError } from 'rxraft/storage';
-import { indexedDbStore } from 'rxraft/storage/indexed-db';
+import type { Observable } from 'rxjs';
+import {
+  catchError,
+  combineLatest,
+  exhaustMap,
+  filter,
+  merge,
+  mergeMap,
+  switchMap,
+  take,
+  tap,
+} from 'rxjs';
+import { broadcastChannel, webSocketChannel } from 'rxraft/network/channel';
+import type { Room } from 'rxraft/room';
+import { room, StoreError } from 'rxraft/room';
+import type { Mosaic, Move } from './mosaic.js';
+import { initialState, reducer } from './mosaic.js';
+import * as view from './view.js';
 
-const query = new URLSearchParams(location.search);
-const relay = query.get('relay');
-const cluster = relay === null ? 'tabs' : 'pages';
-const nodes = ['a', 'b', 'c'];
-const codecs = { commands: byteCodec, snapshots: byteCodec };
+type Game = Room<Mosaic, Move, number, view.Player>;
 
-const show = (id: string, text: string): void => {
-  const element = document.getElementById(id);
-  if (element !== null) element.textContent = text;
-};
+const link = new URL(location.href);
+const invitation = link.searchParams.get('room');
+const name = invitation || crypto.getRandomValues(new BigUint64Array(1)).join();
+link.searchParams.set('room', name);
 
-/** Opens the store of a node that no other tab has. After a reload it is the same one as before. */
-async function takeNode() {
-  if (relay !== null) {
-    // Locks don't reach other browsers, so the address names the node.
-    const id = query.get('node') ?? '';
-    if (!nodes.includes(id)) throw new Error('add &node=a, b or c to the address');
-    const store = await indexedDbStore({ database: `page ${id}`, cluster, node: id, ...codecs });
-    return { id, store };
-  }
-  const before = sessionStorage.getItem('node');
-  const ids = [...nodes].sort((one, other) => Number(other === before) - Number(one === before));
-  for (const id of ids) {
-    const waitMs = id === before ? 2000 : 0;
-    try {
-      const database = `tab ${id}`;
-      const store = await indexedDbStore({ database, cluster, node: id, waitMs, ...codecs });
-      sessionStorage.setItem('node', id);
-      return { id, store };
-    } catch (error) {
-      if (!(error instanceof StoreError && error.reason === 'locked')) throw error;
-    }
-  }
-  throw new Error('three tabs are open already: close one of them');
-}
+const channels = link.searchParams.has('local')
+  ? broadcastChannel(name)
+  : webSocketChannel(`${link.origin.replace('http', 'ws')}/${encodeURIComponent(name)}`);
 
-async function start(): Promise<void> {
-  const { id, store } = await takeNode();
-  const channels =
-    relay === null
-      ? broadcastChannel(cluster)
-      : webSocketChannel(`ws://127.0.0.1:${Number(relay)}`);
-  const { state$, status$, dispatch } = customReplica({
-    ...{ id, store, initialVoters: nodes },
-    reducer: (sum: number, add: number) => ({ state: sum + add, result: sum + add }),
-    initialState: 0,
+/** A seat is the number of a database. A reload keeps it, and a new tab takes the next free one. */
+const seatKey = `seat in ${name}`;
+const savedSeat = (): number =>
+  Number(sessionStorage.getItem(seatKey) ?? localStorage.getItem(seatKey));
+
+function enter(nickname: string, seat: number): Observable<Game> {
+  return room({
+    name,
+    channels,
+    reducer,
+    initialState,
+    create: !invitation,
+    about: { nickname },
+    database: `mosaic ${name} ${seat}`,
     snapshotEvery: { entries: 10 },
-    clock: withoutCandidacy(pageHidden(), clock()),
-    network: channelNetwork({ cluster, id, channels, ...codecs }),
-  });
-  show('node', id);
-  state$.subscribe((sum) => show('sum', String(sum)));
-  status$.subscribe({
-    next: ({ role, leaderId }) => {
-      show('role', role);
-      show('leader', leaderId ?? 'none');
-    },
-    error: (error: unknown) => show('message', `this node has ended: ${String(error)}`),
-  });
-  fromEvent(document.querySelectorAll('#add'), 'click')
-    .pipe(mergeMap(() => dispatch(1).then((sum) => `it is ${sum}`, String)))
-    .subscribe((message) => show('message', message));
-  document.getElementById('add')?.removeAttribute('disabled');
+  }).pipe(
+    tap(() => sessionStorage.setItem(seatKey, String(seat))),
+    catchError((error: unknown) => {
+      if (!(error instanceof StoreError && error.reason === 'locked')) throw error;
+      return enter(nickname, seat + 1);
+    }),
+  );
 }
 
-start().catch((error: unknown) => show('message', String(error)));
+/** An unused seat has an empty database, so the page returns as a new member. */
+function changeSides(): void {
+  const seat = String(Date.now());
+  for (const storage of [sessionStorage, localStorage]) storage.setItem(seatKey, seat);
+  location.reload();
+}
+
+function play(game: Game): Observable<unknown> {
+  return merge(
+    game.state$.pipe(tap(view.showMosaic)),
+    combineLatest([game.members$, game.status$]).pipe(
+      tap(([members, status]) => view.showRoom(game.id, members, status)),
+    ),
+    // A link never founds a room, so it appears only when the room exists.
+    game.status$.pipe(
+      filter(({ phase }) => phase !== 'joining'),
+      take(1),
+      tap(() => view.showLink(link.href)),
+    ),
+    view.move$.pipe(mergeMap((move) => game.dispatch(move).then(view.showSaved, view.showError))),
+    view.clicks('leave').pipe(exhaustMap(() => game.leave().catch(view.showError))),
+    view.clicks('alone').pipe(exhaustMap(() => game.continueAlone().catch(view.showError))),
+    view.clicks('change').pipe(tap(changeSides)),
+  );
+}
+
+// For a new nickname, `switchMap` closes the room, and the same member enters it again.
+view.nickname$
+  .pipe(
+    switchMap((nickname) =>
+      enter(nickname, savedSeat()).pipe(tap({ complete: () => view.showEnd('You have left.') })),
+    ),
+    switchMap(play),
+  )
+  .subscribe({ error: (error: unknown) => view.showEnd(String(error)) });

@@ -1,242 +1,294 @@
-/** The example `tabs` in real tabs, which are closed, reloaded and suspended. */
-import { spawn } from 'node:child_process';
+/** The example `tabs` in real pages, which are closed, reloaded and suspended. */
+import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
+import { promisify } from 'node:util';
 import { build } from 'esbuild';
 import type { Browser, BrowserContext, Page } from 'playwright';
 import { chromium as engine } from 'playwright';
-import {
-  afterAll,
-  afterEach,
-  beforeAll,
-  beforeEach,
-  describe,
-  expect,
-  it,
-  onTestFinished,
-  vi,
-} from 'vitest';
+import { afterEach, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { WebSocket } from 'ws';
 import { freeAddresses } from '../free-addresses.js';
 import { Snippets } from '../snippets.js';
 import { chromium } from './chromium.js';
+import { faint } from './contrast.js';
 
 const folder = fileURLToPath(new URL('../../examples/tabs', import.meta.url));
+const [host = '', relayHost = ''] = await freeAddresses(2);
+const origin = `http://${host}`;
+const portOf = (address: string): string => address.split(':')[1] ?? '';
 
 let browser: Browser;
-let address = '';
-let stop: () => void;
+let stopExample: () => Promise<unknown>;
+
+async function startExample(argument: string): Promise<void> {
+  const npm = spawn('npm', ['run', '--silent', 'example:tabs', '--', argument], {
+    stdio: ['ignore', 'pipe', 'inherit'],
+    detached: true,
+  });
+  stopExample = () => {
+    process.kill(-Number(npm.pid), 'SIGKILL');
+    return once(npm, 'close');
+  };
+  expect(String(await once(npm.stdout, 'data'))).toContain(`Open ${origin}/ `);
+}
 
 beforeAll(async () => {
-  const [host] = await freeAddresses(1);
-  const command = ['run', 'example:tabs', '--', `--serve=${host}`];
-  const server = spawn('npm', command, { stdio: ['pipe', 'ignore', 'ignore'] });
-  address = `http://${host}/`;
-  // esbuild serves until its input ends.
-  stop = () => server.stdin.end();
-  await vi.waitFor(() => fetch(address), 30_000);
-  browser = await engine.launch(chromium);
+  [browser] = await Promise.all([engine.launch(chromium), startExample(`--serve=${host}`)]);
+  return () => Promise.all([browser.close(), stopExample()]);
 });
 
-afterAll(async () => {
-  await browser.close();
-  stop();
+/** The tiles of the moves that were acknowledged in this test. Each move paints another one. */
+let painted: number[] = [];
+const uncaught: Error[] = [];
+
+afterEach(async () => {
+  await Promise.all(browser.contexts().map((profile) => profile.close()));
+  painted = [];
+  expect(uncaught.splice(0)).toEqual([]);
 });
 
-/** The tabs of one test: they share storage and locks with each other, not with other tests. */
-let tabs: BrowserContext;
-beforeEach(async () => {
-  tabs = await browser.newContext();
-});
-afterEach(() => tabs.close());
+/** The pages of one profile share storage and locks. By default, the page gets a new profile. */
+async function newPage(profile?: BrowserContext): Promise<Page> {
+  const page = await (profile ?? (await browser.newContext())).newPage();
+  return page.on('pageerror', (error) => uncaught.push(error));
+}
 
-async function visit(): Promise<Page> {
-  const page = await tabs.newPage();
-  await page.goto(address);
+async function visit(link: string, profile?: BrowserContext): Promise<Page> {
+  const page = await newPage(profile);
+  await page.goto(link);
   return page;
 }
 
-const text = (page: Page, id: string): Promise<string> => page.locator(`#${id}`).innerText();
-const texts = (pages: Page[], id: string) => Promise.all(pages.map((page) => text(page, id)));
-const sums = async (pages: Page[]) => (await texts(pages, 'sum')).map(Number);
-const isNode = async (page: Page) => /^[abc]$/.test(await text(page, 'node'));
-
-/** Opens tabs, and waits until each has become a node. */
-async function open(count: number): Promise<Page[]> {
-  const pages: Page[] = [];
-  while (pages.length < count) {
-    const page = await visit();
-    await expect.poll(() => isNode(page)).toBe(true);
-    pages.push(page);
-  }
-  return pages;
+async function enter(link: string, profile?: BrowserContext): Promise<Page> {
+  const page = await visit(link, profile);
+  await expectText(page, '#status', /^Ready$/);
+  return page;
 }
 
-/** Waits until these tabs agree on a leader among them. */
+const expectText = (page: Page, selector: string, text: string | RegExp): Promise<void> =>
+  expect.poll(() => page.textContent(selector)).toMatch(text);
+const expectCount = (page: Page, selector: string, count: number): Promise<void> =>
+  expect.poll(() => page.locator(selector).count()).toBe(count);
+const idOf = (page: Page): Promise<string | null> => page.getAttribute('.you', 'id');
+
+/** Waits until a page shows this many voters, and has committed a move with them. */
+async function expectVoters(page: Page, count: number): Promise<void> {
+  await expectCount(page, '.online:is(.leader, .voter)', count);
+  await paint(page);
+}
+
 async function leaderOf(pages: Page[]): Promise<Page> {
-  let found: Page | undefined;
-  const isAgreed = async (): Promise<boolean> => {
-    const at = (await texts(pages, 'role')).indexOf('leader');
-    const [nodes, leaders] = [await texts(pages, 'node'), await texts(pages, 'leader')];
-    found = pages[at];
-    return at >= 0 && leaders.every((each) => each === nodes[at]);
-  };
-  await expect.poll(isAgreed).toBe(true);
-  if (found === undefined) throw new Error('no leader');
-  return found;
+  return vi.waitUntil(async () => {
+    const counts = await Promise.all(pages.map((page) => page.locator('.you.leader').count()));
+    return pages[counts.indexOf(1)];
+  }, 60_000);
 }
 
-/** Adds one, with retries until it is acknowledged, and returns the sum. */
-async function add(page: Page): Promise<number> {
-  for (let tries = 0; tries < 100; tries += 1) {
-    await page.locator('#message').evaluate((element) => (element.textContent = ''));
-    await page.locator('#add').click();
-    await expect.poll(() => text(page, 'message')).not.toBe('');
-    const [, sum] = /^it is (\d+)$/.exec(await text(page, 'message')) ?? [];
-    if (sum !== undefined) return Number(sum);
-  }
-  throw new Error('nothing was acknowledged');
-}
-
-async function addInEach(pages: Page[]): Promise<number> {
-  let sum = 0;
+/** Makes one move in each page. The numbers show that no move was lost or applied twice. */
+async function paint(...pages: Page[]): Promise<void> {
   for (const page of pages) {
-    const next = await add(page);
-    expect(next).toBeGreaterThan(sum);
-    sum = next;
+    const tile = painted.length;
+    await page.dispatchEvent(`#board [value="${tile}"]`, 'click');
+    await expectText(page, '#message', `Move ${tile + 1} is saved.`);
+    painted.push(tile);
   }
-  return sum;
 }
 
-describe('three tabs', () => {
-  it('elect another leader when its tab is closed, and lose no acknowledged change', async () => {
-    const pages = await open(3);
-    expect((await texts(pages, 'node')).sort()).toEqual(['a', 'b', 'c']);
-    const first = await leaderOf(pages);
-    const before = await addInEach(pages);
-    expect(before).toBeGreaterThanOrEqual(3);
-    await expect.poll(() => sums(pages)).toEqual([before, before, before]);
-
-    await first.close();
-    const rest = pages.filter((page) => page !== first);
-    await leaderOf(rest);
-    const after = await addInEach(rest);
-    expect(after).toBeGreaterThanOrEqual(before + 2);
-    const [third] = await open(1);
-    if (third !== undefined) rest.push(third);
-    await expect.poll(() => sums(rest)).toEqual([after, after, after]);
-  });
-
-  it('recover from IndexedDB after a reload, and after all were closed', async () => {
-    const pages = await open(3);
-    await leaderOf(pages);
-    const sum = await addInEach(pages);
-    const nodes = await texts(pages, 'node');
-    await Promise.all(pages.map((page) => page.reload()));
-    await leaderOf(pages);
-    await expect.poll(() => sums(pages)).toEqual([sum, sum, sum]);
-    expect(await texts(pages, 'node')).toEqual(nodes);
-    await Promise.all(pages.map((page) => page.close()));
-    const again = await open(3);
-    await leaderOf(again);
-    await expect.poll(() => sums(again)).toEqual([sum, sum, sum]);
-  });
-
-  it('are the maximum: a fourth is refused until another one is closed (G10)', async () => {
-    const [first] = await open(3);
-    const fourth = await visit();
-    await expect.poll(() => text(fourth, 'message')).toContain('three tabs are open already');
-    await first?.close();
-    const becomesNode = async (): Promise<boolean> => {
-      await fourth.reload();
-      const isDecided = async () =>
-        (await isNode(fourth)) || (await text(fourth, 'message')) !== '';
-      await expect.poll(isDecided).toBe(true);
-      return isNode(fourth);
-    };
-    await expect.poll(becomesNode).toBe(true);
-  });
-
-  it('I2: replace a leader whose tab is suspended, and make it a follower afterwards', async () => {
-    const pages = await open(3);
-    const first = await leaderOf(pages);
-    const before = await add(first);
-    const session = await tabs.newCDPSession(first);
-    await session.send('Debugger.enable');
-    await session.send('Debugger.pause');
-    const second = await leaderOf(pages.filter((page) => page !== first));
-    const after = await add(second);
-    expect(after).toBeGreaterThan(before);
-    await session.send('Debugger.disable');
-    expect(await leaderOf(pages)).toBe(second);
-    await expect.poll(() => sums(pages)).toEqual([after, after, after]);
-  });
-});
-
-describe('pages that share no storage', () => {
-  let port = '';
-  beforeEach(async () => {
-    port = (await freeAddresses(1))[0]?.split(':')[1] ?? '';
-  });
-
-  function startRelay() {
-    const relay = spawn(process.execPath, [`${folder}/relay.mjs`, port, new URL(address).origin]);
-    onTestFinished(() => void relay.kill());
-    return relay;
+async function expectAllMoves(...pages: Page[]): Promise<void> {
+  const tiles = `[...document.querySelectorAll('#board [class]:not(.blank)')].map((b) => +b.value)`;
+  for (const page of pages) {
+    const shown = async () => new Set(await page.evaluate<number[]>(tiles));
+    await expect.poll(shown).toEqual(new Set(painted));
   }
+}
 
-  async function newPage(): Promise<Page> {
-    const own = await browser.newContext();
-    onTestFinished(() => own.close());
-    return own.newPage();
-  }
+describe('a room', () => {
+  it('grows to eight pages, loses its founder, and shrinks to one with all moves', async () => {
+    const founder = await enter(origin);
+    const link = await founder.innerText('#link');
+    await paint(founder);
+    let pages: Page[] = [];
+    while (pages.length < 7) pages.push(await enter(link));
+    await paint(...pages);
+    await expectCount(founder, '.online', 8);
+    await expectVoters(founder, 5);
 
-  /** A page that runs a program of the documents. Its exports are in `program`. */
-  async function pageWith(contents: string): Promise<Page> {
-    const stdin = { contents, resolveDir: folder, loader: 'ts' } as const;
-    const bundle = await build({ stdin, bundle: true, write: false, globalName: 'program' });
-    const page = await newPage();
-    await page.goto(`${address}?relay`);
-    await page.addScriptTag({ content: bundle.outputFiles[0]?.text ?? '' });
-    return page;
-  }
+    const [foundersLink, foundersId] = [founder.url(), await idOf(founder)];
+    await founder.close();
+    const secondProfile = await enter(foundersLink);
+    expect(await idOf(secondProfile)).not.toBe(foundersId);
+    pages.push(secondProfile);
+    await expectCount(secondProfile, '.online', 8);
+    await expectVoters(secondProfile, 5);
+    await expectAllMoves(...pages);
 
-  it('agree through a relay: after a snapshot, a closed leader and a restart', async () => {
-    const relay = startRelay();
-    const [a, b, c] = [await newPage(), await newPage(), await newPage()];
-    const join = (page: Page, id: string) => page.goto(`${address}?relay=${port}&node=${id}`);
-    await Promise.all([join(a, 'a'), join(b, 'b')]);
-    let sum = 0;
-    while (sum < 15) sum = await addInEach([a, b]);
-    // A running node keeps recent entries in memory, and would send those.
-    await Promise.all([a.reload(), b.reload()]);
+    while (pages.length > 1) {
+      const leader = await leaderOf(pages);
+      const leaving =
+        pages.find((page) => (page === leader) === (pages.length % 2 === 0)) ?? leader;
+      await paint(leaving);
+      await leaving.dispatchEvent('#leave', 'click');
+      await expectText(leaving, '#status', 'You have left.');
+      await leaving.close();
+      pages = pages.filter((page) => page !== leaving);
+    }
+    await expectVoters(await leaderOf(pages), 1);
+    await expectAllMoves(...pages);
+  });
+
+  it('survives reloads and a restart of its relay, and sends a newcomer a snapshot', async () => {
+    const a = await enter(origin);
+    const b = await enter(a.url(), a.context());
+    while (painted.length < 10) await paint(a, b);
+    const ids = [await idOf(a), await idOf(b)];
+    // A running member keeps recent entries in memory, and would send those.
+    await Promise.all([b.reload(), a.reload()]);
+    expect([await idOf(a), await idOf(b)]).toEqual(ids);
+    await stopExample();
+    await startExample(portOf(host));
+    await paint(a, b);
+
+    const c = await newPage();
     let frames = '';
     c.on('websocket', (socket) =>
       socket.on('framereceived', ({ payload }) => {
         frames += Buffer.from(String(payload).split(' ')[6] ?? '', 'base64').toString();
       }),
     );
-    await join(c, 'c');
-    await expect.poll(() => sums([a, b, c])).toEqual([sum, sum, sum]);
+    await c.goto(a.url());
+    await expectAllMoves(a, b, c);
     expect(frames).toContain('snapshot');
-
-    const first = await leaderOf([a, b, c]);
-    await first.close();
-    relay.kill('SIGKILL');
-    await once(relay, 'exit');
-    startRelay();
-    const rest = [a, b, c].filter((page) => page !== first);
-    const second = await leaderOf(rest);
-    const after = await addInEach(rest.filter((page) => page !== second));
-    expect(after).toBeGreaterThan(sum);
-    await expect.poll(() => sums(rest)).toEqual([after, after]);
   });
 
-  it('run the operator of the README', async () => {
-    startRelay();
-    const [program = ''] = new Snippets('README.md', 'readme').programs;
+  it('shows its picture to the first page of the next day, which can go on alone', async () => {
+    const a = await enter(origin);
+    const link = a.url();
+    const b = await enter(link);
+    const nickname = await b.inputValue('#nickname');
+    await expectVoters(b, 2);
+    await paint(a);
+    await Promise.all([a.close(), b.close()]);
+
+    const first = await visit(link, a.context());
+    await expectText(first, '#status', `Waiting for ${nickname}`);
+    await expectAllMoves(first);
+    await first.click('#alone');
+    await paint(first);
+
+    const second = await visit(link, b.context());
+    await second.click('#change');
+    await expectText(second, '#status', /^Ready$/);
+    await paint(second);
+    await expectAllMoves(first, second);
+  });
+
+  it('I2: replaces a leader whose tab is suspended, on a BroadcastChannel', async () => {
+    const a = await enter(`${origin}/?local`);
+    const others = await Promise.all([enter(a.url(), a.context()), enter(a.url(), a.context())]);
+    const pages = [a, ...others];
+    await expectVoters(a, 3);
+    const first = await leaderOf(pages);
+    const session = await a.context().newCDPSession(first);
+    await session.send('Debugger.enable');
+    await session.send('Debugger.pause');
+    await paint(await leaderOf(pages.filter((page) => page !== first)));
+    await session.send('Debugger.disable');
+    await paint(first);
+    await expectCount(first, '.you.voter', 1);
+    await expectAllMoves(...pages);
+  });
+});
+
+describe('the example', () => {
+  it('works by keyboard on a narrow screen, and shows errors and nicknames as text', async () => {
+    const page = await enter(origin);
+    const id = await idOf(page);
+    await page.setViewportSize({ width: 320, height: 640 });
+    for (const key of ['Tab', 'ArrowDown', 'Enter', 'Enter']) await page.keyboard.press(key);
+    await expectText(page, '#message', /this tile is \w+ already/);
+    await page.fill('#nickname', '<b>WWWWWWWWWWWWWWWWW</b>');
+    await page.keyboard.press('Enter');
+    await expectText(page, '.you', '<b>W');
+    expect(await idOf(page)).toBe(id);
+    painted = [6];
+    await expectAllMoves(page);
+    expect(await page.evaluate('document.documentElement.scrollWidth')).toBe(320);
+    for (const colorScheme of ['light', 'dark'] as const) {
+      await page.emulateMedia({ colorScheme });
+      expect(await page.evaluate(faint)).toEqual([]);
+    }
+  });
+
+  it.each([
+    ['a busy port', portOf(host), `Port ${portOf(host)} is in use`],
+    ['an invalid port', '70000', '"70000" is not a port'],
+  ])('names %s', async (_, port, cause) => {
+    const run = promisify(execFile)(process.execPath, [`${folder}/start.mjs`, port]);
+    const stderr = `${cause}. Choose a port, as in: npm run example:tabs -- 8090\n`;
+    await expect(run).rejects.toMatchObject({ code: 1, stderr });
+  });
+});
+
+describe('the standalone relay', () => {
+  const url = `ws://${relayHost}`;
+
+  beforeAll(async () => {
+    const relay = spawn(process.execPath, [`${folder}/relay.mjs`, portOf(relayHost), origin]);
+    await vi.waitFor(() => fetch(`http://${relayHost}`), 60_000);
+    return () => relay.kill();
+  });
+
+  async function connect(to: string, from = origin): Promise<WebSocket> {
+    const socket = new WebSocket(to, { origin: from });
+    await once(socket, 'open');
+    onTestFinished(() => socket.terminate());
+    return socket;
+  }
+
+  /** Bundles the program of a document that contains `part`. Its exports are in `program`. */
+  async function bundle(document: string, part: string): Promise<string> {
+    const program = new Snippets(document, 'tabs').programs.find((each) => each.includes(part));
+    if (program === undefined) throw new Error(`${document} has no program with ${part}`);
+    const contents = program.replaceAll('ws://127.0.0.1:8081', url);
+    const stdin = { contents, resolveDir: folder, loader: 'ts' } as const;
+    const built = await build({ stdin, bundle: true, write: false, globalName: 'program' });
+    return built.outputFiles[0]?.text ?? '';
+  }
+
+  async function pageWith(content: string, hash = ''): Promise<Page> {
+    // This address has the origin that the relay accepts, and runs no script.
+    const page = await visit(`${origin}/style.css${hash}`);
+    await page.addScriptTag({ content });
+    return page;
+  }
+
+  it('keeps paths apart, and refuses other origins, as that of the example does', async () => {
+    for (const each of [url, `ws://${host}`]) {
+      await expect(connect(each, 'http://127.0.0.1:1')).rejects.toThrow('401');
+      const [a, b] = [await connect(`${each}/one`), await connect(`${each}/one?token=b`)];
+      const [c, d] = [await connect(`${each}/two`), await connect(`${each}/two`)];
+      const firstOfD = once(d, 'message');
+      a.send('one');
+      expect(String((await once(b, 'message'))[0])).toBe('one');
+      c.send('two');
+      expect(String((await firstOfD)[0])).toBe('two');
+    }
+  });
+
+  it('serves the room of the README', async () => {
+    const program = await bundle('README.md', 'room(');
+    const pages = [await pageWith(program, '#host'), await pageWith(program)];
+    for (const page of pages) await expectText(page, 'body', /^0 clicks$/);
+    for (const page of pages) await page.click('body');
+    for (const page of pages) await expectText(page, 'body', /^2 clicks$/);
+  });
+
+  it('serves the operator of the manual', async () => {
+    const program = await bundle('docs/BROWSERS.md', 'function join');
     const join = async (id: string) => {
       const page = await pageWith(program);
-      const joined = `program.join('${id}', 'ws://127.0.0.1:${port}')`;
+      const joined = `program.join('${id}', '${url}')`;
       await page.evaluate(`${joined}.then((counter) => void (window.counter = counter))`);
       return page;
     };
