@@ -63,7 +63,8 @@ const randomNickname = (): string =>
   anyOf(['Badger', 'Crane', 'Fox', 'Hare', 'Lynx', 'Otter', 'Owl', 'Seal']);
 
 export const nickname$: Observable<string> = fromEvent(field, 'change', () => field.value).pipe(
-  startWith(sessionStorage.getItem('nickname')),
+  tap((typed) => localStorage.setItem('nickname', typed)),
+  startWith(sessionStorage.getItem('nickname') ?? localStorage.getItem('nickname')),
   map((text) => text?.trim() || randomNickname()),
   tap((nickname) => sessionStorage.setItem('nickname', (field.value = nickname))),
 );

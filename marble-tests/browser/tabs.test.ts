@@ -18,6 +18,9 @@ const [host = '', relayHost = ''] = await freeAddresses(2);
 const origin = `http://${host}`;
 const portOf = (address: string): string => address.split(':')[1] ?? '';
 
+/** As narrow as a phone, and low, because drawing without a GPU is slow. */
+const viewport = { width: 320, height: 120 };
+
 let browser: Browser;
 let stopExample: () => Promise<unknown>;
 
@@ -50,7 +53,7 @@ afterEach(async () => {
 
 /** The pages of one profile share storage and locks. By default, the page gets a new profile. */
 async function newPage(profile?: BrowserContext): Promise<Page> {
-  const page = await (profile ?? (await browser.newContext())).newPage();
+  const page = await (profile ?? (await browser.newContext({ viewport }))).newPage();
   return page.on('pageerror', (error) => uncaught.push(error));
 }
 
@@ -204,7 +207,6 @@ describe('the example', () => {
   it('works by keyboard on a narrow screen, and shows errors and nicknames as text', async () => {
     const page = await enter(origin);
     const id = await idOf(page);
-    await page.setViewportSize({ width: 320, height: 640 });
     for (const key of ['Tab', 'ArrowDown', 'Enter', 'Enter']) await page.keyboard.press(key);
     await expectText(page, '#message', /this tile is \w+ already/);
     await page.fill('#nickname', '<b>WWWWWWWWWWWWWWWWW</b>');
@@ -213,7 +215,7 @@ describe('the example', () => {
     expect(await idOf(page)).toBe(id);
     painted = [6];
     await expectAllMoves(page);
-    expect(await page.evaluate('document.documentElement.scrollWidth')).toBe(320);
+    expect(await page.evaluate('document.documentElement.scrollWidth')).toBe(viewport.width);
     for (const colorScheme of ['light', 'dark'] as const) {
       await page.emulateMedia({ colorScheme });
       expect(await page.evaluate(faint)).toEqual([]);
