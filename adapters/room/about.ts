@@ -24,8 +24,8 @@ export function decodeAbout(text: string): unknown {
 
 export function isAbout(text: string): boolean {
   try {
-    encodeAbout(decodeAbout(text));
-    return true;
+    decodeAbout(text);
+    return !/[\u0100-\uffff]/.test(text);
   } catch {
     return false;
   }

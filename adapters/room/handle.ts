@@ -2,8 +2,10 @@
 import type { Observable } from 'rxjs';
 import {
   BehaviorSubject,
+  catchError,
   defer,
   distinctUntilChanged,
+  EMPTY,
   filter,
   finalize,
   first,
@@ -73,6 +75,8 @@ export function roomOn<State, Command, Result, About>(
       filter(({ status }) => status.phase === 'ready' || member.node.stored.commit > 0),
       take(1),
       switchMap(() => replica.state$),
+      // Only the room's Observable errors, so that one `retry` is enough.
+      catchError(() => EMPTY),
       takeUntil(ended$),
     ),
     members$: part(({ members }) => members).pipe(map(decoded)),
@@ -100,11 +104,6 @@ function leave<State, Command, Result>(
 ): Observable<unknown> {
   const { presence, identity, node } = member;
   const { timeoutMs, scheduler } = member.settings;
-  const setLeaving = (isLeaving: boolean): void => {
-    member.isLeaving = isLeaving;
-    presence.announce();
-    presence.changed$.next();
-  };
   const isLast = (): boolean =>
     member.isOnlyVoter &&
     [...presence.online].every(
@@ -113,10 +112,10 @@ function leave<State, Command, Result>(
   const late$ = throwError(
     () => new NotApplied('the others did not take over in time: try again, or unsubscribe'),
   );
-  setLeaving(true);
+  member.setLeaving(true);
   return member.view$.pipe(
     first((view) => view.othersIfOutside !== null || identity.history === null || isLast()),
     timeout({ first: timeoutMs, scheduler, with: () => late$ }),
-    tap({ error: () => setLeaving(false) }),
+    tap({ error: () => member.setLeaving(false) }),
   );
 }

@@ -40,14 +40,16 @@ export function identify(
   const [id = randomId(), history = null, vote] = votedFor?.slice(prefix.length).split(' ') ?? [];
   const identity: Identity = { id, history };
   const recovered = { ...store.recovered, votedFor: vote || null };
-  const withIdentity = (state: HardState): HardState => ({
-    currentTerm: state.currentTerm,
-    votedFor: prefix + [id, identity.history, state.votedFor].join(' '),
-  });
+  let hardState: HardState = recovered;
+  let savedHistory = history;
   const storage: RoomStore['storage'] = pipe(
-    map((action, count) => {
-      const hardState = action.hardState ?? (count === 0 ? recovered : null);
-      return hardState === null ? action : { ...action, hardState: withIdentity(hardState) };
+    map((action) => {
+      // No entry of a history is written before its name.
+      if (action.hardState === null && savedHistory === identity.history) return action;
+      hardState = action.hardState ?? hardState;
+      savedHistory = identity.history;
+      const text = prefix + [id, savedHistory, hardState.votedFor].join(' ');
+      return { ...action, hardState: { currentTerm: hardState.currentTerm, votedFor: text } };
     }),
     store.storage,
   );

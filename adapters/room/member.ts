@@ -12,6 +12,7 @@ import {
   Subject,
   timer,
 } from 'rxjs';
+import type { ClusterConfig } from '../../lib/cluster-config.js';
 import { sameIds, uniqueNodes } from '../../lib/cluster-config.js';
 import type { Input } from '../../lib/input.js';
 import { clock } from '../clock/clock.js';
@@ -56,7 +57,8 @@ export class RunningMember<State, Command, Result> {
   readonly ended$ = new ReplaySubject<void>(1);
   /** `startCustomReplica` passes it to the duty, before it opens the network. */
   node!: OwnView;
-  isLeaving = false;
+  private isLeaving = false;
+  private settled: ClusterConfig | undefined;
   private readonly warnings = new Set<string>();
 
   /** Runs as long as the subscriber. Throws a ConfigError or a StoreError. */
@@ -101,6 +103,16 @@ export class RunningMember<State, Command, Result> {
     return sameIds([...voters, ...newVoters], [this.identity.id]);
   }
 
+  get view(): RoomView {
+    return viewOf(this.node, this.presence, this.settled);
+  }
+
+  setLeaving(isLeaving: boolean): void {
+    this.isLeaving = isLeaving;
+    this.presence.announce();
+    this.presence.changed$.next();
+  }
+
   private run(node: OwnView): Observable<never> {
     this.node = node;
     const { presence, settings } = this;
@@ -119,9 +131,10 @@ export class RunningMember<State, Command, Result> {
     );
     const loaded$ = change$.pipe(filter(() => tracker.current.appliedIndex >= stored.commit));
     return merge(
+      onEach(tracker.config$.pipe(filter(isSettled)), ({ config }) => (this.settled = config)),
       onEach(tick$, () => presence.onTick()),
       onEach(news$, () => presence.announce()),
-      onEach(loaded$, () => this.onView(viewOf(node, presence))),
+      onEach(loaded$, () => this.onView(this.view)),
       manageMembers(node, presence, settings.version ?? 1),
     );
   }
@@ -150,6 +163,8 @@ export class RunningMember<State, Command, Result> {
     }
     this.view$.next(view);
     if (view.othersIfOutside === maxMembers) {
+      // Otherwise the leader would give the next free place to this ended member.
+      this.setLeaving(true);
       const limit = `the room has ${maxMembers} members: try again when one has left`;
       this.subscriber.error(new Overloaded(limit));
     }

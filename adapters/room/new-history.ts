@@ -1,7 +1,7 @@
 /**
  * Going on without a majority. The member takes a new history, which cuts it off from the others.
- * Its core then gets entries as from a leader of the next term, which make it the only voter. One
- * write saves the term, the history and these entries, so a crash keeps all of them or none.
+ * Its core then gets entries as from a leader of the next term, which make it the only voter. The
+ * store saves the history with these entries, so they never reach the old room after a crash.
  */
 import type { Observable } from 'rxjs';
 import { filter, first, merge, switchMap, take, timer } from 'rxjs';
@@ -14,18 +14,17 @@ import type { NodeView } from '../replica/node-view.js';
 import { randomId } from './identity.js';
 import { tickMs } from './limits.js';
 import type { RunningMember } from './member.js';
-import { viewOf } from './view.js';
 
 /** Emits when the member leads its new history. */
 export function beginNewHistory<State, Command, Result>(
   member: RunningMember<State, Command, Result>,
 ): Observable<unknown> {
-  const { view$, input$, identity, presence } = member;
+  const { view$, input$, identity } = member;
   return view$.pipe(
     take(1),
     switchMap(() => {
       const { node } = member;
-      if (viewOf(node, presence).status.waitingFor.length === 0) {
+      if (member.view.status.waitingFor.length === 0) {
         throw new NotApplied('the room waits for no member: see waitingFor in status$');
       }
       identity.history = randomId();

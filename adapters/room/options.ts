@@ -63,7 +63,7 @@ export interface RoomStatus<About = undefined> {
   readonly hasRival: boolean;
 }
 
-/** One member's view of a room. Its streams end with the subscription to the room. */
+/** One member's view of a room. Its streams complete with the subscription to the room. */
 export interface Room<State, Command, Result, About = undefined> extends Pick<
   Replica<State, Command, Result>,
   'dispatch' | 'dispatch$' | 'read'

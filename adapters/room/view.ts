@@ -1,4 +1,5 @@
 /** What a member shows of its room: the log's members, together with who is online. */
+import type { ClusterConfig } from '../../lib/cluster-config.js';
 import { isMember, isVoter } from '../../lib/cluster-config.js';
 import { hasQuorum } from '../../lib/quorum.js';
 import type { OwnView } from '../replica/duties/own-view.js';
@@ -13,13 +14,18 @@ export interface RoomView {
   readonly othersIfOutside: number | null;
 }
 
-export function viewOf({ id, tracker, replicated }: OwnView, presence: Presence): RoomView {
+/** `settled`: the last complete change. Until then, a new voter can't replace one that crashes. */
+export function viewOf(
+  { id, tracker, replicated }: OwnView,
+  presence: Presence,
+  settled: ClusterConfig = tracker.current.config,
+): RoomView {
   const { config, role } = tracker.current;
   const { online, hasRival } = presence;
   const members = [...replicated.notes].map(([each, about]) => ({
     id: each,
     about,
-    isVoter: isVoter(config, each),
+    isVoter: settled.voters.includes(each),
     isOnline: online.has(each),
   }));
   // A learner starts no election, so its core does not notice that the leader is gone.
@@ -34,6 +40,8 @@ export function viewOf({ id, tracker, replicated }: OwnView, presence: Presence)
   const isReady = isInside && leaderId !== null;
   const phase = isReady ? 'ready' : isInside || isWaiting ? 'waiting' : 'joining';
   const lacksMajority = isWaiting && !hasQuorum(config, (each) => online.has(each));
-  const waitingFor = members.filter((each) => lacksMajority && each.isVoter && !each.isOnline);
+  const waitingFor = members.filter(
+    (each) => lacksMajority && isVoter(config, each.id) && !each.isOnline,
+  );
   return { members, status: { phase, role, leaderId, waitingFor, hasRival }, othersIfOutside };
 }

@@ -32,6 +32,7 @@ export const reasons = {
   honest: 'nodes and clients of the simulator send only valid data',
   slow: 'the cluster recovers, but more slowly',
   cost: 'the result is the same, at a higher cost',
+  room: 'the simulator of the core runs no rooms',
   rare: 'too rare for 1,000 seeds',
 } as const;
 

@@ -5,6 +5,7 @@ import { defects } from './list/defects.js';
 import { disks } from './list/disks.js';
 import { files } from './list/files.js';
 import { pieces } from './list/pieces.js';
+import { rooms } from './list/rooms.js';
 import type { Mutant } from './mutant.js';
 
 export const mutants: readonly Mutant[] = [
@@ -13,5 +14,6 @@ export const mutants: readonly Mutant[] = [
   ...pieces,
   ...changes,
   ...apps,
+  ...rooms,
   ...files,
 ];

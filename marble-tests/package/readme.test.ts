@@ -5,7 +5,7 @@
 import { expect, it } from 'vitest';
 import { Snippets } from '../snippets.js';
 
-it.each(['README.md', 'docs/TESTING.md'])('the programs of %s compile', (file) => {
+it.each(['README.md', 'docs/ROOMS.md', 'docs/TESTING.md'])('the programs of %s compile', (file) => {
   const page = new Snippets(file, 'readme');
   const errors = page.compileErrors();
   page.remove();

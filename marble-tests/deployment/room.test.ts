@@ -1,0 +1,181 @@
+/** Rooms under joins, leaves, crashes and wiped stores. */
+import { describe, expect, it } from 'vitest';
+import { seeds, sized } from '../search.js';
+import type { Page } from './room-pages.js';
+import { game, RoomPages } from './room-pages.js';
+
+/** Afterwards, all requests must be linearizable, and each page must have each move once. */
+async function simulate(seed: number, run: (group: RoomPages, founder: Page) => Promise<void>) {
+  const group = new RoomPages(seed);
+  try {
+    const founder = group.add();
+    await group.settle(group.request(founder, 'put'));
+    await run(group, founder);
+    await group.agree();
+    for (const page of group.running) {
+      expect(await group.settle(group.request(page, 'get'))).not.toBeNull();
+      expect(group.acknowledged.filter((move) => !page.moves.includes(move))).toEqual([]);
+      expect(new Set(page.moves).size).toBe(page.moves.length);
+    }
+    for (const page of group.running) page.subscription.unsubscribe();
+    await group.pass(1000);
+  } finally {
+    group.system.restore();
+  }
+  expect(group.faults).toEqual([]);
+  group.history.check();
+}
+
+/** Random pages put and get, until the returned function is called. */
+function load(group: RoomPages) {
+  const { system } = group;
+  const pending = new Map<Page, Promise<unknown>>();
+  system.current = system.operator;
+  const timer = setInterval(() => {
+    const page = system.random.pick(group.running);
+    if (page === undefined || pending.has(page) || page.process.backlog !== null) return;
+    const request = group.request(page, system.random.oneOf('put', 'get'));
+    pending.set(
+      page,
+      request.then(() => pending.delete(page)),
+    );
+  }, 150);
+  return () => {
+    clearInterval(timer);
+    return group.settle(Promise.all(pending.values()));
+  };
+}
+
+const steps = sized({ gate: 25, campaign: 100 });
+
+describe.each(seeds)('a room, with the seed %i', (seed) => {
+  it('goes on after each single join, leave, crash or wiped store', () =>
+    simulate(seed, async (group) => {
+      const { random } = group.system;
+      const stopLoad = load(group);
+      for (let step = 0; step < steps; step += 1) {
+        const { running, pages } = group;
+        const page = random.pick(running) as Page;
+        const closed = random.pick(pages.filter((each) => !running.includes(each)));
+        if (running.length < random.between(2, 8)) {
+          if (closed && random.chance(0.5)) group.open(closed);
+          else group.add();
+        } else if (running.length > 2 && random.chance(0.5)) page.subscription.unsubscribe();
+        else await group.settle(page.room.leave());
+        await group.agree();
+        const other = random.pick(group.running) as Page;
+        expect(await group.settle(group.request(other, 'put'))).toBe(true);
+      }
+      await stopLoad();
+    }));
+
+  it('loses nothing when faults overlap, and goes on when its members return', () =>
+    simulate(seed, async (group) => {
+      const { system } = group;
+      const { random } = system;
+      const stopLoad = load(group);
+      const wiped = new Set<Page>();
+      const later = (work: () => void) =>
+        system.after(system.operator, random.between(0, random.oneOf(500, 5000, 20_000)), work);
+      const reopen = (page: Page) => {
+        if (page.subscription.closed && !wiped.has(page)) group.open(page);
+      };
+      const faults: ((page: Page) => unknown)[] = [
+        () => group.pages.length - wiped.size < 7 && group.add(),
+        (page) =>
+          page.room.leave().then(
+            () => later(() => reopen(page)),
+            () => undefined,
+          ),
+        (page) => {
+          page.subscription.unsubscribe();
+          later(() => reopen(page));
+        },
+        (page) => {
+          if (group.running.length < 5 || wiped.size === 5) return;
+          page.subscription.unsubscribe();
+          wiped.add(page);
+          group.add();
+        },
+        (page) => {
+          page.loss = random.oneOf(0.2, 1);
+          later(() => (page.loss = 0));
+        },
+        (page) => {
+          page.process.backlog ??= [];
+          later(() => system.thaw(page.process));
+        },
+        (page) => page.socket?.complete(),
+      ];
+      for (let count = random.between(1, 5); count > 0; count -= 1) group.add();
+      for (let step = 0; step < 2 * steps; step += 1) {
+        await group.pass(random.between(0, random.oneOf(100, 1000, 5000)));
+        const awake = group.running.filter(({ process }) => process.backlog === null);
+        const leaders = awake.filter(({ status }) => status?.role === 'leader');
+        const page = random.pick([...awake, ...leaders]);
+        if (page === undefined) continue;
+        system.current = page.process;
+        random.pick(faults)?.(page);
+      }
+      await stopLoad();
+      await group.pass(45_000);
+      // The room may have lost a majority of its stores, and must then wait for them.
+      if (group.running.every(({ status }) => status?.phase !== 'ready')) wiped.clear();
+      group.pages.forEach(reopen);
+    }));
+
+  it('takes moves while a newcomer loads 1 MB over a slow link', () =>
+    simulate(seed, async (group, founder) => {
+      for (let at = 0; at < 40; at += 1) {
+        await group.settle(founder.room.dispatch(String(at).padEnd(25_000)));
+      }
+      group.bytesPerMs = 125;
+      const newcomer = group.add({}, 150);
+      for (let second = 0; second < 10; second += 1) {
+        expect(await group.settle(group.request(founder, 'put'))).toBe(true);
+        await group.pass(1000);
+      }
+      expect(newcomer.status?.phase).toBe('joining');
+    }));
+
+  it('applies a burst of a newcomer in order, before it leaves', () =>
+    simulate(seed, async (group, founder) => {
+      const { room } = group.add();
+      const burst = Array.from({ length: 1000 }, (_, at) => `burst ${at}`);
+      await group.settle(Promise.all([...burst.map((move) => room.dispatch(move)), room.leave()]));
+      expect(founder.moves.slice(1)).toEqual(burst);
+      await group.settle(group.request(founder, 'put'));
+    }));
+
+  it('activates a new reducer without an absent voter, and refuses the old program', () =>
+    simulate(seed, async (group, founder) => {
+      const [second, third] = [group.add(), group.add()];
+      await group.agree();
+      third.subscription.unsubscribe();
+      for (const page of [founder, second]) {
+        page.subscription.unsubscribe();
+        group.open(page, {
+          version: 2,
+          previous: game,
+          migrate: (moves: readonly string[]) => moves,
+        });
+      }
+      await group.pass(25_000);
+      group.open(third);
+      await group.until(() => third.subscription.closed);
+      await group.pass(1000);
+      expect(group.faults.splice(0).join()).toContain('ReducerVersionError');
+    }));
+});
+
+it('a full room refuses a newcomer, until a member leaves', () =>
+  simulate(1, async (group, founder) => {
+    while (group.pages.length < 33) group.add({}, 1);
+    await group.until(() => group.faults.length > 0);
+    expect(group.faults.splice(0)).toEqual([expect.stringMatching(/^Overloaded.*32 members/)]);
+    await group.settle(founder.room.leave());
+    group.add({}, 1);
+    await group.until(() => group.running.every(({ status }) => status?.phase === 'ready'));
+    expect(group.running).toHaveLength(32);
+    await group.settle(Promise.all(group.running.slice(1).map(({ room }) => room.leave())));
+  }));

@@ -1,0 +1,52 @@
+/** Bugs in the identity and the membership of a room. */
+import type { Mutant } from '../mutant.js';
+
+const file = 'room/promises.test.ts';
+
+export const rooms: readonly Mutant[] = [
+  {
+    name: 'a room takes the frames of another history',
+    failure: 'D19',
+    file: 'adapters/room/presence.ts',
+    before: 'history !== null && history === identity.history',
+    after: 'history !== null',
+    test: { file, title: 'keeps the two sides of a partition apart' },
+    because: 'room',
+  },
+  {
+    name: 'a room is founded again on a store with data',
+    failure: 'D19',
+    file: 'adapters/room/member.ts',
+    before: 'create && identity.history === null',
+    after: 'create',
+    test: { file, title: 'create has no effect on a store with data' },
+    because: 'room',
+  },
+  {
+    name: 'a room goes on alone in its old history',
+    failure: 'D19',
+    file: 'adapters/room/new-history.ts',
+    before: 'identity.history = randomId();',
+    after: '',
+    test: { file, title: 'keeps the two sides of a partition apart' },
+    because: 'room',
+  },
+  {
+    name: 'a room gives its votes to a member that does not answer',
+    failure: 'D14',
+    file: 'adapters/room/membership.ts',
+    before: 'Math.floor(newVoters.length / 2) + 1',
+    after: '1',
+    test: { file, title: 'does not leave the votes to a member that has just crashed' },
+    because: 'room',
+  },
+  {
+    name: 'a member leaves a room before it is removed',
+    failure: 'D8',
+    file: 'adapters/room/handle.ts',
+    before: 'view.othersIfOutside !== null ||',
+    after: 'true ||',
+    test: { file, title: 'hands over first, so that the room shrinks to one' },
+    because: 'room',
+  },
+];

@@ -1,0 +1,48 @@
+/** Runs the programs of docs/ROOMS.md, and the diagram of the README. */
+import 'fake-indexeddb/auto';
+import { once } from 'node:events';
+import type { AddressInfo } from 'node:net';
+import type { Observable } from 'rxjs';
+import { firstValueFrom } from 'rxjs';
+import { afterAll, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { WebSocket, WebSocketServer } from 'ws';
+import type { Member, Room } from '../../adapters/room/room.js';
+import { Snippets } from '../snippets.js';
+import { fakeLocks } from '../storage/fake-locks.js';
+
+const page = new Snippets(['docs/ROOMS.md', 'README.md'], 'rooms');
+const [entering = '', ofRoom = '', ofOperator = ''] = page.programs;
+
+afterAll(() => page.remove());
+
+type Enter = (...values: unknown[]) => {
+  room$: Observable<Room<number, number, number>>;
+  sum$: Observable<number>;
+  members$: Observable<Member[]>;
+};
+
+it('shares one member, refuses a second tab, and returns to its data', async () => {
+  vi.stubGlobal('navigator', { locks: fakeLocks() });
+  vi.stubGlobal('WebSocket', WebSocket);
+  const relay = new WebSocketServer({ host: '127.0.0.1', port: 0 });
+  onTestFinished(() => {
+    relay.close();
+    vi.unstubAllGlobals();
+  });
+  await once(relay, 'listening');
+  const url = `ws://127.0.0.1:${(relay.address() as AddressInfo).port}`;
+  const { enter } = await page.start<{ enter: Enter }>(entering, 'enter');
+  const { room$, sum$, members$ } = enter(url, 'Ann', true);
+  const open = sum$.subscribe();
+  expect(await (await firstValueFrom(room$)).dispatch(42)).toBe(42);
+  await expect.poll(() => firstValueFrom(members$)).toMatchObject([{ about: { nickname: 'Ann' } }]);
+  await expect(firstValueFrom(enter(url, 'Ann', true).room$)).rejects.toThrow('shareReplay');
+  open.unsubscribe();
+  expect(await firstValueFrom(sum$)).toBe(42);
+});
+
+describe.each(Object.entries({ ofRoom, ofOperator }))('the diagram %s', async (name, text) => {
+  // A diagram throws where something is wrong; vitest requires an assertion.
+  beforeEach(() => expect(text).toContain('expectObservable('));
+  await page.start(text, name);
+});
