@@ -1,6 +1,6 @@
 /** Compiles the files in the guide to apps, and runs them on real nodes. */
 import { mkdtempSync, rmSync } from 'node:fs';
-import type { RequestListener } from 'node:http';
+import type { IncomingMessage, RequestListener } from 'node:http';
 import { createServer } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -10,6 +10,7 @@ import type { Observable } from 'rxjs';
 import { filter, firstValueFrom } from 'rxjs';
 import { afterAll, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { WebSocket } from 'ws';
+import type { AppClient } from '../../adapters/app/client/connect.js';
 import type { App, Procedure } from '../../adapters/app/index.js';
 import type { AppNode } from '../../adapters/app/node.js';
 import { startApp } from '../../adapters/app/node.js';
@@ -49,10 +50,10 @@ class AnnsSocket extends WebSocket {
   }
 }
 
-async function serve(routes?: RequestListener): Promise<AppNode<Guide>> {
+async function serve(routes?: RequestListener, authenticate = ({ headers }: IncomingMessage): object | null => ({ id: headers.cookie })): Promise<AppNode<Guide>> {
   const node = startApp((await load<{ seats: Guide }>('seats')).seats);
   const server = createServer(routes).listen(Number(ports[0]), '127.0.0.1');
-  node.attach(server, { authenticate: ({ headers }) => ({ id: headers.cookie }) });
+  node.attach(server, { authenticate });
   onTestFinished(async () => {
     await node.stop();
     server.close();
@@ -151,6 +152,15 @@ describe('in an empty folder', () => {
     expect(logged).toEqual([['A1'], 'taken']);
     await node.as(ann).command.pay('A1');
     expect(await sold).toBe('A1 is sold');
+  });
+
+  it('renews a token that the server refuses', async () => {
+    await serve(undefined, ({ url }) => (url === '/live?token=new' ? ann : null));
+    vi.stubGlobal('location', new URL(`http://127.0.0.1:${ports[0] ?? ''}`));
+    const guide = await load<{ connectWith: (getToken: unknown) => AppClient<Guide> }>('token-api');
+    const api = guide.connectWith((mustRenew: boolean) => (mustRenew ? 'new' : 'old'));
+    onTestFinished(api.close);
+    expect(await firstValueFrom(api.query.mine())).toEqual([]);
   });
 
   it('serves with Fastify, and stops with it', async () => {
