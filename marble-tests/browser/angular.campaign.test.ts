@@ -35,15 +35,18 @@ const ownFiles = {
       return cookie ? { id: cookie } : null;
     }`,
   'src/app/your-room.ts': `
-    import { room } from 'rxraft/room';
-    import { broadcastChannel } from 'rxraft/network/channel';
-    export const room$ = room({
-      name: 'clicks',
-      channels: broadcastChannel('clicks'),
-      create: true,
+    import { defer, of } from 'rxjs';
+    import { memoryNetwork } from 'rxraft/network/memory';
+    import { customReplica } from 'rxraft/replica/custom';
+    import { memoryStore } from 'rxraft/storage/memory';
+    export const room$ = defer(() => of(customReplica({
+      id: 'a',
+      initialVoters: ['a'],
+      store: memoryStore(),
+      network: memoryNetwork<Uint8Array, Uint8Array>().node('a'),
       initialState: 0,
       reducer: (state: number, step: number) => ({ state: state + step, result: null }),
-    });`,
+    })));`,
   'src/main.ts': `
     import { bootstrapApplication } from '@angular/platform-browser';
     import { App } from './app/app';
@@ -158,7 +161,8 @@ describe.each([false, true])('with zone.js: %s', (hasZone) => {
     expect(await bob.getAttribute('body', 'data-zone')).toBe(String(hasZone));
     await hold('ann', 'A');
     await bob.getByText('Hold').click();
-    for (const text of ['Taken: A1', 'Count: 1', 'A1 is taken']) await bob.getByText(text).waitFor();
+    for (const text of ['Taken: A1', 'Count: 1', 'A1 is taken'])
+      await bob.getByText(text).waitFor();
     await stable(bob);
   });
 

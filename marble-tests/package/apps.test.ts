@@ -50,7 +50,10 @@ class AnnsSocket extends WebSocket {
   }
 }
 
-async function serve(routes?: RequestListener, authenticate = ({ headers }: IncomingMessage): object | null => ({ id: headers.cookie })): Promise<AppNode<Guide>> {
+async function serve(
+  routes?: RequestListener,
+  authenticate = ({ headers }: IncomingMessage): object | null => ({ id: headers.cookie }),
+): Promise<AppNode<Guide>> {
   const node = startApp((await load<{ seats: Guide }>('seats')).seats);
   const server = createServer(routes).listen(Number(ports[0]), '127.0.0.1');
   node.attach(server, { authenticate });

@@ -29,7 +29,7 @@ const maxTimeoutMs = 60_000;
  */
 export function provideServerClient<A extends App>(
   token: InjectionToken<AppClient<A>>,
-  open: () => Api<NoInfer<A>> | Api<NoInfer<A>, boolean> | null,
+  open: () => AppClient<NoInfer<A>> | Api<NoInfer<A>, boolean> | null,
   { timeoutMs = 3000 }: ServerClientOptions = {},
 ): Provider {
   if (typeof open !== 'function') throw openError();
