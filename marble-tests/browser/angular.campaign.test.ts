@@ -35,18 +35,15 @@ const ownFiles = {
       return cookie ? { id: cookie } : null;
     }`,
   'src/app/your-room.ts': `
-    import { defer, of } from 'rxjs';
-    import { memoryNetwork } from 'rxraft/network/memory';
-    import { customReplica } from 'rxraft/replica/custom';
-    import { memoryStore } from 'rxraft/storage/memory';
-    export const room$ = defer(() => of(customReplica({
-      id: 'a',
-      initialVoters: ['a'],
-      store: memoryStore(),
-      network: memoryNetwork<Uint8Array, Uint8Array>().node('a'),
+    import { room } from 'rxraft/room';
+    import { broadcastChannel } from 'rxraft/network/channel';
+    export const room$ = room({
+      name: 'clicks',
+      channels: broadcastChannel('clicks'),
+      create: true,
       initialState: 0,
       reducer: (state: number, step: number) => ({ state: state + step, result: null }),
-    })));`,
+    });`,
   'src/main.ts': `
     import { bootstrapApplication } from '@angular/platform-browser';
     import { App } from './app/app';
@@ -200,7 +197,7 @@ describe.each([false, true])('with zone.js: %s', (hasZone) => {
     expect(await htmlOf(user, '/rows/A')).toContain('Log in, or try again later.');
   });
 
-  it('stays stable with a node in the page', async () => {
+  it('stays stable with a room in the page', async () => {
     const page = await visit('ann', '/counter');
     for (const count of [0, 1]) await page.getByText(`Clicks: ${count}`).click();
     await page.getByText('Clicks: 2').waitFor();
