@@ -62,13 +62,14 @@ it(
 );
 
 it(
-  'a second subscriber of a query does not begin with an outdated value',
+  'a later subscriber of a query gets the current value, and never an outdated one',
   timeline(100, ({ act, see }) => {
     const { cluster, ann } = startJournal({ writeMs: { c: 500 } });
     const { query } = cluster.connect('ann', ['c']);
-    act('3s s-------', () => query.text().subscribe());
-    act('3s --x-----', ann.command.note);
-    see('3s ---^---x', query.text());
+    act('3s -----x-----------', ann.command.note);
+    see('3s (^.)------x------', query.text());
+    see('3s ------^---x------', query.text());
+    see('3s -------------(^x)', query.text());
   }),
 );
 
