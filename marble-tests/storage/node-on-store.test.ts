@@ -58,7 +58,9 @@ function vote(store: AnyStore, config: Partial<RaftConfig>, term: number): Promi
     message: { type: 'requestVoteCall', from: 'b', term, isTransfer: true, lastPosition: origin },
   };
   return lastValueFrom(
-    of(input).pipe(raft({ id: 'a', ...config }), ofType('persist'), store.storage),
+    of(input)
+      .pipe(raft({ id: 'a', ...config }), ofType('persist'))
+      .pipe(store.storage),
   );
 }
 
@@ -129,7 +131,7 @@ describe('IndexedDB', () => {
     expect(await holdLock('rxraft left', 'another tab', 60_000)).toMatchObject({ isHeld: true });
   });
 
-  it('keeps the commit index and the known peers of a tab that never closes its store', async () => {
+  it('keeps the commit index and the known peers of a tab that is simply closed', async () => {
     const open = durable.indexedDb();
     const store = await open();
     store.keepOpen?.();

@@ -17,7 +17,8 @@ import { votersOf } from './rules.js';
 type Bytes = Uint8Array;
 type Received = NetworkInput<Bytes, Bytes>;
 
-interface EmptyVoterOptions extends Pick<Store<Bytes, Bytes>, 'knownPeers'> {
+interface EmptyVoterOptions {
+  readonly knownPeers: Store<Bytes, Bytes>['knownPeers'];
   readonly id: NodeId;
   readonly config: () => ClusterConfig;
   readonly warn: (text: string) => void;
