@@ -86,7 +86,8 @@ describe('shareNode', () => {
   it(
     'does not go back when a late subscriber makes the node act at once',
     marbles((m) => {
-      const node$ = m.hot<Action>('lc', actions);
+      const node$ = new Subject<Action>();
+      m.cold<Action>('lc', actions).subscribe(node$);
       const action$ = node$.pipe(shareNode());
       action$.subscribe();
       const index$ = action$.pipe(
