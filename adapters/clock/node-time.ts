@@ -1,12 +1,12 @@
 /** Turns the scheduler that a user gives to an entry point into the schedulers of its parts. */
-import type { SchedulerLike } from 'rxjs';
-import { asyncScheduler, pipe } from 'rxjs';
+import type { MonoTypeOperatorFunction, SchedulerLike } from 'rxjs';
+import { asyncScheduler, identity, ignoreElements, interval, pipe, takeUntil } from 'rxjs';
 import type { Adapters } from '../../lib/loop.js';
 import { checkedOperator } from '../../lib/loop.js';
 import { clock } from './clock.js';
 import { inBackground, stopAfterDiagram } from './diagram-end.js';
 import { ContextScheduler } from './start-context.js';
-import { defaultScheduler } from './turn-scheduler.js';
+import { defaultScheduler, isInDiagram } from './turn-scheduler.js';
 
 export interface NodeTime {
   readonly scheduler: SchedulerLike;
@@ -27,6 +27,17 @@ export function nodeClock(
   given: Adapters['clock'] = clock({ scheduler }),
 ): Adapters['clock'] {
   return pipe(checkedOperator('clock', given), stopAfterDiagram(scheduler, halt, timeoutMs));
+}
+
+/** For a stream with timers of `upkeepOf`. Lets a diagram end even if no node's clock runs. */
+export function endingWithDiagram<T>(options: {
+  readonly scheduler?: SchedulerLike | undefined;
+}): MonoTypeOperatorFunction<T> {
+  if (!isInDiagram()) return identity;
+  const tick$ = interval(1000, upkeepOf(options)).pipe(
+    stopAfterDiagram(asyncScheduler, () => undefined),
+  );
+  return takeUntil(tick$.pipe(ignoreElements()));
 }
 
 /**

@@ -1,5 +1,6 @@
 /** A node on a store and a network of the user, or of a test. */
 import type { NodeId } from '../../lib/position.js';
+import { warnOfPromise } from '../clock/diagram-promises.js';
 import { nodeTime } from '../clock/node-time.js';
 import { inlineSnapshots } from '../codec/snapshot-store.js';
 import type { Store } from '../storage/store.js';
@@ -50,7 +51,11 @@ export function startCustomNode(options: CustomNodeOptions): CustomNode {
   const { open, requests } = startRules
     ? withStartRules(node, openAtOnce, startRules === true ? [] : startRules.contacts)
     : { open: openAtOnce, requests: node };
-  const ended = node.start(open);
+  const ended = node.start(() => {
+    const opening = open();
+    if (startRules) warnOfPromise(opening, 'the option startRules', 'leave it out');
+    return opening;
+  });
   const served = peers.serve((request, onAnswer) => {
     if (request.type === 'start') void requests.answer(request, true).then(onAnswer);
     // Without a promise, a refusal is known before the next command of its batch.

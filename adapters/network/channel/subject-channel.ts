@@ -2,7 +2,7 @@
 import type { SchedulerLike } from 'rxjs';
 import { defer, interval, Observable, observeOn, retry, timer } from 'rxjs';
 import type { NodeId } from '../../../lib/position.js';
-import { upkeepOf } from '../../clock/node-time.js';
+import { endingWithDiagram, upkeepOf } from '../../clock/node-time.js';
 import { backoffMs, checkNumbers } from '../network.js';
 import type { Channel, Listener, PeerChannel } from './options.js';
 import type { FrameText } from './text-frames.js';
@@ -64,7 +64,7 @@ export function subjectChannel(
     };
     return defer(() =>
       connection(typeof subject === 'function' ? subject() : subject, settings),
-    ).pipe(retry({ delay, resetOnSuccess: true }));
+    ).pipe(retry({ delay, resetOnSuccess: true }), endingWithDiagram(options));
   });
 }
 
