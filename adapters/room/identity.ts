@@ -41,7 +41,8 @@ export function identify(
   const identity: Identity = { id, history };
   const recovered = { ...store.recovered, votedFor: vote || null };
   let hardState: HardState = recovered;
-  let savedHistory = history;
+  // The first write is always a copy, because the store would refuse the core's shorter vote.
+  let savedHistory: string | null | undefined;
   const storage: RoomStore['storage'] = pipe(
     map((action) => {
       // No entry of a history is written before its name.
