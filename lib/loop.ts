@@ -18,6 +18,7 @@ import type {
   NetworkAction,
   StorageAction,
 } from './action.js';
+import { lastPosition } from './entries.js';
 import type { ClockInput, Input, StateMachineInput, NetworkInput, StorageInput } from './input.js';
 
 /**
@@ -28,6 +29,11 @@ export interface Adapters<C = unknown, S = unknown> {
   readonly storage: OperatorFunction<StorageAction<C, S>, StorageInput>;
   readonly network: OperatorFunction<NetworkAction<C, S>, NetworkInput<C, S>>;
   readonly stateMachine: OperatorFunction<StateMachineAction<C, S>, StateMachineInput<C, S>>;
+}
+
+/** A storage operator with this function lets the next run apply its entries without a leader. */
+interface CommitNotes {
+  readonly noteCommitted?: (index: number) => void;
 }
 
 export type AdapterName = keyof Adapters;
@@ -87,6 +93,7 @@ export function loop<C, S>(
       network: new Outlet<NetworkAction<C, S>>(),
       stateMachine: new Outlet<StateMachineAction<C, S>>(),
     };
+    const storage: Adapters<C, S>['storage'] & CommitNotes = adapters.storage;
     let early: Input<C, S>[] = [];
     let inlet: Subscriber<Input<C, S>> | null = null;
     /** The number of streams that have not completed: the core and its adapters. */
@@ -144,6 +151,8 @@ export function loop<C, S>(
         next: (action) => {
           const name = adapterOf[action.type];
           if (name !== null) (outlets[name] as Outlet<Action<C, S>>).next(action);
+          // Applied entries are committed, and durable in this store.
+          if (action.type === 'apply') storage.noteCommitted?.(lastPosition(action.entries).index);
           subscriber.next(action);
         },
         error: onError,

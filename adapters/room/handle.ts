@@ -1,5 +1,5 @@
 /** The `Room` that a program holds. */
-import type { Observable } from 'rxjs';
+import type { Observable, ObservableInput } from 'rxjs';
 import {
   BehaviorSubject,
   catchError,
@@ -42,7 +42,7 @@ export function roomOn<State, Command, Result, About>(
     members.map((each) => ({ ...each, about: decodeAbout(each.about) as About }));
 
   const pending$ = new BehaviorSubject(0);
-  const request = <T>(answer: Promise<T>): Promise<T> => {
+  const request = <T>(answer: ObservableInput<T>): Promise<T> => {
     pending$.next(pending$.value + 1);
     const answer$ = from(answer).pipe(
       tap({ error: (error: unknown) => explain(error, identity.history) }),
@@ -50,8 +50,6 @@ export function roomOn<State, Command, Result, About>(
     );
     return observablePromise(answer$, scheduler);
   };
-  const dispatch: typeof replica.dispatch = (command, how) =>
-    request(replica.dispatch(command, how));
 
   const whileOpen = pipe(
     takeUntil(ended$),
@@ -83,8 +81,11 @@ export function roomOn<State, Command, Result, About>(
     status$: part(({ status }) => status).pipe(
       map((status) => ({ ...status, waitingFor: decoded(status.waitingFor) })),
     ),
-    dispatch,
-    dispatch$: (command, how) => defer(() => dispatch(command, how)),
+    dispatch: (command, how) => request(replica.dispatch(command, how)),
+    dispatch$: (command, how) => {
+      const answer$ = replica.dispatch$(command, how);
+      return defer(() => request(answer$));
+    },
     read: (selector, how) => request(replica.read(selector, how)),
     leave: () => observablePromise(left$, scheduler),
     continueAlone: () => observablePromise(alone$, scheduler),

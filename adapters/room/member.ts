@@ -157,8 +157,8 @@ export class RunningMember<State, Command, Result> {
     if (role === 'follower' && this.isOnlyVoter) this.input$.next({ type: 'timedOut' });
     if (hasRival) {
       this.warn(
-        'another room has the same name, after a second create or a continueAlone. The two rooms ' +
-          'refuse each other. To change sides, open the room with a new database and without create',
+        'another room has the same name, after a second create or a continueAlone. The rooms ' +
+          'refuse each other. To change sides, use a new database, and leave out create',
       );
     }
     this.view$.next(view);

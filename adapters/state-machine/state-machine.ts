@@ -112,7 +112,8 @@ export interface StateMachine<State, Command, Result, Batch = readonly Command[]
  *       initialState: 0,
  *       scheduler: turnScheduler,
  *     });
- *     loop(raft(config), { clock, storage, network, stateMachine: counter.adapter }).subscribe();
+ *     const core = raft({ id, initialVoters, ...recovered });
+ *     loop(core, { clock, storage, network, stateMachine: counter.adapter }).subscribe();
  *     await counter.dispatch(1);
  *
  * When its actions complete, it settles all pending requests, completes `state$`, and completes.

@@ -151,3 +151,13 @@ it(
     see('a--b', merge(...leaders));
   }),
 );
+
+it(
+  'a page returns to its node after a restart',
+  timeline(1000, ({ act, run, see }) => {
+    const { cluster, ann } = startJournal();
+    run('--!^------', cluster, 'b');
+    act('-x-------y', ann.command.note);
+    see('.x-------y', ann.query.last());
+  }),
+);

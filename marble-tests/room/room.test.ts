@@ -80,6 +80,23 @@ it(
   }),
 );
 
+it(
+  'a command is what it was at the call',
+  marbles((m) => {
+    const reducer = (_: string, { text }: { text: string }) => ({ state: text, result: text });
+    const options = { name: 'chat', channels: NEVER, create: true, initialState: '' };
+    const result$ = room({ ...options, reducer, store: memoryStore(newDisk()) }).pipe(
+      switchMap(({ dispatch, dispatch$ }) => {
+        const form = { text: 'a' };
+        const both$ = merge(dispatch(form), dispatch$(form));
+        form.text = '';
+        return both$;
+      }),
+    );
+    m.expect(result$, '^ 1s !').toBeObservable('(aa)');
+  }),
+);
+
 describe('on fake timers', () => {
   beforeEach(() => void vi.useFakeTimers());
   afterEach(() => void vi.useRealTimers());

@@ -24,7 +24,7 @@ import { holdLock, indexedDbStore } from '../../adapters/storage/indexed-db-stor
 import { MemoryDisk, memoryStore } from '../../adapters/storage/memory-store.js';
 import type { Store } from '../../adapters/storage/store.js';
 import type { Input, RaftConfig } from '../../lib/index.js';
-import { ofType, origin, raft } from '../../lib/index.js';
+import { loop, ofType, origin, raft } from '../../lib/index.js';
 import { fakeLocks } from './fake-locks.js';
 
 Object.assign(globalThis, await import('fake-indexeddb'));
@@ -126,6 +126,20 @@ describe.each(Object.entries(durable))('the store in %s', (_, create) => {
 });
 
 describe('IndexedDB', () => {
+  it('lets a loop apply the committed entries of its last run before any election', async () => {
+    const open = durable.indexedDb();
+    const idle = { network: () => NEVER, stateMachine: () => NEVER };
+    const applied$ = (timeout$: Observable<{ type: 'timedOut' }>): Observable<unknown> =>
+      usingStore(open, ({ recovered, storage }) => {
+        const core = raft({ id: 'a', initialVoters: ['a'], ...recovered });
+        return loop(core, { ...idle, storage, clock: () => timeout$ }).pipe(ofType('apply'));
+      });
+    const first = await firstValueFrom(
+      applied$(defer(async () => ({ type: 'timedOut' }) as const)),
+    );
+    expect(await firstValueFrom(applied$(NEVER))).toEqual(first);
+  });
+
   it('is released for other tabs when its node ends', async () => {
     await vote(await durable.indexedDb('left')(), {}, 1);
     expect(await holdLock('rxraft left', 'another tab', 60_000)).toMatchObject({ isHeld: true });
