@@ -1,5 +1,6 @@
 /** Checks values with any Standard Schema, and turns results into JSON. */
 import type { StandardSchemaV1 } from '@standard-schema/spec';
+import { isPromise } from '../codec/realms.js';
 import { errorMessage } from '../errors.js';
 import type { InputIssue } from './errors.js';
 import { AppError, codes, maxDetailLength } from './errors.js';
@@ -95,10 +96,6 @@ export function parseInput(schema: Schema | null, input: unknown): unknown {
 
 export function invalidInput(text: string, issues?: readonly InputIssue[]): AppError {
   return new AppError(codes.invalid, `the input is invalid: ${text}`, 'notApplied', { issues });
-}
-
-function isPromise(value: unknown): value is Promise<unknown> {
-  return typeof (value as Partial<Promise<unknown>> | null)?.then === 'function';
 }
 
 /** Throws a TypeError for a promise. */

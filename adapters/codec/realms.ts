@@ -17,6 +17,11 @@ export function isForeign(value: unknown, type: 'Map' | 'Set' | 'Date'): boolean
   return Object.prototype.toString.call(value) === `[object ${type}]`;
 }
 
+/** `instanceof` also fails under zone.js, which replaces the global `Promise`. */
+export function isPromise<T>(value: T | Promise<T>): value is Promise<T> {
+  return typeof (value as Partial<Promise<T>> | null)?.then === 'function';
+}
+
 export function isDate(value: unknown): value is Date {
   return value instanceof Date || isForeign(value, 'Date');
 }

@@ -1,5 +1,6 @@
 /** A reducer on a node with a disk and a port. */
 import { ConfigError } from '../../lib/config.js';
+import { isPromise } from '../codec/realms.js';
 import type { NodeRequest } from '../replica/protocol.js';
 import type { Identity } from '../rpc/identity.js';
 import { HostedNode } from '../server/host.js';
@@ -104,7 +105,7 @@ function authorizer<Command>(
   return (who, request) => {
     const isAllowed: unknown = authorize(who, simplified(request));
     // Only true allows: a promise or an Observable of false is truthy.
-    if (!(isAllowed instanceof Promise)) return isAllowed === true ? null : refusal(who);
+    if (!isPromise(isAllowed)) return isAllowed === true ? null : refusal(who);
     isAllowed.catch(() => undefined);
     return 'authorize must return a boolean, not a promise';
   };

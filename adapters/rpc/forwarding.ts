@@ -22,6 +22,7 @@ import {
 import type { NodeId } from '../../lib/position.js';
 import { currentScheduler } from '../clock/turn-scheduler.js';
 import type { Receiver } from '../clock/virtual-time.js';
+import { isPromise } from '../codec/realms.js';
 import {
   CommandFailed,
   CommandTooLarge,
@@ -155,7 +156,7 @@ class Forwarder<Request, Answer extends Typed> implements Forwarding<Request, An
     if (answer === null) {
       const deadline = this.scheduler.now() + timeoutMs;
       this.attempt(new WaitingRequest(this, request, forwarded, onAnswer, who, deadline));
-    } else if (answer instanceof Promise) void answer.then(onAnswer);
+    } else if (isPromise(answer)) void answer.then(onAnswer);
     else onAnswer(answer);
   }
 

@@ -14,6 +14,7 @@ import { origin, samePosition } from '../../lib/position.js';
 import type { Snapshot } from '../../lib/snapshot.js';
 import { ContextScheduler } from '../clock/start-context.js';
 import { currentScheduler } from '../clock/turn-scheduler.js';
+import { isPromise } from '../codec/realms.js';
 import { CommandFailed, OutcomeUnknown, ReducerVersionError } from '../errors.js';
 import type { StateMachineSettings } from './options.js';
 import { byteLength, requireOutcome } from './options.js';
@@ -238,7 +239,7 @@ export class AppliedLog<State, Command, Result, Batch, Data> {
 
   /** Postpones all actions until the value is loaded and used. */
   private whenLoaded<T>(loaded: T | Promise<T>, use: (value: T) => void): void {
-    if (!(loaded instanceof Promise)) return use(loaded);
+    if (!isPromise(loaded)) return use(loaded);
     this.isLoading = true;
     this.postponed ??= [];
     loaded.then(
@@ -330,7 +331,7 @@ export class AppliedLog<State, Command, Result, Batch, Data> {
     this.isSaving = true;
     check?.onSnapshot(index);
     const saved = this.settings.save(this.state);
-    if (!(saved instanceof Promise)) return onSaved(saved);
+    if (!isPromise(saved)) return onSaved(saved);
     saved.then(onSaved, (error: unknown) => this.subscriber?.error(error));
   }
 }

@@ -1,6 +1,6 @@
 /** An app on nodes in memory, with pages, for its tests. */
 import type { Observable, SchedulerLike } from 'rxjs';
-import { asyncScheduler } from 'rxjs';
+import { asyncScheduler, filter, observeOn } from 'rxjs';
 import type { NodeId } from '../../lib/position.js';
 import type { Api, PageCalls, Target } from '../app/client/api.js';
 import { apiOf, targetOf } from '../app/client/api.js';
@@ -10,6 +10,7 @@ import type { Socket, SocketEvents } from '../app/client/connection.js';
 import type { AppState } from '../app/data/app-state.js';
 import type { App } from '../app/define.js';
 import type { ClientFrame } from '../app/frames.js';
+import { closeCodes } from '../app/frames.js';
 import { nextDue } from '../app/leader/timers.js';
 import type { Sessions } from '../app/live/sessions.js';
 import type { LocalApp, UserOf } from '../app/local.js';
@@ -20,7 +21,7 @@ import type { Caller } from '../app/users.js';
 import { callerOf } from '../app/users.js';
 import { extendDiagramTo, inBackground } from '../clock/diagram-end.js';
 import { diagramWarnings } from '../clock/diagram-promises.js';
-import { wallClockOf } from '../clock/turn-scheduler.js';
+import { isInDiagram, wallClockOf } from '../clock/turn-scheduler.js';
 import type { Member, MemoryClusterOptions } from './memory-cluster.js';
 import { MemoryCluster } from './memory-cluster.js';
 import { TimeOfDay } from './time-of-day.js';
@@ -132,15 +133,24 @@ export class AppCluster<A extends App> extends MemoryCluster<LocalApp<A> & Membe
   private dial(id: NodeId, caller: Caller, events: SocketEvents, scheduler: SchedulerLike): Socket {
     const later = (work: () => void): void => void scheduler.schedule(work);
     let close = (): void => undefined;
-    const opened = this.sessions.get(id)?.open(caller, {
+    const end = (code: number, reason: string): void => {
+      close();
+      later(() => events.onClose(code, reason));
+    };
+    const sessions = this.sessions.get(id);
+    const opened = sessions?.open(caller, {
       isBusy: false,
       send: (frames) => later(() => frames.forEach((text) => events.onText(text))),
-      close: (code, reason) => {
-        close();
-        later(() => events.onClose(code, reason));
-      },
+      close: end,
     });
-    close = opened?.close ?? close;
+    // A node closes its pages after a promise, which does not settle in a diagram.
+    const stopping = sessions?.node.stop$
+      .pipe(filter(isInDiagram), observeOn(scheduler))
+      .subscribe(() => end(closeCodes.tryAgain, 'this node has stopped'));
+    close = () => {
+      stopping?.unsubscribe();
+      opened?.close();
+    };
     later(() => events.onOpen());
     return {
       send: (text) => later(() => opened?.session.receive(JSON.parse(text) as ClientFrame)),

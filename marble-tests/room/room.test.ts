@@ -112,6 +112,8 @@ describe('on fake timers', () => {
     [/^store: there is no IndexedDB/, { store: undefined }],
     [/^timeoutMs: /, { timeoutMs: -1 }],
   ])('a wrong option is named: %s', async (message, options) => {
+    vi.stubGlobal('indexedDB', undefined);
+    onTestFinished(() => void vi.unstubAllGlobals());
     const error = await outcomeOf(lastValueFrom(defer(() => found(options))));
     expect(error).toBeInstanceOf(ConfigError);
     expect((error as Error).message).toMatch(message);

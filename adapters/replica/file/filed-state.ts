@@ -3,6 +3,7 @@ import { combineLatest, defer, map, observeOn, startWith } from 'rxjs';
 import type { LogEntries } from '../../../lib/entries.js';
 import type { LogView } from '../../../lib/node.js';
 import type { LogPosition } from '../../../lib/position.js';
+import { isPromise } from '../../codec/realms.js';
 import type { StateMachineOptions } from '../../state-machine/options.js';
 import type { Duty } from '../duties/duty.js';
 import type { Service } from '../machine.js';
@@ -67,7 +68,7 @@ export function filedState<S>(
       reducer: (state, item, at) => ({ state, result: keeper.apply(item, at) }),
       loadEntries: (entries) => {
         const loaded = loadEntriesToApply(entries, store.reader);
-        return loaded instanceof Promise ? loaded.then(admit) : admit(loaded);
+        return isPromise(loaded) ? loaded.then(admit) : admit(loaded);
       },
       save: async () => {
         const snapshot = await saved.save();

@@ -1,4 +1,5 @@
 import { defer, ignoreElements, lastValueFrom } from 'rxjs';
+import { isPromise } from '../../codec/realms.js';
 import type { Checkpoint } from '../file/checkpoint.js';
 import { openStateFile } from '../file/checkpoint.js';
 import type { NodeParts } from '../node-parts.js';
@@ -21,7 +22,7 @@ export async function withStore<S>(
   };
   try {
     const opening = open();
-    const devices = opening instanceof Promise ? await opening : opening;
+    const devices = isPromise(opening) ? await opening : opening;
     if (devices === null) return;
     const { store } = devices;
     // The last marks and the state file are written after the loop has ended.
