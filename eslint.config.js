@@ -239,7 +239,9 @@ export default defineConfig(
       'adapters/compat/**/*.ts',
       'adapters/testing/index.ts',
       'marble-tests/compat/*.ts',
-      'marble-tests/{releases/migrate,storage/level-store}.test.ts',
+      'marble-tests/{releases/migrate,storage/level-store,storage/node-on-store}.test.ts',
+      // The TestScheduler documents `frameTimeFactor`, which its base class deprecates.
+      'marble-tests/app/timeline.ts',
     ],
     rules: { '@typescript-eslint/no-deprecated': 'off' },
   },

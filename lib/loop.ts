@@ -214,7 +214,7 @@ export function checkedOperator<A, B>(
       // A factory that was not called takes the stream for its options.
       throw cause instanceof TypeError ? wrong(`it throws "${cause.message}"`, { cause }) : cause;
     }
-    if (typeof result$?.subscribe === 'function') return result$;
+    if ('subscribe' in Object(result$)) return result$;
     throw wrong(`its result is ${kindOf(result$)}`);
   };
 }

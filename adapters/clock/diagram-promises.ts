@@ -1,8 +1,8 @@
 /** Explains why a marble diagram does not go on: it waits for a promise of the user. */
 import type { SchedulerLike } from 'rxjs';
-import { observable } from 'rxjs';
 import { runningTestScheduler } from './diagram-end.js';
 import { isInDiagram } from './turn-scheduler.js';
+import { isPlainPromise } from './virtual-time.js';
 
 const warnings = new WeakMap<SchedulerLike, Set<string>>();
 
@@ -24,7 +24,7 @@ export function warnOfPromise(
   source: string,
   remedy: string = 'return an Observable',
 ): void {
-  const texts = 'then' in Object(value) && !(observable in Object(value)) && diagramWarnings();
+  const texts = isPlainPromise(value) && diagramWarnings();
   if (!texts) return;
   const text =
     `${source} gives a promise, and no promise settles in a marble diagram: ` +

@@ -78,6 +78,11 @@ export function promiseOf<T>(
   return Object.assign(promise, { [observable]: () => operand$ });
 }
 
+/** Whether the value is a promise that operators can't take as an Observable. */
+export function isPlainPromise(value: unknown): boolean {
+  return 'then' in Object(value) && !(observable in Object(value));
+}
+
 /** Like `promiseOf`, for an Observable that emits one value. */
 export function observablePromise<T>(
   value$: Observable<T>,

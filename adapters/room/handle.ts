@@ -37,7 +37,10 @@ export function roomOn<State, Command, Result, About>(
   const { scheduler } = member.settings;
   const view$ = member.view$.pipe(takeUntil(ended$));
   const part = <Part>(select: (view: RoomView) => Part): Observable<Part> =>
-    view$.pipe(map(select), distinctUntilChanged(Object.is, JSON.stringify));
+    view$.pipe(
+      map(select),
+      distinctUntilChanged(Object.is, (each) => JSON.stringify(each)),
+    );
   const decoded = (members: readonly Member<string>[]): Member<About>[] =>
     members.map((each) => ({ ...each, about: decodeAbout(each.about) as About }));
 

@@ -1,5 +1,6 @@
 import type { Observable, ObservableInput } from 'rxjs';
 import { defer, from, switchMap, tap } from 'rxjs';
+import { warnOfPromise } from '../clock/diagram-promises.js';
 
 /** Resolves when the stores of all ended subscriptions are closed. */
 let closing: Promise<unknown> = Promise.resolve();
@@ -20,6 +21,7 @@ export function usingStore<Opened extends { close(): Promise<void> }, T>(
 ): Observable<T> {
   return defer(() => {
     const opening = closing.then(() => open());
+    warnOfPromise(opening, 'usingStore', 'call memoryStore within defer');
     const close = (): void => {
       const closed = opening.then((store) => store.close());
       closing = Promise.allSettled([closing, closed]).then(() => undefined);

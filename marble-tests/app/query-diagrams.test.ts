@@ -42,7 +42,9 @@ it(
   timeline(1000, ({ act, ask, cut, see, outcome$ }) => {
     const cluster = new AppCluster(notes);
     const { command, query } = cluster.connect(ann, ['b', 'c', 'a']);
-    const counts$ = merge(query.count('left'), query.count('right')).pipe(map(String));
+    const counts$ = merge(query.count('left'), query.count('right')).pipe(
+      map((count) => String(count)),
+    );
     cut('-----c------------', cluster);
     act('-----------d------', () => cluster.node('a').disconnect(ann));
     ask('-----A-----B------', () => command.add());

@@ -118,12 +118,12 @@ function linesOf(
         (_, time?: string) => time ?? '-',
       );
       const coded$ = source$.pipe(
-        catchError((error: unknown) => throwError(() => (error as AppError).code)),
+        catchError((error: unknown) => throwError(() => new Error((error as AppError).code))),
       );
       expectObservable(coded$, subscription).toBe(
         marbles.replace(/[!^]/g, '-'),
         legend,
-        legend['#'],
+        new Error(String(legend['#'])),
       );
     },
   };

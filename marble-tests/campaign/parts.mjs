@@ -76,7 +76,10 @@ export const parts = {
     jobs: shares(10).map((share) => vitest(20, `--mode cluster --shard ${share}`)),
   },
   releases: { about: 'further ways to upgrade', jobs: restOf(24, 'releases') },
-  package: { about: 'pnpm, Bun, Deno, Jest, PM2 and npm audit', jobs: restOf(20, 'package') },
+  package: {
+    about: 'pnpm, Bun, Deno, Jest, NestJS, PM2 and npm audit',
+    jobs: restOf(20, 'package'),
+  },
   browser: { about: 'unit tests in a page, and slow tests of pages', jobs: restOf(20, 'browser') },
   types: {
     about: 'the types of tests, some of which are assertions',

@@ -33,6 +33,13 @@ export class Page {
   freeAt = 0;
 
   constructor(readonly latencyMs: number) {}
+
+  show(opened: Page['room']): void {
+    this.room = opened;
+    opened.status$.subscribe((status) => (this.status = status));
+    opened.members$.subscribe((members) => (this.members = members));
+    opened.state$.subscribe((moves) => (this.moves = moves));
+  }
 }
 
 export class RoomPages {
@@ -82,12 +89,7 @@ export class RoomPages {
       onWarning: (text) => this.faults.push(text),
       ...options,
     }).subscribe({
-      next: (opened) => {
-        page.room = opened;
-        opened.status$.subscribe((status) => (page.status = status));
-        opened.members$.subscribe((members) => (page.members = members));
-        opened.state$.subscribe((moves) => (page.moves = moves));
-      },
+      next: (opened) => page.show(opened),
       error: (error: unknown) => this.faults.push(String(error)),
     });
   }

@@ -106,7 +106,7 @@ class Group {
       x: () => (isLinked = false),
       o: () => (isLinked = true),
     };
-    for (const [second, letter] of [...script.trim()].entries()) {
+    for (const [second, letter] of Array.from(script.trim()).entries()) {
       const act = actions[letter] ?? (() => call$.next(current().dispatch(Number(letter))));
       if (letter !== '-') timer(1000 * second + place).subscribe(act);
     }

@@ -52,15 +52,21 @@ it(
     const room$ = name$.pipe(
       switchMap((name) => found({ name, store: () => memoryStore(disks[name]) })),
     );
-    m.expect(room$.pipe(addOne, map(String)), '^ 1s !').toBeObservable(expected);
+    m.expect(
+      room$.pipe(
+        addOne,
+        map((sum) => String(sum)),
+      ),
+      '^ 1s !',
+    ).toBeObservable(expected);
   }),
 );
 
 it(
   "a room's streams end with its subscription",
   marbles((m) => {
-    const end$ = found().pipe(
-      takeUntil(m.cold('---x')),
+    const room$ = found().pipe(takeUntil(m.cold('---x')));
+    const end$ = room$.pipe(
       mergeMap(({ state$, members$, status$ }) => merge(state$, members$, status$)),
       ignoreElements(),
     );

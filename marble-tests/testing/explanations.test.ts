@@ -11,6 +11,7 @@ import { memoryNetwork } from '../../adapters/network/memory-network.js';
 import { whileLeader } from '../../adapters/recipes/while-leader.js';
 import { customReplica } from '../../adapters/reducer/custom-replica.js';
 import { memoryStore } from '../../adapters/storage/memory-store.js';
+import { usingStore } from '../../adapters/storage/using-store.js';
 import { AppCluster } from '../../adapters/testing/app-cluster.js';
 import { diagram } from '../../adapters/testing/diagrams.js';
 
@@ -50,7 +51,7 @@ describe('a promise in a diagram', () => {
   const mailer = app({
     mail: task(() => Promise.resolve()),
     open: query(() => true),
-    order: command(({ schedule }) => void schedule({}, 'mail')),
+    order: command(({ schedule }) => schedule({}, 'mail')),
   });
   const network = channelNetwork({
     cluster: 'sums',
@@ -69,6 +70,14 @@ describe('a promise in a diagram', () => {
     ['the task mail', order],
     ['whileLeader', () => whileLeader(replicaWith(), () => Promise.resolve()).subscribe()],
     ['the option startRules', () => replicaWith({ startRules: true, network })],
+    [
+      'usingStore',
+      () =>
+        usingStore(
+          async () => memoryStore(),
+          () => EMPTY,
+        ).subscribe(),
+    ],
     ['the option store', () => replicaWith({ store: new Promise(() => undefined) })],
   ])('is named in one warning, and in the error: %s', (source, start) => {
     const warn = vi.spyOn(console, 'warn').mockReturnValue();

@@ -71,12 +71,13 @@ export function urlError(what: string): TypeError {
   return new TypeError(`${what} is no URL: write it as in ws://localhost:3000/live`);
 }
 
-function socketUrl(text: string): string {
+function socketUrl(given: unknown): string {
+  const text = String(given);
   try {
     const url = new URL(text, globalThis.location?.href).href.replace(/^http/, 'ws');
     if (/^wss?:/.test(url)) return url;
   } catch {
     // The same advice applies.
   }
-  throw urlError(JSON.stringify(String(text).replace(/[?#][^]*|[^/?#]*@/g, '')));
+  throw urlError(JSON.stringify(text.replace(/[?#][^]*|[^/?#]*@/g, '')));
 }
