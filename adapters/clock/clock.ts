@@ -140,7 +140,8 @@ class ElectionTimer {
 
   private yieldTurns(turns: number): void {
     const now = this.settings.scheduler.now();
-    if (now < this.deadline) {
+    // A hidden tab delays a timer by a minute if another timer has set it, so wait one turn.
+    if (now < this.deadline && turns < turnsBeforeTimeout) {
       this.rearm(now);
     } else if (turns > 0) {
       this.timer = this.settings.scheduler.schedule(() =>

@@ -46,6 +46,9 @@ class Converting<T, Next> implements Receiver<T> {
   }
 }
 
+/** The promises that operators take as Observables. */
+const operands = new WeakSet();
+
 /**
  * Calls `start` now, and returns a promise of the outcome. In virtual time, operators such as
  * `switchMap` take the promise as an Observable, which emits in the next turn of `scheduler`.
@@ -75,12 +78,13 @@ export function promiseOf<T>(
     promise.catch(() => undefined);
     return scheduler === null ? settled$ : settled$.pipe(observeOn(scheduler));
   });
+  operands.add(promise);
   return Object.assign(promise, { [observable]: () => operand$ });
 }
 
 /** Whether the value is a promise that operators can't take as an Observable. */
 export function isPlainPromise(value: unknown): boolean {
-  return 'then' in Object(value) && !(observable in Object(value));
+  return 'then' in Object(value) && !operands.has(value as object);
 }
 
 /** Like `promiseOf`, for an Observable that emits one value. */

@@ -3,6 +3,7 @@
  * well.
  * `replica` brings a disk and a port, for Node.
  */
+import { startPolicyOf } from '../replica/start/custom-policy.js';
 import type { Returning } from '../state-machine/options.js';
 import type { CustomReplica, CustomReplicaOptions } from './options.js';
 import { startCustomReplica } from './start-custom.js';
@@ -39,5 +40,9 @@ export function customReplica<
   options: CustomReplicaOptions<State, Command, Result | Returned['result']> &
     Returning<State, Command, Returned>,
 ): CustomReplica<State, Command, Result | Returned['result']> {
-  return startCustomReplica<State, Command, Result | Returned['result']>(options);
+  const startPolicy = startPolicyOf(options.startRules);
+  return startCustomReplica<State, Command, Result | Returned['result']>({
+    ...options,
+    startPolicy,
+  });
 }

@@ -3,11 +3,11 @@ import type { Observable } from 'rxjs';
 import { filter, map, merge, take } from 'rxjs';
 import { ConfigError } from '../../lib/config.js';
 import { warnOfPromise } from '../clock/diagram-promises.js';
+import type { CustomNodeOptions } from '../replica/custom-node.js';
 import { startCustomNode } from '../replica/custom-node.js';
 import { onEach } from '../replica/duties/duty.js';
 import { notMemberNotice } from '../replica/duties/membership-check.js';
 import type { NodeView } from '../replica/node-view.js';
-import type { NodeOptions } from '../replica/options.js';
 import type { Store } from '../storage/store.js';
 import { replicaOn } from './handle.js';
 import type { ReducerMachine } from './machine.js';
@@ -18,7 +18,8 @@ import { ofType } from '../../lib/selectors.js';
 
 /** Throws a ConfigError. */
 export function startCustomReplica<State, Command, Result>(
-  options: CustomReplicaOptions<State, Command, Result> & Pick<NodeOptions, 'steering'>,
+  options: Omit<CustomReplicaOptions<State, Command, Result>, 'startRules'> &
+    Pick<CustomNodeOptions, 'startPolicy' | 'steering'>,
   Kind?: typeof ReducerMachine,
 ): CustomReplica<State, Command, Result> {
   for (const name of ['initialVoters', 'store', 'network'] as const) {
@@ -40,7 +41,6 @@ export function startCustomReplica<State, Command, Result>(
   const started = startCustomNode({
     ...options,
     machine,
-    guardsVotes: options.startRules === undefined,
     store: () => ('storage' in store ? readable(store) : store.then(readable)),
     duties: [(node) => onEach(faultsOf(node), (text) => machine.warn(text))],
   });

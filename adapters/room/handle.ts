@@ -96,10 +96,12 @@ export function roomOn<State, Command, Result, About>(
 }
 
 function explain(error: unknown, history: string | null): void {
-  if (!(error instanceof NotLeader) || history !== null) return;
+  if (!(error instanceof NotLeader)) return;
   error.message =
-    'no leader has added this member: check the name and the relay, wait for a majority of the ' +
-    'members, or found the room with create: true';
+    history === null
+      ? 'no leader has added this member: check the name and the relay, wait for a majority of ' +
+        'the members, or found the room with create: true'
+      : 'the room has no leader: try again when a majority of its voters is online';
 }
 
 /** Emits when the room no longer needs this member, or has no other one. */

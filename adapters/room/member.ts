@@ -78,8 +78,6 @@ export class RunningMember<State, Command, Result> {
       id,
       store,
       initialVoters: isFounder ? [id] : [],
-      // An empty store has a new id, so it can't vote as an old member.
-      startRules: false,
       snapshotEvery: settings.snapshotEvery ?? { entries: 1000 },
       clock: settings.clock ?? clock({ ...electionTimes, scheduler }),
       network: channelNetwork({

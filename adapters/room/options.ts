@@ -57,7 +57,7 @@ export interface RoomStatus<About = undefined> {
   readonly phase: 'joining' | 'ready' | 'waiting';
   readonly role: Role;
   readonly leaderId: NodeId | null;
-  /** In the phase `waiting`, the offline voters if they leave no majority. Otherwise empty. */
+  /** The offline voters, if they leave no majority. Empty for the first three seconds. */
   readonly waitingFor: readonly Member<About>[];
   /** Another room of this name is online, after a second `create` or a `continueAlone`. */
   readonly hasRival: boolean;

@@ -64,6 +64,11 @@ export class Presence {
     return online;
   }
 
+  /** Until then, a member may only seem offline, because this one has just started. */
+  get hasListened(): boolean {
+    return this.ticks >= offlineTicks;
+  }
+
   get hasRival(): boolean {
     return [...this.peers.values()].some(
       (peer) => this.isRecent(peer) && this.isRival(peer.history),

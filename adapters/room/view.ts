@@ -39,7 +39,8 @@ export function viewOf(
   const isWaiting = leaders.length === 0 && members.length > 0;
   const isReady = isInside && leaderId !== null;
   const phase = isReady ? 'ready' : isInside || isWaiting ? 'waiting' : 'joining';
-  const lacksMajority = isWaiting && !hasQuorum(config, (each) => online.has(each));
+  const lacksMajority =
+    isWaiting && presence.hasListened && !hasQuorum(config, (each) => online.has(each));
   const waitingFor = members.filter(
     (each) => lacksMajority && isVoter(config, each.id) && !each.isOnline,
   );

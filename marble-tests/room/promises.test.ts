@@ -154,12 +154,13 @@ describe('absence', () => {
   it(
     'a member without a majority shows its stored state, and whom it waits for',
     story(({ member, shows }) => {
-      const a = member('a', 'C2!-^------');
-      member('b', '          ^-!---^----');
-      member('c', '          ^-!--------');
-      shows(a.state$, '      02--2------');
-      shows(a.phase$, '      r---w--r---');
-      shows(a.waitingFor$, ' n---p-n----', { n: '', p: 'B?C?' });
+      const a = member('a', 'C2!-^A------');
+      member('b', '          ^-!------^--');
+      member('c', '          ^-!---------');
+      shows(a.state$, '      02--2-------');
+      shows(a.answer$, '     -2---n------', { n: 'NotApplied' });
+      shows(a.phase$, '      r---w-----r-');
+      shows(a.waitingFor$, ' n------p-n--', { n: '', p: 'B?C?' });
     }),
   );
 

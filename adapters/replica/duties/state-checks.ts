@@ -22,7 +22,7 @@ import {
   tap,
   timer,
 } from 'rxjs';
-import { uniqueNodes } from '../../../lib/cluster-config.js';
+import { isVoter, uniqueNodes } from '../../../lib/cluster-config.js';
 import type { LogIndex } from '../../../lib/position.js';
 import { hasQuorum } from '../../../lib/quorum.js';
 import type { Fingerprint } from '../../codec/fingerprint.js';
@@ -92,7 +92,7 @@ async function compare(own: StateChecksum, node: OwnView): Promise<boolean> {
   const { machine, connect, tracker } = node;
   const { id: self, config } = tracker.current;
   const checksums = new Map([[self, own]]);
-  const ids = uniqueNodes(config);
+  const ids = uniqueNodes(config).filter((id) => isVoter(config, id));
   const ask = async (id: string): Promise<void> => {
     const state = (await statusOf(id, connect))?.state;
     if (state?.index === index) checksums.set(id, state);
