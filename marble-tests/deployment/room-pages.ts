@@ -150,7 +150,8 @@ export class RoomPages {
         return (
           status?.phase === 'ready' &&
           online.length === length &&
-          voters.length === Math.min(length, 5)
+          voters.length === Math.min(length, 5) &&
+          (length === 2 || members.every(({ isVoter, isOnline }) => isOnline || !isVoter))
         );
       }),
     );

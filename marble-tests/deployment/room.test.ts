@@ -124,6 +124,31 @@ describe.each(seeds)('a room, with the seed %i', (seed) => {
       group.pages.forEach(reopen);
     }));
 
+  it('is not disturbed by a member that goes on alone, and crashes meanwhile', () =>
+    simulate(seed, async (group) => {
+      const { system } = group;
+      const others = [...group.running, group.add(), group.add()];
+      for (let crashMs = 0; crashMs < 60; crashMs += system.random.between(5, 20)) {
+        const page = group.add();
+        await group.agree();
+        page.loss = 1;
+        await group.until(() => page.status?.waitingFor.length === others.length);
+        system.current = page.process;
+        void Promise.allSettled([page.room.continueAlone()]);
+        await group.pass(crashMs);
+        page.subscription.unsubscribe();
+        page.loss = 0;
+        group.open(page);
+        await group.pass(2000);
+        // It is a rival, or still a member whose requests are linearizable.
+        for (const each of page.status?.hasRival ? others : group.running) {
+          expect(await group.settle(group.request(each, 'put'))).toBe(true);
+        }
+        page.subscription.unsubscribe();
+      }
+      expect([...new Set(group.faults.splice(0))]).toEqual([expect.stringContaining('same name')]);
+    }));
+
   it('takes moves while a newcomer loads 1 MB over a slow link', () =>
     simulate(seed, async (group, founder) => {
       for (let at = 0; at < 40; at += 1) {
