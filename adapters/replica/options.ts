@@ -1,6 +1,6 @@
 /** The options of a node, and the devices on which it runs. */
 import type { Observable, OperatorFunction, SchedulerLike } from 'rxjs';
-import type { Priority, Recovered } from '../../lib/config.js';
+import type { Limits, Priority, Recovered } from '../../lib/config.js';
 import type { ClockAction, NetworkAction } from '../../lib/action.js';
 import type { ClockInput, Input, NetworkInput } from '../../lib/input.js';
 import type { NodeId } from '../../lib/position.js';
@@ -112,6 +112,7 @@ export type OpenDevices<S = Bytes> = () => Promise<Devices<S> | null> | Devices<
 interface Steering {
   /** Adds, promotes and removes the members. */
   readonly duty: (node: OwnView) => Observable<never>;
+  readonly limits: Partial<Limits>;
   /** Further inputs for the core. */
   readonly input$: Observable<Input<never, never>>;
   /** Ends the node at once, without its pending writes. */

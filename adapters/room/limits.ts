@@ -8,6 +8,9 @@ export const maxVoters = 5;
 /** Each announcement repeats the `about` of its member. */
 export const maxAboutBytes = 1024;
 
+/** A newcomer gets the log if the leader still has it, so a room keeps little of it. */
+export const logBytes = 256 << 10;
+
 /** Each member announces itself once per tick. A frozen page counts its pause as one tick. */
 export const tickMs = 1000;
 

@@ -14,8 +14,10 @@ import {
 } from 'rxjs';
 import type { ClusterConfig } from '../../lib/cluster-config.js';
 import { sameIds, uniqueNodes } from '../../lib/cluster-config.js';
+import { ConfigError } from '../../lib/config.js';
 import type { Input } from '../../lib/input.js';
 import { clock } from '../clock/clock.js';
+import { fingerprintOf } from '../codec/fingerprint.js';
 import { byteCodec } from '../codec/values.js';
 import { Overloaded } from '../errors.js';
 import { channelNetwork } from '../network/channel/channel-network.js';
@@ -26,11 +28,11 @@ import { onEach } from '../replica/duties/duty.js';
 import type { OwnView } from '../replica/duties/own-view.js';
 import type { Identity } from './identity.js';
 import { identify, randomId } from './identity.js';
-import { electionTimes, maxMembers, tickMs } from './limits.js';
+import { electionTimes, logBytes, maxMembers, tickMs } from './limits.js';
 import { isSettled, manageMembers } from './membership.js';
 import type { RoomOptions, RoomStore } from './options.js';
-import type { Announcement } from './presence.js';
-import { Presence } from './presence.js';
+import type { Announcement, Program } from './presence.js';
+import { Presence, startsElsewhere } from './presence.js';
 import type { RoomView } from './view.js';
 import { viewOf } from './view.js';
 
@@ -57,7 +59,9 @@ export class RunningMember<State, Command, Result> {
   readonly ended$ = new ReplaySubject<void>(1);
   /** `startCustomReplica` passes it to the duty, before it opens the network. */
   node!: OwnView;
+  private readonly program: Program;
   private isLeaving = false;
+  private lacksMajority = false;
   private settled: ClusterConfig | undefined;
   private readonly warnings = new Set<string>();
 
@@ -67,18 +71,19 @@ export class RunningMember<State, Command, Result> {
     opened: RoomStore,
     readonly subscriber: Subscriber<never>,
   ) {
-    const { name, scheduler, create = false } = settings;
+    const { name, scheduler, create = false, version = 1 } = settings;
     const { identity, store } = identify(opened, name);
     const { id } = (this.identity = identity);
     const isFounder = create && identity.history === null;
     if (isFounder) identity.history = randomId();
+    this.program = { version, initial: fingerprintOf(settings.initialState) };
     this.presence = new Presence(name, identity, () => this.announcement());
     this.replica = startCustomReplica({
       ...settings,
       id,
       store,
       initialVoters: isFounder ? [id] : [],
-      snapshotEvery: settings.snapshotEvery ?? { entries: 1000 },
+      snapshotEvery: settings.snapshotEvery ?? { entries: 1000, bytes: logBytes },
       clock: settings.clock ?? clock({ ...electionTimes, scheduler }),
       network: channelNetwork({
         id,
@@ -90,7 +95,12 @@ export class RunningMember<State, Command, Result> {
         probeMs: { minimum: tickMs, maximum: tickMs },
         onEvent: (event) => this.onNetworkEvent(event),
       }),
-      steering: { duty: (node) => this.run(node), input$: this.input$, crash$: this.ended$ },
+      steering: {
+        duty: (node) => this.run(node),
+        limits: { trailingBytes: logBytes },
+        input$: this.input$,
+        crash$: this.ended$,
+      },
     });
     this.replica.status$.subscribe({ error: (error: unknown) => subscriber.error(error) });
     subscriber.add(() => this.ended$.next());
@@ -113,7 +123,7 @@ export class RunningMember<State, Command, Result> {
 
   private run(node: OwnView): Observable<never> {
     this.node = node;
-    const { presence, settings } = this;
+    const { presence, program } = this;
     const { tracker, stored, scheduler: upkeep } = node;
     // A hidden tab delays a timer by a minute if another timer has set it.
     const tick$ = timer(tickMs, upkeep).pipe(observeOn(upkeep), repeat());
@@ -133,7 +143,7 @@ export class RunningMember<State, Command, Result> {
       onEach(tick$, () => presence.onTick()),
       onEach(news$, () => presence.announce()),
       onEach(loaded$, () => this.onView(this.view)),
-      manageMembers(node, presence, settings.version ?? 1),
+      manageMembers(node, presence, program),
     );
   }
 
@@ -141,16 +151,23 @@ export class RunningMember<State, Command, Result> {
     const { current, config$ } = this.node.tracker;
     const isLeader = current.role === 'leader';
     return {
+      ...this.program,
       about: this.settings.about,
       isLeaving: this.isLeaving,
       isLeader,
+      lacksMajority: this.lacksMajority,
       appliedIndex: current.appliedIndex,
+      lastPosition: { ...this.node.lastPosition() },
       members: isLeader && isSettled(config$.value) ? uniqueNodes(current.config) : null,
     };
   }
 
   private onView(view: RoomView): void {
-    const { role, hasRival } = view.status;
+    const { role, hasRival, waitingFor } = view.status;
+    const { stored, machine, report } = this.node;
+    this.lacksMajority = waitingFor.length > 0;
+    // A node would hide its initial state while the outcome of its first command is unknown.
+    if (stored.commit > 0 && !machine.replay.isPending) report.onLoaded();
     // The only voter need not wait for another leader.
     if (role === 'follower' && this.isOnlyVoter) this.input$.next({ type: 'timedOut' });
     if (hasRival) {
@@ -159,13 +176,21 @@ export class RunningMember<State, Command, Result> {
           'refuse each other. To change sides, use a new database, and leave out create',
       );
     }
-    this.view$.next(view);
-    if (view.othersIfOutside === maxMembers) {
-      // Otherwise the leader would give the next free place to this ended member.
-      this.setLeaving(true);
-      const limit = `the room has ${maxMembers} members: try again when one has left`;
-      this.subscriber.error(new Overloaded(limit));
+    const refusal = this.refusalIn(view);
+    if (refusal === null) return this.view$.next(view);
+    // Otherwise the leader would keep a place for this ended member.
+    this.setLeaving(true);
+    this.subscriber.error(refusal);
+  }
+
+  private refusalIn({ othersIfOutside }: RoomView): Error | null {
+    if (othersIfOutside === maxMembers) {
+      return new Overloaded(`the room has ${maxMembers} members: try again when one has left`);
     }
+    const online = [...this.presence.online.values()];
+    if (!online.some((each) => each.isLeader && startsElsewhere(each, this.program))) return null;
+    const text = "it differs from the leader's: use a constant, and send the rest as a command";
+    return new ConfigError('initialState', text);
   }
 
   private onNetworkEvent(event: NetworkEvent): void {

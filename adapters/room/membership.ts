@@ -8,6 +8,7 @@
 import type { Observable, ObservableInput } from 'rxjs';
 import {
   catchError,
+  debounceTime,
   defer,
   first,
   ignoreElements,
@@ -27,23 +28,28 @@ import { hasQuorum } from '../../lib/quorum.js';
 import type { OwnView } from '../replica/duties/own-view.js';
 import type { CurrentConfig } from '../replica/status.js';
 import { electionTimes, maxMembers, maxVoters, tickMs } from './limits.js';
-import type { Presence } from './presence.js';
+import type { Presence, Program } from './presence.js';
+import { startsElsewhere } from './presence.js';
 
-/** A duty. `version`: the newest version of the reducer that this member has. */
 export function manageMembers(
   node: OwnView,
   presence: Presence,
-  version: number,
+  program: Program,
 ): Observable<never> {
   const { tracker, scheduler } = node;
   const change$ = merge(presence.changed$, tracker.applied$).pipe(take(1));
-  const steps$ = defer(() => nextStep(node, presence, version) ?? change$).pipe(
+  const steps$ = defer(() => nextStep(node, presence, program) ?? change$).pipe(
     // The next plan begins with the log as it is then.
     catchError(() => timer(electionTimes.heartbeatMs, scheduler)),
     subscribeOn(scheduler),
     repeat(),
   );
-  return tracker.whileLeader(steps$).pipe(ignoreElements());
+  // A newcomer may run another reducer, so the members compare their states after each change.
+  const checks$ = tracker.config$.pipe(
+    debounceTime(2 * tickMs, scheduler),
+    switchMap(() => node.log.dispatch({ check: true }).catch(() => undefined)),
+  );
+  return tracker.whileLeader(merge(steps$, checks$)).pipe(ignoreElements());
 }
 
 export function isSettled({ config, isCommitted }: CurrentConfig): boolean {
@@ -53,7 +59,7 @@ export function isSettled({ config, isCommitted }: CurrentConfig): boolean {
 function nextStep(
   node: OwnView,
   presence: Presence,
-  version: number,
+  program: Program,
 ): ObservableInput<unknown> | null {
   const { id: leader, log, tracker } = node;
   const { config, index } = tracker.config$.value;
@@ -69,7 +75,9 @@ function nextStep(
   for (const id of notes.keys()) {
     if (!stays(id) && !isMember(config, id)) return log.dispatch({ note: id, value: null });
   }
-  const changed = [...online].filter(([id, { about }]) => stays(id) && notes.get(id) !== about);
+  const changed = [...online].filter(
+    ([id, each]) => stays(id) && notes.get(id) !== each.about && !startsElsewhere(each, program),
+  );
   const admitted = changed.filter(([id], at) => notes.has(id) || notes.size + at < maxMembers);
   if (admitted.length > 0) {
     return merge(...admitted.map(([note, { about }]) => log.dispatch({ note, value: about })));
@@ -87,7 +95,7 @@ function nextStep(
   ].slice(0, maxVoters);
   // Any two of three voters can go on, while two voters need both. But a new version of the reducer
   // waits for all members, so an absent one must not stay then.
-  if (newVoters.length === 2 && tracker.current.version >= version) {
+  if (newVoters.length === 2 && tracker.current.version >= program.version) {
     newVoters.push(...config.voters.filter((id) => !online.has(id)).slice(0, 1));
   }
   if (!sameIds(newVoters, config.voters)) {

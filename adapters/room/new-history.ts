@@ -24,8 +24,13 @@ export function beginNewHistory<State, Command, Result>(
     take(1),
     switchMap(() => {
       const { node } = member;
-      if (member.view.status.waitingFor.length === 0) {
-        throw new NotApplied('the room waits for no member: see waitingFor in status$');
+      const { canContinueAlone, waitingFor } = member.view.status;
+      if (!canContinueAlone) {
+        throw new NotApplied(
+          waitingFor.length === 0
+            ? 'the room waits for no member: see canContinueAlone in status$'
+            : 'an online member has newer data: let that member continue',
+        );
       }
       identity.history = randomId();
       // The core first handles the frames that have arrived. One of them may outdate the first try.

@@ -27,12 +27,12 @@ export interface RoomOptions<State, Command, Result, About = undefined> extends 
   readonly database?: string | undefined;
   /**
    * Replaces IndexedDB. The room closes the store at its end. A store serves one subscription, so
-   * pass a function if you use `retry` or return to the room.
+   * `retry` needs a function that opens the same data again: `() => memoryStore(disk)`.
    */
   readonly store?: RoomStore | Promise<RoomStore> | (() => RoomStore | Promise<RoomStore>);
   /** How long a request or `leave` waits for a leader, in milliseconds. Default 10,000. */
   readonly timeoutMs?: number;
-  /** When to take a snapshot. Default: after 1,000 entries. */
+  /** When to take a snapshot. Default: after 1,000 entries, or 256 KiB of commands. */
   readonly snapshotEvery?: SnapshotPolicy;
   /** Default: a heartbeat each 200 ms, and an election after 1.5 to 2.5 seconds of silence. */
   readonly clock?: Adapters['clock'];
@@ -59,6 +59,8 @@ export interface RoomStatus<About = undefined> {
   readonly leaderId: NodeId | null;
   /** The offline voters, if they leave no majority. Empty for the first three seconds. */
   readonly waitingFor: readonly Member<About>[];
+  /** The majority is missing, and no online member has newer data than this one. */
+  readonly canContinueAlone: boolean;
   /** Another room of this name is online, after a second `create` or a `continueAlone`. */
   readonly hasRival: boolean;
 }
@@ -87,7 +89,7 @@ export interface Room<State, Command, Result, About = undefined> extends Pick<
   /**
    * Begins a new history from this member's store, with this member as the only one. It lacks the
    * commands that only absent members have. The others need an empty store to join it. Rejects with
-   * NotApplied unless the status has members in `waitingFor`.
+   * NotApplied unless the status has `canContinueAlone`.
    *
    *     if (confirm('Go on without the others?')) await game.continueAlone();
    */

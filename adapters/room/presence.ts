@@ -24,12 +24,23 @@ const announcementSchema = v.looseObject({
   about: v.pipe(v.string(), v.maxLength(maxAboutBytes), v.check(isAbout)),
   isLeaving: v.boolean(),
   isLeader: v.boolean(),
+  lacksMajority: v.boolean(),
   appliedIndex: v.number(),
+  lastPosition: v.looseObject({ term: v.number(), index: v.number() }),
+  /** The newest version of its reducer, and the fingerprint of its `initialState`. */
+  version: v.number(),
+  initial: v.number(),
   /** A leader lists the members, except during a change of them. */
   members: v.nullable(v.pipe(v.array(id), v.maxLength(maxMembers))),
 });
 
 export type Announcement = v.InferOutput<typeof announcementSchema>;
+export type Program = Pick<Announcement, 'version' | 'initial'>;
+
+/** Whether the two members would compute different states from the same log. */
+export function startsElsewhere(one: Program, other: Program): boolean {
+  return one.version === other.version && one.initial !== other.initial;
+}
 
 interface Peer {
   readonly history: string | null;

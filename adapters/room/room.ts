@@ -95,8 +95,8 @@ function openStore(options: StoreOptions): RoomStore | Promise<RoomStore> {
   return opening.catch((cause: unknown) => {
     if (!(cause instanceof StoreError) || cause.reason !== 'locked') throw cause;
     const text =
-      'another tab or subscription is this member: close it, share one subscription with ' +
-      'shareReplay, or give each tab its own database';
+      'another tab or subscription is this member: close it, share one subscription, or ' +
+      'give each tab its own database';
     throw new StoreError('locked', cause.location, text, { cause });
   });
 }

@@ -1,6 +1,7 @@
 /** What a member shows of its room: the log's members, together with who is online. */
 import type { ClusterConfig } from '../../lib/cluster-config.js';
 import { isMember, isVoter } from '../../lib/cluster-config.js';
+import { comparePositions } from '../../lib/position.js';
 import { hasQuorum } from '../../lib/quorum.js';
 import type { OwnView } from '../replica/duties/own-view.js';
 import type { Member, RoomStatus } from './options.js';
@@ -16,7 +17,7 @@ export interface RoomView {
 
 /** `settled`: the last complete change. Until then, a new voter can't replace one that crashes. */
 export function viewOf(
-  { id, tracker, replicated }: OwnView,
+  { id, tracker, replicated, lastPosition }: OwnView,
   presence: Presence,
   settled: ClusterConfig = tracker.current.config,
 ): RoomView {
@@ -39,10 +40,17 @@ export function viewOf(
   const isWaiting = leaders.length === 0 && members.length > 0;
   const isReady = isInside && leaderId !== null;
   const phase = isReady ? 'ready' : isInside || isWaiting ? 'waiting' : 'joining';
-  const lacksMajority =
-    isWaiting && presence.hasListened && !hasQuorum(config, (each) => online.has(each));
+  // These know the later changes of the voters.
+  const newer = [...online].filter(
+    ([, each]) => comparePositions(each.lastPosition, lastPosition()) > 0,
+  );
+  const hasMajority =
+    hasQuorum(config, (each) => online.has(each)) && !newer.some(([, each]) => each.lacksMajority);
+  const lacksMajority = isWaiting && presence.hasListened && !hasMajority;
   const waitingFor = members.filter(
     (each) => lacksMajority && isVoter(config, each.id) && !each.isOnline,
   );
-  return { members, status: { phase, role, leaderId, waitingFor, hasRival }, othersIfOutside };
+  const canContinueAlone = lacksMajority && newer.length === 0;
+  const status = { phase, role, leaderId, waitingFor, canContinueAlone, hasRival } as const;
+  return { members, status, othersIfOutside };
 }

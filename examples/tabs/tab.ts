@@ -32,12 +32,17 @@ const channels = link.searchParams.has('local')
   ? broadcastChannel(name)
   : webSocketChannel(`${link.origin.replace('http', 'ws')}/${encodeURIComponent(name)}`);
 
-/** A seat is the number of a database. A reload keeps it, and a new tab takes the next free one. */
 const seatKey = `seat in ${name}`;
-const savedSeat = (): number =>
-  Number(sessionStorage.getItem(seatKey) ?? localStorage.getItem(seatKey));
+const firstSeatKey = `first seat in ${name}`;
 
-function enter(nickname: string, seat: number): Observable<Game> {
+/** A seat is the number of a database. A tab takes the first of these that no other tab has. */
+function seats(): number[] {
+  const first = Number(localStorage.getItem(firstSeatKey));
+  const last = sessionStorage.getItem(seatKey) ?? localStorage.getItem(seatKey) ?? first;
+  return [...new Set([Number(last), ...Array.from({ length: 32 }, (_, at) => first + at)])];
+}
+
+function enter(nickname: string, [seat, ...others]: number[]): Observable<Game> {
   return room({
     name,
     channels,
@@ -50,8 +55,9 @@ function enter(nickname: string, seat: number): Observable<Game> {
   }).pipe(
     tap(() => sessionStorage.setItem(seatKey, String(seat))),
     catchError((error: unknown) => {
-      if (!(error instanceof StoreError && error.reason === 'locked')) throw error;
-      return enter(nickname, seat + 1);
+      const isTaken = error instanceof StoreError && error.reason === 'locked';
+      if (!isTaken || others.length === 0) throw error;
+      return enter(nickname, others);
     }),
   );
 }
@@ -60,6 +66,7 @@ function enter(nickname: string, seat: number): Observable<Game> {
 function changeSides(): void {
   const seat = String(Date.now());
   for (const storage of [sessionStorage, localStorage]) storage.setItem(seatKey, seat);
+  localStorage.setItem(firstSeatKey, seat);
   location.reload();
 }
 
@@ -68,6 +75,10 @@ function play(game: Game): Observable<unknown> {
     game.state$.pipe(tap(view.showMosaic)),
     combineLatest([game.members$, game.status$]).pipe(
       tap(([members, status]) => view.showRoom(game.id, members, status)),
+    ),
+    // The next visit begins at the seat that was a member last, which has the newest data.
+    merge(game.state$, game.members$).pipe(
+      tap(() => localStorage.setItem(seatKey, sessionStorage.getItem(seatKey) ?? '0')),
     ),
     // A link never founds a room, so it appears only when the room exists.
     game.status$.pipe(
@@ -86,7 +97,7 @@ function play(game: Game): Observable<unknown> {
 view.nickname$
   .pipe(
     switchMap((nickname) =>
-      enter(nickname, savedSeat()).pipe(tap({ complete: () => view.showEnd('You have left.') })),
+      enter(nickname, seats()).pipe(tap({ complete: () => view.showEnd('You have left.') })),
     ),
     switchMap(play),
   )

@@ -80,7 +80,7 @@ export function showMosaic({ tiles, moves }: Mosaic): void {
 export function showRoom(
   ownId: string,
   members: readonly Member<Player>[],
-  { phase, leaderId, waitingFor, hasRival }: RoomStatus<Player>,
+  { phase, leaderId, waitingFor, canContinueAlone, hasRival }: RoomStatus<Player>,
 ): void {
   const absent = waitingFor.map(({ about }) => about.nickname).join(', ');
   document.body.className = phase;
@@ -89,7 +89,7 @@ export function showRoom(
     waiting: absent ? `Waiting for ${absent}` : 'Electing a leader…',
     ready: 'Ready',
   }[phase];
-  byId('stuck').hidden = waitingFor.length === 0;
+  byId('stuck').hidden = !canContinueAlone;
   byId('rival').hidden = !hasRival;
   byId('members').replaceChildren();
   for (const { id, about, isVoter, isOnline } of members) {

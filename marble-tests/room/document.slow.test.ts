@@ -3,7 +3,7 @@ import 'fake-indexeddb/auto';
 import { once } from 'node:events';
 import type { AddressInfo } from 'node:net';
 import type { Observable } from 'rxjs';
-import { firstValueFrom } from 'rxjs';
+import { firstValueFrom, lastValueFrom, mergeMap } from 'rxjs';
 import { afterAll, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { WebSocket, WebSocketServer } from 'ws';
 import type { Member, Room } from '../../adapters/room/room.js';
@@ -36,8 +36,10 @@ it('shares one member, refuses a second tab, and returns to its data', async () 
   const open = sum$.subscribe();
   expect(await (await firstValueFrom(room$)).dispatch(42)).toBe(42);
   await expect.poll(() => firstValueFrom(members$)).toMatchObject([{ about: { nickname: 'Ann' } }]);
-  await expect(firstValueFrom(enter(url, 'Ann', true).room$)).rejects.toThrow('shareReplay');
+  await expect(firstValueFrom(enter(url, 'Ann', true).room$)).rejects.toThrow('share one');
   open.unsubscribe();
+  expect(await firstValueFrom(sum$)).toBe(42);
+  await lastValueFrom(room$.pipe(mergeMap(({ leave }) => leave())));
   expect(await firstValueFrom(sum$)).toBe(42);
 });
 

@@ -70,6 +70,17 @@ describe('joining', () => {
   );
 
   it(
+    'a page with another initial state is refused, and the room goes on',
+    story(({ member, shows }) => {
+      const a = member('a', 'C-1');
+      const b = member('b', '-^-', { initialState: 100 });
+      shows(b.end$, '        -e-', { e: 'ConfigError' });
+      shows(a.members$, '    A--');
+      shows(a.answer$, '     --1');
+    }),
+  );
+
+  it(
     'rooms of other names share the relay',
     story(({ member, shows }) => {
       const a = member('a', 'C1-');
@@ -161,6 +172,27 @@ describe('absence', () => {
       shows(a.answer$, '     -2---n------', { n: 'NotApplied' });
       shows(a.phase$, '      r---w-----r-');
       shows(a.waitingFor$, ' n------p-n--', { n: '', p: 'B?C?' });
+    }),
+  );
+
+  it(
+    'a member shows the initial state if its first command is still open',
+    story(({ member, shows }) => {
+      const a = member('a', 'C-1!^');
+      member('b', '          ^!---');
+      shows(a.answer$, '     ---u-', { u: 'OutcomeUnknown' });
+      shows(a.state$, '      0---0');
+    }),
+  );
+
+  it(
+    'a member that missed its own removal also shows whom the room waits for',
+    story(({ member, members, shows }) => {
+      member('a', '          C-------!^-----');
+      member('b', '          ^-------!^-----');
+      members('cd', '        ^-------!------');
+      const e = member('e', '^!-------^-----');
+      shows(e.waitingFor$, ' n------------p-', { n: '', p: 'C?D?' });
     }),
   );
 
@@ -260,6 +292,20 @@ describe('continueAlone', () => {
         shows(b.answer$, '     -------6---6');
       },
       [/^a: .*another room/, /^b: .*another room/, /^c: .*another room/],
+    ),
+  );
+
+  it(
+    'is left to the online member with the newest data',
+    story(
+      ({ member, shows }) => {
+        const a = member('a', 'C1L--^---A--');
+        const b = member('b', '^--4!^----Ar');
+        member('c', '          ^---!-------');
+        shows(a.answer$, '     -1d------n--', { n: 'NotApplied' });
+        shows(b.answer$, '     ---5------d5');
+      },
+      [/^a: .*another room/, /^b: .*another room/],
     ),
   );
 

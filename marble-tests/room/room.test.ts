@@ -1,6 +1,8 @@
 /** A room's options, its store, and what it takes from the channel. */
 import {
+  concatMap,
   defer,
+  delay,
   firstValueFrom,
   ignoreElements,
   lastValueFrom,
@@ -9,6 +11,7 @@ import {
   mergeMap,
   NEVER,
   of,
+  range,
   retry,
   Subject,
   switchMap,
@@ -200,6 +203,52 @@ describe('on fake timers', () => {
     }
   });
 
+  it('a newcomer with an edited reducer is noticed within seconds', async () => {
+    const channels = subjectChannel(new Subject());
+    const others$ = merge(found({ channels }), found({ channels, create: false }));
+    const others = others$
+      .pipe(
+        delay(10_500),
+        mergeMap(({ dispatch }) => dispatch(1)),
+      )
+      .subscribe();
+    onTestFinished(() => others.unsubscribe());
+    await pass(11_000);
+    const reducer = (sum: number, by: number) => ({ state: sum + 10 * by, result: sum });
+    const edited$ = found({ channels, reducer, create: false });
+    expect(await outcomeOf(lastValueFrom(edited$))).toMatchObject({ name: 'StateDiffers' });
+  });
+
+  it('a join sends little more than the state, however often that was replaced', async () => {
+    const relay$ = new Subject<string>();
+    const reducer = (_: string, text: string) => ({ state: text, result: null });
+    const member = (create: boolean) =>
+      room({
+        name: 'text',
+        channels: subjectChannel(relay$),
+        reducer,
+        initialState: '',
+        create,
+        store: memoryStore(newDisk()),
+      });
+    const host = member(true)
+      .pipe(
+        switchMap(({ dispatch }) =>
+          range(200).pipe(concatMap((at) => dispatch(String(at).padEnd(20_000)))),
+        ),
+      )
+      .subscribe();
+    onTestFinished(() => host.unsubscribe());
+    await pass(5000);
+    let sent = 0;
+    relay$.subscribe((text) => (sent += text.length));
+    const text = await settle(
+      firstValueFrom(member(false).pipe(switchMap(({ state$ }) => state$))),
+    );
+    expect(text.trim()).toBe('199');
+    expect(sent).toBeLessThan(500_000);
+  });
+
   it('malformed announcements add no member, and a flood adds no voter', async () => {
     let receive: Listener = () => undefined;
     const channel = {
@@ -220,7 +269,11 @@ describe('on fake timers', () => {
       about: encodeAbout('Ann'),
       isLeaving: false,
       isLeader: false,
+      lacksMajority: false,
       appliedIndex: 1000,
+      lastPosition: { term: 0, index: 0 },
+      version: 2,
+      initial: 0,
       members: null,
     };
     const changes = [

@@ -42,7 +42,16 @@ export function coreOf<S>(
   const sizeOf = (batch: Batch): number => batch.length;
   const voters = initialVoters.length > 0 ? { initialVoters } : {};
   const unload = { keepBytes, placeholderOf: (batch: Batch) => placeholderOf(batch, !!trace) };
-  const config = { ...recovered, id, ...voters, ...(reader && { unload }), sizeOf, priority };
+  const limits = options.steering && { limits: options.steering.limits };
+  const config = {
+    ...recovered,
+    id,
+    ...voters,
+    ...limits,
+    ...(reader && { unload }),
+    sizeOf,
+    priority,
+  };
   const valuesOf = (batch: Bytes): string[] => describeBatch(machine, batch);
   const recorder =
     write && new Recorder({ write, delayMs: recordingDelayMs, ...(recordValues && { valuesOf }) });
