@@ -141,7 +141,8 @@ class ElectionTimer {
   private yieldTurns(turns: number): void {
     const now = this.settings.scheduler.now();
     // A hidden tab delays a timer by a minute if another timer has set it, so wait one turn.
-    if (now < this.deadline && turns < turnsBeforeTimeout) {
+    const isThrottled = turns === turnsBeforeTimeout && globalThis.document?.hidden;
+    if (now < this.deadline && !isThrottled) {
       this.rearm(now);
     } else if (turns > 0) {
       this.timer = this.settings.scheduler.schedule(() =>

@@ -186,6 +186,18 @@ describe('a room', () => {
     await expectAllMoves(first, second);
   });
 
+  it('reopens the database of the tab that stayed last', async () => {
+    const a = await enter(origin);
+    const link = a.url();
+    const b = await enter(link, a.context());
+    await expectVoters(b, 2);
+    await a.click('#leave');
+    await expectVoters(b, 1);
+    await paint(b);
+    await Promise.all([a.close(), b.close()]);
+    await expectAllMoves(await enter(link, a.context()));
+  });
+
   it('I2: replaces a leader whose tab is suspended, on a BroadcastChannel', async () => {
     const a = await enter(`${origin}/?local`);
     const others = await Promise.all([enter(a.url(), a.context()), enter(a.url(), a.context())]);

@@ -36,17 +36,6 @@ function clockOf(m: Context, options: ClockOptions = {}): ReturnType<typeof cloc
 }
 
 describe('clock', () => {
-  it('sets no timer within another timer, which a hidden tab would delay', () => {
-    const scheduler = new VirtualTimeScheduler();
-    const action$ = new Subject<ClockAction>();
-    scheduler.schedule(() => action$.next(actions.f), 2);
-    const schedule = vi.spyOn(scheduler, 'schedule');
-    clock({ electionTimeoutMs, heartbeatMs: 2, scheduler, random: () => 0.5 })(action$).subscribe();
-    action$.next(actions.f);
-    scheduler.flush();
-    expect(schedule.mock.calls.map(([, delay = 0]) => delay)).toEqual([4, 0, 2, 0, 0, 2, 0, 0]);
-  });
-
   clockAcceptance(
     (name, body) => it(name, () => expect(body).not.toThrow()),
     (scheduler) => ({

@@ -94,8 +94,8 @@ export const disks: readonly Mutant[] = [
     name: 'a non-voter never gets its vote back',
     failure: 'G11',
     file: 'adapters/replica/duties/own-duties.ts',
-    before: 'promoteNonVoters,',
-    after: '',
+    before: ', promoteNonVoters]',
+    after: ']',
     scenario: 'a volume that is mounted late',
   },
   {
