@@ -47,6 +47,8 @@ export const textCodec: Codec<string> = {
   },
 };
 
+const valueCodecs = new WeakSet();
+
 export interface ValueCodecOptions {
   /** The deepest nesting of arrays and objects. Default 64. */
   readonly depth?: number;
@@ -63,7 +65,7 @@ export interface ValueCodecOptions {
 export function valueCodec<T>(options: ValueCodecOptions = {}): Codec<T> {
   const { depth = 64, bytes: limit = 64 << 20 } = options;
   const tooLarge = `the value is larger than ${limit} bytes`;
-  return {
+  const codec: Codec<T> = {
     encode(given) {
       const isValid = validateValue(given, depth) === null;
       const value = isValid ? given : inThisRealm(given, depth);
@@ -79,6 +81,13 @@ export function valueCodec<T>(options: ValueCodecOptions = {}): Codec<T> {
     },
     heapBytes: (bytes) => heapBytesOf(bytes, { depth }),
   };
+  valueCodecs.add(codec);
+  return codec;
+}
+
+/** Whether the codec is known to return new bytes, which need no further copy. */
+export function makesNewBytes(codec: object): boolean {
+  return codec === textCodec || valueCodecs.has(codec);
 }
 
 export function refusal(fault: string): TypeError {

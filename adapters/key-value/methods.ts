@@ -204,7 +204,11 @@ export function storeMethods<Key, Value>(
     );
 
   return {
-    ...{ get, getEntry, list, count, close },
+    get,
+    getEntry,
+    list,
+    count,
+    close,
     put: (...given) => put(...given)(),
     delete: (...given) => remove(...given)(),
     compareAndSet: (...given) => compareAndSet(...given)(),

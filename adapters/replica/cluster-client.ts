@@ -1,6 +1,7 @@
 /** The client for the node protocol. `client`, `keyValueClient` and the command line add codecs. */
 import { firstValueFrom, timer } from 'rxjs';
 import type { Codec } from '../codec/values.js';
+import { makesNewBytes } from '../codec/values.js';
 import { errorMessage, NotApplied } from '../errors.js';
 import type { ClientSettings } from '../rpc/client.js';
 import { RpcClient } from '../rpc/client.js';
@@ -151,7 +152,7 @@ export function builtNow<T>(build: () => T): () => T {
 export function encoded<T>(codec: Codec<T>, value: T, name: string): Uint8Array {
   try {
     const bytes = codec.encode(value);
-    if (!ArrayBuffer.isView(bytes)) return bytes;
+    if (makesNewBytes(codec) || !ArrayBuffer.isView(bytes)) return bytes;
     // The request may wait, and a codec may return bytes that the caller changes meanwhile.
     return new Uint8Array(bytes);
   } catch (cause) {
