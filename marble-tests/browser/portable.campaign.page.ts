@@ -4,6 +4,8 @@ import { describe } from 'vitest';
 
 const files = import.meta.glob([
   '../{lib,determinism,codec,state-machine}/*.test.ts',
+  // These tests need modules of Node.
+  '!../state-machine/{command-at-the-call,realms}.test.ts',
   '../clock/{clock,hidden-tab,turn-scheduler}.test.ts',
   '../storage/{group-commit,memory-store}.test.ts',
   '../network/{channel,memory}-network.test.ts',
