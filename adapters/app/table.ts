@@ -49,6 +49,13 @@ export interface TableDefinition<
   readonly defaults?: Defaults;
   /** Each runs once for all records, in this order. Add new ones at the end, and keep all names. */
   readonly migrations: Readonly<Record<string, Migration>>;
+  /**
+   * On the node's own port, only the role `admin` reads or writes the table, and reads are audited.
+   * The app's queries and commands use it like any other.
+   *
+   *     apiKeys: table(ApiKey, { secret: true })
+   */
+  readonly secret?: boolean;
 }
 
 type TableOptions<S extends Schema, Indexes, Defaults = never> = Partial<

@@ -94,6 +94,8 @@ export function tablesOf(models: Models): Record<string, TableDefinition> {
       schema,
       indexes: Object.fromEntries(named),
       migrations: {},
+      // Any field of a plugin may be a secret, and editing an e-mail address takes the account.
+      secret: true,
     };
   }
   return tables;

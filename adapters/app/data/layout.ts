@@ -80,13 +80,17 @@ export function layoutOf(tables: TableDefinitions): ReadonlyMap<string, TableLay
     }
     return { name, prefix: indexPrefix((indexCount += 1)), isUnique, ...fieldsOf(name, fields) };
   };
-  for (const [name, { schema, migrations, indexes, ...rest }] of Object.entries(tables)) {
+  for (const [name, { schema, migrations, indexes, secret, ...rest }] of Object.entries(tables)) {
     requireSchema(`table(${name})`, schema);
     // A name that is a number would not keep its place in the object.
     for (const each of [name, ...Object.keys({ ...migrations, ...indexes })]) requireName(each);
     const other = Object.keys(rest).find((option) => option !== 'defaults');
-    if (other !== undefined)
-      throw new ConfigError(other, 'a table has indexes, defaults and migrations');
+    if (other !== undefined) {
+      throw new ConfigError(other, 'a table has indexes, defaults, migrations and secret');
+    }
+    if (secret !== undefined && typeof secret !== 'boolean') {
+      throw new ConfigError(`secret of ${name}`, 'give true or false');
+    }
   }
   const timers = { schema: null, indexes: { byTime: ['queue', 'at', 'order'] }, migrations: {} };
   const all = [...Object.entries(tables), [timersTable, timers] as const];
