@@ -38,7 +38,7 @@ export function addCertsCommand(program: Command): void {
     .option('--peers <id=host:port,…>', 'the nodes')
     .option(
       '--client <name=rights>',
-      'a client: read, write or admin, and prefixes of keys; can be repeated',
+      'a client: metrics, routes, admin, or read or write with any prefixes; can be repeated',
       (each: string, all: readonly string[]) => [...all, each],
       [],
     )
@@ -151,7 +151,7 @@ function clientOf(text: string): Owner {
     throw new UsageError(`--client: ${JSON.stringify(text)} has an empty prefix: ${hint}`);
   }
   if (role !== undefined && role !== 'node') return { name: nameOf(name), rights, hosts: [] };
-  const hint = 'write NAME=read, "NAME=write PREFIX" or NAME=admin';
+  const hint = 'write NAME=metrics, NAME=routes, NAME=read, "NAME=write PREFIX" or NAME=admin';
   throw new UsageError(`--client: ${JSON.stringify(text)} is invalid: ${hint}`);
 }
 

@@ -166,7 +166,9 @@ function withoutFields<const Type>(
   return { fields: () => [], parse: () => ({ type }) };
 }
 
-const requestKinds: { readonly [Type in NodeRequest['type']]: RequestKind<RequestOf<Type>> } = {
+export const requestKinds: {
+  readonly [Type in NodeRequest['type']]: RequestKind<RequestOf<Type>>;
+} = {
   dispatch: {
     ...{ code: 1, role: 'write', isChange: true, isAudited: true },
     isRepeatable: ({ requestId }) => requestId !== null,

@@ -58,13 +58,15 @@ export interface RpcServerOptions<Request, Answer extends Typed> {
   ) => AsyncIterable<Answer> | null;
   /** Who has opened a connection; null refuses it. Default: every client has all rights. */
   readonly identify?: (request: IncomingMessage) => Identity | null;
+  /** Returns why the role of a client keeps it from having an identity, or null. */
+  readonly refuseNarrow?: (request: IncomingMessage) => string | null;
   /** Counts pending requests, except for watches. Default: one with the default limits. */
   readonly admission?: Admission;
   /** Whether a request is answered synchronously, and so needs no admission. Default: none is. */
   readonly isImmediate?: (request: Request) => boolean;
   readonly limits?: Partial<RpcServerLimits>;
-  /** Called for each unknown client, and each request that is refused at a limit. */
-  readonly onRefused?: (reason: 'unidentified' | 'overloaded') => void;
+  /** Called for each refused client, and each request that is refused at a limit. */
+  readonly onRefused?: (reason: 'unidentified' | 'forbidden' | 'overloaded') => void;
   /** Returns why a web page may not connect, or null if it may. */
   readonly refusePage: (headers: IncomingHttpHeaders) => string | null;
   /** Ping interval. A client that does not react within one interval is lost. Default 10,000. */

@@ -31,8 +31,9 @@ export function rpcServer<Request, Answer extends Typed>(
   };
   const refuse = (request: IncomingMessage): string | null => {
     if (identify(request) !== null) return refusalOf(request, options);
-    options.onRefused?.('unidentified');
-    return `401 Unauthorized: ${unidentified}`;
+    const narrow = options.refuseNarrow?.(request);
+    options.onRefused?.(narrow ? 'forbidden' : 'unidentified');
+    return narrow ? `403 Forbidden: ${narrow}` : `401 Unauthorized: ${unidentified}`;
   };
   return acceptSockets(server, {
     ...{ path: clientPath, maxPayload: options.protocol.maxFrameBytes },

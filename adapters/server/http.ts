@@ -34,6 +34,8 @@ import {
 } from './reply.js';
 import type { Reserve, Target } from './request.js';
 import { bodyOf, targetOf } from './request.js';
+import type { Credential } from './security/rights.js';
+import { asIdentity } from './security/rights.js';
 
 /** A path of a machine. */
 export interface Route {
@@ -72,7 +74,9 @@ export interface HttpLimits {
 
 export interface HttpOptions extends AccessRules {
   /** Who sends a request. Null: only health checks are answered. Default: no check. */
-  readonly identify?: (request: IncomingMessage) => Identity | null;
+  readonly identify?: (request: IncomingMessage) => Credential | null;
+  /** Returns why the role of a client keeps it from having an identity, or null. */
+  readonly refuseNarrow?: (request: IncomingMessage) => string | null;
   /** Whether any client has authenticated from the address of a request. Default: true. */
   readonly isKnown?: (request: IncomingMessage) => boolean;
   /** Replies to a browser that logs in. Null: the path is another one. */
@@ -266,7 +270,7 @@ class HttpHandler {
     request: IncomingMessage,
     response: ServerResponse,
     target: Target | Reply,
-    who: Identity | null,
+    client: Credential | null,
     reserve: Reserve,
   ): Promise<Reply | null> {
     const { method = '', headers } = request;
@@ -284,10 +288,14 @@ class HttpHandler {
     const isRoute = route !== undefined;
     const allowed = isRoute ? route.methods : reads;
     if (isPreflight(request) && this.isOwn(path)) return preflightReply(request, allowed);
+    const who = this.identityAt(path, client);
+    // Supervisors and load balancers have no certificate.
+    const isDenied = who === null && !healthPaths.includes(path);
+    const narrow = isDenied && options.refuseNarrow?.(request);
+    if (narrow) return refusalReply(403, 'forbidden', narrow);
     const login = options.login?.(request, target) ?? null;
     if (login !== null) return login;
-    // Supervisors and load balancers have no certificate.
-    if (who === null && !healthPaths.includes(path)) {
+    if (isDenied) {
       return refusalReply(401, 'unidentified', unidentified, { 'www-authenticate': 'Bearer' });
     }
     if (!this.isOwn(path) && options.onRequest !== undefined && who !== null) {
@@ -334,6 +342,15 @@ class HttpHandler {
     this.unreadiness ??= options.unreadiness().finally(() => (this.unreadiness = null));
     const reason = (await this.unreadiness) ?? (isExcluded ? null : options.migrations?.()) ?? null;
     return reason === null ? jsonReply(200, { ready: true }) : notReady('notReady', reason);
+  }
+
+  /** A narrow role counts as an ordinary one on its own paths, and as none on all others. */
+  private identityAt(path: string, client: Credential | null): Identity | null {
+    if (client?.role === 'metrics' && path === '/metrics') return { ...client, role: 'read' };
+    if (client?.role === 'routes' && this.options.onRequest !== undefined && !this.isOwn(path)) {
+      return { ...client, role: 'write' };
+    }
+    return asIdentity(client);
   }
 
   private async handle(

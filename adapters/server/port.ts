@@ -33,7 +33,7 @@ export function servePort(server: Server, host: Host, options: HostOptions): () 
   const { id, origins = [], hosts = [], listen } = options;
   const { httpListener, onRequest, onPageRequest, onAppRequest } = options;
   const { node, security, metrics, others } = host;
-  const { handshakes, identify, login, tls } = security;
+  const { handshakes, identify, login, refuseNarrow, tls } = security;
   if (tls !== undefined) handshakes.protect(server);
   const sockets = limitConnections(server);
   const addresses = (): string[] => [listen, ...hosts, ...Object.values(node.status().members)];
@@ -55,7 +55,8 @@ export function servePort(server: Server, host: Host, options: HostOptions): () 
     serveHttp(server, {
       ...access,
       admission,
-      identify,
+      identify: security.credentialOf,
+      refuseNarrow,
       login,
       onRequest,
       httpListener,
@@ -89,6 +90,7 @@ export function servePort(server: Server, host: Host, options: HostOptions): () 
       isImmediate: ({ type }) => type === 'status' || type === 'start',
       refusePage: (headers) => refusePage(headers, access),
       identify,
+      refuseNarrow,
       onRefused: metrics.onRefused,
       answer: (request, isForwarded, onAnswer, who) =>
         host.answerWith(request, isForwarded, onAnswer, who),
@@ -102,6 +104,7 @@ export function servePort(server: Server, host: Host, options: HostOptions): () 
       },
       refusePage: (headers) => refusePage(headers, access),
       identify,
+      refuseNarrow,
       answer: (request, who) =>
         onPageRequest?.(request, request.type === 'list' ? unmeasured : host, who) ??
         Promise.resolve({ outcome: 'refused', text: 'this program is not a key-value store' }),

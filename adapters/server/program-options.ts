@@ -55,9 +55,10 @@ export interface ProgramOptions extends CommonOptions, SecurityOptions {
   /**
    * Handles HTTP requests, except for `/livez`, `/readyz`, `/health`, `/ready`, `/status`,
    * `/metrics` and `/dashboard/`. With `certs`, only those of clients that have a certificate or a
-   * token. The role `read` may send only GET and HEAD. `authorize` and the audit log don't see
-   * these requests: check `who`, the third parameter. An Express app finds it in
-   * `response.locals.who`. Default: the dashboard is also at `/`.
+   * token. The role `read` may send only GET and HEAD. The role `routes` counts as `write` here,
+   * and `metrics` is refused. `authorize` and the audit log don't see these requests: check `who`,
+   * the third parameter. An Express app finds it in `response.locals.who`. Default: the dashboard
+   * is also at `/`.
    */
   readonly onRequest?: OnRequest;
   /**

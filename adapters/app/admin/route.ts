@@ -22,7 +22,7 @@ const edit = v.variant('type', [
   v.strictObject({ type: v.picklist(['delete', 'retry', 'cancel']), ...target }),
 ]);
 
-const requestSchema = v.variant('type', [
+export const requestSchema = v.variant('type', [
   v.strictObject({ type: v.literal('tables'), consistency }),
   v.strictObject({ type: v.literal('get'), ...place, consistency }),
   v.strictObject({

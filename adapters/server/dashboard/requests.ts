@@ -40,7 +40,7 @@ export function isAppRequest(request: PageRequest | AppRequest): request is AppR
   return appRequest.options.some(({ entries }) => entries.type.literal === request.type);
 }
 
-const liveRequest = v.variant('type', [
+export const liveRequest = v.variant('type', [
   v.strictObject({ type: v.literal('put'), id, key: v.string(), value: v.string() }),
   v.strictObject({ type: v.literal('get'), id, key: v.string() }),
   v.strictObject({ type: v.literal('list'), id, prefix: v.string() }),

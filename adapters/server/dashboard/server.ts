@@ -40,6 +40,8 @@ export interface DashboardServerOptions {
   readonly answerApp?: ((request: AppRequest, who: Identity) => Promise<PageAnswer>) | undefined;
   /** Who has opened the page. Null refuses it. Default: no check. */
   readonly identify?: (request: IncomingMessage) => Identity | null;
+  /** Returns why the role of a client keeps it from having an identity, or null. */
+  readonly refuseNarrow?: (request: IncomingMessage) => string | null;
   /** Returns why a web page may not connect, or null if it may. */
   readonly refusePage: (headers: IncomingHttpHeaders) => string | null;
   readonly limits?: Partial<DashboardLimits>;
@@ -81,12 +83,15 @@ export function dashboardServer(
 
 function refusalOf(
   request: IncomingMessage,
-  { identify, refusePage }: DashboardServerOptions,
+  { identify, refuseNarrow, refusePage }: DashboardServerOptions,
 ): string | null {
   const { headers } = request;
   const refusal = headers.origin === undefined ? null : refusePage(headers);
   if (refusal !== null) return `403 Forbidden: ${refusal}`;
-  if (identify?.(request) === null) return `401 Unauthorized: ${unidentified}`;
+  if (identify?.(request) === null) {
+    const narrow = refuseNarrow?.(request);
+    return narrow ? `403 Forbidden: ${narrow}` : `401 Unauthorized: ${unidentified}`;
+  }
   const protocols = (headers['sec-websocket-protocol'] ?? '').split(',').map((name) => name.trim());
   if (!protocols.includes(dashboardProtocol)) {
     return `400 Bad Request: this node uses the protocol ${dashboardProtocol}. Reload the page`;

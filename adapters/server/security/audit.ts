@@ -13,6 +13,7 @@ import { isFailure } from '../../rpc/protocol.js';
 import type { TraceFile } from '../../trace/file.js';
 import { traceFile } from '../../trace/file.js';
 import { toJson } from '../../codec/text.js';
+import type { Credential } from './rights.js';
 
 /** Describes requests and results for the audit log, without values. */
 export interface AuditLabels {
@@ -55,7 +56,7 @@ export class AuditLog {
     for (const what of [this.describe(request)].flat()) this.recordLine(who, what, outcome);
   }
 
-  recordLine({ name, role, address: from }: Identity, what: string, outcome: string): void {
+  recordLine({ name, role, address: from }: Credential, what: string, outcome: string): void {
     if (outcome === 'forbidden' && !this.mayLogRefusal(name)) return;
     this.write({ who: name, role, from, what: shortened(what), outcome });
   }

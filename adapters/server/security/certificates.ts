@@ -20,7 +20,8 @@ import type { WebSocketClass } from '../../rpc/connection.js';
 import type { Identity } from '../../rpc/identity.js';
 import type { CertificateFiles } from './certificate-files.js';
 import { faultOf, isRenewalDue, readCertificateFiles, subjectOf } from './certificate-files.js';
-import { parseRights } from './rights.js';
+import type { Credential } from './rights.js';
+import { asIdentity, parseRights } from './rights.js';
 
 export { ConfigError } from '../../../lib/config.js';
 
@@ -29,7 +30,7 @@ const minVersion = 'TLSv1.3';
 export class Certificates implements PeerTls {
   private files: CertificateFiles;
   /** Whom the certificates of connections name, and when these expire. */
-  private readonly identities = new WeakMap<Socket, { who: Identity | null; until: number }>();
+  private readonly identities = new WeakMap<Socket, { who: Credential | null; until: number }>();
 
   /** `token`: identifies a client without a certificate. Throws a ConfigError. */
   constructor(
@@ -127,14 +128,19 @@ export class Certificates implements PeerTls {
     return who?.role === 'node' ? who.name : null;
   }
 
+  /** Whom the client's certificate names. Null also for the roles `metrics` and `routes`. */
+  identify(request: IncomingMessage): Identity | null {
+    return asIdentity(this.credentialOf(request));
+  }
+
   /** Whom the client's certificate names, or null. */
-  identify({ socket }: IncomingMessage): Identity | null {
+  credentialOf({ socket }: IncomingMessage): Credential | null {
     const known = this.identities.get(socket) ?? this.identityOf(socket);
     this.identities.set(socket, known);
     return Date.now() < known.until ? known.who : null;
   }
 
-  private identityOf(socket: Socket): { who: Identity | null; until: number } {
+  private identityOf(socket: Socket): { who: Credential | null; until: number } {
     const none = { who: null, until: 0 };
     if (!(socket instanceof TLSSocket) || !socket.authorized) return none;
     // Node also authorizes a resumed session that had no certificate. Null: the socket is closed.

@@ -14,8 +14,8 @@ const linkMs = 5 * minuteMs;
 const sessionMs = 12 * 60 * minuteMs;
 
 /** A client, and the request in which it has sent its certificate or token. */
-export interface Authenticated {
-  readonly who: Identity;
+export interface Authenticated<Who = Identity> {
+  readonly who: Who;
   readonly request: IncomingMessage;
 }
 

@@ -19,8 +19,8 @@ import { Certificates } from './certificates.js';
 import { HandshakeLimit } from './handshake-limit.js';
 import type { Authenticated } from './login.js';
 import { Logins } from './login.js';
-import type { Authorize } from './rights.js';
-import { refuseRequest } from './rights.js';
+import type { Authorize, Credential } from './rights.js';
+import { asIdentity, refuseRequest } from './rights.js';
 import { Tokens } from './tokens.js';
 
 export interface SecurityOptions {
@@ -75,7 +75,7 @@ export class Security {
   private lastFault = '';
   private auditFault: string | undefined;
   /** Open connections, each with its last request. */
-  private readonly connections = new Map<Socket, Authenticated>();
+  private readonly connections = new Map<Socket, Authenticated<Credential>>();
 
   /** Throws a ConfigError. */
   constructor(
@@ -115,7 +115,7 @@ export class Security {
   }
 
   /** Returns null if the sender has neither a certificate nor a token of the cluster. */
-  readonly identify = (request: IncomingMessage): Identity | null => {
+  readonly credentialOf = (request: IncomingMessage): Credential | null => {
     if (this.tls === undefined) return anonymous(request.socket.remoteAddress);
     const who = this.authenticate(request);
     if (who === null) return null;
@@ -129,10 +129,26 @@ export class Security {
     return who;
   };
 
+  /** The same, but also null for a narrow role. */
+  readonly identify = (request: IncomingMessage): Identity | null =>
+    asIdentity(this.credentialOf(request));
+
+  /** Audits a request that a narrow role does not allow, and says why. Null for other senders. */
+  readonly refuseNarrow = (request: IncomingMessage): string | null => {
+    const client = this.credentialOf(request);
+    if (client === null || asIdentity(client) !== null) return null;
+    // The rest of the path may be a secret, such as the id of a lease.
+    const [start = '/'] = /^\/[\w.-]*/.exec(request.url ?? '') ?? [];
+    this.recordLine(client, `${request.method ?? ''} ${start}`, 'forbidden');
+    const { name, role } = client;
+    const allowed = role === 'metrics' ? '/metrics' : "the program's own routes (onRequest)";
+    return `the certificate or token of ${name} has the role ${role}, which allows only ${allowed}`;
+  };
+
   /** Replies to a browser that logs in, and makes links for it. Null: the path is another one. */
   readonly login = (request: IncomingMessage, target: Target): Reply | null => {
     // Not by a session, which could renew itself.
-    return this.logins?.reply(request, target, this.byCredentials(request)) ?? null;
+    return this.logins?.reply(request, target, asIdentity(this.byCredentials(request))) ?? null;
   };
 
   /** Returns the answer to a request that the client may not make, or null. */
@@ -157,7 +173,7 @@ export class Security {
   }
 
   /** The same for what a machine does outside of the node protocol. */
-  recordLine(who: Identity, what: string, outcome: string): void {
+  recordLine(who: Credential, what: string, outcome: string): void {
     try {
       this.audit?.recordLine(who, what, outcome);
     } catch {
@@ -180,13 +196,13 @@ export class Security {
     this.audit?.close();
   }
 
-  private authenticate(request: IncomingMessage): Identity | null {
+  private authenticate(request: IncomingMessage): Credential | null {
     return this.byCredentials(request) ?? this.logins?.identify(request) ?? null;
   }
 
   /** The owner of the token, or else of the certificate. */
-  private byCredentials(request: IncomingMessage): Identity | null {
-    return this.tokens?.identify(request) ?? this.tls?.identify(request) ?? null;
+  private byCredentials(request: IncomingMessage): Credential | null {
+    return this.tokens?.identify(request) ?? this.tls?.credentialOf(request) ?? null;
   }
 
   private check(server: Server): void {
@@ -224,7 +240,7 @@ export class Security {
 
   /** Ends the sessions and connections of clients that have lost rights. */
   private closeRevoked(isAll: boolean): void {
-    const isRevoked = (before: Identity, now: Identity | null): boolean =>
+    const isRevoked = (before: Credential, now: Credential | null): boolean =>
       isAll || JSON.stringify(now) !== JSON.stringify(before);
     this.logins?.revoke(({ who, request }) => isRevoked(who, this.byCredentials(request)));
     for (const [socket, { request, who }] of this.connections) {

@@ -10,11 +10,11 @@ import type { IncomingMessage } from 'node:http';
 import { isDeepStrictEqual } from 'node:util';
 import { ConfigError } from '../../../lib/config.js';
 import { errorMessage } from '../../errors.js';
-import type { Identity } from '../../rpc/identity.js';
-import { parseRights } from './rights.js';
+import type { Credential } from './rights.js';
+import { parseRights, takesPrefixes } from './rights.js';
 import { readSecretText } from './secret-text.js';
 
-type Owner = Omit<Identity, 'address'>;
+type Owner = Omit<Credential, 'address'>;
 
 export class Tokens {
   /** By the digest of the token, so that the time of a search says nothing about a token. */
@@ -31,7 +31,7 @@ export class Tokens {
   }
 
   /** The owner of the token in a request, or null. */
-  identify({ headers, socket }: IncomingMessage): Identity | null {
+  identify({ headers, socket }: IncomingMessage): Credential | null {
     const token = /^bearer +(\S+)$/i.exec(headers.authorization ?? '')?.[1];
     const owner = token === undefined ? undefined : this.owners.get(digestOf(token));
     return owner === undefined ? null : { ...owner, address: socket.remoteAddress ?? '' };
@@ -70,10 +70,11 @@ function parseLine(line: string): { readonly digest: string; readonly owner: Own
   const rights = parseRights(words.join(' '));
   if (!/^[\w.~+/=-]{16,}$/.test(token) || rights === null || rights.role === 'node') {
     return (
-      'Write: a token of 16 or more letters and digits, a name, ' + 'read, write or admin, prefixes'
+      'Write: a token of 16 or more letters and digits, a name, and metrics, routes, read, ' +
+      'write or admin. Only read and write take prefixes'
     );
   }
-  const hasAllKeys = rights.prefixes.length === 0 && rights.role !== 'admin';
+  const hasAllKeys = rights.prefixes.length === 0 && takesPrefixes(rights.role);
   if (hasAllKeys && comment !== undefined && !/^#+\s+\S/.test(comment)) {
     return 'Write %23 for a # that begins a prefix, and "# text" for a comment';
   }

@@ -24,7 +24,7 @@ const kind = 3;
 const headBytes = 1 + numberBytes;
 
 /** The code of an operation is its place here. */
-const types = [
+export const types = [
   ...['get', 'put', 'delete', 'list', 'count', 'deleteRange', 'deleteSome'],
   ...['grant', 'renew', 'revoke', 'expire'],
 ] as readonly Operation['type'][];

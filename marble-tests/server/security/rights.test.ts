@@ -16,6 +16,10 @@ describe('rights', () => {
     [' write  shop/ a%20b ', { role: 'write', prefixes: ['shop/', 'a b'] }],
     ['admin', { role: 'admin', prefixes: [] }],
     ['admin shop/', null],
+    ['metrics', { role: 'metrics', prefixes: [] }],
+    ['routes', { role: 'routes', prefixes: [] }],
+    ['metrics shop/', null],
+    ['routes /hooks/', null],
     ['write %', null],
     ['toString', null],
     ['', null],
@@ -46,7 +50,12 @@ describe('a file of tokens', () => {
     expect(ownerIn(text)).toEqual({ name: 'web', role: 'write', prefixes, address: '' });
   });
 
+  it.each(['metrics', 'routes'])('may have a client with the name %s', (name) => {
+    expect(ownerIn(`T ${name} read`)).toMatchObject({ name, role: 'read' });
+  });
+
   it.each([
+    ['T hook routes /hooks/', /Only read and write take prefixes/],
     ['T bot write #chat/', /line 1 .*%23/],
     ['T bot read #', /%23/],
     ['T web read shop/\r\nT ops admin', /line 2 .*same token/],
