@@ -84,6 +84,7 @@ const browserProjects = [
     resolve,
     optimizeDeps: {
       include: [
+        'croner',
         'fast-check',
         'idb',
         'immutable',
@@ -95,6 +96,7 @@ const browserProjects = [
         'rxjs-marbles',
         'sorted-btree',
         'valibot',
+        'zod',
       ],
     },
     test: {

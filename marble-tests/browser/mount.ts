@@ -1,11 +1,12 @@
 /** Renders a hook under StrictMode, for tests that run within a page. */
 import type { ReactNode } from 'react';
-import { act, Activity, createElement, StrictMode } from 'react';
+import { act, Activity, Component, createElement, StrictMode, Suspense } from 'react';
 import { createRoot } from 'react-dom/client';
 import type { Observable } from 'rxjs';
 import { Subject, tap } from 'rxjs';
 import { onTestFinished, vi } from 'vitest';
 import { apiOf } from '../../adapters/app/client/api.js';
+import type { Refused } from '../../adapters/app/errors.js';
 
 vi.stubGlobal('IS_REACT_ACT_ENVIRONMENT', true);
 
@@ -52,4 +53,17 @@ export function useFakeTimers(): void {
 export async function pass(ms: number): Promise<void> {
   for (let passed = 0; passed < ms; passed += 100)
     await act(async () => vi.advanceTimersByTime(100));
+}
+
+/** Shows `loading`, or the code of an error. */
+export class Boundary extends Component<{ children?: ReactNode }, { code?: string }> {
+  override state: { code?: string } = {};
+
+  static getDerivedStateFromError({ code }: Refused): { code: string } {
+    return { code };
+  }
+
+  override render(): ReactNode {
+    return this.state.code ?? createElement(Suspense, { fallback: 'loading' }, this.props.children);
+  }
 }

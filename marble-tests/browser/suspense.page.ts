@@ -1,22 +1,9 @@
 /** `useSuspenseQuery` under StrictMode. This test runs within a page. */
-import type { ReactNode } from 'react';
-import { act, Component, createElement as h, startTransition, StrictMode, Suspense } from 'react';
+import { act, createElement as h, startTransition, StrictMode } from 'react';
 import { createRoot } from 'react-dom/client';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { Refused, useSuspenseQuery } from '../../adapters/app/client/react.js';
-import { fakeApi, pass, useFakeTimers } from './mount.js';
-
-class Boundary extends Component<{ children?: ReactNode }, { code?: string }> {
-  override state: { code?: string } = {};
-
-  static getDerivedStateFromError({ code }: Refused): { code: string } {
-    return { code };
-  }
-
-  override render(): ReactNode {
-    return this.state.code ?? h(Suspense, { fallback: 'loading' }, this.props.children);
-  }
-}
+import { Boundary, fakeApi, pass, useFakeTimers } from './mount.js';
 
 /** One component that reads a query for each letter. */
 async function suspend(first: string) {

@@ -3,6 +3,7 @@ import { useEffect, useMemo, useState } from 'react';
 import type { Observable, Subscription } from 'rxjs';
 import type { AppError } from '../../errors.js';
 import { targetOf } from '../api.js';
+import { Cell, useCell } from './cell.js';
 
 export interface QueryState<Value> {
   /** Undefined while it loads or is skipped, and after an error. */
@@ -69,8 +70,20 @@ export function useSubscription<Value>(
   // Only a hot reload computes this again.
   const code = useMemo(() => ({}), []);
   const [own] = useState({ code, changes: 0, misses: 0 });
-  const [last, setLast] = useState(() => ({ query, key, state: initial() }));
+  const [last, setLast] = useState(() => ({ query, key, cell: new Cell(initial()) }));
   if (typeof query !== 'function' || own.changes > maxChanges) throw new TypeError(advice);
+  let { cell } = last;
+  if (last.query === query && last.key === key) {
+    own.changes = 0;
+    if (!cell.get().isLoading) own.misses = 0;
+  } else {
+    // Otherwise, a new function of the same name may belong to the client of another user.
+    const isReloaded =
+      own.code !== code && last.key === key && targetOf(last.query)?.name === targetOf(query)?.name;
+    if (!isReloaded) cell = new Cell(initial());
+    own.changes += 1;
+    setLast({ query, key, cell });
+  }
   useEffect(() => {
     own.code = code;
     if (key === '') return;
@@ -78,7 +91,7 @@ export function useSubscription<Value>(
     let subscription: Subscription | undefined;
     const show = (state: QueryState<Value>): void => {
       if (values++ === 0 && ++own.misses === missesUntilWarning) console.warn(`rxraft: ${advice}`);
-      setLast({ query, key, state });
+      cell.set(state);
     };
     const subscribe = (): void => {
       subscription = open().subscribe({
@@ -93,17 +106,6 @@ export function useSubscription<Value>(
       clearTimeout(timer);
       subscription?.unsubscribe();
     };
-  }, [query, key]);
-  if (last.query === query && last.key === key) {
-    own.changes = 0;
-    if (!last.state.isLoading) own.misses = 0;
-    return last.state;
-  }
-  // Otherwise, a new function of the same name may belong to the client of another user.
-  const isReloaded =
-    own.code !== code && last.key === key && targetOf(last.query)?.name === targetOf(query)?.name;
-  const state = isReloaded ? last.state : initial();
-  own.changes += 1;
-  setLast({ query, key, state });
-  return state;
+  }, [query, key, cell]);
+  return useCell(cell);
 }

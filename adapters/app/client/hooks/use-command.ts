@@ -1,5 +1,6 @@
 import { useCallback, useState } from 'react';
 import type { AppError } from '../../errors.js';
+import { Cell, useCell } from './cell.js';
 
 export interface CommandState<Args extends unknown[], Result> {
   /** Settles as the command does. An event handler need not catch: `error` has the failure. */
@@ -10,26 +11,28 @@ export interface CommandState<Args extends unknown[], Result> {
 }
 
 /**
- * A command with its progress.
+ * A command with its progress, which also shows within an action or a transition.
  *
  *     const { run, isPending, error } = useCommand(api.command.hold);
  */
 export function useCommand<Args extends unknown[], Result>(
   command: (...input: Args) => Promise<Result>,
 ): CommandState<Args, Result> {
-  const [pending, setPending] = useState(0);
-  const [error, setError] = useState<AppError>();
+  const [pending] = useState(() => new Cell(0));
+  const [error] = useState(() => new Cell<AppError | undefined>(undefined));
   const run = useCallback(
     (...input: Args): Promise<Result> => {
       const result = command(...input);
-      setPending((count) => count + 1);
-      setError(undefined);
-      void result
-        .catch((failure: unknown) => setError(failure as AppError))
-        .then(() => setPending((count) => count - 1));
+      const onSettled = (): void => pending.set(pending.get() - 1);
+      pending.set(pending.get() + 1);
+      error.set(undefined);
+      void result.then(onSettled, (failure: unknown) => {
+        error.set(failure as AppError);
+        onSettled();
+      });
       return result;
     },
-    [command],
+    [command, pending, error],
   );
-  return { run, isPending: pending > 0, error };
+  return { run, isPending: useCell(pending) > 0, error: useCell(error) };
 }
