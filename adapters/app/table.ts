@@ -107,8 +107,11 @@ export interface Page<Item> {
   /** A query may map and filter them: `{ ...page, items }`. */
   items: Item[];
   hasMore: boolean;
-  /** For `paged`. `count`: the records up to `end`. `splits`: where to cut a large page. */
-  cursors: { end: string | null; count: number; splits: string[] };
+  /**
+   * For `paged`. `count`: the records up to `end`. `splits`: where to cut a large page. `list`
+   * changes when the query selects another list. Nodes of release 0.4 leave it out.
+   */
+  cursors: { end: string | null; count: number; splits: string[]; list?: string };
 }
 
 /** Records in the order of an index, and then of their keys. Each read returns new objects. */

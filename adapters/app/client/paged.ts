@@ -16,7 +16,7 @@ export interface PagedOptions {
 export interface PagedState<Item> {
   readonly items: Item[];
   readonly hasMore: boolean;
-  /** `more` was called, and its page has not arrived. */
+  /** A page is on its way, because `more` was called or the list begins again. */
   readonly isLoading: boolean;
 }
 
@@ -29,7 +29,8 @@ export interface Paged<Item> {
 
 /**
  * For a query that returns `selection.page(page)`. The items are always the start of the list at
- * one revision, without a gap or a repeat. Throws a TypeError.
+ * one revision, without a gap or a repeat. If the query selects another list, it begins again at
+ * the first page. Throws a TypeError.
  *
  *     const comments = paged(api.query.comments.list, { card }, { size: 20 });
  *     comments.state$.subscribe(render);
@@ -96,6 +97,10 @@ class Pages {
   /** The records that it had at the last `more`. */
   private asked = 0;
   private isChanged = false;
+  /** The last `cursors.list`. */
+  private list: string | undefined;
+  /** The list begins again, and its first page has not arrived. */
+  private isRestarting = false;
 
   constructor(
     private readonly size: number,
@@ -118,21 +123,43 @@ class Pages {
   settle(): void {
     if (!this.isChanged) return;
     this.isChanged = false;
+    this.followSelection();
     const arrived = gapless(this.wanted);
     if (arrived !== null) {
       this.shown = arrived;
-      this.isLoading = false;
+      this.isLoading = this.isRestarting = false;
       this.want(spansAfter(arrived, this.size, this.asked + this.size + pageSizes.growth));
     }
     this.emit();
   }
 
+  private followSelection(): void {
+    const lists = Array.from(this.parts, ({ page }) => page?.cursors.list ?? this.list);
+    const other = lists.find((list) => list !== this.list);
+    if (other === undefined) return;
+    if (this.list !== undefined) this.restart(this.shown.slice(0, 1));
+    this.list = other;
+  }
+
+  /** The old first page, if it is `kept`, has the start of the new list up to its old end. */
+  private restart(kept: Part[]): void {
+    this.shown = kept;
+    this.asked = 0;
+    this.isLoading = this.isRestarting = true;
+    // First, to make room.
+    this.want(this.wanted.filter((part) => keyOf(part) === keyOf({})));
+    this.want([{}]);
+  }
+
   private emit(): void {
+    const { size, isLoading, subscriber } = this;
     const pages = gapless(this.shown)?.map(({ page }) => page) ?? [];
     const last = pages.at(-1);
-    if (last === undefined) return;
     const items = pages.flatMap((page) => page.items);
-    this.subscriber.next({ items, hasMore: last.hasMore, isLoading: this.isLoading });
+    if (this.isRestarting) {
+      const hasMore = last === undefined || last.hasMore || items.length > size;
+      subscriber.next({ items: items.slice(0, size), hasMore, isLoading: hasMore });
+    } else if (last !== undefined) subscriber.next({ items, hasMore: last.hasMore, isLoading });
   }
 
   private want(spans: readonly Span[]): void {
@@ -172,15 +199,17 @@ class Pages {
     const isNew = [part, ...this.shown].some(
       (each) => each.after === after && each.until === undefined,
     );
-    const isTooLarge = code === codes.limit && !isNew;
-    const isReordered = code === codes.invalid && (after ?? until);
-    if (!isTooLarge && !isReordered) return this.subscriber.error(error);
+    if (code === codes.invalid && (after ?? until)) {
+      this.isChanged = true;
+      return this.restart([]);
+    }
+    if (code !== codes.limit || isNew) return this.subscriber.error(error);
     const list = this.shown.includes(part) ? this.shown : this.wanted;
-    const kept = isTooLarge ? list.slice(0, list.indexOf(part)) : [];
+    const kept = list.slice(0, list.indexOf(part));
     this.shown = [];
     // First, to make room.
     this.want(kept);
-    this.want([...kept, isTooLarge ? { after } : {}]);
+    this.want([...kept, { after }]);
   }
 }
 

@@ -19,6 +19,8 @@ export interface List {
   readonly prefix: Key;
   /** What the rest of a key means. */
   readonly order: string;
+  /** What selects it among the lists of that order. Pages get only a checksum of this. */
+  readonly identity: Key;
 }
 
 const maxSplits = 8;
@@ -51,7 +53,8 @@ export function pageOf(list: List, request: PageRequest): Page<StoredRecord> {
     const items = found.slice(0, limit);
     const hasMore = isCut || (end !== null && read(end, null, 1).length > 0);
     const splits = splitsOf(list, items, Math.max(size, pageSizes.usual));
-    return { items, hasMore, cursors: { end, count: items.length, splits } };
+    const cursors = { end, count: items.length, splits, list: idOf(list) };
+    return { items, hasMore, cursors };
   }
 }
 
@@ -87,6 +90,11 @@ function keyAt(list: List, cursor: string): Key {
     // The same advice applies.
   }
   throw new AppError(codes.invalid, 'the cursor is not of this list: begin at its first page');
+}
+
+/** It is not a part of each cursor, so that nodes of all releases accept the same cursors. */
+function idOf(list: List): string {
+  return crc32(toBytes(tagOf(list) + list.identity)).toString(36);
 }
 
 function tagOf({ order, isReversed }: List): string {

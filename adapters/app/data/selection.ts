@@ -46,9 +46,17 @@ interface Window {
   readonly limit: number;
   /** The entries of a record, in their order. */
   readonly after: readonly Key[];
+  /** The `prefix` of the range. Unlike the other bounds, it selects a list of its own. */
+  readonly textPrefix: string;
 }
 
-const everything: Window = { range: allKeys, isReversed: false, limit: Infinity, after: [] };
+const everything: Window = {
+  range: allKeys,
+  isReversed: false,
+  limit: Infinity,
+  after: [],
+  textPrefix: '',
+};
 
 /** The private members have a `#`, because the names of indexes become members, too. */
 export class Selected implements Selection<unknown, unknown> {
@@ -63,7 +71,10 @@ export class Selected implements Selection<unknown, unknown> {
   range(bounds: Bounds<unknown>): Selected {
     const given = Object.entries(bounds).filter(([, value]) => value !== undefined);
     const ranges = given.map(([name, value]) => rangeOf(this.#source, name, value));
-    return this.#with({ range: ranges.reduce(intersect, this.#window.range) });
+    return this.#with({
+      range: ranges.reduce(intersect, this.#window.range),
+      textPrefix: this.#window.textPrefix + (bounds.prefix ?? ''),
+    });
   }
 
   reverse(): Selected {
@@ -121,12 +132,15 @@ export class Selected implements Selection<unknown, unknown> {
   }
 
   page(request: PageRequest): Page<[string, unknown]> {
-    const { prefix, table, fields } = this.#source;
+    const { prefix, table, index, fields } = this.#source;
     const reader = this.#distinct();
-    const { isReversed, limit } = this.#window;
+    const { isReversed, limit, textPrefix } = this.#window;
     if (limit < Infinity) throw new TypeError('call page instead of take');
     const order = [table.name, ...fields].join();
-    const page = pageOf({ reader, prefix, order, isReversed, range: this.#range() }, request);
+    const values = prefix.slice((index ?? table).prefix.length);
+    const identity = keyOfText(JSON.stringify([index?.fields, textPrefix])) + values;
+    const range = this.#range();
+    const page = pageOf({ reader, prefix, order, identity, isReversed, range }, request);
     return { ...page, items: page.items.map((found) => this.#entryOf(found)) };
   }
 

@@ -1,0 +1,148 @@
+/** When a list begins again. See timeline.ts. */
+import type { Observable } from 'rxjs';
+import { debounceTime, distinctUntilChanged, map, switchMap, timer } from 'rxjs';
+import { describe, it } from 'vitest';
+import { z } from 'zod';
+import type { Paged } from '../../adapters/app/client/connect.js';
+import { paged } from '../../adapters/app/client/connect.js';
+import type { ContextOf, Selection } from '../../adapters/app/index.js';
+import { defineApp, table } from '../../adapters/app/index.js';
+import { AppCluster } from '../../adapters/testing/index.js';
+import { timeline } from './timeline.js';
+
+const Letter = z.object({ shelf: z.string(), next: z.string(), letter: z.string() });
+const indexes = { byShelf: ['shelf', 'letter'], byNext: ['next', 'letter'] } as const;
+const { app, command, query } = defineApp({
+  user: z.string(),
+  tables: {
+    choice: table(z.string()),
+    letters: table(Letter, { indexes }),
+    capitals: table(Letter, { indexes }),
+  },
+});
+
+type Select = (db: ContextOf<typeof query>['db'], choice: string) => List;
+type List = Pick<Selection<z.infer<typeof Letter>>, 'page'>;
+
+const shelves = ['abcdef', 'klmnop', 'uvwxyz', 'q', 'r'];
+const byShelf: Select = (db, choice) => db.letters.byShelf(choice);
+
+/** `isOld`: its pages are those of release 0.4. */
+function library(select: Select, isOld = false) {
+  return app({
+    fill: command(({ db }) =>
+      shelves.forEach((letters, at) => {
+        for (const letter of letters) {
+          const record = { shelf: `${at}`, next: `${at + 1}`, letter };
+          db.letters.set(`${at}/${letter}`, record);
+          db.capitals.set(`${at}/${letter}`, { ...record, letter: letter.toUpperCase() });
+        }
+      }),
+    ),
+    choose: command(z.string(), ({ db }, choice) => db.choice.set('', choice)),
+    list: query(({ db, page }) => {
+      const { items, hasMore, cursors } = select(db, db.choice.get('') ?? '1').page(page);
+      const { end, count, splits } = cursors;
+      const letters = items.map(([, { letter }]) => letter);
+      return { items: letters, hasMore, cursors: isOld ? { end, count, splits } : cursors };
+    }),
+  });
+}
+
+/** The list is read on node b, in pages of two letters. */
+function start(select = byShelf, isOld = false) {
+  const cluster = new AppCluster(library(select, isOld));
+  const { fill, choose } = cluster.connect('bob', ['a']).command;
+  void fill();
+  const api = cluster.connect('ann', ['b']);
+  return { cluster, api, choose, list: paged(api.query.list, undefined, { size: 2 }) };
+}
+
+/** Each state, from the first second on. `…` stands for `isLoading`. */
+function textsOf({ state$ }: Paged<string>): Observable<string> {
+  return timer(1000).pipe(
+    switchMap(() => state$),
+    map(({ items, isLoading }) => items.join('') + (isLoading ? '…' : '')),
+  );
+}
+
+function settled(list: Paged<string>): Observable<string> {
+  return textsOf(list).pipe(debounceTime(1), distinctUntilChanged());
+}
+
+const first = { a: 'kl', b: 'klmn' };
+const either =
+  (other: Select): Select =>
+  (db, choice) =>
+    (choice === '1' ? byShelf : other)(db, '1');
+
+describe.each<[string, Select, string, string]>([
+  ['index values, with earlier records', byShelf, '0', 'abcd'],
+  ['index values, with later records', byShelf, '2', 'uvwx'],
+  ['prefix', (db, prefix) => db.letters.range({ prefix }), '2', 'uvwx'],
+  ['index', either((db) => db.letters.byNext('1')), '0', 'abcd'],
+  ['table', either((db) => db.capitals.byShelf('1')), '0', 'KLMN'],
+  ['direction', either((db) => db.letters.byShelf('1').reverse()), '0', 'ponm'],
+])('after a change of its %s', (_, select, choice, letters) => {
+  const values = { ...first, c: letters.slice(0, 2), d: letters };
+
+  it(
+    'a list begins again',
+    timeline(1000, ({ act, see }) => {
+      const { list, choose } = start(select);
+      act('--m---m', list.more);
+      act('----x--', () => choose(choice));
+      see('-ab-c-d', settled(list), values);
+    }),
+  );
+});
+
+it(
+  'until its first page arrives, a list shows only what it has of the new start',
+  timeline(1000, ({ act, see }) => {
+    const { list, choose } = start();
+    act('--0----2----3----4', choose);
+    see('-a(bc)-(de)-q----r', textsOf(list), { a: 'kl', b: 'ab…', c: 'ab', d: '…', e: 'uv' });
+  }),
+);
+
+it(
+  'a list that fits into one page begins again, too',
+  timeline(1000, ({ act, see }) => {
+    const { list, choose } = start();
+    act('--3-1', choose);
+    see('-aq-a', settled(list), first);
+  }),
+);
+
+it(
+  'a list begins again if its selection has changed while the page was offline',
+  timeline(10_000, ({ act, run, see }) => {
+    const { cluster, list, choose } = start();
+    act('-m---', list.more);
+    run('--!-^', cluster, 'b');
+    act('---2-', choose);
+    see('ab--c', settled(list), { ...first, c: 'uv' });
+  }),
+);
+
+it(
+  'a list keeps its pages when a bound moves',
+  timeline(1000, ({ act, see }) => {
+    const { list, choose } = start((db, gt) => db.letters.byShelf('1').range({ gt }));
+    act('--m---', list.more);
+    act('---k-a', choose);
+    see('-abc-b', settled(list), { ...first, c: 'lmn' });
+  }),
+);
+
+it(
+  'a list keeps its pages between nodes of release 0.4 and newer ones',
+  timeline(10_000, ({ act, run, see }) => {
+    const { cluster, list } = start(byShelf, true);
+    act('-m----m', list.more);
+    run('--!^---', cluster, 'b', library(byShelf));
+    run('----!^-', cluster, 'b');
+    see('ab----c', settled(list), { ...first, c: 'klmnop' });
+  }),
+);
