@@ -16,6 +16,7 @@ import { Admin } from './admin/admin.js';
 import { answerApp } from './admin/dashboard/answers.js';
 import { answerPage } from './admin/dashboard/listing.js';
 import { adminRoute } from './admin/route.js';
+import { rawRules } from './admin/secret-rights.js';
 import type { AttachOptions } from './attach.js';
 import { attach } from './attach.js';
 import { onlyCommands } from './data/app-state.js';
@@ -77,6 +78,7 @@ export function startApp<A extends App>(app: A, options: AppOptions = {}): AppNo
   const hostOptions: HostOptions = {
     ...named,
     ...hostOptionsOf(named, warn),
+    ...rawRules(runtime.state.secrets),
     // A call names its user, so only nodes may send one.
     authorize: (who, request) =>
       request.type === 'dispatch' && options.certs !== undefined
@@ -85,7 +87,8 @@ export function startApp<A extends App>(app: A, options: AppOptions = {}): AppNo
     onAppRequest: (request, who) => answerApp(runtime.state, adminOf(who), request),
     routes: () => [adminRoute(adminOf)],
     procedures: () => runtime.statistics.figures(),
-    onPageRequest: (request, _, who) => Promise.resolve(answerPage(runtime.state, request, who)),
+    onPageRequest: (request, _, who) =>
+      Promise.resolve(answerPage(runtime.state, request, who, audit)),
   };
   const { local, sessions } = assembleApp<A>(runtime, (machine) => {
     const host = hostStore(hostOptions, runtime.state.store, machine);

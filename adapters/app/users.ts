@@ -55,6 +55,8 @@ export interface Caller {
   readonly id: string;
   /** The server itself, which reaches internal commands and queries. */
   readonly isTrusted: boolean;
+  /** An operator whose query must not read secret tables, or share the results of others. */
+  readonly isBelowAdmin?: boolean;
 }
 
 /** Throws a TypeError if the user is invalid. */

@@ -56,8 +56,8 @@ export function storeSettingsOf(options: {
 }
 
 /**
- * Starts a node whose machine holds this store. `onPageRequest` and `authorize` replace those of
- * the store. Throws a ConfigError.
+ * Starts a node whose machine holds this store. `onPageRequest`, `authorize` and `describe` replace
+ * those of the store. Throws a ConfigError.
  */
 export function hostStore(options: StoreHostOptions, store: Store, machine: Machine): HostedNode {
   return new HostedNode(
@@ -66,7 +66,7 @@ export function hostStore(options: StoreHostOptions, store: Store, machine: Mach
       ...(store.file ? diskHooks(options, store) : memoryHooks(options, store, machine)),
       snapshotEvery: { ...snapshotAfter, ...options.snapshotEvery },
       authorize: options.authorize ?? refuseKeys,
-      describe: auditLabels,
+      describe: options.describe ?? auditLabels,
       routes: (host) => [...routesOf(host, store), ...(options.routes?.(host) ?? [])],
       onPageRequest:
         options.onPageRequest ??

@@ -4,4 +4,4 @@ export { hostStore, storeSettingsOf } from './host.js';
 export { maxJsonBytes, parseJson } from './json-text.js';
 export type { StoreNodeOptions } from './options.js';
 export { refuseForeignOptions } from './options.js';
-export { refuseKeys } from './rights.js';
+export { auditLabelsWith, rangesOfRequest, refuseKeys } from './rights.js';

@@ -43,6 +43,7 @@ const refusals: Record<Foreign, string> = {
   steering: internal,
   addresses: internal,
   onAppRequest: internal,
+  withhold: internal,
   procedures: internal,
   httpListener: internal,
   traceWarning: internal,

@@ -4,7 +4,7 @@ import type { NodeRequest } from '../replica/protocol.js';
 import type { Identity } from '../rpc/identity.js';
 import type { AuditLabels } from '../server/security/audit.js';
 import { printable, printableWord } from '../codec/text.js';
-import type { Check, Operation, Range } from '../store/index.js';
+import type { Check, Key, Operation, Range } from '../store/index.js';
 import {
   allKeys,
   onlyKey,
@@ -42,6 +42,11 @@ export function refuseKeys({ name, prefixes }: Identity, request: NodeRequest): 
   return rule;
 }
 
+/** Throws a DecodeError for a request that has no key. */
+export function rangesOfRequest(request: NodeRequest): Range[] {
+  return usedRanges(toStoreRequest(request));
+}
+
 function usedRanges(request: Request): Range[] {
   if (request.type === 'transaction') return rangesOf(request.transaction);
   if (request.type === 'watch') return [watchedRange(request)];
@@ -49,34 +54,40 @@ function usedRanges(request: Request): Range[] {
   return [onlyKey(toKey(named.key))];
 }
 
-/** Without values, and without the ids of leases. */
-export const auditLabels: AuditLabels = {
-  request: (request) => {
-    const asked = toStoreRequest(request);
-    if (asked.type === 'transaction') {
-      const { checks, operations } = asked.transaction;
-      return [...checks, ...operations].filter(isAudited).map(describeStep);
-    }
-    const named = asked.type === 'command' ? asked.command : asked;
-    return `${named.type} ${printable(named.key)}`;
-  },
-  result: (result) => {
-    const { type } = toStoreAnswer({ type: 'result', result });
-    return type === 'committed' ? 'done' : type === 'checkFailed' ? 'conflict' : type;
-  },
-};
+export const auditLabels: AuditLabels = auditLabelsWith((key) => key);
+
+/** Without values, and without the ids of leases. `shown` returns what a line has for a key. */
+export function auditLabelsWith(shown: (key: Key) => Key): AuditLabels {
+  return {
+    request: (request) => {
+      const asked = toStoreRequest(request);
+      if (asked.type === 'transaction') {
+        const { checks, operations } = asked.transaction;
+        return [...checks, ...operations]
+          .filter(isAudited)
+          .map((step) => describeStep(step, shown));
+      }
+      const named = asked.type === 'command' ? asked.command : asked;
+      return `${named.type} ${printable(toBytes(shown(toKey(named.key))))}`;
+    },
+    result: (result) => {
+      const { type } = toStoreAnswer({ type: 'result', result });
+      return type === 'committed' ? 'done' : type === 'checkFailed' ? 'conflict' : type;
+    },
+  };
+}
 
 /** Renewals would push all other lines out of the log. */
 function isAudited(step: Check | Operation): boolean {
   return !('type' in step) || step.type !== 'renew';
 }
 
-function describeStep(step: Check | Operation): string {
+function describeStep(step: Check | Operation, shown: (key: Key) => Key): string {
   const type = 'type' in step ? step.type : 'check';
-  if ('key' in step) return `${type} ${printable(toBytes(step.key))}`;
+  if ('key' in step) return `${type} ${printable(toBytes(shown(step.key)))}`;
   if (!('range' in step)) return type;
   const { start, end } = step.range;
-  const upTo = end === allKeys.end ? '' : ` to before ${printableWord(toBytes(end))}`;
+  const upTo = end === allKeys.end ? '' : ` to before ${printableWord(toBytes(shown(end)))}`;
   const verb = type === 'deleteSome' ? 'deleteRange' : type;
-  return `${verb} from ${printableWord(toBytes(start))}${upTo}`;
+  return `${verb} from ${printableWord(toBytes(shown(start)))}${upTo}`;
 }

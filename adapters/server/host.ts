@@ -165,10 +165,11 @@ export class HostedNode implements StartedNode {
     who: Identity,
   ): void {
     const { security, metrics, guard } = this;
-    const refusal = security.refuse(who, request, isForwarded);
+    const refusal = security.refuse(who, request, isForwarded) ?? this.withheld(who, request);
     const { type } = request;
     const begin = isForwarded || refusal !== null ? null : metrics.startRequest(type);
-    const finish: OnAnswer<NodeAnswer> = (answer) => {
+    const finish: OnAnswer<NodeAnswer> = (given) => {
+      const answer = refusal ?? this.withheld(who, request) ?? given;
       if (begin !== null) metrics.onAnswer(type, begin, answer);
       if (!isForwarded) security.record(who, request, answer);
       if (request.type === 'barrier') guard.start.onBarrierAnswer(request.id, answer);
@@ -189,8 +190,30 @@ export class HostedNode implements StartedNode {
   ): AsyncIterable<NodeAnswer> | null {
     const answers = this.node.watch(request, signal, acceptsBacklog);
     if (answers === null || this.security.refuse(who, request) !== null) return null;
+    if (this.withheld(who, request) !== null) return null;
     this.security.record(who, request, null);
-    return answers;
+    return this.options.withhold ? this.untilWithheld(answers, who, request) : answers;
+  }
+
+  private withheld(who: Identity, request: NodeRequest): Failure | null {
+    const text = this.options.withhold?.(who, request) ?? null;
+    return text === null ? null : { type: 'refused', reason: 'forbidden', text };
+  }
+
+  /** The error ends the stream. A client that connects again then gets the refusal. */
+  private async *untilWithheld(
+    answers: AsyncIterable<NodeAnswer>,
+    who: Identity,
+    request: NodeRequest,
+  ): AsyncGenerator<NodeAnswer> {
+    for await (const answer of answers) {
+      const refusal = this.withheld(who, request);
+      if (refusal !== null) {
+        this.security.record(who, request, refusal);
+        throw new Error(refusal.text);
+      }
+      yield answer;
+    }
   }
 
   private async run(duties: readonly Duty<SnapshotFile>[]): Promise<void> {

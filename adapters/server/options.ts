@@ -61,6 +61,11 @@ export interface HostOptions
   readonly hosts?: readonly string[];
   /** Checks requests of clients, beside their roles. Default: the role is enough. */
   readonly authorize?: Authorize | undefined;
+  /**
+   * Checks reads by a rule that depends on the data, so it runs again before each answer, also of a
+   * stream. It must not throw.
+   */
+  readonly withhold?: Authorize | undefined;
   /** Names requests in the audit log. Default: by their type. */
   readonly describe?: AuditLabels | undefined;
   /** HTTP paths of the machine. */

@@ -76,7 +76,10 @@ it.each<[string, (admin: Admin, state: AppState) => unknown]>([
   ['an import', (admin) => admin.edit(edits.map((edit) => ({ ...edit, type: 'set' })))],
   ['deletes', (admin) => admin.edit(edits.map((edit) => ({ ...edit, type: 'delete' })))],
   ['the dashboard', (_, state) => browse(state, { ...search, type: 'browse' }, who)],
-  ['an older dashboard', (_, state) => answerPage(state, { type: 'list', prefix: '' }, who)],
+  [
+    'an older dashboard',
+    (_, state) => answerPage(state, { type: 'list', prefix: '' }, who, () => undefined),
+  ],
 ])('reads few records for a step of %s', async (_, step) => {
   const { cluster, admin, state } = await filled();
   const most = countReads(state);

@@ -13,6 +13,7 @@ import { maxValueBytes, withPrefix } from '../../store/index.js';
 import { NotLoaded } from '../data/app-state.js';
 import { keyOfText, loneSurrogate, timersTable } from '../data/layout.js';
 import { readTables } from '../data/read.js';
+import type { Secrets } from '../data/secrets.js';
 import type { ErrorFields } from '../errors.js';
 import { AppError, codes, errorOf, publicError } from '../errors.js';
 import type { Lane } from '../frames.js';
@@ -27,6 +28,7 @@ import { adminCodes, noSuchTable } from './errors.js';
 import type { ExportedRows, ListOptions, Row, Rows, TableSummary } from './reads.js';
 import { exportRows, firstRows, listRows, rangesOf, summariesOf } from './reads.js';
 import { parseRecord } from './record-text.js';
+import { auditedKey, maySeeSecrets, refuseSecrets } from './secret-rights.js';
 
 export type Audit = (who: Identity, what: string, outcome: string) => void;
 
@@ -40,7 +42,7 @@ export interface Run {
 export class Admin {
   constructor(
     private readonly sessions: Sessions,
-    private readonly audit: Audit,
+    readonly audit: Audit,
     readonly who: Identity,
   ) {}
 
@@ -53,9 +55,11 @@ export class Admin {
   async get(table: string, key: string, how?: ReadOptions): Promise<Row | null> {
     const { runtime } = this.sessions;
     const path = `${table}/${key}`;
-    this.require('read', path, `get ${toText(path)}`);
+    this.require('read', path, this.label('get', path));
     return this.read(how, () => {
+      this.requireSecrets('get', path);
       this.requireTable(table);
+      if (this.secrets.hasTable(table)) this.audit(this.who, this.label('get', path), 'done');
       const stored = runtime.state.store.keys.get(keyOfText(path));
       return stored && (firstRows(this.sessions, [stored])[0] as Row);
     });
@@ -63,15 +67,21 @@ export class Admin {
 
   /** A page of the readable records whose `TABLE/KEY` has this prefix. */
   list(prefix: string, how: ListOptions & ReadOptions = {}): Promise<Rows> {
-    return this.read(how, () => listRows(this.sessions, this.ranges('list', prefix), how));
+    return this.read(how, () => {
+      const ranges = this.ranges('list', prefix);
+      if (ranges.some((range) => this.secrets.prefixIn(range) !== undefined)) {
+        this.audit(this.who, this.label('list', prefix), 'done');
+      }
+      return listRows(this.sessions, ranges, how);
+    });
   }
 
   /** All such records, at one revision. It needs the right to all of them. */
   async *export(prefix: string): AsyncGenerator<ExportedRows> {
-    const what = `export ${toText(prefix)}`;
-    this.require('read', prefix, what);
+    this.require('read', prefix, this.label('export', prefix));
     const ranges = await this.read({}, () => this.ranges('export', prefix));
-    this.audit(this.who, what, 'begun');
+    this.requireSecrets('export', prefix);
+    this.audit(this.who, this.label('export', prefix), 'begun');
     try {
       yield* exportRows(this.sessions, ranges, this.sessions.gateway.revision);
     } catch (error) {
@@ -145,7 +155,7 @@ export class Admin {
       const value = input === undefined ? undefined : parseRecord(input);
       const result = await (kind === 'command'
         ? this.call(caller, name, value, lane)
-        : this.query(caller, name, value));
+        : this.query({ ...caller, isBelowAdmin: !maySeeSecrets(this.who) }, name, value));
       this.audit(this.who, what, 'done');
       return result;
     } catch (error) {
@@ -165,9 +175,11 @@ export class Admin {
     if (error) throw errorOf(error);
   }
 
-  private encode(edit: Edit<string>): Edit<Uint8Array> {
+  private encode(given: Edit<string>): Edit<Uint8Array> {
+    const isSecret = this.secrets.hasTable(given.table);
+    const edit = isSecret ? { ...given, isSecret } : given;
     const path = `${edit.table}/${edit.key}`;
-    const refusal = this.refuse('write', path);
+    const refusal = this.refuse('write', path) ?? this.refuseSecrets(path);
     if (refusal !== null) throw refusal;
     if (loneSurrogate.test(path)) throw new AppError(codes.invalid, 'the key has a lone surrogate');
     if (edit.type !== 'set') return edit;
@@ -178,7 +190,7 @@ export class Admin {
 
   private record(edits: readonly Edit<unknown>[], outcome: string): void {
     for (const { type, table, key } of edits) {
-      this.audit(this.who, `${type} ${toText(`${table}/${key}`)}`, outcome);
+      this.audit(this.who, this.label(type, `${table}/${key}`), outcome);
     }
   }
 
@@ -232,8 +244,11 @@ export class Admin {
   }
 
   private ranges(verb: string, prefix: string): Range[] {
-    const ranges = rangesOf(prefix, this.who);
-    if (ranges.length === 0) this.require('read', prefix, `${verb} ${toText(prefix)}`);
+    const ranges = rangesOf(this.sessions.runtime.state, prefix, this.who);
+    if (ranges.length === 0) {
+      this.require('read', prefix, this.label(verb, prefix));
+      this.requireSecrets(verb, prefix);
+    }
     if (prefix.includes('/')) this.requireTable(prefix.slice(0, prefix.indexOf('/')));
     return ranges;
   }
@@ -244,6 +259,30 @@ export class Admin {
     if (state.tables.has(name)) return;
     const isEmpty = state.store.keys.count(withPrefix(keyOfText(`${name}/`))) === 0;
     if (isEmpty || name.startsWith('$')) throw noSuchTable(state, name);
+  }
+
+  private get secrets(): Secrets {
+    return this.sessions.runtime.state.secrets;
+  }
+
+  /** For the audit log. */
+  private label(verb: string, path: string): string {
+    const key = keyOfText(path);
+    const audited = auditedKey(this.secrets, key);
+    return `${verb} ${toText(audited === key ? path : audited)}`;
+  }
+
+  /** Call it after any wait for the data, which may make a table secret. */
+  private requireSecrets(verb: string, prefix: string): void {
+    const refusal = this.refuseSecrets(prefix);
+    if (refusal === null) return;
+    this.audit(this.who, this.label(verb, prefix), 'forbidden');
+    throw refusal;
+  }
+
+  private refuseSecrets(prefix: string): AppError | null {
+    const text = refuseSecrets(this.secrets, this.who, withPrefix(keyOfText(prefix)));
+    return text === null ? null : new AppError(adminCodes.forbidden, text);
   }
 
   private require(role: Identity['role'], path: string, what: string): void {

@@ -33,7 +33,12 @@ export interface EditOptions {
   readonly keepsUnknown?: boolean | undefined;
 }
 
-export type Edit<Record> = EditOptions & { readonly table: string; readonly key: string } & (
+export type Edit<Record> = EditOptions & {
+  readonly table: string;
+  readonly key: string;
+  /** The node of the operator knows that the table is secret, and has checked the role. */
+  readonly isSecret?: true;
+} & (
     | { readonly type: 'set'; readonly record: Record }
     | { readonly type: 'delete' | 'retry' | 'cancel' }
   );
@@ -79,6 +84,10 @@ export function runEdits(
 function runEdit(app: App, draft: Draft, edit: Edit<Uint8Array>): void {
   const table = draft.state.tables.get(edit.table);
   if (table === undefined) throw noSuchTable(draft.state, edit.table);
+  if (!edit.isSecret && draft.state.secrets.hasTable(table.name)) {
+    const text = `${table.name} is secret: ask a node with the leader's program, as an admin`;
+    throw new AppError(adminCodes.forbidden, text);
+  }
   const stored = draft.peek(table.prefix + keyOfText(edit.key));
   requireRevision(stored, edit);
   if ((table.name === timersTable) !== (edit.type === 'retry' || edit.type === 'cancel')) {

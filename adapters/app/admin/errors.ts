@@ -1,11 +1,12 @@
 /** The refusals that only operators get. */
 import type { AppState } from '../data/app-state.js';
 import { timersTable } from '../data/layout.js';
+import { forbiddenCode } from '../data/secrets.js';
 import { AppError } from '../errors.js';
 
 export const adminCodes = {
   /** The role or the key prefixes of the operator do not allow it. */
-  forbidden: 'rxraft/forbidden',
+  forbidden: forbiddenCode,
   /** There is no such table, record or timer. */
   missing: 'rxraft/missing',
   /** The record has changed since it was read, or its state does not allow it now. */

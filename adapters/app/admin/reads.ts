@@ -22,11 +22,14 @@ import type { Runtime } from '../runtime.js';
 import { faultOf } from './checks.js';
 import { adminCodes } from './errors.js';
 import { recordText } from './record-text.js';
+import { maySeeSecrets } from './secret-rights.js';
 
 export interface TableSummary {
   readonly name: string;
-  /** Of the records that the operator may read. */
+  /** Of the records within the prefixes of the operator. */
   readonly count: number;
+  /** The table is secret, and the operator is no admin. */
+  readonly isLocked?: true;
   readonly indexes: readonly {
     readonly name: string;
     readonly fields: readonly string[];
@@ -73,7 +76,12 @@ const page = { rows: 500, bytes: 256 << 10 };
 const maxKeptBytes = 128 << 20;
 
 /** For a prefix of `TABLE/KEY`. Timers are included only if it names their table. */
-export function rangesOf(prefix: string, who: Identity): Range[] {
+export function rangesOf({ secrets }: AppState, prefix: string, who: Identity): Range[] {
+  const ranges = rangesWithSecrets(prefix, who);
+  return maySeeSecrets(who) ? ranges : secrets.removeFrom(ranges);
+}
+
+function rangesWithSecrets(prefix: string, who: Identity): Range[] {
   const tables = { start: withPrefix('$').end, end: allKeys.end };
   return readableRanges(prefix, who)
     .map((range) => (prefix.startsWith(`${timersTable}/`) ? range : intersect(range, tables)))
@@ -82,9 +90,16 @@ export function rangesOf(prefix: string, who: Identity): Range[] {
 
 export function summariesOf(state: AppState, who: Identity): TableSummary[] {
   return [...state.tables.values()].flatMap((table) => {
-    const ranges = rangesOf(table.prefix, who);
+    const ranges = rangesWithSecrets(table.prefix, who);
     const indexes = table.indexes.map(({ name, fields, isUnique }) => ({ name, fields, isUnique }));
-    return ranges.length === 0 ? [] : { name: table.name, count: countOf(state, ranges), indexes };
+    if (ranges.length === 0) return [];
+    const isLocked = !maySeeSecrets(who) && state.secrets.hasTable(table.name);
+    return {
+      name: table.name,
+      count: countOf(state, ranges),
+      indexes,
+      ...(isLocked && { isLocked }),
+    };
   });
 }
 

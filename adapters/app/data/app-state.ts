@@ -14,7 +14,8 @@ import { plainValues } from '../users.js';
 import type { MigrationProgress } from './indexes.js';
 import { Indexes } from './indexes.js';
 import type { IndexLayout, TableLayout } from './layout.js';
-import { isIndexKey, layoutOf } from './layout.js';
+import { isIndexKey, layoutOf, ownKeys } from './layout.js';
+import { Secrets } from './secrets.js';
 
 const notMigrated: MigrationProgress = { names: [], next: null };
 
@@ -32,6 +33,7 @@ export class AppState {
   readonly tables: ReadonlyMap<string, TableLayout>;
   readonly store: Store;
   readonly indexes: Indexes;
+  readonly secrets: Secrets;
   readonly now: () => number;
 
   /** Throws a ConfigError. */
@@ -45,6 +47,9 @@ export class AppState {
       hasTransactions: true,
       derivation: this.indexes,
     });
+    this.secrets = new Secrets(app.tables, this.store, () =>
+      this.tryRead((keys) => keys.get(ownKeys.secrets)),
+    );
     this.now = now;
   }
 

@@ -34,6 +34,8 @@ export const ownKeys = {
   ages: '$ages',
   /** For each running node with records of presence: the tables that have them. */
   holders: '$holders/',
+  /** The names of the secret tables. */
+  secrets: '$secrets',
   requests: '$requests/',
   migrations: '$migrations/',
 };

@@ -8,6 +8,7 @@ import type { AppState } from './app-state.js';
 import { NotLoaded } from './app-state.js';
 import type { IndexLayout, TableLayout } from './layout.js';
 import { firstRecords } from './rows.js';
+import { forbiddenCode } from './secrets.js';
 
 /** A step of rxraft's own work reads no further record beyond this. */
 export const stepBytes: number = 2 << 20;
@@ -23,6 +24,8 @@ export class Reader implements Reads {
   /** What counts towards `recordsRead`. */
   cost = 0;
   isClosed = false;
+  /** See `Caller`. */
+  isBelowAdmin = false;
   /** Set if a migration or a new index has ended the run. It says whether that is complete. */
   awaited: (() => boolean) | null = null;
   /** Called at each read and write. It throws when the time of the run is over. */
@@ -50,6 +53,9 @@ export class Reader implements Reads {
   }
 
   requireUsable(table: TableLayout): void {
+    if (this.isBelowAdmin && this.state.secrets.hasTable(table.name)) {
+      this.fail(forbiddenCode, `it reads the secret table ${table.name}, which needs admin`);
+    }
     if (this.state.obstacleOf(table) === null) return;
     this.awaited = () => this.state.obstacleOf(table) === null;
     this.fail(codes.unavailable, 'the data is being migrated: try again later');

@@ -26,6 +26,7 @@ export class Branch {
   private readonly id = randomInteger();
   private links = 0;
   private last: Uint8Array | null;
+  private readonly secretNames: Uint8Array | null;
   private drafts = 0;
   private bytes = 0;
 
@@ -33,6 +34,7 @@ export class Branch {
   constructor(private readonly state: AppState) {
     const record = state.store.keys.get(ownKeys.chain);
     this.last = record && valueOf(record).slice();
+    this.secretNames = state.secrets.update();
   }
 
   get isEmpty(): boolean {
@@ -62,6 +64,11 @@ export class Branch {
     writeNumber(id, numberBytes, (this.links += 1));
     const checks = [{ key: ownKeys.chain, expected: this.last }];
     const operations: Operation[] = [];
+    // No node may have a secret before it has the name of its table.
+    if (this.links === 1 && this.secretNames !== null) {
+      const value = this.secretNames;
+      operations.push({ type: 'put', key: ownKeys.secrets, value, ttlMs: 0, lease: 0 });
+    }
     for (const { key, fields, isReplaced } of writes) {
       if (isReplaced || isIndexKey(key)) continue;
       if (fields === null) operations.push({ type: 'delete', key });

@@ -24,7 +24,7 @@ export interface QueryCall {
   readonly name: string;
   readonly input: () => unknown;
   readonly page: PageRequest;
-  /** These three as a text. No such text begins with another. */
+  /** These three and `isBelowAdmin` as a text. No such text begins with another. */
   readonly call: string;
   readonly caller: Caller;
 }
@@ -75,6 +75,7 @@ export class Evaluation {
     private readonly find: (sharedKey: string) => Result | undefined,
   ) {
     this.warn = jsonWarningOf(runtime, `query ${query.name}`);
+    reader.isBelowAdmin = query.caller.isBelowAdmin === true;
     this.taken = { cost: 0, at: clock.now() };
   }
 

@@ -94,7 +94,7 @@ export class Subscriptions implements Batch {
       charged: [],
       tookMs: 0,
       sent: null,
-      call: JSON.stringify([name, page]) + toKey(encoded),
+      call: JSON.stringify([name, page, caller.isBelowAdmin]) + toKey(encoded),
       input: () => plainValues.decode(encoded),
     };
     this.all.set(id, query);

@@ -53,11 +53,12 @@ async function printTables(flags: ClientFlags & { readonly json?: true }): Promi
   process.stderr.write(`\nDashboard: ${admin.url}/\n`);
 }
 
-function cellsOf({ name, count, indexes }: TableSummary): string[] {
+function cellsOf({ name, count, indexes, isLocked }: TableSummary): string[] {
   const texts = indexes.map(
     (index) => `${index.isUnique ? 'unique ' : ''}${index.name}(${index.fields.join(', ')})`,
   );
-  return [name, count.toLocaleString('en-US'), texts.join(', ') || '-'].map(stripControlChars);
+  const label = isLocked ? `${name} (locked)` : name;
+  return [label, count.toLocaleString('en-US'), texts.join(', ') || '-'].map(stripControlChars);
 }
 
 async function run(name: string, text: string | undefined, flags: RunFlags): Promise<void> {

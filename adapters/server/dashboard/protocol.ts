@@ -147,6 +147,8 @@ export interface Sheet {
 export interface TableSummary {
   readonly name: string;
   readonly count: number;
+  /** The table is secret, and the client is no admin. */
+  readonly isLocked?: true;
   readonly indexes: readonly { readonly name: string; readonly fields: readonly string[] }[];
 }
 

@@ -1,6 +1,6 @@
 /**
- * The audit log: a line of JSON for each change that a client has asked for, and for each request
- * that was refused because of missing rights. It has no values.
+ * The audit log: a line of JSON for each change that a client has asked for, for each read of
+ * secrets, and for each request that was refused because of missing rights. It has no values.
  */
 import { createHash } from 'node:crypto';
 import { ConfigError } from '../../../lib/config.js';
@@ -21,6 +21,8 @@ export interface AuditLabels {
   readonly request: (request: NodeRequest) => string | readonly string[];
   /** The outcome of a command, such as `conflict`. Default: `done`. */
   readonly result?: (result: Uint8Array) => string;
+  /** Whether a read gets a line even if it is allowed. Default false. */
+  readonly isSecret?: (request: NodeRequest) => boolean;
 }
 
 export interface AuditOptions {
@@ -52,7 +54,8 @@ export class AuditLog {
 
   record(who: Identity, request: NodeRequest, answer: NodeAnswer | Failure | null): void {
     const outcome = answer === null ? 'begun' : outcomeOf(answer, this.options.describe);
-    if (kindOf(request).isAudited !== true && outcome !== 'forbidden') return;
+    const isAudited = kindOf(request).isAudited ?? this.options.describe?.isSecret?.(request);
+    if (!isAudited && outcome !== 'forbidden') return;
     for (const what of [this.describe(request)].flat()) this.recordLine(who, what, outcome);
   }
 

@@ -7,7 +7,9 @@ import { AppError } from '../../errors.js';
 import type { Admin } from '../admin.js';
 import type { Row } from '../reads.js';
 import { parseRecord, recordText } from '../record-text.js';
+import { maySeeSecrets } from '../secret-rights.js';
 import { browse } from './browse.js';
+import { pollAudit } from './polls.js';
 
 /** Leaves room for the key, and for the edit. */
 const maxShownBytes = maxAppFrameBytes - (64 << 10);
@@ -22,6 +24,10 @@ export async function answerApp(
   try {
     switch (request.type) {
       case 'browse':
+        if (state.tables.has(request.table) && state.secrets.hasTable(request.table)) {
+          const outcome = maySeeSecrets(admin.who) ? 'done' : 'forbidden';
+          pollAudit(admin.audit, request)(admin.who, `browse ${request.table}/`, outcome);
+        }
         return state.read(() => browse(state, request, admin.who));
       case 'open':
         return opened(await admin.get(request.table, request.key, { consistency: 'stale' }));

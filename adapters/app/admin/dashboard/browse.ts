@@ -2,7 +2,15 @@
 import type { BrowseRequest, Cursor, Identity, PageAnswer, Sheet } from '../../../server/index.js';
 import { includesRole } from '../../../server/index.js';
 import type { Key, Range, StoredRecord } from '../../../store/index.js';
-import { allKeys, contains, intersect, keyAfter, keyOf, revisionOf } from '../../../store/index.js';
+import {
+  allKeys,
+  contains,
+  intersect,
+  keyAfter,
+  keyOf,
+  revisionOf,
+  withPrefix,
+} from '../../../store/index.js';
 import type { AppState } from '../../data/app-state.js';
 import { entriesOf } from '../../data/entries.js';
 import type { IndexLayout, TableLayout } from '../../data/layout.js';
@@ -13,7 +21,9 @@ import { rowOf } from '../../data/selection.js';
 import { AppError, codes } from '../../errors.js';
 import { queueOf } from '../../leader/timer-queue.js';
 import { nodeTimes } from '../../time-limits.js';
+import { adminCodes } from '../errors.js';
 import { rangesOf, summariesOf } from '../reads.js';
+import { refuseSecrets } from '../secret-rights.js';
 import type { Entry } from './cells.js';
 import { decodedBytes, recordCells, timerCells } from './cells.js';
 import { searchIndex } from './search.js';
@@ -74,8 +84,10 @@ function searchOf(state: AppState, request: BrowseRequest, who: Identity): Searc
   const invalid = (text: string): AppError => new AppError(codes.invalid, text);
   const table = state.tables.get(request.table);
   if (table === undefined) throw invalid(`this node has no table ${request.table}`);
+  const refusal = refuseSecrets(state.secrets, who, withPrefix(table.prefix));
+  if (refusal !== null) throw new AppError(adminCodes.forbidden, refusal);
   if (request.index === '') {
-    const ranges = rangesOf(table.prefix + (request.values[0] ?? ''), who);
+    const ranges = rangesOf(state, table.prefix + (request.values[0] ?? ''), who);
     return { table, index: null, ranges, hasRepeats: false };
   }
   // Its counts and cursors would tell of the other records.

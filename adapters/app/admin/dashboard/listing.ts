@@ -1,15 +1,19 @@
 /** Answers `list` with the start of all tables, for the dashboards that older nodes serve. */
 import { inspect } from 'node:util';
-import { cellOf, listing, maxRows, readableRanges } from '../../../key-value/index.js';
+import { cellOf, listing, maxRows } from '../../../key-value/index.js';
 import type { DataTable, Identity, PageAnswer, PageRequest } from '../../../server/index.js';
 import type { Range, StoredRecord } from '../../../store/index.js';
-import { contains, keyOf, toBytes, valueOf } from '../../../store/index.js';
+import { allKeys, contains, keyOf, toBytes, valueOf } from '../../../store/index.js';
 import type { AppState } from '../../data/app-state.js';
 import { decodeRecord, onlyCommands } from '../../data/app-state.js';
 import { keyOfText, timersTable } from '../../data/layout.js';
 import { Reader } from '../../data/reader.js';
 import type { Timer } from '../../leader/context.js';
 import { timersOf } from '../../leader/context.js';
+import type { Audit } from '../admin.js';
+import { rangesOf } from '../reads.js';
+import { maySeeSecrets } from '../secret-rights.js';
+import { pollAudit } from './polls.js';
 
 /** These limit the work of a request, which each page repeats every second. */
 const maxDecodedBytes = 16 << 10;
@@ -18,8 +22,16 @@ const maxSearchedFailures = 5000;
 const timerColumns = ['key', 'due', 'attempts', 'error', 'input'];
 
 /** The prefix of the request is that of the keys in each table. Rights name `TABLE/KEY`. */
-export function answerPage(state: AppState, request: PageRequest, who: Identity): PageAnswer {
+export function answerPage(
+  state: AppState,
+  request: PageRequest,
+  who: Identity,
+  audit: Audit,
+): PageAnswer {
   if (request.type !== 'list') return { outcome: 'refused', text: onlyCommands };
+  if (maySeeSecrets(who) && state.secrets.prefixIn(allKeys) !== undefined) {
+    pollAudit(audit, request)(who, 'browse all tables', 'done');
+  }
   const answer = state.tryRead(() => listTables(state, request.prefix, who));
   return answer ?? { outcome: 'refused', text: 'the node is loading its data' };
 }
@@ -27,7 +39,7 @@ export function answerPage(state: AppState, request: PageRequest, who: Identity)
 function listTables(state: AppState, keyPrefix: string, who: Identity): PageAnswer {
   const reader = new Reader(state);
   const tables = [...state.tables.values()].flatMap(({ name, prefix }): DataTable[] => {
-    const ranges = readableRanges(prefix + keyPrefix, who);
+    const ranges = rangesOf(state, prefix + keyPrefix, who);
     if (ranges.length === 0) return [];
     const total = ranges.reduce((sum, range) => sum + reader.count(range), 0);
     const records = ranges.flatMap((range) => reader.listSome(range, maxRows)).slice(0, maxRows);

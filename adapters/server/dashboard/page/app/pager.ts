@@ -50,15 +50,20 @@ export class Pager {
     return this.sheet?.tables.filter(({ name }) => name !== timersName) ?? [];
   }
 
+  get isLocked(): boolean {
+    return this.sheet?.tables.find(({ name }) => name === this.search.table)?.isLocked === true;
+  }
+
   show(table: string, search: Partial<Search> = {}): void {
     this.wantsTable = false;
     this.sheet &&= { ...this.sheet, columns: [], rows: [], total: null, next: null };
     this.change({ ...byKey, ...search, table });
   }
 
-  /** With its search. At first, that is the first table, as soon as it is known. */
+  /** With its search. At first, that is the first readable table, as soon as it is known. */
   showLastTable(): void {
-    this.show(this.lastSearch.table || (this.tables[0]?.name ?? ''), this.lastSearch);
+    const first = this.tables.find(({ isLocked }) => !isLocked) ?? this.tables[0];
+    this.show(this.lastSearch.table || (first?.name ?? ''), this.lastSearch);
     this.wantsTable = this.search.table === '';
   }
 

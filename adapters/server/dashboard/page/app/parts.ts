@@ -23,13 +23,21 @@ export function failureText({ outcome, text }: Outcome): string {
 
 export function choice(
   name: string,
-  count: number,
+  count: number | 'locked',
   isCurrent: boolean,
   onClick: () => void,
 ): TemplateResult {
   return html`<button aria-current=${isCurrent} @click=${onClick}>
-    <span>${name}</span> <small>${countText(count)}</small>
+    <span>${name}</span> <small>${count === 'locked' ? count : countText(count)}</small>
   </button>`;
+}
+
+export function lockedView(reason: string): TemplateResult {
+  return html`<section aria-label="Locked">
+    <p class="empty">
+      ${reason} Run <code>rxraft login</code> with the role <code>admin</code>, and open its link.
+    </p>
+  </section>`;
 }
 
 export function searchField(pager: Pager, label: string, field = 0): TemplateResult {

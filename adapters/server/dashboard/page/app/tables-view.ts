@@ -3,7 +3,7 @@ import { live } from 'lit/directives/live.js';
 import type { TemplateResult } from 'lit/html.js';
 import { html, nothing } from 'lit/html.js';
 import type { Pager } from './pager.js';
-import { choice, rowsView, searchField, typedText } from './parts.js';
+import { choice, lockedView, rowsView, searchField, typedText } from './parts.js';
 import type { RecordDialog } from './record-dialog.js';
 
 const hint = html`<p class="note">
@@ -22,10 +22,12 @@ export function tablesView(pager: Pager, dialog: RecordDialog): TemplateResult {
   const create = html`<button class="last" @click=${() => dialog.create(table)}>
     New record
   </button>`;
-  const choices = tables.map(({ name, count }) =>
-    choice(name, count, name === table, () => pager.show(name)),
+  const choices = tables.map(({ name, count, isLocked }) =>
+    choice(name, isLocked ? 'locked' : count, name === table, () => pager.show(name)),
   );
-  return html`<nav class="choices" aria-label="Tables">${choices}</nav>
+  const nav = html`<nav class="choices" aria-label="Tables">${choices}</nav>`;
+  if (pager.isLocked) return html`${nav} ${lockedView(`The table ${table} is secret.`)}`;
+  return html`${nav}
     <section aria-label="Records">
       <div class="bar">
         <label>

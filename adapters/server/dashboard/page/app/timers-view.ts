@@ -5,7 +5,7 @@ import type { SheetRow } from '../../protocol.js';
 import { timersName } from '../../protocol.js';
 import type { Requests } from '../requests.js';
 import type { Pager } from './pager.js';
-import { choice, failureText, rowsView, searchField } from './parts.js';
+import { choice, failureText, lockedView, rowsView, searchField } from './parts.js';
 import type { RecordDialog } from './record-dialog.js';
 
 const queueNames = { failed: 'Failed', command: 'Commands', task: 'Tasks', cron: 'Crons' };
@@ -34,10 +34,14 @@ export class TimersView {
         }),
       ),
     );
-    return html`<nav class="choices" aria-label="Queues">
-        ${choice('All', all, shown === null, () => pager.show(timersName))}
-        ${sheet?.queues ? queues : nothing}
-      </nav>
+    const nav = html`<nav class="choices" aria-label="Queues">
+      ${choice('All', all, shown === null, () => pager.show(timersName))}
+      ${sheet?.queues ? queues : nothing}
+    </nav>`;
+    if (pager.isLocked) {
+      return html`${nav} ${lockedView('Timers may have values of the secret tables.')}`;
+    }
+    return html`${nav}
       <section aria-label="Timers">
         <div class="bar">${shown === null ? searchField(pager, 'Key begins with') : nothing}</div>
         ${rowsView(pager, dialog, sheet?.canWrite ? (row) => this.buttons(row) : undefined)}
