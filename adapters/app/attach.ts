@@ -13,7 +13,6 @@ import {
   of,
   Subject,
   Subscription,
-  take,
   tap,
   switchMap,
   takeUntil,
@@ -27,7 +26,10 @@ import { claimPath, reject } from '../network/websocket/upgrade.js';
 import { validateAllowedOrigin } from '../server/index.js';
 import { toJson } from '../codec/text.js';
 import { closeCodes } from './frames.js';
-import { loginsOfRequests } from './live/logins.js';
+import type { LoginEvent } from './live/live-login.js';
+import { liveLogin } from './live/live-login.js';
+import type { LoginRun } from './live/login-run.js';
+import { runsOfRequests, scopeOf } from './live/login-run.js';
 import type { Sessions } from './live/sessions.js';
 import { SocketPeer } from './live/socket.js';
 import { rarely } from './live/warnings.js';
@@ -46,6 +48,14 @@ export interface AttachOptions<User> {
   readonly origins?: readonly string[];
 }
 
+const ifWriting =
+  'authenticate writes, so a login does not follow what your own code reads there: move the ' +
+  'write, or give each node.read that the login must follow the option forLogin';
+
+const ifLate =
+  `authenticate took more than ${pageTimes.handshakeMs} ms, so a renewed cookie has missed the ` +
+  'handshake: make it faster, or users are logged out when their old cookie expires';
+
 /** Throws a ConfigError. */
 export function attach(
   sessions: Sessions,
@@ -59,6 +69,10 @@ export function attach(
   const warn = rarely(runtime.warn, scheduler);
   const maxPayload = Math.min(limits.frameBytes, 2 ** 30);
   const sockets = new WebSocketServer({ noServer: true, clientTracking: false, maxPayload });
+  const cookies = new WeakMap<IncomingMessage, readonly string[]>();
+  sockets.on('headers', (headers, request) => {
+    for (const cookie of cookies.get(request) ?? []) headers.push(`Set-Cookie: ${cookie}`);
+  });
   const closing$ = new Subject<void>();
   const onUpgrade = (request: IncomingMessage, stream: Duplex, head: Buffer): void => {
     if (!isAllowedOrigin(request, origins)) {
@@ -66,11 +80,13 @@ export function attach(
       return reject(stream, '403 Forbidden: a page of another origin needs the option origins');
     }
     let accepted: SocketPeer | undefined;
+    const used$ = new Subject<void>();
     // A page can read the code of a closed socket, but not the status of a refused one.
     const accept = (use: (peer: SocketPeer) => void): void => {
       if (accepted) return use(accepted);
       sockets.handleUpgrade(request, stream, head, (socket) => {
         const peer = (accepted = new SocketPeer(socket, stream, sessions));
+        peer.used$.subscribe(used$);
         closing$
           .pipe(takeUntil(fromEvent(stream, 'close')))
           .subscribe(() => peer.close(closeCodes.tryAgain, 'this node stops'));
@@ -81,36 +97,36 @@ export function attach(
       report(error, 'authenticate');
       accept((peer) => peer.close(closeCodes.tryAgain, 'the server failed to check the login'));
     };
-    const serve = (peer: SocketPeer, caller: Caller): void => {
-      const validUntil = loginsOfRequests.get(request);
-      const next = (): void => peer.close(closeCodes.disconnected, 'the login has changed');
-      // Check first: `serve` runs the frames that have waited, unless the peer is closed.
-      if (validUntil !== undefined) {
-        sessions.logins
-          .end$(validUntil, caller.user)
-          .pipe(take(1), takeUntil(fromEvent(stream, 'close')))
-          .subscribe({ next, error: fail });
-      }
-      peer.serve(caller);
+    const onRun = (run: LoginRun, caller: Caller | null): void => {
+      if (run.hasWritten && run.hasImplicitReads) runtime.warnOnce('login that writes', ifWriting);
+      if (caller === null || run.cookies.length === 0) return;
+      if (accepted) runtime.warnOnce('late cookie', ifLate);
+      cookies.set(request, run.cookies);
+    };
+    const onEvent = (event: LoginEvent): void => {
+      early.unsubscribe();
+      accept((peer) => {
+        if (event.type === 'valid') peer.serve(event.caller);
+        else if (event.type === 'held') peer.hold();
+        else peer.close(event.code, event.reason);
+      });
     };
     const refused$ = closing$.pipe(
       tap(() => accepted ?? reject(stream, '503 Service Unavailable: this node stops')),
     );
     const early = timer(pageTimes.handshakeMs, scheduler).subscribe(() => accept(noop));
     const late$ = throwError(() => new Error(`it took more than ${pageTimes.authenticationMs} ms`));
-    authenticated(sessions, request, options)
-      .pipe(
+    const authenticate = (run: LoginRun): Observable<Caller | null> =>
+      authenticated(sessions, request, options, run).pipe(
         timeout({ first: pageTimes.authenticationMs, with: () => late$, scheduler }),
+        tap((caller) => onRun(run, caller)),
+      );
+    liveLogin({ authenticate, used$, scheduler, now: () => Date.now() })
+      .pipe(
         finalize(() => early.unsubscribe()),
         takeUntil(merge(refused$, fromEvent(stream, 'error'), fromEvent(stream, 'close'))),
       )
-      .subscribe({
-        next: (caller) =>
-          accept((peer) =>
-            caller ? serve(peer, caller) : peer.close(closeCodes.unauthenticated, 'log in first'),
-          ),
-        error: fail,
-      });
+      .subscribe({ next: onEvent, error: fail });
   };
   const release = claimPath(server, path, onUpgrade);
   if (release === null)
@@ -140,14 +156,17 @@ function authenticated(
   sessions: Sessions,
   request: IncomingMessage,
   options: AttachOptions<unknown>,
+  run: LoginRun,
 ): Observable<Caller | null> {
+  const work = (): unknown => options.authenticate(request);
+  runsOfRequests.set(request, run);
   const disconnected = new Set<string>();
   const watching = sessions.disconnected$.subscribe((id) => disconnected.add(id));
-  return defer(async () => options.authenticate(request)).pipe(
+  return defer(async () => scopeOf(sessions.runtime.app)?.enter(run, work) ?? work()).pipe(
     map((user) => (user || user === 0 ? callerOf(sessions.runtime.app, user, false) : null)),
     switchMap((caller) =>
       caller && disconnected.has(caller.id)
-        ? authenticated(sessions, request, options)
+        ? authenticated(sessions, request, options, run)
         : of(caller),
     ),
     finalize(() => watching.unsubscribe()),

@@ -2,7 +2,7 @@
 import { first, Observable, throwError } from 'rxjs';
 import type { Observer } from 'rxjs';
 import { observablePromise } from '../clock/virtual-time.js';
-import type { Machine, NodeHandle, ReadOptions, StartedNode } from '../replica/index.js';
+import type { Machine, NodeHandle, StartedNode } from '../replica/index.js';
 import { handleOf } from '../replica/index.js';
 import type { Api, Calls } from './client/api.js';
 import { apiOf } from './client/api.js';
@@ -15,6 +15,7 @@ import type { CallAs } from './leader/task-attempt.js';
 import type { Change } from './live/changes.js';
 import { changesOf } from './live/changes.js';
 import { encodeInput } from './live/input.js';
+import type { AppReadOptions } from './live/logins.js';
 import { Sessions } from './live/sessions.js';
 import { appMachine } from './machine.js';
 import { procedureOf } from './procedures.js';
@@ -38,7 +39,7 @@ export interface LocalApp<A extends App> extends NodeHandle, Api<A, false> {
   /** Reads once. Waits up to `timeoutMs` for a migration. Rejects with a RequestError. */
   readonly read: <Part>(
     selector: (db: ReadOnlyDatabase<A['tables']>) => Part,
-    options?: ReadOptions,
+    options?: AppReadOptions,
   ) => Promise<Part>;
   /**
    * The committed changes that this node applies from now on, in order. Errors if the node fails,
@@ -88,7 +89,8 @@ function localApp<A extends App>(
     },
     ...apiOf<A, false>(own),
     as: (user) => apiOf(localCalls(sessions, callerOf(app, user, true))),
-    read: (selector, how) => readTables(node, state, selector, how),
+    read: (selector, how) =>
+      readTables(node, state, selector, how, sessions.logins.followerOf(how)),
     changes$: (table) => changesOf(sessions, table),
     disconnect: (user) => {
       const { id } = callerOf(app, user, true);
@@ -128,6 +130,7 @@ export function localCalls(sessions: Sessions, caller: Caller): Calls {
   ): Observable<unknown> =>
     new Observable((subscriber) => {
       if (tracker.phase === 'ended') return subscriber.error(endedError());
+      sessions.logins.onCall(type);
       const id = (lastId += 1);
       observers.set(id, subscriber);
       subscriber.add(() => {

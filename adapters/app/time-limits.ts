@@ -167,6 +167,16 @@ export const pageTimes = {
 export const loginTimes = {
   /** The end of a login is computed again this often: timers do not follow a corrected clock. */
   recheckMs: 10 * minute,
+  /** A plugin may accept a session that has expired. It is asked again only after this time. */
+  shortestMs: second,
+  /** If the records of a login keep changing, its page is served this long between the runs. */
+  turnMs: 100,
+  /** Use renews an open login after this part of its time, since a renewal needs a handshake. */
+  renewalShare: 1 / 5,
+  /** The renewal follows the use by this time, so that a command has its answer first. */
+  renewalDelayMs: second,
+  /** For the hooks and the link between a replaced session and the browser's new cookie. */
+  replacementMs: 15 * second,
   /** While an expired record exists, Better Auth can answer "expired" instead of "invalid". */
   keepExpiredMs: hour,
   /** Records that expire within this time share one sweep. */

@@ -27,7 +27,11 @@ const config = {
 };
 
 /** Throws a ConfigError if the options need a table or an index that is not `defined`. */
-export function adapterOf(runner: Runner, defined: Models, options: BetterAuthOptions): DBAdapter {
+export function adapterOf(
+  runner: Pick<Runner, 'run' | 'transaction'>,
+  defined: Models,
+  options: BetterAuthOptions,
+): DBAdapter {
   const models = modelsOf(options);
   for (const [model, { indexes }] of Object.entries(models)) {
     const known = defined[model]?.indexes.map((index) => JSON.stringify(index));

@@ -1,54 +1,114 @@
-/** Finds the session of a page, and tells `attach` how long it is valid. */
+/** Finds the session of a page, and tells the run of `authenticate` how long it holds. */
 import type { IncomingMessage } from 'node:http';
-import { isDeepStrictEqual } from 'node:util';
+import { isAPIError } from 'better-auth/api';
 import { fromNodeHeaders } from 'better-auth/node';
 import { ConfigError } from '../../../lib/config.js';
-import type { ValidUntil } from '../live/logins.js';
-import { loginsOfRequests } from '../live/logins.js';
-import type { Fields } from './models.js';
-import { tableOf } from './models.js';
+import type { LoginRun } from '../live/login-run.js';
+import { loginTimes } from '../time-limits.js';
+import { isWrite } from './operations.js';
+import type { Run, Runner } from './runner.js';
+import { readingSession, scope } from './scope.js';
 
 /** What `betterAuth` returns. */
-export interface SessionSource<User> {
+export interface SessionSource<User, Found = { user: User; session: { id: string } }> {
   readonly api: {
     readonly getSession: (request: {
       headers: Headers;
       query: { disableCookieCache: boolean; disableRefresh: boolean };
-    }) => Promise<{ user: User; session: { id: string } } | null>;
+    }) => Promise<Found | null>;
   };
+}
+
+/** A plugin may leave out any of these. */
+export interface FoundSession {
+  readonly user?: unknown;
+  readonly session?: { readonly expiresAt?: Date | string };
+  readonly needsRefresh?: boolean;
 }
 
 /** Rejects if the session can't be read, so that the page tries again. */
-export async function authenticate<User>(
-  auth: SessionSource<User>,
+export async function findUser(
+  auth: SessionSource<unknown, FoundSession>,
   request: IncomingMessage,
-): Promise<User | null> {
-  const found = await auth.api.getSession({
-    headers: fromNodeHeaders(request.headers),
-    // A cached session may be revoked, and a WebSocket can't renew a cookie.
-    query: { disableCookieCache: true, disableRefresh: true },
-  });
-  if (found === null) return null;
-  if (typeof found.session?.id !== 'string' || !found.user) {
-    throw new ConfigError('customSession', 'return the user and the session, with its id');
-  }
-  loginsOfRequests.set(request, validityOf(found.session.id, found.user));
-  return found.user;
+  userOf: (found: FoundSession) => unknown = userOfSession,
+): Promise<unknown> {
+  const found = await findSession(auth, request);
+  return found && userOf(found);
 }
 
-/** A connection also ends when a field of its user changes, such as a role. */
-function validityOf(id: string, found: Fields): ValidUntil {
-  let first: Fields | undefined;
-  return (db, user) => {
-    const session = tableOf(db, 'session').get(id);
-    const stored = session && tableOf(db, 'user').get(String(session['userId']));
-    if (session === undefined || stored === undefined) return 0;
-    // Plugins may transform `found`, so it counts only if the record has changed since.
-    const isChanged = Math.abs(Number(stored['updatedAt']) - Number(found['updatedAt'])) > 0;
-    const before = (first ??= isChanged ? found : stored);
-    const isCurrent = Object.keys(user ?? {}).every((field) =>
-      isDeepStrictEqual(before[field] ?? null, stored[field] ?? null),
-    );
-    return isCurrent ? Number(session['expiresAt']) : 0;
+async function findSession(
+  auth: SessionSource<unknown, FoundSession>,
+  request: IncomingMessage,
+): Promise<FoundSession | null> {
+  const run = scope.current();
+  const ask = (more?: object): Promise<FoundSession | null> =>
+    auth.api.getSession({
+      headers: fromNodeHeaders(request.headers),
+      // A cached session may be revoked. Outside of `attach`, no answer would get the new cookie.
+      query: { disableCookieCache: true, disableRefresh: !run || run.purpose === 'check' },
+      ...more,
+    });
+  if (run === undefined) return ask().catch(nullIfRefused);
+  readingSession.add(run);
+  try {
+    let found = await ask();
+    if (found?.needsRefresh === true) found = await ask({ method: 'POST' });
+    const expiresAt = new Date(found?.session?.expiresAt ?? NaN).getTime();
+    endAt(run, Math.max(expiresAt, Date.now() + loginTimes.shortestMs));
+    return found;
+  } catch (error) {
+    return nullIfRefused(error);
+  } finally {
+    readingSession.delete(run);
+  }
+}
+
+/** Plugins throw for a wrong or revoked key. */
+function nullIfRefused(error: unknown): null {
+  if (isAPIError(error) && [401, 403].includes(error.statusCode)) return null;
+  throw error;
+}
+
+function userOfSession({ user }: FoundSession): unknown {
+  if (user) return user;
+  const text = 'return a user, or give login.authenticate a function that makes one';
+  throw new ConfigError('customSession', text);
+}
+
+/**
+ * Serves the adapter. A repeated run of `authenticate` stores nothing: a plugin that counts each
+ * use of a key would otherwise cause the next run, until the key is used up.
+ */
+export function withinLogins(runner: Runner): Pick<Runner, 'run' | 'transaction'> {
+  const rehearsals = new WeakMap<LoginRun, Run>();
+  const rehearsal = (): Run | undefined => {
+    const run = scope.current();
+    if (run === undefined || run.purpose === 'connect') return undefined;
+    if (!rehearsals.has(run)) rehearsals.set(run, runner.rehearsal());
+    return rehearsals.get(run);
   };
+  const run = observed((operation) => (rehearsal() ?? runner.run)(operation));
+  return {
+    run,
+    transaction: (work) =>
+      rehearsal() ? work(run) : runner.transaction((inner) => work(observed(inner))),
+  };
+}
+
+function observed(perform: Run): Run {
+  return async (operation) => {
+    const run = scope.current();
+    if (run === undefined) return perform(operation);
+    run.hasWritten ||= isWrite(operation) && !readingSession.has(run);
+    run.isRenewing ||= operation.model === 'session' && 'expiresAt' in (operation.set ?? {});
+    const result = await perform(operation);
+    if (operation.type !== 'find' || typeof result === 'number') return result;
+    for (const row of result) endAt(run, Number(row['expiresAt']));
+    return result;
+  };
+}
+
+/** A record is still valid in the millisecond of its `expiresAt`. */
+function endAt(run: LoginRun, expiresAt: number): void {
+  if (expiresAt >= Date.now()) run.until = Math.min(run.until, expiresAt + 1);
 }

@@ -6,32 +6,38 @@ import { ConfigError } from '../../../lib/config.js';
 import type { Calls } from '../client/api.js';
 import { targetOf } from '../client/api.js';
 import type { App } from '../define.js';
+import { loginScope } from '../live/login-run.js';
 import { adapterOf } from './adapter.js';
-import type { SessionSource } from './authenticate.js';
-import { authenticate } from './authenticate.js';
+import type { FoundSession, SessionSource } from './authenticate.js';
+import { findUser, withinLogins } from './authenticate.js';
 import { commandsOf } from './commands.js';
+import { cookiePlugin } from './cookies.js';
+import { equal } from './filter.js';
 import type { Row } from './models.js';
 import { byIndex, modelsOf, tableOf, tablesOf } from './models.js';
 import { failurePlugin } from './plugin.js';
 import type { LoginNode } from './runner.js';
 import { Runner } from './runner.js';
+import { scope } from './scope.js';
+import type { LoginModel, LoginRecord, LoginTables } from './table-types.js';
 
 export { ConfigError } from '../../../lib/config.js';
 export type { SessionSource } from './authenticate.js';
 export type { LoginNode } from './runner.js';
+export type { LoginModel, LoginRecord, LoginTables } from './table-types.js';
 
 /** With the additional fields, and those of plugins. */
 export type LoginUser<Options extends BetterAuthOptions> =
   Auth<Options>['$Infer']['Session']['user'];
 
 export interface Login<Options extends BetterAuthOptions> {
-  /** To spread into those of `betterAuth`. Do not replace its `plugins`: one is rxraft's. */
+  /** To spread into those of `betterAuth`. Do not replace its `plugins`: some are rxraft's. */
   readonly options: Options;
   /** Returns the app with the tables and internal commands `auth.*`. Its type hides them. */
   readonly addTo: <A extends App>(app: A) => A;
   /** For the option `database` of `betterAuth`. */
   readonly database: (node: LoginNode) => (options: BetterAuthOptions) => DBAdapter;
-  /** For `attach`. A connection ends with its session, also if your own function calls this one. */
+  /** For `attach`. A connection follows its login, also if your own function calls this one. */
   readonly authenticate: <User>(
     auth: SessionSource<User>,
   ) => (request: IncomingMessage) => Promise<User | null>;
@@ -46,6 +52,46 @@ export interface Login<Options extends BetterAuthOptions> {
   ) => Promise<unknown>;
 }
 
+/** What `defineLogin` returns. A fake needs only the members of `Login`. */
+export interface DefinedLogin<Options extends BetterAuthOptions> extends Login<Options> {
+  /**
+   * For `attach`. A second argument makes the app's user from the result of `getSession`.
+   *
+   *     login.authenticate(auth, ({ user, session }) => ({ id: user.id, session: session.id }))
+   */
+  readonly authenticate: (<Found, User>(
+    auth: SessionSource<unknown, Found>,
+    userOf: (found: Found) => User,
+  ) => (request: IncomingMessage) => Promise<Awaited<User> | null>) &
+    Login<Options>['authenticate'];
+  /**
+   * Takes the `db` of a guard, command or query. The records have their tokens and hashes.
+   *
+   *     login.tables(db).member.byUserId(user.id).values()
+   */
+  readonly tables: (db: object) => LoginTables<Options>;
+  /**
+   * For tests, also in a marble diagram.
+   *
+   *     login.addRecord(node, 'member', { id: 'm1', userId: 'ann', organizationId: 'acme' })
+   */
+  readonly addRecord: <Model extends LoginModel<Options>>(
+    node: LoginNode,
+    model: Model,
+    record: { id: string } & Partial<LoginRecord<Options, Model>>,
+  ) => Promise<unknown>;
+  /**
+   * For tests, also in a marble diagram.
+   *
+   *     login.deleteRecord(node, 'member', 'm1')
+   */
+  readonly deleteRecord: (
+    node: LoginNode,
+    model: LoginModel<Options>,
+    id: string,
+  ) => Promise<unknown>;
+}
+
 /**
  * Takes the options of Better Auth. It and its functions throw a ConfigError.
  *
@@ -54,7 +100,9 @@ export interface Login<Options extends BetterAuthOptions> {
  *     const auth = betterAuth({ ...login.options, database: login.database(node) });
  *     node.attach(server, { authenticate: login.authenticate(auth) });
  */
-export function defineLogin<Options extends BetterAuthOptions>(options: Options): Login<Options> {
+export function defineLogin<Options extends BetterAuthOptions>(
+  options: Options,
+): DefinedLogin<Options> {
   if (typeof options !== 'object' || options === null) {
     throw new ConfigError('defineLogin', 'give the options of Better Auth');
   }
@@ -66,31 +114,49 @@ export function defineLogin<Options extends BetterAuthOptions>(options: Options)
   const userOf = (row: Row | undefined): LoginUser<Options> | undefined =>
     row && Object.fromEntries(Object.entries(row).filter(isReturned));
   return {
-    options: { ...options, plugins: [failurePlugin(), ...(options.plugins ?? [])] },
+    options: { ...options, plugins: [failurePlugin(), cookiePlugin(), ...(options.plugins ?? [])] },
     addTo: (app) => ({
       ...app,
+      [loginScope]: scope,
       tables: joined(app?.tables, tablesOf(models)),
       procedures: joined(app.procedures, commandsOf(models)),
     }),
     database: (node) => {
       callsOf(node);
-      const runner = new Runner(node, models);
+      const runner = withinLogins(new Runner(node, models));
       return (given) => adapterOf(runner, models, given);
     },
-    authenticate: (auth) => {
-      if (typeof auth?.api?.getSession === 'function')
-        return (request) => authenticate(auth, request);
-      throw new ConfigError('authenticate', 'give login.authenticate what betterAuth returns');
-    },
+    authenticate: authenticate as DefinedLogin<Options>['authenticate'],
+    tables: (db) =>
+      new Proxy(models as object as LoginTables<Options>, {
+        get: (_, model: string) => (Object.hasOwn(models, model) ? tableOf(db, model) : undefined),
+      }),
     userById: (db, id) => userOf(tableOf(db, 'user').get(id)),
     userByEmail: (db, email) =>
       userOf(byIndex(tableOf(db, 'user'), ['email'], email.toLowerCase()).first()),
     addUser: (node, user) => {
       const defaults = { emailVerified: false, createdAt: new Date(0), updatedAt: new Date(0) };
-      const set = { ...defaults, ...user, email: user.email.toLowerCase() };
-      return callsOf(node).command('auth.write', { type: 'create', model: 'user', where: [], set });
+      return addRecord(node, 'user', { ...defaults, ...user, email: user.email.toLowerCase() });
     },
+    addRecord,
+    deleteRecord: (node, model, id) =>
+      callsOf(node).command('auth.write', { type: 'delete', model, where: [equal('id', id)] }),
   };
+}
+
+function authenticate(
+  auth: SessionSource<unknown, FoundSession>,
+  userOf?: (found: FoundSession) => unknown,
+): (request: IncomingMessage) => Promise<unknown> {
+  if (typeof auth?.api?.getSession !== 'function') {
+    throw new ConfigError('authenticate', 'give login.authenticate what betterAuth returns');
+  }
+  // In `auths.map(login.authenticate)`, the second argument is a number.
+  return (request) => findUser(auth, request, typeof userOf === 'function' ? userOf : undefined);
+}
+
+function addRecord(node: LoginNode, model: string, set: object): Promise<unknown> {
+  return callsOf(node).command('auth.write', { type: 'create', model, where: [], set });
 }
 
 function joined(own: object | undefined, added: object): object {

@@ -11,6 +11,7 @@ import { equal } from './filter.js';
 import type { Models, Row } from './models.js';
 import type { Operation, Result, Step, Writer } from './operations.js';
 import { apply, batchRecords, digestOf, isWrite, replay } from './operations.js';
+import { followedRead } from './scope.js';
 import type { Sliced } from './search.js';
 import { find, findIds } from './search.js';
 
@@ -81,6 +82,17 @@ export class Runner {
     return working;
   }
 
+  /** Like a transaction that never commits. */
+  rehearsal(): Run {
+    const writer = this.pendingWriter();
+    let queue: Promise<unknown> = Promise.resolve();
+    return (operation) => {
+      const result = queue.then(() => this.read(() => undoneOnError(writer, operation), writer));
+      queue = result.catch(() => undefined);
+      return result;
+    };
+  }
+
   /** This node searches, so that the leader only checks the filter on one record. */
   private async writeOne(operation: Operation): Promise<Result> {
     for (;;) {
@@ -136,7 +148,7 @@ export class Runner {
         throw error;
       }
     };
-    for (let how: ReadOptions = {}; ; how = { consistency: 'stale' }) {
+    for (let how = followedRead(); ; how = { ...how, consistency: 'stale' }) {
       const step = await this.outside.runInAsyncScope(() => this.node.read(next, how));
       if (step.done) return step.value;
       await setImmediate();

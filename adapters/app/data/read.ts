@@ -16,6 +16,7 @@ export function readTables<Part>(
   state: AppState,
   selector: (db: never) => Part,
   how?: ReadOptions,
+  onRead?: (reader: Reader) => void,
 ): Promise<Part> {
   const { scheduler, tracker, client, timeoutMs } = node;
   const { id } = node.options;
@@ -26,6 +27,8 @@ export function readTables<Part>(
       return receiver.resolve(readOnce(state, selector, reader));
     } catch (error) {
       if (reader.awaited === null && !(error instanceof NotLoaded)) return receiver.reject(error);
+    } finally {
+      onRead?.(reader);
     }
     const { awaited } = reader;
     const isUsable = (): boolean => state.tryRead(() => awaited?.() ?? true) ?? false;

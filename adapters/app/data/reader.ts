@@ -7,6 +7,7 @@ import { nodeTimes } from '../time-limits.js';
 import type { AppState } from './app-state.js';
 import { NotLoaded } from './app-state.js';
 import type { IndexLayout, TableLayout } from './layout.js';
+import { isIndexKey } from './layout.js';
 import { firstRecords } from './rows.js';
 import { forbiddenCode } from './secrets.js';
 
@@ -21,6 +22,8 @@ export interface Reads {
 export class Reader implements Reads {
   readonly keys: Key[] = [];
   readonly ranges: Range[] = [];
+  /** Those of the ranges in which the entries of an index were only counted. */
+  countedEntries: Range[] | undefined;
   /** What counts towards `recordsRead`. */
   cost = 0;
   isClosed = false;
@@ -110,7 +113,9 @@ export class Reader implements Reads {
   count(range: Range): number {
     const count = this.state.mapOf(range.start).count(range);
     this.charge(1 + (count >> 10));
-    this.ranges.push(range);
+    const counted = { ...range };
+    this.ranges.push(counted);
+    if (isIndexKey(range.start)) (this.countedEntries ??= []).push(counted);
     return count;
   }
 

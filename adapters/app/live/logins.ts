@@ -1,56 +1,79 @@
-/** Watches the records that keep the login of a connection valid. */
-import type { SchedulerLike } from 'rxjs';
-import { Observable, Subscription } from 'rxjs';
-import type { Key } from '../../store/index.js';
-import type { AppState } from '../data/app-state.js';
-import { readOnce } from '../data/read.js';
-import { Reader } from '../data/reader.js';
-import { loginTimes } from '../time-limits.js';
+/** Tells each login when a record that it has read on this node changes. */
+import type { Subscriber } from 'rxjs';
+import { merge, Observable } from 'rxjs';
+import type { ReadOptions } from '../../replica/index.js';
+import { isBookkeeping } from '../data/layout.js';
+import type { Reader, Reads } from '../data/reader.js';
+import type { Runtime } from '../runtime.js';
+import { Dependencies } from './dependencies.js';
+import type { LoginRun } from './login-run.js';
+import { runsOfRequests, scopeOf } from './login-run.js';
 
-/** Returns the time at which a login ends. It reads by `get`, and always the same keys. */
-export type ValidUntil = (db: object, user: unknown) => number;
+export interface AppReadOptions extends ReadOptions {
+  /**
+   * The request that `authenticate` has got. That function then runs again whenever a record of
+   * this read changes, so it must not change such a record itself.
+   *
+   *     node.read((db) => db.sessions.get(tokenOf(request)), { forLogin: request })
+   */
+  readonly forLogin?: object;
+}
 
-/** Set during `authenticate`. The request is the key, so that wrapping that function is safe. */
-export const loginsOfRequests: WeakMap<object, ValidUntil> = new WeakMap();
+/** The adapter of Better Auth reads outside of the scope of its run. */
+export interface AdapterReadOptions extends AppReadOptions {
+  readonly adapterRead?: { readonly run: LoginRun; readonly isExplicit: boolean } | undefined;
+}
 
 export class Logins {
-  private readonly checks = new Map<Key, Set<() => void>>();
+  private readonly dependencies = new Dependencies<Subscriber<void>>();
+  private readonly readers = new Set<Subscriber<void>>();
 
   constructor(
-    private readonly state: AppState,
-    private readonly scheduler: SchedulerLike,
+    private readonly runtime: Runtime,
+    ended$: Observable<void>,
   ) {
-    state.store.commit$.subscribe(({ changes }) => {
-      if (this.checks.size === 0) return;
-      for (const { key } of changes) this.checks.get(key)?.forEach((check) => check());
+    const { store } = runtime.state;
+    const notify = (reader: Subscriber<void>): void => reader.next();
+    store.commit$.subscribe(({ changes }) => {
+      if (this.readers.size === 0) return;
+      for (const { key } of changes) {
+        if (!isBookkeeping(key)) this.dependencies.forReadersOf(key, notify);
+      }
     });
+    // A snapshot skips commits.
+    merge(store.dropped$, ended$).subscribe(() => this.readers.forEach(notify));
   }
 
-  /** Emits when the login ends, or at once if it has ended during `authenticate`. */
-  end$(validUntil: ValidUntil, user: unknown): Observable<void> {
-    const { state, scheduler, checks } = this;
-    return new Observable((subscriber) => {
-      let timer = Subscription.EMPTY;
-      const check = (reader = new Reader(state)): void => {
-        timer.unsubscribe();
-        try {
-          const leftMs = readOnce(state, (db) => validUntil(db, user), reader) - Date.now();
-          if (leftMs > 0)
-            timer = scheduler.schedule(() => check(), Math.min(leftMs, loginTimes.recheckMs));
-          else subscriber.next();
-        } catch (error) {
-          subscriber.error(error);
-        }
-      };
-      const first = new Reader(state);
-      check(first);
-      for (const key of first.keys) checks.set(key, (checks.get(key) ?? new Set()).add(check));
+  /** For a read that begins now. Call the result before this node applies anything after it. */
+  followerOf(how: AdapterReadOptions | undefined): ((reader: Reader) => void) | undefined {
+    const { forLogin, adapterRead } = how ?? {};
+    const asked = forLogin && runsOfRequests.get(forLogin);
+    const run = adapterRead?.run ?? asked ?? scopeOf(this.runtime.app)?.current();
+    if (!run?.isRunning) return undefined;
+    return (reader) => {
+      // The adapter counts the entries of indexes only to choose one of them.
+      const unused = new Set(adapterRead && reader.countedEntries);
+      const ranges = reader.ranges.filter((range) => !unused.has(range));
+      run.follow(this.changesOf({ keys: reader.keys, ranges }), adapterRead?.isExplicit ?? !!asked);
+    };
+  }
+
+  /** The program calls a command or query, possibly from `authenticate`. */
+  onCall(type: 'command' | 'subscribe'): void {
+    const run = scopeOf(this.runtime.app)?.current();
+    if (run === undefined) return;
+    if (type === 'command') return void (run.hasWritten = true);
+    const text = 'authenticate calls a query, and a login does not follow its value: use node.read';
+    this.runtime.warnOnce('query in a login', text);
+  }
+
+  private changesOf(reads: Reads): Observable<void> {
+    return new Observable((reader) => {
+      this.readers.add(reader);
+      this.dependencies.add(reader, reads);
       return () => {
-        timer.unsubscribe();
-        for (const key of first.keys) {
-          checks.get(key)?.delete(check);
-          if (checks.get(key)?.size === 0) checks.delete(key);
-        }
+        this.readers.delete(reader);
+        this.dependencies.remove(reader, reads);
       };
     });
   }

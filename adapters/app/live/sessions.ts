@@ -76,7 +76,7 @@ export class Sessions implements SessionHost {
     const scheduler = (this.scheduler = gateway.scheduler);
     this.queries = new Queries(runtime, scheduler, () => gateway.revision, this.ended$);
     this.presence = new Presence(runtime, gateway, this.ended$);
-    this.logins = new Logins(state, scheduler);
+    this.logins = new Logins(runtime, this.ended$);
     this.moves = new Moves(node, state);
     this.warn = rarely(runtime.warn, scheduler);
     this.slices = new Slices(scheduler);

@@ -1,10 +1,11 @@
 /** The session of a page on a WebSocket. */
 import type { Duplex } from 'node:stream';
-import { interval, Subscription, timer } from 'rxjs';
+import { interval, Subject, Subscription, timer } from 'rxjs';
 import * as v from 'valibot';
 import type { WebSocket } from 'ws';
 import { validateRequestId } from '../../replica/index.js';
 import { AppError, codes } from '../errors.js';
+import type { ClientFrame } from '../frames.js';
 import { closeCodes, isPageSize, maxSubscribeBytes } from '../frames.js';
 import { pageTimes } from '../time-limits.js';
 import type { Caller } from '../users.js';
@@ -70,6 +71,8 @@ interface Received {
 }
 
 export class SocketPeer implements Peer {
+  /** Emits at each command, and at each query that the page opens after its greeting. */
+  readonly used$ = new Subject<void>();
   private readonly open = new Subscription();
   /** A paused socket still delivers the rest of its last chunk. */
   private readonly waiting: Received[] = [];
@@ -78,7 +81,10 @@ export class SocketPeer implements Peer {
   private readonly lengths = { sent: 0, pinged: 0, read: 0 };
   private isSilent = false;
   private reassuring = Subscription.EMPTY;
+  private nextTurn = Subscription.EMPTY;
   private unreadRefusals = 0;
+  private isHeld = false;
+  private hasGreeted = false;
 
   constructor(
     private readonly socket: WebSocket,
@@ -105,7 +111,9 @@ export class SocketPeer implements Peer {
       lengths.read = read;
       this.opened?.session.wake();
     });
-    socket.on('message', (data: Buffer) => this.enqueue(data, (session) => receive(session, data)));
+    socket.on('message', (data: Buffer) =>
+      this.enqueue(data, (session) => this.receive(session, data)),
+    );
     socket.once('message', (data: Buffer) => {
       if (this.opened === null && data.includes('"type":"hello","page"')) {
         this.reassure(() => socket.send(aliveText()));
@@ -115,11 +123,24 @@ export class SocketPeer implements Peer {
 
   get isBusy(): boolean {
     const { sent, read } = this.lengths;
-    return sent - read > 2 * windowLength || this.stream.writableNeedDrain;
+    return this.isHeld || sent - read > 2 * windowLength || this.stream.writableNeedDrain;
+  }
+
+  /** Until the next `serve`, the page gets no answer, and its frames wait. */
+  hold(): void {
+    this.isHeld = true;
+    this.nextTurn.unsubscribe();
+    this.reassuring.unsubscribe();
+    if (this.opened !== null && this.waiting.length > 0) this.pace(this.opened);
   }
 
   serve(caller: Caller): void {
     const { socket, sessions, open } = this;
+    this.isHeld = false;
+    if (this.opened !== null) {
+      this.opened.session.wake();
+      return this.pace(this.opened);
+    }
     const opened = (this.opened = open.closed ? null : sessions.open(caller, this));
     if (opened === null) return;
     const check = (): void => {
@@ -167,6 +188,15 @@ export class SocketPeer implements Peer {
     if (this.waiting.push({ bytes, handle }) === 1 && this.opened !== null) this.pace(this.opened);
   }
 
+  private receive(session: Session, data: Buffer): void {
+    const frame = frameOf(session, data);
+    if (frame === undefined) return;
+    const { type } = frame;
+    this.hasGreeted ||= type === 'ping' || (type !== 'hello' && session.hello === null);
+    if (type === 'command' || (type === 'subscribe' && this.hasGreeted)) this.used$.next();
+    session.receive(frame);
+  }
+
   /** Repeats `signal` until no frame waits. */
   private reassure(signal: () => void): void {
     if (!this.reassuring.closed) return;
@@ -180,6 +210,10 @@ export class SocketPeer implements Peer {
     const { scheduler, runtime } = this.sessions;
     const { user, session } = opened;
     while (waiting[0] !== undefined && !open.closed) {
+      if (this.isHeld) {
+        socket.pause();
+        return this.reassure(() => session.sendAlive());
+      }
       const now = scheduler.now();
       const turn = Math.max(user.framesUntil, now - pageTimes.burstMs);
       const frames = 1 + (waiting[0].bytes >> 12);
@@ -191,7 +225,8 @@ export class SocketPeer implements Peer {
         };
         socket.pause();
         this.reassure(() => session.onProgress());
-        return open.add(timer(turn - now, scheduler).subscribe(onTurn));
+        this.nextTurn = timer(turn - now, scheduler).subscribe(onTurn);
+        return open.add(this.nextTurn);
       }
       waiting.shift()?.handle(session);
     }
@@ -200,21 +235,24 @@ export class SocketPeer implements Peer {
   }
 }
 
-function receive(session: Session, data: Buffer): void {
+/** Undefined: the frame is invalid, and was refused. */
+function frameOf(session: Session, data: Buffer): ClientFrame | undefined {
   let json: { readonly id?: unknown } | null;
   try {
     json = JSON.parse(data.toString()) as typeof json;
   } catch {
-    return session.refuse(null, new AppError(codes.invalid, 'a frame must be JSON'));
+    return void session.refuse(null, new AppError(codes.invalid, 'a frame must be JSON'));
   }
   const frame = v.safeParse(frameSchema, json, { abortEarly: true });
   if (!frame.success) {
     const field = v.getDotPath(frame.issues[0]) ?? 'type';
     const text = `the ${field} is invalid: send { id, type: 'subscribe', name } or a command`;
-    return session.refuse(v.is(id, json?.id) ? json.id : null, new AppError(codes.invalid, text));
+    return void session.refuse(
+      v.is(id, json?.id) ? json.id : null,
+      new AppError(codes.invalid, text),
+    );
   }
-  if (frame.output.type !== 'subscribe' || data.length <= maxSubscribeBytes)
-    return session.receive(frame.output);
+  if (frame.output.type !== 'subscribe' || data.length <= maxSubscribeBytes) return frame.output;
   const text = `the input is too long: its frame may have ${maxSubscribeBytes} bytes`;
-  session.refuse(frame.output.id, new AppError(codes.limit, text));
+  return void session.refuse(frame.output.id, new AppError(codes.limit, text));
 }

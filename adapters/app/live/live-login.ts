@@ -1,0 +1,133 @@
+/**
+ * Keeps the login of one connection true. When a record that `authenticate` has read changes, the
+ * page is held, and `authenticate` runs again. With an equal user the page goes on. Otherwise it
+ * connects again, because only a new handshake carries cookies.
+ *
+ *     changes  ------p-------r---     p: a new picture, r: a new role
+ *     runs     r-|   r-|     r-|
+ *     events   --v---h-v-----h-e      v: valid, h: held, e: ended
+ */
+import type { Observable, SchedulerLike } from 'rxjs';
+import {
+  defer,
+  delayWhen,
+  filter,
+  finalize,
+  map,
+  merge,
+  NEVER,
+  of,
+  repeat,
+  switchMap,
+  take,
+  takeWhile,
+  tap,
+  timer,
+} from 'rxjs';
+import { toKey } from '../../store/index.js';
+import { closeCodes } from '../frames.js';
+import { loginTimes } from '../time-limits.js';
+import type { Caller } from '../users.js';
+import type { Purpose } from './login-run.js';
+import { LoginRun } from './login-run.js';
+
+export type LoginEvent =
+  | { readonly type: 'valid'; readonly caller: Caller }
+  | { readonly type: 'held' }
+  | { readonly type: 'ended'; readonly code: number; readonly reason: string };
+
+export interface LoginSource {
+  readonly authenticate: (run: LoginRun) => Observable<Caller | null>;
+  /** The page calls a command, or opens a query. */
+  readonly used$: Observable<unknown>;
+  readonly scheduler: SchedulerLike;
+  /** The clock of `LoginRun.until`. */
+  readonly now: () => number;
+}
+
+/** Records that change during each run must not hold a page without end. */
+const maxOutdatedRuns = 3;
+
+/** Completes after `ended`, and has the errors of `authenticate`. */
+export function liveLogin(source: LoginSource): Observable<LoginEvent> {
+  return defer(() => {
+    const login = new LiveLogin(source);
+    return defer(() => login.nextRun()).pipe(
+      repeat({ delay: () => timer(0, source.scheduler) }),
+      takeWhile(({ type }) => type !== 'ended', true),
+    );
+  });
+}
+
+class LiveLogin {
+  private purpose: Purpose = 'connect';
+  private served: Caller | null = null;
+  private outdatedRuns = 0;
+  private renewalTriedAt = 0;
+  private isRenewalDue = false;
+
+  constructor(private readonly source: LoginSource) {}
+
+  /** The events of one run. They complete when another run is needed. */
+  nextRun(): Observable<LoginEvent> {
+    const run = new LoginRun(this.isRenewalDue ? 'renewal' : this.purpose);
+    if (run.purpose !== 'check') this.renewalTriedAt = this.source.now();
+    this.purpose = 'check';
+    this.isRenewalDue = false;
+    return this.source.authenticate(run).pipe(
+      switchMap((caller) => {
+        run.isRunning = false;
+        return this.onResult(run, caller);
+      }),
+      finalize(() => run.watching.unsubscribe()),
+    );
+  }
+
+  private onResult(run: LoginRun, caller: Caller | null): Observable<LoginEvent> {
+    const { served } = this;
+    const end = (code: number, reason: string): Observable<LoginEvent> =>
+      of({ type: 'ended', code, reason });
+    if (caller === null && run.purpose === 'connect') {
+      if (run.isReplaced) return end(closeCodes.tryAgain, 'the session was replaced');
+      return end(closeCodes.unauthenticated, 'log in first');
+    }
+    if (caller === null || (served && toKey(served.encodedUser) !== toKey(caller.encodedUser))) {
+      return end(closeCodes.disconnected, 'the login has changed');
+    }
+    if (run.purpose === 'renewal' && run.isRenewing) {
+      return end(closeCodes.disconnected, 'the login is due for renewal');
+    }
+    let isOutdated = false;
+    run.changed$.subscribe(() => (isOutdated = true)).unsubscribe();
+    this.outdatedRuns = isOutdated ? (this.outdatedRuns + 1) % maxOutdatedRuns : 0;
+    if (this.outdatedRuns > 0) return of();
+    this.served = caller;
+    const changed$ = isOutdated ? timer(loginTimes.turnMs, this.source.scheduler) : run.changed$;
+    const held$ = merge(changed$, this.expiryOf(run), this.renewalOf(run)).pipe(
+      take(1),
+      map((): LoginEvent => ({ type: 'held' })),
+    );
+    // The frames that have waited run at `valid`, and count as use.
+    return merge(held$, of<LoginEvent>({ type: 'valid', caller }));
+  }
+
+  private expiryOf({ until }: LoginRun): Observable<unknown> {
+    const { scheduler, now } = this.source;
+    if (until === Infinity) return NEVER;
+    return defer(() => timer(Math.min(until - now(), loginTimes.recheckMs), scheduler)).pipe(
+      repeat(),
+      filter(() => now() >= until),
+    );
+  }
+
+  private renewalOf({ until }: LoginRun): Observable<unknown> {
+    const { used$, scheduler, now } = this.source;
+    const dueAt = this.renewalTriedAt + (until - this.renewalTriedAt) * loginTimes.renewalShare;
+    return used$.pipe(
+      filter(() => now() >= dueAt),
+      take(1),
+      tap(() => (this.isRenewalDue = true)),
+      delayWhen(() => timer(Math.min(loginTimes.renewalDelayMs, (until - now()) / 4), scheduler)),
+    );
+  }
+}
