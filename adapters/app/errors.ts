@@ -96,10 +96,15 @@ export class Refused extends AppError {
   }
 }
 
-export function errorOf({ code, message, outcome, ...details }: ErrorFields): AppError {
-  const isOwn = Object.values<string>(codes).includes(code);
-  if (isOwn || outcome === 'unknown') return new AppError(code, message, outcome, details);
-  return new Refused(code, message, details.data);
+/** Whether the caller gets it as a `Refused`. */
+export function isRefusal({ code, outcome }: ErrorFields): boolean {
+  return outcome !== 'unknown' && !Object.values<string>(codes).includes(code);
+}
+
+export function errorOf(fields: ErrorFields): AppError {
+  const { code, message, outcome, ...details } = fields;
+  if (isRefusal(fields)) return new Refused(code, message, details.data);
+  return new AppError(code, message, outcome, details);
 }
 
 export function isUnavailable(error: unknown): error is AppError {

@@ -43,6 +43,8 @@ export interface SubscribeFrame extends Named {
   /** The connections that have closed while it was `running`. At two, the node refuses it. */
   readonly crashes?: number | undefined;
   readonly page?: PageRequest | undefined;
+  /** It stays open after the `error` of a `Refused`. Nodes before 0.5 ignore this. */
+  readonly recovers?: boolean | undefined;
 }
 
 /** `growth`: what a page, and a whole list, may gain beyond what was asked for. */

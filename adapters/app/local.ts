@@ -1,6 +1,5 @@
 /** An app as the program of its node uses it. */
 import { first, Observable, throwError } from 'rxjs';
-import type { Observer } from 'rxjs';
 import { observablePromise } from '../clock/virtual-time.js';
 import type { Machine, NodeHandle, StartedNode } from '../replica/index.js';
 import { handleOf } from '../replica/index.js';
@@ -8,7 +7,7 @@ import type { Api, Calls } from './client/api.js';
 import { apiOf } from './client/api.js';
 import { readTables } from './data/read.js';
 import type { App } from './define.js';
-import { AppError, codes, errorOf } from './errors.js';
+import { AppError, codes, errorOf, isRefusal } from './errors.js';
 import type { ServerFrame } from './frames.js';
 import { disconnectCall } from './leader/calls.js';
 import type { CallAs } from './leader/task-attempt.js';
@@ -105,14 +104,9 @@ export function localCalls(sessions: Sessions, caller: Caller): Calls {
     node: { scheduler, tracker },
     ended$,
   } = sessions;
-  const observers = new Map<unknown, Observer<unknown>>();
+  const receivers = new Map<unknown, (frame: Frame) => void>();
   let lastId = 0;
-  const onFrame = (frame: Frame): void => {
-    const observer = observers.get(frame.id);
-    if (frame.type === 'error') return observer?.error(errorOf(frame.error));
-    observer?.next(frame.value);
-    if (frame.type === 'result') observer?.complete();
-  };
+  const onFrame = (frame: Frame): void => receivers.get(frame.id)?.(frame);
   const session = sessions.openTrusted(caller, {
     isBusy: false,
     send: (texts) => texts.forEach((text) => onFrame(JSON.parse(text) as Frame)),
@@ -127,17 +121,23 @@ export function localCalls(sessions: Sessions, caller: Caller): Calls {
     name: string,
     input: unknown,
     page?: PageRequest,
+    recovers?: boolean,
   ): Observable<unknown> =>
     new Observable((subscriber) => {
       if (tracker.phase === 'ended') return subscriber.error(endedError());
       sessions.logins.onCall(type);
       const id = (lastId += 1);
-      observers.set(id, subscriber);
+      receivers.set(id, (frame) => {
+        if (frame.type !== 'error') subscriber.next(frame.value);
+        else if (recovers && isRefusal(frame.error)) subscriber.next(errorOf(frame.error));
+        else subscriber.error(errorOf(frame.error));
+        if (frame.type === 'result') subscriber.complete();
+      });
       subscriber.add(() => {
-        observers.delete(id);
+        receivers.delete(id);
         session.receive({ id, type: 'unsubscribe' });
       });
-      session.receive({ id, type, name, input, page });
+      session.receive({ id, type, name, input, page, recovers });
       if (type === 'command') return;
       subscriber.add(
         ended$.subscribe(() =>
@@ -150,10 +150,11 @@ export function localCalls(sessions: Sessions, caller: Caller): Calls {
     procedureOf(sessions.runtime.app, name)?.input === null ? undefined : input;
   return {
     command: (name, input) => observablePromise(ask('command', name, used(name, input)), scheduler),
-    query: (name, input, page) => {
+    query: (name, input, page, options) => {
       try {
         // The caller may change the input before a subscription, or between two.
-        return ask('subscribe', name, plainValues.decode(encodeInput(used(name, input))), page);
+        const copy = plainValues.decode(encodeInput(used(name, input)));
+        return ask('subscribe', name, copy, page, options?.recovers);
       } catch (error) {
         return throwError(() => error);
       }

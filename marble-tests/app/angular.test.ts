@@ -18,7 +18,13 @@ import {
   provideServerClient,
 } from '../../adapters/app/client/angular.js';
 import type { AppClient } from '../../adapters/app/client/connect.js';
-import { connect, optimistic, paged } from '../../adapters/app/client/connect.js';
+import {
+  connect,
+  optimistic,
+  paged,
+  Refused,
+  withRefusals,
+} from '../../adapters/app/client/connect.js';
 import { AppCluster } from '../../adapters/testing/app-cluster.js';
 import { marbles } from '../marbles.js';
 import { seen } from './slow-link.js';
@@ -96,6 +102,21 @@ describe('a page', () => {
     else void api.command.cards.put({ c0: null });
     await cluster.pass(100);
     expect(seen(api.query.cards.keys())).toEqual([]);
+  });
+
+  it('follows a refusal, which the server renders but does not carry to the page', async () => {
+    const { cluster, setRole } = await started();
+    await setRole('ann', 'banned');
+    const server = applicationOf(provideServerClient(token, () => cluster.node('a').as(ann)));
+    const rendered = seen(withRefusals(server.api.query.cards.all)());
+    await cluster.until(() => server.tasks.count === 0);
+    const provider = provideClient(token, () => cluster.connect(ann));
+    const { all } = applicationOf(provider, server.state.toJson()).api.query.cards;
+    expect(withRefusals(all)()).toBe(withRefusals(all)());
+    const shown = seen(withRefusals(all)());
+    await cluster.pass(100);
+    await setRole('ann', 'reader');
+    expect([rendered, shown]).toEqual([[expect.any(Refused)], [expect.any(Refused), []]]);
   });
 
   it('gives a later client no rendered values', async () => {

@@ -34,22 +34,40 @@ export interface Api<A extends App, IsPublic extends boolean = true> {
   readonly query: Functions<GroupsOf<A>, 'query', IsPublic>;
 }
 
+export interface QueryOptions {
+  /** A `Refused` is emitted like a value, and the subscription stays open. */
+  readonly recovers?: boolean | undefined;
+  /** A page that is offline waits for its node, instead of beginning with the value that it has. */
+  readonly isFresh?: boolean | undefined;
+}
+
 export interface Calls {
   /** A page calls `onShown` in the step whose values show the command, and when that ends. */
   command(name: string, input: unknown, onShown?: () => void): Promise<unknown>;
-  query(name: string, input: unknown, page?: PageRequest): Observable<unknown>;
+  query(
+    name: string,
+    input: unknown,
+    page?: PageRequest,
+    options?: QueryOptions,
+  ): Observable<unknown>;
 }
 
 export interface PageCalls extends Calls {
   readonly screen: Screen;
   /** For `screen.show`: the values of the node, which must not be changed, or `waiting`. */
-  watch(name: string, input: unknown, page?: PageRequest): Observable<unknown>;
+  watch(
+    name: string,
+    input: unknown,
+    page?: PageRequest,
+    options?: QueryOptions,
+  ): Observable<unknown>;
   /** Lets a framework wrap the states of `paged`, as it wraps `query`. */
   list?(
     state$: Observable<unknown>,
     name: string,
     input: unknown,
     first: PageRequest,
+    options?: QueryOptions,
   ): Observable<unknown>;
 }
 
@@ -78,10 +96,18 @@ export function pageTargetOf(member: unknown, kind: keyof Calls, user: string): 
   throw new TypeError(`${user} needs a ${kind} of connect itself, such as api.${kind}.name`);
 }
 
+export function queryOf(
+  calls: Calls,
+  name: string,
+  options?: QueryOptions,
+): (input: unknown) => Observable<unknown> {
+  const query = (input: unknown): Observable<unknown> =>
+    calls.query(name, input, undefined, options);
+  return 'screen' in calls ? stableQuery(calls, name, query) : query;
+}
+
 function functionOf(calls: Calls, kind: keyof Calls, name: string): (input: unknown) => unknown {
-  return kind === 'query' && 'screen' in calls
-    ? stableQuery(calls, name, (input) => calls.query(name, input))
-    : (input) => calls[kind](name, input);
+  return kind === 'query' ? queryOf(calls, name) : (input) => calls.command(name, input);
 }
 
 /**

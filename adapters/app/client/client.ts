@@ -6,7 +6,7 @@ import type { App } from '../define.js';
 import { AppError, codes } from '../errors.js';
 import type { Pong, ServerFrame } from '../frames.js';
 import type { PageRequest } from '../table.js';
-import type { Api, PageCalls } from './api.js';
+import type { Api, PageCalls, QueryOptions } from './api.js';
 import { Commands } from './commands.js';
 import type { ConnectionEvents, Dial } from './connection.js';
 import { Connection } from './connection.js';
@@ -49,8 +49,10 @@ export class Client implements PageCalls, ConnectionEvents {
 
   constructor(private readonly settings: ClientSettings) {
     this.connection = new Connection(settings.dial, this, settings.scheduler, settings.random);
-    this.commands = new Commands(settings, this.connection, this.screen);
-    this.queries = new Queries(this.connection, settings.scheduler);
+    this.commands = new Commands(settings, this.connection, this.screen, () =>
+      this.queries.onCommandEnded(),
+    );
+    this.queries = new Queries(this.connection, settings.scheduler, this.commands, this.screen);
   }
 
   command(name: string, input: unknown, onShown?: () => void): Promise<unknown> {
@@ -63,18 +65,32 @@ export class Client implements PageCalls, ConnectionEvents {
     }, this.settings.scheduler);
   }
 
-  query(name: string, input: unknown, page?: PageRequest): Observable<unknown> {
-    return this.screen.show(name, input, this.watch(name, input, page));
+  query(
+    name: string,
+    input: unknown,
+    page?: PageRequest,
+    options?: QueryOptions,
+  ): Observable<unknown> {
+    return this.screen.show(name, input, this.watch(name, input, page, options));
   }
 
-  watch(name: string, input: unknown, page?: PageRequest): Observable<unknown> {
-    return new Observable((subscriber) => {
-      if (this.ended !== null) return subscriber.error(this.ended);
-      this.queries.add(
-        { id: (this.lastId += 1), type: 'subscribe', name, input, page },
-        subscriber,
-      );
-    });
+  watch(
+    name: string,
+    input: unknown,
+    page?: PageRequest,
+    options: QueryOptions = {},
+  ): Observable<unknown> {
+    return new Observable((subscriber) =>
+      this.screen.afterPrediction(() => {
+        if (this.ended !== null) return subscriber.error(this.ended);
+        // The frame always recovers, so that subscribers of both kinds can share it.
+        this.queries.add(
+          { id: (this.lastId += 1), type: 'subscribe', name, input, page, recovers: true },
+          subscriber,
+          options,
+        );
+      }),
+    );
   }
 
   close(): void {
@@ -113,6 +129,7 @@ export class Client implements PageCalls, ConnectionEvents {
     this.commands.onLost(reason);
     if (isFinal) this.end({ type: 'refused', reason }, new AppError(codes.unauthenticated, reason));
     else this.status$.next({ type: 'reconnecting', reason });
+    this.queries.onLost();
   }
 
   private onLive(server: Pong): void {

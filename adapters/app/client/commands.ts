@@ -37,6 +37,8 @@ const pauseMs = { minimum: 25, maximum: 500 };
 export class Commands {
   /** The revision of the last frame that had one. */
   seen = 0;
+  /** The id of the last command that was added. */
+  newestId = 0;
   private readonly pending = new Map<unknown, Command>();
   private unsent = new Set<Command>();
   /** On this connection, and without an answer. */
@@ -57,6 +59,7 @@ export class Commands {
     private readonly settings: ClientSettings,
     private readonly connection: Pick<Connection, 'send' | 'reconnect'>,
     private readonly screen: Screen,
+    private readonly onEnded: () => void,
   ) {}
 
   /** Returns an error if it does not take the command. */
@@ -82,10 +85,17 @@ export class Commands {
       unanswered: 0,
       ...caller,
     };
+    this.newestId = id;
     this.pending.set(id, command);
     this.unsent.add(command);
     this.sendMore();
     return null;
+  }
+
+  /** Whether each command up to this id has its outcome, or was given up. */
+  haveEnded(lastId: number): boolean {
+    for (const { id, receiver } of this.pending.values()) if (receiver) return id > lastId;
+    return true;
   }
 
   greeting(): string[] {
@@ -124,6 +134,7 @@ export class Commands {
       this.isPaused = true;
     } else {
       this.remove(command);
+      this.onEnded();
       command.onShown?.();
       this.window += 1;
       this.refusals = 0;
@@ -217,6 +228,7 @@ export class Commands {
     command.text = JSON.stringify({ id, type: 'command', name: cancelCall });
     if (lane !== null && unanswered > 0) lane.sequence += 1;
     else this.remove(command);
+    this.onEnded();
     onShown?.();
     receiver.reject(new AppError(code, message, unanswered > 0 ? 'unknown' : 'notApplied'));
   }

@@ -22,6 +22,7 @@ export type { Paged, PagedOptions, PagedState } from './paged.js';
 export { paged } from './paged.js';
 export type { Preloaded } from './preload.js';
 export { preload } from './preload.js';
+export { withRefusals } from './refusals.js';
 
 export interface ConnectOptions {
   /** For a command with all its repetitions, up to half an hour. Default 30,000. */

@@ -50,12 +50,14 @@ export function optimistic<Args extends unknown[], Result>(
       get: (query, ...[of]) => overlay.current(keyAt(query, of)) as never,
       update: (query, of, change) => void updates.push({ key: keyAt(query, of), change }),
     };
-    predict(view, input);
     let result: unknown;
-    // In one step, so that a command of a subscriber comes after this one.
-    overlay.step(() => {
-      overlay.add(updates);
-      result = calls.command(name, input, () => screen.step(() => overlay.remove(updates)));
+    screen.predict(() => {
+      predict(view, input);
+      // In one step, so that a command of a subscriber comes after this one.
+      overlay.step(() => {
+        overlay.add(updates);
+        result = calls.command(name, input, () => screen.step(() => overlay.remove(updates)));
+      });
     });
     return result as Promise<Result>;
   };

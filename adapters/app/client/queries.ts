@@ -1,12 +1,21 @@
-/** The subscriptions of a page, across its connections. Equal ones are one on the wire. */
+/**
+ * The subscriptions of a page, across its connections. Equal ones are one on the wire. A new one is
+ * sent when the earlier commands of the page have ended (outbox.ts). A further subscriber of an
+ * open one waits for those commands and then for a `sync`, unless the page is offline.
+ */
 import type { SchedulerLike, Subscriber, Subscription } from 'rxjs';
-import { AppError, codes, errorOf } from '../errors.js';
+import type { ErrorFields } from '../errors.js';
+import { AppError, codes, errorOf, Refused } from '../errors.js';
 import type { ClientFrame, Pong, ServerFrame, SubscribeFrame } from '../frames.js';
 import { maxSubscribeBytes } from '../frames.js';
 import { applyPatch } from '../patch.js';
+import type { QueryOptions } from './api.js';
 import type { Connection } from './connection.js';
 import { lengthError, textOf } from './frame-text.js';
 import { reuse } from './identity.js';
+import type { CommandOrder, Held } from './outbox.js';
+import { Outbox } from './outbox.js';
+import type { Screen } from './screen.js';
 import { waiting } from './screen.js';
 
 interface Query {
@@ -15,13 +24,23 @@ interface Query {
   readonly text: string;
   /** Its frame without the id. */
   readonly key: string;
-  readonly subscribers: Set<Subscriber<unknown>>;
+  readonly subscribers: Map<Subscriber<unknown>, QueryOptions>;
+  /** JSON, a `Refused`, or `waiting`. */
   value: unknown;
+  /** Its frame has left the outbox, so each greeting repeats it. */
+  isOpen: boolean;
+  opening?: Held;
   /** The refusals for lack of room since its last value. */
   shortages: number;
   /** The nodes that may have crashed in it since its last value. */
   crashes: number;
   retry?: Subscription;
+}
+
+interface Joining {
+  readonly query: Query;
+  /** The id of the last command that it waits for. */
+  readonly after: number;
 }
 
 /** Two minutes in all. A node drops a dead connection within one. */
@@ -34,16 +53,27 @@ export class Queries {
   private readonly byKey = new Map<string, Query>();
   private readonly warned = new Set<string>();
   /** A first value has all that was committed before, so further subscribers wait for a `sync`. */
-  private readonly joining = new Map<Subscriber<unknown>, Query>();
+  private readonly joining = new Map<Subscriber<unknown>, Joining>();
   /** Those that the `sync` under way, or the greeting, is for. */
   private syncing: Subscriber<unknown>[] | null = [];
+  private readonly outbox: Outbox;
+  private isOffline = false;
+  private greetings = 0;
 
   constructor(
     private readonly connection: Pick<Connection, 'send'>,
     private readonly scheduler: SchedulerLike,
-  ) {}
+    private readonly commands: CommandOrder,
+    private readonly screen: Screen,
+  ) {
+    this.outbox = new Outbox(commands);
+  }
 
-  add(frame: SubscribeFrame & { id: number }, subscriber: Subscriber<unknown>): void {
+  add(
+    frame: SubscribeFrame & { id: number },
+    subscriber: Subscriber<unknown>,
+    options: QueryOptions,
+  ): void {
     const { id, name } = frame;
     const text = textOf(frame, this.warned);
     if (text instanceof AppError) return subscriber.error(text);
@@ -55,19 +85,24 @@ export class Queries {
       name,
       text,
       key,
-      subscribers: new Set(),
+      subscribers: new Map(),
+      isOpen: false,
       value: waiting,
       shortages: 0,
       crashes: 0,
     };
-    query.subscribers.add(subscriber);
+    query.subscribers.set(subscriber, options);
     if (query.id === id) {
       this.byId.set(id, query);
       this.byKey.set(key, query);
-      this.connection.send(text);
+      this.open(query);
     } else {
-      this.joining.set(subscriber, query);
-      subscriber.add(this.scheduler.schedule(() => this.sync()));
+      this.joining.set(subscriber, { query, after: this.commands.newestId });
+      // An older node has ended the subscription with its refusal.
+      if (query.value instanceof Refused) this.open(query);
+      subscriber.add(
+        this.scheduler.schedule(() => (this.isOffline ? this.showKnown() : this.sync())),
+      );
     }
     subscriber.add(() => {
       this.joining.delete(subscriber);
@@ -77,11 +112,23 @@ export class Queries {
   }
 
   greeting(): string[] {
-    this.syncing = [...this.joining.keys()];
-    return Array.from(this.byId.values(), ({ text, crashes, retry }) => {
+    this.greetings += 1;
+    this.syncing = this.readyToJoin();
+    const open = [...this.byId.values()].filter(({ isOpen }) => isOpen);
+    return open.map(({ text, crashes, retry }) => {
       retry?.unsubscribe();
       return crashes === 0 ? text : `${text.slice(0, -1)},"crashes":${crashes}}`;
     });
+  }
+
+  onLost(): void {
+    this.isOffline = true;
+    this.showKnown();
+  }
+
+  onCommandEnded(): void {
+    this.outbox.flush();
+    this.sync();
   }
 
   onCrash(name: string): void {
@@ -97,33 +144,22 @@ export class Queries {
     }
     const query = this.byId.get(frame.id);
     if (query === undefined) return;
-    if (frame.type !== 'error') {
-      query.shortages = query.crashes = 0;
-      query.value = frame.patch
-        ? applyPatch(query.value, frame.patch)
-        : reuse(query.value, frame.waits ? waiting : frame.value);
-    } else if (frame.retry && query.shortages < retries.count) {
-      query.value = waiting;
-      query.retry?.unsubscribe();
-      query.retry = this.scheduler.schedule(
-        () => this.connection.send(query.text),
-        Math.min(retries.minimumMs * 2 ** query.shortages++, retries.maximumMs),
-      );
-    } else {
-      const failed = [...query.subscribers].filter((each) => !this.joining.has(each));
-      query.value = waiting;
-      // The error may be older than those that are joining.
-      if (failed.length < query.subscribers.size) this.connection.send(query.text);
-      else this.remove(query);
-      return failed.forEach((each) => each.error(errorOf(frame.error)));
-    }
-    for (const each of query.subscribers) if (!this.joining.has(each)) each.next(query.value);
+    if (frame.type === 'error') return this.onError(query, frame.error, frame.retry);
+    const last = query.value instanceof Refused ? waiting : query.value;
+    query.shortages = query.crashes = 0;
+    query.value = frame.patch
+      ? applyPatch(last, frame.patch)
+      : reuse(last, frame.waits ? waiting : frame.value);
+    this.emit(query);
   }
 
   onSynced(): void {
+    this.isOffline = false;
     for (const subscriber of this.syncing ?? []) {
-      subscriber.next(this.joining.get(subscriber)?.value);
+      const query = this.joining.get(subscriber)?.query;
       this.joining.delete(subscriber);
+      // A refused query was opened again for this subscriber, so a newer answer follows.
+      if (query && !(query.value instanceof Refused)) subscriber.next(query.value);
     }
     this.syncing = null;
     this.sync();
@@ -132,24 +168,101 @@ export class Queries {
   /** Without an error, the subscribers complete. */
   end(error: AppError | null): void {
     for (const { subscribers } of this.byId.values()) {
-      subscribers.forEach((each) => (error ? each.error(error) : each.complete()));
+      subscribers.forEach((_, each) => (error ? each.error(error) : each.complete()));
     }
+  }
+
+  private onError(query: Query, fields: ErrorFields, isShortage = false): void {
+    const error = errorOf(fields);
+    const isRefusal = error instanceof Refused;
+    const isRetried = isShortage && (isRefusal || query.shortages < retries.count);
+    if (isRetried) this.retryLater(query);
+    if (!isShortage) query.shortages = 0;
+    if (isRefusal) query.crashes = 0;
+    if (!isSameRefusal(query.value, error)) query.value = isRefusal ? error : waiting;
+    if (isRetried && !isRefusal) return this.emit(query);
+    const joined = [...query.subscribers].filter(([each]) => !this.joining.has(each));
+    const failed = joined.filter(([, { recovers }]) => !(isRefusal && recovers));
+    // The error may be older than those that are joining.
+    if (joined.length < query.subscribers.size) this.open(query);
+    else if (failed.length === joined.length) this.remove(query);
+    for (const [each] of failed) each.error(errorOf(fields));
+    this.emit(query);
+  }
+
+  private emit({ subscribers, value }: Query): void {
+    for (const each of subscribers.keys()) if (!this.joining.has(each)) each.next(value);
+  }
+
+  private retryLater(query: Query): void {
+    query.retry?.unsubscribe();
+    query.retry = this.scheduler.schedule(
+      () => this.connection.send(query.text),
+      Math.min(retries.minimumMs * 2 ** query.shortages++, retries.maximumMs),
+    );
+  }
+
+  /** Gives the joining subscribers what the page has, because no node can confirm it. */
+  private showKnown(): void {
+    this.screen.step(() => {
+      for (const [subscriber, { query }] of this.joining) {
+        const { isFresh, recovers } = query.subscribers.get(subscriber) ?? {};
+        const { value } = query;
+        if (isFresh || value === waiting || (value instanceof Refused && !recovers)) continue;
+        this.joining.delete(subscriber);
+        subscriber.next(value);
+      }
+    });
   }
 
   private sync(): void {
     if (this.syncing !== null || this.joining.size === 0) return;
-    this.syncing = [...this.joining.keys()];
+    const ready = this.readyToJoin();
+    if (ready.length === 0) return;
+    this.syncing = ready;
     this.send({ id: syncId, type: 'sync' });
   }
 
-  private remove({ id, key, retry }: Query): void {
+  private readyToJoin(): Subscriber<unknown>[] {
+    const ready: Subscriber<unknown>[] = [];
+    for (const [subscriber, { after }] of this.joining) {
+      if (!this.commands.haveEnded(after)) break;
+      ready.push(subscriber);
+    }
+    return ready;
+  }
+
+  private open(query: Query): void {
+    const { outbox, greetings } = this;
+    outbox.takeBack(query.opening);
+    query.opening = outbox.add(() => {
+      // A page does not replay the inputs that it has left while it was offline.
+      if (greetings < this.greetings && !this.byId.has(query.id)) return;
+      query.isOpen = true;
+      this.connection.send(query.text);
+    });
+  }
+
+  /**
+   * The end waits in the outbox, too. Otherwise, a presence whose input changes faster than
+   * commands end would lose its record.
+   */
+  private remove(query: Query): void {
+    const { id, key, retry, opening } = query;
     if (!this.byId.delete(id)) return;
     this.byKey.delete(key);
     retry?.unsubscribe();
-    this.send({ id, type: 'unsubscribe' });
+    if (this.outbox.takeBack(opening) && !query.isOpen) return;
+    this.outbox.add(() => {
+      if (query.isOpen) this.send({ id, type: 'unsubscribe' });
+    });
   }
 
   private send(frame: ClientFrame): void {
     this.connection.send(JSON.stringify(frame));
   }
+}
+
+function isSameRefusal(value: unknown, error: AppError): boolean {
+  return value instanceof Refused && JSON.stringify(value) === JSON.stringify(error);
 }

@@ -1,5 +1,6 @@
 /** What the subscribers of a page see. It changes in steps, and has the optimistic updates. */
 import { Observable, Subject } from 'rxjs';
+import { Refused } from '../errors.js';
 import { copyOf, reuse } from './identity.js';
 import type { Overlay } from './overlay.js';
 
@@ -9,12 +10,13 @@ export const waiting = Symbol();
 export interface Shown {
   readonly name: string;
   readonly input: unknown;
-  /** From the node. */
+  /** From the node: JSON, or a `Refused`. */
   value: unknown;
   readonly emit: () => void;
 }
 
 export class Screen {
+  /** Those that have a value, and so can have optimistic updates. */
   readonly all = new Set<Shown>();
   /** They emit at the end of the step, if they have changed. */
   readonly dirty = new Set<Shown>();
@@ -23,12 +25,19 @@ export class Screen {
   /** Set by the first optimistic update, so that other pages need none of that code. */
   overlay?: Overlay;
   private isInStep = false;
+  /** Set while an optimistic update is computed. */
+  private postponed: (() => void)[] | null = null;
 
   show(name: string, input: unknown, source$: Observable<unknown>): Observable<unknown> {
     return new Observable((subscriber) => {
       const copies = new WeakMap<object, unknown>();
       let last: unknown = waiting;
       const emit = (): void => {
+        if (shown.value instanceof Refused) {
+          if (shown.value !== last) subscriber.next((last = shown.value));
+          return;
+        }
+        if (last instanceof Refused) last = waiting;
         const value = reuse(last, this.overlay ? this.overlay.apply(shown) : shown.value);
         if (value !== last) subscriber.next(copyOf((last = value), copies));
       };
@@ -38,13 +47,31 @@ export class Screen {
         next: (value) => {
           if (value === waiting) return;
           shown.value = value;
-          this.all.add(shown);
+          if (value instanceof Refused) this.all.delete(shown);
+          else this.all.add(shown);
           this.dirty.add(shown);
         },
         error: (error: unknown) => subscriber.error(error),
         complete: () => subscriber.complete(),
       });
     });
+  }
+
+  /** `work` ends with a command. The subscriptions that it makes come after that command. */
+  predict(work: () => void): void {
+    if (this.postponed !== null) return work();
+    const postponed: (() => void)[] = (this.postponed = []);
+    try {
+      work();
+    } finally {
+      this.postponed = null;
+      for (const subscribe of postponed) subscribe();
+    }
+  }
+
+  afterPrediction(subscribe: () => void): void {
+    if (this.postponed === null) subscribe();
+    else this.postponed.push(subscribe);
   }
 
   step(work: () => void): void {

@@ -37,6 +37,8 @@ export interface StreamedCommand {
 
 interface Entry {
   readonly command: StreamedCommand;
+  /** Counts the commands of the stream. */
+  readonly position: number;
   readonly since: number;
   /** Of this node, for a frame without a request id. */
   lane: Lane | null;
@@ -62,6 +64,9 @@ export class CommandStream {
   /** The time behind other commands does not count towards the timeout. */
   private failingSince = -Infinity;
   private isFailing = false;
+  private pushed = 0;
+  /** The callbacks of `afterCommands`, each with the position that it waits for. */
+  private readonly waiting = new Map<() => void, number>();
 
   /** `onIdle`: it has no commands left, and is not used again. */
   constructor(
@@ -72,14 +77,31 @@ export class CommandStream {
 
   push(command: StreamedCommand): void {
     const since = this.host.scheduler.now();
-    const entry = { command, since, lane: null, lost: 0, isCancelled: false };
+    const position = (this.pushed += 1);
+    const entry = { command, position, since, lane: null, lost: 0, isCancelled: false };
     if (this.entries.push(entry) === 1) this.after(0, () => this.send());
+  }
+
+  /** Calls back when the commands up to now have outcomes. Returns a function that cancels. */
+  afterCommands(onEnded: () => void): () => void {
+    this.waiting.set(onEnded, this.pushed);
+    this.notifyWaiting();
+    return () => void this.waiting.delete(onEnded);
   }
 
   onLeaderChanged(): void {
     if (this.sent === null) return this.after(0, () => this.send());
     const lost = new AppError(codes.unavailable, 'the leader was lost', 'unknown');
     this.after(this.host.hasEnded ? 0 : commandTimes.lastAnswersMs, () => this.onEnd(lost));
+  }
+
+  private notifyWaiting(): void {
+    for (const [onEnded, position] of this.waiting) {
+      const oldest = this.entries.find((entry) => !entry.isCancelled);
+      if (oldest && oldest.position <= position) return;
+      this.waiting.delete(onEnded);
+      onEnded();
+    }
   }
 
   private after(delayMs: number, work: () => void): void {
@@ -136,6 +158,7 @@ export class CommandStream {
       result instanceof AppError ? this.onFailure(entries, at, result) : this.onOutcomes(result);
     if (this.entries.length === 0) this.onIdle();
     else this.after(delayMs, () => this.send());
+    this.notifyWaiting();
   }
 
   /** Returns the time until the next batch. */

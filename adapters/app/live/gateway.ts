@@ -1,5 +1,5 @@
 /** The way of all sessions of a node to the leader. */
-import type { SchedulerLike } from 'rxjs';
+import type { SchedulerLike, TeardownLogic } from 'rxjs';
 import {
   BehaviorSubject,
   defer,
@@ -98,10 +98,7 @@ export class Gateway implements StreamHost {
     const measure = options.onRequest?.({ type: 'dispatch', requestId: null, command: input });
     const { ownPending$ } = this;
     if (caller.isTrusted) ownPending$.next(ownPending$.value + 1);
-    this.streamOf(
-      caller.isTrusted ? caller.id + toKey(caller.encodedUser) : connection,
-      caller,
-    ).push({
+    this.streamOf(caller.isTrusted ? streamKeyOf(caller) : connection, caller).push({
       frame,
       input,
       onOutcome: (outcome) => {
@@ -112,6 +109,17 @@ export class Gateway implements StreamHost {
       release: () => admission.release(client, input.length),
     });
     return null;
+  }
+
+  /**
+   * Calls back when the commands that the server has sent for this user so far have ended. A page
+   * waits for its own commands, because only it knows which of them it will repeat. The program
+   * itself and its tasks do not wait, because unrelated work shares their streams.
+   */
+  afterCommands(caller: Caller, onEnded: () => void): TeardownLogic {
+    const isLocalUser = caller.isTrusted && caller.id !== '';
+    const stream = isLocalUser ? this.streams.get(streamKeyOf(caller)) : undefined;
+    return stream ? stream.afterCommands(onEnded) : onEnded();
   }
 
   /** Calls back when the commands of the server have ended. Pages repeat theirs on other nodes. */
@@ -179,6 +187,10 @@ export class Gateway implements StreamHost {
         });
     }, delayMs);
   }
+}
+
+function streamKeyOf({ id, encodedUser }: Caller): string {
+  return id + toKey(encodedUser);
 }
 
 const answered: NodeAnswer = { type: 'result', result: new Uint8Array() };

@@ -1,5 +1,7 @@
 /** Keeps the results that queries hold, finds them for others, and notices when they are stale. */
 import type { Key } from '../../store/index.js';
+import type { Answer } from '../answer.js';
+import { isRefusal } from '../errors.js';
 import { Dependencies } from './dependencies.js';
 import type { EarlierState } from './earlier-state.js';
 import type { QueryCall, QueryResult, Result } from './evaluation.js';
@@ -9,6 +11,12 @@ export interface LiveQuery extends QueryCall {
   held: QueryResult;
   tookMs: number;
   readonly onStale: () => void;
+  /** It holds the result of a refusal like that of a value. */
+  readonly recovers: boolean;
+}
+
+export function isEndedBy({ recovers }: LiveQuery, answer: Answer | undefined): boolean {
+  return answer?.type === 'error' && !(recovers && isRefusal(answer.error));
 }
 
 /** One state of the store, and the shared bodies that have run on it. */

@@ -11,6 +11,7 @@ import type { EqualValues } from './equal-values.js';
 import type { QueryResult, Result } from './evaluation.js';
 import { Evaluation, failed } from './evaluation.js';
 import type { LiveQuery, Moment, Results } from './results.js';
+import { isEndedBy } from './results.js';
 import type { StoppedQueries } from './stopped-queries.js';
 
 /** Null: the query did not run, because those before it have read too much. */
@@ -152,7 +153,7 @@ export class Round implements Moment {
       if (!batch.stale.has(query)) return;
       if (leavesFor === undefined) batch.stale.delete(query);
       done.set(query, result);
-      this.host.results.hold(query, result && last?.answer?.type !== 'error' ? result : [], this);
+      this.host.results.hold(query, result && !isEndedBy(query, last?.answer) ? result : [], this);
     });
     if (leavesFor === undefined) batch.onDone(done, this.revision);
   }

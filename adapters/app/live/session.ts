@@ -53,7 +53,7 @@ export interface Usage {
 
 export interface SessionHost {
   readonly runtime: Runtime;
-  readonly gateway: Pick<Gateway, 'call' | 'confirm' | 'revision'>;
+  readonly gateway: Pick<Gateway, 'afterCommands' | 'call' | 'confirm' | 'revision'>;
   readonly scheduler: SchedulerLike;
   readonly queries: Queries;
   readonly presence: Presence;

@@ -39,6 +39,7 @@ const frameSchema = v.variant('type', [
     type: v.literal('subscribe'),
     crashes: v.optional(count),
     page: v.optional(page),
+    recovers: v.optional(v.boolean()),
   }),
   v.object({ id, type: v.literal('track'), requestId, sequence: count }),
   v.object({ id, type: v.literal('sync') }),

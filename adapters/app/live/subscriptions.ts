@@ -1,10 +1,12 @@
 /** The live queries of one session, within the limits of its user. */
 import { Subscription } from 'rxjs';
 import { toKey } from '../../store/index.js';
-import { failure } from '../answer.js';
+import type { Answer } from '../answer.js';
+import { encodeAnswer, failure } from '../answer.js';
 import { AppError } from '../errors.js';
 import type { FrameId, SubscribeFrame } from '../frames.js';
 import { pageSizes } from '../frames.js';
+import type { CallOutcome } from '../leader/calls.js';
 import { procedureOf } from '../procedures.js';
 import { queryTimes } from '../time-limits.js';
 import type { Caller } from '../users.js';
@@ -13,6 +15,7 @@ import type { Share } from './budgets.js';
 import type { QueryResult } from './evaluation.js';
 import { encodeInput } from './input.js';
 import type { LiveQuery } from './results.js';
+import { isEndedBy } from './results.js';
 import type { Batch, QueryResults } from './round.js';
 import type { Reply, Session, SessionHost, Usage } from './session.js';
 import type { Value } from './updates.js';
@@ -24,6 +27,12 @@ interface Subscribed extends LiveQuery {
   readonly isPresence: boolean;
   charged: QueryResult;
   sent: Value | null;
+  /** The text of its last answer, if that was a refusal. */
+  refusal: string | null;
+  /** Keeps the record of a presence. It is closed while the presence is refused. */
+  visit: Subscription;
+  /** The revision at which the guards of a presence have last passed on this node. */
+  passedAt: number;
 }
 
 /** With these frames, the queries show this revision. 0: they have to run first. */
@@ -44,7 +53,7 @@ export class Subscriptions implements Batch {
   /** Those that the first pong waits for. */
   readonly awaited = new Set<Subscribed>();
   /** The answers of presences. Each waits until the queries show its record. */
-  readonly entered = new Map<FrameId, Reply>();
+  readonly entered = new Map<Subscribed, CallOutcome>();
   private readonly all = new Map<FrameId, Subscribed>();
   private running: string | undefined;
   private done: { readonly results: QueryResults; readonly revision: number } | null = null;
@@ -58,7 +67,7 @@ export class Subscriptions implements Batch {
 
   /** Returns the refusal at the limit. Throws an AppError. */
   add(
-    { id, name, input, page = firstPage, crashes = 0 }: SubscribeFrame,
+    { id, name, input, page = firstPage, crashes = 0, recovers = false }: SubscribeFrame,
     isAwaited: boolean,
   ): Reply | null {
     const { caller, host, usage } = this;
@@ -81,7 +90,10 @@ export class Subscriptions implements Batch {
     const open = new Subscription();
     const startLater = (): void =>
       open.add(host.scheduler.schedule(onStale, queryTimes.afterCrashMs));
-    open.add(host.gateway.confirm(crashes > 0 ? startLater : onStale));
+    const start = (): void => {
+      open.add(host.gateway.confirm(crashes > 0 ? startLater : onStale));
+      if (isPresence) this.enter(query);
+    };
     const query: Subscribed = {
       id,
       name,
@@ -94,6 +106,10 @@ export class Subscriptions implements Batch {
       charged: [],
       tookMs: 0,
       sent: null,
+      recovers,
+      refusal: null,
+      visit: Subscription.EMPTY,
+      passedAt: 0,
       call: JSON.stringify([name, page, caller.isBelowAdmin]) + toKey(encoded),
       input: () => plainValues.decode(encoded),
     };
@@ -104,7 +120,7 @@ export class Subscriptions implements Batch {
     open.add(() => usage.subscriptions.add(known, -1));
     open.add(host.runtime.statistics.addSubscriber(name));
     open.add(host.queries.equalValues.subscribe(query));
-    if (isPresence) this.enter(query);
+    open.add(host.gateway.afterCommands(caller, start));
     return null;
   }
 
@@ -113,7 +129,7 @@ export class Subscriptions implements Batch {
     if (query === undefined) return;
     query.open.unsubscribe();
     this.all.delete(id);
-    this.entered.delete(id);
+    this.entered.delete(query);
     if (this.stale.delete(query)) this.session.wake();
     this.host.queries.forget(query, this);
     this.held.delete(query);
@@ -131,11 +147,11 @@ export class Subscriptions implements Batch {
    */
   take(isAwaited: boolean): Values {
     const values = this.takeResults(isAwaited);
-    for (const [id, reply] of this.entered) {
-      if (reply.revision > values.revision) continue;
-      values.replies.push({ ...reply, revision: values.revision });
-      this.entered.delete(id);
-      if (reply.answer.type === 'error') this.remove(id);
+    for (const [query, outcome] of this.entered) {
+      if (outcome.revision > values.revision) continue;
+      this.entered.delete(query);
+      const reply = this.onEntered(query, outcome, values.revision);
+      if (reply !== null) values.replies.push(reply);
     }
     return values;
   }
@@ -162,7 +178,8 @@ export class Subscriptions implements Batch {
       if (isBehind) {
         host.queries.request(
           this,
-          isAwaited || [...stale].some(({ sent, isPresence }) => !sent && !isPresence),
+          isAwaited ||
+            [...stale].some(({ sent, refusal, isPresence }) => !sent && !refusal && !isPresence),
         );
       }
       return { replies: [], revision: isBehind ? 0 : host.gateway.revision };
@@ -191,12 +208,14 @@ export class Subscriptions implements Batch {
     const room = host.runtime.limits.recordsRead - usage.recordsRead.used;
     const last = result?.at(-1);
     const answer = last?.answer;
-    if (answer?.type === 'error') {
+    if (answer && isEndedBy(query, answer)) {
       this.remove(id);
       return { id, answer, revision };
     }
     if (!result || !last || (!this.caller.isTrusted && usage.recordsRead.growthBy(result) > room)) {
       this.remove(id);
+      // The page must not go on showing a value that it has no right to.
+      if (answer?.type === 'error') return { id, answer, revision, isShortage: true };
       return this.shortage(id, 'recordsRead', revision, [name, last?.cost ?? 0]);
     }
     usage.recordsRead.take(name, (query.charged = result));
@@ -206,13 +225,19 @@ export class Subscriptions implements Batch {
       if (held.has(query)) return null;
       held.set(query, host.scheduler.now());
       if (!takesPatches || isPresence || query.page === firstPage) return null;
-      query.sent = null;
+      query.sent = query.refusal = null;
       return { id, answer: { type: 'waits' }, revision };
     }
     held.delete(query);
+    if (answer.type === 'error') return this.refuse(query, answer, revision);
+    if (isPresence) {
+      query.passedAt = revision;
+      if (query.visit.closed) this.enter(query);
+      return null;
+    }
     const { sent } = query;
     query.sent = answer;
-    if (isPresence) return null;
+    query.refusal = null;
     const begin = host.scheduler.now();
     const update = updateOf(sent, answer, takesPatches);
     const ms = host.scheduler.now() - begin;
@@ -221,15 +246,38 @@ export class Subscriptions implements Batch {
     return update && { id, answer: update, revision };
   }
 
-  /** The leader runs the guards for each write. Here they run only to notice a lost right. */
+  /** For a query that stays open. Null: the client has this refusal already. */
+  private refuse(query: Subscribed, answer: Answer, revision: number): Reply | null {
+    const { id, refusal } = query;
+    query.sent = null;
+    query.refusal = encodeAnswer(answer);
+    query.visit.unsubscribe();
+    this.entered.delete(query);
+    return query.refusal === refusal ? null : { id, answer, revision };
+  }
+
+  /** The leader runs the guards for each write. Here they run only to notice a changed right. */
   private enter(query: Subscribed): void {
-    const { id, open } = query;
     const outcome$ = this.host.presence.enter(this, query, this.usage.subscriptions);
-    const entered = outcome$.subscribe((outcome) => {
-      this.entered.set(id, { id, ...outcome });
+    query.visit = outcome$.subscribe((outcome) => {
+      this.entered.set(query, outcome);
       this.session.wake();
     });
-    open.add(entered);
+    query.open.add(query.visit);
+  }
+
+  private onEntered(query: Subscribed, outcome: CallOutcome, revision: number): Reply | null {
+    const { answer } = outcome;
+    if (answer.type !== 'error') query.refusal = null;
+    else if (isEndedBy(query, answer)) this.remove(query.id);
+    else {
+      const reply = this.refuse(query, answer, revision);
+      // The right may have arrived after the leader's refusal, and no further run would show it.
+      if (query.passedAt >= outcome.revision && query.passedAt > 0) this.enter(query);
+      query.passedAt = 0;
+      return reply;
+    }
+    return { id: query.id, answer, revision };
   }
 
   /** `own`: what the refused query would take. */

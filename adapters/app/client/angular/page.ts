@@ -4,7 +4,7 @@ import { ApplicationRef, DestroyRef, inject, NgZone } from '@angular/core';
 import type { Observable } from 'rxjs';
 import { defer, filter, startWith, tap, throwIfEmpty } from 'rxjs';
 import type { App } from '../../define.js';
-import { AppError, codes } from '../../errors.js';
+import { AppError, codes, Refused } from '../../errors.js';
 import { isEqual } from '../../patch.js';
 import type { PageCalls } from '../api.js';
 import { apiOf, targetOf } from '../api.js';
@@ -45,8 +45,9 @@ function pageClient<A extends App>(rendered: Rendered, open: () => AppClient<A>)
     screen: own.screen,
     command: (...call) => rendered.clearAfter(zone.runOutsideAngular(() => own.command(...call))),
     watch: (...call) => own.watch(...call),
-    query: (...call) => show(callKey('query', ...call), own.query(...call)),
-    list: (state$, ...call) => show(callKey('list', ...call), state$),
+    query: (name, input, page, options) =>
+      show(callKey('query', name, input, page), own.query(name, input, page, options)),
+    list: (state$, name, input, first) => show(callKey('list', name, input, first), state$),
   };
   return { ...apiOf<A, true>(calls), status$: bridged(zone, client.status$), close: client.close };
 }
@@ -61,7 +62,10 @@ function afterRendered(
   return live$.pipe(
     // A later subscriber must not begin with an older value than this one has.
     tap({
-      next: (value) => rendered.get(key) && rendered.set(key, value),
+      next: (value) => {
+        if (value instanceof Refused) rendered.delete(key);
+        else if (rendered.get(key)) rendered.set(key, value);
+      },
       error: () => rendered.delete(key),
     }),
     filter((value, at) => at > 0 || !isEqual(value, first.value)),

@@ -4,7 +4,7 @@ import { DestroyRef, inject, NgZone, PendingTasks } from '@angular/core';
 import type { Observable } from 'rxjs';
 import { defer, EMPTY, finalize, map, of, take, throwError, throwIfEmpty, timeout } from 'rxjs';
 import type { App } from '../../define.js';
-import { AppError, codes } from '../../errors.js';
+import { AppError, codes, errorOf } from '../../errors.js';
 import type { Api, Calls, PageCalls } from '../api.js';
 import { apiOf, targetOf } from '../api.js';
 import type { AppClient } from '../client.js';
@@ -60,6 +60,8 @@ function renderingCalls(own: Calls, rendered: Rendered, timeoutMs: number): Page
       timeout({ first: timeoutMs, with: () => late$ }),
       throwIfEmpty(() => error('has no value: a server needs a running node, and its whole URL')),
       map((value) => {
+        // The page asks again. `node.as` may come from a bundle with its own class `Refused`.
+        if (value instanceof Error) return errorOf((value as AppError).toJSON());
         // Equal calls render the same value, because the page gets only one.
         if (!rendered.get(key)) rendered.set(key, value);
         return rendered.get(key)?.value;
@@ -75,9 +77,14 @@ function renderingCalls(own: Calls, rendered: Rendered, timeoutMs: number): Page
     watch: () => EMPTY,
     command: (name, input) =>
       rendered.clearAfter(zone.runOutsideAngular(() => own.command(name, input))),
-    query: (...call) => once(callKey('query', ...call), call[0], own.query(...call)),
-    list: (_, ...call) =>
-      once(callKey('list', ...call), call[0], own.query(...call).pipe(map(firstState))),
+    query: (name, input, page, options) =>
+      once(callKey('query', name, input, page), name, own.query(name, input, page, options)),
+    list: (_, name, input, first, options) => {
+      const state$ = own
+        .query(name, input, first, options)
+        .pipe(map((page) => (page instanceof Error ? page : firstState(page))));
+      return once(callKey('list', name, input, first), name, state$);
+    },
   };
 }
 

@@ -1,0 +1,63 @@
+/** Refusals on real sockets, and from nodes of earlier releases. */
+import { map } from 'rxjs';
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { apiOf } from '../../adapters/app/client/api.js';
+import { preload, Refused, withRefusals } from '../../adapters/app/client/connect.js';
+import { seen } from './slow-link.js';
+import type { tracker } from './tracker.js';
+import { started } from './tracker.js';
+
+/** The page of `login.name`, who is banned at first. */
+async function refusedPage() {
+  const { cluster, setRole } = await started();
+  await setRole('eve', 'banned');
+  const login = { name: 'eve' };
+  const { cards } = apiOf<typeof tracker, true>(cluster.page({ authenticate: () => login })).query;
+  const all$ = withRefusals(cards.all)().pipe(
+    map((value) => (value instanceof Refused ? value.code : value)),
+  );
+  return { cluster, setRole, login, cards, all$ };
+}
+
+it('a refusal follows the user of each connection, and that user’s rights', async () => {
+  const { cluster, setRole, login, all$ } = await refusedPage();
+  const all = seen(all$);
+  await cluster.until(() => all.length === 1);
+  login.name = 'bob';
+  await cluster.settle(cluster.node('a').disconnect({ name: 'eve' }));
+  await cluster.until(() => all.length === 2);
+  await setRole('bob', 'banned');
+  await setRole('bob', 'reader');
+  await cluster.until(() => all.length === 4);
+  expect(all).toEqual(['forbidden', [], 'forbidden', []]);
+});
+
+it('a further subscriber asks again if an older node has ended the subscription', async () => {
+  const { cluster, setRole, cards, all$ } = await refusedPage();
+  const all = seen(all$);
+  await cluster.until(() => all.length === 1);
+  const sessions = cluster.sessionsOf('b');
+  const open = vi.spyOn(sessions, 'open');
+  onTestFinished(() => open.mockRestore());
+  await cluster.settle(cluster.node('a').disconnect({ name: 'eve' }));
+  await cluster.pass(500);
+  const [opened] = open.mock.results;
+  if (opened?.type === 'return') opened.value?.session.subscriptions.close();
+  await setRole('eve', 'reader');
+  expect(all).toEqual(['forbidden']);
+  expect((await cluster.settle(preload(cards.all))).value).toEqual([]);
+  expect(all).toEqual(['forbidden', []]);
+});
+
+it('preload waits for a node, although the page has a value', async () => {
+  const { cluster, put } = await started();
+  const { keys } = cluster.connect({ name: 'ann' }, ['b']).query.cards;
+  const shown = seen(keys());
+  await cluster.until(() => shown.length === 1);
+  await cluster.settle(cluster.node('b').stop());
+  await put({ x: 1 });
+  const preloaded = preload(keys);
+  await cluster.pass(100);
+  cluster.start('b');
+  expect((await cluster.settle(preloaded)).value).toEqual(['x']);
+});
