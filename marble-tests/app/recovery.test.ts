@@ -1,7 +1,7 @@
 /** Refusals on real sockets, and from nodes of earlier releases. */
-import { map } from 'rxjs';
+import { firstValueFrom, map } from 'rxjs';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { apiOf } from '../../adapters/app/client/api.js';
+import { apiOf, pageTargetOf } from '../../adapters/app/client/api.js';
 import { preload, Refused, withRefusals } from '../../adapters/app/client/connect.js';
 import { seen } from './slow-link.js';
 import type { tracker } from './tracker.js';
@@ -45,14 +45,16 @@ it('a further subscriber asks again if an older node has ended the subscription'
   if (opened?.type === 'return') opened.value?.session.subscriptions.close();
   await setRole('eve', 'reader');
   expect(all).toEqual(['forbidden']);
-  expect((await cluster.settle(preload(cards.all))).value).toEqual([]);
+  expect(await cluster.settle(firstValueFrom(cards.all()))).toEqual([]);
   expect(all).toEqual(['forbidden', []]);
 });
 
 it('preload waits for a node, although the page has a value', async () => {
   const { cluster, put } = await started();
   const { keys } = cluster.connect({ name: 'ann' }, ['b']).query.cards;
-  const shown = seen(keys());
+  // With the page that `preload` asks for, so that both are one subscription.
+  const { calls, name } = pageTargetOf(keys, 'query', 'the test');
+  const shown = seen(calls.query(name, undefined, { size: 20 }));
   await cluster.until(() => shown.length === 1);
   await cluster.settle(cluster.node('b').stop());
   await put({ x: 1 });

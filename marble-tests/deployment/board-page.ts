@@ -18,7 +18,7 @@ type Value = object & { readonly items?: readonly Item[] };
 interface Shown {
   readonly name: Name;
   readonly value: Value;
-  /** It must show all that was committed before its subscription. */
+  /** It must show all that was committed before its subscription. 0: it began offline. */
   readonly begin: number;
 }
 
@@ -34,6 +34,7 @@ export class BoardPage {
   visitText: string | null = null;
   /** Of the last step with a value. */
   private revision = 0;
+  private isOffline = false;
   private readonly open = new Subscription();
   private visiting = Subscription.EMPTY;
   private readonly watching = new Map<Name, Subscription[]>();
@@ -52,6 +53,7 @@ export class BoardPage {
     const webSocket = tappedSocket(() => this.newTap());
     this.api = connect<Seats>(urls, { timeoutMs: 1_800_000, webSocket });
     this.open.add(() => this.api.close());
+    this.api.status$.subscribe(({ type }) => (this.isOffline = type === 'reconnecting'));
     for (const name of queryNames) this.watch(name, 0);
     this.visit('new');
   }
@@ -84,6 +86,7 @@ export class BoardPage {
       const own = { name, begin: this.board.model.newest.revision };
       return this.valuesOf(name).pipe(
         tap((value) => {
+          if (this.isOffline && !this.shown.has(own)) own.begin = 0;
           this.shown.set(own, { ...own, value });
           this.check({ ...own, value });
         }),
@@ -231,6 +234,7 @@ export class BoardPage {
         }
         // The page takes no frame before the first pong.
         if (!isLive) return;
+        this.isOffline = false;
         this.revision = revision;
         queueMicrotask(() => this.checkAll());
       },

@@ -156,9 +156,9 @@ export class CommandStream {
     this.timer.unsubscribe();
     const delayMs =
       result instanceof AppError ? this.onFailure(entries, at, result) : this.onOutcomes(result);
+    this.notifyWaiting();
     if (this.entries.length === 0) this.onIdle();
     else this.after(delayMs, () => this.send());
-    this.notifyWaiting();
   }
 
   /** Returns the time until the next batch. */

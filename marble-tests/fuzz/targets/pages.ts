@@ -97,6 +97,7 @@ function validFrame(random: Random, id: number): Required<ClientFrame> {
         name: random.pick(queries) ?? '',
         input: text,
         crashes: random.below(3),
+        recovers: random.chance(0.5),
         page: {
           size: random.oneOf(1, 2, 1000),
           after: anyCursor(random),
