@@ -1,9 +1,17 @@
 /** The dashboard of an app in Chromium. The nodes run from the source, with the built page. */
+import { join } from 'node:path';
 import type { Browser, Page } from 'playwright';
 import { chromium as driver } from 'playwright';
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
+import { z } from 'zod';
+import { defineApp, table } from '../../adapters/app/index.js';
+import { startApp } from '../../adapters/app/node.js';
+import { makeCertificates } from '../../adapters/cli/certs-command.js';
 import type { DeskNode } from '../app/desk.js';
 import { markup, sendMail, startDesks, ticket, tickets } from '../app/desk.js';
+import { newFolder } from '../app/served.js';
+import { Run } from '../cluster/cluster.js';
+import { freeAddresses } from '../free-addresses.js';
 import { chromium } from './chromium.js';
 import { faint } from './contrast.js';
 
@@ -152,4 +160,29 @@ it('avoids an older leader, and shows the plain list if all nodes are older', as
   await mixed.page.getByText('a has no figures: upgrade it').waitFor();
   const { page } = await open(a, 'tables', nodes);
   await page.locator('.data').getByText('Paper jam').waitFor();
+});
+
+it('shows secret tables and the timers as locked to a role below admin', async () => {
+  const folder = newFolder();
+  const [listen = ''] = await freeAddresses(1);
+  await makeCertificates(folder, { peers: `a=${listen}`, client: ['editor=write'], days: 365 });
+  const tables = { apiKeys: table(z.string(), { secret: true }), notes: table(z.string()) };
+  const { app } = defineApp({ user: z.string(), tables });
+  const node = startApp(app({}), { listen, folder: newFolder(), certs: join(folder, 'a') });
+  onTestFinished(node.stop);
+  await node.started;
+  const login = new Run(['login', '--nodes', listen, '--certs', 'editor'], { folder });
+  const [link = ''] = (await login.ended).stdout.toString().split('\n');
+  const page = await browser.newPage({ ignoreHTTPSErrors: true });
+  onTestFinished(() => page.close());
+  const button = (name: string) => page.getByRole('button', { name, exact: true });
+  await page.goto(link);
+  await button('Tables').click();
+  await button('New record').waitFor();
+  await button('apiKeys locked').click();
+  await page.getByText('The table apiKeys is secret.').waitFor();
+  expect(await button('New record').count()).toBe(0);
+  await expectReadable(page);
+  await button('Timers').click();
+  await page.getByText('Timers may have values of the secret tables.').waitFor();
 });
