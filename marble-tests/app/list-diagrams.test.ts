@@ -6,7 +6,7 @@ import { z } from 'zod';
 import type { Paged } from '../../adapters/app/client/connect.js';
 import { paged } from '../../adapters/app/client/connect.js';
 import type { ContextOf, Selection } from '../../adapters/app/index.js';
-import { defineApp, table } from '../../adapters/app/index.js';
+import { defineApp, Refused, table } from '../../adapters/app/index.js';
 import { AppCluster } from '../../adapters/testing/index.js';
 import { timeline } from './timeline.js';
 
@@ -58,11 +58,14 @@ function start(select = byShelf, isOld = false) {
   return { cluster, api, choose, list: paged(api.query.list, undefined, { size: 2 }) };
 }
 
-/** Each state, from the first second on. `…` stands for `isLoading`. */
-function textsOf({ state$ }: Paged<string>): Observable<string> {
-  return timer(1000).pipe(
+/** Each state. `…` stands for `isLoading`. */
+function textsOf({ state$ }: Paged<string>, fromMs = 1000): Observable<string> {
+  return timer(fromMs).pipe(
     switchMap(() => state$),
-    map(({ items, isLoading }) => items.join('') + (isLoading ? '…' : '')),
+    map(
+      ({ items, isLoading, refusal }) =>
+        (refusal?.code ?? '') + items.join('') + (isLoading ? '…' : ''),
+    ),
   );
 }
 
@@ -144,5 +147,35 @@ it(
     run('--!^---', cluster, 'b', library(byShelf));
     run('----!^-', cluster, 'b');
     see('ab----c', settled(list), { ...first, c: 'klmnop' });
+  }),
+);
+
+it(
+  'a refusal ends a list, unless it recovers',
+  timeline(1000, ({ act, see }) => {
+    const { api, list, choose } = start((db, choice) => {
+      if (choice === 'x') throw new Refused('x');
+      return byShelf(db, choice);
+    });
+    const patient = paged(api.query.list, undefined, { size: 2, recovers: true });
+    act('--m----', patient.more);
+    act('---x1x2', choose);
+    see('-a-#', settled(list), { ...first, '#': 'x' });
+    see('-abxbxc', settled(patient), { ...first, c: 'uv' });
+  }),
+);
+
+it(
+  'a second list begins with its first page, but offline with the pages of the first list',
+  timeline(10_000, ({ act, run, see }) => {
+    const { cluster, api, list } = start();
+    const another = (): Paged<string> => paged(api.query.list, undefined, { size: 2 });
+    const offline = another();
+    act('-m------', list.more);
+    run('---!-^--', cluster, 'b');
+    act('-------m', offline.more);
+    see('ab------', settled(list), first);
+    see('--a-----', textsOf(another(), 20_000), first);
+    see('----b--(cd)', textsOf(offline, 40_000), { ...first, c: 'klmn…', d: 'klmnop' });
   }),
 );

@@ -1,11 +1,13 @@
 /** Live lists, and the cursors of selections. */
 import fc from 'fast-check';
+import { map } from 'rxjs';
 import { expect, it } from 'vitest';
 import { z } from 'zod';
+import { apiOf } from '../../adapters/app/client/api.js';
 import type { PagedState } from '../../adapters/app/client/connect.js';
 import { paged } from '../../adapters/app/client/connect.js';
 import { defineApp, table } from '../../adapters/app/index.js';
-import { seen } from './slow-link.js';
+import { LinkedCluster, seen } from './slow-link.js';
 import { SteppedCluster, upTo } from './stepped-cluster.js';
 import { app, command, groups, query, ranks, started, tables, User } from './tracker.js';
 
@@ -104,6 +106,28 @@ it('begins again when a deploy changes its order', async () => {
   await cluster.deploy(app({ cards: { list } }));
   await cluster.pass(8000);
   expect(states.at(-1)?.items.map((entry) => entry[0])).toEqual(['c0', 'c1', 'c10']);
+});
+
+it('begins again when it reconnects as a user with another selection', async () => {
+  const own = app({
+    fill: command.internal(({ db }) =>
+      upTo(9).forEach((rank) =>
+        db.cards.set(`c${rank}`, { rank, title: rank < 4 ? 'ann' : 'bob' }),
+      ),
+    ),
+    list: query(({ db, user, page }) => db.cards.byTitle(user.name).page(page)),
+  });
+  const cluster = new LinkedCluster(own);
+  await cluster.settle(cluster.node('a').command.fill());
+  let name = 'ann';
+  const api = apiOf<typeof own, true>(cluster.page({ authenticate: () => ({ name }) }));
+  const { state$ } = paged(api.query.list, undefined, { size: 2 });
+  const keys = seen(state$.pipe(map(({ items }) => items.map(([key]) => key).join())));
+  await cluster.pass(1000);
+  name = 'bob';
+  await cluster.settle(cluster.node('a').disconnect({ name: 'ann' }));
+  await cluster.pass(2000);
+  expect(keys).toEqual(['c0,c1', '', 'c4,c5']);
 });
 
 it('stands still while a migration holds up one of its pages', async () => {

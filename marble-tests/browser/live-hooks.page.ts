@@ -4,7 +4,7 @@ import { act, createElement as h, startTransition, StrictMode, useActionState } 
 import { createRoot } from 'react-dom/client';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { z } from 'zod';
-import type { AppClient } from '../../adapters/app/client/connect.js';
+import type { AppClient, Preloaded } from '../../adapters/app/client/connect.js';
 import { optimistic } from '../../adapters/app/client/connect.js';
 import type { QueryState } from '../../adapters/app/client/react.js';
 import {
@@ -14,6 +14,7 @@ import {
   useQuery,
   useSuspenseQuery,
 } from '../../adapters/app/client/react.js';
+import type { Page } from '../../adapters/app/index.js';
 import { defineApp, Refused, table } from '../../adapters/app/index.js';
 import { AppCluster } from '../../adapters/testing/app-cluster.js';
 import { Boundary, pass, useFakeTimers } from './mount.js';
@@ -91,4 +92,56 @@ describe.each(Object.entries(hooks))('%s', (_, useText) => {
       expect([during, await textAfter(() => undefined)]).toEqual(['ab…', 'ab']);
     },
   );
+
+  const Text = ({ list }: { list: List }): string => useText(list);
+
+  it('follows a right that arrives, is lost, and arrives again', async () => {
+    const { api, render, textAfter } = await open();
+    await textAfter(() => api.command.ban(true));
+    const texts = [await textAfter(() => render(h(Text, { list: api.query.list })), 10_000)];
+    for (const isBanned of [false, true, false])
+      texts.push(await textAfter(() => api.command.ban(isBanned)));
+    texts.push(await textAfter(() => api.command.add('b')));
+    expect(texts).toEqual(['forbidden', 'a', 'forbidden', 'a', 'ab']);
+  });
+
+  it('mounts offline with the value that the page has, and goes live', async () => {
+    const { cluster, api, render, textAfter } = await open();
+    const text = h(Text, { list: api.query.list });
+    await textAfter(() => render(text));
+    await textAfter(() => cluster.node('a').stop(), 3000);
+    expect(await textAfter(() => render(text, text))).toBe('aa');
+    expect(await textAfter(() => cluster.start('a').as('bob').command.add('b'), 10_000)).toBe(
+      'abab',
+    );
+  });
+});
+
+describe.each<[string, (list: List, preloaded: Preloaded<Page<string>>) => string]>([
+  ['usePreloadedQuery', (list, preloaded) => textOf(usePreloadedQuery(preloaded, list))],
+  ['usePagedQuery', (list, preloaded) => textOf(usePagedQuery(list, undefined, { preloaded }))],
+])('the preloaded value of %s', (name, useText) => {
+  function componentOf(list: List): () => string {
+    const cursors = { end: null, count: 1, splits: [] };
+    const value = { items: ['new'], hasMore: false, cursors };
+    const preloaded = { name: 'list', input: undefined, value };
+    return () => useText(list, preloaded);
+  }
+
+  it('is not replaced by an older one of a page that is offline', async () => {
+    const { cluster, api, render, textAfter } = await open();
+    const header = h(() => hooks[name]?.(api.query.list));
+    await textAfter(() => render(header));
+    await textAfter(() => cluster.node('a').stop(), 3000);
+    expect(await textAfter(() => render(header, ' ', h(componentOf(api.query.list))))).toBe(
+      'a new',
+    );
+  });
+
+  it('is replaced by a refusal, and then by the live value', async () => {
+    const { api, render, textAfter } = await open();
+    await textAfter(() => api.command.ban(true));
+    expect(await textAfter(() => render(h(componentOf(api.query.list))))).toBe('forbidden');
+    expect(await textAfter(() => api.command.ban(false))).toBe('a');
+  });
 });

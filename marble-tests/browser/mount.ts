@@ -6,6 +6,7 @@ import type { Observable } from 'rxjs';
 import { Subject, tap } from 'rxjs';
 import { onTestFinished, vi } from 'vitest';
 import { apiOf } from '../../adapters/app/client/api.js';
+import { useRecovery } from '../../adapters/app/client/react.js';
 import type { Refused } from '../../adapters/app/errors.js';
 
 vi.stubGlobal('IS_REACT_ACT_ENVIRONMENT', true);
@@ -55,15 +56,23 @@ export async function pass(ms: number): Promise<void> {
     await act(async () => vi.advanceTimersByTime(100));
 }
 
-/** Shows `loading`, or the code of an error. */
-export class Boundary extends Component<{ children?: ReactNode }, { code?: string }> {
-  override state: { code?: string } = {};
+function Failed({ error, reset }: { error: Refused; reset: () => void }): ReactNode {
+  useRecovery(error, reset);
+  return error.code;
+}
 
-  static getDerivedStateFromError({ code }: Refused): { code: string } {
-    return { code };
+/** Shows `loading`, or the code of an error. */
+export class Boundary extends Component<{ children?: ReactNode }, { error: Refused | null }> {
+  override state: { error: Refused | null } = { error: null };
+
+  static getDerivedStateFromError(error: Refused): { error: Refused } {
+    return { error };
   }
 
   override render(): ReactNode {
-    return this.state.code ?? createElement(Suspense, { fallback: 'loading' }, this.props.children);
+    const { error } = this.state;
+    return error === null
+      ? createElement(Suspense, { fallback: 'loading' }, this.props.children)
+      : createElement(Failed, { error, reset: () => this.setState({ error: null }) });
   }
 }

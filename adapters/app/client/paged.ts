@@ -1,11 +1,13 @@
 /** A live list that loads page by page. */
 import type { Subscriber } from 'rxjs';
 import { map, noop, Observable, ReplaySubject, share, Subscription, throwError } from 'rxjs';
-import { AppError, codes } from '../errors.js';
+import { AppError, codes, Refused } from '../errors.js';
 import { isPageSize, pageSizes } from '../frames.js';
 import type { Page, PageRequest } from '../table.js';
+import type { QueryOptions } from './api.js';
 import { pageTargetOf } from './api.js';
 import { sentInput } from './inputs.js';
+import type { Screen } from './screen.js';
 import { waiting } from './screen.js';
 
 export interface PagedOptions {
@@ -18,6 +20,8 @@ export interface PagedState<Item> {
   readonly hasMore: boolean;
   /** A page is on its way, because `more` was called or the list begins again. */
   readonly isLoading: boolean;
+  /** With the option `recovers`, while the query is refused. The state then has no items. */
+  readonly refusal?: Refused;
 }
 
 export interface Paged<Item> {
@@ -30,7 +34,7 @@ export interface Paged<Item> {
 /**
  * For a query that returns `selection.page(page)`. The items are always the start of the list at
  * one revision, without a gap or a repeat. If the query selects another list, it begins again at
- * the first page. Throws a TypeError.
+ * the first page. With `recovers`, a refusal is a state instead of an error. Throws a TypeError.
  *
  *     const comments = paged(api.query.comments.list, { card }, { size: 20 });
  *     comments.state$.subscribe(render);
@@ -39,29 +43,52 @@ export interface Paged<Item> {
 export function paged<Args extends unknown[], Item>(
   query: (...input: Args) => Observable<Page<Item>>,
   input: NoInfer<Args>[0],
-  options: PagedOptions = {},
+  options: PagedOptions & { readonly recovers?: boolean | undefined } = {},
+): Paged<Item> {
+  return openList(query, input, options, { recovers: options.recovers });
+}
+
+/** The subscribed lists of each client, with their queries, inputs and sizes as JSON. */
+const openLists = new WeakMap<Screen, Map<Pages, string>>();
+
+/** `paged`, with all options of a query. */
+export function openList<Item>(
+  query: unknown,
+  input: unknown,
+  options: PagedOptions,
+  queryOptions: QueryOptions,
 ): Paged<Item> {
   const { name, calls } = pageTargetOf(query, 'query', 'paged');
   const { screen } = calls;
   const { size } = firstPage(options);
   const sent = sentInput(calls, name, input);
   if (sent instanceof AppError) return { state$: throwError(() => sent), more: noop };
+  const key = JSON.stringify([name, sent, size]);
+  const lists = openLists.get(screen) ?? new Map<Pages, string>();
+  openLists.set(screen, lists);
+  const watch = (page: PageRequest): Observable<unknown> =>
+    calls.watch(name, sent.input, page, queryOptions);
   let pages: Pages | undefined;
   const joined$ = new Observable((subscriber) => {
-    const own = (pages = new Pages(
-      size,
-      (page) => calls.watch(name, sent.input, page),
-      subscriber,
-    ));
+    const equal = [...lists].find(([, other]) => other === key)?.[0];
+    const own = (pages = new Pages(size, watch, subscriber, equal));
+    lists.set(own, key);
+    subscriber.add(() => lists.delete(own));
     return screen.settled$.subscribe(() => own.settle());
   });
   const shown$ = screen.show(name, sent.input, joined$);
-  const list$ = calls.list?.(shown$, name, sent.input, { size }) ?? shown$;
-  const state$ = (list$ as Observable<PagedState<Item>>).pipe(
-    map(({ items, hasMore, isLoading }) => ({ items, hasMore, isLoading })),
+  const list$ = calls.list?.(shown$, name, sent.input, { size }, queryOptions) ?? shown$;
+  const state$ = (list$ as Observable<PagedState<Item> | Refused>).pipe(
+    map(stateOf),
     share({ connector: () => new ReplaySubject(1) }),
   );
   return { state$, more: () => screen.step(() => pages?.more()) };
+}
+
+function stateOf<Item>(shown: PagedState<Item> | Refused): PagedState<Item> {
+  return shown instanceof Refused
+    ? { items: [], hasMore: false, isLoading: false, refusal: shown }
+    : { items: shown.items, hasMore: shown.hasMore, isLoading: shown.isLoading };
 }
 
 /** Throws a TypeError. */
@@ -82,6 +109,7 @@ interface Part extends Span {
   readonly subscription: Subscription;
   /** Null: it has no current value. */
   page: Page<unknown> | null;
+  refusal?: Refused | undefined;
 }
 
 interface Loaded extends Part {
@@ -101,12 +129,18 @@ class Pages {
   private list: string | undefined;
   /** The list begins again, and its first page has not arrived. */
   private isRestarting = false;
+  /** Until the first state: an equal list, whose pages it takes if they arrive before its own. */
+  private equal: Pages | undefined;
 
   constructor(
     private readonly size: number,
     private readonly watch: (page: PageRequest) => Observable<unknown>,
     private readonly subscriber: Subscriber<unknown>,
+    equal: Pages | undefined,
   ) {
+    this.equal = equal;
+    // Offline, only the pages that are already subscribed have values.
+    this.shown = equal?.shown.map((span) => this.open(span)) ?? [];
     this.want([{}]);
   }
 
@@ -124,13 +158,20 @@ class Pages {
     if (!this.isChanged) return;
     this.isChanged = false;
     this.followSelection();
-    const arrived = gapless(this.wanted);
+    const arrived = gapless(this.wanted) ?? this.takeEqual();
     if (arrived !== null) {
+      this.equal = undefined;
       this.shown = arrived;
       this.isLoading = this.isRestarting = false;
       this.want(spansAfter(arrived, this.size, this.asked + this.size + pageSizes.growth));
     }
     this.emit();
+  }
+
+  private takeEqual(): Loaded[] | null {
+    if (this.equal === undefined || this.shown.length === 0 || this.isRestarting) return null;
+    this.asked = this.equal.asked;
+    return gapless(this.shown);
   }
 
   private followSelection(): void {
@@ -153,6 +194,8 @@ class Pages {
 
   private emit(): void {
     const { size, isLoading, subscriber } = this;
+    const refusal = [...this.parts].find((part) => part.refusal)?.refusal;
+    if (refusal) return subscriber.next(refusal);
     const pages = gapless(this.shown)?.map(({ page }) => page) ?? [];
     const last = pages.at(-1);
     const items = pages.flatMap((page) => page.items);
@@ -176,10 +219,11 @@ class Pages {
     parts.add(part);
     subscriber.add(subscription);
     const watching = this.watch({ size, after, until })
-      .pipe(map(asPage))
+      .pipe(map((value) => (value instanceof Refused ? value : asPage(value))))
       .subscribe({
-        next: (page) => {
-          part.page = page;
+        next: (value) => {
+          part.page = value instanceof Refused ? null : value;
+          part.refusal = value instanceof Refused ? value : undefined;
           this.isChanged = true;
         },
         error: (error: unknown) => this.onError(part, error),

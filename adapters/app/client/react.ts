@@ -9,4 +9,5 @@ export { usePagedQuery } from './hooks/use-paged-query.js';
 export type { PagedQueryOptions, PagedQueryState } from './hooks/use-paged-query.js';
 export { usePreloadedQuery } from './hooks/use-preloaded-query.js';
 export { useQuery } from './hooks/use-query.js';
+export { useRecovery } from './hooks/use-recovery.js';
 export { useSuspenseQuery } from './hooks/use-suspense-query.js';

@@ -2,12 +2,14 @@
 import { useEffect, useMemo, useState } from 'react';
 import type { Observable, Subscription } from 'rxjs';
 import type { AppError } from '../../errors.js';
-import { targetOf } from '../api.js';
+import { Refused } from '../../errors.js';
+import { queryOf, targetOf } from '../api.js';
 import { Cell, useCell } from './cell.js';
 
 export interface QueryState<Value> {
   /** Undefined while it loads or is skipped, and after an error. */
   readonly value: Value | undefined;
+  /** A `Refused` lasts until the right arrives. Other errors end the subscription. */
   readonly error: AppError | undefined;
   readonly isLoading: boolean;
 }
@@ -29,6 +31,22 @@ export function stateOf<Value>(
   isLoading = false,
 ): QueryState<Value> {
   return { value, error: error as AppError | undefined, isLoading };
+}
+
+export function stateAfter<Value>(emitted: Value | Refused): QueryState<Value> {
+  return emitted instanceof Refused ? stateOf<Value>(undefined, emitted) : stateOf(emitted);
+}
+
+/** Calls the function. A query of an api emits its refusals, and so outlasts them. */
+export function openQuery<Args extends unknown[], Value>(
+  query: (...input: Args) => Observable<Value>,
+  input: Args,
+  isFresh = false,
+): Observable<Value | Refused> {
+  const target = targetOf(query);
+  if (target?.kind !== 'query') return query(...input);
+  const recovering = queryOf(target.calls, target.name, { recovers: true, isFresh });
+  return recovering(input[0]) as Observable<Value | Refused>;
 }
 
 /** Equal for inputs that are equal as JSON. Empty for a skipped query. */
@@ -64,7 +82,7 @@ const missesUntilWarning = 15;
 export function useSubscription<Value>(
   query: AnyQuery,
   key: string,
-  open: () => Observable<Value>,
+  open: () => Observable<Value | Refused>,
   initial = (): QueryState<Value> => stateOf<Value>(undefined, undefined, key !== ''),
 ): QueryState<Value> {
   // Only a hot reload computes this again.
@@ -95,7 +113,7 @@ export function useSubscription<Value>(
     };
     const subscribe = (): void => {
       subscription = open().subscribe({
-        next: (value) => show(stateOf(value)),
+        next: (value) => show(stateAfter(value)),
         error: (error: unknown) => show(stateOf<Value>(undefined, error)),
       });
     };

@@ -1,12 +1,13 @@
 import { useCallback, useEffect, useState } from 'react';
 import type { Observable } from 'rxjs';
-import { finalize, skipWhile } from 'rxjs';
+import { finalize, map, skipWhile } from 'rxjs';
+import type { Refused } from '../../errors.js';
 import type { Page } from '../../table.js';
 import type { Paged, PagedOptions } from '../paged.js';
-import { paged } from '../paged.js';
+import { openList } from '../paged.js';
 import type { Preloaded } from '../preload.js';
 import type { QueryState, skip } from './subscription.js';
-import { keyOf, useSubscription } from './subscription.js';
+import { keyOf } from './subscription.js';
 import { usePreloaded } from './use-preloaded-query.js';
 
 export interface PagedQueryOptions<Item> extends PagedOptions {
@@ -47,10 +48,10 @@ export function usePagedQuery<Input, Item>(
   { size, preloaded }: PagedQueryOptions<NoInfer<Item>> = {},
 ): PagedQueryState<Item> {
   const [progress] = useState<Progress>({ shown: 0, more: null, wantsMore: false });
-  const live = useSubscription(query, keyOf([input, size]), () =>
-    resume(paged(query, input as Input, { size }), progress),
-  );
-  const { value, error, isLoading } = usePreloaded<List<Item>>(preloaded, query, input, live);
+  const open = (isFresh: boolean): Observable<List<Item> | Refused> =>
+    resume(openList<Item>(query, input, { size }, { recovers: true, isFresh }), progress);
+  const key = keyOf([input, size]);
+  const { value, error, isLoading } = usePreloaded<List<Item>>(preloaded, query, input, key, open);
   useEffect(() => {
     progress.shown = value?.items.length ?? 0;
   });
@@ -69,7 +70,7 @@ export function usePagedQuery<Input, Item>(
 }
 
 /** Loads as many items as the screen has before it emits, so that a list does not shrink. */
-function resume<Item>(list: Paged<Item>, progress: Progress): Observable<List<Item>> {
+function resume<Item>(list: Paged<Item>, progress: Progress): Observable<List<Item> | Refused> {
   return list.state$.pipe(
     skipWhile(({ items, hasMore, isLoading }) => {
       const isShort = hasMore && items.length < progress.shown + Number(progress.wantsMore);
@@ -77,6 +78,7 @@ function resume<Item>(list: Paged<Item>, progress: Progress): Observable<List<It
       else if (!isLoading) list.more();
       return isShort;
     }),
+    map((state) => state.refusal ?? state),
     finalize(() => {
       progress.more = null;
       progress.wantsMore = false;

@@ -1,10 +1,10 @@
 import { useEffect, useSyncExternalStore } from 'react';
 import type { Observable } from 'rxjs';
+import type { Refused } from '../../errors.js';
 import { targetOf } from '../api.js';
 import type { Preloaded } from '../preload.js';
 import type { AnyQuery, QueryState, Skippable } from './subscription.js';
-import { keyOf, stateOf } from './subscription.js';
-import { useQuery } from './use-query.js';
+import { keyOf, openQuery, stateOf, useSubscription } from './subscription.js';
 
 interface Successor {
   readonly query: AnyQuery;
@@ -25,20 +25,27 @@ export function usePreloadedQuery<Args extends unknown[], Value>(
   query: (...input: Args) => Observable<Value>,
   ...input: Skippable<NoInfer<Args>>
 ): QueryState<Value> {
-  return usePreloaded(preloaded, query, input[0], useQuery<Args, Value>(query, ...input));
+  return usePreloaded(preloaded, query, input[0], keyOf(input), (isFresh) =>
+    openQuery(query, input as Args, isFresh),
+  );
 }
 
-/** Replaces `live` while it loads. A component that mounts again gets the last value shown. */
+/**
+ * Like `useSubscription`, but has the preloaded value while it loads. A component that mounts again
+ * gets the last value shown. `isFresh`: what an offline page has may be older than that value.
+ */
 export function usePreloaded<Value>(
   preloaded: Preloaded<Value> | undefined,
   query: AnyQuery,
   input: unknown,
-  live: QueryState<Value>,
+  key: string,
+  open: (isFresh: boolean) => Observable<Value | Refused>,
 ): QueryState<Value> {
   const isOwn =
     preloaded !== undefined &&
     preloaded.name === targetOf(query)?.name &&
     sortedKeyOf(preloaded.input) === sortedKeyOf(input);
+  const live = useSubscription(query, key, () => open(isOwn && !successors.has(preloaded)));
   const isNeeded = isOwn && live.isLoading;
   // A part of the page that hydrates late must first render what the server has rendered.
   const successor = useSyncExternalStore(

@@ -1,6 +1,6 @@
 import type { Observable } from 'rxjs';
 import type { QueryState, Skippable } from './subscription.js';
-import { keyOf, useSubscription } from './subscription.js';
+import { keyOf, openQuery, useSubscription } from './subscription.js';
 
 /**
  * Subscribes while the component is mounted, and again when the input is another one as JSON.
@@ -21,5 +21,5 @@ export function useQuery<Args extends unknown[], Value>(
   query: (...input: Args) => Observable<Value>,
   ...input: Skippable<NoInfer<Args>>
 ): QueryState<Value> {
-  return useSubscription(query, keyOf(input), () => query(...(input as Args)));
+  return useSubscription(query, keyOf(input), () => openQuery(query, input as Args));
 }

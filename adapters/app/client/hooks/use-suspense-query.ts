@@ -9,9 +9,11 @@ import {
   throwIfEmpty,
   timer,
 } from 'rxjs';
+import type { Refused } from '../../errors.js';
 import { AppError, codes } from '../../errors.js';
 import type { AnyQuery, QueryState } from './subscription.js';
-import { keyOf, stateOf, useSubscription } from './subscription.js';
+import { keyOf, openQuery, stateAfter, stateOf, useSubscription } from './subscription.js';
+import { recoverable } from './use-recovery.js';
 
 /** React does not report an abandoned render. So a render holds its subscription for this long. */
 const leaseMs = 5000;
@@ -27,7 +29,7 @@ const sharedQueries = new WeakMap<AnyQuery, Map<string, SharedQuery<unknown>>>()
 
 /**
  * Returns the value of a query. Suspends until the first one, and throws an error to the boundary.
- * On a server, React renders the fallback.
+ * `useRecovery` resets that when a refusal ends. On a server, React renders the fallback.
  *
  *     const seats = useSuspenseQuery(api.query.row, 'A');
  */
@@ -39,7 +41,7 @@ export function useSuspenseQuery<Args extends unknown[], Value>(
     throw new Error('useSuspenseQuery loads only in a browser: on a server, use usePreloadedQuery');
   }
   const key = keyOf(input);
-  const shared = (): SharedQuery<Value> => sharedQueryOf(query, key, () => query(...input));
+  const shared = (): SharedQuery<Value> => sharedQueryOf(query, key, () => openQuery(query, input));
   const { value, error } = useSubscription(
     query,
     key,
@@ -53,7 +55,7 @@ export function useSuspenseQuery<Args extends unknown[], Value>(
 function sharedQueryOf<Value>(
   query: AnyQuery,
   key: string,
-  open: () => Observable<Value>,
+  open: () => Observable<Value | Refused>,
 ): SharedQuery<Value> {
   const byKey = sharedQueries.get(query) ?? new Map<string, SharedQuery<unknown>>();
   sharedQueries.set(query, byKey);
@@ -61,7 +63,7 @@ function sharedQueryOf<Value>(
   if (known?.mayRetry === false) return known as SharedQuery<Value>;
   // The time doubles, so that a slow render also reaches its boundary.
   const errorMs = known === undefined ? firstErrorMs : Math.min(2 * known.errorMs, renewMs);
-  const fresh = new SharedQuery<unknown>(defer(open), errorMs, () => {
+  const fresh = new SharedQuery<unknown>(recoverable(defer(open)), errorMs, () => {
     if (byKey.get(key) === fresh) byKey.delete(key);
   });
   byKey.set(key, fresh);
@@ -70,8 +72,9 @@ function sharedQueryOf<Value>(
 
 /** A subscription that begins in a render, because a suspended component has no state. */
 class SharedQuery<Value> {
-  mayRetry = false;
-  private readonly values$ = new ReplaySubject<Value>(1);
+  /** The last state whose error has had the time to reach its boundary. */
+  private reported: QueryState<Value> | null = null;
+  private readonly values$ = new ReplaySubject<Value | Refused>(1);
   private readonly subscription: Subscription;
   private state: QueryState<Value> | undefined;
   private lease = Subscription.EMPTY;
@@ -79,17 +82,21 @@ class SharedQuery<Value> {
   private waiting: Promise<void> | undefined;
 
   constructor(
-    source$: Observable<Value>,
+    source$: Observable<Value | Refused>,
     readonly errorMs: number,
     private readonly onEnd: () => void,
   ) {
     this.values$.subscribe({
-      next: (value) => (this.state = stateOf(value)),
+      next: (value) => (this.state = stateAfter(value)),
       error: (error: unknown) => (this.state = stateOf<Value>(undefined, error)),
     });
     this.subscription = source$
       .pipe(throwIfEmpty(() => new AppError(codes.unavailable, 'the query ended without a value')))
       .subscribe(this.values$);
+  }
+
+  get mayRetry(): boolean {
+    return this.state === this.reported;
   }
 
   /** For a render. Throws a promise while it loads. */
@@ -99,13 +106,14 @@ class SharedQuery<Value> {
       this.lease.unsubscribe();
       this.endIfUnused();
     });
-    if (this.state === undefined) throw (this.waiting ??= this.wait()) as unknown;
-    if (this.state.error !== undefined) setTimeout(() => (this.mayRetry = true), this.errorMs);
-    return this.state;
+    const { state } = this;
+    if (state === undefined) throw (this.waiting ??= this.wait()) as unknown;
+    if (state.error !== undefined) setTimeout(() => (this.reported = state), this.errorMs);
+    return state;
   }
 
   /** For an effect, which subscribes once, and so replaces the lease. */
-  mount(): Observable<Value> {
+  mount(): Observable<Value | Refused> {
     this.mounted += 1;
     this.lease.unsubscribe();
     return this.values$.pipe(
