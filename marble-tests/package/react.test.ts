@@ -53,6 +53,9 @@ it.each([
   ['search', 'Search', { text: 'A' }, 'aria-busy="true"'],
   ['search', 'Search', { text: '' }, 'aria-busy="false"'],
   ['comments', 'Comments', { board: 'launch', id: '1' }, '<div></div>'],
+  ['form', 'HoldForm', {}, '<button>Hold</button>'],
+  ['cards', 'CardCount', { board: 'launch' }, '<p>Loading</p>'],
+  ['fallback', 'Fallback', { error: new Error('no'), reset: () => undefined }, '>no</p>'],
   ['suspended', 'Basket', {}, '</template>Loading'],
 ])('renders %s: %s with %j', async (file, name, props, html) => {
   expect(await render(file, name, props)).toContain(html);
