@@ -100,7 +100,9 @@ describe('a session', () => {
     const { login, a } = await startLogins();
     const { cookie } = await a.ask('sign-up/email', ann);
     const page = await PlainPage.open(a.url, { cookie });
-    const names = Object.keys(login.addTo(team).procedures).filter((name) => name !== 'me');
+    const names = Object.keys(login.addTo(team).procedures).filter(
+      (name) => !(name in team.procedures),
+    );
     expect(names).toContain('auth.write');
     for (const name of names) {
       for (const type of ['command', 'subscribe']) {

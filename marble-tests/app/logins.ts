@@ -9,17 +9,23 @@ import type { AttachOptions } from '../../adapters/app/attach.js';
 import { attach } from '../../adapters/app/attach.js';
 import { defineLogin } from '../../adapters/app/auth/index.js';
 import { connect } from '../../adapters/app/client/connect.js';
-import { defineApp } from '../../adapters/app/index.js';
+import { defineApp, table } from '../../adapters/app/index.js';
 import type { Sessions } from '../../adapters/app/live/sessions.js';
 import type { AppClusterOptions } from '../../adapters/testing/app-cluster.js';
 import { AppCluster } from '../../adapters/testing/app-cluster.js';
 import { listen } from './served.js';
 
-const { app, query } = defineApp({
+const { app, command, query } = defineApp({
   user: z.object({ id: z.string(), name: z.string() }),
-  tables: {},
+  tables: { titles: table(z.string()) },
 });
-export const team = app({ me: query(({ user }) => user.name) });
+export const team = app({
+  me: query(({ user }) => user.name),
+  title: query(z.string(), ({ db }, id) => db.titles.get(id) ?? null),
+  setTitle: command(z.tuple([z.string(), z.string()]), ({ db }, [id, title]) =>
+    db.titles.set(id, title),
+  ),
+});
 export const ann = { name: 'Ann', email: 'ann@example.com', password: 'long enough' };
 const origin = 'http://localhost';
 
@@ -86,11 +92,12 @@ export async function startLogins(options: BetterAuthOptions = {}, how: AppClust
 }
 
 /** `shown`: the name of the user, or the code of an error. `closes`: the codes of its sockets. */
-export function openPage(url: string, cookie: string) {
-  const page = { shown: [] as string[], closes: [] as number[] };
+export function openPage(url: string, cookie: string | (() => string)) {
+  const page = { shown: [] as string[], closes: [] as number[], setCookies: [] as string[] };
   class WithCookie extends WebSocket {
     constructor(address: string) {
-      super(address, { headers: { cookie } });
+      super(address, { headers: { cookie: typeof cookie === 'string' ? cookie : cookie() } });
+      this.on('upgrade', ({ headers }) => page.setCookies.push(...(headers['set-cookie'] ?? [])));
       this.on('close', (code) => page.closes.push(code));
     }
   }

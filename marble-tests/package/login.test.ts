@@ -6,14 +6,19 @@ import { freeAddresses } from '../free-addresses.js';
 import { errorsOf, Snippets } from '../snippets.js';
 
 const guide = new Snippets('docs/LOGIN.md', 'login');
-const [team = '', server = ''] = guide.programs;
-const files = [guide.write(team, 'team'), guide.write(server, 'server')];
+const [, server = ''] = guide.programs;
+const files = guide.programs.map((text) =>
+  guide.write(text, /^\/\/ (.*)\.ts/.exec(text)?.[1] ?? ''),
+);
 
 afterAll(() => guide.remove());
 
 it('compiles', () => {
   expect(errorsOf(files)).toEqual([]);
 });
+
+// The guide's own test. browser/organizations.test.ts runs its second server.
+await import(/* @vite-ignore */ files.at(-1) ?? '');
 
 it('signs up, serves a page, and ends it at the logout', async () => {
   const [listen, address = ''] = await freeAddresses(2);
