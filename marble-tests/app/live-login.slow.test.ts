@@ -3,7 +3,7 @@ import { APIError, createAuthMiddleware } from 'better-auth/api';
 import { customSession } from 'better-auth/plugins/custom-session';
 import { organization } from 'better-auth/plugins/organization';
 import { BehaviorSubject, first, firstValueFrom } from 'rxjs';
-import { describe, expect, expectTypeOf, it } from 'vitest';
+import { describe, expect, expectTypeOf, it, onTestFinished, vi } from 'vitest';
 import { defineLogin } from '../../adapters/app/auth/index.js';
 import { closeCodes } from '../../adapters/app/frames.js';
 import { sized } from '../search.js';
@@ -34,7 +34,7 @@ it('computes one of many logins again when its membership changes', async () => 
     a.adapter.create({ model, data, forceAllowId: true });
   await create('organization', { id: 'acme' });
   const users = [];
-  for (let at = 0; at < sized(8, 1000); at += 1) {
+  for (let at = 0; at < sized({ gate: 8, campaign: 1000 }); at += 1) {
     const { cookie, json } = await a.ask('sign-up/email', { ...ann, email: `${at}@example.com` });
     await create('member', { id: `m${at}`, organizationId: 'acme', userId: json.user.id });
     users.push({ cookie, id: json.user.id });
@@ -89,8 +89,9 @@ describe('own code in authenticate', () => {
   });
 
   it('may change what it reads, and then follows only the session and reads with forLogin', async () => {
-    const warnings: string[] = [];
-    const { cluster, a } = await startLogins({}, { onWarning: (text) => warnings.push(text) });
+    const warn = vi.spyOn(console, 'warn').mockReturnValue();
+    onTestFinished(() => warn.mockRestore());
+    const { cluster, a } = await startLogins();
     const { cookie } = await a.ask('sign-up/email', ann);
     const node = cluster.node('a');
     const { command, query } = node.as(server);
@@ -110,7 +111,7 @@ describe('own code in authenticate', () => {
     await expect.poll(() => shown).toEqual(['', 'boss']);
     await a.ask('sign-out', {}, cookie);
     await expect.poll(() => shown).toEqual(['', 'boss', loggedOut]);
-    expect(warnings.join()).toMatch(/authenticate calls a query.*authenticate writes/);
+    expect(warn.mock.calls.join()).toMatch(/authenticate calls a query.*authenticate writes/);
   });
 });
 
