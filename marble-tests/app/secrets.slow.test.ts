@@ -155,7 +155,7 @@ it('only an admin uses secrets, and each try has one audit line without the key'
   expect(audited().join()).not.toContain('sesam');
 });
 
-it('a lower role keeps the ordinary tables, and neither a prefix nor the log adds more', async () => {
+it('a lower role keeps the ordinary tables, and a prefix or the log adds nothing', async () => {
   const { start, audited, editor, named, boss } = await site();
   const node = start(vault());
   await node.command.issue();
