@@ -5,6 +5,8 @@ import type { AppState } from '../data/app-state.js';
 import { isIndexKey } from '../data/layout.js';
 import { Reader } from '../data/reader.js';
 import { AppError, codes } from '../errors.js';
+import type { Resize } from './login-reserve.js';
+import { loginReserveOf } from './login-reserve.js';
 
 /** A write that is not applied yet. */
 export class Write {
@@ -99,6 +101,7 @@ export class Draft extends Reader {
     try {
       const result = super.run(name, maxCost, work);
       if (this.bytes - bytes <= room || this.growth(length) <= Math.max(room, 0)) return result;
+      if (this.fitsLoginReserve(length, room)) return result;
       throw new AppError(codes.full, storeIsFull(this.state));
     } catch (error) {
       this.undo(length);
@@ -179,13 +182,23 @@ export class Draft extends Reader {
 
   /** What the writes after this many add to the state, less what they replace. */
   growth(kept = 0): number {
+    return this.resizes(kept).reduce((sum, { before, after }) => sum + after - before, 0);
+  }
+
+  /** Whether the writes after this many are those of a login, and fit. `room`: before them. */
+  fitsLoginReserve(kept: number, room: number): boolean {
+    const reserve = loginReserveOf(this.resizes(kept));
+    return reserve > 0 && this.growth(kept) <= room + reserve * this.state.store.maxBytes;
+  }
+
+  private resizes(kept: number): Resize[] {
     const sizeOf = (record: StoredRecord | null): number =>
       record === null ? 0 : record.length - headBytes + bytesPerKey;
-    let growth = 0;
-    for (const { key, record, hidden } of this.writes.slice(kept)) {
-      growth += sizeOf(record) - sizeOf(hidden ? hidden.record : super.find(key));
-    }
-    return growth;
+    return this.writes.slice(kept).map(({ key, record, hidden }) => ({
+      key,
+      before: sizeOf(hidden ? hidden.record : super.find(key)),
+      after: sizeOf(record),
+    }));
   }
 
   private countWrite(written: Written, write: Write): void {

@@ -64,7 +64,11 @@ export function runOnce(draft: Draft, limits: UserLimits, call: Call, run: () =>
     if (draft.writes.length === kept) {
       const reserve = name === cancelCall ? reserves.cancel : reserves.withoutWrites;
       if (excess > reserve) return { answer, isStored: false };
-    } else if (excess > reserves.overwrite && draft.growth(kept) >= 0) {
+    } else if (
+      excess > reserves.overwrite &&
+      draft.growth(kept) >= 0 &&
+      !draft.fitsLoginReserve(kept, room - text.length)
+    ) {
       return refuse(new AppError(codes.full, storeIsFull(draft.state)));
     }
   }
