@@ -181,6 +181,8 @@ export const loginTimes = {
   keepExpiredMs: hour,
   /** Records that expire within this time share one sweep. */
   sweepMs: minute,
+  /** A counter of the rate limiter that does not state its window is kept this long. */
+  unknownWindowMs: 24 * hour,
   /** Conflicting transactions pause for a random time up to this, while a user waits. */
   maxConflictPauseMs: 500,
 };

@@ -13,6 +13,7 @@ import { findUser, withinLogins } from './authenticate.js';
 import { commandsOf } from './commands.js';
 import { cookiePlugin } from './cookies.js';
 import { equal } from './filter.js';
+import { limiterCommands, limiterPlugin, withNode } from './limiter.js';
 import type { Row } from './models.js';
 import { byIndex, modelsOf, tableOf, tablesOf } from './models.js';
 import { failurePlugin } from './plugin.js';
@@ -106,7 +107,8 @@ export function defineLogin<Options extends BetterAuthOptions>(
   if (typeof options !== 'object' || options === null) {
     throw new ConfigError('defineLogin', 'give the options of Better Auth');
   }
-  const models = modelsOf(options);
+  // The limiter needs its table also if only the options of `betterAuth` enable it.
+  const models = modelsOf({ ...options, rateLimit: { ...options.rateLimit, storage: 'database' } });
   const isReturned = ([name]: [string, unknown]): boolean => {
     const field = models['user']?.fields[name];
     return field === undefined ? name === 'id' : field.returned !== false;
@@ -114,17 +116,20 @@ export function defineLogin<Options extends BetterAuthOptions>(
   const userOf = (row: Row | undefined): LoginUser<Options> | undefined =>
     row && Object.fromEntries(Object.entries(row).filter(isReturned));
   return {
-    options: { ...options, plugins: [failurePlugin(), cookiePlugin(), ...(options.plugins ?? [])] },
+    options: {
+      ...options,
+      plugins: [failurePlugin(), cookiePlugin(), ...(options.plugins ?? []), limiterPlugin()],
+    },
     addTo: (app) => ({
       ...app,
       [loginScope]: scope,
       tables: joined(app?.tables, tablesOf(models)),
-      procedures: joined(app.procedures, commandsOf(models)),
+      procedures: joined(app.procedures, { ...commandsOf(models), ...limiterCommands() }),
     }),
     database: (node) => {
       callsOf(node);
       const runner = withinLogins(new Runner(node, models));
-      return (given) => adapterOf(runner, models, given);
+      return (given) => withNode(adapterOf(runner, models, given), node);
     },
     authenticate: authenticate as DefinedLogin<Options>['authenticate'],
     tables: (db) =>

@@ -1,6 +1,7 @@
 /** Corrects the answers of Better Auth's routes when the cluster fails or a commit is refused. */
 import type { BetterAuthPlugin } from 'better-auth';
 import { createAuthMiddleware, isAPIError } from 'better-auth/api';
+import { refusingOnError } from './limiter.js';
 
 /**
  * Better Auth ignores errors while it reads or deletes a session. Without a leader, it would answer
@@ -40,6 +41,13 @@ export function failurePlugin(): BetterAuthPlugin {
   const matcher = (): boolean => true;
   return {
     id: 'rxraft',
+    init: (context) => {
+      const { rateLimit } = context.options;
+      if (!rateLimit?.customStorage) return;
+      // The options that a plugin returns are only defaults, so they can't replace this one.
+      const customStorage = refusingOnError(rateLimit.customStorage, context);
+      context.options.rateLimit = { ...rateLimit, customStorage };
+    },
     hooks: { before: [{ matcher, handler: before }], after: [{ matcher, handler: after }] },
   };
 }
