@@ -1,6 +1,6 @@
 /** Follows the tutorial in an empty folder, with the packed package. Only its ports differ. */
 import { exec, spawn } from 'node:child_process';
-import { readFileSync, writeFileSync } from 'node:fs';
+import { readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
@@ -35,8 +35,12 @@ async function shell(script: string): Promise<string> {
   }
 }
 
-/** Returns a function that kills it. */
-async function startServer(line: string): Promise<() => void> {
+interface Server {
+  readonly kill: () => void;
+  readonly output: () => string;
+}
+
+async function startServer(line: string): Promise<Server> {
   const child = spawn(line, { cwd, env, shell: true, detached: true });
   const kill = () => {
     if (child.exitCode === null && child.signalCode === null)
@@ -46,20 +50,20 @@ async function startServer(line: string): Promise<() => void> {
   let output = '';
   for (const stream of [child.stdout, child.stderr])
     stream.on('data', (part) => (output += String(part)));
-  await expect.poll(() => output).toContain('open http');
-  return kill;
+  await expect.poll(() => output).toMatch(/open http|watching for changes/);
+  return { kill, output: () => output };
 }
 
-async function follow(steps: string): Promise<{ output: string; kills: (() => void)[] }> {
-  const result = { output: '', kills: [] as (() => void)[] };
-  const serverLines = /^.* server\.ts.*$/gm;
+async function follow(steps: string): Promise<{ output: string; servers: Server[] }> {
+  const result = { output: '', servers: [] as Server[] };
+  const serverLines = /^.* (server\.ts|--watch).*$/gm;
   for (const [, language, code = ''] of steps.matchAll(/```(\w+)\n([^]*?)```/g)) {
     if (language !== 'sh') {
       writeFileSync(join(cwd, code.slice('// '.length, code.indexOf('\n'))), code);
       continue;
     }
     result.output += await shell(code.replace(serverLines, ''));
-    result.kills.push(...(await Promise.all((code.match(serverLines) ?? []).map(startServer))));
+    result.servers.push(...(await Promise.all((code.match(serverLines) ?? []).map(startServer))));
   }
   return result;
 }
@@ -76,12 +80,19 @@ async function write(page: Page, note: string): Promise<void> {
   await page.keyboard.press('Enter');
 }
 
+/** Saves as many editors do: a new file replaces the old one. */
+function edit(name: string, before: string, after: string): void {
+  const file = join(cwd, name);
+  writeFileSync(`${file}.new`, readFileSync(file, 'utf8').replace(before, after));
+  renameSync(`${file}.new`, file);
+}
+
 const notesOf = (page: Page) => expect.poll(() => page.locator('ul').innerText());
 
 it('leads to a live page with a login, a test, and three nodes', { timeout: 600_000 }, async () => {
   await shell(`cd ${root} && npm pack --silent --ignore-scripts --pack-destination ${cwd}`);
   const [beginning = '', rest = ''] = text.split('## 5.');
-  const { kills } = await follow(beginning);
+  const { servers } = await follow(beginning);
   const browser = await browserType.launch(chromium);
   onTestFinished(() => browser.close());
   const [ann, bob] = [await browser.newPage(), await browser.newPage()];
@@ -93,9 +104,21 @@ it('leads to a live page with a login, a test, and three nodes', { timeout: 600_
   await bob.getByText('Remove').click();
   await bob.getByText('This note is not yours').waitFor();
 
+  await write(bob, 'bread');
+  await notesOf(ann).toMatch(/bread[^]*milk/);
+  edit('notes.ts', 'take(50)', 'take(1)');
+  await notesOf(ann).toBe('bread Remove');
+  edit('notes.ts', 'take(1)', 'take(1');
+  await expect.poll(() => servers.at(-1)?.output()).toMatch(/notes\.ts:\d+/);
+  edit('notes.ts', 'take(1', 'take(2)');
+  edit('notes.ts', 'take(2)', 'take(50)');
+  await notesOf(ann).toMatch(/bread[^]*milk/);
+  edit('page.tsx', 'Log out', 'Log out now');
+  await expect.poll(() => readFileSync(join(cwd, 'public/page.js'), 'utf8')).toContain('out now');
+
   const { output } = await follow(rest);
   expect(output).toMatch(/Tests +1 passed[^]*follower[^]*follower[^]*"text":"milk"/);
-  for (const kill of kills) kill();
+  for (const { kill } of servers) kill();
   for (const page of [ann, bob]) await page.goto(secondUrl);
   await write(bob, 'tea');
   await notesOf(ann).toMatch(/tea[^]*milk/);
