@@ -77,6 +77,7 @@ it('logs in, renews and logs out in a full store, also after a flood of verifica
   const { token } = (await answer.json()) as { token: string };
   await store.updateSession(token, { expiresAt: tomorrow });
   const [cookie] = String(answer.headers.get('set-cookie')).split(';');
+  expect((await post('sign-in/email', ann, cookie)).status).toBe(200);
   expect((await post('sign-out', {}, cookie)).status).toBe(200);
   expect(await store.findSession(token)).toBeNull();
 });

@@ -9,6 +9,7 @@ import { createHash } from 'node:crypto';
 import type { BetterAuthPlugin, GenericEndpointContext } from 'better-auth';
 import { getCurrentAdapter } from 'better-auth';
 import { createAuthMiddleware } from 'better-auth/api';
+import { AppError, codes } from '../errors.js';
 import { loginTimes } from '../time-limits.js';
 import { scope } from './scope.js';
 
@@ -35,7 +36,12 @@ async function leaveNote(_: unknown, request: GenericEndpointContext | null): Pr
   if (!identifier) return;
   const expiresAt = new Date(Date.now() + loginTimes.replacementMs);
   const adapter = await getCurrentAdapter(request.context.adapter);
-  await adapter.create({ model, data: { identifier, value: '', expiresAt } });
+  try {
+    await adapter.create({ model, data: { identifier, value: '', expiresAt } });
+  } catch (error) {
+    // A full store refuses verifications before sessions, and the login works without its note.
+    if (!(error instanceof AppError) || error.code !== codes.full) throw error;
+  }
 }
 
 async function hasNote(request: GenericEndpointContext): Promise<boolean> {
