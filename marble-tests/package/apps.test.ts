@@ -98,6 +98,24 @@ it('finds posts by a tag, and by the start of a word', async () => {
   expect(await firstValueFrom(query.tagged('b'))).toMatchObject([second]);
 });
 
+it('shows a new team at once, and to another user while he is a member', async () => {
+  type Teams = App<App['user'], App['tables'], { setMembers: Procedure<'command', true> }>;
+  type Show = (api: unknown, team: string) => Observable<unknown>;
+  const cluster = new AppCluster((await load<{ teams: Teams }>('teams')).teams);
+  onTestFinished(() => cluster.stop());
+  const { createAndShow } = await load<{ createAndShow: Show }>('new-team');
+  const { labelOf } = await load<{ labelOf: Show }>('team-label');
+  const api = cluster.connect('ann');
+  expect(await firstValueFrom(createAndShow(api, 'red'))).toEqual(['ann']);
+  let label: unknown;
+  labelOf(cluster.connect('bob'), 'red').subscribe((text) => (label = text));
+  await expect.poll(() => label).toBe('Ask for an invitation');
+  await api.command.setMembers({ team: 'red', names: ['ann', 'bob'] });
+  await expect.poll(() => label).toBe('ann, bob');
+  await api.command.setMembers({ team: 'red', names: ['ann'] });
+  await expect.poll(() => label).toBe('Ask for an invitation');
+});
+
 describe('in an empty folder', () => {
   const logged: unknown[] = [];
 
