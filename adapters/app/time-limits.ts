@@ -183,6 +183,12 @@ export const loginTimes = {
   sweepMs: minute,
   /** A counter of the rate limiter that does not state its window is kept this long. */
   unknownWindowMs: 24 * hour,
-  /** Conflicting transactions pause for a random time up to this, while a user waits. */
+  /** The turn of a transaction lasts at most this long for each conflict that it has had. */
+  transactionTurnMs: second,
+  /** A transaction asks the leader this often whether its turn has come. */
+  turnPollMs: 10,
+  /** After this wait, a transaction runs without a turn. */
+  maxTurnWaitMs: 30 * second,
+  /** If the leader gives no turns, conflicting transactions pause for a random time up to this. */
   maxConflictPauseMs: 500,
 };

@@ -7,7 +7,7 @@ import { decodeRecord } from '../data/app-state.js';
 import { Table } from '../data/database.js';
 import { collisionsOf, indexChanges } from '../data/entries.js';
 import type { TableLayout } from '../data/layout.js';
-import { keyOfText, textOfKey, timersTable } from '../data/layout.js';
+import { isIndexKey, keyOfText, textOfKey, timersTable } from '../data/layout.js';
 import { stepBytes } from '../data/reader.js';
 import type { App } from '../define.js';
 import type { ErrorFields } from '../errors.js';
@@ -59,6 +59,7 @@ export function runEdits(
   const slice = new TimeSlice(clock);
   let count = 0;
   let readBytes = 0;
+  let written = 0;
   const keys = new Set<string>();
   for (const edit of edits) {
     const key = keyOfText(`${edit.table}/${edit.key}`);
@@ -66,6 +67,7 @@ export function runEdits(
     if (readBytes > stepBytes || keys.has(key)) break;
     keys.add(key);
     readBytes += draft.peek(key)?.length ?? 0;
+    const { length } = draft.writes;
     try {
       draft.run('an edit', Infinity, () => runEdit(app, draft, edit));
     } catch (error) {
@@ -76,7 +78,9 @@ export function runEdits(
       break;
     }
     count += 1;
-    if (count === maxEdits.count || draft.loggedBytes > maxEdits.bytes || slice.isOver) break;
+    // A delete may take other records with it.
+    written += draft.writes.slice(length).filter((write) => !isIndexKey(write.key)).length;
+    if (written >= maxEdits.count || draft.loggedBytes > maxEdits.bytes || slice.isOver) break;
   }
   return { count };
 }

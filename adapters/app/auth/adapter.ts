@@ -7,7 +7,7 @@ import { ConfigError } from '../../../lib/config.js';
 import { parseInput } from '../schema.js';
 import type { Condition } from './filter.js';
 import type { Fields, Models, Row } from './models.js';
-import { modelsOf } from './models.js';
+import { modelsOf, withDefaults } from './models.js';
 import type { Operation } from './operations.js';
 import { operationSchema } from './operations.js';
 import type { Run, Runner } from './runner.js';
@@ -102,5 +102,7 @@ async function translate(
   const names = select.length > 0 ? select : ['id', ...Object.keys(fields)];
   const returned = (row: Row): Fields =>
     Object.fromEntries(names.map((field) => [aliasOf(field), row[field]]));
-  return typeof result === 'number' ? result : result.map(returned);
+  return typeof result === 'number'
+    ? result
+    : result.map((row) => returned(withDefaults(models[model], row)));
 }

@@ -10,7 +10,7 @@ import { loginScope } from '../live/login-run.js';
 import { adapterOf } from './adapter.js';
 import type { FoundSession, SessionSource } from './authenticate.js';
 import { findUser, withinLogins } from './authenticate.js';
-import { commandsOf } from './commands.js';
+import { commandsOf, withCascades } from './commands.js';
 import { cookiePlugin } from './cookies.js';
 import { equal } from './filter.js';
 import { limiterCommands, limiterPlugin, withNode } from './limiter.js';
@@ -123,7 +123,7 @@ export function defineLogin<Options extends BetterAuthOptions>(
     addTo: (app) => ({
       ...app,
       [loginScope]: scope,
-      tables: joined(app?.tables, tablesOf(models)),
+      tables: joined(app?.tables, withCascades(tablesOf(models), models)),
       procedures: joined(app.procedures, { ...commandsOf(models), ...limiterCommands() }),
     }),
     database: (node) => {

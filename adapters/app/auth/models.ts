@@ -1,11 +1,15 @@
 /** Derives tables and indexes from the options of Better Auth. */
+import { createHash } from 'node:crypto';
 import type { BetterAuthOptions } from 'better-auth';
 import type { DBFieldAttribute } from 'better-auth/db';
 import { getAuthTables } from 'better-auth/db';
 import * as v from 'valibot';
 import { ConfigError } from '../../../lib/config.js';
+import { copyOf } from '../data/rows.js';
+import { isEqual } from '../patch.js';
 import type { Schema } from '../schema.js';
 import type { Selection, TableDefinition, TableReader, TableWriter } from '../table.js';
+import { plainValues } from '../users.js';
 
 export type Fields = Readonly<Record<string, unknown>>;
 export type Row = Fields & { readonly id: string };
@@ -15,10 +19,24 @@ export interface Index {
   readonly isUnique: boolean;
 }
 
+/** The `field` of a `model` holds the value of the `parentField` of a `parent`. */
+interface Reference {
+  readonly model: string;
+  readonly field: string;
+  readonly parent: string;
+  readonly parentField: string;
+  readonly onDelete: string;
+}
+
 export interface Model {
   readonly fields: Readonly<Record<string, DBFieldAttribute>>;
   readonly indexes: readonly Index[];
   readonly schema: Schema;
+  /** For the records that are older than a field. */
+  readonly defaults: Fields;
+  /** The references from this model, and those to it. */
+  readonly parents: readonly Reference[];
+  readonly children: readonly Reference[];
 }
 
 /** Models and fields have their default names, so renaming them in the options moves no data. */
@@ -55,7 +73,9 @@ export function modelsOf(options: BetterAuthOptions): Models {
   }
   const core = getAuthTables({});
   const models: Record<string, Model> = {};
-  for (const [model, { fields, indexes = [] }] of Object.entries(getAuthTables(options))) {
+  const tables = getAuthTables(options);
+  const links = referencesOf(tables);
+  for (const [model, { fields, indexes = [] }] of Object.entries(tables)) {
     const all: Index[] = indexes.map((each) => ({ fields: each.fields, isUnique: !!each.unique }));
     for (const [field, { unique = false, index, references }] of Object.entries(fields)) {
       if (references?.onDelete === 'set default') {
@@ -65,11 +85,59 @@ export function modelsOf(options: BetterAuthOptions): Models {
       const isIndexed = unique || index || references !== undefined || searched[model] === field;
       if (isIndexed && field !== 'id') all.push({ fields: [field], isUnique: unique });
     }
-    // Of two indexes with one name, the table keeps the last.
+    // Of two indexes on the same fields, the table keeps the last.
     all.sort((a, b) => +a.isUnique - +b.isUnique);
-    models[model] = { fields, indexes: all, schema: schemaOf(fields, core[model]?.fields) };
+    models[model] = {
+      fields,
+      indexes: all,
+      schema: schemaOf(fields, core[model]?.fields),
+      defaults: defaultsOf(fields, core[model]?.fields),
+      parents: links.filter((link) => link.model === model),
+      children: links.filter((link) => link.parent === model),
+    };
   }
   return models;
+}
+
+/** Leaves out references to tables or fields that the login does not have. */
+function referencesOf(tables: Record<string, Pick<Model, 'fields'>>): Reference[] {
+  return Object.entries(tables).flatMap(([model, { fields }]) =>
+    Object.entries(fields).flatMap(([field, { references }]) => {
+      if (references === undefined) return [];
+      const { model: parent, field: parentField, onDelete = 'cascade' } = references;
+      const known = tables[parent]?.fields;
+      if (known === undefined || (parentField !== 'id' && !(parentField in known))) return [];
+      return [{ model, field, parent, parentField, onDelete }];
+    }),
+  );
+}
+
+/** Functions have no value that all nodes agree on, and records can't share a unique value. */
+function defaultsOf(fields: Model['fields'], core: Model['fields'] = {}): Fields {
+  const defaults: Record<string, unknown> = {};
+  for (const [field, { defaultValue = null, unique, required }] of Object.entries(fields)) {
+    const isAlwaysStored = required && core[field]?.required;
+    if (isAlwaysStored || unique || defaultValue === null || !isStorable(defaultValue)) continue;
+    defaults[field] = defaultValue;
+  }
+  return defaults;
+}
+
+function isStorable(value: unknown): boolean {
+  try {
+    return typeof value !== 'function' && plainValues.encode(value).length > 0;
+  } catch {
+    return false;
+  }
+}
+
+/** Adds the defaults of the fields that a stored record lacks. */
+export function withDefaults(model: Model | undefined, stored: Row): Row {
+  let row = stored;
+  for (const [field, value] of Object.entries(model?.defaults ?? {})) {
+    if (row[field] === undefined) row = { ...row, [field]: copyOf(value) };
+  }
+  return row;
 }
 
 function schemaOf(fields: Model['fields'], core: Model['fields'] = {}): Schema {
@@ -85,14 +153,17 @@ function schemaOf(fields: Model['fields'], core: Model['fields'] = {}): Schema {
 
 export function tablesOf(models: Models): Record<string, TableDefinition> {
   const tables: Record<string, TableDefinition> = {};
-  for (const [model, { schema, indexes }] of Object.entries(models)) {
-    const named = indexes.map(
-      (each) =>
-        [indexName(each.fields), each.isUnique ? { unique: each.fields } : each.fields] as const,
-    );
+  for (const [model, { schema, indexes, defaults }] of Object.entries(models)) {
+    const owners = new Map(indexes.map(({ fields }) => [indexName(fields), fields]));
+    const named = indexes.map(({ fields, isUnique }) => {
+      const ownsName = isEqual(owners.get(indexName(fields)), fields);
+      const name = ownsName ? indexName(fields) : distinctName(fields);
+      return [name, isUnique ? { unique: fields } : fields] as const;
+    });
     tables[`auth.${model}`] = {
       schema,
       indexes: Object.fromEntries(named),
+      defaults,
       migrations: {},
       // Any field of a plugin may be a secret, and editing an e-mail address takes the account.
       secret: true,
@@ -116,7 +187,15 @@ export function byIndex(
   ...values: unknown[]
 ): Selection<Row, unknown> {
   type Select = (...values: unknown[]) => Selection<Row, unknown>;
-  return (Reflect.get(table, indexName(fields)) as Select)(...values);
+  const select: unknown =
+    Reflect.get(table, distinctName(fields)) ?? Reflect.get(table, indexName(fields));
+  return (select as Select)(...values);
+}
+
+/** For an index whose usual name a later one has, as with `['a', 'b']` and `['aAndB']`. */
+function distinctName(fields: readonly string[]): string {
+  const digest = createHash('sha256').update(JSON.stringify(fields)).digest('hex');
+  return `${indexName(fields).slice(0, 51)}_${digest.slice(0, 12)}`;
 }
 
 function indexName(fields: readonly string[]): string {

@@ -4,7 +4,8 @@ import * as v from 'valibot';
 import { Refused } from '../errors.js';
 import { invalidInput, parse } from '../schema.js';
 import { conditionSchema, equal } from './filter.js';
-import type { Fields, Row } from './models.js';
+import type { Fields, Models, Row } from './models.js';
+import { withDefaults } from './models.js';
 import type { Search, Sliced, View } from './search.js';
 import { count, find } from './search.js';
 
@@ -38,6 +39,20 @@ export interface Writer extends View {
 
 export const batchRecords = 200;
 
+/** Keeps its writes in memory. */
+export function pendingWriter(models: Models): Required<Writer> {
+  const pending = new Map<string, Map<string, Row | null>>();
+  return {
+    db: {},
+    models,
+    pending,
+    batched: 0,
+    write: (model, id, row) =>
+      pending.set(model, (pending.get(model) ?? new Map<string, Row | null>()).set(id, row)),
+    defer: () => undefined,
+  };
+}
+
 export function isWrite({ type }: Operation): boolean {
   return type !== 'find' && type !== 'count';
 }
@@ -54,7 +69,7 @@ export function* apply(writer: Writer, operation: Operation): Sliced<Result> {
   for (const old of yield* find(writer, operation)) {
     const row: Record<string, unknown> & Row = { ...old, ...set };
     for (const [field, step] of Object.entries(increment)) {
-      row[field] = Number(old[field] ?? 0) + step;
+      row[field] = Number(withDefaults(writer.models[model], old)[field] ?? 0) + step;
     }
     yield* type === 'delete' ? remove(writer, model, old) : put(writer, model, old, row);
     rows.push(row);
@@ -66,26 +81,55 @@ export function* apply(writer: Writer, operation: Operation): Sliced<Result> {
 export interface Step {
   readonly operation: Operation;
   readonly digest: string;
+  /** The commit only begins this delete, and does not check its result. */
+  readonly isBatched?: boolean | undefined;
+  /** The commit is refused while other transactions take turns at the subject of this step. */
+  readonly yields?: boolean | undefined;
 }
+
+export const stepSchema: v.GenericSchema<Step> = v.object({
+  operation: operationSchema,
+  digest: v.string(),
+  isBatched: v.optional(v.boolean()),
+  yields: v.optional(v.boolean()),
+});
 
 /** Throws a Refused with the code `conflict` if a result has changed. */
 export function* replay(writer: Writer, steps: readonly Step[]): Sliced<void> {
-  for (const { operation, digest } of steps) {
-    if (digestOf(yield* apply(writer, operation)) === digest) continue;
-    const text = `other requests keep changing auth.${operation.model}: try again`;
-    throw new Refused('conflict', text);
+  for (const { operation, digest, isBatched } of steps) {
+    if (isBatched) yield* applyInBatches(writer, operation);
+    else if (digestOf(yield* apply(writer, operation)) !== digest) throw conflictAt(operation);
   }
 }
 
-/** Writes as many matches as the command has room for. A written record must no longer match. */
-export function* applyInBatches(writer: Writer, operation: Operation): Sliced<void> {
+/** Its `data` is the subject of the operation. */
+export function conflictAt(operation: Operation): Refused {
+  const text = `other requests keep changing auth.${operation.model}: try again`;
+  return new Refused('conflict', text, subjectOf(operation));
+}
+
+/** Names what an operation selects, such as one team's members. It ignores bounds, which vary. */
+export function subjectOf({ model, where, set, type }: Operation): string {
+  const selecting = where.filter(({ operator }) => !/^[lg]te?$/.test(operator));
+  const values = selecting.map(({ field, value }) => [field, value]);
+  return hashOf([model, type === 'create' ? [['id', set?.['id']]] : values]);
+}
+
+/**
+ * Writes as many matches as the command has room for, and returns whether it has deferred others.
+ * A written record must no longer match.
+ */
+export function* applyInBatches(writer: Writer, operation: Operation): Sliced<boolean> {
+  let row: Row | undefined;
   for (;;) {
-    const [row] = yield* find(writer, { ...operation, limit: 1 });
-    if (row === undefined) return;
-    if (writer.batched >= batchRecords) return writer.defer(operation);
+    [row] = yield* find(writer, { ...operation, limit: 1, after: row });
+    if (row === undefined) return false;
+    if (writer.batched >= batchRecords) break;
     writer.batched += 1 + (JSON.stringify(row).length >> 10);
     yield* apply(writer, { ...operation, where: [equal('id', row.id)] });
   }
+  writer.defer(operation);
+  return true;
 }
 
 /** Checks the record itself, because an open transaction does not write to the table. */
@@ -93,34 +137,42 @@ function* put(writer: Writer, model: string, old: Row | null, row: Row): Sliced<
   if (old !== null && old.id !== row.id) {
     throw new Refused('unsupported', `the id of a ${model} can't change: create another record`);
   }
-  const { schema, indexes = [] } = writer.models[model] ?? {};
+  const { schema, indexes = [], parents = [] } = writer.models[model] ?? {};
   if (schema) parse(schema, row, (text) => invalidInput(`auth.${model}: ${text}`));
+  const before = old && withDefaults(writer.models[model], old);
+  const after = withDefaults(writer.models[model], row);
+  const hasNew = (fields: readonly string[]): boolean =>
+    fields.some((field) => after[field] !== before?.[field]) &&
+    fields.every((field) => (after[field] ?? null) !== null);
   const unique = indexes.filter(({ isUnique }) => isUnique);
-  for (const fields of [['id'], ...unique.map((index) => index.fields)]) {
-    const isKept = fields.every((field) => row[field] === old?.[field]);
-    if (isKept || fields.some((field) => (row[field] ?? null) === null)) continue;
-    const where = fields.map((field) => equal(field, row[field]));
+  for (const fields of [['id'], ...unique.map((index) => index.fields)].filter(hasNew)) {
+    const where = fields.map((field) => equal(field, after[field]));
     const [other] = yield* find(writer, { model, where, limit: 1 });
     if (other === undefined || other.id === old?.id) continue;
     throw new Refused('duplicate', `another ${model} has this ${fields.join(' and ')}`);
   }
+  // The record may refer to itself. A refusal undoes the write.
   writer.write(model, row.id, row);
+  for (const { field, parent, parentField } of parents) {
+    if (!hasNew([field])) continue;
+    const where = [equal(parentField, parentField === 'id' ? String(after[field]) : after[field])];
+    if ((yield* find(writer, { model: parent, where, limit: 1 })).length > 0) continue;
+    const text = `the ${field} of this ${model} refers to no ${parent}`;
+    throw new Refused('missing', `${text}: it was deleted, or must be created first`);
+  }
 }
 
 /** Plugins rely on `onDelete` to remove their records together with a user. */
 function* remove(writer: Writer, parent: string, row: Row): Sliced<void> {
   const cascades: Operation[] = [];
-  for (const [model, { fields }] of Object.entries(writer.models)) {
-    for (const [field, { references }] of Object.entries(fields)) {
-      if (references?.model !== parent || (row[references.field] ?? null) === null) continue;
-      const { onDelete = 'cascade' } = references;
-      const search = { model, where: [equal(field, row[references.field])] };
-      if (onDelete === 'cascade') cascades.push({ ...search, type: 'delete' });
-      else if (onDelete === 'set null') {
-        cascades.push({ ...search, type: 'update', set: { [field]: null } });
-      } else if ((yield* find(writer, { ...search, limit: 1 })).length > 0) {
-        throw new Refused('referenced', `a ${model} refers to this ${parent}: delete that first`);
-      }
+  for (const { model, field, parentField, onDelete } of writer.models[parent]?.children ?? []) {
+    if ((row[parentField] ?? null) === null) continue;
+    const search = { model, where: [equal(field, row[parentField])] };
+    if (onDelete === 'cascade') cascades.push({ ...search, type: 'delete' });
+    else if (onDelete === 'set null') {
+      cascades.push({ ...search, type: 'update', set: { [field]: null } });
+    } else if ((yield* find(writer, { ...search, limit: 1 })).length > 0) {
+      throw new Refused('referenced', `a ${model} refers to this ${parent}: delete that first`);
     }
   }
   writer.write(parent, row.id, null);
@@ -130,6 +182,9 @@ function* remove(writer: Writer, parent: string, row: Row): Sliced<void> {
 /** Ignores the order of fields, which a schema may change. */
 export function digestOf(result: Result): string {
   const sorted = (row: Row): unknown => Object.entries(row).sort(([a], [b]) => (a < b ? -1 : 1));
-  const json = JSON.stringify(typeof result === 'number' ? result : result.map(sorted));
-  return createHash('sha256').update(json).digest('base64');
+  return hashOf(typeof result === 'number' ? result : result.map(sorted));
+}
+
+function hashOf(value: unknown): string {
+  return createHash('sha256').update(JSON.stringify(value)).digest('base64');
 }

@@ -5,15 +5,17 @@ import type { ReadOptions } from '../../replica/index.js';
 import type { Target } from '../client/api.js';
 import { targetOf } from '../client/api.js';
 import { AppError, codes } from '../errors.js';
+import { maxWritten } from '../leader/draft.js';
 import { loginTimes } from '../time-limits.js';
 import { plainValues } from '../users.js';
 import { equal } from './filter.js';
 import type { Models, Row } from './models.js';
 import type { Operation, Result, Step, Writer } from './operations.js';
-import { apply, batchRecords, digestOf, isWrite, replay } from './operations.js';
+import { apply, batchRecords, digestOf, isWrite, pendingWriter, replay } from './operations.js';
 import { followedRead } from './scope.js';
 import type { Sliced } from './search.js';
 import { find, findIds } from './search.js';
+import { Turns } from './turns.js';
 
 /** What `startApp` returns, or a node of an `AppCluster`. */
 export interface LoginNode {
@@ -23,11 +25,15 @@ export interface LoginNode {
 
 export type Run = (operation: Operation) => Promise<Result>;
 
+type Attempt<T> =
+  { readonly value: T; readonly batched: readonly Step[] } | { readonly conflict: AppError };
+
 const maxAttempts = 20;
 
 export class Runner {
   /** Better Auth keeps its transaction in the async context, which tasks must not inherit. */
   private readonly outside = new AsyncResource('rxraft');
+  private readonly turns = new Turns((ticket) => this.call('auth.turn', ticket));
 
   constructor(
     private readonly node: LoginNode,
@@ -42,17 +48,34 @@ export class Runner {
 
   /**
    * Keeps the writes in memory. At the end, one command repeats all operations, and commits if each
-   * has the same result. Otherwise the work runs again.
+   * has the same result. Otherwise the work waits for its turn, and runs again.
    */
-  async transaction<T>(work: (run: Run) => Promise<T>, attempt = 1): Promise<T> {
-    const writer = this.pendingWriter();
+  async transaction<T>(work: (run: Run) => Promise<T>): Promise<T> {
+    let last = await this.attempt(work, true);
+    const again = (): Promise<Attempt<T>> => this.attempt(work, false);
+    for (let conflicts = 1; 'conflict' in last; conflicts += 1) {
+      if (conflicts === maxAttempts) throw last.conflict;
+      const subject = last.conflict.data;
+      if (typeof subject === 'string') {
+        last = await this.turns.run(subject, conflicts * loginTimes.transactionTurnMs, again);
+      } else {
+        await setTimeout(Math.random() * Math.min(4 ** conflicts, loginTimes.maxConflictPauseMs));
+        last = await again();
+      }
+    }
+    for (const { operation } of last.batched) await this.finishDelete(operation);
+    return last.value;
+  }
+
+  private async attempt<T>(work: (run: Run) => Promise<T>, yields: boolean): Promise<Attempt<T>> {
+    const writer = pendingWriter(this.models);
     const steps: Step[] = [];
     let queue: Promise<unknown> = Promise.resolve();
     let isOpen = true;
     const step: Run = async (given) => {
       const operation = structuredClone(given);
       const result = await this.read(() => undoneOnError(writer, operation), writer);
-      steps.push({ operation, digest: digestOf(result) });
+      steps.push({ operation, digest: digestOf(result), yields });
       return structuredClone(result);
     };
     const working = work((operation) => {
@@ -63,28 +86,54 @@ export class Runner {
     }).finally(() => (isOpen = false));
     const [{ status }] = await Promise.allSettled([working]);
     await queue;
+    let batched: Step[] = [];
     try {
       // A concurrent write may have caused the failure.
       if (status === 'rejected' && steps.length > 0)
         await this.read((fresh) => replay(fresh, steps));
       else if (steps.some(({ operation }) => isWrite(operation)))
-        await this.call('auth.commit', steps);
+        batched = await this.commit(steps, writer);
     } catch (error) {
       if (hasCode(error, codes.limit)) {
         const text =
           'a transaction of Better Auth must fit one command: change fewer records in it';
         throw new AppError(codes.limit, `${text} (${error.message})`);
       }
-      if (attempt === maxAttempts || !hasCode(error, 'conflict', 'duplicate')) throw error;
-      await setTimeout(Math.random() * Math.min(4 ** attempt, loginTimes.maxConflictPauseMs));
-      return this.transaction(work, attempt + 1);
+      if (hasCode(error, 'conflict', 'duplicate', 'missing')) return { conflict: error };
+      throw error;
     }
-    return working;
+    return { value: await working, batched };
+  }
+
+  /** Returns the deletes that the commit has only begun, because they do not fit one command. */
+  private async commit(steps: readonly Step[], { pending }: Required<Writer>): Promise<Step[]> {
+    const marked = steps.map((step, at) => inBatches(this.models, step, steps.slice(at + 1)));
+    const batched = marked.filter(({ isBatched }) => isBatched);
+    const records = [...pending.values()].reduce((sum, { size }) => sum + size, 0);
+    if (records <= maxWritten.records) {
+      try {
+        await this.call('auth.commit', steps);
+        return [];
+      } catch (error) {
+        if (batched.length === 0 || !hasCode(error, codes.limit)) throw error;
+      }
+    }
+    await this.call('auth.commit', marked);
+    return batched;
+  }
+
+  /** The commit has set a timer, which completes the delete even if this node crashes. */
+  private async finishDelete(operation: Operation): Promise<void> {
+    for (let hasMore: unknown = true; hasMore;) {
+      hasMore = await this.call('auth.cascade', operation);
+      // A leader of release 0.4 returns nothing.
+      hasMore ??= (await this.read((view) => find(view, { ...operation, limit: 1 }))).length > 0;
+    }
   }
 
   /** Like a transaction that never commits. */
   rehearsal(): Run {
-    const writer = this.pendingWriter();
+    const writer = pendingWriter(this.models);
     let queue: Promise<unknown> = Promise.resolve();
     return (operation) => {
       const result = queue.then(() => this.read(() => undoneOnError(writer, operation), writer));
@@ -135,7 +184,7 @@ export class Runner {
   }
 
   private async read<T>(work: (writer: Writer) => Sliced<T>, given?: Writer): Promise<T> {
-    let writer = given ?? this.pendingWriter();
+    let writer = given ?? pendingWriter(this.models);
     let slices = work(writer);
     const next = (db: object): IteratorResult<void, T> => {
       writer.db = db;
@@ -143,7 +192,7 @@ export class Runner {
         return slices.next();
       } catch (error) {
         // The node may call this again when it has the data, but the error has ended the generator.
-        writer = given ?? this.pendingWriter();
+        writer = given ?? pendingWriter(this.models);
         slices = work(writer);
         throw error;
       }
@@ -154,19 +203,23 @@ export class Runner {
       await setImmediate();
     }
   }
+}
 
-  private pendingWriter(): Required<Writer> {
-    const pending = new Map<string, Map<string, Row | null>>();
-    return {
-      db: {},
-      models: this.models,
-      pending,
-      batched: 0,
-      write: (model, id, row) =>
-        pending.set(model, (pending.get(model) ?? new Map<string, Row | null>()).set(id, row)),
-      defer: () => undefined,
-    };
-  }
+/**
+ * Marks a step that deletes all records that refer to one record. Later steps may use their table
+ * only to create records, which the batches then spare.
+ */
+function inBatches(models: Models, step: Step, later: readonly Step[]): Step {
+  const { type, model, where, limit } = step.operation;
+  if (type !== 'delete' || limit !== undefined || where.length !== 1) return step;
+  const { field = '', operator, mode } = where[0] ?? {};
+  const isReference = models[model]?.fields[field]?.references !== undefined;
+  if (!isReference || operator !== 'eq' || mode === 'insensitive') return step;
+  const uses = later.map(({ operation }) => operation).filter((each) => each.model === model);
+  if (uses.some((each) => each.type !== 'create')) return step;
+  const value = uses.map(({ set }) => set?.['id']);
+  const spared = { field: 'id', operator: 'not_in', value } as const;
+  return { ...step, operation: { ...step.operation, where: [...where, spared] }, isBatched: true };
 }
 
 /** A transaction may catch the error of an operation, and continue. */

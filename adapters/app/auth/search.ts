@@ -1,9 +1,10 @@
 /** Finds and counts records, in slices. */
+import { Table } from '../data/database.js';
 import { keyOfValue } from '../data/layout.js';
 import type { Condition, Scan } from './filter.js';
 import { matches, scansOf } from './filter.js';
 import type { Models, Row } from './models.js';
-import { byIndex, tableOf } from './models.js';
+import { byIndex, tableOf, withDefaults } from './models.js';
 
 /** Work that yields between its slices. */
 export type Sliced<Result> = Generator<void, Result, void>;
@@ -22,13 +23,18 @@ export interface Search {
   readonly sortBy?: { readonly field: string; readonly direction: string } | undefined;
   readonly offset?: number | undefined;
   readonly limit?: number | undefined;
+  /** No record up to this one matches, so a scan in the order of the search begins after it. */
+  readonly after?: Row | undefined;
 }
 
 const sliceRecords = 500;
 
-/** The id breaks ties, so that the result does not depend on the index that is used. */
+/**
+ * The id breaks ties, so that the result does not depend on the index that is used. The filter and
+ * the order see defaults. The result has none, so its digest is equal on all nodes during a deploy.
+ */
 export function* find(view: View, search: Search): Sliced<Row[]> {
-  const { sortBy, offset = 0, limit = Infinity } = search;
+  const { model, sortBy, offset = 0, limit = Infinity } = search;
   const sign = sortBy?.direction === 'desc' ? -1 : 1;
   const needed = offset + limit;
   let found: { readonly place: string; readonly row: Row }[] = [];
@@ -36,7 +42,11 @@ export function* find(view: View, search: Search): Sliced<Row[]> {
     found.sort((a, b) => (a.place < b.place ? -sign : sign)).slice(0, needed);
   yield* visit(view, search, needed, (row) => {
     const place = keyOfValue(sortBy && row[sortBy.field]) + keyOfValue(row.id);
-    if (found.push({ place, row }) > 2 * needed) found = best();
+    const stored = view.pending?.get(model)?.get(row.id) ?? {
+      ...Table.withoutDefaults(tableOf(view.db, model), row.id, row),
+      id: row.id,
+    };
+    if (found.push({ place, row: stored }) > 2 * needed) found = best();
   });
   return best()
     .slice(offset)
@@ -62,14 +72,18 @@ function* visit(
   needed: number,
   onMatch: (row: Row) => void,
 ): Sliced<void> {
-  const { model, where, sortBy } = search;
+  const { model, where, sortBy, after } = search;
   const pending = view.pending?.get(model);
   const seen = new Set<string>();
   let read = 0;
-  for (const row of pending?.values() ?? []) if (row && matches(row, where)) onMatch(row);
+  for (const written of pending?.values() ?? []) {
+    const row = written && withDefaults(view.models[model], written);
+    if (row && matches(row, where)) onMatch(row);
+  }
   for (const { select, order } of planOf(view, search)) {
     let missing = (order.join() || 'id') === (sortBy?.field ?? 'id') ? needed : Infinity;
     let last: [string, Row] | undefined;
+    if (after && missing < Infinity) last = [after.id, withDefaults(view.models[model], after)];
     for (let size = Math.min(Math.ceil(missing), sliceRecords); missing > 0; size = sliceRecords) {
       if (read >= sliceRecords) yield void (read = 0);
       const all = sortBy?.direction === 'desc' ? select(view.db).reverse() : select(view.db);

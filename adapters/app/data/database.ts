@@ -36,29 +36,32 @@ export function databaseOf(reader: Reader): object {
   const open = (db: Record<string, unknown>, name: string): unknown => {
     if (db[name] !== unopened) return db[name];
     const layout = tables.get(name) as TableLayout;
-    return (db[name] = new Table(reader, layout, { checksMigration: true }));
+    return (db[name] = new Table(reader, layout, proxy));
   };
   const db: Record<string, unknown> = { ...unopenedTables.get(tables) };
-  return new Proxy(db, {
+  const proxy: object = new Proxy(db, {
     get: open,
     getOwnPropertyDescriptor: (_, name: string) => {
       open(db, name);
       return Reflect.getOwnPropertyDescriptor(db, name);
     },
   });
+  return proxy;
 }
 
 export class Table extends Selected implements TableWriter<unknown> {
   readonly #reader: Reader;
   readonly #layout: TableLayout;
   readonly #source: Source;
+  readonly #db: object | undefined;
   /** Copies, because the code of the app may change what it has read. */
   readonly #rows = new Map<Key, unknown>();
   /** The record that the current write replaces, until `#unknownFields` takes it. */
   #replaced: unknown[] = [];
   #unknownFields: UnknownFields | undefined;
 
-  constructor(reader: Reader, table: TableLayout, { checksMigration = false } = {}) {
+  /** A migration blocks the table only if the table belongs to a `db`. */
+  constructor(reader: Reader, table: TableLayout, db?: object) {
     const source = {
       reader,
       table,
@@ -66,10 +69,11 @@ export class Table extends Selected implements TableWriter<unknown> {
       prefix: table.prefix,
       fields: [],
       read: [],
-      checksMigration,
+      checksMigration: db !== undefined,
     };
     super(source);
     this.#source = source;
+    this.#db = db;
     this.#reader = reader;
     this.#layout = table;
     for (const index of table.indexes) {
@@ -83,6 +87,13 @@ export class Table extends Selected implements TableWriter<unknown> {
         return new Selected({ ...source, index, prefix, fields });
       });
     }
+  }
+
+  /** Takes a record that was just read from the table, and returns it as it is stored. */
+  static withoutDefaults<Row>(table: object, key: string, row: Row): Row {
+    if (!(#layout in table) || table.#layout.defaults.length === 0) return row;
+    const stored = table.#reader.peek(table.#layout.prefix + keyOfText(key));
+    return stored === null ? row : (plainValues.decode(valueOf(stored)) as Row);
   }
 
   get(key: string): unknown {
@@ -147,6 +158,8 @@ export class Table extends Selected implements TableWriter<unknown> {
     requireUsable(this.#source);
     const id = keyOfText(key);
     const exists = this.#reader.get(this.#layout.prefix + id) !== null;
+    if (exists)
+      this.#layout.beforeDelete?.(this.#reader, this.#db ?? databaseOf(this.#reader), key);
     const before = exists && this.#layout.indexes.length > 0 ? this.#storedRow(id) : undefined;
     if (exists) this.#write(id, before, undefined, null);
     return exists;

@@ -12,6 +12,7 @@ import { requireName, requireSchema } from '../procedures.js';
 import type { Schema } from '../schema.js';
 import type { IndexDefinition, Migration, TableDefinitions } from '../table.js';
 import { plainValues } from '../users.js';
+import type { Reader } from './reader.js';
 import { fieldOf, hasFields } from './rows.js';
 
 export const ownKeys = {
@@ -52,6 +53,12 @@ export interface IndexLayout {
   readonly isUnique: boolean;
 }
 
+/** The key of a `DeleteHook` in the definition of a table. It is not public. */
+export const beforeDelete: unique symbol = Symbol('beforeDelete');
+
+/** Runs in the transaction that deletes a record. Each run of a command has one `db`. */
+export type DeleteHook = (reader: Reader, db: object, key: string) => void;
+
 export interface TableLayout {
   readonly name: string;
   readonly prefix: Key;
@@ -59,6 +66,7 @@ export interface TableLayout {
   readonly indexes: readonly IndexLayout[];
   readonly defaults: readonly (readonly [field: string, value: unknown])[];
   readonly migrations: readonly (readonly [name: string, migrate: Migration])[];
+  readonly beforeDelete?: DeleteHook | undefined;
   /** The records after the one that is written still have their old values. */
   readonly isMigrating?: boolean;
 }
@@ -103,6 +111,7 @@ export function layoutOf(tables: TableDefinitions): ReadonlyMap<string, TableLay
         ...{ name, schema, prefix: `${name}/`, migrations: Object.entries<Migration>(migrations) },
         indexes: Object.entries(indexes).map(indexOf),
         defaults: defaultsOf(name, tables[name]?.defaults),
+        beforeDelete: Reflect.get(tables[name] ?? {}, beforeDelete) as DeleteHook | undefined,
       },
     ]),
   );

@@ -48,7 +48,7 @@ interface Written {
 const large = { writes: 300, bytes: 128 << 10 };
 
 /** They leave room in a transaction of the store for the records of rxraft. */
-const maxWritten = { records: 1000, bytes: 1536 << 10 };
+export const maxWritten = { records: 1000, bytes: 1536 << 10 };
 
 /** Each node applies them in one step. */
 const maxListEntries = 20_000;
