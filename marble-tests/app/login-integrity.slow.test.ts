@@ -99,16 +99,20 @@ it('gives old records the default of a new field, also during the deploy', async
 });
 
 it.each([
-  ['a command of the app', 'remove', ['0', '1']],
-  ['an operator', editCall, ['0', '1'].map((key) => ({ type: 'delete', table: 'auth.user', key }))],
-])('leaves no orphans when %s deletes users', async (_, name, input) => {
+  ['a command of the app', 'remove', [['0', '1']]],
+  [
+    'an operator',
+    editCall,
+    ['0', '1'].map((key) => [{ type: 'delete', table: 'auth.user', key, isSecret: true }]),
+  ],
+])('leaves no orphans when %s deletes users', async (_, name, inputs) => {
   const { a, calls } = start(
     plugin({ pet: refersTo('user', 'cascade'), toy: refersTo('pet', 'set null') }),
   );
   await fill(a, 'user', 3, user);
   await fill(a, 'session', sized({ gate: 250, campaign: many }), sessionOf('1'));
   for (const model of ['pet', 'toy']) await fill(a, model, 3, (at) => ({ owner: `${at}` }));
-  await calls.command(name, input);
+  for (const input of inputs) await calls.command(name, input);
   await expect.poll(() => a.count({ model: 'session' })).toBe(0);
   await expect
     .poll(() => a.findMany({ model: 'toy' }))
