@@ -26,6 +26,11 @@ export interface Seen {
   readonly text: string;
 }
 
+/** The body of an HTTP reply. */
+export function jsonOf({ text }: Seen): unknown {
+  return JSON.parse(text.slice(text.indexOf('\n')));
+}
+
 const protocol = nodeProtocol();
 
 export class PortClient {
@@ -71,9 +76,15 @@ export class PortClient {
 
   stream(request: NodeRequest, isLast: (answer: NodeAnswer) => boolean): Promise<Seen> {
     const goesOn = (answer: NodeAnswer | Failure): boolean => !isFailure(answer) && !isLast(answer);
-    return this.connected((connection) =>
-      lastValueFrom(connection.answers(request).pipe(takeWhile(goesOn, true), toArray())),
-    );
+    return this.connected(async (connection) => {
+      const answer$ = connection.answers(request).pipe(takeWhile(goesOn, true));
+      const answers = await lastValueFrom(answer$.pipe(toArray()));
+      if (answers.some(isFailure)) return answers;
+      // A stream ends only with its connection.
+      connection.close();
+      this.connection = undefined;
+      return answers;
+    });
   }
 
   async dashboard(request: object): Promise<Seen> {
