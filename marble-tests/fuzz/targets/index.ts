@@ -1,5 +1,6 @@
 /** All targets that are fuzzed in this process. */
 import type { FuzzTarget } from '../target.js';
+import { appAdminTarget } from './app-admin.js';
 import { backupsTarget } from './backups.js';
 import { channelTarget } from './channel.js';
 import { answersTarget, batchesTarget, requestsTarget } from './clients.js';
@@ -20,4 +21,5 @@ export const targets = [
   ...[requestsTarget, answersTarget, batchesTarget, largeTarget],
   ...[numbersTarget, transfersTarget, storeTarget, indexedDbTarget, backupsTarget],
   ...[commandLineTarget, urlsTarget, httpTarget, channelTarget, pagesTarget],
+  appAdminTarget,
 ] as unknown as readonly FuzzTarget<unknown>[];
