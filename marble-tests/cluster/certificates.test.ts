@@ -1,17 +1,17 @@
-/** Runs the commands of the chapter "Certificates" in docs/SECURITY.md. */
-import { execFileSync } from 'node:child_process';
-import { readFileSync, writeFileSync } from 'node:fs';
+/** Runs the commands and the program of docs/SECURITY.md. */
+import { execFile, execFileSync } from 'node:child_process';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { freeAddresses } from '../free-addresses.js';
+import { Snippets } from '../snippets.js';
 import type { ProcessResult } from './cluster.js';
-import { cleanUp, Run, temporaryFolder } from './cluster.js';
+import { cleanUp, program, Run, temporaryFolder } from './cluster.js';
 
-const docs = fileURLToPath(new URL('../../docs/', import.meta.url));
-const manual = ['OPERATING', 'SECURITY']
-  .map((page) => readFileSync(`${docs}${page}.md`, 'utf8'))
-  .join('\n');
+const page = new Snippets('docs/SECURITY.md', 'security');
+const blocks = page.text.match(/(?<=```sh\n)[^`]*/g) ?? [];
+const unused = new Set(blocks);
 const folder = temporaryFolder();
 const token = 'a-token-of-the-backup';
 const env: Record<string, string> = { RXRAFT_CERTS: join(folder, 'certs/operator') };
@@ -20,40 +20,50 @@ let addresses: string[];
 const run = (args: readonly string[], more = {}): Promise<ProcessResult> =>
   new Run(args, { folder, env: { ...env, ...more } }).ended;
 
-/** With the addresses and folders of this test. */
-function argumentsOf(command: string): string[] {
-  const here = command
-    .replace(/10\.0\.0\.(\d):7101/g, (_, n: string) => addresses[Number(n) - 1] ?? '')
-    .replace('/var/lib', folder);
-  return [...here.matchAll(/'([^']*)'|(\S+)/g)].map(([, quoted, plain]) => quoted ?? plain ?? '');
+const auditFile = (at: number): string => `audit${at || ''}.jsonl`;
+
+function withOwnAddresses(text: string): string {
+  return text.replace(/10\.0\.0\.(\d):7101/g, (_, n: string) => addresses[Number(n) - 1] ?? '');
+}
+
+/** Runs the first block that has this text, with the variables that earlier blocks exported. */
+async function runBlock(text: string): Promise<string> {
+  const block = blocks.find((each) => each.includes(text)) ?? 'false';
+  unused.delete(block);
+  const script = `. ./variables\n${withOwnAddresses(block)}\nexport -p > variables`;
+  const PATH = `${folder}/bin:${process.env['PATH']}`;
+  return (await promisify(execFile)('sh', ['-ec', script], { cwd: folder, env: { PATH } })).stdout;
 }
 
 beforeAll(async () => {
   addresses = await freeAddresses(3);
   env['RXRAFT_NODES'] = addresses.join();
-  writeFileSync(
-    join(folder, 'tokens'),
-    `# Made with: openssl rand -hex 16\n${token} backup read\n`,
-  );
+  mkdirSync(join(folder, 'bin'));
+  const command = `#!/bin/sh\nexec "${process.execPath}" "${program}" "$@"`;
+  writeFileSync(join(folder, 'bin/rxraft'), command, { mode: 0o755 });
+  writeFileSync(join(folder, 'variables'), '');
+  writeFileSync(join(folder, 'tokens'), `# A comment\n${token} backup read\n`);
+  for (const name of ['PEERS', 'ANN', 'BILLING']) await runBlock(`export ${name}`);
 });
-afterAll(cleanUp);
+afterAll(async () => {
+  await cleanUp();
+  page.remove();
+});
 
 it('the commands of the manual start a cluster in which each client has its rights', async () => {
-  const [, block = ''] = /## Certificates\n\n```sh\n([^`]*)```/.exec(manual) ?? [];
-  const commands = [...block.matchAll(/^rxraft (.*)$/gm)].map(([, command = '']) => command);
-  expect(commands.map((each) => each.split(' ')[0])).toEqual(['certs', 'put', 'status', 'login']);
-  const [certs = '', put = '', status = '', login = ''] = commands;
-  expect(await run(argumentsOf(certs))).toMatchObject({ code: 0, stderr: '' });
-
-  const [, start = ''] = /^rxraft (node --id n1[^`]*)```/m.exec(manual) ?? [];
+  const operating = new Snippets('docs/OPERATING.md', 'security').text;
+  const [, start = ''] = /^rxraft (node --id n1[^`]*)```/m.exec(operating) ?? [];
   const nodes = addresses.map((address, at) => {
     const own = start.replace(/\bn1(?!=)/g, `n${at + 1}`).replace(/(?<=listen )\S+/, address);
-    const args = argumentsOf(own.replace('\\\n', '').replace('lib/rxraft', `lib/${at}`));
-    return new Run([...args, '--tokens', 'tokens', '--audit', `audit-${at}`], { folder });
+    const args = withOwnAddresses(own)
+      .replace('/var/lib/rxraft', `store-${at}`)
+      .match(/[^\s\\]+/g);
+    return new Run([...(args ?? []), '--tokens', 'tokens', '--audit', auditFile(at)], { folder });
   });
   await Promise.all(nodes.map((node) => node.waitForOutput(/leads|follows/)));
-  expect(await run(argumentsOf(put))).toMatchObject({ code: 0, stderr: '' });
-  expect((await run(argumentsOf(status))).stdout.toString()).toMatch(/^Healthy: /);
+  expect(await runBlock('rxraft status')).toMatch(/^Healthy: /m);
+  expect(await runBlock('prometheus=metrics')).toContain('# HELP rxraft_');
+  await runBlock('web=write');
 
   await run(['put', 'shop/1', 'shut', '--if', 'other']);
   await run(['backup', 'today.backup']);
@@ -70,6 +80,7 @@ it('the commands of the manual start a cluster in which each client has its righ
   for (const [given, cause] of [
     [none, 'this client needs --certs'],
     [{ ...bearer, RXRAFT_TOKEN: 'wrong' }, 'needs a certificate or a token'],
+    [{ RXRAFT_CERTS: 'certs/prometheus' }, 'has the role metrics'],
     [{ RXRAFT_CERTS: 'other/operator' }, 'is from another authority'],
   ] as const) {
     const { stdout } = await run(['status', '--json'], given);
@@ -80,7 +91,7 @@ it('the commands of the manual start a cluster in which each client has its righ
   expect(stderr).toContain(`${addresses[0]}: this node needs a certificate or a token`);
 
   // As a browser does: the cookie comes with the link.
-  const [link = ''] = (await run(argumentsOf(login))).stdout.toString().split('\n');
+  const [, link = ''] = /^open(https:.*)/.exec(await runBlock('rxraft login')) ?? [];
   const jar = ['-sk', '-b', 'jar', '-c', 'jar'];
   const curl = (url: string): string =>
     execFileSync('curl', [...jar, url], { cwd: folder, encoding: 'utf8' });
@@ -88,7 +99,7 @@ it('the commands of the manual start a cluster in which each client has its righ
   expect(curl(new URL('/status', link).href)).toContain('"verdict": "Healthy');
 
   const audit = addresses
-    .map((_, at) => readFileSync(join(folder, `audit-${at}`), 'utf8'))
+    .map((_, at) => readFileSync(join(folder, auditFile(at)), 'utf8'))
     .join('');
   const lines = audit.trim().split('\n');
   const records = lines.map(
@@ -99,6 +110,23 @@ it('the commands of the manual start a cluster in which each client has its righ
     'operator: backup: begun',
     'operator: put shop/1: conflict',
     'operator: put shop/1: done',
+    ...addresses.map(() => 'prometheus: GET /client: forbidden'),
     'web: put color: forbidden',
+    'web: put shop/2: done',
   ]);
+  const [shown = ''] = /(?<=```json\n).*/.exec(page.text) ?? [];
+  const fixedPart = (line: string): string => line.trim().replace(/"(at|from)":"[^"]*"/g, '$1');
+  expect(fixedPart(await runBlock('grep'))).toBe(fixedPart(shown));
+
+  // The app of the manual takes the address of the first node.
+  for (const node of nodes) node.process.kill('SIGKILL');
+  await Promise.all(nodes.map((node) => node.ended));
+  const source = `${page.programs.join('')}await node.read(() => console.log('ready'));`;
+  const app = new Run([], { folder, program: page.compile(withOwnAddresses(source), 'shop') });
+  await app.waitForOutput(/ready/);
+  await runBlock('Bearer $BILLING');
+  expect((await run(['get', 'paid/17'], bearer)).stdout.toString()).toBe('true\n');
+  expect(await runBlock('apiKeys/mail')).toContain('key-1234');
+  expect((await run(['get', 'apiKeys/mail'], bearer)).stderr).toContain('admin');
+  expect([...unused]).toEqual([]);
 });

@@ -5,10 +5,13 @@
 import { expect, it } from 'vitest';
 import { Snippets } from '../snippets.js';
 
-it.each(['README.md', 'docs/ROOMS.md', 'docs/TESTING.md'])('the programs of %s compile', (file) => {
-  const page = new Snippets(file, 'readme');
-  const errors = page.compileErrors();
-  page.remove();
-  expect(page.programs).not.toEqual([]);
-  expect(errors).toEqual([]);
-});
+it.each(['README.md', 'docs/ROOMS.md', 'docs/SECURITY.md', 'docs/TESTING.md'])(
+  'the programs of %s compile',
+  (file) => {
+    const page = new Snippets(file, 'readme');
+    const errors = page.compileErrors();
+    page.remove();
+    expect(page.programs).not.toEqual([]);
+    expect(errors).toEqual([]);
+  },
+);
