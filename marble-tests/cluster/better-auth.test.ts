@@ -32,13 +32,16 @@ let turn = 0;
 
 const stop = () => Promise.all(nodes.map((node) => node.stop()));
 
-/** Restarts the nodes for a new table or field. Earlier ones stay, to save time. */
+/** Restarts the nodes for a new table, field or reference. Earlier ones stay, to save time. */
 async function deploy(options: BetterAuthOptions): Promise<void> {
   for (const [model, { fields }] of Object.entries(getAuthTables(options))) {
     schema[model] = { fields: { ...schema[model]?.fields, ...fields } };
   }
   const app: App = defineLogin({ plugins: [{ id: 'all', schema }] }).addTo(empty);
-  const tables = JSON.stringify(app.tables);
+  const references = Object.values(schema).flatMap(({ fields }) =>
+    Object.values(fields).map((field) => field.references),
+  );
+  const tables = JSON.stringify([app.tables, references]);
   if (tables === deployed) return;
   deployed = tables;
   await stop();
