@@ -28,7 +28,9 @@ function countedPaths({ cluster }: Logins): Promise<unknown[]> {
 }
 
 function loggedEntries({ cluster }: Logins): number {
-  return Math.max(...[...cluster.disks.values()].map(({ recovered }) => recovered.entries.length));
+  return Math.max(
+    ...[...cluster.disks.values()].map(({ recovered }) => recovered.entries?.length ?? 0),
+  );
 }
 
 async function restart({ cluster, login }: Logins, app = login.addTo(team)) {
