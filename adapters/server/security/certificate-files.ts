@@ -80,7 +80,8 @@ export function faultOf({ own }: CertificateFiles): string | null {
     return `the authority in ${authority.path} expired at ${time}: replace it`;
   }
   if (parseRights(subject.rights) === null) {
-    return `${path} has OU=${subject.rights}: issue it with node, admin, write, read, routes or metrics`;
+    const roles = 'node, admin, write, read, routes or metrics';
+    return `${path} has OU=${subject.rights}: issue it with ${roles}`;
   }
   const isNode = subject.rights === 'node';
   const usages = x509.keyUsage as readonly string[] | undefined;
