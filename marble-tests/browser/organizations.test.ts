@@ -1,4 +1,4 @@
-/** The organizations of docs/LOGIN.md on three nodes. A page has its socket and its routes on two. */
+/** The organizations of docs/LOGIN.md on three nodes. Each page uses two of them. */
 import type { IncomingMessage, RequestListener, Server } from 'node:http';
 import { createServer } from 'node:http';
 import { text as textOf } from 'node:stream/consumers';
@@ -25,7 +25,7 @@ const script = `
     const org = useQuery(api.query.activeOrg).value ?? '';
     const { value, error } = useQuery(api.query.plan, { org });
     const save = useCommand(api.command.setPlan);
-    return <form action={async (form) => void (await save.run({ org, text: form.get('text') }))}>
+    return <form action={(form) => save.run({ org, text: form.get('text') }).catch(() => {})}>
       <h1>{error?.code ?? (value === '' ? 'empty' : value)}</h1>
       <input name="text" disabled={save.isPending} /><output>{save.error?.code}</output>
     </form>;

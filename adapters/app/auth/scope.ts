@@ -1,4 +1,4 @@
-/** Keeps the run of `authenticate` in Better Auth's request state, so rxraft needs no async hook. */
+/** Keeps the run of `authenticate` in Better Auth's request state, which needs no further hook. */
 import { createRequire } from 'node:module';
 import type * as Context from '@better-auth/core/context';
 import type { LoginRun, LoginScope } from '../live/login-run.js';
