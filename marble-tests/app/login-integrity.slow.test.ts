@@ -13,6 +13,7 @@ import { defineApp } from '../../adapters/app/index.js';
 import { AppCluster } from '../../adapters/testing/index.js';
 import { sized } from '../search.js';
 import { ann, startLogins } from './logins.js';
+import { ann, startLogins } from './logins.js';
 
 const many = sized({ gate: 1100, campaign: 10_000 });
 const is = (field: string, value: Where['value']): Where[] => [{ field, value }];
@@ -131,16 +132,15 @@ it('deletes nothing if a command catches the refusal of a cascade', async () => 
   for (const model of ['user', 'session', 'pet']) expect(await a.count({ model })).toBe(1);
 });
 
-it('refuses a session whose user is deleted before the commit', async () => {
-  const { a, on } = start();
-  await fill(a, 'user', 1, user);
-  const late = a.transaction(async (transaction) => {
-    await fill(transaction, 'session', 1, sessionOf('0'));
-    await on('b').delete(first);
+it('leaves no session of a user who is deleted during the sign-in', async () => {
+  let onSession = (_: string): Promise<void> => Promise.resolve();
+  const { a, b } = await startLogins({
+    databaseHooks: { session: { create: { before: ({ userId }) => onSession(userId) } } },
   });
-  await expect(late).rejects.toMatchObject({ code: 'missing' });
-  await expect(fill(a, 'session', 1, sessionOf('0'))).rejects.toMatchObject({ code: 'missing' });
-  expect(await a.count({ model: 'session' })).toBe(0);
+  await a.ask('sign-up/email', ann);
+  onSession = (value) => b.adapter.delete({ model: 'user', where: [{ field: 'id', value }] });
+  expect(await a.ask('sign-in/email', ann)).toMatchObject({ status: 500, cookie: '' });
+  expect(await a.adapter.count({ model: 'session' })).toBe(0);
 });
 
 it('needs about two attempts for each of 60 conflicting transactions from three nodes', async () => {

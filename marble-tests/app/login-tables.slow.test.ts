@@ -136,18 +136,16 @@ it('deletes sessions and verifications an hour after they expire', async () => {
   let now = 0;
   const { adapter } = (await startLogins({}, { now: () => now })).a;
   const models = ['session', 'verification'];
-  await fill(adapter, 'user', 1, userAt);
   for (const model of models) {
     await fill(adapter, model, 450, (at) => ({
       ...sessionAt(at),
-      userId: '0',
       identifier: 'i',
       value: 'v',
       expiresAt: new Date(at < 3 ? 3_600_000 : at),
     }));
   }
   now = 4_000_000;
-  await adapter.create({ model: 'user', data: userAt(1) });
+  await fill(adapter, 'user', 1, userAt);
   await expect
     .poll(() => Promise.all(models.map((model) => adapter.count({ model }))))
     .toEqual([3, 3]);

@@ -11,6 +11,7 @@ import { modelsOf, withDefaults } from './models.js';
 import type { Operation } from './operations.js';
 import { operationSchema } from './operations.js';
 import type { Run, Runner } from './runner.js';
+import { isInRequest } from './scope.js';
 
 /** Its fields have the names that the options give them. */
 interface Call extends Omit<Operation, 'type' | 'where'> {
@@ -97,6 +98,7 @@ async function translate(
     where: where.map(conditionOf),
     set: stored(call.set),
     increment: stored(call.increment),
+    checksReferences: call.set !== undefined && (await isInRequest()),
   });
   const result = await run(operation as Operation);
   const names = select.length > 0 ? select : ['id', ...Object.keys(fields)];

@@ -13,6 +13,8 @@ export interface Operation extends Search {
   readonly type: 'find' | 'count' | 'create' | 'update' | 'delete';
   readonly set?: Fields | undefined;
   readonly increment?: Readonly<Record<string, number>> | undefined;
+  /** Set within Better Auth's requests. A script may fill the tables in any order. */
+  readonly checksReferences?: boolean | undefined;
 }
 
 /** A number for `count`, and for a write without a `limit`. Otherwise the records. */
@@ -27,6 +29,7 @@ export const operationSchema: v.GenericSchema<Operation> = v.object({
   limit: v.optional(v.pipe(v.number(), v.minValue(0))),
   set: v.optional(v.record(v.string(), v.unknown())),
   increment: v.optional(v.record(v.string(), v.pipe(v.number(), v.finite()))),
+  checksReferences: v.optional(v.boolean()),
 });
 
 export interface Writer extends View {
@@ -62,7 +65,7 @@ export function* apply(writer: Writer, operation: Operation): Sliced<Result> {
   if (type === 'find') return yield* find(writer, operation);
   if (type === 'count') return yield* count(writer, operation);
   if (type === 'create') {
-    yield* put(writer, model, null, set as Row);
+    yield* put(writer, operation, null, set as Row);
     return 1;
   }
   const rows: Row[] = [];
@@ -71,7 +74,7 @@ export function* apply(writer: Writer, operation: Operation): Sliced<Result> {
     for (const [field, step] of Object.entries(increment)) {
       row[field] = Number(withDefaults(writer.models[model], old)[field] ?? 0) + step;
     }
-    yield* type === 'delete' ? remove(writer, model, old) : put(writer, model, old, row);
+    yield* type === 'delete' ? remove(writer, model, old) : put(writer, operation, old, row);
     rows.push(row);
   }
   return limit === undefined ? rows.length : rows;
@@ -133,7 +136,8 @@ export function* applyInBatches(writer: Writer, operation: Operation): Sliced<bo
 }
 
 /** Checks the record itself, because an open transaction does not write to the table. */
-function* put(writer: Writer, model: string, old: Row | null, row: Row): Sliced<void> {
+function* put(writer: Writer, operation: Operation, old: Row | null, row: Row): Sliced<void> {
+  const { model, checksReferences } = operation;
   if (old !== null && old.id !== row.id) {
     throw new Refused('unsupported', `the id of a ${model} can't change: create another record`);
   }
@@ -154,7 +158,7 @@ function* put(writer: Writer, model: string, old: Row | null, row: Row): Sliced<
   // The record may refer to itself. A refusal undoes the write.
   writer.write(model, row.id, row);
   for (const { field, parent, parentField } of parents) {
-    if (!hasNew([field])) continue;
+    if (!checksReferences || !hasNew([field])) continue;
     const where = [equal(parentField, parentField === 'id' ? String(after[field]) : after[field])];
     if ((yield* find(writer, { model: parent, where, limit: 1 })).length > 0) continue;
     const text = `the ${field} of this ${model} refers to no ${parent}`;

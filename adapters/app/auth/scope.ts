@@ -6,6 +6,7 @@ import type { AdapterReadOptions } from '../live/logins.js';
 
 type Storage = Awaited<ReturnType<typeof Context.getRequestStateAsyncLocalStorage>>;
 
+let loaded: Promise<typeof Context> | undefined;
 let storage: Storage | undefined;
 
 /** The runs that are within `login.authenticate` now. */
@@ -28,10 +29,15 @@ export function followedRead(): AdapterReadOptions {
   return { adapterRead: run && { run, isExplicit: readingSession.has(run) } };
 }
 
+/** Whether a route of Better Auth or a call of `auth.api` is running. */
+export async function isInRequest(): Promise<boolean> {
+  return (await contextModule()).tryGetCurrentAuthEndpointContext() !== undefined;
+}
+
 function contextModule(): Promise<typeof Context> {
-  return import('@better-auth/core/context').catch(() => {
+  return (loaded ??= import('@better-auth/core/context').catch(() => {
     // A strict package manager shows this package only to Better Auth.
     const betterAuth = createRequire(import.meta.url).resolve('better-auth');
     return createRequire(betterAuth)('@better-auth/core/context') as typeof Context;
-  });
+  }));
 }
