@@ -27,7 +27,7 @@ import { validateAllowedOrigin } from '../server/index.js';
 import { toJson } from '../codec/text.js';
 import { closeCodes } from './frames.js';
 import type { LoginEvent } from './live/live-login.js';
-import { liveLogin } from './live/live-login.js';
+import { liveLogin, runPacer } from './live/live-login.js';
 import type { LoginRun } from './live/login-run.js';
 import { runsOfRequests, scopeOf } from './live/login-run.js';
 import type { Sessions } from './live/sessions.js';
@@ -73,6 +73,7 @@ export function attach(
   sockets.on('headers', (headers, request) => {
     for (const cookie of cookies.get(request) ?? []) headers.push(`Set-Cookie: ${cookie}`);
   });
+  const mayRun$ = runPacer(scheduler);
   const closing$ = new Subject<void>();
   const onUpgrade = (request: IncomingMessage, stream: Duplex, head: Buffer): void => {
     if (!isAllowedOrigin(request, origins)) {
@@ -121,7 +122,7 @@ export function attach(
         timeout({ first: pageTimes.authenticationMs, with: () => late$, scheduler }),
         tap((caller) => onRun(run, caller)),
       );
-    liveLogin({ authenticate, used$, scheduler, now: () => Date.now() })
+    liveLogin({ authenticate, used$, mayRun$, scheduler, now: () => Date.now() })
       .pipe(
         finalize(() => early.unsubscribe()),
         takeUntil(merge(refused$, fromEvent(stream, 'error'), fromEvent(stream, 'close'))),

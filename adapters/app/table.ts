@@ -109,7 +109,7 @@ export interface Page<Item> {
   hasMore: boolean;
   /**
    * For `paged`. `count`: the records up to `end`. `splits`: where to cut a large page. `list`
-   * changes when the query selects another list. Nodes of release 0.4 leave it out.
+   * changes when the query selects another list. Older nodes leave it out.
    */
   cursors: { end: string | null; count: number; splits: string[]; list?: string };
 }

@@ -1,7 +1,7 @@
 /** When a login runs again, and what its page may do meanwhile. Each run takes 2 ms. */
 import { asyncScheduler, map } from 'rxjs';
 import { expect, it } from 'vitest';
-import { liveLogin } from '../../adapters/app/live/live-login.js';
+import { liveLogin, runPacer } from '../../adapters/app/live/live-login.js';
 import type { LoginRun } from '../../adapters/app/live/login-run.js';
 import { serverFor } from '../../adapters/app/users.js';
 import { marbles } from '../marbles.js';
@@ -95,7 +95,7 @@ const stories: Record<string, Story> = {
 it.each(Object.entries(stories))('%s', (_, story) => {
   const runs: LoginRun[] = [];
   marbles((m) => {
-    const changes$ = m.hot<void>(story.changes ?? '-');
+    const changes$ = m.hot<undefined>(story.changes ?? '-');
     const events$ = liveLogin({
       authenticate: (run) => {
         const user = story.users[runs.push(Object.assign(run, story.run)) - 1];
@@ -103,6 +103,7 @@ it.each(Object.entries(stories))('%s', (_, story) => {
         return m.cold('--(u|)', { u: user === '-' ? null : serverFor(user) });
       },
       used$: m.hot(story.uses ?? '-'),
+      mayRun$: runPacer(asyncScheduler),
       scheduler: asyncScheduler,
       now: () => asyncScheduler.now(),
     });
@@ -116,3 +117,12 @@ it.each(Object.entries(stories))('%s', (_, story) => {
   })();
   expect(runs.map(({ watching }) => watching.closed)).toEqual(Array(story.users.length).fill(true));
 });
+
+it(
+  'starts the runs of many logins in groups of eight',
+  marbles((m) => {
+    const mayRun$ = runPacer(asyncScheduler);
+    const starts = [...Array<string>(8).fill('r'), ...Array<string>(8).fill('-r'), '--r'];
+    for (const start of starts) m.expect(mayRun$).toBeObservable(start, { r: undefined });
+  }),
+);

@@ -13,7 +13,6 @@ import { defineApp } from '../../adapters/app/index.js';
 import { AppCluster } from '../../adapters/testing/index.js';
 import { sized } from '../search.js';
 import { ann, startLogins } from './logins.js';
-import { ann, startLogins } from './logins.js';
 
 const many = sized({ gate: 1100, campaign: 10_000 });
 const is = (field: string, value: Where['value']): Where[] => [{ field, value }];
@@ -133,7 +132,7 @@ it('deletes nothing if a command catches the refusal of a cascade', async () => 
 });
 
 it('leaves no session of a user who is deleted during the sign-in', async () => {
-  let onSession = (_: string): Promise<void> => Promise.resolve();
+  let onSession: (userId: string) => Promise<void> = () => Promise.resolve();
   const { a, b } = await startLogins({
     databaseHooks: { session: { create: { before: ({ userId }) => onSession(userId) } } },
   });

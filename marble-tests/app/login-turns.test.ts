@@ -8,7 +8,7 @@ function start() {
   vi.useFakeTimers({ now: 0 });
   onTestFinished(() => void vi.useRealTimers());
   const leader = new TurnQueue();
-  const starts = [...'------------'];
+  const starts = Array<string>(12).fill('-');
   const node = (
     ask: ConstructorParameters<typeof Turns>[0] = async (ticket) => leader.ask(ticket, Date.now()),
   ) => {

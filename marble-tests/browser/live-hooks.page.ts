@@ -79,7 +79,9 @@ describe.each(Object.entries(hooks))('%s', (_, useText) => {
       );
       function Form(): ReactNode {
         const { run, isPending } = useCommand(add);
-        const action = async (): Promise<void> => void (await run('b'));
+        const action = async (): Promise<void> => {
+          await run('b');
+        };
         const actions = {
           action,
           useActionState: useActionState(action, undefined)[1],

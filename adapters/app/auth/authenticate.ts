@@ -10,7 +10,10 @@ import type { Run, Runner } from './runner.js';
 import { readingSession, scope } from './scope.js';
 
 /** What `betterAuth` returns. */
-export interface SessionSource<User, Found = { user: User; session: { id: string } }> {
+export type SessionSource<User> = CustomSessionSource<{ user: User; session: { id: string } }>;
+
+/** The same, with any result of `getSession`. */
+export interface CustomSessionSource<Found> {
   readonly api: {
     readonly getSession: (request: {
       headers: Headers;
@@ -28,7 +31,7 @@ export interface FoundSession {
 
 /** Rejects if the session can't be read, so that the page tries again. */
 export async function findUser(
-  auth: SessionSource<unknown, FoundSession>,
+  auth: CustomSessionSource<FoundSession>,
   request: IncomingMessage,
   userOf: (found: FoundSession) => unknown = userOfSession,
 ): Promise<unknown> {
@@ -37,7 +40,7 @@ export async function findUser(
 }
 
 async function findSession(
-  auth: SessionSource<unknown, FoundSession>,
+  auth: CustomSessionSource<FoundSession>,
   request: IncomingMessage,
 ): Promise<FoundSession | null> {
   const run = scope.current();

@@ -31,7 +31,7 @@ type Context = CommandContext<unknown, TableDefinitions>;
 const expiring = ['session', 'verification'];
 
 /** The `db`s whose current writes follow the references already, so the hook skips them. */
-const cascading = new WeakSet<object>();
+const cascading = new WeakSet();
 /** The `batched` of each `db`: all deletes of a command share one batch. */
 const batches = new WeakMap<object, number>();
 

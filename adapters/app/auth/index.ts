@@ -8,7 +8,7 @@ import { targetOf } from '../client/api.js';
 import type { App } from '../define.js';
 import { loginScope } from '../live/login-run.js';
 import { adapterOf } from './adapter.js';
-import type { FoundSession, SessionSource } from './authenticate.js';
+import type { CustomSessionSource, FoundSession, SessionSource } from './authenticate.js';
 import { findUser, withinLogins } from './authenticate.js';
 import { commandsOf, withCascades } from './commands.js';
 import { cookiePlugin } from './cookies.js';
@@ -23,7 +23,7 @@ import { scope } from './scope.js';
 import type { LoginModel, LoginRecord, LoginTables } from './table-types.js';
 
 export { ConfigError } from '../../../lib/config.js';
-export type { SessionSource } from './authenticate.js';
+export type { CustomSessionSource, SessionSource } from './authenticate.js';
 export type { LoginNode } from './runner.js';
 export type { LoginModel, LoginRecord, LoginTables } from './table-types.js';
 
@@ -61,7 +61,7 @@ export interface DefinedLogin<Options extends BetterAuthOptions> extends Login<O
    *     login.authenticate(auth, ({ user, session }) => ({ id: user.id, session: session.id }))
    */
   readonly authenticate: (<Found, User>(
-    auth: SessionSource<unknown, Found>,
+    auth: CustomSessionSource<Found>,
     userOf: (found: Found) => User,
   ) => (request: IncomingMessage) => Promise<Awaited<User> | null>) &
     Login<Options>['authenticate'];
@@ -150,7 +150,7 @@ export function defineLogin<Options extends BetterAuthOptions>(
 }
 
 function authenticate(
-  auth: SessionSource<unknown, FoundSession>,
+  auth: CustomSessionSource<FoundSession>,
   userOf?: (found: FoundSession) => unknown,
 ): (request: IncomingMessage) => Promise<unknown> {
   if (typeof auth?.api?.getSession !== 'function') {

@@ -84,7 +84,8 @@ function storageOf(node: LoginNode, { options, rateLimit }: AuthContext): Storag
   // Tasks must not inherit the async context of a request.
   const outside = new AsyncResource('rxraft');
   return {
-    consume: async (key, { window = rateLimit.window, max = rateLimit.max }) => {
+    consume: async (key, rule: Partial<Parameters<Storage['consume']>[1]>) => {
+      const { window = rateLimit.window, max = rateLimit.max } = rule;
       const tried = { key, windowMs: Math.min(window * 1000, Number.MAX_SAFE_INTEGER), max };
       const isShared = sharesAll || sharedPaths.has(key.slice(key.indexOf('/')));
       const waitMs = isShared
@@ -119,7 +120,7 @@ async function countInCluster(
     counters.delete(tried.key);
     return result as number;
   } catch (error) {
-    // A leader of 0.4 lacks the command, so only the count in memory applies.
+    // An older leader lacks the command, so only the count in memory applies.
     if (error instanceof AppError && error.code === codes.notFound) return 0;
     throw error;
   }

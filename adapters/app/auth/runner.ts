@@ -126,7 +126,7 @@ export class Runner {
   private async finishDelete(operation: Operation): Promise<void> {
     for (let hasMore: unknown = true; hasMore;) {
       hasMore = await this.call('auth.cascade', operation);
-      // A leader of release 0.4 returns nothing.
+      // An older leader returns nothing.
       hasMore ??= (await this.read((view) => find(view, { ...operation, limit: 1 }))).length > 0;
     }
   }

@@ -52,9 +52,10 @@ export class Turns {
   run<T>(subject: string, turnMs: number, work: () => Promise<T>): Promise<T> {
     const ticket = { id: randomUUID(), subject, keepMs: turnMs };
     let isWaiting = true;
+    const mustWait = async (): Promise<boolean> => isWaiting && !(await this.ask(ticket));
     const wait = async (previous: Promise<void> | undefined): Promise<void> => {
       await previous;
-      while (isWaiting && !(await this.ask(ticket))) {
+      while (await mustWait()) {
         await new Promise((resolve) => setTimeout(resolve, loginTimes.turnPollMs));
       }
     };

@@ -7,7 +7,7 @@
  *     runs     r-|   r-|     r-|
  *     events   --v---h-v-----h-e      v: valid, h: held, e: ended
  */
-import type { Observable, SchedulerLike } from 'rxjs';
+import type { SchedulerLike, Subscriber } from 'rxjs';
 import {
   defer,
   delayWhen,
@@ -16,6 +16,7 @@ import {
   map,
   merge,
   NEVER,
+  Observable,
   of,
   repeat,
   switchMap,
@@ -40,6 +41,8 @@ export interface LoginSource {
   readonly authenticate: (run: LoginRun) => Observable<Caller | null>;
   /** The page calls a command, or opens a query. */
   readonly used$: Observable<unknown>;
+  /** What `runPacer` returns. All connections share it. */
+  readonly mayRun$: Observable<void>;
   readonly scheduler: SchedulerLike;
   /** The clock of `LoginRun.until`. */
   readonly now: () => number;
@@ -48,32 +51,46 @@ export interface LoginSource {
 /** Records that change during each run must not hold a page without end. */
 const maxOutdatedRuns = 3;
 
+/** A run takes about a millisecond of CPU, so heartbeats fit between such groups. */
+const runsPerTurn = 8;
+
+/** Emits once to each subscriber, in order. One write may concern thousands of logins. */
+export function runPacer(scheduler: SchedulerLike): Observable<void> {
+  const waiting: Subscriber<void>[] = [];
+  const takeTurn = (): void => {
+    const group = waiting.splice(0, runsPerTurn);
+    if (waiting.length > 0) scheduler.schedule(takeTurn, 1);
+    for (const subscriber of group) subscriber.next();
+  };
+  return new Observable((subscriber) => {
+    if (waiting.push(subscriber) === 1) scheduler.schedule(takeTurn);
+  });
+}
+
 /** Completes after `ended`, and has the errors of `authenticate`. */
 export function liveLogin(source: LoginSource): Observable<LoginEvent> {
   return defer(() => {
     const login = new LiveLogin(source);
     return defer(() => login.nextRun()).pipe(
-      repeat({ delay: () => timer(0, source.scheduler) }),
+      repeat({ delay: () => source.mayRun$ }),
       takeWhile(({ type }) => type !== 'ended', true),
     );
   });
 }
 
 class LiveLogin {
-  private purpose: Purpose = 'connect';
+  private nextPurpose: Purpose = 'connect';
   private served: Caller | null = null;
   private outdatedRuns = 0;
   private renewalTriedAt = 0;
-  private isRenewalDue = false;
 
   constructor(private readonly source: LoginSource) {}
 
   /** The events of one run. They complete when another run is needed. */
   nextRun(): Observable<LoginEvent> {
-    const run = new LoginRun(this.isRenewalDue ? 'renewal' : this.purpose);
+    const run = new LoginRun(this.nextPurpose);
     if (run.purpose !== 'check') this.renewalTriedAt = this.source.now();
-    this.purpose = 'check';
-    this.isRenewalDue = false;
+    this.nextPurpose = 'check';
     return this.source.authenticate(run).pipe(
       switchMap((caller) => {
         run.isRunning = false;
@@ -126,7 +143,7 @@ class LiveLogin {
     return used$.pipe(
       filter(() => now() >= dueAt),
       take(1),
-      tap(() => (this.isRenewalDue = true)),
+      tap(() => (this.nextPurpose = 'renewal')),
       delayWhen(() => timer(Math.min(loginTimes.renewalDelayMs, (until - now()) / 4), scheduler)),
     );
   }

@@ -113,7 +113,9 @@ export class SocketPeer implements Peer {
       this.opened?.session.wake();
     });
     socket.on('message', (data: Buffer) =>
-      this.enqueue(data, (session) => this.receive(session, data)),
+      this.enqueue(data, (session) =>
+        receive(session, data, (frame) => this.onFrame(session, frame)),
+      ),
     );
     socket.once('message', (data: Buffer) => {
       if (this.opened === null && data.includes('"type":"hello","page"')) {
@@ -189,9 +191,7 @@ export class SocketPeer implements Peer {
     if (this.waiting.push({ bytes, handle }) === 1 && this.opened !== null) this.pace(this.opened);
   }
 
-  private receive(session: Session, data: Buffer): void {
-    const frame = frameOf(session, data);
-    if (frame === undefined) return;
+  private onFrame(session: Session, frame: ClientFrame): void {
     const { type } = frame;
     this.hasGreeted ||= type === 'ping' || (type !== 'hello' && session.hello === null);
     if (type === 'command' || (type === 'subscribe' && this.hasGreeted)) this.used$.next();
@@ -236,24 +236,21 @@ export class SocketPeer implements Peer {
   }
 }
 
-/** Undefined: the frame is invalid, and was refused. */
-function frameOf(session: Session, data: Buffer): ClientFrame | undefined {
+function receive(session: Session, data: Buffer, onFrame: (frame: ClientFrame) => void): void {
   let json: { readonly id?: unknown } | null;
   try {
     json = JSON.parse(data.toString()) as typeof json;
   } catch {
-    return void session.refuse(null, new AppError(codes.invalid, 'a frame must be JSON'));
+    return session.refuse(null, new AppError(codes.invalid, 'a frame must be JSON'));
   }
   const frame = v.safeParse(frameSchema, json, { abortEarly: true });
   if (!frame.success) {
     const field = v.getDotPath(frame.issues[0]) ?? 'type';
     const text = `the ${field} is invalid: send { id, type: 'subscribe', name } or a command`;
-    return void session.refuse(
-      v.is(id, json?.id) ? json.id : null,
-      new AppError(codes.invalid, text),
-    );
+    return session.refuse(v.is(id, json?.id) ? json.id : null, new AppError(codes.invalid, text));
   }
-  if (frame.output.type !== 'subscribe' || data.length <= maxSubscribeBytes) return frame.output;
+  if (frame.output.type !== 'subscribe' || data.length <= maxSubscribeBytes)
+    return onFrame(frame.output);
   const text = `the input is too long: its frame may have ${maxSubscribeBytes} bytes`;
-  return void session.refuse(frame.output.id, new AppError(codes.limit, text));
+  session.refuse(frame.output.id, new AppError(codes.limit, text));
 }

@@ -74,9 +74,8 @@ it.each(['replica', 'store', 'app'] as const)('a %s serves only their paths', as
   expect(handled).toEqual(['GET hook write', 'DELETE hook write']);
   expect(authorize).not.toHaveBeenCalled();
   // A handler may have a table with an entry for each role.
-  expectTypeOf<AccessRole | Identity['role']>().toEqualTypeOf<
-    'read' | 'write' | 'admin' | 'node'
-  >();
+  expectTypeOf<Identity['role']>().toEqualTypeOf<AccessRole>();
+  expectTypeOf<AccessRole>().toEqualTypeOf<'read' | 'write' | 'admin' | 'node'>();
 });
 
 it('without onRequest, the role routes does not get the dashboard at /', async () => {

@@ -61,7 +61,8 @@ function renderingCalls(own: Calls, rendered: Rendered, timeoutMs: number): Page
       throwIfEmpty(() => error('has no value: a server needs a running node, and its whole URL')),
       map((value) => {
         // The page asks again. `node.as` may come from a bundle with its own class `Refused`.
-        if (value instanceof Error) return errorOf((value as AppError).toJSON());
+        if (value instanceof Error)
+          return errorOf((value as Error & Pick<AppError, 'toJSON'>).toJSON());
         // Equal calls render the same value, because the page gets only one.
         if (!rendered.get(key)) rendered.set(key, value);
         return rendered.get(key)?.value;
