@@ -28,8 +28,8 @@ import { toJson } from '../codec/text.js';
 import { closeCodes } from './frames.js';
 import type { LoginEvent } from './live/live-login.js';
 import { liveLogin, runPacer } from './live/live-login.js';
-import type { LoginRun } from './live/login-run.js';
-import { runsOfRequests, scopeOf } from './live/login-run.js';
+import type { Handshake } from './live/login-run.js';
+import { LoginRun, runsOfRequests, scopeOf } from './live/login-run.js';
 import type { Sessions } from './live/sessions.js';
 import { SocketPeer } from './live/socket.js';
 import { rarely } from './live/warnings.js';
@@ -65,13 +65,15 @@ export function attach(
   validate(server, options);
   const { path = '/live', origins = [] } = options;
   const { scheduler, runtime } = sessions;
-  const { limits, report } = runtime;
+  const { limits, report, warnOnce } = runtime;
   const warn = rarely(runtime.warn, scheduler);
   const maxPayload = Math.min(limits.frameBytes, 2 ** 30);
   const sockets = new WebSocketServer({ noServer: true, clientTracking: false, maxPayload });
-  const cookies = new WeakMap<IncomingMessage, readonly string[]>();
+  const handshakes = new WeakMap<IncomingMessage, Handshake>();
   sockets.on('headers', (headers, request) => {
-    for (const cookie of cookies.get(request) ?? []) headers.push(`Set-Cookie: ${cookie}`);
+    const { cookies, check } = handshakes.get(request) as Handshake;
+    if (!check.hasChanged) headers.push(...cookies.map((cookie) => `Set-Cookie: ${cookie}`));
+    check.watching.unsubscribe();
   });
   const mayRun$ = runPacer(scheduler);
   const closing$ = new Subject<void>();
@@ -82,6 +84,9 @@ export function attach(
     }
     let accepted: SocketPeer | undefined;
     const used$ = new Subject<void>();
+    const handshake: Handshake = { cookies: [], check: new LoginRun('check') };
+    handshakes.set(request, handshake);
+    stream.once('close', () => handshake.check.watching.unsubscribe());
     // A page can read the code of a closed socket, but not the status of a refused one.
     const accept = (use: (peer: SocketPeer) => void): void => {
       if (accepted) return use(accepted);
@@ -98,16 +103,15 @@ export function attach(
       report(error, 'authenticate');
       accept((peer) => peer.close(closeCodes.tryAgain, 'the server failed to check the login'));
     };
-    const onRun = (run: LoginRun, caller: Caller | null): void => {
-      if (run.hasWritten && run.hasImplicitReads) runtime.warnOnce('login that writes', ifWriting);
-      if (caller === null || run.cookies.length === 0) return;
-      if (accepted) runtime.warnOnce('late cookie', ifLate);
-      cookies.set(request, run.cookies);
+    const onRun = (run: LoginRun): void => {
+      if (run.hasWritten && run.hasImplicitReads) warnOnce('login that writes', ifWriting);
+      if (accepted && run.handshake?.cookies.length) warnOnce('late cookie', ifLate);
     };
     const onEvent = (event: LoginEvent): void => {
       early.unsubscribe();
       accept((peer) => {
         if (event.type === 'valid') peer.serve(event.caller);
+        else if (event.type === 'passed') peer.pass(event.caller);
         else if (event.type === 'held') peer.hold();
         else peer.close(event.code, event.reason);
       });
@@ -117,12 +121,14 @@ export function attach(
     );
     const early = timer(pageTimes.handshakeMs, scheduler).subscribe(() => accept(noop));
     const late$ = throwError(() => new Error(`it took more than ${pageTimes.authenticationMs} ms`));
-    const authenticate = (run: LoginRun): Observable<Caller | null> =>
-      authenticated(sessions, request, options, run).pipe(
+    const authenticate = (run: LoginRun): Observable<Caller | null> => {
+      if (run.purpose === 'connect') run.handshake = handshake;
+      return authenticated(sessions, request, options, run).pipe(
         timeout({ first: pageTimes.authenticationMs, with: () => late$, scheduler }),
-        tap((caller) => onRun(run, caller)),
+        tap(() => onRun(run)),
       );
-    liveLogin({ authenticate, used$, mayRun$, scheduler, now: () => Date.now() })
+    };
+    liveLogin({ authenticate, used$, mayRun$, scheduler, warnOnce, now: () => Date.now() })
       .pipe(
         finalize(() => early.unsubscribe()),
         takeUntil(merge(refused$, fromEvent(stream, 'error'), fromEvent(stream, 'close'))),

@@ -169,8 +169,8 @@ export const loginTimes = {
   recheckMs: 10 * minute,
   /** A plugin may accept a session that has expired. It is asked again only after this time. */
   shortestMs: second,
-  /** If the records of a login keep changing, its page is served this long between the runs. */
-  turnMs: 100,
+  /** If the records of a login keep changing, it pauses this long between its runs. */
+  pauseMs: 20,
   /** Use renews an open login after this part of its time, since a renewal needs a handshake. */
   renewalShare: 1 / 5,
   /** The renewal follows the use by this time, so that a command has its answer first. */

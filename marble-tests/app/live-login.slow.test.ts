@@ -88,6 +88,38 @@ describe('own code in authenticate', () => {
     expect(await firstValueFrom(query.title('note'))).toBe('boss');
   });
 
+  it('serves a page whose records change during each run, but nothing after its logout', async () => {
+    const { cluster, a } = await startLogins();
+    const { cookie } = await a.ask('sign-up/email', ann);
+    const { command, query } = cluster.node('a').as(server);
+    const { isOpen$, pass } = gate();
+    const url = await cluster.serve('a', {
+      authenticate: async (request) => {
+        const user = await a.authenticate(request);
+        await cluster.node('a').read((db) => db.titles.get('hot'), { forLogin: request });
+        await command.setTitle(['hot', crypto.randomUUID()]);
+        await pass();
+        return user;
+      },
+    });
+    const { client, shown } = openPage(url, cookie);
+    const secrets: unknown[] = [];
+    client.query
+      .title('secret')
+      .subscribe({ next: (each) => secrets.push(each), error: () => undefined });
+    await expect.poll(() => secrets).toEqual([null]);
+    await client.command.setTitle(['note', 'before']);
+    isOpen$.next(false);
+    await expect.poll(() => isOpen$.observed).toBe(true);
+    await a.ask('sign-out', {}, cookie);
+    client.command.setTitle(['note', 'after']).catch(() => undefined);
+    await command.setTitle(['secret', 'after']);
+    isOpen$.next(true);
+    await expect.poll(() => shown).toEqual(['Ann', loggedOut]);
+    expect(secrets).toEqual([null]);
+    expect(await firstValueFrom(query.title('note'))).toBe('before');
+  });
+
   it('may change what it reads, and then follows only the session and reads with forLogin', async () => {
     const warn = vi.spyOn(console, 'warn').mockReturnValue();
     onTestFinished(() => warn.mockRestore());
@@ -181,6 +213,22 @@ describe('use renews a session and its cookie', () => {
     await expect.poll(() => shown).toEqual(['Ann']);
     expect(await daysLeft()).toBe(days);
     expect(setCookies.join().includes('Max-Age=604800')).toBe(days === 7);
+  });
+
+  it.each(['sign-out', 'sign-in/email'])('unless a %s has set a newer cookie', async (path) => {
+    const { cluster, a } = await startLogins({ session: { updateAge: 0 } });
+    const { cookie } = await a.ask('sign-up/email', ann);
+    let change: Promise<unknown> | undefined;
+    const url = await cluster.serve('a', {
+      authenticate: async (request) => {
+        const user = await a.authenticate(request);
+        await (change ??= a.ask(path, ann, cookie));
+        return user;
+      },
+    });
+    const { shown, setCookies } = openPage(url, cookie);
+    await expect.poll(() => shown).toHaveLength(1);
+    expect(setCookies).toEqual([]);
   });
 
   it('on a page that stays open', async () => {

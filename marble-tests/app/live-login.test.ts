@@ -11,7 +11,7 @@ interface Story {
   uses?: string;
   /** The user of each run. A dash is a refusal. */
   users: string;
-  /** A letter: valid for that user. H: held. D: disconnected. T: try again. U: unauthenticated. */
+  /** A user, or Held, Passed, Disconnected, Try again, Unauthenticated. */
   events: string;
   run?: Partial<LoginRun>;
   isImplicit?: true;
@@ -45,12 +45,12 @@ const stories: Record<string, Story> = {
   },
   'keeps holding through a second change': {
     changes: '-----cc',
-    events: ' --a--H---(D|)',
+    events: ' --a--H-P 19ms H-(D|)',
     users: 'aab',
   },
-  'gives the page a turn after three outdated runs, and then checks again': {
-    changes: '-c-c-c',
-    events: ' ------a 99ms H-a',
+  'lets earlier frames pass while the records keep changing': {
+    changes: '-c-c 21ms c',
+    events: ' ----P 19ms H-P 19ms H-a',
     users: 'aaaa',
   },
   'follows an implicit read': {
@@ -104,12 +104,14 @@ it.each(Object.entries(stories))('%s', (_, story) => {
       },
       used$: m.hot(story.uses ?? '-'),
       mayRun$: runPacer(asyncScheduler),
+      warnOnce: (_subject, text) => expect.unreachable(text),
       scheduler: asyncScheduler,
       now: () => asyncScheduler.now(),
     });
     const letters$ = events$.pipe(
       map((event) => {
         if (event.type === 'ended') return ends[event.code];
+        if (event.type === 'passed') return 'P';
         return event.type === 'held' ? 'H' : event.caller.user;
       }),
     );

@@ -2,6 +2,7 @@
 import type { BetterAuthOptions, BetterAuthPlugin } from 'better-auth';
 import type { DBAdapter, Where } from 'better-auth/adapters';
 import { organization } from 'better-auth/plugins/organization';
+import { firstValueFrom } from 'rxjs';
 import { expect, it, onTestFinished } from 'vitest';
 import { z } from 'zod';
 import { editCall } from '../../adapters/app/admin/edits.js';
@@ -118,6 +119,19 @@ it.each([
     .poll(() => a.findMany({ model: 'toy' }))
     .toMatchObject([{ owner: null }, { owner: null }, { owner: '2' }]);
   expect(await a.count({ model: 'pet' })).toBe(1);
+});
+
+it('deletes the rights of a user before the many sessions', async () => {
+  const { a, cluster } = start(plugin({ right: refersTo('user', 'cascade') }));
+  await fill(a, 'user', 1, user);
+  await fill(a, 'session', 201, sessionOf('0'));
+  await fill(a, 'right', 1, () => ({ owner: '0' }));
+  const changes = ['auth.user', 'auth.right'].map((name) =>
+    firstValueFrom(cluster.node('a').changes$(name as never)),
+  );
+  await a.delete(first);
+  const [ofUser, ofRight] = await Promise.all(changes);
+  expect(ofRight?.revision).toBe(ofUser?.revision);
 });
 
 it('deletes nothing if a command catches the refusal of a cascade', async () => {

@@ -93,6 +93,10 @@ it('keeps other growth out of the reserve, limits it, and lets a page delete', a
   ]) {
     await expect(write()).rejects.toMatchObject({ code: 'rxraft/full' });
   }
+  expect(await store.updateUser(user.id, { name: 'Ann, banned' })).toHaveProperty(
+    'name',
+    'Ann, banned',
+  );
   const userAgent = 'x'.repeat(10_000);
   expect(await untilFull(() => store.createSession(user.id, false, { userAgent }))).toBe(6);
   await cluster.connect('bob').command.clear();

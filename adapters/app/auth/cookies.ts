@@ -19,10 +19,13 @@ export function cookiePlugin(): BetterAuthPlugin {
   const handler = createAuthMiddleware(async (request) => {
     const { returned, responseHeaders } = request.context;
     const run = scope.current();
-    if (run?.purpose !== 'connect') return;
+    if (run?.handshake === undefined) return;
+    const { check, cookies } = run.handshake;
     // A refusal deletes the cookie, which may be the new one by then.
     if (!returned) run.isReplaced = await hasNote(request);
-    else if (run.isRenewing) run.cookies.push(...(responseHeaders?.getSetCookie() ?? []));
+    else if (run.isRenewing && (await scope.enter(check, () => isNewestSession(request)))) {
+      cookies.push(...(responseHeaders?.getSetCookie() ?? []));
+    }
   });
   return {
     id: 'rxraft-cookies',
@@ -57,9 +60,19 @@ async function hasNote(request: GenericEndpointContext): Promise<boolean> {
   return note !== null;
 }
 
+async function isNewestSession(request: GenericEndpointContext): Promise<boolean> {
+  const where = [{ field: 'token', value: await tokenOf(request) }];
+  const session = await request.context.adapter.findOne({ model: 'session', where });
+  return session !== null && !(await hasNote(request));
+}
+
 async function noteOf(request: GenericEndpointContext): Promise<string | null> {
+  const token = await tokenOf(request);
+  return token && `rxraft-replaced:${createHash('sha256').update(token).digest('hex')}`;
+}
+
+async function tokenOf(request: GenericEndpointContext): Promise<string | null> {
   const { authCookies, secret } = request.context;
   // The context of a hook has no method for cookies.
-  const token = await request.getSignedCookie?.(authCookies.sessionToken.name, secret);
-  return token ? `rxraft-replaced:${createHash('sha256').update(token).digest('hex')}` : null;
+  return (await request.getSignedCookie?.(authCookies.sessionToken.name, secret)) || null;
 }

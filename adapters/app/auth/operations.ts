@@ -180,6 +180,8 @@ function* remove(writer: Writer, parent: string, row: Row): Sliced<void> {
     }
   }
   writer.write(parent, row.id, null);
+  // Sessions may fill many batches, and give no right without their user. Memberships do.
+  cascades.sort((a, b) => +(a.model === 'session') - +(b.model === 'session'));
   for (const cascade of cascades) yield* applyInBatches(writer, cascade);
 }
 

@@ -17,6 +17,7 @@ export interface Resize {
 const reserves = { verification: 0.3, session: 0.35, counter: 0.4 };
 
 const maxRecordBytes = 16 << 10;
+const maxBanBytes = 256;
 
 /** The part of the budget by which these writes may exceed it. 0: they are not those of a login. */
 export function loginReserveOf(writes: readonly Resize[]): number {
@@ -41,6 +42,9 @@ function reserveOf({ key, before, after }: Resize): number {
     case 'auth.twoFactor':
     case 'auth.passkey':
       return before > 0 ? reserves.session : 0;
+    // An operator must be able to ban the user who fills the store.
+    case 'auth.user':
+      return before > 0 && after - before <= maxBanBytes ? reserves.verification : 0;
     default:
       return 0;
   }

@@ -6,11 +6,15 @@
  *     changes  ------p-------r---     p: a new picture, r: a new role
  *     runs     r-|   r-|     r-|
  *     events   --v---h-v-----h-e      v: valid, h: held, e: ended
+ *
+ * If a record changes during a run, that run vouches only for the frames from before its start.
+ * Those pass, so a page whose records keep changing is late, but never uses a right that it lost.
  */
 import type { SchedulerLike, Subscriber } from 'rxjs';
 import {
   defer,
   delayWhen,
+  EMPTY,
   filter,
   finalize,
   map,
@@ -34,6 +38,8 @@ import { LoginRun } from './login-run.js';
 
 export type LoginEvent =
   | { readonly type: 'valid'; readonly caller: Caller }
+  /** The login was valid at the last `held`. The page stays held. */
+  | { readonly type: 'passed'; readonly caller: Caller }
   | { readonly type: 'held' }
   | { readonly type: 'ended'; readonly code: number; readonly reason: string };
 
@@ -46,10 +52,15 @@ export interface LoginSource {
   readonly scheduler: SchedulerLike;
   /** The clock of `LoginRun.until`. */
   readonly now: () => number;
+  readonly warnOnce: (subject: string, text: string) => void;
 }
 
-/** Records that change during each run must not hold a page without end. */
-const maxOutdatedRuns = 3;
+/** Runs in a row whose records have changed, until a warning. */
+const suspectRuns = 100;
+
+const busyWarning =
+  'the records that authenticate reads change during each of its runs, which delays pages: keep ' +
+  'counters and times of last use in records that it does not read';
 
 /** A run takes about a millisecond of CPU, so heartbeats fit between such groups. */
 const runsPerTurn = 8;
@@ -114,18 +125,19 @@ class LiveLogin {
     if (run.purpose === 'renewal' && run.isRenewing) {
       return end(closeCodes.disconnected, 'the login is due for renewal');
     }
-    let isOutdated = false;
-    run.changed$.subscribe(() => (isOutdated = true)).unsubscribe();
-    this.outdatedRuns = isOutdated ? (this.outdatedRuns + 1) % maxOutdatedRuns : 0;
-    if (this.outdatedRuns > 0) return of();
+    const isOutdated = run.hasChanged;
+    // A first run often changes its own records, as by a renewal, and no frame waits for it.
+    if (isOutdated && run.purpose === 'connect') return EMPTY;
     this.served = caller;
-    const changed$ = isOutdated ? timer(loginTimes.turnMs, this.source.scheduler) : run.changed$;
+    this.outdatedRuns = isOutdated ? this.outdatedRuns + 1 : 0;
+    if (this.outdatedRuns === suspectRuns) this.source.warnOnce('busy login', busyWarning);
+    const changed$ = isOutdated ? timer(loginTimes.pauseMs, this.source.scheduler) : run.changed$;
     const held$ = merge(changed$, this.expiryOf(run), this.renewalOf(run)).pipe(
       take(1),
       map((): LoginEvent => ({ type: 'held' })),
     );
-    // The frames that have waited run at `valid`, and count as use.
-    return merge(held$, of<LoginEvent>({ type: 'valid', caller }));
+    // The frames that have waited run at this event, and count as use.
+    return merge(held$, of<LoginEvent>({ type: isOutdated ? 'passed' : 'valid', caller }));
   }
 
   private expiryOf({ until }: LoginRun): Observable<unknown> {

@@ -20,13 +20,20 @@ export function scopeOf(app: object): LoginScope | undefined {
 /** The last run of each connection, for the option `forLogin` of `read`. */
 export const runsOfRequests: WeakMap<object, LoginRun> = new WeakMap();
 
+export interface Handshake {
+  /** Values of `Set-Cookie`. */
+  readonly cookies: string[];
+  /** After a change of what this run has read, the cookies could overwrite newer ones. */
+  readonly check: LoginRun;
+}
+
 export class LoginRun {
   /** Watches what the run has read. */
   readonly watching = new Subscription();
   /** The `Date.now()` at which the result may change without a write. */
   until = Infinity;
-  /** Values of `Set-Cookie` for the handshake. */
-  readonly cookies: string[] = [];
+  /** Only the first run of a connection has one. */
+  handshake: Handshake | undefined;
   isRunning = true;
   /** The run has prolonged the session. A repeated run has found that it could. */
   isRenewing = false;
@@ -43,6 +50,12 @@ export class LoginRun {
   /** Also emits for a change during the run. A run that followed its own writes would loop. */
   get changed$(): Observable<void> {
     return merge(this.explicit$, this.implicit$.pipe(filter(() => !this.hasWritten)));
+  }
+
+  get hasChanged(): boolean {
+    let hasChanged = false;
+    this.changed$.subscribe(() => (hasChanged = true)).unsubscribe();
+    return hasChanged;
   }
 
   /** `isExplicit`: the read is one of `login.authenticate`, or has the option `forLogin`. */

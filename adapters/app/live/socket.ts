@@ -9,6 +9,7 @@ import type { ClientFrame } from '../frames.js';
 import { closeCodes, isPageSize, maxSubscribeBytes } from '../frames.js';
 import { pageTimes } from '../time-limits.js';
 import type { Caller } from '../users.js';
+import { Hold } from './hold.js';
 import { piecesOf } from './parts.js';
 import { aliveText } from './session.js';
 import type { Peer, Session } from './session.js';
@@ -82,9 +83,11 @@ export class SocketPeer implements Peer {
   private readonly lengths = { sent: 0, pinged: 0, read: 0 };
   private isSilent = false;
   private reassuring = Subscription.EMPTY;
+  private signalsOfHold = Subscription.EMPTY;
   private nextTurn = Subscription.EMPTY;
+  private received = 0;
   private unreadRefusals = 0;
-  private isHeld = false;
+  private held: Hold | null = null;
   private hasGreeted = false;
 
   constructor(
@@ -126,23 +129,54 @@ export class SocketPeer implements Peer {
 
   get isBusy(): boolean {
     const { sent, read } = this.lengths;
-    return this.isHeld || sent - read > 2 * windowLength || this.stream.writableNeedDrain;
+    const unsent = this.held?.textLength ?? 0;
+    return sent + unsent - read > 2 * windowLength || this.stream.writableNeedDrain;
   }
 
-  /** Until the next `serve`, the page gets no answer, and its frames wait. */
+  /** A check of the login begins. Frames in both directions wait for `pass` or `serve`. */
   hold(): void {
-    this.isHeld = true;
-    this.nextTurn.unsubscribe();
-    this.reassuring.unsubscribe();
-    if (this.opened !== null && this.waiting.length > 0) this.pace(this.opened);
+    if (this.held === null) this.signalsOfHold = this.signalLife();
+    this.held ??= new Hold(this.opened ? this.received : 0);
+    this.held.beginCheck(this.received);
+  }
+
+  /** Lets the frames from before the last `hold` through. */
+  pass(caller: Caller): void {
+    const answers = this.held?.pass() ?? [];
+    if (this.held === null) this.hold();
+    this.proceed(caller, answers);
   }
 
   serve(caller: Caller): void {
+    const answers = this.held?.end() ?? [];
+    this.held = null;
+    this.signalsOfHold.unsubscribe();
+    this.proceed(caller, answers);
+  }
+
+  send(frames: readonly string[]): void {
+    this.unreadRefusals = this.isBusy ? this.unreadRefusals + 1 : 0;
+    if (this.unreadRefusals > maxUnreadRefusals)
+      return this.close(closeCodes.tryAgain, 'too many unread answers');
+    if (this.held === null) this.write(frames);
+    else for (const frame of frames) this.held.add(frame);
+  }
+
+  /** Ends the session at once: a page may ignore the closing frame. */
+  close(code: number, reason: string): void {
+    this.open.unsubscribe();
+    this.socket.close(code, reason);
+    this.socket.resume();
+    setTimeout(() => this.socket.terminate(), pageTimes.closeMs).unref();
+  }
+
+  private proceed(caller: Caller, answers: readonly string[]): void {
     const { socket, sessions, open } = this;
-    this.isHeld = false;
     if (this.opened !== null) {
+      this.write(answers);
       this.opened.session.wake();
-      return this.pace(this.opened);
+      if (this.nextTurn.closed) this.pace(this.opened);
+      return;
     }
     const opened = (this.opened = open.closed ? null : sessions.open(caller, this));
     if (opened === null) return;
@@ -156,10 +190,7 @@ export class SocketPeer implements Peer {
     this.pace(opened);
   }
 
-  send(frames: readonly string[]): void {
-    this.unreadRefusals = this.isBusy ? this.unreadRefusals + 1 : 0;
-    if (this.unreadRefusals > maxUnreadRefusals)
-      return this.close(closeCodes.tryAgain, 'too many unread answers');
+  private write(frames: readonly string[]): void {
     this.stream.cork();
     const { lengths } = this;
     for (const frame of frames) {
@@ -173,14 +204,6 @@ export class SocketPeer implements Peer {
     this.stream.uncork();
   }
 
-  /** Ends the session at once: a page may ignore the closing frame. */
-  close(code: number, reason: string): void {
-    this.open.unsubscribe();
-    this.socket.close(code, reason);
-    this.socket.resume();
-    setTimeout(() => this.socket.terminate(), pageTimes.closeMs).unref();
-  }
-
   private ping(): void {
     this.lengths.pinged = this.lengths.sent;
     this.socket.ping(String(this.lengths.sent));
@@ -188,6 +211,7 @@ export class SocketPeer implements Peer {
 
   private enqueue({ length: bytes }: Buffer, handle: Received['handle']): void {
     if (this.open.closed) return;
+    this.received += 1;
     if (this.waiting.push({ bytes, handle }) === 1 && this.opened !== null) this.pace(this.opened);
   }
 
@@ -196,6 +220,14 @@ export class SocketPeer implements Peer {
     this.hasGreeted ||= type === 'ping' || (type !== 'hello' && session.hello === null);
     if (type === 'command' || (type === 'subscribe' && this.hasGreeted)) this.used$.next();
     session.receive(frame);
+  }
+
+  private signalLife(): Subscription {
+    const signals = interval(pageTimes.aliveMs, this.sessions.scheduler).subscribe(() => {
+      if (this.opened?.session.hello) this.socket.send(aliveText());
+    });
+    this.open.add(signals);
+    return signals;
   }
 
   /** Repeats `signal` until no frame waits. */
@@ -211,10 +243,8 @@ export class SocketPeer implements Peer {
     const { scheduler, runtime } = this.sessions;
     const { user, session } = opened;
     while (waiting[0] !== undefined && !open.closed) {
-      if (this.isHeld) {
-        socket.pause();
-        return this.reassure(() => session.sendAlive());
-      }
+      if (this.held !== null && this.received - waiting.length >= this.held.passed)
+        return socket.pause();
       const now = scheduler.now();
       const turn = Math.max(user.framesUntil, now - pageTimes.burstMs);
       const frames = 1 + (waiting[0].bytes >> 12);
