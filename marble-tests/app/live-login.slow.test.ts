@@ -1,4 +1,5 @@
 /** Open pages follow all that their logins were computed from. */
+import { createServer } from 'node:http';
 import { APIError, createAuthMiddleware } from 'better-auth/api';
 import { customSession } from 'better-auth/plugins/custom-session';
 import { organization } from 'better-auth/plugins/organization';
@@ -6,8 +7,11 @@ import { BehaviorSubject, first, firstValueFrom } from 'rxjs';
 import { describe, expect, expectTypeOf, it, onTestFinished, vi } from 'vitest';
 import { defineLogin } from '../../adapters/app/auth/index.js';
 import { closeCodes } from '../../adapters/app/frames.js';
+import { startApp } from '../../adapters/app/node.js';
+import { freeAddresses } from '../free-addresses.js';
 import { sized } from '../search.js';
-import { ann, openPage, startLogins } from './logins.js';
+import { ann, openPage, startLogins, team } from './logins.js';
+import { listen, newFolder } from './served.js';
 
 const loggedOut = 'rxraft/unauthenticated';
 const server = { id: 'server', name: '' };
@@ -145,6 +149,27 @@ describe('own code in authenticate', () => {
     await expect.poll(() => shown).toEqual(['', 'boss', loggedOut]);
     expect(warn.mock.calls.join()).toMatch(/authenticate calls a query.*authenticate writes/);
   });
+});
+
+it('follows a read with forLogin in an app without Better Auth', async () => {
+  const [address = ''] = await freeAddresses(1);
+  const node = startApp(team, { listen: address, folder: newFolder(), timeoutMs: 20_000 });
+  onTestFinished(node.stop);
+  const web = createServer();
+  node.attach(web, {
+    authenticate: async (request) => {
+      const name = await node.read((db) => db.titles.get('token'), { forLogin: request });
+      return name ? { id: 'ann', name } : null;
+    },
+  });
+  const rename = (name: string) => node.as(server).command.setTitle(['token', name]);
+  await rename('Ann');
+  const { shown } = openPage(`${await listen(web)}/live`, '');
+  await expect.poll(() => shown).toEqual(['Ann']);
+  await rename('Anna');
+  await expect.poll(() => shown).toEqual(['Ann', 'Anna']);
+  await rename('');
+  await expect.poll(() => shown).toEqual(['Ann', 'Anna', loggedOut]);
 });
 
 it('counts a key without a stored session once for each connection, and ends with it', async () => {

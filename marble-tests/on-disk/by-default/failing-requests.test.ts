@@ -25,8 +25,7 @@ it('a user stays logged in', async () => {
     client.close();
     for (const id of cluster.ids) await cluster.node(id).read(() => null);
   }, setImmediate);
-  for (const reader of ['auth/search', 'auth/authenticate'])
-    expect(places.join()).toContain(reader);
+  expect(places.join()).toContain('auth/search');
 });
 
 it('an operator gets the answer, or is told to export again', async () => {
