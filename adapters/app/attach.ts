@@ -165,11 +165,19 @@ function authenticated(
   options: AttachOptions<unknown>,
   run: LoginRun,
 ): Observable<Caller | null> {
-  const work = (): unknown => options.authenticate(request);
+  const work = async (): Promise<unknown> => {
+    run.isRunning = true;
+    try {
+      return await options.authenticate(request);
+    } finally {
+      // Work that it has started keeps its scope, and must be able to store again.
+      run.isRunning = false;
+    }
+  };
   runsOfRequests.set(request, run);
   const disconnected = new Set<string>();
   const watching = sessions.disconnected$.subscribe((id) => disconnected.add(id));
-  return defer(async () => scopeOf(sessions.runtime.app)?.enter(run, work) ?? work()).pipe(
+  return defer(() => scopeOf(sessions.runtime.app)?.enter(run, work) ?? work()).pipe(
     map((user) => (user || user === 0 ? callerOf(sessions.runtime.app, user, false) : null)),
     switchMap((caller) =>
       caller && disconnected.has(caller.id)

@@ -62,7 +62,7 @@ const busyWarning =
   'the records that authenticate reads change during each of its runs, which delays pages: keep ' +
   'counters and times of last use in records that it does not read';
 
-/** A run takes about a millisecond of CPU, so heartbeats fit between such groups. */
+/** A run takes a few milliseconds of CPU, so heartbeats fit between such groups. */
 const runsPerTurn = 8;
 
 /** Emits once to each subscriber, in order. One write may concern thousands of logins. */
@@ -103,10 +103,7 @@ class LiveLogin {
     if (run.purpose !== 'check') this.renewalTriedAt = this.source.now();
     this.nextPurpose = 'check';
     return this.source.authenticate(run).pipe(
-      switchMap((caller) => {
-        run.isRunning = false;
-        return this.onResult(run, caller);
-      }),
+      switchMap((caller) => this.onResult(run, caller)),
       finalize(() => run.watching.unsubscribe()),
     );
   }
