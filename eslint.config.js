@@ -57,6 +57,7 @@ const folders = [
   ['compat'],
   ['app'],
   ['key-value', 'recipes', 'room'],
+  ['archive'],
   ['store', 'reducer'],
   ['server'],
   ['replica'],

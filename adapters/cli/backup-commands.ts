@@ -8,7 +8,7 @@ import type { Command } from 'commander';
 import { InvalidArgumentError } from 'commander';
 import { uniqueNodes, validateNodeId } from '../../lib/cluster-config.js';
 import type { LogIndex, NodeId } from '../../lib/position.js';
-import { isCommandOfApp, isSnapshotOfApp } from '../key-value/app-data.js';
+import { isCommandOfApp, isSnapshotOfApp } from '../store/index.js';
 import { maxNameLength } from '../network/network.js';
 import { unpackBatch } from '../replica/requests/command-log.js';
 import type { BackupHead } from '../server/backup.js';

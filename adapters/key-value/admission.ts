@@ -14,8 +14,8 @@ import {
   isTransaction,
   setTime,
   toKey,
+  isWriteOfApp,
 } from '../store/index.js';
-import { isWriteOfApp } from './app-data.js';
 
 export class StoreAdmission {
   /** What the writes may add that this node has logged, and not yet applied. */

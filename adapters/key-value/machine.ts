@@ -15,9 +15,12 @@ import {
   stateOf,
   validateEncoded,
   validateTransaction,
+  appDataError,
+  areKeysOfApp,
+  isCommandOfApp,
+  isWriteOfApp,
 } from '../store/index.js';
 import { StoreAdmission } from './admission.js';
-import { appDataError, areKeysOfApp, isCommandOfApp, isWriteOfApp } from './app-data.js';
 import { describeWrite, keyQueries, storeStatus } from './reads.js';
 
 export function keyValueMachine(store: Store, warn: Machine['warn'] = noop): Machine {

@@ -1,4 +1,11 @@
 /** The face of the store. The key-value machine and apps import nothing else of this folder. */
+export {
+  appDataError,
+  areKeysOfApp,
+  isCommandOfApp,
+  isSnapshotOfApp,
+  isWriteOfApp,
+} from './app-data.js';
 export type { Command, Condition } from './commands.js';
 export {
   decodeCommand,
@@ -57,6 +64,7 @@ export {
   encodeTransaction,
   isTransaction,
   setTime,
+  timeOf,
 } from './transactions/encoding.js';
 export { growthOf } from './transactions/execution.js';
 export type {

@@ -3,16 +3,13 @@ import { DecodeError } from '../codec/values.js';
 import { ReducerVersionError } from '../errors.js';
 import type { Pieces } from '../replica/machine.js';
 import { headOf } from '../replica/state/snapshot-head.js';
-import type { Command, Records, Transaction } from '../store/index.js';
-import {
-  decodeTransaction,
-  isTransaction,
-  numberBytes,
-  readNumber,
-  Store,
-  toKey,
-  valueOf,
-} from '../store/index.js';
+import type { Command } from './commands.js';
+import { numberBytes, readNumber, toKey } from './keys.js';
+import { valueOf } from './record.js';
+import type { Records } from './records.js';
+import { Store } from './store.js';
+import { decodeTransaction, isTransaction } from './transactions/encoding.js';
+import type { Transaction } from './transactions/transaction.js';
 
 /** Each transaction of an app sets it to a random number and a counter. */
 const chainKey = '$chain';

@@ -1,0 +1,62 @@
+/** What the reader needs of an archive, a backup or the folder of a stopped node. */
+import type { PositionedEntry } from '../../lib/entries.js';
+import type { LogIndex, LogPosition } from '../../lib/position.js';
+import type { Pieces } from '../replica/index.js';
+
+/** Past data can't be read: a file is missing or damaged, or the moment is not covered. */
+export class ArchiveError extends Error {
+  override readonly name = 'ArchiveError';
+
+  constructor(path: string, text: string, options?: ErrorOptions) {
+    super(`${path}: ${text}`, options);
+  }
+}
+
+export type Entry = PositionedEntry<Uint8Array>;
+
+export interface Source {
+  readonly kind: 'archive' | 'backup' | 'folder';
+  readonly path: string;
+  /** An archive has one for each node. They are copies of the same log. */
+  readonly logs: readonly KeptLog[];
+}
+
+/** The snapshots and the committed entries that one node has kept, each sorted by index. */
+export interface KeptLog {
+  readonly path: string;
+  readonly bases: readonly Base[];
+  readonly ranges: readonly EntryRange[];
+  /** The entries that the node could not keep. */
+  readonly gaps: readonly Span[];
+}
+
+export interface Span {
+  readonly first: LogIndex;
+  readonly last: LogIndex;
+}
+
+/** A snapshot of the state after the entry `index`. */
+export interface Base {
+  readonly path: string;
+  readonly index: LogIndex;
+  /** None of its writes is later than this time. Infinity: it is not known. */
+  readonly time: number;
+  /** Rejects if it is damaged. `pieces` may throw for that, too. */
+  open(): Promise<{ cluster: string; position: LogPosition; pieces: Pieces }>;
+}
+
+export interface EntryRange extends Span {
+  readonly path: string;
+  /** Bounds for the times of its writes: 0 and Infinity if they are not known. */
+  readonly earliest: number;
+  readonly latest: number;
+  /** Can be called again. Rejects if it is damaged. `entries` may throw for that, too. */
+  open(): Promise<OpenRange>;
+}
+
+export interface OpenRange {
+  readonly entries: AsyncIterable<Entry> | Iterable<Entry>;
+  /** In an archive: the checksum of the file, and that of the file before it. */
+  readonly checksum?: string;
+  readonly previous?: string | null;
+}
