@@ -44,15 +44,6 @@ export function addBackupCommands(program: Command): void {
       (isOutput ? process.stderr : process.stdout).write(`${path}: ${describe(head)}\n`);
     });
   program
-    .command('verify')
-    .description('Check that a backup is complete, and print what it contains.')
-    .argument('<file>')
-    .action(async (path: string) => {
-      const { head, bytes } = await verifyBackup(path);
-      const size = `${(bytes / 1e6).toFixed(1)} MB`;
-      process.stdout.write(`${path}: complete, ${size}, ${describe(head)}\n`);
-    });
-  program
     .command('resync')
     .description('Make a stopped node get all data from the others again.')
     .requiredOption('--data <folder>', 'folder of the node; its files are kept in a subfolder')
@@ -104,7 +95,7 @@ function newCluster(program: Command, name: string, description: string): Comman
     .option('--after-index <index>', 'begin the log after this index at least', parseAfterIndex);
 }
 
-function describe({ cluster, index, time }: BackupHead): string {
+export function describe({ cluster, index, time }: BackupHead): string {
   return stripControlChars(`entries up to ${index} of the cluster ${cluster}, from ${time}`);
 }
 

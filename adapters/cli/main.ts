@@ -27,6 +27,7 @@ import { addImportCommand } from './import-command.js';
 import { addLoginCommand } from './login-command.js';
 import { addMigrateCommand } from './migrate-command.js';
 import { addLabCommand } from './lab-command.js';
+import { addVerifyCommand } from './past/verify-command.js';
 import { addReplayCommand } from './replay-command.js';
 import { addRehearseCommand } from './rehearse-command.js';
 import { flushAndExit, exitCodes, reportPartialWrites } from './output.js';
@@ -257,6 +258,7 @@ async function main(): Promise<void> {
   addClusterCommands(program);
   addWatchCommand(program);
   addBackupCommands(program);
+  addVerifyCommand(program);
   addMigrateCommand(program);
   addRehearseCommand(program);
   addCertsCommand(program);
