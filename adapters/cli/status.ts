@@ -116,10 +116,10 @@ export async function clusterReport(
       const { message: error } = status;
       return { reachable: false, membership: membershipOf(id), id, address, error };
     }
-    const { id, pid, role, term, commit, applied, keys, bytes, reducer } = status;
+    const { id, pid, role, term, commit, applied, keys, bytes, reducer, archive } = status;
     const membership = membershipOf(id);
     const state = { keys, bytes, reducer, address, membership, reachable: true } as const;
-    return { id, pid, role, term, commit, applied, ...state };
+    return { id, pid, role, term, commit, applied, ...state, ...(archive && { archive }) };
   });
   nodes.sort(byId);
   const denial = nodes.flatMap((node) => (node.reachable ? [] : node.error)).find(isAccessFault);
@@ -168,8 +168,10 @@ export function formatReport(
   const isNarrow = (text: string): boolean =>
     text.split('\n').every((line) => line.length <= width);
   const fitting = tables.find(isNarrow) ?? tables.at(-1) ?? '';
-  const versions = versionLines(nodes).map((line) => wrapped(stripControlChars(line), width));
-  const below = versions.length === 0 ? '' : `\n${versions.join('\n')}\n`;
+  const lines = [...versionLines(nodes), ...nodes.flatMap(archiveLines)].map((line) =>
+    wrapped(stripControlChars(line), width),
+  );
+  const below = lines.length === 0 ? '' : `\n${lines.join('\n')}\n`;
   const color = verdict.startsWith('Healthy')
     ? paint.green
     : verdict.startsWith('No ') || isUnsafe(verdict)
@@ -195,6 +197,14 @@ function versionLines(nodes: readonly NodeReport[]): string[] {
     return node.role === 'leader' && fault !== undefined ? [`${name} (${fault})`] : [];
   });
   return [line, `Version ${newest} waits for ${reasons.join(', ') || 'the leader'}`];
+}
+
+function archiveLines(node: NodeReport): string[] {
+  if (!node.reachable || node.archive === undefined) return [];
+  const { revision, behindMs, gaps } = node.archive;
+  const lag = behindMs > 0 ? `${(behindMs / 1000).toFixed(1)} s behind` : 'up to date';
+  const missing = gaps === 0 ? '' : `, ${gaps} ${gaps === 1 ? 'gap' : 'gaps'}`;
+  return [`The archive of ${node.id} reaches revision ${revision} (${lag}${missing})`];
 }
 
 function sizeOf({ bytes }: Pick<NodeStatus, 'bytes'>): string {

@@ -22,6 +22,18 @@ const standing = v.object({
 /** What the start rules need to know of another node. */
 export type Standing = v.InferOutput<typeof standing>;
 
+const archiveStatus = v.object({
+  /** The writes up to this revision are archived. */
+  revision: count,
+  /** The age of the oldest applied write that is not archived, or 0 if there is none. */
+  behindMs: v.number(),
+  /** The ranges of writes that the archive lacks within its retention. */
+  gaps: count,
+});
+
+/** How far the archive of a node has come. */
+export type ArchiveStatus = v.InferOutput<typeof archiveStatus>;
+
 // Not strict: later versions of this program add fields.
 const nodeStatus = v.object({
   id: v.string(),
@@ -53,6 +65,8 @@ const nodeStatus = v.object({
   readsMarks: v.optional(v.boolean()),
   /** It runs an app, and serves its records to the command line. */
   isApp: v.optional(v.boolean()),
+  /** Only on a node that writes an archive. */
+  archive: v.optional(archiveStatus),
 });
 
 /**

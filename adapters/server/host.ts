@@ -292,6 +292,7 @@ export class HostedNode implements StartedNode {
       ...this.security.warnings,
       disk: this.disk && diskWarning(this.disk, this.metrics.snapshotBytes),
       trace: this.options.traceWarning?.(),
+      archive: this.options.archiver?.notice,
     };
   }
 
@@ -300,6 +301,7 @@ export class HostedNode implements StartedNode {
     const { pausedPart: paused, writeMs } = this.metrics;
     const { history } = this.guard;
     const { cluster } = this.others;
+    const archive = this.options.archiver?.status();
     return {
       address,
       pid: process.pid,
@@ -308,6 +310,7 @@ export class HostedNode implements StartedNode {
       paused,
       writeMs,
       ...(history && { history }),
+      ...(archive && { archive }),
     };
   }
 

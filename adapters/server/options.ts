@@ -1,7 +1,7 @@
 /** The options of a node with a folder and a port. */
 import type { RequestListener } from 'node:http';
 import type { NodeId } from '../../lib/position.js';
-import type { NodeStatus } from '../replica/node-status.js';
+import type { ArchiveStatus, NodeStatus } from '../replica/node-status.js';
 import type { NodeOptions } from '../replica/options.js';
 import type { ProcedureFigures } from '../replica/procedure-figures.js';
 import type { NodeAnswer, NodeRequest } from '../replica/protocol.js';
@@ -76,6 +76,8 @@ export interface HostOptions
   readonly onOpened?: (store: Pick<DiskStore<unknown>, 'recovered' | 'snapshots'>) => Promise<void>;
   /** Gets each measurement of the disk. It must not reject. */
   readonly onDiskSpace?: (space: DiskSpace) => Promise<void>;
+  /** Writes the archive. Its notice follows the id of the node. Default: no archive. */
+  readonly archiver?: { status(): ArchiveStatus; readonly notice: string | undefined } | undefined;
   /** Says why a trace or recording has ended. */
   readonly traceWarning?: () => string | undefined;
   /** Answers the put, get and list requests of the dashboard. */

@@ -107,3 +107,22 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: '{{ $labels.instance }} has failed tasks or a problem with its data: see rxraft status'
+      - alert: RxraftArchiveBehind
+        expr: rxraft_archive_behind_seconds > 60
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: 'The archive of {{ $labels.instance }} is {{ $value | humanizeDuration }} behind'
+      # With `unless`, it also fires for a node that was down an hour ago.
+      - alert: RxraftArchiveGap
+        expr: rxraft_archive_gaps > 0 unless rxraft_archive_gaps <= rxraft_archive_gaps offset 1h
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: 'The archive of {{ $labels.instance }} has a new gap: see rxraft verify'
+      - alert: RxraftArchiveFails
+        expr: rxraft_warning{kind="archive"} == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.instance }} has a problem with its archive: see rxraft status'

@@ -269,6 +269,21 @@ export class NodeMetrics {
     add('log_entries', 'Log entries on disk after the last snapshot.', ({ log }) =>
       log === null ? undefined : log.last.index - log.snapshot,
     );
+    add(
+      'archive_revision',
+      'The last archived revision.',
+      ({ status }) => status.archive?.revision,
+    );
+    add(
+      'archive_behind_seconds',
+      'The age of the oldest applied write that is not archived, or 0.',
+      ({ status: { archive } }) => archive && archive.behindMs / 1000,
+    );
+    add(
+      'archive_gaps',
+      'Ranges of writes that the archive lacks within its retention.',
+      ({ status }) => status.archive?.gaps,
+    );
     const { resources } = this.options;
     const seconds = (date?: Date | null): number | undefined =>
       date ? date.getTime() / 1000 : undefined;

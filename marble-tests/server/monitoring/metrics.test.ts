@@ -20,6 +20,7 @@ import { marbles } from '../../marbles.js';
 const status: NodeStatus = {
   ...{ id: 'n1', cluster: 'x', address: 'h:1', pid: 1, role: 'leader', term: 2, leader: 'n1' },
   ...{ commit: 70, applied: 69, keys: 5, bytes: 1234, members: {}, voters: ['n1'], nonVoters: [] },
+  archive: { revision: 4095, behindMs: 0, gaps: 0 },
 };
 
 type NodeAction = Parameters<NodeMetrics['onAction']>[0];
