@@ -4,15 +4,16 @@ import * as v from 'valibot';
 import { errorMessage, OutcomeUnknown } from '../errors.js';
 import { TooLarge } from '../key-value/input.js';
 import { parseJson } from '../key-value/json-text.js';
-import type { TransactionOperation } from '../key-value/typed-transactions.js';
 import { TypedTransactions } from '../key-value/typed-transactions.js';
 import { limits, validateTransaction } from '../store/index.js';
 import { isApp, keepUnknownHelp } from './app/find-app.js';
+import type { ImportFlags, ImportOptions } from './app/import.js';
 import { importRecords } from './app/import.js';
-import type { ClientFlags } from './client-commands.js';
+import { leftCount } from './app/text.js';
 import { keyCommand } from './client-commands.js';
+import type { Put } from './import/missing-keys.js';
+import { putMissing } from './import/missing-keys.js';
 import { InputError, UsageError } from './input.js';
-import type { JsonBytes } from './json.js';
 import { jsonBytes } from './json.js';
 import { openInput, readLines } from './lines.js';
 import { withProgress } from './progress.js';
@@ -50,14 +51,15 @@ const typed = new TypedTransactions({ keys: jsonBytes, values: jsonBytes });
 export function addImportCommand(program: Command): void {
   keyCommand(program, 'import', 'Put the keys of an export. Other keys stay.')
     .argument('[file]', 'lines like {"key":"a","value":"1"}; - is standard input', '-')
+    .option('--missing', 'leave existing keys and records as they are')
     .option('--keep-unknown', keepUnknownHelp)
     .addHelpText('after', help)
     .allowExcessArguments()
-    .action(async (file: string, flags: ClientFlags, { args }: Command) => {
+    .action(async (file: string, flags: ImportFlags, { args }: Command) => {
       if (args.length <= 2 && (await isApp(flags))) return importRecords([file, args[1]], flags);
       if (args.length > 1) throw new UsageError('too many arguments: give one file');
       await withStore(flags, async (store) => {
-        const job = new Import(store);
+        const job = new Import(store, { isMissingOnly: flags.missing });
         const isInPlace = process.stderr.isTTY && !(file === '-' && process.stdin.isTTY);
         await withProgress(job.run(openInput(file)), () => `${job.summary} so far`, isInPlace);
         process.stderr.write(`${job.summary}.\n`);
@@ -66,26 +68,36 @@ export function addImportCommand(program: Command): void {
 }
 
 export class Import {
-  private readonly done = { lines: 0, keys: 0, expired: 0 };
+  private readonly done = { lines: 0, keys: 0, expired: 0, left: 0 };
 
-  constructor(private readonly store: Pick<JsonStore, 'transaction'>) {}
+  constructor(
+    private readonly store: Pick<JsonStore, 'transaction'>,
+    private readonly options: Pick<ImportOptions, 'isMissingOnly'> = {},
+  ) {}
 
   get summary(): string {
     const { keys, expired } = this.done;
     const skipped = expired === 0 ? '' : `, and skipped ${keyCount(expired)} that had expired`;
-    return `Imported ${keyCount(keys)}${skipped}`;
+    const left = this.options.isMissingOnly ? leftCount(this.done.left) : '';
+    return `Imported ${keyCount(keys)}${left}${skipped}`;
   }
 
   /** Rejects with an error that says which lines are imported. */
   async run(input: AsyncIterable<Buffer>): Promise<void> {
     const { done, store } = this;
+    const { isMissingOnly } = this.options;
+    // A check is a step, too, and repeats the key.
+    const share = isMissingOnly ? 0.5 : 1;
     try {
-      for await (const batch of batchesOf(input)) {
+      for await (const batch of batchesOf(input, share)) {
         const rows = batch.filter((row) => row !== null);
         const operations = rows.flatMap(putOf);
-        if (operations.length > 0) await store.transaction({ operations });
+        let count = operations.length;
+        if (isMissingOnly) count = await putMissing(store, operations);
+        else if (count > 0) await store.transaction({ operations });
         done.lines += batch.length;
-        done.keys += operations.length;
+        done.keys += count;
+        done.left += operations.length - count;
         done.expired += rows.length - operations.length;
       }
     } catch (cause) {
@@ -98,14 +110,17 @@ export class Import {
 }
 
 /** Null is an empty line. Before it throws for a line, it yields all earlier ones. */
-async function* batchesOf(input: AsyncIterable<Buffer>): AsyncGenerator<(Row | null)[]> {
+async function* batchesOf(
+  input: AsyncIterable<Buffer>,
+  share: number,
+): AsyncGenerator<(Row | null)[]> {
   const batch: (Row | null)[] = [];
   let size = 0;
   let number = 1;
   try {
     for await (const line of readLines(input)) {
       const length = Buffer.byteLength(line);
-      if (batch.length === limits.steps || size + length > batchBytes) {
+      if (batch.length === share * limits.steps || size + length > share * batchBytes) {
         yield batch.splice(0);
         size = 0;
       }
@@ -136,7 +151,7 @@ function rowOf(line: string): Row {
 }
 
 /** None, if the key has expired. */
-function putOf({ key, value, expiresAt }: Row): TransactionOperation<JsonBytes, JsonBytes>[] {
+function putOf({ key, value, expiresAt }: Row): Put[] {
   const ttlMs = expiresAt ? expiresAt - Date.now() : undefined;
   return ttlMs === undefined || ttlMs > 0 ? [{ put: key, value, ttlMs }] : [];
 }

@@ -126,10 +126,14 @@ export class Admin {
       }
     }
     try {
-      const { count, error } = (await this.call(serverFor(null), editCall, sent, lane)) as Edited;
-      this.record(sent.slice(0, count), 'done');
+      const edited = (await this.call(serverFor(null), editCall, sent, lane)) as Edited;
+      const { count, error } = edited;
+      const skipped = new Set(edited.skipped);
+      for (const [at, edit] of sent.slice(0, count).entries()) {
+        this.record([edit], skipped.has(at) ? 'skipped' : 'done');
+      }
       if (error) this.record(sent.slice(count, count + 1), outcomeOf(errorOf(error)));
-      return { count, error: error && this.withRival(error) };
+      return { ...edited, error: error && this.withRival(error) };
     } catch (cause) {
       const text = 'the leader runs an older rxraft: upgrade it, or move it with rxraft transfer';
       const isOld = publicError(cause).code === codes.notFound;

@@ -29,6 +29,8 @@ export const maxEdits = { count: 500, bytes: 256 << 10 };
 export interface EditOptions {
   /** Only if the record still has this revision. 0: only if there is no record. */
   readonly ifRevision?: number | undefined;
+  /** With `ifRevision: 0`: an existing record is no error. A leader of 0.4 still refuses it. */
+  readonly skipsExisting?: boolean | undefined;
   /** Stores fields that the schema does not know. Default: only those that are stored already. */
   readonly keepsUnknown?: boolean | undefined;
 }
@@ -46,6 +48,8 @@ export type Edit<Record> = EditOptions & {
 export interface Edited {
   /** The first edits are applied, this many. Without an error, send the others again. */
   readonly count: number;
+  /** The positions of those among them that have left an existing record alone. */
+  readonly skipped?: readonly number[] | undefined;
   /** Why the next one was refused. */
   readonly error?: ErrorFields | undefined;
 }
@@ -58,6 +62,7 @@ export function runEdits(
 ): Edited {
   const slice = new TimeSlice(clock);
   let count = 0;
+  let skipped: number[] | undefined;
   let readBytes = 0;
   let written = 0;
   const keys = new Set<string>();
@@ -69,10 +74,11 @@ export function runEdits(
     readBytes += draft.peek(key)?.length ?? 0;
     const { length } = draft.writes;
     try {
-      draft.run('an edit', Infinity, () => runEdit(app, draft, edit));
+      const outcome = draft.run('an edit', Infinity, () => runEdit(app, draft, edit));
+      if (outcome === 'skipped') (skipped ??= []).push(count);
     } catch (error) {
       if (!(error instanceof AppError)) throw error;
-      if (error.code !== codes.unavailable) return { count, error: error.toJSON() };
+      if (error.code !== codes.unavailable) return { count, skipped, error: error.toJSON() };
       // The edit needs a new index. As the first of a call, it waits like a command.
       if (count === 0) throw error;
       break;
@@ -82,10 +88,10 @@ export function runEdits(
     written += draft.writes.slice(length).filter((write) => !isIndexKey(write.key)).length;
     if (written >= maxEdits.count || draft.loggedBytes > maxEdits.bytes || slice.isOver) break;
   }
-  return { count };
+  return { count, skipped };
 }
 
-function runEdit(app: App, draft: Draft, edit: Edit<Uint8Array>): void {
+function runEdit(app: App, draft: Draft, edit: Edit<Uint8Array>): 'skipped' | void {
   const table = draft.state.tables.get(edit.table);
   if (table === undefined) throw noSuchTable(draft.state, edit.table);
   if (!edit.isSecret && draft.state.secrets.hasTable(table.name)) {
@@ -93,6 +99,7 @@ function runEdit(app: App, draft: Draft, edit: Edit<Uint8Array>): void {
     throw new AppError(adminCodes.forbidden, text);
   }
   const stored = draft.peek(table.prefix + keyOfText(edit.key));
+  if (edit.skipsExisting && edit.ifRevision === 0 && stored !== null) return 'skipped';
   requireRevision(stored, edit);
   if ((table.name === timersTable) !== (edit.type === 'retry' || edit.type === 'cancel')) {
     throw new AppError(codes.invalid, 'use retry or cancel for a timer, and only for a timer');

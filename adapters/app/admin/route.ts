@@ -16,9 +16,10 @@ const consistency = v.exactOptional(v.picklist(['linearizable', 'stale']));
 const requestId = v.pipe(v.string(), v.regex(/^[\w-]{1,64}$/));
 const lane = v.optional(v.strictObject({ requestId, sequence: count }));
 const place = { table: v.string(), key: v.string() };
-const target = { ...place, ifRevision: v.optional(count), keepsUnknown: v.optional(v.boolean()) };
+const flag = v.optional(v.boolean());
+const target = { ...place, ifRevision: v.optional(count), keepsUnknown: flag };
 export const edit = v.variant('type', [
-  v.strictObject({ type: v.literal('set'), ...target, record: v.string() }),
+  v.strictObject({ type: v.literal('set'), ...target, record: v.string(), skipsExisting: flag }),
   v.strictObject({ type: v.picklist(['delete', 'retry', 'cancel']), ...target }),
 ]);
 

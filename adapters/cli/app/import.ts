@@ -9,20 +9,28 @@ import { InputError } from '../input.js';
 import { openInput, readLines } from '../lines.js';
 import { withProgress } from '../progress.js';
 import { AdminClient } from './admin-client.js';
-import { pathOf, readJson, recordCount, refusalOf } from './text.js';
+import { leftCount, pathOf, readJson, recordCount, refusalOf } from './text.js';
 
 interface Line {
   readonly number: number;
   readonly edit: Edit<string> & { readonly type: 'set' };
 }
 
-interface ImportOptions {
+export interface ImportFlags extends ClientFlags {
+  readonly keepUnknown?: true;
+  readonly missing?: true;
+}
+
+export interface ImportOptions {
+  readonly isMissingOnly?: boolean | undefined;
   /** Of all lines. */
   readonly table?: string | undefined;
   readonly keepsUnknown?: boolean | undefined;
 }
 
 const maxBatch = { lines: 250, length: 256 << 10 };
+/** What a node and a leader of 0.4 answer to `skipsExisting`. */
+const oldRefusal = /"skipsExisting"$|the record exists already$/;
 const form = 'write one object per line, with "table", "key" and "record"';
 const text = v.string('give a text in quotes');
 const lineSchema = v.strictObject(
@@ -33,14 +41,18 @@ const lineSchema = v.strictObject(
 /** Reads `[table] [file]`. */
 export async function importRecords(
   [first, second]: readonly [string, string | undefined],
-  flags: ClientFlags & { readonly keepUnknown?: true },
+  flags: ImportFlags,
 ): Promise<void> {
   const client = new AdminClient(flags);
   const tables = await client.ask({ type: 'tables' });
   const hasTable =
     second !== undefined || (tables.some(({ name }) => name === first) && !existsSync(first));
   const [table, file] = hasTable ? [first.replace(/\/$/, ''), second ?? '-'] : [undefined, first];
-  const job = new RecordImport(client, { table, keepsUnknown: flags.keepUnknown });
+  const job = new RecordImport(client, {
+    table,
+    keepsUnknown: flags.keepUnknown,
+    isMissingOnly: flags.missing,
+  });
   const isInPlace = process.stderr.isTTY && !(file === '-' && process.stdin.isTTY);
   await withProgress(job.run(openInput(file)), () => `${job.summary} so far`, isInPlace);
   process.stderr.write(`${job.summary}.\n`);
@@ -48,6 +60,7 @@ export async function importRecords(
 
 export class RecordImport {
   private count = 0;
+  private left = 0;
   private lastLine = 0;
 
   constructor(
@@ -56,7 +69,8 @@ export class RecordImport {
   ) {}
 
   get summary(): string {
-    return `Imported ${recordCount(this.count)}`;
+    const left = this.options.isMissingOnly ? leftCount(this.left) : '';
+    return `Imported ${recordCount(this.count)}${left}`;
   }
 
   /** Rejects with an error that says which lines are imported. */
@@ -65,7 +79,9 @@ export class RecordImport {
       for await (const batch of this.batchesOf(input)) await this.send(batch);
     } catch (cause) {
       const lines = this.lastLine === 0 ? '' : `, up to line ${this.lastLine}`;
-      const message = `${errorMessage(cause)}\n${this.summary}${lines}`;
+      const isOld = this.options.isMissingOnly && oldRefusal.test(errorMessage(cause));
+      const hint = isOld ? '. --missing needs rxraft 0.5: upgrade all nodes' : '';
+      const message = `${errorMessage(cause)}${hint}\n${this.summary}${lines}`;
       if (!(cause instanceof OutcomeUnknown)) throw new InputError(`${message}.`, { cause });
       throw new OutcomeUnknown(`${message}, and maybe more. Import the file again.`, { cause });
     }
@@ -74,8 +90,9 @@ export class RecordImport {
   private async send(batch: Line[]): Promise<void> {
     while (batch.length > 0) {
       const edits = batch.map(({ edit }) => edit);
-      const { count, error } = await this.client.ask({ type: 'edit', edits });
-      this.count += count;
+      const { count, skipped = [], error } = await this.client.ask({ type: 'edit', edits });
+      this.count += count - skipped.length;
+      this.left += skipped.length;
       this.lastLine = batch.splice(0, count).at(-1)?.number ?? this.lastLine;
       if (error === undefined) continue;
       const { number, edit } = batch[0] as Line;
@@ -120,6 +137,7 @@ export class RecordImport {
       throw new InputError(`its "table" is not ${table}: change it, or use rxraft import FILE`);
     }
     const record = recordText(fromTagged(output.record));
-    return { type: 'set', table, key: output.key, record, keepsUnknown };
+    const edit = { type: 'set', table, key: output.key, record, keepsUnknown } as const;
+    return this.options.isMissingOnly ? { ...edit, ifRevision: 0, skipsExisting: true } : edit;
   }
 }

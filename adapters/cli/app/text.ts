@@ -33,6 +33,11 @@ export function recordCount(count: number): string {
   return `${count.toLocaleString('en-US')} ${count === 1 ? 'record' : 'records'}`;
 }
 
+/** The end of the summary of `import --missing`. */
+export function leftCount(count: number): string {
+  return `, and left ${count.toLocaleString('en-US')} that existed`;
+}
+
 /** Like `parseJson`, without its limit of items. Throws a SyntaxError or an AppError. */
 export function readJson(text: string): unknown {
   let json: unknown;

@@ -1,0 +1,59 @@
+/** `import --missing` never changes what exists. */
+import { Readable } from 'node:stream';
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { z } from 'zod';
+import { table } from '../../../adapters/app/index.js';
+import { Import } from '../../../adapters/cli/import-command.js';
+import type { JsonStore } from '../../../adapters/cli/store.js';
+import { withStore } from '../../../adapters/cli/store.js';
+import { keyValueNode } from '../../../adapters/key-value/embedded.js';
+import { newFolder } from '../../app/served.js';
+import { freeAddresses } from '../../free-addresses.js';
+import { openApp } from './app.js';
+
+const isMissingOnly = true;
+const lines = (field: string, value: unknown, keys: string): string =>
+  [...keys].map((key) => `${JSON.stringify({ key, [field]: value })}\n`).join('');
+
+it('leaves and counts the records of an app, also those of earlier lines', async () => {
+  const { load, records } = await openApp({ rows: table(z.number()) });
+  await load(lines('record', 1, 'bd'));
+  expect(await load(lines('record', 2, 'abcd') + lines('record', 3, 'a'), { isMissingOnly })).toBe(
+    'Imported 2 records, and left 3 that existed',
+  );
+  expect(await records()).toEqual({ a: 2, b: 1, c: 2, d: 1 });
+});
+
+it('stops at a leader that does not know the option', async () => {
+  const { load, records, client } = await openApp({ rows: table(z.number()) });
+  await load(lines('record', 1, 'b'));
+  const ask = client.ask.bind(client);
+  vi.spyOn(client, 'ask').mockImplementation((request) => {
+    if (request.type !== 'edit') return ask(request);
+    const edits = request.edits.map((edit) => ({ ...edit, skipsExisting: undefined }));
+    return ask({ ...request, edits });
+  });
+  await expect(load(lines('record', 2, 'abc'), { isMissingOnly })).rejects.toThrow(
+    /^line 2: .*upgrade/,
+  );
+  expect(await records()).toEqual({ a: 2, b: 1 });
+});
+
+it('leaves the keys of a store, also large ones, and one that is written meanwhile', async () => {
+  const [a = ''] = await freeAddresses(1);
+  const node = keyValueNode({ id: 'a', nodes: { a }, folder: newFolder(), timeoutMs: 20_000 });
+  onTestFinished(node.stop);
+  for (const key of 'bcd') await node.put(key, 'x'.repeat(1 << 20));
+  await withStore({ nodes: [a], timeout: 20 }, async (store) => {
+    const transaction: JsonStore['transaction'] = async (request) => {
+      if (request.checks) await node.put('e', 'y');
+      return store.transaction(request);
+    };
+    const job = new Import({ transaction }, { isMissingOnly });
+    const text = lines('value', '1', 'abcdef') + lines('value', '2', 'a');
+    await job.run(Readable.from([Buffer.from(text)]));
+    expect(job.summary).toBe('Imported 2 keys, and left 5 that existed');
+  });
+  const values = await Promise.all([...'abcdef'].map((key) => node.get(key)));
+  expect(values.map((value) => value?.[0]).join('')).toBe('1xxxy1');
+});
