@@ -4,10 +4,12 @@ import { Slices } from '../clock/slices.js';
 import type { Machine, Service } from '../replica/machine.js';
 import { plainService } from '../replica/machine.js';
 import type { NodeView } from '../replica/node-view.js';
+import type { LogItem } from '../replica/requests/command-log.js';
 import { holdWrites } from '../replica/requests/held-writes.js';
 import type { Store, Transaction } from '../store/index.js';
 import {
   decodeTransaction,
+  encodeTransaction,
   expireKeys,
   isReadOnly,
   isTransaction,
@@ -23,6 +25,8 @@ import {
 import { StoreAdmission } from './admission.js';
 import { describeWrite, keyQueries, storeStatus } from './reads.js';
 
+const empty: Transaction = { checks: [], operations: [] };
+
 export function keyValueMachine(store: Store, warn: Machine['warn'] = noop): Machine {
   return {
     ...stateOf(store),
@@ -36,12 +40,19 @@ export function keyValueMachine(store: Store, warn: Machine['warn'] = noop): Mac
         if (areKeysOfApp(keys)) throw appDataError();
       }),
     validate,
+    // A plain write has no time, so an empty transaction records it for the archive. Before the
+    // upgrade, every release refuses that transaction, which has no effect either.
+    trailer: (items) => (items.some(isPlainWrite) ? encodeTransaction(empty, store.now()) : null),
     queries: keyQueries(store),
     start: (node) => serve(store, node),
     status: () => storeStatus(store),
     describe: describeWrite,
     warn,
   };
+}
+
+function isPlainWrite(item: LogItem): boolean {
+  return 'command' in item && !isTransaction(item.command);
 }
 
 function refuseWriteOfApp(transaction: Transaction): void {

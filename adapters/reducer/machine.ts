@@ -39,6 +39,7 @@ export class ReducerMachine<State, Command, Result> implements Machine {
   readonly versions: VersionedState<State, Command, Result>;
   readonly replay: ReplayCheck;
   readonly file = undefined;
+  readonly trailer = undefined;
   readonly format: ReducerFormat;
   readonly queries = {
     refusal: 'this node is a replica(), and has no keys: use client() or observe()',

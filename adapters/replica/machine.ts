@@ -15,7 +15,7 @@ import type { NodeStatus } from './node-status.js';
 import type { NodeView } from './node-view.js';
 import type { QueryRequest } from './protocol.js';
 import type { ChangeSource } from './requests/changes.js';
-import type { LoggedCommand } from './requests/command-log.js';
+import type { LoggedCommand, LogItem } from './requests/command-log.js';
 import type { Budget } from './state/budget.js';
 import type { MachineHead } from './state/snapshot-head.js';
 
@@ -48,17 +48,25 @@ export interface Machine {
 
   /** Says what is wrong with a command that comes from a client, or null. */
   validate(command: Uint8Array): string | null;
+  /**
+   * On the leader: one more command for the end of a log entry, of at most `maxTrailerBytes`. No
+   * client awaits its result. Null: this entry needs none. Undefined: no entry does.
+   */
+  readonly trailer: ((items: readonly LogItem[]) => Uint8Array | null) | undefined;
   /** Each node answers queries, or refuses them with this text. */
   readonly queries: Queries | { readonly refusal: string };
   /** Called once, when the node has its store, and before the first entry is applied. */
   start(node: NodeView): Service;
 
   status(): MachineStatus;
-  /** A command as text, for recordings. Throws a DecodeError. */
+  /** A command as text, for recordings, which leave out an empty one. Throws a DecodeError. */
   describe(command: Uint8Array): string;
   /** Tells the developer of a mistake or a fault. */
   warn(text: string): void;
 }
+
+/** With what a batch adds to a command. */
+export const maxTrailerBytes = 32;
 
 /** The pieces of a snapshot, in their order. */
 export type Pieces = AsyncIterable<Uint8Array> | Iterable<Uint8Array>;

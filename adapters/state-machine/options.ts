@@ -94,6 +94,11 @@ export interface StateMachineOptions<
   readonly pack?: (commands: readonly Command[]) => Batch;
   readonly unpack?: (batch: Batch) => readonly Command[];
   /**
+   * The bytes of a command that `pack` may append to a batch. They do not count towards the limits,
+   * and each entry keeps a place for that command. Default 0: it appends none.
+   */
+  readonly trailerBytes?: number;
+  /**
    * `dispatch` copies the plain data of a command, so that the caller may change it afterwards. A
    * command with other objects, such as class instances, ends its batch and is packed at once:
    * `pack` must not keep those objects. Set false if commands never change. Default true.
@@ -165,6 +170,7 @@ export interface StateMachineSettings<State, Command, Result, Batch, Data> {
   readonly initialState: State;
   readonly pack: (commands: readonly Command[]) => Batch;
   readonly unpack: (batch: Batch) => readonly Command[];
+  readonly trailerBytes: number;
   readonly copyCommands: boolean;
   readonly save: (state: State) => Data | undefined | Promise<Data | undefined>;
   readonly load: (data: Data) => State | Promise<State>;
@@ -206,6 +212,10 @@ export function stateMachineSettings<State, Command, Result, Batch, Data>(
   }
   atLeastOne({ 'snapshotEvery.entries': entries, 'snapshotEvery.bytes': bytes });
   atLeastOne({ 'snapshotEvery.commands': commands, 'snapshotEvery.ms': ms });
+  const { trailerBytes = 0 } = options;
+  if (trailerBytes > 0 && limits.maxBatchCommands > commandsPerEntry - 1) {
+    limits.maxBatchCommands = commandsPerEntry - 1;
+  }
   return {
     reducer: options.reducer,
     initialState: options.initialState,
@@ -213,6 +223,7 @@ export function stateMachineSettings<State, Command, Result, Batch, Data>(
     // is the state.
     pack: options.pack ?? ((commands) => plain(commands) as Batch),
     unpack: options.unpack ?? ((batch) => batch as unknown as readonly Command[]),
+    trailerBytes,
     copyCommands: options.copyCommands ?? true,
     save: options.save ?? ((state) => state as unknown as Data),
     load: options.load ?? ((data) => data as unknown as State),

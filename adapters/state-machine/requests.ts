@@ -187,7 +187,7 @@ export class Requests<State, Command, Result, Batch, Data> {
   }
 
   private pack(commands: readonly Command[]): Batch | RequestError {
-    const { pack, limits } = this.settings;
+    const { pack, limits, trailerBytes } = this.settings;
     let batch: Batch;
     try {
       batch = pack(commands);
@@ -196,7 +196,7 @@ export class Requests<State, Command, Result, Batch, Data> {
     }
     const bytes = byteLength(batch);
     const limit = Math.max(limits.maxCommandBytes, limits.maxBatchBytes);
-    return bytes > limit ? new CommandTooLarge(bytes, limit) : batch;
+    return bytes > limit + trailerBytes ? new CommandTooLarge(bytes, limit) : batch;
   }
 
   /**

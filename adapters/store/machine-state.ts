@@ -5,7 +5,15 @@ import type { Store } from './store.js';
 
 type State = Pick<
   Machine,
-  'apply' | 'snapshot' | 'restore' | 'checksums' | 'fingerprint' | 'format' | 'replay' | 'file'
+  | 'apply'
+  | 'snapshot'
+  | 'restore'
+  | 'checksums'
+  | 'fingerprint'
+  | 'format'
+  | 'replay'
+  | 'file'
+  | 'trailer'
 >;
 
 export function stateOf(store: Store): State {
@@ -18,5 +26,6 @@ export function stateOf(store: Store): State {
     format: store.format,
     replay: trustedReplay,
     file: store.file,
+    trailer: undefined,
   };
 }

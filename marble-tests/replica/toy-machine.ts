@@ -23,6 +23,7 @@ export function toyMachine(): Machine {
     format: plainFormat(),
     replay: trustedReplay,
     file: undefined,
+    trailer: undefined,
     validate: ({ length }) => (length > 10 ? 'at most 10 bytes' : null),
     queries: {
       answer: bytes,

@@ -84,7 +84,7 @@ const maxDescribedBytes = 4096;
 /** The commands of a log entry as texts. */
 function describeBatch(machine: Machine, batch: Uint8Array): string[] {
   const commands = unpackBatch(batch).flatMap((item) => ('command' in item ? [item.command] : []));
-  return commands.map((command) => {
+  const texts = commands.map((command) => {
     const size = `${command.length} bytes`;
     try {
       return command.length > maxDescribedBytes ? size : machine.describe(command);
@@ -92,4 +92,5 @@ function describeBatch(machine: Machine, batch: Uint8Array): string[] {
       return `${size} that can't be decoded`;
     }
   });
+  return texts.filter((text) => text !== '');
 }

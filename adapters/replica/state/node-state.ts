@@ -11,6 +11,7 @@ import type { Checkpoint } from '../file/checkpoint.js';
 import type { Resumption } from '../file/file-keeper.js';
 import type { FiledState } from '../file/filed-state.js';
 import { filedState } from '../file/filed-state.js';
+import { maxTrailerBytes } from '../machine.js';
 import type { NodeParts } from '../node-parts.js';
 import type { Batch } from '../operators/unloading.js';
 import { loadEntriesToApply, unloadWaitingEntries } from '../operators/unloading.js';
@@ -63,7 +64,11 @@ export function nodeState<S>(
     reducer: (state, item, at) => ({ state, result: state.apply(item, at) }),
     initialState: replicated,
     copyCommands: false,
-    pack: packBatch,
+    pack: (items) => {
+      const command = machine.trailer?.(items);
+      return packBatch(command ? [...items, { requestId: null, command }] : items);
+    },
+    trailerBytes: machine.trailer ? maxTrailerBytes : 0,
     unpack: (batch) => unpackBatch(batch as Bytes),
     loadEntries: (entries) => loadEntriesToApply(entries, store.reader),
     save: () => saved.save(),
