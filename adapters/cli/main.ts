@@ -31,8 +31,11 @@ import { addVerifyCommand } from './past/verify-command.js';
 import { addReplayCommand } from './replay-command.js';
 import { addRehearseCommand } from './rehearse-command.js';
 import { flushAndExit, exitCodes, reportPartialWrites } from './output.js';
+import type { ArchiveFlags } from './node-options.js';
 import {
+  archiveOf,
   clusterName,
+  days,
   megabytes,
   nodeOptions,
   originsOf,
@@ -50,7 +53,7 @@ interface StartFlags extends NodeFlags {
   readonly page?: number;
 }
 
-interface NodeFlags {
+interface NodeFlags extends ArchiveFlags {
   readonly cluster?: string;
   readonly snapshotEvery?: number;
   readonly maxState?: number;
@@ -83,6 +86,8 @@ function addServerOptions(command: Command): void {
       'limit of keys and values, also as 50GB (half of the heap; on disk, a sixth of the space)',
       megabytes,
     )
+    .option('--archive <folder>', 'keep all writes in this folder, to read or restore past data')
+    .option('--archive-keep-days <days>', 'how far back the archive reaches (7)', days)
     .option('--allow-origin <origin,…>', 'other web pages that may read and write')
     .hook('preAction', () => requireSqlite(command.opts()));
 }
@@ -118,6 +123,9 @@ function addServerCommands(program: Command): void {
       if (snapshotEvery !== undefined) nodeArgs.push('--snapshot-every', String(snapshotEvery));
       if (maxState !== undefined) nodeArgs.push('--max-state', String(maxState));
       if (flags.onDisk) nodeArgs.push('--on-disk');
+      const { archive } = archiveOf(flags);
+      if (archive) nodeArgs.push('--archive', archive.folder);
+      if (archive?.keepDays) nodeArgs.push('--archive-keep-days', String(archive.keepDays));
       process.exitCode = await start({
         program: fileURLToPath(import.meta.url),
         data: resolve(flags.data),

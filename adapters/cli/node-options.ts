@@ -36,8 +36,13 @@ interface TraceFlags {
   readonly recordValues?: true;
 }
 
+export interface ArchiveFlags {
+  readonly archive?: string;
+  readonly archiveKeepDays?: number;
+}
+
 /** The options of the command `node`. */
-export interface NodeFlags extends TraceFlags {
+export interface NodeFlags extends TraceFlags, ArchiveFlags {
   /** Required without `discover`. */
   readonly id?: string;
   readonly data: string;
@@ -110,6 +115,7 @@ export function nodeOptions(given: NodeFlags, host = hostname()): KeyValueNodeOp
     ...(audit === undefined ? {} : { audit: resolve(audit) }),
     ...traceOf(flags),
     ...recordOf(flags),
+    ...archiveOf(flags),
   };
 }
 
@@ -167,6 +173,14 @@ function listOf(
   const items = text?.split(',').map((each) => each.trim()) ?? [];
   for (const item of items) refuse(option, validate(item));
   return items;
+}
+
+/** Throws a UsageError. */
+export function archiveOf(flags: ArchiveFlags): Pick<KeyValueNodeOptions, 'archive'> {
+  const { archive: folder, archiveKeepDays: keepDays } = flags;
+  if (folder === undefined && keepDays === undefined) return {};
+  if (!folder) throw new UsageError('--archive: give the folder to write the archive to');
+  return { archive: { folder: resolve(folder), ...(keepDays !== undefined && { keepDays }) } };
 }
 
 /** `rxraft replay` keeps all turns of a recording in memory. */
@@ -231,6 +245,13 @@ export function megabytes(text: string): number {
   const size = Math.round(Number(number) * 1000 ** 'MGT'.indexOf(unit.toUpperCase()));
   if (size >= 1 && Number.isSafeInteger(size)) return size;
   throw new InvalidArgumentError('It must be a whole number of at least 1, or a size like 50GB.');
+}
+
+/** Parses a number of days, which may have a fraction. */
+export function days(text: string): number {
+  const number = Number(text);
+  if (/^[\d.e+-]+$/.test(text) && number > 0 && Number.isFinite(number)) return number;
+  throw new InvalidArgumentError('It must be a number of days above 0, such as 30 or 0.5.');
 }
 
 export function integerAtLeast(least: number): (text: string) => number {
