@@ -51,6 +51,28 @@ export async function lockFolder(folder: string): Promise<FolderLock> {
   }
 }
 
+/** Whether a store has the folder. It changes nothing in the folder. */
+export async function holderOf(folder: string): Promise<'running' | 'none' | 'unknown'> {
+  if (!hasSocketFiles()) {
+    return (await connectionError(await pipeOf(folder))) === null ? 'running' : 'none';
+  }
+  const names = (await readdir(folder)).filter((name) => name.startsWith('lock-'));
+  const handle = await open(folder);
+  try {
+    const { fd } = handle;
+    const origin = await lockOriginOf(folder, fd);
+    const refusals = await Promise.all(
+      names.map((name) =>
+        withShortPath({ folder, fd, name }, (place) => refusalBy(place, name, origin)),
+      ),
+    );
+    if (refusals.includes(held)) return 'running';
+    return refusals.every((refusal) => refusal === null) ? 'none' : 'unknown';
+  } finally {
+    await handle.close();
+  }
+}
+
 /**
  * Resolves with the lock, or with the reason why it is refused.
  * Of two stores, at least one sees the socket of the other, because each listens before it looks.

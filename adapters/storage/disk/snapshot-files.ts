@@ -68,7 +68,7 @@ export class SnapshotFiles implements SnapshotStore<SnapshotFile> {
   create(): SnapshotWriter<SnapshotFile> {
     const publish = (path: string, snapshot: SnapshotFile): Promise<void> =>
       this.change(async () => {
-        await renameFile(path, pathOf(this.folder, snapshot)).catch((error: unknown) => {
+        await renameFile(path, snapshotPath(this.folder, snapshot)).catch((error: unknown) => {
           // The open file has the same digest, so it can stay.
           const isBeingRead = [...this.readers].some(({ digest }) => digest === snapshot.digest);
           if (!isInUse(error) || !isBeingRead) throw error;
@@ -103,7 +103,7 @@ export class SnapshotFiles implements SnapshotStore<SnapshotFile> {
   }
 
   async *read(snapshot: SnapshotFile, from = 0): AsyncGenerator<Uint8Array, void> {
-    const path = pathOf(this.folder, snapshot);
+    const path = snapshotPath(this.folder, snapshot);
     const reader = { digest: snapshot.digest };
     this.readers.add(reader);
     let file: FileHandle | undefined;
@@ -153,7 +153,7 @@ export class SnapshotFiles implements SnapshotStore<SnapshotFile> {
    */
   async begin(snapshot: SnapshotFile | null): Promise<void> {
     if (snapshot === null) return;
-    const path = pathOf(this.folder, snapshot);
+    const path = snapshotPath(this.folder, snapshot);
     const file = await openSnapshot(path);
     await readTable(file, path, snapshot).finally(() => file.close());
     this.inUse = snapshot.digest;
@@ -185,7 +185,8 @@ export class SnapshotFiles implements SnapshotStore<SnapshotFile> {
       const isBeingRead = () => [...this.readers].some((reader) => reader.digest === digest);
       if (isBeingRead()) continue;
       // Keep the file if it was skipped only once, or if a newer snapshot has the same digest.
-      if (!this.has({ digest })) await removeInSteps(pathOf(this.folder, { digest }), isBeingRead);
+      if (!this.has({ digest }))
+        await removeInSteps(snapshotPath(this.folder, { digest }), isBeingRead);
       this.unused.delete(digest);
     }
   }
@@ -318,7 +319,7 @@ function nameOf(digest: string): string {
   return `snapshot-${digest}`;
 }
 
-function pathOf(folder: string, { digest }: Pick<SnapshotFile, 'digest'>): string {
+export function snapshotPath(folder: string, { digest }: Pick<SnapshotFile, 'digest'>): string {
   return join(folder, nameOf(digest));
 }
 
