@@ -1,14 +1,17 @@
 /** The command `export`: writes keys as JSON Lines, page by page. */
 import type { Command } from 'commander';
 import { exportRecords } from './app/export.js';
-import { isApp, rawHelp } from './app/find-app.js';
+import { rawHelp } from './app/find-app.js';
 import { keyCommand } from './client-commands.js';
 import { writeExport } from './export-output.js';
 import { UsageError } from './input.js';
-import type { JsonBytes } from './json.js';
 import { toJson } from './json.js';
-import type { JsonStore, KeyFlags } from './store.js';
-import { jsonKey, keyCount, pagesOf, withStore } from './store.js';
+import { addPastOptions } from './past/flags.js';
+import { isFileName, requireOutside } from './past/output-path.js';
+import type { ReaderFlags } from './past/readers.js';
+import { withReader } from './past/readers.js';
+import type { KeyReader } from './store.js';
+import { jsonKey, keyCount, pagesOf } from './store.js';
 
 const help = `
 It reads page by page, so under writes it does not show
@@ -16,28 +19,46 @@ one moment of the store. A backup does.
 
 The records of an app are of one revision. For one table:
   $ rxraft export cards cards.jsonl
+
+To bring back the records that a mistake has deleted:
+  $ rxraft export cards --from /backup/shop \\
+    --at 2027-03-01T14:01Z | rxraft import --missing
+
+With --from, write a file as ./NAME or NAME.jsonl.
 `;
 
+interface ExportFlags extends ReaderFlags {
+  readonly prefix?: string;
+}
+
+const tooMany = 'too many arguments: give one file';
+
 export function addExportCommand(program: Command): void {
-  keyCommand(program, 'export', 'Write keys, values and expiry as JSON Lines.')
+  addPastOptions(keyCommand(program, 'export', 'Write keys, values and expiry as JSON Lines.'))
     .argument('[file]', '- is standard output', '-')
     .option('--prefix <text>', 'only the keys that begin with this')
     .option('--hex', 'the prefix is given in hexadecimal')
     .option('--raw', rawHelp)
     .addHelpText('after', help)
     .allowExcessArguments()
-    .action(
-      async (file: string, flags: KeyFlags & { readonly prefix?: string }, { args }: Command) => {
-        if (args.length <= 2 && (await isApp(flags))) return exportRecords([file, args[1]], flags);
-        if (args.length > 1) throw new UsageError('too many arguments: give one file');
-        await withStore(flags, (store) =>
-          exportKeys(store, jsonKey(flags.prefix ?? '', flags), file),
-        );
-      },
-    );
+    .action(async (first: string, flags: ExportFlags, { args }: Command) => {
+      if (args.length > 2) throw new UsageError(tooMany);
+      await withReader(flags, {
+        app: (records) => exportRecords(records, [first, args[1]], flags),
+        store: (store) => {
+          if (args.length > 1) throw new UsageError(tooMany);
+          return exportKeys(store, first, flags);
+        },
+      });
+    });
 }
 
-async function exportKeys(store: JsonStore, prefix: JsonBytes, file: string): Promise<void> {
+async function exportKeys(store: KeyReader, file: string, flags: ExportFlags): Promise<void> {
+  if (flags.from !== undefined && !isFileName(file)) {
+    throw new UsageError(`these are keys, not tables: use --prefix, or write a file as ./${file}`);
+  }
+  await requireOutside(file, flags.from);
+  const prefix = jsonKey(flags.prefix ?? '', flags);
   const total = keyCount(await store.count({ prefix }));
   let done = 0;
   async function* pieces(): AsyncGenerator<string> {

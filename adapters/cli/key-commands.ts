@@ -8,12 +8,17 @@ import { changeRequest } from '../key-value/protocol.js';
 import type { Condition } from '../store/index.js';
 import { limits, maxKeyBytes } from '../store/index.js';
 import { askIsApp, isApp, keepUnknownHelp, rawHelp } from './app/find-app.js';
+import { liveRecords } from './app/reader.js';
 import { deleteRecord, getRecord, setRecord } from './app/records.js';
 import { keyCommand } from './client-commands.js';
 import { InputError, keyOf, UsageError, utf8Of, valueOf } from './input.js';
+import { jsonBytes } from './json.js';
 import type { Outcome } from './output.js';
 import { failureOutcome, outcome, report, unexpectedAnswer } from './output.js';
-import type { KeyFlags } from './store.js';
+import { addPastOptions } from './past/flags.js';
+import type { ReaderFlags } from './past/readers.js';
+import { withReader } from './past/readers.js';
+import type { KeyFlags, KeyReader } from './store.js';
 import { jsonKey, keyCount, requestWithFlags, withStore } from './store.js';
 
 export type KeyRequest = Extract<Request, { readonly type: 'command' | 'get' }>;
@@ -52,15 +57,21 @@ function definePut(command: Command): void {
 export function addKeyCommands(program: Command): void {
   definePut(keyCommand(program, 'put', 'Set the value of a key, or a record as JSON.'));
   definePut(keyCommand(program, 'set', 'The same as put.'));
-  keyCommand(program, 'get', 'Print the value of a key, byte for byte.')
+  addPastOptions(keyCommand(program, 'get', 'Print the value of a key, byte for byte.'))
     .argument('<key>', 'of an app: TABLE/KEY, whose record is printed as JSON')
     .option('--raw', rawHelp)
     .option('--stale', 'read from one node without asking a majority; may be outdated')
     .option('--hex', 'the key is given in hexadecimal')
-    .action(async (name: string, flags: KeyFlags & { readonly stale?: true }) => {
+    .action(async (name: string, flags: ReaderFlags & { readonly stale?: true }) => {
       const key = keyOf(name, flags.hex === true);
+      if (flags.from !== undefined) {
+        return withReader(flags, {
+          app: (records) => getRecord(records, name),
+          store: (store) => getPastValue(store, key),
+        });
+      }
       await byKind(key, flags, {
-        app: () => getRecord(name, flags),
+        app: () => getRecord(liveRecords(flags), name),
         store: () => ask({ type: 'get', key, stale: flags.stale === true }, flags),
       });
     });
@@ -110,6 +121,13 @@ async function put(
 
 async function ask(request: KeyRequest, flags: KeyFlags): Promise<void> {
   await report(keyOutcome(request, await requestWithFlags(request, flags)));
+}
+
+async function getPastValue(store: KeyReader, key: Uint8Array): Promise<void> {
+  const value = await store.get(jsonBytes.decode(key));
+  const answer: Answer =
+    value === undefined ? { type: 'missing' } : { type: 'value', value: jsonBytes.encode(value) };
+  await report(keyOutcome({ type: 'get', key, stale: false }, answer));
 }
 
 export function keyOutcome(request: KeyRequest, answer: Answer): Outcome {

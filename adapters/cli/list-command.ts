@@ -2,7 +2,7 @@
 import type { Command } from 'commander';
 import { Option } from 'commander';
 import type { Entry } from '../key-value/typed-transactions.js';
-import { isApp, rawHelp } from './app/find-app.js';
+import { rawHelp } from './app/find-app.js';
 import type { ListFlags } from './app/records.js';
 import { listRecords } from './app/records.js';
 import { keyCommand } from './client-commands.js';
@@ -10,11 +10,14 @@ import type { JsonBytes } from './json.js';
 import { toJson, toText } from './json.js';
 import { positiveInteger } from './node-options.js';
 import { writeOutput } from './output.js';
-import type { JsonStore, KeyFlags } from './store.js';
-import { jsonKey, pagesOf, withStore } from './store.js';
+import { addPastOptions } from './past/flags.js';
+import type { ReaderFlags } from './past/readers.js';
+import { withReader } from './past/readers.js';
+import type { KeyReader } from './store.js';
+import { jsonKey, pagesOf } from './store.js';
 
 export function addListCommand(program: Command): void {
-  keyCommand(program, 'list', 'Print keys in order, one per line.')
+  addPastOptions(keyCommand(program, 'list', 'Print keys in order, one per line.'))
     .argument('[prefix]', 'only the keys that begin with this (default: all keys)')
     .option('--values', 'also print each value, after a tab')
     .option('--json', 'print lines of JSON, with value, revision and expiry')
@@ -24,14 +27,16 @@ export function addListCommand(program: Command): void {
     .option('--stale', 'read from one node without asking a majority; may be outdated')
     .option('--hex', 'the prefix is given in hexadecimal')
     .option('--raw', rawHelp)
-    .action(async (prefix: string | undefined, flags: ListFlags & KeyFlags) => {
+    .action(async (prefix: string | undefined, flags: ListFlags & ReaderFlags) => {
       const key = jsonKey(prefix ?? '', flags);
-      if (await isApp(flags)) return listRecords(prefix ?? '', flags);
-      await withStore(flags, (store) => list(store, key, flags));
+      await withReader(flags, {
+        app: (records) => listRecords(records, prefix ?? '', flags),
+        store: (store) => list(store, key, flags),
+      });
     });
 }
 
-async function list(store: JsonStore, prefix: JsonBytes, flags: ListFlags): Promise<void> {
+async function list(store: KeyReader, prefix: JsonBytes, flags: ListFlags): Promise<void> {
   const { limit, reverse, stale } = flags;
   const range = { prefix, consistency: stale ? 'stale' : 'linearizable' } as const;
   if (flags.count) {

@@ -27,6 +27,7 @@ import { addImportCommand } from './import-command.js';
 import { addLoginCommand } from './login-command.js';
 import { addMigrateCommand } from './migrate-command.js';
 import { addLabCommand } from './lab-command.js';
+import { addHistoryCommand } from './past/history-command.js';
 import { addVerifyCommand } from './past/verify-command.js';
 import { addReplayCommand } from './replay-command.js';
 import { addRehearseCommand } from './rehearse-command.js';
@@ -267,6 +268,7 @@ async function main(): Promise<void> {
   addWatchCommand(program);
   addBackupCommands(program);
   addVerifyCommand(program);
+  addHistoryCommand(program);
   addMigrateCommand(program);
   addRehearseCommand(program);
   addCertsCommand(program);

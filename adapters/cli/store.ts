@@ -16,6 +16,8 @@ import { jsonBytes } from './json.js';
 
 export type JsonStore = Omit<KeyValueStore<JsonBytes, JsonBytes>, 'watch$' | 'lease$'>;
 
+export type KeyReader = Pick<JsonStore, 'get' | 'list' | 'count'>;
+
 export interface KeyFlags extends ClientFlags {
   readonly hex?: true;
 }
@@ -54,7 +56,7 @@ const keysPerPage = 2000;
 
 /** Here, `limit` is for all pages together. */
 export async function* pagesOf(
-  store: JsonStore,
+  store: KeyReader,
   options: ListOptions<JsonBytes> & GetOptions,
 ): AsyncGenerator<readonly Entry<JsonBytes, JsonBytes>[]> {
   let { limit = Infinity, cursor } = options;

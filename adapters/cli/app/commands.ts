@@ -9,6 +9,9 @@ import type { ClientFlags } from '../client-commands.js';
 import { client, keyCommand } from '../client-commands.js';
 import { InputError, valueOf } from '../input.js';
 import { writeOutput } from '../output.js';
+import { addPastOptions } from '../past/flags.js';
+import type { ReaderFlags } from '../past/readers.js';
+import { withReader } from '../past/readers.js';
 import { AdminClient } from './admin-client.js';
 import { applyEdit } from './records.js';
 import { recordOf, refusalOf } from './text.js';
@@ -18,15 +21,21 @@ interface RunFlags extends ClientFlags {
   readonly file?: string;
 }
 
+interface TablesFlags extends ReaderFlags {
+  readonly json?: true;
+}
+
 const timerCommands = [
   ['retry', 'Run a timer or a failed task of an app now.'],
   ['cancel', 'Remove a timer or a failed task of an app.'],
 ] as const;
 
 export function addAppCommands(program: Command): void {
-  client(program, 'tables', 'Print the tables of an app.')
+  addPastOptions(client(program, 'tables', 'Print the tables of an app.'))
     .option('--json', 'print a line of JSON for each')
-    .action(printTables);
+    .action((flags: TablesFlags) =>
+      flags.from === undefined ? printLiveTables(flags) : printPastTables(flags),
+    );
   keyCommand(program, 'run', 'Run a command or query of an app.')
     .argument('<name>', 'such as cards.move')
     .argument('[input]', 'JSON, or a plain text; - reads it from standard input')
@@ -42,15 +51,28 @@ export function addAppCommands(program: Command): void {
   }
 }
 
-async function printTables(flags: ClientFlags & { readonly json?: true }): Promise<void> {
+async function printLiveTables(flags: TablesFlags): Promise<void> {
   const admin = new AdminClient(flags);
-  const tables = await admin.ask({ type: 'tables' });
-  if (flags.json) {
-    await writeOutput(tables.map((each) => `${toJson(each)}\n`).join(''));
-    return;
-  }
-  await writeOutput(`${table([['table', 'records', 'indexes'], ...tables.map(cellsOf)])}\n`);
-  process.stderr.write(`\nDashboard: ${admin.url}/\n`);
+  await printTables(await admin.ask({ type: 'tables' }), flags);
+  if (!flags.json) process.stderr.write(`\nDashboard: ${admin.url}/\n`);
+}
+
+async function printPastTables(flags: TablesFlags): Promise<void> {
+  const tables = await withReader(flags, {
+    app: (records) => records.tables(),
+    store: () => {
+      throw new InputError('there are no tables at this moment: for a store, use rxraft list');
+    },
+  });
+  await printTables(tables, flags);
+  if (!flags.json) process.stderr.write('\nPast data shows no indexes, and no empty tables.\n');
+}
+
+async function printTables(tables: readonly TableSummary[], { json }: TablesFlags): Promise<void> {
+  const lines = json
+    ? tables.map(toJson)
+    : [table([['table', 'records', 'indexes'], ...tables.map(cellsOf)])];
+  await writeOutput(lines.map((line) => `${line}\n`).join(''));
 }
 
 function cellsOf({ name, count, indexes, isLocked }: TableSummary): string[] {

@@ -2,34 +2,40 @@
 import { adminCodes } from '../../app/admin/errors.js';
 import { AppError } from '../../app/errors.js';
 import { isStandardOutput } from '../../server/output-file.js';
-import type { ClientFlags } from '../client-commands.js';
 import { writeExport } from '../export-output.js';
 import { InputError, UsageError } from '../input.js';
-import { AdminClient } from './admin-client.js';
+import type { PastFlags } from '../past/flags.js';
+import { printNote } from '../past/flags.js';
+import { isFileName, requireOutside } from '../past/output-path.js';
+import type { RecordReader } from './reader.js';
 import { faultLine, lineOf, recordCount } from './text.js';
 
 const maxNamedFaults = 20;
 
-/** Reads `[table] [file]`. A single word is a file, unless it names a table and has no prefix. */
+interface ExportFlags extends PastFlags {
+  readonly prefix?: string;
+}
+
+/** Reads `[table] [file]`. With a prefix, a single word is a file. */
 export async function exportRecords(
+  records: RecordReader,
   [first, second]: readonly [string, string | undefined],
-  flags: ClientFlags & { readonly prefix?: string },
+  flags: ExportFlags,
 ): Promise<void> {
-  const client = new AdminClient(flags);
   const hasTable =
     second !== undefined ||
     first.endsWith('/') ||
-    (flags.prefix === undefined &&
-      (await client.ask({ type: 'tables' })).some(({ name }) => name === first));
+    (flags.prefix === undefined && (await isTable(records, first, flags)));
   const file = hasTable ? (second ?? '-') : first;
   if (hasTable && flags.prefix !== undefined) {
     throw new UsageError('give a table or --prefix TABLE/KEY, and write a file as ./NAME');
   }
+  await requireOutside(file, flags.from);
   const prefix = hasTable ? first.replace(/\/?$/, '/') : (flags.prefix ?? '');
   const seen = { done: 0, total: 0, revision: 0, faults: 0 };
   const named: string[] = [];
   async function* pieces(): AsyncGenerator<string> {
-    for await (const { rows, total, revision } of client.export(prefix)) {
+    for await (const { rows, total, revision } of records.export(prefix)) {
       yield rows.map(lineOf).join('');
       const bad = rows.filter(({ fault }) => fault !== null);
       named.push(...bad.slice(0, maxNamedFaults - named.length).map(faultLine));
@@ -54,4 +60,12 @@ export async function exportRecords(
   process.stderr.write(
     `An import would refuse ${recordCount(seen.faults)}:\n${named.join('')}${rest}`,
   );
+}
+
+/** Past data lacks the empty tables, so there a file must be written as one. */
+async function isTable(records: RecordReader, word: string, { from }: PastFlags): Promise<boolean> {
+  if (from !== undefined && !isFileName(word)) return true;
+  if ((await records.tables()).some(({ name }) => name === word)) return true;
+  if (!isFileName(word)) printNote(`Warning: there is no table ${word}, so it is taken as a file.`);
+  return false;
 }

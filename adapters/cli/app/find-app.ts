@@ -9,6 +9,7 @@ import { failureError, isFailure } from '../../rpc/protocol.js';
 import { askStatus } from '../../server/ask-node.js';
 import type { ClientFlags } from '../client-commands.js';
 import { tlsOf, withClusterOf } from '../client-commands.js';
+import { readsPast } from '../past/flags.js';
 
 interface RawFlags extends ClientFlags {
   readonly raw?: true;
@@ -28,6 +29,7 @@ const connectMs = 5000;
 /** Without `--nodes`, chooses the app of this folder. A store on the default ports comes first. */
 export async function preferLocalApp(command: Command, folder = defaultFolder): Promise<void> {
   if (command.getOptionValueSource('nodes') !== 'default' || !existsSync(folder)) return;
+  if (readsPast(command)) return;
   const flags = command.opts<ClientFlags>();
   const address = defaultAddress(folder);
   if (!onlyForApps.includes(command.name())) {

@@ -8,12 +8,10 @@ import type { ClientFlags } from '../client-commands.js';
 import { InputError, UsageError } from '../input.js';
 import { writeOutput } from '../output.js';
 import { AdminClient } from './admin-client.js';
+import type { ReadFlags, RecordReader } from './reader.js';
+import { liveRecords } from './reader.js';
 import type { Place } from './text.js';
 import { faultLine, lineOf, pathOf, placeOf, recordOf, refusalOf } from './text.js';
-
-interface ReadFlags extends ClientFlags {
-  readonly stale?: true;
-}
 
 interface EditFlags extends ClientFlags {
   readonly if?: string;
@@ -30,8 +28,8 @@ export interface ListFlags extends ReadFlags {
   readonly json?: true;
 }
 
-export async function getRecord(path: string, flags: ReadFlags): Promise<void> {
-  const row = await rowAt(new AdminClient(flags), placeOf(path), flags);
+export async function getRecord(records: RecordReader, path: string): Promise<void> {
+  const row = await rowAt(records, placeOf(path));
   await writeOutput(`${recordText(parseRecord(row.record), process.stdout.isTTY ? 2 : 0)}\n`);
   if (row.fault !== null) process.stderr.write(faultLine(row));
 }
@@ -52,7 +50,7 @@ export async function applyEdit(edit: Edit<string>, flags: EditFlags): Promise<v
   let ifRevision = flags.ifAbsent ? 0 : undefined;
   if (flags.if !== undefined) {
     const expected = parseRecord(recordOf(flags.if, '--if'));
-    const { record, revision } = await rowAt(client, edit, flags);
+    const { record, revision } = await rowAt(liveRecords(flags, client), edit);
     if (!isDeepStrictEqual(parseRecord(record), expected)) {
       throw new InputError(`${pathOf(edit)}: the record is different; nothing was changed`);
     }
@@ -62,14 +60,15 @@ export async function applyEdit(edit: Edit<string>, flags: EditFlags): Promise<v
   if (error) throw new InputError(`${pathOf(edit)}: ${refusalOf(error)}`);
 }
 
-export async function listRecords(prefix: string, flags: ListFlags): Promise<void> {
-  const client = new AdminClient(flags);
-  const consistency = flags.stale ? 'stale' : 'linearizable';
-  const request = { type: 'list', prefix, consistency, isReversed: flags.reverse } as const;
+export async function listRecords(
+  records: RecordReader,
+  prefix: string,
+  flags: ListFlags,
+): Promise<void> {
   const plain = (row: Row): string => `${pathOf(row)}${flags.values ? `\t${row.record}` : ''}\n`;
   let after: string | undefined;
   for (let limit = flags.limit ?? Number.MAX_SAFE_INTEGER; limit > 0;) {
-    const { rows, total } = await client.ask({ ...request, after, limit });
+    const { rows, total } = await records.list(prefix, { after, limit, isReversed: flags.reverse });
     if (flags.count) {
       await writeOutput(`${total}\n`);
       return;
@@ -81,9 +80,8 @@ export async function listRecords(prefix: string, flags: ListFlags): Promise<voi
   }
 }
 
-async function rowAt(client: AdminClient, { table, key }: Place, flags: ReadFlags): Promise<Row> {
-  const consistency = flags.stale ? 'stale' : 'linearizable';
-  const row = await client.ask({ type: 'get', table, key, consistency });
-  if (row === null) throw new InputError(`${pathOf({ table, key })}: not found`);
+async function rowAt(records: RecordReader, place: Place): Promise<Row> {
+  const row = await records.get(place);
+  if (row === null) throw new InputError(`${pathOf(place)}: not found`);
   return row;
 }

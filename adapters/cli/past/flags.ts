@@ -54,6 +54,12 @@ export function addPastOptions(command: Command): Command {
     });
 }
 
+/** The `--from` of `watch` is a position in a running cluster. */
+export function readsPast(command: Command): boolean {
+  const hasSource = command.options.some(({ parseArg }) => parseArg === parseSource);
+  return hasSource && command.opts<PastFlags>().from !== undefined;
+}
+
 /**
  * Rebuilds the data of a moment, and prints the point that it has reached. Ctrl-C aborts `signal`,
  * and ends the process when `use` has settled and the temporary data is removed.

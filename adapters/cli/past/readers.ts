@@ -1,0 +1,81 @@
+/** Gives a command the same readers for a cluster and for past data. */
+import { setImmediate } from 'node:timers/promises';
+import { asyncScheduler, NEVER, noop } from 'rxjs';
+import { ensure } from '../../../lib/invariant.js';
+import type { Past } from '../../archive/index.js';
+import type { Transport } from '../../key-value/methods.js';
+import { storeMethods } from '../../key-value/methods.js';
+import type { Request, StoreAnswer } from '../../key-value/protocol.js';
+import { toNodeRequest, toStoreAnswer } from '../../key-value/protocol.js';
+import { keyQueries } from '../../key-value/reads.js';
+import type { Store } from '../../store/index.js';
+import { isApp } from '../app/find-app.js';
+import type { RecordReader } from '../app/reader.js';
+import { liveRecords } from '../app/reader.js';
+import { jsonBytes } from '../json.js';
+import type { KeyFlags, KeyReader } from '../store.js';
+import { withStore } from '../store.js';
+import type { PastFlags } from './flags.js';
+import { withPastOf } from './flags.js';
+
+export interface ReaderFlags extends KeyFlags, PastFlags {
+  readonly raw?: true;
+}
+
+interface Work<T> {
+  app(records: RecordReader): Promise<T>;
+  store(keys: KeyReader): Promise<T>;
+}
+
+const expiriesPerStep = 1000;
+
+/** Does the work for the kind of the data. With `--from`, it contacts no node. */
+export async function withReader<T>(flags: ReaderFlags, work: Work<T>): Promise<T> {
+  const { from, at } = flags;
+  if (from === undefined) {
+    if (await isApp(flags)) return work.app(liveRecords(flags));
+    return withStore(flags, (store) => work.store(store));
+  }
+  const { PastRecords } = await import('./records.js');
+  return withPastOf(from, at, async (past, signal) => {
+    const { store, point } = past;
+    if (past.isApp && !flags.raw && !flags.hex) {
+      return work.app(new PastRecords(store.keys, point.revision, signal));
+    }
+    const time = at !== undefined && 'time' in at ? at.time : point.time;
+    if (time !== null) await expireUntil(time, store, signal);
+    return work.store(pastKeys(past, signal));
+  });
+}
+
+/** The log has the removal of a key only some time after its deadline. */
+async function expireUntil(time: number, store: Store, signal: AbortSignal): Promise<void> {
+  for (let count = 1; store.keyspace.expireNext(time); count += 1) {
+    await store.file?.makeRoom();
+    if (count % expiriesPerStep === 0) await setImmediate(undefined, { signal });
+  }
+}
+
+function pastKeys({ store, position }: Past, signal: AbortSignal): KeyReader {
+  const queries = keyQueries(store);
+  const answer = async (request: Request): Promise<StoreAnswer> => {
+    // Ctrl-C and the progress line need a turn of the event loop.
+    await setImmediate(undefined, { signal });
+    const query = toNodeRequest(request);
+    ensure(query.type === 'query', () => 'past data is only read');
+    return toStoreAnswer({ type: 'reply', reply: queries.answer(query, position.index) });
+  };
+  const transport: Transport = {
+    scheduler: asyncScheduler,
+    ask: (request, receiver) => {
+      answer(request).then(
+        (known) => receiver.resolve(known),
+        (error: unknown) => receiver.reject(error),
+      );
+    },
+    watch$: () => NEVER,
+    closed$: NEVER,
+    close: noop,
+  };
+  return storeMethods(transport, { keys: jsonBytes, values: jsonBytes }, true);
+}

@@ -1,0 +1,131 @@
+/**
+ * The records of an app in past data. Only the program has the schemas, defaults and indexes, so
+ * records are read as they were stored, and only the tables that have records are known.
+ */
+import { setImmediate } from 'node:timers/promises';
+import { adminCodes } from '../../app/admin/errors.js';
+import type { ExportedRows, ListOptions, Row, Rows, TableSummary } from '../../app/admin/reads.js';
+import { recordText } from '../../app/admin/record-text.js';
+import { decodeRecord } from '../../app/data/app-state.js';
+import type { MigrationProgress } from '../../app/data/indexes.js';
+import { keyOfText, ownKeys, textOfKey, timersTable } from '../../app/data/layout.js';
+import { AppError } from '../../app/errors.js';
+import type { Range, Records, StoredRecord } from '../../store/index.js';
+import { allKeys, intersect, keyAfter, keyOf, revisionOf, withPrefix } from '../../store/index.js';
+import type { RecordReader } from '../app/reader.js';
+import type { Place } from '../app/text.js';
+import { printNote } from './flags.js';
+
+const page = { rows: 500, bytes: 256 << 10 };
+
+/** The keys of rxraft come before all tables. */
+const allTables: Range = { start: withPrefix('$').end, end: allKeys.end };
+
+export class PastRecords implements RecordReader {
+  /** The tables in the middle of a migration that no warning has named yet. */
+  private readonly migrating = new Map<string, MigrationProgress>();
+
+  constructor(
+    private readonly keys: Records,
+    private readonly revision: number,
+    private readonly signal: AbortSignal,
+  ) {
+    for (const record of keys.scan(withPrefix(ownKeys.migrations))) {
+      const progress = decodeRecord(record) as MigrationProgress;
+      const table = keyOf(record).slice(ownKeys.migrations.length);
+      if (progress.next !== null) this.migrating.set(table, progress);
+    }
+  }
+
+  async tables(): Promise<TableSummary[]> {
+    return [...this.names(), timersTable].map((name) => ({
+      name,
+      count: this.keys.count(this.rangeOf(`${name}/`)),
+      indexes: [],
+    }));
+  }
+
+  async get({ table, key }: Place): Promise<Row | null> {
+    const stored = this.keys.get(this.rangeOf(`${table}/`).start + keyOfText(key));
+    return stored && rowOf(stored);
+  }
+
+  async list(prefix: string, options: ListOptions): Promise<Rows> {
+    const range = this.rangeOf(prefix);
+    return { rows: await this.firstRows(range, options), total: this.keys.count(range) };
+  }
+
+  async *export(prefix: string): AsyncGenerator<ExportedRows> {
+    const range = this.rangeOf(prefix);
+    const total = this.keys.count(range);
+    let last: Row | undefined;
+    do {
+      const rows = await this.firstRows(range, { after: last && `${last.table}/${last.key}` });
+      yield { rows, total, revision: this.revision };
+      last = rows.at(-1);
+    } while (last !== undefined);
+  }
+
+  private async firstRows(range: Range, options: ListOptions): Promise<Row[]> {
+    const { after, isReversed = false, limit = page.rows } = options;
+    // Ctrl-C and the progress line need a turn of the event loop.
+    await setImmediate(undefined, { signal: this.signal });
+    const key = keyOfText(after ?? '');
+    const rest = isReversed ? { ...range, end: key } : { ...range, start: keyAfter(key) };
+    const rows: Row[] = [];
+    let bytes = 0;
+    for (const record of this.keys.scan(after === undefined ? range : rest, isReversed)) {
+      rows.push(rowOf(record));
+      bytes += record.length;
+      if (rows.length >= Math.min(limit, page.rows) || bytes > page.bytes) break;
+    }
+    return rows;
+  }
+
+  private *names(): Generator<string> {
+    for (let { start } = allTables; ;) {
+      const [record] = this.keys.heads.scan({ ...allTables, start });
+      if (record === undefined) return;
+      const [name = ''] = keyOf(record).split('/', 1);
+      yield textOfKey(name);
+      start = withPrefix(`${name}/`).end;
+    }
+  }
+
+  /** Throws for an unknown table, and warns of one that a migration has changed in part. */
+  private rangeOf(prefix: string): Range {
+    const range = withPrefix(keyOfText(prefix));
+    if (prefix.startsWith(`${timersTable}/`)) return range;
+    if (prefix.includes('/')) this.requireTable(prefix.slice(0, prefix.indexOf('/')));
+    for (const [table, { names }] of this.migrating) {
+      if (!table.startsWith(prefix) && !prefix.startsWith(`${table}/`)) continue;
+      this.migrating.delete(table);
+      printNote(
+        `Warning: ${table} was in the middle of the migration ${names.at(-1) ?? ''}, so it may ` +
+          'have records of the old and the new shape. To avoid that, choose another --at.',
+      );
+    }
+    return intersect(range, allTables);
+  }
+
+  private requireTable(name: string): void {
+    const [record] = this.keys.heads.scan(withPrefix(keyOfText(`${name}/`)));
+    if (record !== undefined && !name.startsWith('$')) return;
+    const text =
+      `there is no table ${JSON.stringify(name.slice(0, 64))} with records at this moment: check ` +
+      `the name, or choose another --at. The data has ${[...this.names()].join(', ') || 'none'}`;
+    throw new AppError(adminCodes.missing, text);
+  }
+}
+
+function rowOf(stored: StoredRecord): Row {
+  const path = textOfKey(keyOf(stored));
+  const table = path.slice(0, path.indexOf('/'));
+  return {
+    table,
+    key: path.slice(table.length + 1),
+    record: recordText(decodeRecord(stored)),
+    revision: revisionOf(stored),
+    fault: null,
+  };
+}
