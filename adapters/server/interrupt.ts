@@ -3,6 +3,9 @@ import { constants } from 'node:os';
 
 const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 
+/** Calls can be nested. The last one ends the process, so that each can clean up. */
+let running = 0;
+
 /** A signal aborts the work, and ends the process after it. A second signal does not wait. */
 export async function interruptible<T>(work: (signal: AbortSignal) => Promise<T>): Promise<T> {
   const controller = new AbortController();
@@ -14,11 +17,13 @@ export async function interruptible<T>(work: (signal: AbortSignal) => Promise<T>
     controller.abort();
   };
   for (const name of signals) process.on(name, onSignal);
+  running += 1;
   try {
     return await work(controller.signal);
   } finally {
     release();
-    if (received !== undefined) exitBy(received);
+    running -= 1;
+    if (received !== undefined && running === 0) exitBy(received);
   }
 }
 
