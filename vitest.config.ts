@@ -84,6 +84,7 @@ const browserProjects = [
     resolve,
     optimizeDeps: {
       include: [
+        '@noble/hashes/sha2.js',
         'croner',
         'fast-check',
         'idb',

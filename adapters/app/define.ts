@@ -77,7 +77,10 @@ export interface CommandContext<User, Tables extends TableDefinitions, Db = Data
 
 export interface TaskContext<User> {
   readonly user: User | null;
-  /** The same in each attempt. Give it to the other system, so that it acts once. */
+  /**
+   * The same in each attempt, and when a restored timer or cron schedules this task again with the
+   * same key and input. Give it to the other system, so that it acts once.
+   */
   readonly idempotencyKey: string;
   /** From 1. */
   readonly attempt: number;

@@ -17,6 +17,7 @@ import type { TransactionPipeline } from '../leader/pipeline.js';
 import type { Repetition, Timer } from '../leader/context.js';
 import { setCron, setTimer, timersOf } from '../leader/context.js';
 import type { Draft } from '../leader/draft.js';
+import { idsAfter } from '../leader/timer-ids.js';
 import type { Entry, Failure } from '../leader/timer-queue.js';
 import { pageOf, queueOf, timerChanges } from '../leader/timer-queue.js';
 import { namesOf, procedureOf } from '../procedures.js';
@@ -134,7 +135,7 @@ function fire(app: App, draft: Draft, [key, timer]: Entry): boolean {
   else timers.set(key, { ...moved, at: next, cron: { ...cron, last: cronTime, next } });
   if (!makeRoom(draft, timer)) return false;
   const when = { key: `${id}@${new Date(cronTime).toISOString()}` };
-  setTimer(draft, when, { name, input, user, cronTime, queue });
+  setTimer(draft, when, { name, input, user, cronTime, queue }, idsAfter(when.key));
   return true;
 }
 

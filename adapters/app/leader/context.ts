@@ -15,6 +15,7 @@ import type { TableReader, TableWriter } from '../table.js';
 import { cronTimes } from '../time-limits.js';
 import { plainValues } from '../users.js';
 import type { Draft } from './draft.js';
+import type { NewId } from './timer-ids.js';
 
 /** A record, at `NAME/KEY`. The transaction that runs its command deletes it. */
 export interface Timer {
@@ -36,6 +37,8 @@ export interface Timer {
   readonly claim?: { readonly until: number; readonly lost: number; readonly term?: number };
   /** The attempts that an orderly stop or hand-over has interrupted. Default 0. */
   readonly excused?: number;
+  /** How often it has set its `onFailed`. An operator may retry it after each. Default 0. */
+  readonly failures?: number;
   /** In the queue `cron`, which leaders without crons ignore. Each firing sets another timer. */
   readonly cron?: Repetition;
   /** The firing that has set this timer. */
@@ -67,6 +70,7 @@ export function runCommand(
   draft: Draft,
   command: Procedure,
   { user, input, cronTime }: Pick<Timer, 'user' | 'input' | 'cronTime'>,
+  newId: NewId = randomId,
 ): unknown {
   const context = {
     db: databaseOf(draft),
@@ -79,8 +83,8 @@ export function runCommand(
       if (isPublic && user === null) throw new TypeError(`schedule: ${name} needs a user`);
       if (schema) parse(schema, next, (issue) => new TypeError(`schedule ${name}: ${issue}`));
       const call: Call = { name, input: next, user, queue: kind === 'task' ? kind : 'command' };
-      if (when.cron === undefined) setTimer(draft, when, call);
-      else scheduleCron(draft, when, call);
+      if (when.cron === undefined) setTimer(draft, when, call, newId);
+      else scheduleCron(draft, when, call, newId);
     },
     cancel: (target: Procedure | string, key: string): boolean => {
       const names = namesOf(app, target);
@@ -91,27 +95,29 @@ export function runCommand(
   return synchronous(command.run(context, parseInput(command.input, input)), 'a command');
 }
 
-export function setTimer(draft: Draft, when: When, timer: Call): void {
-  const id = randomId();
-  const { afterMs, at: time, key = id, ...rest } = when;
+export function setTimer(draft: Draft, when: When, timer: Call, newId: NewId = randomId): void {
+  const { afterMs, at: time, key, ...rest } = when;
   const at = isDate(time) ? time.getTime() : (time ?? draft.now + (afterMs ?? 0));
   const isClear = (afterMs === undefined || time === undefined) && Object.keys(rest).length === 0;
   if (typeof when !== 'object' || isDate(when) || !isClear || !Number.isFinite(at)) {
     throw new TypeError('schedule takes { afterMs, key } or { at, key }, with a finite time');
   }
-  requireSmall(timer);
+  const place = key === undefined ? null : timerKey(timer.name, key);
+  const id = newId(timer.name, key, encodeCall(timer));
   const timers = timersOf(draft);
   const order = (timers.byTime(timer.queue, at).reverse().first()?.order ?? 0) + 1;
-  timers.set(timerKey(timer.name, key), { ...timer, id, at, order, attempts: 0 });
+  timers.set(place ?? timerKey(timer.name, id), { ...timer, id, at, order, attempts: 0 });
 }
 
-function scheduleCron(draft: Draft, { cron, timeZone, key, ...rest }: When, call: Call): void {
+function scheduleCron(draft: Draft, when: When, call: Call, newId: NewId): void {
+  const { cron, timeZone, key, ...rest } = when;
   if (key === undefined || Object.keys(rest).length > 0) {
     throw new TypeError('schedule takes { cron, timeZone, key }: cancel needs the key to end it');
   }
   const calendar = calendarOf(cron, timeZone, (cause) => new TypeError(`schedule: ${cause}`));
-  requireSmall(call);
-  setCron(draft, timerKey(call.name, key), { ...calendar, isDeclared: false }, call);
+  const place = timerKey(call.name, key);
+  const id = newId(call.name, key, encodeCall(call));
+  setCron(draft, place, { ...calendar, isDeclared: false }, call, id);
 }
 
 /** Continues where the cron that it replaces has stopped, so no firing is lost or repeated. */
@@ -120,6 +126,7 @@ export function setCron(
   key: string,
   calendar: Calendar & Pick<Repetition, 'isDeclared'>,
   call: Call,
+  idIfNew: string = randomId(),
 ): void {
   const timers = timersOf(draft);
   const old = timers.get(key);
@@ -127,19 +134,22 @@ export function setCron(
   const isAhead = last > draft.now && last < draft.now + cronTimes.maxSkewMs;
   const next = nextFiring(calendar, isAhead ? last : Math.min(planned - 1, draft.now));
   if (next === null) return void timers.delete(key);
-  const id = old?.cron ? old.id : randomId();
+  const id = old?.cron ? old.id : idIfNew;
   const cron = { ...calendar, last, next };
   timers.set(key, { ...call, id, queue: 'cron', at: next, order: 0, attempts: 0, cron });
 }
 
-function requireSmall(timer: Call): void {
+/** Throws an AppError if it is too large. */
+function encodeCall({ input, user }: Call): Uint8Array {
+  const bytes = plainValues.encode([input, user]);
   // A failure adds to the record, and may copy it.
-  if (plainValues.encode([timer.input, timer.user]).length > maxTimerBytes) {
+  if (bytes.length > maxTimerBytes) {
     throw new AppError(
       codes.limit,
       `a timer has at most ${maxTimerBytes} bytes: give it the key of a record`,
     );
   }
+  return bytes;
 }
 
 function timerKey(name: string, key: unknown): string {

@@ -16,6 +16,7 @@ import { plainValues } from '../users.js';
 import type { Timer } from './context.js';
 import { setTimer, timersOf } from './context.js';
 import type { Draft } from './draft.js';
+import { idsAfter } from './timer-ids.js';
 
 export type Entry = readonly [key: string, timer: Timer];
 
@@ -106,6 +107,7 @@ export function recordFailure(app: App, draft: Draft, entry: Entry, error: unkno
   const isOwed = isAborted && error.message === leaderWasLost && mayBeUnrun(timer);
   const isUsedUp = attempts >= allowed && !isOwed;
   const isLast = error instanceof Refused || isLoop || isUsedUp || pauseMs === undefined;
+  const failures = (timer.failures ?? 0) + (isLast && onFailed ? 1 : 0);
   timersOf(draft).set(key, {
     id,
     name,
@@ -115,6 +117,7 @@ export function recordFailure(app: App, draft: Draft, entry: Entry, error: unkno
     attempts,
     aborts,
     ...(excused && !isLast ? { excused } : {}),
+    ...(failures > 0 ? { failures } : {}),
     ...firing,
     queue: isLast ? 'failed' : queue,
     at: draft.now + (isLast ? timerTimes.keepFailedMs : pauseMs),
@@ -122,8 +125,10 @@ export function recordFailure(app: App, draft: Draft, entry: Entry, error: unkno
       .slice(0, 200)
       .replace(/\p{Surrogate}/gu, ''),
   });
-  if (isLast && onFailed)
-    setTimer(draft, {}, { ...firing, name: onFailed, input, user, queue: 'command' });
+  if (isLast && onFailed) {
+    const call = { ...firing, name: onFailed, input, user, queue: 'command' } as const;
+    setTimer(draft, {}, call, idsAfter(`${id} failure ${failures}`));
+  }
   const total = attempts < allowed ? ` of ${allowed}` : '';
   const which = isLast ? 'last attempt' : `attempt ${attempts}${total}`;
   return [error, `${queue} ${name} (${which})`];

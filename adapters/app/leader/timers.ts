@@ -13,6 +13,7 @@ import type { TransactionPipeline } from './pipeline.js';
 import type { Timer } from './context.js';
 import { runCommand, timersOf } from './context.js';
 import type { Draft } from './draft.js';
+import { idsAfter } from './timer-ids.js';
 import type { Cursor, Failure } from './timer-queue.js';
 import {
   cursorBefore,
@@ -135,9 +136,8 @@ export class Timers {
       timers.delete(key);
       try {
         const command = reachable(app, 'command', call.name, { user: call.user, isTrusted: true });
-        this.pipeline.attempt(work, () =>
-          draft.run('a command', limits.recordsRead, () => runCommand(app, draft, command, call)),
-        );
+        const run = (): unknown => runCommand(app, draft, command, call, idsAfter(call.id));
+        this.pipeline.attempt(work, () => draft.run('a command', limits.recordsRead, run));
       } catch (error) {
         if (error instanceof Refused) continue;
         draft.undo(length);
