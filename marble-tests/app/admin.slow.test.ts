@@ -136,7 +136,7 @@ it('a record that breaks the schema is read, exported and repaired', async () =>
   expect(await node.read((db) => db.cards.byTitle().values())).toEqual([{ title: '7' }]);
 });
 
-it('a record at which a migration fails is read and deleted, but not set', async () => {
+it('a record at which a migration fails is read and deleted, but not set in vain', async () => {
   const folder = newFolder();
   const old = await open({ folder });
   await old.set('1', { title: 'a' });

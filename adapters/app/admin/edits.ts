@@ -15,6 +15,7 @@ import { AppError, codes, Refused } from '../errors.js';
 import type { Timer } from '../leader/context.js';
 import { timersOf } from '../leader/context.js';
 import type { Draft } from '../leader/draft.js';
+import { clearFailureAt, correctRecord, isMigratedHere } from '../migration/repair.js';
 import { procedureOf } from '../procedures.js';
 import { plainValues } from '../users.js';
 import { checkedRecord } from './checks.js';
@@ -74,7 +75,9 @@ export function runEdits(
     readBytes += draft.peek(key)?.length ?? 0;
     const { length } = draft.writes;
     try {
-      const outcome = draft.run('an edit', Infinity, () => runEdit(app, draft, edit));
+      const outcome = draft.run('an edit', Infinity, () =>
+        runEdit(app, draft, edit, edits.length === 1),
+      );
       if (outcome === 'skipped') (skipped ??= []).push(count);
     } catch (error) {
       if (!(error instanceof AppError)) throw error;
@@ -91,7 +94,12 @@ export function runEdits(
   return { count, skipped };
 }
 
-function runEdit(app: App, draft: Draft, edit: Edit<Uint8Array>): 'skipped' | void {
+function runEdit(
+  app: App,
+  draft: Draft,
+  edit: Edit<Uint8Array>,
+  isAlone: boolean,
+): 'skipped' | void {
   const table = draft.state.tables.get(edit.table);
   if (table === undefined) throw noSuchTable(draft.state, edit.table);
   if (!edit.isSecret && draft.state.secrets.hasTable(table.name)) {
@@ -103,6 +111,11 @@ function runEdit(app: App, draft: Draft, edit: Edit<Uint8Array>): 'skipped' | vo
   requireRevision(stored, edit);
   if ((table.name === timersTable) !== (edit.type === 'retry' || edit.type === 'cancel')) {
     throw new AppError(codes.invalid, 'use retry or cancel for a timer, and only for a timer');
+  }
+  // The lines of an import have the shape of the schema, so they are no corrections.
+  const isCorrection = clearFailureAt(draft, table, edit.key) && isAlone;
+  if (edit.type === 'set' && isCorrection && isMigratedHere(draft, table)) {
+    return correctRecord(draft, table, edit.key, plainValues.decode(edit.record));
   }
   if (edit.type === 'set') return set(draft, table, edit, decodeRecord(stored));
   if (stored === null) throw new AppError(adminCodes.missing, 'not found');

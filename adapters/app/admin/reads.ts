@@ -18,6 +18,7 @@ import { decodeRecord } from '../data/app-state.js';
 import { keyOfText, textOfKey, timersTable } from '../data/layout.js';
 import { withDefaults } from '../data/rows.js';
 import { AppError, codes } from '../errors.js';
+import { awaitedMigration } from '../migration/progress.js';
 import type { Runtime } from '../runtime.js';
 import { faultOf } from './checks.js';
 import { adminCodes } from './errors.js';
@@ -193,10 +194,18 @@ function rowOf(state: AppState, stored: StoredRecord): Row {
   const path = textOfKey(keyOf(stored));
   const table = path.slice(0, path.indexOf('/'));
   const layout = state.tables.get(table);
+  const key = path.slice(table.length + 1);
+  const awaited = layout && awaitedMigration(state, layout, key);
+  if (awaited !== undefined) {
+    // A migration gets it without the defaults.
+    const record = recordText(decodeRecord(stored));
+    const fault = `the record has its shape before the migration ${awaited}`;
+    return { table, key, record, revision: revisionOf(stored), fault };
+  }
   const value = layout ? withDefaults(layout, decodeRecord(stored)) : decodeRecord(stored);
   const record = recordText(value);
   const fault = layout ? faultOf(layout, value) : 'the app does not define this table';
-  return { table, key: path.slice(table.length + 1), record, revision: revisionOf(stored), fault };
+  return { table, key, record, revision: revisionOf(stored), fault };
 }
 
 function countOf({ store }: AppState, ranges: readonly Range[]): number {

@@ -20,6 +20,8 @@ export interface MigrationProgress {
   readonly names: readonly string[];
   /** The last of them continues at this key. Null: it is complete. */
   readonly next: string | null;
+  /** Of the last of them, until its end is logged. An older leader drops it at its next batch. */
+  readonly tally?: MigrationTally | undefined;
   /** Of the last batch. */
   readonly failure?: MigrationFailure;
   readonly running?: {
@@ -30,6 +32,13 @@ export interface MigrationProgress {
     /** Since the last batch that was stored. */
     readonly lostLeaders: number;
   };
+}
+
+export type MigrationCounts = Record<'changed' | 'unchanged' | 'deleted', number>;
+
+export interface MigrationTally extends MigrationCounts {
+  /** No record is migrated yet at this revision. Null: earlier batches were not counted. */
+  readonly firstRevision: number | null;
 }
 
 export interface MigrationFailure {

@@ -5,18 +5,17 @@
 import type { TimeSlice } from '../../clock/slices.js';
 import { errorMessage } from '../../errors.js';
 import { digestOf } from '../../replica/index.js';
-import { keyOf, toBytes, withPrefix } from '../../store/index.js';
-import { decodeRecord } from '../data/app-state.js';
-import { Table } from '../data/database.js';
-import type { MigrationFailure, MigrationProgress } from '../data/indexes.js';
+import { keyOf, revisionOf, toBytes, withPrefix } from '../../store/index.js';
+import type { MigrationFailure, MigrationProgress, MigrationTally } from '../data/indexes.js';
 import type { TableLayout } from '../data/layout.js';
 import { keyOfText, ownKeys, textOfKey } from '../data/layout.js';
 import type { Reader } from '../data/reader.js';
 import { AppError, codes } from '../errors.js';
+import { openPlaceOf, progressIn, storeProgress } from '../migration/progress.js';
+import { RecordMigration } from '../migration/record.js';
+import { repairAdvice } from '../migration/repair.js';
 import { RanTooLong } from '../run-limit.js';
-import { synchronous } from '../schema.js';
 import type { Migration } from '../table.js';
-import { plainValues } from '../users.js';
 import type { Draft } from './draft.js';
 import { hasEndedInOrder } from './orderly-ends.js';
 import type { TransactionPipeline } from './pipeline.js';
@@ -40,6 +39,8 @@ export type StepResult =
 /** One transaction of the first open migration of a table. */
 export class MigrationStep {
   private readonly progress: MigrationProgress;
+  /** Of the stored progress. 0: that is not applied yet. */
+  private readonly revision: number;
   private readonly place: number;
   private readonly code: number;
   /** Of this code, in a row. */
@@ -51,10 +52,11 @@ export class MigrationStep {
     private readonly layout: TableLayout,
     private readonly term: number,
   ) {
-    const stored = decodeRecord(draft.get(ownKeys.migrations + layout.name));
-    this.progress = (stored as MigrationProgress | undefined) ?? { names: [], next: null };
-    const { names, next, failure } = this.progress;
-    this.place = names.length - Number(next !== null);
+    const stored = draft.get(ownKeys.migrations + layout.name);
+    this.revision = stored === null ? 0 : revisionOf(stored);
+    this.progress = progressIn(draft, layout);
+    const { failure } = this.progress;
+    this.place = openPlaceOf(this.progress);
     this.code = codeOf(layout, this.place);
     this.failures = failure?.code === this.code ? failure.count : 0;
   }
@@ -80,25 +82,23 @@ export class MigrationStep {
     const count = running.lostLeaders - lostLeaders.pausing + 1;
     const failure = { kind: 'crash', key: this.nextKeys(1)[0] ?? '', code, count } as const;
     this.store({ ...progress, failure, running });
-    return { failure, error: errorAt(this.name, failure, new AppError(codes.aborted, text)) };
+    return { failure, error: this.errorAt(failure, new AppError(codes.aborted, text)) };
   }
 
   migrate(maxRecords: number, slice: TimeSlice): StepResult {
     const { draft, layout, place, progress, term, code } = this;
-    const [own, migrate] = layout.migrations[place] as [string, Migration];
+    if (this.revision === 0) return { records: 0 };
+    const [own] = layout.migrations[place] as [string, Migration];
     const name = `migration ${this.name}`;
-    const table = new Table(draft, layoutAfter(layout, place));
+    const migration = new RecordMigration(draft, layout, place);
+    const { table } = migration;
+    const tally = this.tallySoFar();
     const keys = this.nextKeys(maxRecords);
     let records = 0;
     for (const key of keys) {
-      const work = { id: `${name} ${this.failures} ${key}`, name, isRepeated: false };
+      const work = { id: `${name} ${this.revision} ${key}`, name, isRepeated: false };
       try {
-        this.pipeline.attempt(work, () => {
-          const old = decodeRecord(draft.get(layout.prefix + keyOfText(key)));
-          const record = synchronous(migrate(old as never, key), 'a migration');
-          if (record === null) table.delete(key);
-          else table.set(key, record);
-        });
+        tally[this.pipeline.attempt(work, () => migration.run(key))] += 1;
       } catch (cause) {
         return this.fail(cause instanceof RanTooLong ? 'loop' : 'error', key, cause);
       }
@@ -119,13 +119,27 @@ export class MigrationStep {
     }
     const names = [...progress.names.slice(0, place), own];
     const next = rest.take(1).keys()[0] ?? null;
-    this.store({ names, next, ...(next !== null && { running: { term, code, lostLeaders: 0 } }) });
+    const isEmpty = progress.next === null && records === 0;
+    this.store({
+      names,
+      next,
+      tally: isEmpty ? undefined : tally,
+      ...(next !== null && { running: { term, code, lostLeaders: 0 } }),
+    });
     return { records };
   }
 
   /** Such as `addPrice of seats`. */
   private get name(): string {
     return `${this.layout.migrations[this.place]?.[0] ?? ''} of ${this.layout.name}`;
+  }
+
+  /** Before the first batch, the stored progress has the revision of `begin`. */
+  private tallySoFar(): MigrationTally {
+    const { next, tally } = this.progress;
+    const none = { changed: 0, unchanged: 0, deleted: 0 };
+    if (next === null) return { ...none, firstRevision: this.revision };
+    return { ...none, firstRevision: null, ...tally };
   }
 
   private nextKeys(count: number): string[] {
@@ -136,23 +150,24 @@ export class MigrationStep {
   }
 
   private fail(kind: MigrationFailure['kind'], key: string, cause: unknown): StepResult {
-    const { names, next } = this.progress;
+    const { names, next, tally } = this.progress;
     const failure = { kind, key, code: this.code, count: this.failures + 1 };
     this.draft.undo();
-    this.store({ names, next, failure });
-    return { failure, error: errorAt(this.name, failure, cause) };
+    this.store({ names, next, tally, failure });
+    return { failure, error: this.errorAt(failure, cause) };
   }
 
   private store(progress: MigrationProgress): void {
-    this.draft.put(ownKeys.migrations + this.layout.name, plainValues.encode(progress));
+    storeProgress(this.draft, this.layout, progress);
   }
-}
 
-/** Only the last migration leads to the shape of the schema. */
-function layoutAfter(layout: TableLayout, place: number): TableLayout {
-  if (place === layout.migrations.length - 1) return { ...layout, isMigrating: true };
-  const indexes = layout.indexes.map((index) => ({ ...index, isUnique: false }));
-  return { ...layout, schema: null, indexes };
+  private errorAt({ kind, key }: MigrationFailure, cause: unknown): Error {
+    const isOfBatch = kind === 'full' || kind === 'crash';
+    const advice = isOfBatch ? '' : `. ${repairAdvice(this.layout.name, key)}`;
+    const text = `${this.name}, at the key ${JSON.stringify(key)}: ${errorMessage(cause)}${advice}`;
+    if (!(cause instanceof AppError)) return new Error(text, { cause });
+    return Object.assign(new AppError(cause.code, text), { cause });
+  }
 }
 
 /** The digest of the name and the source text of a migration. */
@@ -166,11 +181,4 @@ function fullError({ store }: Reader['state'], missingBytes: number): AppError {
     `the store would be full: it needs a maxStateBytes above about ${neededBytes}, so delete ` +
     `other records, let the migration return less, ${store.remedy}`;
   return new AppError(codes.full, text);
-}
-
-function errorAt(name: string, { kind, key }: MigrationFailure, cause: unknown): Error {
-  const advice = kind === 'full' || kind === 'crash' ? '' : '. Correct it, and restart';
-  const text = `${name}, at the key ${JSON.stringify(key)}: ${errorMessage(cause)}${advice}`;
-  if (!(cause instanceof AppError)) return new Error(text, { cause });
-  return Object.assign(new AppError(cause.code, text), { cause });
 }

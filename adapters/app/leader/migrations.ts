@@ -17,9 +17,10 @@ import {
 import { TimeSlice } from '../../clock/slices.js';
 import type { NodeView } from '../../replica/index.js';
 import { atDeadlines } from '../../store/index.js';
-import type { MigrationFailure } from '../data/indexes.js';
+import type { MigrationFailure, MigrationProgress } from '../data/indexes.js';
 import type { TableLayout } from '../data/layout.js';
 import { unreadinessOf } from '../data/notices.js';
+import { describeTally, progressIn, storeProgress } from '../migration/progress.js';
 import type { Runtime } from '../runtime.js';
 import { migrationTimes, nodeTimes, patienceTimes } from '../time-limits.js';
 import type { Patience } from './announcements.js';
@@ -49,6 +50,8 @@ class Migrator {
   /** A batch of this term has come close to the end of short patience. */
   private isSlow = false;
   private loggedAt: number | undefined;
+  /** The progress whose tally this node has logged last. */
+  private logged: MigrationProgress | undefined;
 
   constructor(
     private readonly runtime: Runtime,
@@ -64,11 +67,12 @@ class Migrator {
       this.isSlow = false;
       const pause$ = (result: StepResult): Observable<unknown> => {
         if (!('failure' in result)) return EMPTY;
+        this.logTally();
         this.runtime.report(result.error, 'a migration');
         return this.pause$(result.failure).pipe(finalize(() => (hasPaused = true)));
       };
       return atDeadlines(this.node, {
-        next: () => (this.isOpen() ? 0 : Infinity),
+        next: () => (this.hasWork() ? 0 : Infinity),
         changed$: state.indexes.fillingChanged$,
         now: state.now,
         onDue: () => this.steps$(hasPaused).pipe(switchMap(pause$)),
@@ -84,7 +88,7 @@ class Migrator {
     return pipeline.announcements.announce$(patience).pipe(
       switchMap(() => pipeline.commit$((draft) => this.step(draft, hasPaused)).pipe(repeat())),
       tap((result) => 'records' in result && this.onProgress(result.records)),
-      first((result) => 'failure' in result || !this.isOpen() || this.patience() !== patience),
+      first((result) => 'failure' in result || !this.hasWork() || this.patience() !== patience),
     );
   }
 
@@ -96,6 +100,10 @@ class Migrator {
     return this.isSlow || mayBeSlow ? 'long' : 'short';
   }
 
+  private hasWork(): boolean {
+    return this.isOpen() || awaitsLog(this.runtime.state.progressOf(this.table));
+  }
+
   private isOpen(): boolean {
     const { state } = this.runtime;
     // A batch checks the unique indexes.
@@ -104,6 +112,13 @@ class Migrator {
   }
 
   private step(draft: Draft, hasPaused: boolean): StepResult {
+    const progress = progressIn(draft, this.table);
+    if (awaitsLog(progress)) {
+      // The tally stays until a leader has logged it, so that a crash can't lose that line.
+      if (this.hasLogged(progress))
+        storeProgress(draft, this.table, { ...progress, tally: undefined });
+      return { records: 0 };
+    }
     if (!this.isOpen()) return { records: 0 };
     const { scheduler, tracker } = this.node;
     const slice = new TimeSlice(scheduler, nodeTimes.stepMs);
@@ -117,6 +132,7 @@ class Migrator {
     const { state, warn } = this.runtime;
     const now = this.node.scheduler.now();
     this.maxRecords = Math.min(records === 0 ? Infinity : 4 * records + 1, recordsPerBatch);
+    if (!this.hasLogged(state.progressOf(this.table))) this.logTally();
     this.loggedAt ??= now;
     if (now - this.loggedAt >= nodeTimes.progressMs && this.isOpen()) {
       this.loggedAt = now;
@@ -124,13 +140,32 @@ class Migrator {
     }
   }
 
+  /** Each migration is logged when it is under way, and when it is complete. */
+  private hasLogged({ names, next }: MigrationProgress): boolean {
+    const { logged } = this;
+    return logged?.names.length === names.length && (logged.next === null) === (next === null);
+  }
+
+  private logTally(): void {
+    const progress = this.runtime.state.progressOf(this.table);
+    const text = describeTally(this.table.name, progress);
+    if (text === null) return;
+    this.logged = progress;
+    this.runtime.warn(`${this.node.id}: ${text}`);
+  }
+
   private pause$({ kind, count }: MigrationFailure): Observable<unknown> {
-    const { store } = this.runtime.state;
+    const { state } = this.runtime;
+    const { store } = state;
     const { scheduler, tracker } = this.node;
     const { pauses, shortestPauseMs, longestPauseMs } = migrationTimes;
     const { firstMs, factor } = pauses[kind];
     const end$ = timer(Math.min(firstMs * factor ** (count - 1), longestPauseMs), scheduler);
-    if (kind !== 'full') return end$;
+    const corrected$ = tracker.applied$.pipe(
+      startWith(0),
+      filter(() => state.progressOf(this.table).failure === undefined),
+    );
+    if (kind !== 'full') return merge(end$, corrected$).pipe(take(1));
     const { bytes } = store;
     const freed$ = timer(shortestPauseMs, scheduler).pipe(
       switchMap(() => tracker.applied$.pipe(startWith(0))),
@@ -138,4 +173,8 @@ class Migrator {
     );
     return merge(end$, freed$).pipe(take(1));
   }
+}
+
+function awaitsLog({ next, tally }: MigrationProgress): boolean {
+  return next === null && tally !== undefined;
 }
