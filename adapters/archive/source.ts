@@ -12,6 +12,16 @@ export class ArchiveError extends Error {
   }
 }
 
+/** The files are intact, but have no store or app that this program can read. */
+export class UnknownData extends ArchiveError {
+  constructor(path: string, cause: unknown) {
+    const text =
+      'this is the data of a reducer, which only its program can read, or of a newer version of ' +
+      'rxraft';
+    super(path, text, { cause });
+  }
+}
+
 export type Entry = PositionedEntry<Uint8Array>;
 
 export interface Source {
@@ -59,4 +69,5 @@ export interface OpenRange {
   /** In an archive: the checksum of the file, and that of the file before it. */
   readonly checksum?: string;
   readonly previous?: string | null;
+  readonly history?: string;
 }

@@ -5,6 +5,7 @@ export { onEach } from './duties/duty.js';
 export { logFormats } from './formats.js';
 export type { NodeHandle } from './handle.js';
 export { handleOf } from './handle.js';
+export type { CommittedLog, LogArchiver } from './log-archiver.js';
 export type { Applied, Machine, MachineFormat, Pieces, Rank, Service } from './machine.js';
 export { plainFormat, plainService, trustedReplay } from './machine.js';
 export type { NodeView } from './node-view.js';

@@ -27,6 +27,7 @@ import { loadOutgoingEntries } from './operators/unloading.js';
 import type { Devices } from './options.js';
 import { askMembers, noAnswer } from './peers.js';
 import { LeaderRequests } from './requests/leader-requests.js';
+import { archiveDuty } from './state/committed-log.js';
 import type { StoredIndexes } from './state/log-indexes.js';
 import { inheritedAfter, storedIndexes } from './state/log-indexes.js';
 import type { NodeState } from './state/node-state.js';
@@ -83,7 +84,7 @@ export function buildNode<S>(
     priority$.next({ type: 'priorityChanged', priority: next });
   const ranking$ = onEach(priorities(node, service.rank$, reader ? recovered : null), setPriority);
   const snapshotCheck$ = checkpoint === null ? EMPTY : checkSnapshot(parts, store, state);
-  const { steering } = options;
+  const { steering, archiver } = options;
   const crash$ = steering?.crash$.pipe(tap(() => tracker.phase$.next('ended'))) ?? EMPTY;
 
   const consensus: Consensus<S> = pipe(
@@ -118,6 +119,7 @@ export function buildNode<S>(
       () => snapshotCheck$,
       ...ownDuties,
       ...(steering ? [steering.duty] : membershipDuties),
+      ...(archiver ? [archiveDuty(archiver, parts, store, state, core.node)] : []),
       ...duties,
       ...service.duties,
     ]),

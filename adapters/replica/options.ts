@@ -12,6 +12,7 @@ import type { CommandReader, Store } from '../storage/store.js';
 import type { AddressBookOptions } from './duties/address-book.js';
 import type { Duty } from './duties/duty.js';
 import type { OwnView } from './duties/own-view.js';
+import type { LogArchiver } from './log-archiver.js';
 import type { Machine } from './machine.js';
 import type { NodeAnswer, NodeRequest, NodeStatus } from './protocol.js';
 import type { Batch } from './operators/unloading.js';
@@ -161,6 +162,7 @@ export interface NodeOptions {
   readonly record?: ((line: string) => void) | undefined;
   readonly recordValues?: boolean | undefined;
   readonly priority?: Priority | undefined;
+  readonly archiver?: LogArchiver | undefined;
   readonly steering?: Steering | undefined;
   /** Observes local requests. The returned function gets the answer. */
   readonly onRequest?: (request: NodeRequest) => (answer: NodeAnswer | Failure) => void;

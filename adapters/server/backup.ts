@@ -11,9 +11,10 @@ import type { FileHandle } from 'node:fs/promises';
 import { open } from 'node:fs/promises';
 import { first, firstValueFrom, map, throwError, timeout } from 'rxjs';
 import * as v from 'valibot';
-import type { LogIndex } from '../../lib/position.js';
+import type { LogIndex, LogPosition } from '../../lib/position.js';
 import { errorMessage } from '../errors.js';
 import type { DialTls } from '../network/websocket/options.js';
+import type { Pieces } from '../replica/machine.js';
 import type { NodeAnswer, NodeRequest } from '../replica/protocol.js';
 import { nodeProtocol } from '../replica/protocol.js';
 import type { Connection } from '../rpc/node-connection.js';
@@ -51,8 +52,8 @@ const headSchema = v.object({
 export type BackupHead = v.InferOutput<typeof headSchema>;
 
 const maxHeadBytes = 4096;
-const lengthBytes = 4;
-const digestBytes = 32;
+export const lengthBytes = 4;
+export const digestBytes = 32;
 
 /** The longest answer of a node. */
 const maxPieceBytes = 16 << 20;
@@ -125,8 +126,7 @@ async function copyState(
     write(bytes);
   };
   const begin = (index: LogIndex): BackupHead => {
-    const format = `rxraft backup ${formatVersion}`;
-    const head = { format, cluster, index, term, time: new Date().toISOString() };
+    const head = backupHead(cluster, { index, term });
     add(Buffer.from(`${JSON.stringify(head)}\n`));
     return head;
   };
@@ -149,6 +149,25 @@ async function copyState(
   return written.head;
 }
 
+export function backupHead(cluster: string, { index, term }: LogPosition): BackupHead {
+  const format = `rxraft backup ${formatVersion}`;
+  return { format, cluster, index, term, time: new Date().toISOString() };
+}
+
+/** The bytes of a file with this layout. The checksum comes alone, and last. */
+export async function* framed(head: object, pieces: Pieces): AsyncGenerator<Buffer, void> {
+  const line = Buffer.from(`${JSON.stringify(head)}\n`);
+  const hash = createHash('sha256').update(line);
+  yield line;
+  for await (const piece of pieces) {
+    const chunk = Buffer.concat([Buffer.alloc(lengthBytes), piece]);
+    chunk.writeUInt32BE(piece.length);
+    hash.update(chunk);
+    yield chunk;
+  }
+  yield hash.digest();
+}
+
 /** An open backup. */
 export interface Backup {
   readonly head: BackupHead;
@@ -163,20 +182,38 @@ export interface Backup {
 
 /** Opens a backup while `use` runs. Rejects with a BackupError if the file is none, or damaged. */
 export async function withBackup<T>(path: string, use: (backup: Backup) => Promise<T>): Promise<T> {
-  if (await isStream(path)) {
-    throw new BackupError(path, "a backup can't be read from a pipe: save it to a file first");
-  }
-  const file = await open(path).catch((cause: unknown): never => {
-    throw new BackupError(path, `the file can't be read: ${errorMessage(cause)}`, { cause });
-  });
+  const file = await openFile(path);
   try {
-    const { size: bytes } = await file.stat();
-    const reader = new Reader(file, path);
-    const head = headOf(path, await reader.line());
-    return await use({ head, bytes, pieces: reader.pieces(bytes - digestBytes) });
+    return await use(await backupIn(file, path));
   } finally {
     await file.close();
   }
+}
+
+/** Opens a backup while its `pieces` are read. */
+export async function* backupPieces(path: string): AsyncGenerator<Uint8Array, void> {
+  const file = await openFile(path);
+  try {
+    yield* (await backupIn(file, path)).pieces;
+  } finally {
+    await file.close();
+  }
+}
+
+async function openFile(path: string): Promise<FileHandle> {
+  if (await isStream(path)) {
+    throw new BackupError(path, "a backup can't be read from a pipe: save it to a file first");
+  }
+  return open(path).catch((cause: unknown): never => {
+    throw new BackupError(path, `the file can't be read: ${errorMessage(cause)}`, { cause });
+  });
+}
+
+async function backupIn(file: FileHandle, path: string): Promise<Backup> {
+  const { size: bytes } = await file.stat();
+  const reader = new Reader(file, path);
+  const head = headOf(path, await reader.line());
+  return { head, bytes, pieces: reader.pieces(bytes - digestBytes) };
 }
 
 /** Reads a whole backup. Rejects with a BackupError if it is none, or damaged. */

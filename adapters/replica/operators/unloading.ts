@@ -45,7 +45,7 @@ function isLoaded(entries: Entries): entries is LoadedEntries {
 }
 
 /** Resolves with null if the store has deleted a batch. Rejects with a StoreError. */
-async function load(entries: Entries, reader?: CommandReader): Promise<LoadedEntries | null> {
+export async function loadEntries(entries: Entries, reader?: CommandReader): Promise<LoadedEntries | null> {
   if (isLoaded(entries)) return entries;
   const stored = await reader?.read(entries);
   const first = entries.prevPosition.index + 1;
@@ -62,7 +62,7 @@ export function loadEntriesToApply(
   reader?: CommandReader,
 ): Entries | Promise<Entries> {
   if (isLoaded(entries)) return entries;
-  return load(entries, reader).then((loaded) => {
+  return loadEntries(entries, reader).then((loaded) => {
     ensure(loaded !== null, () => `the entries after ${entries.prevPosition.index} are deleted`);
     return loaded;
   });
@@ -115,7 +115,7 @@ export function loadOutgoingEntries<S>(
 
       const enqueue = (to: NodeId, call: AppendEntriesCall<Batch>): void => {
         const send = async (): Promise<void> => {
-          const entries = subscriber.closed ? null : await load(call.entries, reader);
+          const entries = subscriber.closed ? null : await loadEntries(call.entries, reader);
           if (queues.get(to) === sent) queues.delete(to);
           if (entries === null) return;
           subscriber.next({ type: 'sendMessage', to, message: { ...call, entries } });

@@ -35,6 +35,7 @@ export async function withStore<S>(
       await lastValueFrom(end$, { defaultValue: null }).catch(fail);
     } finally {
       tracker.phase$.next('ended');
+      if (options.archiver) await options.archiver.close();
       await replay.close();
       if (file) await Promise.resolve(node?.filed?.finish()).finally(() => file.close());
       await store.close();

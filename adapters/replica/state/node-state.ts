@@ -52,11 +52,12 @@ export function nodeState<S>(
 ): NodeState<S> {
   const { options, scheduler, tracker, replicated, recent } = parts;
   const { machine, limits, snapshotEvery } = options;
-  const saved = new SavedState(replicated, store.snapshots, (fault, isPassing) => {
+  const onSaved = (fault: string | null, isPassing?: boolean): void => {
     if (tracker.phase === 'ended') return;
     if (isPassing !== true) tracker.onSnapshot(fault);
     if (fault !== null) snapshots.onFailed(fault);
-  });
+  };
+  const saved = new SavedState(replicated, store.snapshots, onSaved, options.archiver);
   const { file } = machine;
   const applied = (): LogPosition => log.appliedPosition;
   const filed = file && filedState(parts, file, store, saved, checkpoint, applied);

@@ -7,6 +7,7 @@ import { errorMessage, NotApplied, OutcomeUnknown } from '../../errors.js';
 import type { StateMachine } from '../../state-machine/state-machine.js';
 import type { Store } from '../../storage/store.js';
 import { FileFault } from '../file/state-file.js';
+import type { LogArchiver } from '../log-archiver.js';
 import type { ReplicaStore } from '../options.js';
 import type { ReplicatedState } from './replicated-state.js';
 import { headOf } from './snapshot-head.js';
@@ -26,6 +27,7 @@ export class SavedState<S> {
     private readonly store: SnapshotStore<S>,
     /** Called after each attempt to save, with the reason if it failed, or else null. */
     private readonly onSaved: (fault: string | null, isPassing?: boolean) => void,
+    private readonly archiver?: LogArchiver,
   ) {}
 
   get isLoading(): boolean {
@@ -47,6 +49,7 @@ export class SavedState<S> {
     const pieces = this.state.snapshot(true);
     try {
       const snapshot = await writeSnapshot(pieces, this.store);
+      if (this.archiver) await this.archiver.catchUp();
       this.onSaved(null);
       return snapshot;
     } catch (error) {

@@ -25,6 +25,10 @@ const outerFaults = { permission: 3, busy: 5, memory: 7, io: 10, full: 13, cantO
 /** Extended codes of `io` that mean unreadable blocks. */
 const readFaults = [266, 522, 8458];
 
+export function hasSqlite(): boolean {
+  return process.getBuiltinModule?.('node:sqlite') !== undefined;
+}
+
 /** Throws a ConfigError if the runtime has no SQLite. */
 export function sqliteFile(folder: string): OpenPageFile {
   const sqlite = process.getBuiltinModule?.('node:sqlite') as Sqlite | undefined;

@@ -1,0 +1,150 @@
+/**
+ * Says when a node writes its archive, and how far that is behind. The log of the node is the only
+ * buffer, so no write waits for the archive, and a slow folder costs no memory.
+ *
+ *     applied     -12-3--45-6---7-8--        S: a snapshot shortens the log
+ *     log         ------------S------
+ *     archive     -----a-----b-----c-        a: 1 to 3; b: 4 to 6; c: 7 and 8
+ */
+import type { Observable } from 'rxjs';
+import { exhaustMap, firstValueFrom, ignoreElements, interval, merge, race, timer } from 'rxjs';
+import { errorMessage } from '../errors.js';
+import type { CommittedLog, LogArchiver } from '../replica/index.js';
+import { onEach } from '../replica/index.js';
+import type { ArchiveStatus } from '../replica/node-status.js';
+import { revisionAt } from '../store/index.js';
+import type { ArchiveSettings } from './options.js';
+import { ArchiveWriter } from './writer.js';
+
+const copyEveryMs = 1000;
+const maintainEveryMs = 10_000;
+/** After a failure. A base that does not fit would otherwise fill the disk again and again. */
+const maintainAgainMs = 600_000;
+/** How long a snapshot or a stop waits for the archive. */
+const maxWaitMs = 3000;
+/** From this lag on, the node warns, and nothing waits for the archive. */
+const lateMs = 10_000;
+
+export class Archiver implements LogArchiver {
+  private running: { readonly log: CommittedLog; readonly writer: ArchiveWriter } | null = null;
+  private readonly ended = new AbortController();
+  private lastCopy: Promise<void> = Promise.resolve();
+  private nextCopy: Promise<void> | null = null;
+  /** When the oldest entry was applied that is not archived, and that no running copy includes. */
+  private behindSince: number | null = null;
+  private waitingSince: number | null = null;
+  private readonly faults: { copy?: string | undefined; maintenance?: string | undefined } = {};
+  private readonly retryAt = { copy: 0, maintenance: 0 };
+  private hasWarned = false;
+
+  /** Each text for `warn` follows the id of the node. */
+  constructor(
+    private readonly settings: ArchiveSettings,
+    private readonly warn: (text: string) => void,
+  ) {}
+
+  get notice(): string | undefined {
+    const { folder } = this.settings;
+    const fault = this.faults.copy ?? this.faults.maintenance;
+    if (fault !== undefined) return `can't write its archive in ${folder} (${fault})`;
+    if (this.behindMs < lateMs) return undefined;
+    const isUnnamed = this.running?.log.history === null;
+    const advice = isUnnamed ? 'upgrade all members' : `check ${folder}`;
+    return `has writes of ${Math.round(this.behindMs / 1000)} s ago that its archive lacks: ${advice}`;
+  }
+
+  status(): ArchiveStatus {
+    const { index = 0, gaps = 0 } = this.running?.writer ?? {};
+    return { revision: index && revisionAt(index), behindMs: Math.round(this.behindMs), gaps };
+  }
+
+  duty(log: CommittedLog): Observable<never> {
+    const { scheduler } = log;
+    const writer = new ArchiveWriter(this.settings, log, this.warn, this.ended.signal);
+    this.running = { log, writer };
+    const maintenanceMs = Math.max(copyEveryMs, Math.min(maintainEveryMs, this.settings.keepMs));
+    return merge(
+      onEach(log.applied$, () => {
+        this.waitingSince ??= scheduler.now();
+        this.behindSince ??= this.waitingSince;
+      }),
+      onEach(interval(copyEveryMs, scheduler), () => {
+        this.report();
+        if (this.behindSince !== null) void this.copy();
+      }),
+      interval(maintenanceMs, scheduler).pipe(
+        exhaustMap(() => this.maintain(writer)),
+        ignoreElements(),
+      ),
+    );
+  }
+
+  async catchUp(): Promise<void> {
+    if (this.running === null || this.behindSince === null) return;
+    // A copy that has failed is worth another try, but one that hangs is not.
+    if (this.behindMs >= lateMs && this.faults.copy === undefined) return;
+    await firstValueFrom(race(this.copy(), timer(maxWaitMs, this.running.log.scheduler)));
+  }
+
+  async close(): Promise<void> {
+    await this.catchUp();
+    this.ended.abort();
+    if (this.behindSince !== null && this.running?.log.history !== null) {
+      const cause = this.faults.copy === undefined ? '' : ` (${this.faults.copy})`;
+      this.warn(`stops with writes that its archive lacks${cause}: the next start adds them`);
+    }
+  }
+
+  private get now(): number {
+    return this.running?.log.scheduler.now() ?? 0;
+  }
+
+  private get behindMs(): number {
+    return this.behindSince === null ? 0 : this.now - this.behindSince;
+  }
+
+  /** Resolves after a copy that begins later than this call. One runs at a time. */
+  private copy(): Promise<void> {
+    this.nextCopy ??= this.lastCopy = this.lastCopy.then(() => this.copyNow());
+    return this.nextCopy;
+  }
+
+  private async copyNow(): Promise<void> {
+    this.nextCopy = null;
+    const begin = this.now;
+    if (this.running === null || this.ended.signal.aborted || begin < this.retryAt.copy) return;
+    const { log, writer } = this.running;
+    this.waitingSince = null;
+    try {
+      if (await writer.copy(log.index)) this.behindSince = this.waitingSince;
+      this.faults.copy = undefined;
+    } catch (error) {
+      this.faults.copy = errorMessage(error);
+      // Attempts to write a base into a full folder take at most a fifth of the time.
+      this.retryAt.copy = this.now + Math.min(4 * (this.now - begin), 60_000);
+    }
+  }
+
+  private async maintain(writer: ArchiveWriter): Promise<void> {
+    // An idle node notices a lost folder, too.
+    if (this.behindSince === null) await this.copy();
+    try {
+      await writer.prune();
+      if (this.now >= this.retryAt.maintenance && this.faults.copy === undefined) {
+        this.retryAt.maintenance = this.now + maintainAgainMs;
+        await writer.renewBase();
+        this.retryAt.maintenance = 0;
+      }
+      if (this.retryAt.maintenance === 0) this.faults.maintenance = undefined;
+    } catch (error) {
+      this.faults.maintenance = errorMessage(error);
+    }
+  }
+
+  /** Warns once when a trouble begins, and once when it has ended. */
+  private report(): void {
+    const { notice, hasWarned } = this;
+    this.hasWarned = notice !== undefined;
+    if (this.hasWarned !== hasWarned) this.warn(notice ?? 'writes its archive again');
+  }
+}

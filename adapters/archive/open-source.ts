@@ -1,0 +1,79 @@
+/** Finds out what a path is: an archive or a part of one, a backup, or the folder of a node. */
+import { stat } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
+import { errorMessage } from '../errors.js';
+import { backupPieces, verifyBackup, withBackup } from '../server/backup.js';
+import { segmentsIn } from '../storage/disk/folder.js';
+import { isIncidental } from '../storage/disk/system.js';
+import { describeCoverage } from './coverage.js';
+import type { Listing, RangeFile } from './files.js';
+import { gapsOf, listGroup, listNode, namesIn } from './files.js';
+import { readRange } from './range-file.js';
+import type { Base, EntryRange, KeptLog, Source } from './source.js';
+import { ArchiveError } from './source.js';
+import { openStoppedFolder } from './stopped-folder.js';
+
+type Warn = (text: string) => void;
+
+/** Rejects with an ArchiveError if the path has several histories. */
+export async function openSource(path: string, warn: Warn): Promise<Source> {
+  const sources = await openSources(path, warn);
+  if (sources.length === 1) return sources[0] as Source;
+  const lines = sources.map((each) => `\n  ${each.path} has ${describeCoverage(each)}`);
+  const text = 'it has several histories, as after a restore. Give the folder of one:';
+  throw new ArchiveError(path, text + lines.join(''));
+}
+
+/** One source for each history. */
+export async function openSources(path: string, warn: Warn): Promise<Source[]> {
+  const unreadable = (cause: unknown): never => {
+    throw new ArchiveError(path, `it can't be read: ${errorMessage(cause)}`, { cause });
+  };
+  if (!(await stat(path).catch(unreadable)).isDirectory()) return [await openBackup(path)];
+  const isOfNode = (await segmentsIn(path).catch(unreadable)).length > 0;
+  const histories = new Map<string, KeptLog[]>();
+  for (const listing of isOfNode ? [] : await nodesIn(path, 2).catch(unreadable)) {
+    const history = listing.path === path ? path : dirname(listing.path);
+    const log = await logOf(listing).catch(unreadable);
+    histories.set(history, [...(histories.get(history) ?? []), log]);
+  }
+  if (histories.size === 0) return [await openStoppedFolder(path, warn)];
+  return Array.from(histories, ([history, logs]) => ({ kind: 'archive', path: history, logs }));
+}
+
+async function openBackup(path: string): Promise<Source> {
+  const { index, time } = await withBackup(path, ({ head }) => Promise.resolve(head));
+  const bases = [baseOf({ path, index, time: Date.parse(time) })];
+  return { kind: 'backup', path, logs: [{ path, bases, ranges: [], gaps: [] }] };
+}
+
+async function nodesIn(folder: string, depth: number): Promise<Listing[]> {
+  const listing = await listNode(folder);
+  if (listing.bases.length + listing.groups.length > 0) return [listing];
+  const found: Listing[] = [];
+  for (const name of depth === 0 ? [] : await namesIn(folder)) {
+    if (isIncidental(name) || name.startsWith('.')) continue;
+    found.push(...(await nodesIn(join(folder, name), depth - 1)));
+  }
+  return found;
+}
+
+async function logOf(listing: Listing): Promise<KeptLog> {
+  const files: RangeFile[] = [];
+  for (const group of listing.groups) files.push(...(await listGroup(group)));
+  files.sort((a, b) => a.first - b.first);
+  const ranges = files.map((file): EntryRange => ({ ...file, open: () => readRange(file.path) }));
+  return { path: listing.path, bases: listing.bases.map(baseOf), ranges, gaps: gapsOf(listing) };
+}
+
+function baseOf({ path, index, time }: Omit<Base, 'open'>): Base {
+  const open: Base['open'] = async () => {
+    const { head } = await verifyBackup(path);
+    if (head.index !== index || Date.parse(head.time) !== time) {
+      throw new ArchiveError(path, 'the file has the content of another base');
+    }
+    const position = { term: head.term, index };
+    return { cluster: head.cluster, position, pieces: backupPieces(path) };
+  };
+  return { path, index, time, open };
+}

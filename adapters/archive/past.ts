@@ -1,0 +1,129 @@
+/** The data of one past moment. */
+import { noop } from 'rxjs';
+import type { LogPosition } from '../../lib/position.js';
+import type { Store } from '../store/index.js';
+import { areKeysOfApp, revisionAt } from '../store/index.js';
+import { basesOf, describeCoverage, holeAfter, lastIndexOf, stretchesOf } from './coverage.js';
+import type { Moment, Point } from './moment.js';
+import { describeMoment, describePoint, firstWriteAfter } from './moment.js';
+import { openSource } from './open-source.js';
+import { withPrivateStore } from './private-state.js';
+import type { PastOptions } from './replay.js';
+import { isDamage, Replay } from './replay.js';
+import type { Base, Source } from './source.js';
+import { ArchiveError } from './source.js';
+
+export interface Past {
+  readonly kind: Source['kind'];
+  readonly cluster: string;
+  readonly position: LogPosition;
+  /** The last log entry of the source, which may be far beyond `position`. */
+  readonly lastIndex: number;
+  readonly point: Point;
+  readonly isApp: boolean;
+  /** A private copy without indexes. After many changes, await `store.file?.makeRoom()`. */
+  readonly store: Store;
+  /** The pieces of a backup of the store as it is at the call. */
+  snapshot(): Iterable<Uint8Array>;
+}
+
+/** Where a replay ends. */
+export interface Target {
+  readonly at: Moment | undefined;
+  readonly revision: number;
+  /** For a time: the first write that is later. */
+  readonly next: Point | null;
+}
+
+/**
+ * Reads an archive, a backup or the folder of a stopped node, and changes none of them. Rejects
+ * with an ArchiveError, a BackupError or a StoreError before `use` is called.
+ */
+export async function withPast<T>(
+  from: string,
+  options: PastOptions,
+  use: (past: Past) => Promise<T>,
+): Promise<T> {
+  const source = await openSource(from, options.onWarning ?? noop);
+  const target = await targetOf(source, options);
+  return withPrivateStore(async (store) => {
+    const replay = new Replay(source, store, options);
+    await reach(replay, target, options.onWarning ?? noop);
+    return use({
+      kind: source.kind,
+      cluster: replay.cluster,
+      position: replay.position,
+      lastIndex: lastIndexOf(source),
+      point: replay.point,
+      isApp: areKeysOfApp(store.keys),
+      store,
+      snapshot: () => replay.state.snapshot(),
+    });
+  });
+}
+
+/** Rejects with an ArchiveError if no files lead to the moment. */
+export async function targetOf(source: Source, { at, onWarning }: PastOptions): Promise<Target> {
+  const end = revisionAt(lastIndexOf(source));
+  const next = at && 'time' in at ? await firstWriteAfter(source, at.time, onWarning ?? noop) : null;
+  const revision = at && 'revision' in at ? at.revision : next ? next.revision - 1 : end;
+  const stretch = stretchesOf(source).findLast(({ base }) => revisionAt(base.index) <= revision);
+  if (stretch === undefined) throw notCovered(source, at, 'it is before the first snapshot');
+  if (revision > end) throw notCovered(source, at, 'it is after the end');
+  if (revision <= revisionAt(stretch.last)) return { at, revision, next };
+  throw notCovered(source, at, holeAfter(source, stretch.last).text);
+}
+
+/** Begins with the newest base before the target, and tries older ones if that is not enough. */
+async function reach(replay: Replay, target: Target, warn: (text: string) => void): Promise<void> {
+  const isBefore = ({ index }: Base): boolean => revisionAt(index) <= target.revision;
+  const start = stretchesOf(replay.source).findLast(({ base }) => isBefore(base))?.base.index ?? 0;
+  const bases = basesOf(replay.source).filter((base) => base.index >= start && isBefore(base));
+  const damages: Error[] = [];
+  let doubt: Error | null = null;
+  for (const base of bases.reverse()) {
+    try {
+      await replay.load(base);
+    } catch (error) {
+      if (!isDamage(error)) throw error;
+      damages.push(error);
+      continue;
+    }
+    for (const { message } of damages.splice(0)) warn(`${message}. Read ${base.path}`);
+    await replay.advance(target.revision).catch((error: unknown) => {
+      if (isDamage(error)) {
+        error.message += `. Use another copy, or read up to ${describePoint(replay.point)} with --at`;
+      }
+      throw error;
+    });
+    doubt = doubtOf(replay, base, target);
+    if (doubt === null) return;
+    if (replay.firstTime !== undefined) break;
+  }
+  throw damages[0] ?? (doubt as Error);
+}
+
+/** A time is covered if the last write is not later, and the next one is. Null: it is covered. */
+export function doubtOf(replay: Replay, base: Base, { at, next }: Target): ArchiveError | null {
+  if (at === undefined || 'revision' in at) return null;
+  const { source, point, firstTime } = replay;
+  if (firstTime !== undefined && point.time === null) {
+    const text = 'an older leader has logged writes without a time, so give a revision';
+    return notCovered(source, at, text);
+  }
+  const time = point.time ?? base.time;
+  if (time > at.time) {
+    const before = stretchesOf(source).findLast(({ last }) => last < base.index);
+    const first = next ? `the first write, ${describePoint(next)}` : 'the snapshot';
+    return notCovered(source, at, before ? holeAfter(source, before.last).text : `it is before ${first}`);
+  }
+  if (next !== null || time === at.time) return null;
+  const text = `the data ends at ${describePoint(point)}, and later writes may be missing`;
+  return notCovered(source, at, `${text}. For that end, give --at ${point.revision}`);
+}
+
+function notCovered(source: Source, at: Moment | undefined, reason: string): ArchiveError {
+  const moment = at ? describeMoment(at) : 'the end';
+  const rest = `The ${source.kind} has ${describeCoverage(source)}`;
+  return new ArchiveError(source.path, `${moment} is not covered: ${reason}.\n${rest}`);
+}

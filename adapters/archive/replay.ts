@@ -1,0 +1,179 @@
+/** Loads a base, and applies the entries after it as a node does. */
+import type { LogPosition } from '../../lib/position.js';
+import { origin } from '../../lib/position.js';
+import { DecodeError } from '../codec/values.js';
+import type { Pieces } from '../replica/index.js';
+import { Pace } from '../replica/index.js';
+import { historyNote } from '../replica/state/notes.js';
+import { ReplicatedState } from '../replica/state/replicated-state.js';
+import { BackupError } from '../server/backup.js';
+import type { Store } from '../store/index.js';
+import { revisionAt } from '../store/index.js';
+import { holeAfter, indexOf } from './coverage.js';
+import type { Moment, Point } from './moment.js';
+import { describePoint } from './moment.js';
+import { readingMachine } from './private-state.js';
+import type { Base, Entry, EntryRange, KeptLog, OpenRange, Source } from './source.js';
+import { ArchiveError, UnknownData } from './source.js';
+import { stepsOf } from './steps.js';
+
+export interface PastOptions {
+  /** Default: the end of the source. */
+  readonly at?: Moment | undefined;
+  readonly signal?: AbortSignal | undefined;
+  readonly onProgress?: ((text: string) => void) | undefined;
+  readonly onWarning?: ((text: string) => void) | undefined;
+}
+
+/** Whether the error is about one file, for which another one may stand in. */
+export function isDamage(error: unknown): error is Error {
+  if (error instanceof UnknownData) return false;
+  return error instanceof ArchiveError || error instanceof BackupError;
+}
+
+export class Replay {
+  state: ReplicatedState;
+  cluster = '';
+  /** Of the last entry that is applied, or partly applied. */
+  position: LogPosition = origin;
+  /** Of the last write, also while it is applied. At first it is that of the base. */
+  point: Point = { revision: 0, time: null };
+  /** The time of the first write after the base. Undefined: there was none. */
+  firstTime: number | null | undefined;
+  /** Runs after each entry. */
+  onEntry: (() => Promise<void>) | undefined;
+  private opened: { log: KeptLog; range: EntryRange; checksum: string | undefined } | null = null;
+  private readonly pace = new Pace(50);
+
+  constructor(
+    readonly source: Source,
+    readonly store: Store,
+    private readonly options: PastOptions,
+  ) {
+    this.state = new ReplicatedState(readingMachine(store));
+  }
+
+  /** A damaged base leaves the state as it is. */
+  async load(base: Base): Promise<void> {
+    this.options.onProgress?.('Checking the snapshot');
+    const { cluster, position, pieces } = await base.open();
+    this.store.format.active = 0;
+    this.state = new ReplicatedState(this.state.machine);
+    try {
+      (await this.state.restore(this.counted(pieces)))();
+    } catch (cause) {
+      throw cause instanceof DecodeError ? new UnknownData(this.source.path, cause) : cause;
+    }
+    this.cluster = cluster;
+    this.position = position;
+    this.point = { revision: revisionAt(base.index), time: null };
+    this.firstTime = undefined;
+  }
+
+  /**
+   * Applies the writes up to a revision. It can be called again only if that is the end of an
+   * entry. Rejects with an ArchiveError at a missing or damaged file, before it applies any of it.
+   */
+  async advance(revision: number): Promise<void> {
+    const start = this.position.index;
+    const end = indexOf(revision);
+    while (this.position.index < end) {
+      const before = this.position.index;
+      for await (const entry of (await this.openNext()).entries) {
+        if (entry.position.index <= before) continue;
+        if (entry.position.index > end) break;
+        this.apply(entry, revision);
+        await this.store.file?.makeRoom();
+        await this.onEntry?.();
+        if (!this.pace.isDue) continue;
+        const percent = Math.floor((100 * (this.position.index - start)) / (end - start));
+        await this.pause(`Replaying the log: ${percent}%, at ${describePoint(this.point)}`);
+      }
+      if (this.position.index === before) throw this.broken();
+    }
+  }
+
+  /** Opens a range with the next entry. It stays with one node while that has one. */
+  private async openNext(): Promise<OpenRange> {
+    const { source, opened } = this;
+    const next = this.position.index + 1;
+    const faults: Error[] = [];
+    for (const log of new Set([...(opened ? [opened.log] : []), ...source.logs])) {
+      const range = rangeWith(log, next);
+      if (range === undefined) continue;
+      try {
+        const content = await range.open();
+        this.requireLink(log, range, content);
+        this.opened = { log, range, checksum: content.checksum };
+        for (const { message } of faults) this.options.onWarning?.(`${message}. Read ${range.path}`);
+        return content;
+      } catch (error) {
+        if (!isDamage(error)) throw error;
+        faults.push(error);
+      }
+    }
+    throw faults[0] ?? new ArchiveError(source.path, holeAfter(source, next - 1).text);
+  }
+
+  private requireLink(log: KeptLog, range: EntryRange, { history, previous }: OpenRange): void {
+    const { opened } = this;
+    if (history !== undefined && history !== (this.state.notes.get(historyNote) ?? history)) {
+      throw new ArchiveError(range.path, 'the file belongs to another history than those before');
+    }
+    const follows = opened?.log === log && opened.range.last + 1 === range.first;
+    if (follows && (previous ?? opened.checksum) !== opened.checksum) {
+      throw new ArchiveError(range.path, `its checksum does not continue ${opened.range.path}`);
+    }
+  }
+
+  private apply(next: Entry, upTo: number): void {
+    const { term, index } = next.position;
+    const isInTerm = next.entry.type === 'term' || term === this.position.term;
+    if (index !== this.position.index + 1 || !isInTerm) throw this.broken();
+    for (const { item, offset, revision, time } of stepsOf(next)) {
+      if (revision > upTo) break;
+      if ('command' in item) {
+        this.point = { revision, time };
+        this.firstTime ??= time;
+      }
+      try {
+        this.state.apply(item, { term, index, offset });
+      } catch (cause) {
+        // Any other error refuses the command, as it does on each node.
+        if (cause instanceof DecodeError) throw new UnknownData(this.source.path, cause);
+      }
+    }
+    this.position = next.position;
+  }
+
+  private broken(): ArchiveError {
+    const { path } = this.opened?.range ?? this.source;
+    return new ArchiveError(path, `it does not continue log entry ${this.position.index}`);
+  }
+
+  private async *counted(pieces: Pieces): AsyncGenerator<Uint8Array, void> {
+    let bytes = 0;
+    for await (const piece of pieces) {
+      yield piece;
+      bytes += piece.length;
+      if (this.pace.isDue) await this.pause(`Loading the snapshot: ${Math.round(bytes / 1e6)} MB`);
+    }
+  }
+
+  private async pause(progress: string): Promise<void> {
+    this.options.onProgress?.(progress);
+    await this.pace.pause();
+    this.options.signal?.throwIfAborted();
+  }
+}
+
+function rangeWith({ ranges }: KeptLog, index: number): EntryRange | undefined {
+  let [low, high] = [0, ranges.length];
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if ((ranges[middle] as EntryRange).first <= index) low = middle + 1;
+    else high = middle;
+  }
+  const range = ranges[low - 1];
+  return range !== undefined && index <= range.last ? range : undefined;
+}

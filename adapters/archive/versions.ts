@@ -1,0 +1,85 @@
+/** All versions of one key. */
+import { noop } from 'rxjs';
+import type { Key } from '../store/index.js';
+import { areKeysOfApp, revisionAt, revisionOf, valueOf } from '../store/index.js';
+import { basesOf, holeAfter, stretchesOf } from './coverage.js';
+import type { Point } from './moment.js';
+import { openSource } from './open-source.js';
+import { doubtOf, targetOf } from './past.js';
+import { withPrivateStore } from './private-state.js';
+import type { PastOptions } from './replay.js';
+import { isDamage, Replay } from './replay.js';
+import type { Base } from './source.js';
+
+export type Version =
+  | {
+      readonly type: 'version';
+      readonly point: Point;
+      /** Null: the key was deleted. */
+      readonly value: Uint8Array | null;
+      readonly isApp: boolean;
+      /** It was written at an unknown time, before the part that the source covers. */
+      readonly isFromBase: boolean;
+    }
+  /** Versions may be missing here. `isFault`: a file is missing or damaged. */
+  | { readonly type: 'gap'; readonly text: string; readonly isFault: boolean };
+
+/** Reports the oldest version first. Resolves with the point reached, or rejects like `withPast`. */
+export async function readVersions(
+  from: string,
+  key: Key,
+  options: PastOptions,
+  onVersion: (version: Version) => Promise<void> | void,
+): Promise<Point> {
+  const source = await openSource(from, options.onWarning ?? noop);
+  const target = await targetOf(source, options);
+  const bases = basesOf(source).filter(({ index }) => revisionAt(index) <= target.revision);
+  const stretches = stretchesOf(source);
+  return withPrivateStore(async (store) => {
+    const replay = new Replay(source, store, options);
+    const found: Version[] = [];
+    /** Of the last version. Null: the key is absent. */
+    let lastRevision: number | null = null;
+    const add = (point: Point, bytes: Uint8Array | null, isFromBase: boolean): void => {
+      const value = bytes && new Uint8Array(bytes);
+      found.push({ type: 'version', point, value, isApp: areKeysOfApp(store.keys), isFromBase });
+      lastRevision = value && point.revision;
+    };
+    const report = async (): Promise<void> => {
+      for (const version of found.splice(0)) await onVersion(version);
+    };
+    const readFrom = async (base: Base): Promise<void> => {
+      await replay.load(base);
+      const record = store.keys.get(key);
+      const revision = record && revisionOf(record);
+      const point = { revision: revision ?? replay.point.revision, time: null };
+      if (revision !== lastRevision) add(point, record && valueOf(record), true);
+      await report();
+      await replay.advance(target.revision);
+    };
+    replay.onEntry = report;
+    store.commit$.subscribe(({ changes }) => {
+      const change = changes.findLast((each) => each.key === key);
+      if (change !== undefined) add(replay.point, change.value, false);
+    });
+    let fault: unknown;
+    for (const base of bases) {
+      if (base.index <= replay.position.index && replay.point.revision > 0) continue;
+      try {
+        await readFrom(base);
+      } catch (error) {
+        if (!isDamage(error)) throw error;
+        const { index } = replay.position;
+        const isAtEnd = index >= base.index && stretches.some(({ last }) => last === index);
+        const isFault = !isAtEnd || !holeAfter(source, index).isGap;
+        found.push({ type: 'gap', text: error.message, isFault });
+        fault = error;
+        continue;
+      }
+      fault = doubtOf(replay, base, target);
+      if (fault === null) return replay.point;
+      break;
+    }
+    throw fault;
+  });
+}
