@@ -30,6 +30,7 @@ import { watchdogOf } from './watchdog.js';
 
 export { ConfigError } from '../../lib/config.js';
 export { ListenError, StoreError } from '../server/index.js';
+export type { ArchiveOptions } from '../key-value/index.js';
 export type { AttachOptions } from './attach.js';
 export type { Change } from './live/changes.js';
 export type { AppReadOptions } from './live/logins.js';

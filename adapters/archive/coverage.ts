@@ -66,7 +66,9 @@ export function holeAfter({ logs }: Source, index: LogIndex): { text: string; is
     .flatMap(({ gaps }) => gaps)
     .find(({ first, last }) => first <= index + 1 && index < last);
   const ends = logs.flatMap(({ ranges, bases, gaps }) => [
-    ...[ranges, gaps].map((spans) => (spans.find(({ first }) => first > index + 1)?.first ?? Infinity) - 1),
+    ...[ranges, gaps].map(
+      (spans) => (spans.find(({ first }) => first > index + 1)?.first ?? Infinity) - 1,
+    ),
     bases.find((base) => base.index > index)?.index ?? Infinity,
   ]);
   const span: Span = { first: index + 1, last: Math.min(...ends) };

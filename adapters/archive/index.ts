@@ -6,6 +6,7 @@ export type { Moment, Point } from './moment.js';
 export { describePoint } from './moment.js';
 export type { Past } from './past.js';
 export { withPast } from './past.js';
+export { withPrivateStore } from './private-state.js';
 export type { PastOptions } from './replay.js';
 export { ArchiveError, UnknownData } from './source.js';
 export { verifySource } from './verify.js';

@@ -35,7 +35,10 @@ export function archiveSettings(given: unknown, dataFolder: string): ArchiveSett
     throw new ConfigError('archive', 'give keepDays as a number above 0');
   }
   if (/^\w{2,}:\/\//.test(folder)) {
-    throw new ConfigError('archive', 'give a folder instead of a URL, and copy it with a sync tool');
+    throw new ConfigError(
+      'archive',
+      'give a folder instead of a URL, and copy it with a sync tool',
+    );
   }
   if ((resolve(folder) + sep).startsWith(resolve(dataFolder) + sep)) {
     throw new ConfigError('archive', 'give a folder outside of the data folder of the node');

@@ -65,7 +65,8 @@ export async function withPast<T>(
 /** Rejects with an ArchiveError if no files lead to the moment. */
 export async function targetOf(source: Source, { at, onWarning }: PastOptions): Promise<Target> {
   const end = revisionAt(lastIndexOf(source));
-  const next = at && 'time' in at ? await firstWriteAfter(source, at.time, onWarning ?? noop) : null;
+  const next =
+    at && 'time' in at ? await firstWriteAfter(source, at.time, onWarning ?? noop) : null;
   const revision = at && 'revision' in at ? at.revision : next ? next.revision - 1 : end;
   const stretch = stretchesOf(source).findLast(({ base }) => revisionAt(base.index) <= revision);
   if (stretch === undefined) throw notCovered(source, at, 'it is before the first snapshot');
@@ -115,7 +116,11 @@ export function doubtOf(replay: Replay, base: Base, { at, next }: Target): Archi
   if (time > at.time) {
     const before = stretchesOf(source).findLast(({ last }) => last < base.index);
     const first = next ? `the first write, ${describePoint(next)}` : 'the snapshot';
-    return notCovered(source, at, before ? holeAfter(source, before.last).text : `it is before ${first}`);
+    return notCovered(
+      source,
+      at,
+      before ? holeAfter(source, before.last).text : `it is before ${first}`,
+    );
   }
   if (next !== null || time === at.time) return null;
   const text = `the data ends at ${describePoint(point)}, and later writes may be missing`;

@@ -8,7 +8,7 @@ import { errorMessage } from '../errors.js';
 import type { Machine } from '../replica/index.js';
 import { logFormats, plainService } from '../replica/index.js';
 import { hasSqlite, sqliteFile } from '../storage/disk/sqlite-file.js';
-import type { Store } from '../store/index.js';
+import type { OpenPageFile, Store } from '../store/index.js';
 import {
   createStore,
   decodeTransaction,
@@ -19,14 +19,17 @@ import {
 import { ArchiveError } from './source.js';
 
 /** Keeps the records in a temporary file where Node has SQLite, and otherwise in memory. */
-export async function withPrivateStore<T>(use: (store: Store) => Promise<T>): Promise<T> {
-  if (!hasSqlite()) return use(createStore({}));
+export async function withPrivateStore<T>(
+  use: (store: Store) => Promise<T>,
+  create: (options: { openFile?: OpenPageFile }) => Store = createStore,
+): Promise<T> {
+  if (!hasSqlite()) return use(create({}));
   const failed = (cause: unknown): never => {
     const text = `the data can't be copied here (${errorMessage(cause)}): set TMPDIR`;
     throw new ArchiveError(tmpdir(), `${text} to a folder with room for it`, { cause });
   };
   const folder = await mkdtemp(join(tmpdir(), 'rxraft-past-')).catch(failed);
-  const store = createStore({ openFile: sqliteFile(folder) });
+  const store = create({ openFile: sqliteFile(folder) });
   let fault: unknown;
   const watch = store.file?.fault$.subscribe((error) => (fault ??= error));
   try {

@@ -105,7 +105,8 @@ export class Replay {
         const content = await range.open();
         this.requireLink(log, range, content);
         this.opened = { log, range, checksum: content.checksum };
-        for (const { message } of faults) this.options.onWarning?.(`${message}. Read ${range.path}`);
+        for (const { message } of faults)
+          this.options.onWarning?.(`${message}. Read ${range.path}`);
         return content;
       } catch (error) {
         if (!isDamage(error)) throw error;

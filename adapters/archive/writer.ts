@@ -133,7 +133,9 @@ export class ArchiveWriter {
     await this.addBase(listing.path, hasGap ? gap.first : undefined);
     if (hasGap) {
       const advice = 'The archive of another node may have them';
-      this.warn(`has a gap in its archive: a snapshot has replaced ${describeSpan(gap)}. ${advice}`);
+      this.warn(
+        `has a gap in its archive: a snapshot has replaced ${describeSpan(gap)}. ${advice}`,
+      );
     } else if (this.index > 0) {
       this.warn(`has found no base in ${listing.path}, and has begun its archive again`);
     }

@@ -15,6 +15,7 @@ export { ConfigError } from '../../lib/config.js';
 export { ListenError } from '../server/listen.js';
 export { StoreError } from '../storage/store.js';
 export type { KeyValueNode } from './local.js';
+export type { ArchiveOptions } from '../archive/options.js';
 export type { StoreNodeOptions } from './options.js';
 
 /**

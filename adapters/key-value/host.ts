@@ -2,6 +2,8 @@
 import { readdir } from 'node:fs/promises';
 import { getHeapStatistics } from 'node:v8';
 import { ConfigError } from '../../lib/config.js';
+import { Archiver } from '../archive/archiver.js';
+import { archiveSettings } from '../archive/options.js';
 import type { Machine } from '../replica/machine.js';
 import type { Identity } from '../rpc/identity.js';
 import { HostedNode } from '../server/host.js';
@@ -16,11 +18,12 @@ import { answerPage } from './dashboard.js';
 import { followDisk } from './disk-budget.js';
 import { markSupport } from './http/event-id.js';
 import { storeRoutes } from './http/routes.js';
+import type { StoreNodeOptions } from './options.js';
 import type { Answer, Request } from './protocol.js';
 import { toNodeRequest } from './protocol.js';
 import { auditLabels, refuseKeys } from './rights.js';
 
-type StoreHostOptions = HostOptions & { readonly maxStateBytes?: number };
+type StoreHostOptions = HostOptions & Pick<StoreNodeOptions, 'maxStateBytes' | 'archive'>;
 type Hooks = Pick<HostOptions, 'onOpened' | 'onDiskSpace'>;
 
 /** Lower values save disk space and shorten a restart, but reduce the throughput. */
@@ -64,6 +67,7 @@ export function hostStore(options: StoreHostOptions, store: Store, machine: Mach
     {
       ...options,
       ...(store.file ? diskHooks(options, store) : memoryHooks(options, store, machine)),
+      archiver: archiverOf(options, machine),
       snapshotEvery: { ...snapshotAfter, ...options.snapshotEvery },
       authorize: options.authorize ?? refuseKeys,
       describe: options.describe ?? auditLabels,
@@ -74,6 +78,14 @@ export function hostStore(options: StoreHostOptions, store: Store, machine: Mach
     },
     machine,
   );
+}
+
+function archiverOf(
+  { archive, folder, id }: StoreHostOptions,
+  machine: Machine,
+): Archiver | undefined {
+  if (archive === undefined) return undefined;
+  return new Archiver(archiveSettings(archive, folder), (text) => machine.warn(`${id} ${text}`));
 }
 
 /** Sets the default limit before the first write, and after each measurement. */

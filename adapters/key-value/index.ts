@@ -2,6 +2,7 @@
 export { cellOf, listing, maxRows, readableRanges } from './dashboard-rows.js';
 export { hostStore, storeSettingsOf } from './host.js';
 export { maxJsonBytes, parseJson } from './json-text.js';
+export type { ArchiveOptions } from '../archive/options.js';
 export type { StoreNodeOptions } from './options.js';
 export { refuseForeignOptions } from './options.js';
 export { auditLabelsWith, rangesOfRequest, refuseKeys } from './rights.js';

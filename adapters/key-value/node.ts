@@ -2,6 +2,7 @@
 import type { Observable } from 'rxjs';
 import { debounceTime, distinctUntilChanged, filter, map, take, tap } from 'rxjs';
 import type { NodeId } from '../../lib/position.js';
+import type { ArchiveOptions } from '../archive/options.js';
 import type { HostEvent } from '../server/events.js';
 import type { HostOptions } from '../server/options.js';
 import type { SecurityOptions } from '../server/security/security.js';
@@ -37,6 +38,8 @@ export interface KeyValueNodeOptions
   readonly maxStateBytes?: number;
   /** Keeps the keys in a file in `folder`, not in memory. Needs Node 22.13. Default false. */
   readonly onDisk?: boolean;
+  /** Keeps every write in a folder, so that any past moment can be read. Default: no archive. */
+  readonly archive?: ArchiveOptions | undefined;
   /** Writes each event of the protocol to a file. */
   readonly trace?: Omit<TraceFileOptions, 'onEnded'>;
   /** Records the node in a file, for `rxraft replay` and the lab. */

@@ -1,5 +1,6 @@
 /** The options of a store or an app in a user's program. */
 import { ConfigError } from '../../lib/config.js';
+import type { ArchiveOptions } from '../archive/options.js';
 import type { NodeOptions } from '../replica/options.js';
 import type { HostOptions } from '../server/options.js';
 import type { ProgramOptions } from '../server/program-options.js';
@@ -17,6 +18,8 @@ export interface StoreNodeOptions extends ProgramOptions {
   readonly maxStateBytes?: number;
   /** Keeps the records in a file in `folder`, not in memory. Needs Node 22.13. Default false. */
   readonly onDisk?: boolean;
+  /** Keeps every write in a folder, so that any past moment can be read. Default: no archive. */
+  readonly archive?: ArchiveOptions | undefined;
 }
 
 type Inner = keyof HostOptions | keyof NodeOptions | 'store' | 'network';
@@ -33,6 +36,7 @@ const refusals: Record<Foreign, string> = {
   ...{ auditName: ofReducer, shrinksState: ofReducer },
   ...{ contacts: internal, describe: internal, routes: internal, onPageRequest: internal },
   machine: internal,
+  archiver: 'the option is called archive',
   store: internal,
   network: internal,
   clock: internal,

@@ -1,7 +1,7 @@
 /** The options of a node with a folder and a port. */
 import type { RequestListener } from 'node:http';
 import type { NodeId } from '../../lib/position.js';
-import type { ArchiveStatus, NodeStatus } from '../replica/node-status.js';
+import type { NodeStatus } from '../replica/node-status.js';
 import type { NodeOptions } from '../replica/options.js';
 import type { ProcedureFigures } from '../replica/procedure-figures.js';
 import type { NodeAnswer, NodeRequest } from '../replica/protocol.js';
@@ -39,7 +39,7 @@ export interface RouteHost extends RequestHandler {
 export interface HostOptions
   extends
     Pick<NodeOptions, 'id' | 'snapshotEvery' | 'limits' | 'timeoutMs' | 'priority'>,
-    Pick<NodeOptions, 'trace' | 'record' | 'recordValues'>,
+    Pick<NodeOptions, 'trace' | 'record' | 'recordValues' | 'archiver'>,
     SecurityOptions {
   /** The same on all nodes of a cluster. Null: read the name from the folder, or ask a contact. */
   readonly cluster: string | null;
@@ -76,8 +76,6 @@ export interface HostOptions
   readonly onOpened?: (store: Pick<DiskStore<unknown>, 'recovered' | 'snapshots'>) => Promise<void>;
   /** Gets each measurement of the disk. It must not reject. */
   readonly onDiskSpace?: (space: DiskSpace) => Promise<void>;
-  /** Writes the archive. Its notice follows the id of the node. Default: no archive. */
-  readonly archiver?: { status(): ArchiveStatus; readonly notice: string | undefined } | undefined;
   /** Says why a trace or recording has ended. */
   readonly traceWarning?: () => string | undefined;
   /** Answers the put, get and list requests of the dashboard. */

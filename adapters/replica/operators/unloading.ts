@@ -45,7 +45,10 @@ function isLoaded(entries: Entries): entries is LoadedEntries {
 }
 
 /** Resolves with null if the store has deleted a batch. Rejects with a StoreError. */
-export async function loadEntries(entries: Entries, reader?: CommandReader): Promise<LoadedEntries | null> {
+export async function loadEntries(
+  entries: Entries,
+  reader?: CommandReader,
+): Promise<LoadedEntries | null> {
   if (isLoaded(entries)) return entries;
   const stored = await reader?.read(entries);
   const first = entries.prevPosition.index + 1;
