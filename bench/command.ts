@@ -2,6 +2,7 @@
 import { writeFileSync } from 'node:fs';
 import { Command, Option } from 'commander';
 import { appPart } from './app/part.js';
+import { archivePart } from './archive/part.js';
 import { boardPart } from './board/part.js';
 import { capacityPart } from './capacity/part.js';
 import { chart } from './chart.js';
@@ -44,6 +45,7 @@ export const parts: readonly Part[] = [
     appPart,
     boardPart,
     transfersPart,
+    archivePart,
     capacityPart,
     restartPart,
     largePart,

@@ -10,6 +10,7 @@ import { addPastOptions } from './past/flags.js';
 import { isFileName, requireOutside } from './past/output-path.js';
 import type { ReaderFlags } from './past/readers.js';
 import { withReader } from './past/readers.js';
+import { exportSqlite } from './sqlite/export.js';
 import type { KeyReader } from './store.js';
 import { jsonKey, keyCount, pagesOf } from './store.js';
 
@@ -29,6 +30,7 @@ With --from, write a file as ./NAME or NAME.jsonl.
 
 interface ExportFlags extends ReaderFlags {
   readonly prefix?: string;
+  readonly sqlite?: string;
 }
 
 const tooMany = 'too many arguments: give one file';
@@ -38,10 +40,12 @@ export function addExportCommand(program: Command): void {
     .argument('[file]', '- is standard output', '-')
     .option('--prefix <text>', 'only the keys that begin with this')
     .option('--hex', 'the prefix is given in hexadecimal')
+    .option('--sqlite <file>', 'write a new SQLite database instead (needs Node 22.13)')
     .option('--raw', rawHelp)
     .addHelpText('after', help)
     .allowExcessArguments()
     .action(async (first: string, flags: ExportFlags, { args }: Command) => {
+      if (flags.sqlite !== undefined) return exportSqlite(flags.sqlite, args, flags);
       if (args.length > 2) throw new UsageError(tooMany);
       await withReader(flags, {
         app: (records) => exportRecords(records, [first, args[1]], flags),

@@ -18,6 +18,8 @@ import type { Server } from './server.js';
 const program = fileURLToPath(new URL('server.js', import.meta.url));
 
 export class Contender {
+  /** Of the nodes, once they are started. */
+  addresses: readonly string[] = [];
   private readonly processes: NodeProcess[] = [];
   private readonly pages: Page[] = [];
   private readonly ledger = new Ledger();
@@ -28,15 +30,26 @@ export class Contender {
     private readonly nodeCount = 1,
   ) {}
 
-  /** The first node has the higher priority, so the pages connect to the leader. */
-  async start(base: string): Promise<void> {
+  /**
+   * The first node has the higher priority, so the pages connect to the leader. With `archives`,
+   * each node of an app writes an archive into the subfolder with its id.
+   */
+  async start(base: string, archives?: string): Promise<void> {
     const { kind } = this;
     const [address = '', ...addresses] = await freeAddresses(1 + this.nodeCount);
+    this.addresses = addresses;
     const url = new URL(`ws://${address}/live`);
     const nodes = Object.fromEntries(addresses.map((each, at) => [`n${at}`, each]));
     for (const id of Object.keys(nodes)) {
       const role = id === 'n0' ? { priority: 2, port: +url.port } : { priority: 1, port: null };
-      const server: Server = { kind, id, nodes, folder: mkdtempSync(join(base, kind)), ...role };
+      const server: Server = {
+        kind,
+        id,
+        nodes,
+        folder: mkdtempSync(join(base, kind)),
+        ...role,
+        ...(archives && { archive: { folder: join(archives, id) } }),
+      };
       this.processes.push(nodeProcess(process.execPath, [program, JSON.stringify(server)]));
     }
     (await this.whileRunning(eventually(() => plainPage(url.href), 60_000))).close();

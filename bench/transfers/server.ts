@@ -10,6 +10,7 @@ export interface Server extends ServerOptions {
   readonly kind: 'app' | 'appOnDisk' | 'byHand' | 'postgres' | 'sqlite' | 'sqlitePerTurn';
   /** For pages. Null on a follower. */
   readonly port: number | null;
+  readonly archive?: { readonly folder: string };
 }
 
 const { kind, port, ...options } = JSON.parse(process.argv[2] ?? '') as Server;

@@ -1,0 +1,82 @@
+/** Creates an SQLite file that appears only when it is complete. */
+import { randomBytes } from 'node:crypto';
+import { closeSync, fsyncSync, lstatSync, openSync, rmSync } from 'node:fs';
+import { isBuiltin } from 'node:module';
+import { dirname, resolve } from 'node:path';
+import { interruptible } from '../../server/interrupt.js';
+import { isStandardOutput } from '../../server/output-file.js';
+import { fileMode, renameFile, syncFolder } from '../../storage/disk/system.js';
+import { UsageError } from '../input.js';
+
+export type Cell = null | number | bigint | string | Uint8Array;
+
+/** The part of `node:sqlite` that an export uses. The types of Node 20 lack the module. */
+export interface Database {
+  exec(sql: string): void;
+  prepare(sql: string): { run(...cells: Cell[]): unknown };
+  close(): void;
+}
+
+interface Sqlite {
+  readonly DatabaseSync: new (path: string) => Database;
+}
+
+/** Throws a UsageError if the runtime lacks SQLite, or the path is not that of a new file. */
+export function requireNewDatabase(path: string): void {
+  if (!isBuiltin('node:sqlite')) {
+    throw new UsageError(
+      `--sqlite: it needs node:sqlite, which this runtime (Node ${process.versions.node}) lacks: ` +
+        'run this command with Node 22.13 or later. The nodes can keep their version',
+    );
+  }
+  if (path === '' || isStandardOutput(path)) {
+    throw new UsageError('--sqlite: give the name of a new file, such as shop.db');
+  }
+  // SQLite would apply the journal of a deleted database to the new one.
+  for (const name of [path, `${path}-wal`, `${path}-journal`]) {
+    if (lstatSync(name, { throwIfNoEntry: false }) === undefined) continue;
+    throw new UsageError(`--sqlite: ${name} exists: delete it, or choose another name`);
+  }
+}
+
+/** An error or Ctrl-C leaves no file. */
+export function createDatabase(
+  path: string,
+  fill: (database: Database) => Promise<void>,
+): Promise<void> {
+  return interruptible(async (signal) => {
+    const part = resolve(`${path}.${randomBytes(4).toString('hex')}.part`);
+    const file = openSync(part, 'wx', fileMode);
+    try {
+      await fillFile(part, fill, signal);
+      fsyncSync(file);
+      // Another program may have taken the name during a long export.
+      requireNewDatabase(path);
+      await renameFile(part, path);
+      await syncFolder(dirname(path));
+    } finally {
+      closeSync(file);
+      rmSync(part, { force: true });
+    }
+  });
+}
+
+async function fillFile(
+  path: string,
+  fill: (database: Database) => Promise<void>,
+  signal: AbortSignal,
+): Promise<void> {
+  const { DatabaseSync } = process.getBuiltinModule('node:sqlite') as Sqlite;
+  const database = new DatabaseSync(path);
+  try {
+    // The journal stays empty, because a new file has no old pages.
+    database.exec('pragma journal_mode = memory; pragma synchronous = off; begin');
+    await new Promise((done, fail) => {
+      signal.addEventListener('abort', () => fail(new Error('interrupted')));
+      fill(database).then(done, fail);
+    });
+    database.exec('commit');
+  } finally {
+    database.close();
+  }
+}

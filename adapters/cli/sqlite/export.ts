@@ -1,0 +1,104 @@
+/** What `export --sqlite` does with the tables of an app, and with the keys of a store. */
+import { fromTagged } from '../../app/admin/record-text.js';
+import { errorMessage } from '../../errors.js';
+import type { RecordReader } from '../app/reader.js';
+import { recordCount } from '../app/text.js';
+import { UsageError } from '../input.js';
+import type { JsonBytes } from '../json.js';
+import { jsonBytes, toText } from '../json.js';
+import { printNote } from '../past/flags.js';
+import { requireOutside } from '../past/output-path.js';
+import type { ReaderFlags } from '../past/readers.js';
+import { withReader } from '../past/readers.js';
+import { withProgress } from '../progress.js';
+import type { KeyReader } from '../store.js';
+import { jsonKey, keyCount, pagesOf } from '../store.js';
+import type { Cell, Database } from './database.js';
+import { createDatabase, requireNewDatabase } from './database.js';
+import { cellOf, Tables } from './tables.js';
+
+export async function exportSqlite(
+  file: string,
+  [table, ...rest]: readonly string[],
+  flags: ReaderFlags & { readonly prefix?: string },
+): Promise<void> {
+  if (rest.length > 0 || (table !== undefined && flags.prefix !== undefined)) {
+    throw new UsageError('with --sqlite, give at most one table, or --prefix');
+  }
+  requireNewDatabase(file);
+  await requireOutside(file, flags.from);
+  const prefix = table?.replace(/\/?$/, '/') ?? flags.prefix ?? '';
+  await withReader(flags, {
+    app: (records) => save(file, (database) => copyRecords(records, prefix, database)),
+    store: (store) => {
+      if (table !== undefined) throw new UsageError('these are keys, not tables: use --prefix');
+      return save(file, (database) => copyKeys(store, jsonKey(prefix, flags), database));
+    },
+  });
+}
+
+/** After each page, `copy` yields what it has written so far, such as `500 keys`. */
+async function save(
+  file: string,
+  copy: (database: Database) => AsyncIterable<string>,
+): Promise<void> {
+  let written = 'nothing';
+  const created = createDatabase(file, async (database) => {
+    for await (const text of copy(database)) written = text;
+  });
+  try {
+    await withProgress(created, () => `Exporting: ${written} so far`, process.stderr.isTTY);
+  } catch (cause) {
+    throw new Error(`the export to ${file} has failed: ${errorMessage(cause)}`, { cause });
+  }
+  printNote(`Exported ${written} to ${file}.`);
+}
+
+async function* copyRecords(
+  records: RecordReader,
+  prefix: string,
+  database: Database,
+): AsyncGenerator<string> {
+  const tables = new Tables(database, printNote);
+  // Creates the empty tables, too.
+  for (const { name, isLocked } of await records.tables()) {
+    if (!`${name}/`.startsWith(prefix) && !prefix.startsWith(`${name}/`)) continue;
+    if (isLocked) printNote(`Warning: only an admin can export the secret table ${toText(name)}.`);
+    else tables.table(name);
+  }
+  let done = 0;
+  for await (const { rows, revision } of records.export(prefix)) {
+    for (const { table, key, record } of rows) {
+      tables.table(table).insert(key, fromTagged(JSON.parse(record)));
+    }
+    done += rows.length;
+    yield `${recordCount(done)} at revision ${revision}`;
+  }
+}
+
+async function* copyKeys(
+  store: KeyReader,
+  prefix: JsonBytes,
+  database: Database,
+): AsyncGenerator<string> {
+  database.exec('create table keys (key text primary key, value, revision integer, expiresAt)');
+  const insert = database.prepare('insert into keys values (?, ?, ?, ?)');
+  let done = 0;
+  for await (const entries of pagesOf(store, { prefix })) {
+    for (const { key, value, revision, expiresAt } of entries) {
+      insert.run(textOrBlob(key), textOrBlob(value), revision, timeCell(expiresAt));
+    }
+    done += entries.length;
+    yield keyCount(done);
+  }
+}
+
+function textOrBlob(bytes: JsonBytes): Cell {
+  return typeof bytes === 'string' ? bytes : jsonBytes.encode(bytes);
+}
+
+/** A time beyond the range of `Date` stays a number. */
+function timeCell(time: number | undefined): Cell {
+  const date = new Date(time ?? NaN);
+  return cellOf(Number.isNaN(date.getTime()) ? time : date);
+}
