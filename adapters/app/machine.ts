@@ -30,6 +30,7 @@ import { isCall } from './leader/calls.js';
 import type { ServerCall } from './leader/commands.js';
 import { Commands } from './leader/commands.js';
 import { expireOutcomes } from './leader/expiry.js';
+import { afterHold, endHold, resumeCall } from './leader/hold.js';
 import { expireHolders } from './leader/holders.js';
 import { leaderOf, untilLogged } from './leader/leader.js';
 import { migrateTables } from './leader/migrations.js';
@@ -88,14 +89,18 @@ function serve(
   const { tracker, scheduler } = node;
   const edit: ServerCall = (draft, edits) =>
     runEdits(app, draft, edits as Edit<Uint8Array>[], scheduler);
-  const commands = new Commands(runtime, pipeline, scheduler, new Map([[editCall, edit]]));
+  const serverCalls = new Map([[editCall, edit]]).set(resumeCall, endHold);
+  const commands = new Commands(runtime, pipeline, scheduler, serverCalls);
+  const scheduled$ = merge(
+    defer(() => new Timers(runtime, node, pipeline).run()),
+    defer(() => new Tasks(runtime, node, pipeline, callAs).run()),
+    defer(() => fireCrons(runtime, node, pipeline)),
+  );
   const leading$ = merge(
     expireOutcomes(state, node, pipeline),
     expireHolders(state, node, pipeline),
     migrateTables(runtime, node, pipeline),
-    defer(() => new Timers(runtime, node, pipeline).run()),
-    defer(() => new Tasks(runtime, node, pipeline, callAs).run()),
-    defer(() => fireCrons(runtime, node, pipeline)),
+    afterHold(runtime, node, scheduled$),
   );
   return {
     ...plainService(node),

@@ -1,18 +1,15 @@
 /** The commands for the loss of data: on one node, on a majority, or on all. */
-import { randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { createInterface } from 'node:readline';
 import type { Readable } from 'node:stream';
 import type { Command } from 'commander';
 import { InvalidArgumentError } from 'commander';
-import { uniqueNodes, validateNodeId } from '../../lib/cluster-config.js';
-import type { LogIndex, NodeId } from '../../lib/position.js';
+import { uniqueNodes } from '../../lib/cluster-config.js';
+import type { LogIndex } from '../../lib/position.js';
 import { isCommandOfApp, isSnapshotOfApp } from '../store/index.js';
-import { maxNameLength } from '../network/network.js';
 import { unpackBatch } from '../replica/requests/command-log.js';
-import type { BackupHead } from '../server/backup.js';
-import { BackupError, receiveBackup, verifyBackup, withBackup } from '../server/backup.js';
+import { BackupError, receiveBackup } from '../server/backup.js';
 import type { StoppedNode } from '../server/new-cluster.js';
 import { maxAfterIndex } from '../server/start-position.js';
 import { stripControlChars, table } from '../codec/text.js';
@@ -20,10 +17,13 @@ import type { ClientFlags } from './client-commands.js';
 import { client, tlsOf } from './client-commands.js';
 import { InputError, UsageError } from './input.js';
 import { announceWait } from './output.js';
-import { isRecordsFile, recordsFileName, removeRecordsFile } from '../storage/disk/records-file.js';
-import { isIncidental } from '../storage/disk/system.js';
+import { recordsFileName } from '../storage/disk/records-file.js';
 import { interruptible } from '../server/interrupt.js';
 import { isStandardOutput, isStream } from '../server/output-file.js';
+import { atHelp, fromHelp, parseMoment, parseSource } from './past/flags.js';
+import type { NewClusterFlags } from './restore/new-cluster.js';
+import { describe, nameOf, stepsOfApp, stepsOfStore } from './restore/new-cluster.js';
+import type { RestoreFlags } from './restore/restore.js';
 
 export function addBackupCommands(program: Command): void {
   client(program, 'backup', 'Write all data of the cluster to a file, while it runs.')
@@ -60,23 +60,21 @@ export function addBackupCommands(program: Command): void {
         );
       });
     });
-  newCluster(program, 'restore', 'Make a new cluster of one node from a backup.')
-    .argument('<file>')
+  newCluster(program, 'restore', 'Make a new cluster of one node from a backup or an archive.')
+    .argument('<source>', fromHelp, parseSource)
     .requiredOption('--id <id>', 'id of the new node')
-    .action(async (path: string, flags: NewClusterFlags & { readonly id: string }) => {
-      await restore(path, flags.id, flags);
+    .option('--at <moment>', atHelp, parseMoment)
+    .option('--hold', 'run no timer, task or cron until rxraft resume (default with --at)')
+    .option('--no-hold', 'run them from the start')
+    .action(async (path: string, flags: RestoreFlags) => {
+      const { restore } = await import('./restore/restore.js');
+      await restore(path, flags);
     });
   newCluster(program, 'recover', 'After the loss of a majority: start over from one node.')
     .option('--yes', 'do not ask')
     .action(async (flags: NewClusterFlags & { readonly yes?: true }) => {
       await interruptible((signal) => recover(flags, flags.yes === true, signal));
     });
-}
-
-interface NewClusterFlags {
-  readonly data: string;
-  readonly cluster?: string;
-  readonly afterIndex?: LogIndex;
 }
 
 function parseAfterIndex(text: string): LogIndex {
@@ -93,42 +91,6 @@ function newCluster(program: Command, name: string, description: string): Comman
     .requiredOption('--data <folder>', 'folder for the data of the node')
     .option('--cluster <name>', 'name of the new cluster (default: a random one)')
     .option('--after-index <index>', 'begin the log after this index at least', parseAfterIndex);
-}
-
-export function describe({ cluster, index, time }: BackupHead): string {
-  return stripControlChars(`entries up to ${index} of the cluster ${cluster}, from ${time}`);
-}
-
-async function restore(path: string, id: NodeId, flags: NewClusterFlags): Promise<void> {
-  const fault = validateNodeId(id);
-  if (fault !== null) throw new UsageError(`--id: ${fault}`);
-  const folder = resolve(flags.data);
-  const { clearInterrupted, writeNewCluster } = await import('../server/new-cluster.js');
-  const names = existsSync(folder) ? await clearInterrupted(folder) : [];
-  const other = names.find((name) => !isIncidental(name) && !isRecordsFile(name));
-  if (other !== undefined) {
-    throw new InputError(`${folder} has ${other} in it: choose a new or an empty folder`);
-  }
-  // A damaged backup must be reported as that, before its first piece is decoded.
-  await verifyBackup(path);
-  const isApp = await withBackup(path, ({ pieces }) => isSnapshotOfApp(pieces));
-  const nextSteps = isApp ? stepsOfApp : stepsOfStore;
-  await withBackup(path, async ({ head, pieces }) => {
-    const cluster = nameOf(flags, head.cluster);
-    const options = { folder, cluster, id, source: head, afterIndex: flags.afterIndex };
-    const onDisk = names.some(isRecordsFile);
-    if (onDisk) await removeRecordsFile(folder);
-    await interruptible((signal) => writeNewCluster({ ...options, pieces: until(signal, pieces) }));
-    const steps = nextSteps(folder, cluster, id, onDisk);
-    process.stdout.write(`${folder} has ${describe(head)}\n${steps}${onDisk ? '' : kindHint}`);
-  });
-}
-
-async function* until<T>(signal: AbortSignal, items: AsyncIterable<T>): AsyncGenerator<T> {
-  for await (const item of items) {
-    signal.throwIfAborted();
-    yield item;
-  }
 }
 
 async function recover(
@@ -163,17 +125,6 @@ async function hasRunApp({ state }: StoppedNode): Promise<boolean> {
   return isSnapshotOfApp(state.pieces);
 }
 
-/** Throws a UsageError. */
-function nameOf({ cluster }: NewClusterFlags, old: string): string {
-  if (cluster === undefined) return `restored-${randomBytes(4).toString('hex')}`;
-  if (cluster === '' || cluster.length > maxNameLength) {
-    throw new UsageError(`--cluster: give a name of 1 to ${maxNameLength} characters`);
-  }
-  if (cluster !== old) return cluster;
-  const text = 'the old cluster has this name, so its members could connect with their old data';
-  throw new UsageError(`--cluster: ${text}: choose another name`);
-}
-
 function warning(folder: string, { id, cluster, last, config, writtenAt }: StoppedNode): string {
   const rows = [
     ['  node', id],
@@ -205,45 +156,4 @@ export async function isYes(
   process.stdout.write('Type yes to go on: ');
   for await (const line of createInterface({ input, signal })) return line.trim() === 'yes';
   return false;
-}
-
-/** A backup is the same for both kinds of node. */
-const kindHint = '\nIf the old nodes had --on-disk (onDisk), give it to the new ones, too.\n';
-
-function stepsOfApp(folder: string, cluster: string, id: NodeId, onDisk: boolean): string {
-  const [path, name, own] = [folder, cluster, id].map((text) => JSON.stringify(text));
-  return `
-This is a new cluster of one node, with the name ${cluster}. It has the data of an app.
-Start your program with these options:
-
-  startApp(app, { id: ${own}, cluster: ${name}, folder: ${path}${onDisk ? ', onDisk: true' : ''} })
-
-For more nodes, give each one the same cluster, and all addresses as nodes. Start the
-others on empty folders, with initialVoters: [], and add each:
-
-  rxraft add ID HOST:PORT
-`;
-}
-
-function stepsOfStore(folder: string, cluster: string, id: NodeId, onDisk: boolean): string {
-  const kind = onDisk ? ' --on-disk' : '';
-  const place = `--id ${quoted(id)} --data ${quoted(folder)}`;
-  return `
-This is a new cluster of one node, with the name ${cluster}. Start it:
-
-  rxraft node ${place} --listen HOST:PORT --alone --cluster ${quoted(cluster)}${kind}
-
-Then start each other node on an empty folder, and add it:
-
-  rxraft node --id ID --data FOLDER --listen HOST:PORT --join HOST:PORT${kind}
-  rxraft add ID HOST:PORT
-
-In a program of your own, give replica() the option cluster: '${cluster}',
-and on the other nodes also initialVoters: [].
-`;
-}
-
-/** Quotes a text for a shell. */
-function quoted(text: string): string {
-  return /^[\w@%+=:,./-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
 }

@@ -56,6 +56,7 @@ export {
 } from './record.js';
 export type { Records } from './records.js';
 export { bytesPerKey } from './records.js';
+export { scanSnapshot, snapshotWith } from './snapshot-records.js';
 export type { Derivation } from './store.js';
 export { Store } from './store.js';
 export {

@@ -17,6 +17,7 @@ import type { Secrets } from '../data/secrets.js';
 import type { ErrorFields } from '../errors.js';
 import { AppError, codes, errorOf, publicError } from '../errors.js';
 import type { Lane } from '../frames.js';
+import { resumeCall } from '../leader/hold.js';
 import type { Sessions } from '../live/sessions.js';
 import { localCalls } from '../local.js';
 import { procedureOf } from '../procedures.js';
@@ -109,6 +110,25 @@ export class Admin {
     return this.editOne({ type: 'cancel', table: timersTable, key });
   }
 
+  /** Skips the firings of a cron that are due. */
+  skip(key: string): Promise<void> {
+    return this.editOne({ type: 'skip', table: timersTable, key });
+  }
+
+  /** Ends the hold of a restore. False: there was none. */
+  async resume(lane?: Lane): Promise<boolean> {
+    this.require('admin', '', 'resume');
+    try {
+      const wasHeld = await this.call(serverFor(null), resumeCall, null, lane);
+      this.audit(this.who, 'resume', 'done');
+      return wasHeld === true;
+    } catch (cause) {
+      const error = withOldLeader(cause);
+      this.audit(this.who, 'resume', outcomeOf(error));
+      throw error;
+    }
+  }
+
   /** Applies the first edits. With `lane`, it may be repeated on any node, and applies once. */
   async edit(edits: readonly Edit<string>[], lane?: Lane): Promise<Edited> {
     const sent: Edit<Uint8Array>[] = [];
@@ -135,9 +155,7 @@ export class Admin {
       if (error) this.record(sent.slice(count, count + 1), outcomeOf(errorOf(error)));
       return { ...edited, error: error && this.withRival(error) };
     } catch (cause) {
-      const text = 'the leader runs an older rxraft: upgrade it, or move it with rxraft transfer';
-      const isOld = publicError(cause).code === codes.notFound;
-      const error = isOld ? new AppError(adminCodes.oldLeader, text) : cause;
+      const error = withOldLeader(cause);
       this.record(sent, outcomeOf(error));
       throw error;
     }
@@ -305,6 +323,13 @@ export class Admin {
     if (prefixes.length === 0 || prefixes.some((prefix) => path.startsWith(prefix))) return null;
     return forbid(`may use only keys that begin with ${prefixes.join(' or ')}`);
   }
+}
+
+/** Explains why the leader does not know a call of the node itself. */
+function withOldLeader(error: unknown): unknown {
+  if (publicError(error).code !== codes.notFound) return error;
+  const text = 'the leader runs an older rxraft: upgrade it, or move it with rxraft transfer';
+  return new AppError(adminCodes.oldLeader, text);
 }
 
 /** For the audit log. The code of a `Refused` may have data of a user. */

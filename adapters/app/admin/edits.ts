@@ -3,11 +3,12 @@ import type { SchedulerLike } from 'rxjs';
 import { TimeSlice } from '../../clock/slices.js';
 import type { StoredRecord } from '../../store/index.js';
 import { keyOf, revisionOf } from '../../store/index.js';
+import { nextFiring } from '../calendar.js';
 import { decodeRecord } from '../data/app-state.js';
 import { Table } from '../data/database.js';
 import { collisionsOf, indexChanges } from '../data/entries.js';
 import type { TableLayout } from '../data/layout.js';
-import { isIndexKey, keyOfText, textOfKey, timersTable } from '../data/layout.js';
+import { isIndexKey, keyOfText, ownKeys, textOfKey, timersTable } from '../data/layout.js';
 import { stepBytes } from '../data/reader.js';
 import type { App } from '../define.js';
 import type { ErrorFields } from '../errors.js';
@@ -43,7 +44,7 @@ export type Edit<Record> = EditOptions & {
   readonly isSecret?: true;
 } & (
     | { readonly type: 'set'; readonly record: Record }
-    | { readonly type: 'delete' | 'retry' | 'cancel' }
+    | { readonly type: 'delete' | 'retry' | 'cancel' | 'skip' }
   );
 
 export interface Edited {
@@ -109,7 +110,7 @@ function runEdit(
   const stored = draft.peek(table.prefix + keyOfText(edit.key));
   if (edit.skipsExisting && edit.ifRevision === 0 && stored !== null) return 'skipped';
   requireRevision(stored, edit);
-  if ((table.name === timersTable) !== (edit.type === 'retry' || edit.type === 'cancel')) {
+  if ((table.name === timersTable) !== ['retry', 'cancel', 'skip'].includes(edit.type)) {
     throw new AppError(codes.invalid, 'use retry or cancel for a timer, and only for a timer');
   }
   // The lines of an import have the shape of the schema, so they are no corrections.
@@ -121,6 +122,7 @@ function runEdit(
   if (stored === null) throw new AppError(adminCodes.missing, 'not found');
   if (edit.type === 'retry') retry(app, draft, edit.key, decodeRecord(stored) as Timer);
   else if (edit.type === 'cancel') cancel(draft, edit.key, decodeRecord(stored) as Timer);
+  else if (edit.type === 'skip') skip(draft, edit.key, decodeRecord(stored) as Timer);
   // Also during a migration, which may be failing at this record.
   else new Table(draft, table).delete(edit.key);
 }
@@ -172,6 +174,9 @@ function rivalOf(
 /** It keeps its id, which is the idempotency key of a task. A failed one gets all its attempts. */
 function retry(app: App, draft: Draft, key: string, timer: Timer): void {
   if (timer.queue === 'cron') throw conflict("a cron can't be retried: it runs at its next time");
+  if (draft.get(ownKeys.hold) !== null) {
+    throw conflict('the app is on hold, so no timer or task runs: run rxraft resume first');
+  }
   const queue = procedureOf(app, timer.name)?.kind;
   if (queue !== 'command' && queue !== 'task') {
     throw conflict(`the leader has no command or task ${timer.name}: deploy it, or cancel this`);
@@ -189,9 +194,23 @@ function retry(app: App, draft: Draft, key: string, timer: Timer): void {
 
 function cancel(draft: Draft, key: string, timer: Timer): void {
   if (timer.cron?.isDeclared) {
-    throw conflict('the app declares this cron: remove it from the code, and deploy');
+    const text = 'the app declares this cron: remove it from the code, and deploy';
+    throw conflict(`${text}. rxraft skip skips only its due firings`);
   }
   timersOf(draft).delete(key);
+}
+
+/** Moves a cron to its first firing after now. */
+function skip(draft: Draft, key: string, timer: Timer): void {
+  const { cron } = timer;
+  if (cron === undefined) throw conflict('only a cron has firings to skip: cancel this instead');
+  if (cron.next > draft.now) {
+    throw conflict(`no firing is due: the next one is at ${new Date(cron.next).toISOString()}`);
+  }
+  const next = nextFiring(cron, draft.now);
+  if (next === null) return void timersOf(draft).delete(key);
+  // A cron with an error keeps its pause.
+  timersOf(draft).set(key, { ...timer, at: Math.max(timer.at, next), cron: { ...cron, next } });
 }
 
 function conflict(text: string): AppError {

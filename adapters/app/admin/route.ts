@@ -4,6 +4,7 @@ import { errorMessage } from '../../errors.js';
 import { maxJsonBytes, parseJson } from '../../key-value/index.js';
 import type { Identity, Reply, Route, ServerEvent } from '../../server/index.js';
 import { jsonReply } from '../../server/index.js';
+import { timersTable } from '../data/layout.js';
 import { AppError, codes } from '../errors.js';
 import type { Admin } from './admin.js';
 import type { Edited } from './edits.js';
@@ -21,6 +22,12 @@ const target = { ...place, ifRevision: v.optional(count), keepsUnknown: flag };
 export const edit = v.variant('type', [
   v.strictObject({ type: v.literal('set'), ...target, record: v.string(), skipsExisting: flag }),
   v.strictObject({ type: v.picklist(['delete', 'retry', 'cancel']), ...target }),
+  // In another table, an older leader would take it for a delete.
+  v.strictObject({
+    type: v.literal('skip'),
+    ...target,
+    table: v.pipe(v.string(), v.value(timersTable)),
+  }),
 ]);
 
 export const requestSchema = v.variant('type', [
@@ -37,6 +44,7 @@ export const requestSchema = v.variant('type', [
   v.strictObject({ type: v.literal('export'), prefix: v.string() }),
   v.strictObject({ type: v.literal('edit'), edits: v.pipe(v.array(edit), v.nonEmpty()), lane }),
   v.strictObject({ type: v.literal('run'), name: v.string(), input: text, user: text, lane }),
+  v.strictObject({ type: v.literal('resume'), lane }),
 ]);
 
 export type AdminRequest = v.InferOutput<typeof requestSchema>;
@@ -49,6 +57,7 @@ export interface AdminResults {
   readonly export: ExportedRows;
   readonly edit: Edited;
   readonly run: unknown;
+  readonly resume: boolean;
 }
 
 const statuses = new Map<string, number>([
@@ -95,6 +104,8 @@ async function replyTo(admin: Admin, request: AdminRequest): Promise<Reply> {
       return { ...reply(await admin.edit(request.edits, request.lane)), hasChanged: true };
     case 'run':
       return { ...reply(await admin.run(request, request.lane)), hasChanged: true };
+    case 'resume':
+      return { ...reply(await admin.resume(request.lane)), hasChanged: true };
     case 'export': {
       const events = eventsOf(admin.export(request.prefix));
       return { status: 200, stream: { events, controller: new AbortController() } };

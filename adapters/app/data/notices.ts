@@ -6,7 +6,7 @@ import type { AppState } from './app-state.js';
 import { fillText } from './app-state.js';
 import type { MigrationFailure } from './indexes.js';
 import type { IndexLayout, TableLayout } from './layout.js';
-import { keyOfText, keyOfValue, timersTable } from './layout.js';
+import { keyOfText, keyOfValue, ownKeys, timersTable } from './layout.js';
 
 const failureTexts: Record<MigrationFailure['kind'], string> = {
   error: 'it has failed: see onError of the leader',
@@ -14,6 +14,9 @@ const failureTexts: Record<MigrationFailure['kind'], string> = {
   crash: 'several leaders were lost during it: see onError of the leader',
   full: 'the store has no room for it: delete other records',
 };
+
+export const holdNotice =
+  'is on hold since a restore: no timer, task or cron runs until rxraft resume';
 
 const maxNamedTables = 5;
 
@@ -23,6 +26,7 @@ export function noticeOf(state: AppState): string | undefined {
   const anHourAgo = keyOfValue(state.now() - 3_600_000 + timerTimes.keepFailedMs);
   const failed = state.store.derived.count({ start: start + anHourAgo, end });
   const notices = [...fillNotices(state), ...migrationNotices(state)];
+  if (state.store.keys.get(ownKeys.hold) !== null) notices.unshift(holdNotice);
   const unknown = unknownTables(state).join(', ');
   if (unknown !== '') {
     notices.push(`has records of tables that its program lacks (${unknown}): define or drop them`);

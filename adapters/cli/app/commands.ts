@@ -1,4 +1,4 @@
-/** The commands that only apps have: `tables`, `run`, `retry` and `cancel`. */
+/** The commands that only apps have: `tables`, `run`, and those for their timers. */
 import type { Command } from 'commander';
 import type { TableSummary } from '../../app/admin/reads.js';
 import { timersTable } from '../../app/data/layout.js';
@@ -28,6 +28,7 @@ interface TablesFlags extends ReaderFlags {
 const timerCommands = [
   ['retry', 'Run a timer or a failed task of an app now.'],
   ['cancel', 'Remove a timer or a failed task of an app.'],
+  ['skip', 'Skip the firings of a cron that are due.'],
 ] as const;
 
 export function addAppCommands(program: Command): void {
@@ -49,6 +50,13 @@ export function addAppCommands(program: Command): void {
         applyEdit({ type, table: timersTable, key: name.replace(/^\$timers\//, '') }, flags),
       );
   }
+  client(program, 'resume', 'End the hold of a restored app: run its timers.').action(resume);
+}
+
+async function resume(flags: ClientFlags): Promise<void> {
+  const wasHeld = await new AdminClient(flags).ask({ type: 'resume' });
+  const text = wasHeld ? 'The hold has ended' : 'The app is not on hold';
+  await writeOutput(`${text}: timers, tasks and crons run.\n`);
 }
 
 async function printLiveTables(flags: TablesFlags): Promise<void> {

@@ -3,7 +3,7 @@ import { stat } from 'node:fs/promises';
 import type { Command } from 'commander';
 import { stripControlChars } from '../../codec/text.js';
 import { verifyBackup } from '../../server/backup.js';
-import { describe } from '../backup-commands.js';
+import { describe } from '../restore/new-cluster.js';
 import { InputError, UsageError } from '../input.js';
 import { writeOutput } from '../output.js';
 import type { PastFlags } from './flags.js';

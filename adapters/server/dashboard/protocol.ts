@@ -156,7 +156,7 @@ export interface SheetRow {
   readonly key: string;
   readonly cells: readonly string[];
   /** What an operator can do with this timer. */
-  readonly actions?: readonly ('retry' | 'cancel')[];
+  readonly actions?: readonly ('retry' | 'cancel' | 'skip')[];
 }
 
 /** The key of a row, and the start of its place in the order. */

@@ -28,6 +28,7 @@ const appRequest = v.variant('type', [
   v.strictObject({ type: v.literal('delete'), id, table: name, key, revision: id }),
   v.strictObject({ type: v.literal('retry'), id, key }),
   v.strictObject({ type: v.literal('cancel'), id, key }),
+  v.strictObject({ type: v.literal('skip'), id, key }),
 ]);
 
 type WithoutId<Request> = Request extends unknown ? Readonly<Omit<Request, 'id'>> : never;

@@ -129,6 +129,23 @@ export function* readRecords(store: Keyspace, piece: Uint8Array): Generator<void
   }
 }
 
+/** Null: the piece has deadlines. Throws a DecodeError, also if its store was not upgraded. */
+export function keysOfPiece(piece: Uint8Array): StoredRecord[] | null {
+  const [format = 0] = piece;
+  if (format === formats.timers) return null;
+  if (format !== formats.keys) throw unreadable(format);
+  const records: StoredRecord[] = [];
+  for (let at = 1; at < piece.length;) {
+    records.push(piece.subarray(at, (at += sizeAt(piece, at))));
+    if (at > piece.length) throw unreadable(format);
+  }
+  return records;
+}
+
+export function pieceOfKeys(records: readonly StoredRecord[]): Uint8Array {
+  return encodePieces([[formats.keys, records]], false).next().value as Uint8Array;
+}
+
 function plainFields(record: Uint8Array): Fields {
   const valueAt = plainHeadBytes + readLength(record, 0);
   const key = toKey(record.subarray(plainHeadBytes, valueAt));

@@ -168,6 +168,14 @@ function base64(line: string): Ask {
   };
 }
 
+/** No cron is due here. A client got through if the leader has looked at the timer. */
+function skipping(ask: Ask): Ask {
+  return async (client, at) => {
+    const seen = await ask(client, at);
+    return { ...seen, isAccepted: seen.text.includes('only a cron') };
+  };
+}
+
 const record = { table: 'TABLE', key: 'k' };
 const timer = { table: '$timers', key: 'remind/TABLE' };
 const json = '{"text":"changed"}';
@@ -228,11 +236,14 @@ export const doors: readonly Row[] = [
   ['app run, index', 'sees', unlessSecret(readersOfAll), run('search')],
   ['app run, refusal', 'sees', unlessSecret(readersOfAll), run('fail')],
   ['app run, command', 'changes', administers, run('change')],
+  ['app resume', 'accepted', administers, app('resume')],
   ['app edit, key of a duplicate', 'sees', writes, edit('set', duplicate)],
   ['edit set', 'changes', writes, edit('set', { ...record, record: json })],
   ['edit delete', 'changes', writes, edit('delete', record)],
   ['edit retry', 'changes', writesTimers, edit('retry', timer)],
   ['edit cancel', 'changes', writesTimers, edit('cancel', timer)],
+  ['edit skip', 'accepted', writesTimers, skipping(edit('skip', timer))],
+  ['edit skip, of a record', 'accepted', closed, edit('skip', record)],
 
   ['socket /peer', 'accepted', closed, (client) => client.socket('/peer')],
   [
@@ -254,6 +265,7 @@ export const doors: readonly Row[] = [
   ['dashboard delete', 'changes', writes, pageEdit('delete')],
   ['dashboard retry', 'changes', writesTimers, page('retry', { key: timer.key })],
   ['dashboard cancel', 'changes', writesTimers, page('cancel', { key: timer.key })],
+  ['dashboard skip', 'accepted', writesTimers, skipping(page('skip', { key: timer.key }))],
 
   ['rpc status', 'accepted', always(operators), rpc({ type: 'status' })],
   ['rpc readIndex', 'accepted', always(operators), rpc({ type: 'readIndex' })],

@@ -39,6 +39,7 @@ export async function answerApp(
         break;
       case 'retry':
       case 'cancel':
+      case 'skip':
         await admin[request.type](request.key);
     }
     return { outcome: 'done', text: '' };

@@ -59,7 +59,7 @@ export function browse(state: AppState, request: BrowseRequest, who: Identity): 
     const { table, ranges, hasRepeats } = search;
     const { entries, next } = readPage(state, search, request);
     const cells =
-      table.name === timersTable ? timerCells(entries, state.now()) : recordCells(table, entries);
+      table.name === timersTable ? timerCells(entries, state) : recordCells(table, entries);
     const total = hasRepeats
       ? null
       : ranges.reduce((sum, range) => sum + state.mapOf(range.start).count(range), 0);

@@ -3,9 +3,10 @@ import { stripControlChars } from '../../../codec/text.js';
 import type { Sheet, SheetRow } from '../../../server/index.js';
 import type { StoredRecord } from '../../../store/index.js';
 import { valueOf } from '../../../store/index.js';
+import type { AppState } from '../../data/app-state.js';
 import { decodeRecord } from '../../data/app-state.js';
 import type { TableLayout } from '../../data/layout.js';
-import { timersTable } from '../../data/layout.js';
+import { ownKeys, timersTable } from '../../data/layout.js';
 import type { Fields } from '../../data/rows.js';
 import { fieldOf, hasFields } from '../../data/rows.js';
 import { rowOf } from '../../data/selection.js';
@@ -41,20 +42,28 @@ export function recordCells(table: TableLayout, entries: readonly Entry[]): Cell
   return { columns: [...fields.map(cellOf), ...more], rows };
 }
 
-export function timerCells(entries: readonly Entry[], now: number): Cells {
+export function timerCells(entries: readonly Entry[], state: AppState): Cells {
+  const now = state.now();
+  const isHeld = state.store.keys.get(ownKeys.hold) !== null;
   const rows = entries.map(([key, stored]): SheetRow => {
     const timer = decodeRecord(stored) as Timer;
     const { queue, at, attempts, error, input, cron, claim } = timer;
-    const isRunning = claim?.until === at && at > now;
+    const isRunning = !isHeld && claim?.until === at && at > now;
     const time = isRunning
       ? undefined
       : new Date(queue === 'failed' ? at - timerTimes.keepFailedMs : at);
-    const state = isRunning ? 'running' : stateOf(timer);
-    const actions: ('retry' | 'cancel')[] = cron?.isDeclared ? [] : ['cancel'];
-    if (error !== undefined && !cron && !isRunning) actions.unshift('retry');
-    return { key, cells: [state, time, attempts, error, input].map(cellOf), actions };
+    const activity = isRunning ? 'running' : stateOf(timer);
+    const label = isHeld && queue !== 'failed' && at <= now ? dueOnHold(timer) : activity;
+    const actions: ('retry' | 'cancel' | 'skip')[] = cron?.isDeclared ? [] : ['cancel'];
+    if (error !== undefined && !cron && !isRunning && !isHeld) actions.unshift('retry');
+    if (isHeld && cron && cron.next <= now) actions.unshift('skip');
+    return { key, cells: [label, time, attempts, error, input].map(cellOf), actions };
   });
   return { columns: ['state', 'due or failed at', 'attempts', 'error', 'input'], rows };
+}
+
+function dueOnHold(timer: Timer): string {
+  return timer.cron ? `due, on hold: ${stateOf(timer)}` : 'due, on hold';
 }
 
 function stateOf({ queue, cron, error }: Timer): string {

@@ -1,4 +1,4 @@
-/** The timers, tasks and crons of an app, with retry and cancel. */
+/** The timers, tasks and crons of an app, with retry, cancel and skip. */
 import type { TemplateResult } from 'lit/html.js';
 import { html, nothing } from 'lit/html.js';
 import type { SheetRow } from '../../protocol.js';
@@ -9,6 +9,12 @@ import { choice, failureText, lockedView, rowsView, searchField } from './parts.
 import type { RecordDialog } from './record-dialog.js';
 
 const queueNames = { failed: 'Failed', command: 'Commands', task: 'Tasks', cron: 'Crons' };
+
+const actionTexts = {
+  retry: { label: 'Retry', done: 'runs again' },
+  cancel: { label: 'Cancel', done: 'is cancelled' },
+  skip: { label: 'Skip', done: 'waits for its next firing' },
+};
 
 export class TimersView {
   private message = { text: '', isFailure: false };
@@ -56,19 +62,20 @@ export class TimersView {
           ?disabled=${this.isBusy}
           @click=${(event: MouseEvent) => this.act(event, type, key)}
         >
-          ${type === 'retry' ? 'Retry' : 'Cancel'}
+          ${actionTexts[type].label}
         </button>`,
     );
   }
 
-  private act({ detail: clicks }: MouseEvent, type: 'retry' | 'cancel', key: string): void {
+  private act({ detail: clicks }: MouseEvent, type: keyof typeof actionTexts, key: string): void {
     // The second half of a double click could hit the row that has moved up.
     if (clicks > 1 || this.isBusy) return;
     if (type === 'cancel' && !confirm(`Remove ${key}? It will not run again.`)) return;
+    if (type === 'skip' && !confirm(`Skip the due firings of ${key}?`)) return;
     this.isBusy = true;
     this.requests.askApp({ type, key }).subscribe((outcome) => {
       const isFailure = outcome.outcome !== 'done';
-      const done = type === 'retry' ? `${key} runs again.` : `${key} is cancelled.`;
+      const done = `${key} ${actionTexts[type].done}.`;
       this.message = { text: isFailure ? failureText(outcome) : done, isFailure };
       this.isBusy = false;
       this.pager.refresh();

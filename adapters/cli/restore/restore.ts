@@ -1,0 +1,186 @@
+/** Makes the folder of a new cluster from an archive, a backup or the folder of a stopped node. */
+import { existsSync, realpathSync, statSync } from 'node:fs';
+import { dirname, resolve } from 'node:path';
+import { createInterface } from 'node:readline';
+import { validateNodeId } from '../../../lib/cluster-config.js';
+import type { NodeId } from '../../../lib/position.js';
+import type { Moment } from '../../archive/index.js';
+import { stripControlChars } from '../../codec/text.js';
+import type { Pieces } from '../../replica/index.js';
+import { verifyBackup, withBackup } from '../../server/backup.js';
+import { interruptible } from '../../server/interrupt.js';
+import { clearInterrupted, writeNewCluster } from '../../server/new-cluster.js';
+import type { SourcePosition } from '../../server/start-position.js';
+import { isRecordsFile, removeRecordsFile } from '../../storage/disk/records-file.js';
+import { isIncidental } from '../../storage/disk/system.js';
+import { isSnapshotOfApp } from '../../store/index.js';
+import { InputError, UsageError } from '../input.js';
+import { withPastOf } from '../past/flags.js';
+import type { NewClusterFlags } from './new-cluster.js';
+import { describe, nameOf, stepsOfApp, stepsOfStore } from './new-cluster.js';
+import type { PendingWork } from './pending-work.js';
+import { describeWork, pendingWorkIn, withHold } from './pending-work.js';
+
+export interface RestoreFlags extends NewClusterFlags {
+  readonly id: NodeId;
+  readonly at?: Moment;
+  readonly hold?: boolean;
+}
+
+/** The state that the new cluster gets. */
+interface Data {
+  readonly cluster: string;
+  readonly description: string;
+  readonly isApp: boolean;
+  /** The end of all that the source has, also after `--at`. */
+  readonly end: SourcePosition;
+  readonly signal: AbortSignal;
+  read<T>(use: (pieces: Pieces) => Promise<T>): Promise<T>;
+}
+
+/** A snapshot is the same for both kinds of node. */
+const kindHint = '\nIf the old nodes had --on-disk (onDisk), give it to the new ones, too.\n';
+
+const heldText = `
+The app is on hold: commands and queries work, but no timer, task or cron runs.
+Each node needs rxraft 0.5 or later, because an older one ignores the hold.
+Start the app, and give these commands its address as --nodes:
+
+  rxraft list '$timers/' --values   lists the work
+  rxraft cancel NAME/KEY            removes a timer or a task
+  rxraft skip NAME/KEY              skips the due firings of a cron
+  rxraft resume                     ends the hold
+`;
+
+const notHeldText = `
+The due work runs as soon as you start the app, and the rest at its time. To prevent
+that, as in a drill, delete the new folder, and restore again with --hold.
+`;
+
+export async function restore(path: string, flags: RestoreFlags): Promise<void> {
+  const { id, afterIndex } = flags;
+  const fault = validateNodeId(id);
+  if (fault !== null) throw new UsageError(`--id: ${fault}`);
+  const folder = resolve(flags.data);
+  const isFolder = existsSync(path) && statSync(path).isDirectory();
+  if (isFolder && isWithin(folder, path)) {
+    throw new UsageError(`--data: a restore never changes ${path}: choose a folder outside of it`);
+  }
+  const names = existsSync(folder) ? await clearInterrupted(folder) : [];
+  const other = names.find((name) => !isIncidental(name) && !isRecordsFile(name));
+  if (other !== undefined) {
+    throw new InputError(`${folder} has ${other} in it: choose a new or an empty folder`);
+  }
+  const write = async (data: Data): Promise<void> => {
+    const cluster = nameOf(flags, data.cluster);
+    const { change, text } = await planHold(data, flags);
+    const onDisk = names.some(isRecordsFile);
+    if (onDisk) await removeRecordsFile(folder);
+    const options = { folder, cluster, id, source: data.end, afterIndex };
+    await data.read((pieces) => writeNewCluster({ ...options, pieces: change(pieces) }));
+    const steps = (data.isApp ? stepsOfApp : stepsOfStore)(folder, cluster, id, onDisk);
+    const hint = onDisk ? '' : kindHint;
+    process.stdout.write(`${folder} has ${data.description}\n${steps}${hint}${text}`);
+  };
+  if (isFolder || flags.at !== undefined) await withReplayed(path, flags.at, write);
+  else await withWholeBackup(path, write);
+}
+
+/** Follows links. `folder` need not exist. */
+function isWithin(folder: string, source: string): boolean {
+  const real = existsSync(folder) ? realpathSync.native(folder) : folder;
+  if (real === realpathSync.native(source)) return true;
+  return dirname(real) !== real && isWithin(dirname(real), source);
+}
+
+/** Copies the pieces, so the backup may be that of a reducer, and needs no memory or other disk. */
+async function withWholeBackup(path: string, use: (data: Data) => Promise<void>): Promise<void> {
+  // A damaged backup must be reported as that, before its first piece is decoded.
+  const { head } = await verifyBackup(path);
+  const isApp = await withBackup(path, ({ pieces }) => isSnapshotOfApp(pieces));
+  await interruptible((signal) =>
+    use({
+      cluster: head.cluster,
+      description: describe(head),
+      isApp,
+      end: head,
+      signal,
+      read: (reader) =>
+        withBackup(path, (backup) => {
+          if (backup.head.time === head.time) return reader(until(signal, backup.pieces));
+          throw new InputError(`${path} was replaced during the restore: run it again`);
+        }),
+    }),
+  );
+}
+
+async function withReplayed(
+  path: string,
+  at: Moment | undefined,
+  use: (data: Data) => Promise<void>,
+): Promise<void> {
+  const { describePoint } = await import('../../archive/index.js');
+  await withPastOf(path, at, (past, signal) => {
+    const { cluster, point, position, isApp } = past;
+    const time = new Date(point.time ?? Date.now()).toISOString();
+    return use({
+      cluster,
+      description: stripControlChars(`${describePoint(point)} of the cluster ${cluster}`),
+      isApp,
+      end: { index: past.lastIndex, term: position.term, time },
+      signal,
+      read: (reader) => reader(until(signal, past.snapshot())),
+    });
+  });
+}
+
+async function* until(signal: AbortSignal, pieces: Pieces): AsyncGenerator<Uint8Array> {
+  for await (const piece of pieces) {
+    signal.throwIfAborted();
+    yield piece;
+  }
+}
+
+/** Resolves with the change of the snapshot, and with what to tell the operator at the end. */
+async function planHold(
+  data: Data,
+  { hold, at }: RestoreFlags,
+): Promise<{ change: (pieces: Pieces) => Pieces; text: string }> {
+  if (!data.isApp) {
+    if (hold !== true) return { change: (pieces) => pieces, text: '' };
+    throw new UsageError(
+      "--hold: this is not the data of an app. The expiry of a store's keys, and the jobs and " +
+        "effects of a reducer, can't be held: restore without --hold",
+    );
+  }
+  const work = await data.read((pieces) => pendingWorkIn(pieces, Date.now()));
+  const hasWork = work.groups.length > 0;
+  const byDefault = at !== undefined || work.isHeld;
+  const isTerminal = process.stdin.isTTY && process.stdout.isTTY;
+  const asks = hold === undefined && !byDefault && hasWork && isTerminal;
+  const isHeld = asks ? await askHold(work, data.signal) : (hold ?? byDefault);
+  const list = asks ? '' : `\n${describeWork(work)}`;
+  const warning = hasWork ? notHeldText : '';
+  return {
+    change: (pieces) => (isHeld === work.isHeld ? pieces : withHold(pieces, isHeld)),
+    text: list + (isHeld ? heldText : warning),
+  };
+}
+
+/** Throws an InputError if the input ends without an answer. */
+async function askHold(work: PendingWork, signal: AbortSignal): Promise<boolean> {
+  const question = 'Hold this work until you run rxraft resume? [Y/n] ';
+  process.stdout.write(`${describeWork(work)}\n${question}`);
+  const lines = createInterface({ input: process.stdin, signal });
+  try {
+    for await (const line of lines) {
+      if (/^(y|yes)?$/i.test(line.trim())) return true;
+      if (/^no?$/i.test(line.trim())) return false;
+      process.stdout.write(question);
+    }
+  } finally {
+    lines.close();
+  }
+  process.stdout.write('\n');
+  throw new InputError('nothing was restored: answer the question, or add --hold or --no-hold');
+}
