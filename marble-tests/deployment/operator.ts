@@ -4,7 +4,7 @@ import { addBackupCommands } from '../../adapters/cli/backup-commands.js';
 import { clusterReport } from '../../adapters/cli/status.js';
 import type { MembershipChange } from '../../adapters/replica/protocol.js';
 // The commands load these on demand, which must not draw random numbers of a run.
-import '../../adapters/server/new-cluster.js';
+import '../../adapters/cli/restore/restore.js';
 import '../../adapters/server/recovery.js';
 import '../../adapters/server/resync.js';
 import type { Cluster, Member } from './cluster.js';

@@ -122,7 +122,8 @@ async function withReplayed(
   const { describePoint } = await import('../../archive/index.js');
   await withPastOf(path, at, (past, signal) => {
     const { cluster, point, position, isApp } = past;
-    const time = new Date(point.time ?? Date.now()).toISOString();
+    // The time of a write may come from a wrong clock, and would move all later revisions.
+    const time = new Date().toISOString();
     return use({
       cluster,
       description: stripControlChars(`${describePoint(point)} of the cluster ${cluster}`),

@@ -12,9 +12,13 @@ import { AdminClient } from '../../../adapters/cli/app/admin-client.js';
 import { addAppCommands } from '../../../adapters/cli/app/commands.js';
 import { addBackupCommands } from '../../../adapters/cli/backup-commands.js';
 import { replica } from '../../../adapters/reducer/replica.js';
+import { startPosition } from '../../../adapters/server/start-position.js';
+import { revisionAt } from '../../../adapters/store/index.js';
 import { app, procedures, task } from '../../app/journal.js';
 import { newFolder, patiently } from '../../app/served.js';
 import { freeAddresses } from '../../free-addresses.js';
+
+vi.mock('../../../adapters/server/start-position.js', { spy: true });
 
 const onHold = 'is on hold';
 
@@ -121,6 +125,28 @@ it('holds the due work through a restart and a backup, until resume', async () =
   await expect.poll(() => third.mailed, patiently).toEqual(['y']);
 });
 
+it('restores a moment on hold, and begins after the later entries of the source', async () => {
+  const [source, folder] = [newFolder(), newFolder()];
+  const old = await start(source, {});
+  await old.ann.note('a');
+  const at = String((await old.text())?.revision);
+  await old.ann.note('b');
+  const lost = Number((await old.text())?.revision);
+  await old.node.stop();
+  expect(await restore(source, newFolder())).not.toContain(onHold);
+  expect(await restore(source, newFolder(), '--at', at, '--no-hold')).not.toContain(onHold);
+  expect(await restore(source, folder, '--at', at)).toContain(onHold);
+  // No test can write the billion entries after which the new revisions would show it.
+  const end = vi.mocked(startPosition).mock.lastCall?.[0].index ?? 0;
+  expect(revisionAt(end)).toBeGreaterThanOrEqual(lost);
+  const copy = await start(folder);
+  expect(await copy.status()).toContain(onHold);
+  await copy.ann.note('c');
+  const row = await copy.text();
+  expect(row?.record).toBe('"ac"');
+  expect(row?.revision).toBeGreaterThan(lost);
+});
+
 it('asks at a terminal, and only warns in a script', async () => {
   const file = await backupWithWork();
   expect(await restore(file, newFolder())).toMatch(/mail +0 +2[^]*runs as soon as you start/);
@@ -149,8 +175,8 @@ it('refuses --hold for the backup of a reducer', async () => {
     id: 'a',
     nodes: { a },
     folder: newFolder(),
-    initial: 0,
-    reducer: (sum: number, more: number) => sum + more,
+    initialState: 0,
+    reducer: (sum: number, more: number) => ({ state: sum + more, result: null }),
   });
   onTestFinished(node.stop);
   await node.dispatch(1);
