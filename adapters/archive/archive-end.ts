@@ -39,7 +39,7 @@ export async function endOf(folder: string): Promise<ArchiveEnd> {
   const listing = await listNode(folder);
   const baseIndex = listing.bases.at(-1)?.index ?? 0;
   // A crash can leave an empty group.
-  for (const group of listing.groups.toReversed()) {
+  for (const group of [...listing.groups].reverse()) {
     const ranges = await listGroup(group);
     const range = ranges.at(-1);
     if (range === undefined) continue;
@@ -71,8 +71,8 @@ export async function findEnd(
 /** Compares the newest range that the node has reached. */
 async function compare(end: ArchiveEnd, log: CommittedLog): Promise<Comparison> {
   const index = Math.min(end.index, log.index);
-  const group = end.listing.groups.findLast(({ first }) => first <= index);
-  const range = group && (await listGroup(group)).findLast(({ first }) => first <= index);
+  const group = end.listing.groups.filter(({ first }) => first <= index).at(-1);
+  const range = group && (await listGroup(group)).filter(({ first }) => first <= index).at(-1);
   if (range === undefined || range.last < index) return { end, verdict: 'unknown' };
   try {
     const { entries, checksum } = await readRange(range.path);

@@ -47,7 +47,7 @@ export async function firstWriteAfter(
       const { later, earlierAgain } = await search(range, time);
       const isEarlierAgain = ({ first, earliest }: EntryRange): boolean =>
         first > range.last && earliest > 0 && earliest <= time;
-      const other = logs.flatMap((log) => log.ranges.findLast(isEarlierAgain) ?? [])[0];
+      const other = logs.flatMap((log) => log.ranges.filter(isEarlierAgain).at(-1) ?? [])[0];
       const again = other ? revisionAt(other.last) : earlierAgain;
       if (later !== null && again !== null) {
         warn(

@@ -3,7 +3,8 @@ import { stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { errorMessage } from '../errors.js';
 import { backupPieces, verifyBackup, withBackup } from '../server/backup.js';
-import { segmentsIn } from '../storage/disk/folder.js';
+import { needsMigration } from '../storage/disk/first-release.js';
+import { storeFile } from '../storage/disk/folder.js';
 import { isIncidental } from '../storage/disk/system.js';
 import { describeCoverage } from './coverage.js';
 import type { Listing, RangeFile } from './files.js';
@@ -30,14 +31,19 @@ export async function openSources(path: string, warn: Warn): Promise<Source[]> {
     throw new ArchiveError(path, `it can't be read: ${errorMessage(cause)}`, { cause });
   };
   if (!(await stat(path).catch(unreadable)).isDirectory()) return [await openBackup(path)];
-  const isOfNode = (await segmentsIn(path).catch(unreadable)).length > 0;
+  const names = await namesIn(path).catch(unreadable);
+  if (names.some((name) => storeFile.test(name)) || needsMigration(names)) {
+    return [await openStoppedFolder(path, warn)];
+  }
   const histories = new Map<string, KeptLog[]>();
-  for (const listing of isOfNode ? [] : await nodesIn(path, 2).catch(unreadable)) {
+  for (const listing of await nodesIn(path, 2).catch(unreadable)) {
     const history = listing.path === path ? path : dirname(listing.path);
     const log = await logOf(listing).catch(unreadable);
     histories.set(history, [...(histories.get(history) ?? []), log]);
   }
-  if (histories.size === 0) return [await openStoppedFolder(path, warn)];
+  if (histories.size === 0) {
+    throw new ArchiveError(path, 'it has no archive and no data of a node: give another folder');
+  }
   return Array.from(histories, ([history, logs]) => ({ kind: 'archive', path: history, logs }));
 }
 

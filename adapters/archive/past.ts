@@ -68,7 +68,9 @@ export async function targetOf(source: Source, { at, onWarning }: PastOptions): 
   const next =
     at && 'time' in at ? await firstWriteAfter(source, at.time, onWarning ?? noop) : null;
   const revision = at && 'revision' in at ? at.revision : next ? next.revision - 1 : end;
-  const stretch = stretchesOf(source).findLast(({ base }) => revisionAt(base.index) <= revision);
+  const stretch = stretchesOf(source)
+    .filter(({ base }) => revisionAt(base.index) <= revision)
+    .at(-1);
   if (stretch === undefined) throw notCovered(source, at, 'it is before the first snapshot');
   if (revision > end) throw notCovered(source, at, 'it is after the end');
   if (revision <= revisionAt(stretch.last)) return { at, revision, next };
@@ -78,7 +80,10 @@ export async function targetOf(source: Source, { at, onWarning }: PastOptions): 
 /** Begins with the newest base before the target, and tries older ones if that is not enough. */
 async function reach(replay: Replay, target: Target, warn: (text: string) => void): Promise<void> {
   const isBefore = ({ index }: Base): boolean => revisionAt(index) <= target.revision;
-  const start = stretchesOf(replay.source).findLast(({ base }) => isBefore(base))?.base.index ?? 0;
+  const start =
+    stretchesOf(replay.source)
+      .filter(({ base }) => isBefore(base))
+      .at(-1)?.base.index ?? 0;
   const bases = basesOf(replay.source).filter((base) => base.index >= start && isBefore(base));
   const damages: Error[] = [];
   let doubt: Error | null = null;
@@ -114,7 +119,9 @@ export function doubtOf(replay: Replay, base: Base, { at, next }: Target): Archi
   }
   const time = point.time ?? base.time;
   if (time > at.time) {
-    const before = stretchesOf(source).findLast(({ last }) => last < base.index);
+    const before = stretchesOf(source)
+      .filter(({ last }) => last < base.index)
+      .at(-1);
     const first = next ? `the first write, ${describePoint(next)}` : 'the snapshot';
     return notCovered(
       source,

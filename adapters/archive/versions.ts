@@ -59,7 +59,7 @@ export async function readVersions(
     };
     replay.onEntry = report;
     store.commit$.subscribe(({ changes }) => {
-      const change = changes.findLast((each) => each.key === key);
+      const change = changes.filter((each) => each.key === key).at(-1);
       if (change !== undefined) add(replay.point, change.value, false);
     });
     let fault: unknown;
