@@ -95,9 +95,10 @@ export async function listGroup({ path }: Group): Promise<RangeFile[]> {
     });
 }
 
-/** A gap before the oldest base is outside of the archive. */
-export function gapsOf({ bases }: Listing): Span[] {
-  return bases.slice(1).flatMap(({ gap }) => gap ?? []);
+/** A gap before the oldest file is outside of the archive. */
+export function gapsOf({ bases, groups }: Listing): Span[] {
+  const start = Math.min(bases[0]?.index ?? 0, groups[0]?.first ?? Infinity);
+  return bases.flatMap(({ gap }) => (gap !== null && gap.first > start ? gap : []));
 }
 
 /** Adds a file at a path within the folder of a node. Resolves when it survives a power loss. */

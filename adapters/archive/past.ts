@@ -3,7 +3,14 @@ import { noop } from 'rxjs';
 import type { LogPosition } from '../../lib/position.js';
 import type { Store } from '../store/index.js';
 import { areKeysOfApp, revisionAt } from '../store/index.js';
-import { basesOf, describeCoverage, holeAfter, lastIndexOf, stretchesOf } from './coverage.js';
+import {
+  basesOf,
+  describeCoverage,
+  holeAfter,
+  indexOf,
+  lastIndexOf,
+  stretchesOf,
+} from './coverage.js';
 import type { Moment, Point } from './moment.js';
 import { describeMoment, describePoint, firstWriteAfter } from './moment.js';
 import { openSource } from './open-source.js';
@@ -71,7 +78,16 @@ export async function targetOf(source: Source, { at, onWarning }: PastOptions): 
   const stretch = stretchesOf(source)
     .filter(({ base }) => revisionAt(base.index) <= revision)
     .at(-1);
-  if (stretch === undefined) throw notCovered(source, at, 'it is before the first snapshot');
+  if (stretch === undefined) {
+    const hasEntries = source.logs.some(
+      ({ ranges }) => (ranges[0]?.last ?? Infinity) <= indexOf(revision),
+    );
+    throw notCovered(
+      source,
+      at,
+      hasEntries ? 'the file base-… before it is missing' : 'it is before the first snapshot',
+    );
+  }
   if (revision > end) throw notCovered(source, at, 'it is after the end');
   if (revision <= revisionAt(stretch.last)) return { at, revision, next };
   throw notCovered(source, at, holeAfter(source, stretch.last).text);
