@@ -13,6 +13,7 @@ import { leftCount } from './app/text.js';
 import { keyCommand } from './client-commands.js';
 import type { Put } from './import/missing-keys.js';
 import { putMissing } from './import/missing-keys.js';
+import { addRowFlags, rowFlagsOf } from './import/row-flags.js';
 import { InputError, UsageError } from './input.js';
 import { jsonBytes } from './json.js';
 import { openInput, readLines } from './lines.js';
@@ -44,12 +45,14 @@ const help = `
 For an app, a line has "table", "key" and "record".
 It needs no "table" if you name that:
   $ rxraft import cards cards.jsonl
+With --key, it reads plain rows, as JSON Lines, a JSON array or CSV:
+  $ rxraft import cards cards.csv --key id
 `;
 
 const typed = new TypedTransactions({ keys: jsonBytes, values: jsonBytes });
 
 export function addImportCommand(program: Command): void {
-  keyCommand(program, 'import', 'Put the keys of an export. Other keys stay.')
+  addRowFlags(keyCommand(program, 'import', 'Put the keys of an export. Other keys stay.'))
     .argument('[file]', 'lines like {"key":"a","value":"1"}; - is standard input', '-')
     .option('--missing', 'leave existing keys and records as they are')
     .option('--keep-unknown', keepUnknownHelp)
@@ -57,6 +60,8 @@ export function addImportCommand(program: Command): void {
     .allowExcessArguments()
     .action(async (file: string, flags: ImportFlags, { args }: Command) => {
       if (args.length <= 2 && (await isApp(flags))) return importRecords([file, args[1]], flags);
+      if (args.length <= 2 && rowFlagsOf(flags))
+        throw new UsageError(`--key is for apps, and this is a store: ${form}`);
       if (args.length > 1) throw new UsageError('too many arguments: give one file');
       await withStore(flags, async (store) => {
         const job = new Import(store, { isMissingOnly: flags.missing });

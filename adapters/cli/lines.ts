@@ -4,11 +4,11 @@ import { maxJsonBytes, textOf, utf16Decoder } from '../key-value/json-text.js';
 import { InputError } from './input.js';
 import { announceWait } from './output.js';
 
-/** `-` is the standard input. */
-export function openInput(file: string): AsyncIterable<Buffer> {
-  if (file !== '-') return createReadStream(file);
-  if (process.stdin.isTTY) announceWait('Reading JSON from the terminal. Ctrl-D ends it.');
-  return process.stdin;
+/** `-` is the standard input. The first read opens it, and gets its error. */
+export async function* openInput(file: string): AsyncGenerator<Buffer> {
+  if (file === '-' && process.stdin.isTTY)
+    announceWait('Reading JSON from the terminal. Ctrl-D ends it.');
+  yield* file === '-' ? process.stdin : createReadStream(file);
 }
 
 /** Yields each line, trimmed. Throws an InputError instead of an invalid one. */
@@ -38,17 +38,21 @@ function decoded(line: string): string {
   return textOf(Buffer.from(line, 'latin1')).trim();
 }
 
-/** Windows PowerShell writes UTF-16. */
-async function* asUtf8(input: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
-  let utf16: TextDecoder | null | undefined;
+/** Windows PowerShell writes UTF-16. `encoding` applies to a file without a byte order mark. */
+export async function* asUtf8(
+  input: AsyncIterable<Buffer>,
+  encoding = 'utf-8',
+): AsyncGenerator<Buffer> {
+  let decoder: TextDecoder | null | undefined;
   let head = Buffer.alloc(0);
   for await (let chunk of input) {
-    if (utf16 === undefined) {
+    if (decoder === undefined) {
       chunk = head = Buffer.concat([head, chunk]);
       if (head.length < 2) continue;
-      utf16 = utf16Decoder(head);
+      const isUtf8 = encoding === 'utf-8' || head.readUInt16BE() === 0xefbb;
+      decoder = utf16Decoder(head) ?? (isUtf8 ? null : new TextDecoder(encoding, { fatal: true }));
     }
-    yield utf16 ? Buffer.from(utf16.decode(chunk, { stream: true })) : chunk;
+    yield decoder ? Buffer.from(decoder.decode(chunk, { stream: true })) : chunk;
   }
-  if (utf16 !== null) yield utf16 ? Buffer.from(utf16.decode()) : head;
+  if (decoder !== null) yield decoder ? Buffer.from(decoder.decode()) : head;
 }

@@ -25,12 +25,14 @@ afterAll(() => cleanUp().finally(() => snippets.remove()));
 
 it('runs the commands of the manual', async () => {
   const page = readFileSync(new URL('../../docs/APP-OPERATING.md', import.meta.url), 'utf8');
-  const script = `rxraft() { node "${program}" "$@"; }\n${/```sh\n([^`]*)/.exec(page)?.[1]}`;
+  const blocks = [...page.matchAll(/```sh\n([^`]*)/g)].map(([, block]) => block);
+  const script = `rxraft() { node "${program}" "$@"; }\n${blocks.join('')}`;
   const options = { cwd: folder, env: { ...process.env, ...env } };
   const { stdout, stderr } = await promisify(execFile)('sh', ['-ec', script], options);
   expect(stdout).toMatch(/^seats +0 +byOwner\(owner, since\)$/m);
   expect(stdout).toMatch(/^\{"owner":"ann",/m);
   expect(stdout).toContain(`seats/A2\t${seat}\n$timers/release/A1\t`);
+  expect(stdout).toContain('{"owner":"di","since":1896076800000,"isPaid":false}');
   expect(stderr).toMatch(/Exported 2 records at revision [1-9].*\nImported 2 records/);
 });
 
@@ -41,6 +43,8 @@ it.each([
   [`delete seats/B1 --if ${seat}`, 0, /^$/],
   [`set "seats/\\u0000" ${seat}`, 0, /^$/],
   ['list seats/ --limit 1', 0, '"seats/\\u0000"'],
+  ['import seats none.csv --key id', 1, "the input can't be read"],
+  ['import --key id', 2, 'TABLE FILE'],
   ['get seats', 2, 'TABLE/KEY'],
   ['export seat out.jsonl', 1, 'the app has seats'],
   ['export nightly', 0, /of all tables at revision \d+ to nightly/],

@@ -26,9 +26,11 @@ import { callerOf, plainValues, serverFor } from '../users.js';
 import type { Edit, Edited, EditOptions } from './edits.js';
 import { editCall, maxEdits } from './edits.js';
 import { adminCodes, noSuchTable } from './errors.js';
+import type { JsonSchema } from './json-schema.js';
+import { jsonSchemaOf } from './json-schema.js';
 import type { ExportedRows, ListOptions, Row, Rows, TableSummary } from './reads.js';
 import { exportRows, firstRows, listRows, rangesOf, summariesOf } from './reads.js';
-import { parseRecord } from './record-text.js';
+import { parseRecord, requireRoom } from './record-text.js';
 import { auditedKey, maySeeSecrets, refuseSecrets } from './secret-rights.js';
 
 export type Audit = (who: Identity, what: string, outcome: string) => void;
@@ -38,6 +40,8 @@ export interface Run {
   readonly input?: string | undefined;
   readonly user?: string | undefined;
 }
+
+const maxRunBytes = 2 << 20;
 
 /** Each method rejects with an AppError. Reads are linearizable by default. */
 export class Admin {
@@ -50,6 +54,17 @@ export class Admin {
   /** Those that the operator may read, with that of the timers. */
   tables(how?: ReadOptions): Promise<TableSummary[]> {
     return this.read(how, () => summariesOf(this.sessions.runtime.state, this.who));
+  }
+
+  /** The types of a table's fields, for an operator who may read some of its records. */
+  schema(table: string): Promise<JsonSchema> {
+    const { state } = this.sessions.runtime;
+    return this.read({}, () => {
+      this.ranges('schema', `${table}/`);
+      const layout = state.tables.get(table);
+      if (layout === undefined) throw noSuchTable(state, table);
+      return jsonSchemaOf(layout.schema);
+    });
   }
 
   /** Null: there is no such record. */
@@ -169,6 +184,8 @@ export class Admin {
     this.require(kind === 'command' ? 'admin' : 'read', '', what);
     try {
       if (kind !== 'command' && kind !== 'query') throw this.noSuchProcedure(name);
+      requireRoom(user ?? '', 'a user', maxRunBytes);
+      requireRoom(input ?? '', 'an input', maxRunBytes);
       const caller = this.callerOf(user);
       if (user !== undefined) what += ` as ${caller.id}`;
       else if (isPublic) throw new AppError(codes.unauthenticated, 'it needs a user');
@@ -205,6 +222,7 @@ export class Admin {
     if (refusal !== null) throw refusal;
     if (loneSurrogate.test(path)) throw new AppError(codes.invalid, 'the key has a lone surrogate');
     if (edit.type !== 'set') return edit;
+    requireRoom(edit.record, 'a record');
     const record = plainValues.encode(parseRecord(edit.record));
     if (record.length <= maxValueBytes) return { ...edit, record };
     throw new AppError(codes.limit, `a record has at most ${maxValueBytes} bytes`);

@@ -5,10 +5,12 @@
 import { stripControlCharsInLines } from '../../codec/text.js';
 import { validateValue } from '../../codec/values.js';
 import { errorMessage } from '../../errors.js';
+import { maxValueBytes } from '../../store/index.js';
+import type { Fields } from '../data/rows.js';
 import { AppError, codes } from '../errors.js';
 import { textOfPath } from '../json.js';
 
-type Path = readonly (string | number)[];
+type Path = (string | number)[];
 
 export const tagExamples = {
   $date: '{"$date":"2030-01-31T08:00:00Z"}',
@@ -22,7 +24,7 @@ const tagLike = /^\$+(date|bytes|bigint|number|undefined)$/;
 const isoDate = /^((?:[+-]\d\d)?\d{4}-\d\d-\d\d)([T ][\d:.]+(Z|[+-]\d\d:?\d\d))?$/;
 
 /** That of `plainValues`. */
-const maxDepth = 64;
+export const maxDepth = 64;
 
 /** It has no character that controls a terminal. Without `indent`, it is one line. */
 export function recordText(record: unknown, indent = 0): string {
@@ -40,6 +42,38 @@ export function parseRecord(text: string): unknown {
   }
 }
 
+/**
+ * Throws an AppError if the value of a text can't fit this many bytes, without parsing it. It counts
+ * a byte for each value and each character in quotes, so it passes every text whose value fits.
+ */
+export function requireRoom(text: string, name: string, maxBytes: number = maxValueBytes): void {
+  if (text.length <= maxBytes) return;
+  const tag =
+    /\{\s*"\$(?:(?:bytes|bigint)"\s*:\s*"([^"]*)"|(?:date|number|undefined)"[^{},[]{1,60})\s*\}/y;
+  const empty = /\s*[\]}]/y;
+  let bytes = 0;
+  let isInString = false;
+  for (let at = 0; at < text.length && bytes <= maxBytes; at += 1) {
+    const character = text[at];
+    if (character === '"') isInString = !isInString;
+    else if (isInString) {
+      // A `$` may be the escape of a tag.
+      if (character !== '$' || text[at - 1] !== '"') bytes += 1;
+      if (character === '\\') at += text[at + 1] === 'u' ? 5 : 1;
+    } else if (character === ',' || character === ':') bytes += 1;
+    else if (character === '[' || character === '{') {
+      tag.lastIndex = at;
+      const [whole = '', digits = ''] = tag.exec(text) ?? [];
+      empty.lastIndex = at + 1;
+      if (whole !== '') at += whole.length - 1;
+      else if (!empty.test(text)) bytes += 1;
+      bytes += digits.length / 3;
+    }
+  }
+  if (bytes <= maxBytes) return;
+  throw new AppError(codes.limit, `${name} has at most ${maxBytes} bytes: split it`);
+}
+
 /** `JSON.parse` would round a long id. The text must be valid JSON. Throws an AppError. */
 export function requireExactIntegers(text: string): void {
   if (!/\d{16}/.test(text)) return;
@@ -50,7 +84,8 @@ export function requireExactIntegers(text: string): void {
   }
 }
 
-function toTagged(value: unknown): unknown {
+/** The JSON for a record. */
+export function toTagged(value: unknown): unknown {
   if (value === undefined) return { $undefined: true };
   if (typeof value === 'bigint') return { $bigint: String(value) };
   if (typeof value === 'number' && !Number.isFinite(value)) return { $number: String(value) };
@@ -58,33 +93,43 @@ function toTagged(value: unknown): unknown {
   if (value instanceof Date) return { $date: value.toISOString() };
   if (value instanceof Uint8Array) return { $bytes: Buffer.from(value).toString('base64') };
   if (Array.isArray(value)) return value.map(toTagged);
-  const fields = Object.entries(value);
-  const escape = tagOf(fields) === null ? '' : '$';
-  return Object.fromEntries(fields.map(([name, part]) => [escape + name, toTagged(part)]));
+  const names = Object.keys(value);
+  const fields: Fields = { ...value };
+  const tag = tagOf(names);
+  if (tag !== null) return { [`$${tag}`]: toTagged(fields[tag]) };
+  for (const name of names) fields[name] = toTagged(fields[name]);
+  return fields;
 }
 
 /** The record for parsed JSON. Throws an AppError that names the field. */
 export function fromTagged(json: unknown, path: Path = []): unknown {
   if (json === Infinity || json === -Infinity) throw invalid(path, 'the number is too large');
   if (typeof json !== 'object' || json === null) return storable(json, path);
-  const fields = Array.isArray(json) ? [] : Object.entries(json);
-  const tag = tagOf(fields);
+  const fields = json as Fields;
+  const names = Array.isArray(json) ? [] : Object.keys(json);
+  const tag = tagOf(names);
   if (tag !== null && tag in tagExamples) {
-    return storable(valueOfTag(tag as keyof typeof tagExamples, fields[0]?.[1], path), path);
+    return storable(valueOfTag(tag as keyof typeof tagExamples, fields[tag], path), path);
   }
   if (path.length === maxDepth) throw invalid([], `it is nested over ${maxDepth} deep`);
-  if (Array.isArray(json)) return json.map((item, at) => fromTagged(item, [...path, at]));
+  if (Array.isArray(json)) return json.map((item, at) => partOf(item, path, at));
   if (Object.hasOwn(json, '__proto__')) throw invalid(path, "a field can't be named __proto__");
-  return Object.fromEntries(
-    fields.map(([name, part]) => [
-      storable(tag === null ? name : name.slice(1), path),
-      fromTagged(part, [...path, name]),
-    ]),
-  );
+  if (tag !== null) return { [tag.slice(1)]: partOf(fields[tag], path, tag) };
+  const record = { ...fields };
+  for (const name of names) record[storable(name, path)] = partOf(fields[name], path, name);
+  return record;
 }
 
-function tagOf([first, second]: readonly (readonly [string, unknown])[]): string | null {
-  return first !== undefined && second === undefined && tagLike.test(first[0]) ? first[0] : null;
+function partOf(json: unknown, path: Path, name: string | number): unknown {
+  path.push(name);
+  const part = fromTagged(json, path);
+  path.pop();
+  return part;
+}
+
+function tagOf(names: readonly string[]): string | null {
+  const name = names[0] ?? '';
+  return names.length === 1 && tagLike.test(name) ? name : null;
 }
 
 function valueOfTag(tag: keyof typeof tagExamples, text: unknown, path: Path): unknown {

@@ -9,6 +9,7 @@ import { AppError, codes } from '../errors.js';
 import type { Admin } from './admin.js';
 import type { Edited } from './edits.js';
 import { adminCodes } from './errors.js';
+import type { JsonSchema } from './json-schema.js';
 import type { ExportedRows, Row, Rows, TableSummary } from './reads.js';
 
 const count = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
@@ -32,6 +33,7 @@ export const edit = v.variant('type', [
 
 export const requestSchema = v.variant('type', [
   v.strictObject({ type: v.literal('tables'), consistency }),
+  v.strictObject({ type: v.literal('schema'), table: v.string() }),
   v.strictObject({ type: v.literal('get'), ...place, consistency }),
   v.strictObject({
     type: v.literal('list'),
@@ -52,6 +54,7 @@ export type AdminRequest = v.InferOutput<typeof requestSchema>;
 /** A reply is `{ result }` or `{ error }`. An export has one as an event for each page. */
 export interface AdminResults {
   readonly tables: readonly TableSummary[];
+  readonly schema: JsonSchema;
   readonly get: Row | null;
   readonly list: Rows;
   readonly export: ExportedRows;
@@ -96,6 +99,8 @@ async function replyTo(admin: Admin, request: AdminRequest): Promise<Reply> {
   switch (request.type) {
     case 'tables':
       return reply(await admin.tables(request));
+    case 'schema':
+      return reply(await admin.schema(request.table));
     case 'get':
       return reply(await admin.get(request.table, request.key, request));
     case 'list':

@@ -1,67 +1,84 @@
-/** What `import` does with an app: it sets the records of JSON Lines, in order and in batches. */
+/** What `import` does with an app: it sets the records of a file, in order and in batches. */
 import { existsSync } from 'node:fs';
-import * as v from 'valibot';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { Edit } from '../../app/admin/edits.js';
-import { fromTagged, recordText } from '../../app/admin/record-text.js';
+import { adminCodes } from '../../app/admin/errors.js';
+import { requireRoom, toTagged } from '../../app/admin/record-text.js';
+import type { ErrorFields } from '../../app/errors.js';
+import { codes } from '../../app/errors.js';
+import { stripControlChars } from '../../codec/text.js';
 import { errorMessage, OutcomeUnknown } from '../../errors.js';
 import type { ClientFlags } from '../client-commands.js';
-import { InputError } from '../input.js';
-import { openInput, readLines } from '../lines.js';
+import { exportLines } from '../import/export-lines.js';
+import type { KeyedRecord } from '../import/plain-rows.js';
+import { PlainRows } from '../import/plain-rows.js';
+import type { Position } from '../import/position.js';
+import { describeLine, firstPosition } from '../import/position.js';
+import type { RowFlags } from '../import/row-flags.js';
+import { rowFlagsOf } from '../import/row-flags.js';
+import { InputError, UsageError } from '../input.js';
+import { openInput } from '../lines.js';
 import { withProgress } from '../progress.js';
 import { AdminClient } from './admin-client.js';
-import { leftCount, pathOf, readJson, recordCount, refusalOf } from './text.js';
+import { leftCount, pathOf, recordCount, refusalOf } from './text.js';
 
-interface Line {
-  readonly number: number;
+interface Line extends Readonly<Position> {
   readonly edit: Edit<string> & { readonly type: 'set' };
 }
 
-export interface ImportFlags extends ClientFlags {
+type Source = AsyncIterable<KeyedRecord & { readonly table?: string }>;
+
+export interface ImportFlags extends ClientFlags, Partial<RowFlags> {
   readonly keepUnknown?: true;
   readonly missing?: true;
 }
 
 export interface ImportOptions {
-  readonly isMissingOnly?: boolean | undefined;
   /** Of all lines. */
   readonly table?: string | undefined;
+  /** Reads plain rows for that table. Default: the lines of an export. */
+  readonly rows?: RowFlags | undefined;
+  readonly isMissingOnly?: boolean | undefined;
   readonly keepsUnknown?: boolean | undefined;
 }
 
-const maxBatch = { lines: 250, length: 256 << 10 };
-/** What a node and a leader of 0.4 answer to `skipsExisting`. */
-const oldRefusal = /"skipsExisting"$|the record exists already$/;
-const form = 'write one object per line, with "table", "key" and "record"';
-const text = v.string('give a text in quotes');
-const lineSchema = v.strictObject(
-  { table: v.optional(text), key: text, record: v.unknown() },
-  form,
-);
+const maxBatch = { lines: 500, length: 256 << 10 };
+const linesPerTurn = 50;
+
+/** What a node of 0.4 answers to the newer requests, and its leader to `skipsExisting`. */
+const oldRefusal = /^the request is invalid.*"(skipsExisting|schema)"$|the record exists already$/;
 
 /** Reads `[table] [file]`. */
 export async function importRecords(
   [first, second]: readonly [string, string | undefined],
   flags: ImportFlags,
 ): Promise<void> {
+  const rows = rowFlagsOf(flags);
   const client = new AdminClient(flags);
-  const tables = await client.ask({ type: 'tables' });
-  const hasTable =
-    second !== undefined || (tables.some(({ name }) => name === first) && !existsSync(first));
+  const isTable = (await client.ask({ type: 'tables' })).some(({ name }) => name === first);
+  const hasTable = second !== undefined || (isTable && (rows !== undefined || !existsSync(first)));
+  if (rows && !hasTable) {
+    throw new UsageError('--key needs one of rxraft tables: rxraft import TABLE FILE --key COLUMN');
+  }
   const [table, file] = hasTable ? [first.replace(/\/$/, ''), second ?? '-'] : [undefined, first];
-  const job = new RecordImport(client, {
-    table,
-    keepsUnknown: flags.keepUnknown,
-    isMissingOnly: flags.missing,
-  });
+  const { keepUnknown: keepsUnknown, missing: isMissingOnly } = flags;
+  const job = new RecordImport(client, { table, rows, keepsUnknown, isMissingOnly });
   const isInPlace = process.stderr.isTTY && !(file === '-' && process.stdin.isTTY);
-  await withProgress(job.run(openInput(file)), () => `${job.summary} so far`, isInPlace);
-  process.stderr.write(`${job.summary}.\n`);
+  try {
+    await withProgress(job.run(openInput(file)), () => `${job.summary} so far`, isInPlace);
+  } finally {
+    // The job reads ahead, and may still wait for its pipe.
+    if (file === '-') process.stdin.destroy();
+  }
+  process.stderr.write(`${[`${job.summary}.`, ...job.warnings].join('\n')}\n`);
 }
 
 export class RecordImport {
   private count = 0;
   private left = 0;
-  private lastLine = 0;
+  private last: Line | undefined;
+  private plainRows: PlainRows | undefined;
+  private readonly position = firstPosition();
 
   constructor(
     private readonly client: AdminClient,
@@ -73,18 +90,38 @@ export class RecordImport {
     return `Imported ${recordCount(this.count)}${left}`;
   }
 
+  get warnings(): readonly string[] {
+    return this.plainRows?.warnings ?? [];
+  }
+
   /** Rejects with an error that says which lines are imported. */
   async run(input: AsyncIterable<Buffer>): Promise<void> {
     try {
-      for await (const batch of this.batchesOf(input)) await this.send(batch);
+      const batches = this.batchesOf(await this.sourceOf(input));
+      for (let batch = await batches.next(); !batch.done;) {
+        // Read the next batch while the node works. Its error counts only after this batch.
+        const next = batches.next();
+        next.catch(() => undefined);
+        await this.send(batch.value);
+        batch = await next;
+      }
     } catch (cause) {
-      const lines = this.lastLine === 0 ? '' : `, up to line ${this.lastLine}`;
-      const isOld = this.options.isMissingOnly && oldRefusal.test(errorMessage(cause));
-      const hint = isOld ? '. --missing needs rxraft 0.5: upgrade all nodes' : '';
-      const message = `${errorMessage(cause)}${hint}\n${this.summary}${lines}`;
+      const { last } = this;
+      const lines = last ? `, up to ${describeLine(last.lastLine, last.row)}` : '';
+      const text = errorMessage(cause);
+      const hint = oldRefusal.test(text) ? '. For --missing and --key, upgrade all nodes' : '';
+      const message = `${text}${hint}\n${this.summary}${lines}`;
       if (!(cause instanceof OutcomeUnknown)) throw new InputError(`${message}.`, { cause });
       throw new OutcomeUnknown(`${message}, and maybe more. Import the file again.`, { cause });
     }
+  }
+
+  private async sourceOf(input: AsyncIterable<Buffer>): Promise<Source> {
+    const { table, rows } = this.options;
+    if (rows === undefined || table === undefined) return exportLines(input, table, this.position);
+    const schema = await this.client.ask({ type: 'schema', table });
+    this.plainRows = new PlainRows(schema, rows, this.position);
+    return this.plainRows.read(input);
   }
 
   private async send(batch: Line[]): Promise<void> {
@@ -93,51 +130,56 @@ export class RecordImport {
       const { count, skipped = [], error } = await this.client.ask({ type: 'edit', edits });
       this.count += count - skipped.length;
       this.left += skipped.length;
-      this.lastLine = batch.splice(0, count).at(-1)?.number ?? this.lastLine;
+      this.last = batch.splice(0, count).at(-1) ?? this.last;
       if (error === undefined) continue;
-      const { number, edit } = batch[0] as Line;
-      throw new InputError(`line ${number}: ${pathOf(edit).slice(0, 200)}: ${refusalOf(error)}`);
+      const { line, row, edit } = batch[0] as Line;
+      const refusal = this.plainRows ? rowRefusalOf(error) : refusalOf(error);
+      throw new InputError(`${describeLine(line, row)}: ${pathOf(edit).slice(0, 200)}: ${refusal}`);
     }
   }
 
   /** Before it throws for a line, it yields all earlier ones. */
-  private async *batchesOf(input: AsyncIterable<Buffer>): AsyncGenerator<Line[]> {
+  private async *batchesOf(source: Source): AsyncGenerator<Line[], void> {
     const batch: Line[] = [];
     let length = 0;
-    let number = 1;
     try {
-      for await (const line of readLines(input)) {
-        if (batch.length === maxBatch.lines || length + line.length > maxBatch.length) {
+      for await (const { table = this.options.table ?? '', key, record } of source) {
+        const edit = this.editOf(table, key, record);
+        const size = table.length + key.length + edit.record.length;
+        if (batch.length === maxBatch.lines || length + size > maxBatch.length) {
           yield batch.splice(0);
           length = 0;
         }
-        if (line !== '') batch.push({ number, edit: this.editOf(line) });
-        length += line.length;
-        number += 1;
+        // The request that is under way needs turns to send its body.
+        if (batch.length % linesPerTurn === 0) await nextTurn();
+        const { line, lastLine, row } = this.position;
+        batch.push({ line, lastLine, row, edit });
+        length += size;
       }
     } catch (cause) {
       yield batch;
-      const where = 'syscall' in Object(cause) ? "the input can't be read" : `line ${number}`;
-      const hint = cause instanceof SyntaxError ? `: ${form}` : '';
-      throw new InputError(`${where}: ${errorMessage(cause)}${hint}`, { cause });
+      const { line, row } = this.position;
+      const where =
+        'syscall' in Object(cause) ? "the input can't be read" : describeLine(line, row);
+      throw new InputError(`${where}: ${stripControlChars(errorMessage(cause))}`, { cause });
     }
     yield batch;
   }
 
-  private editOf(line: string): Line['edit'] {
-    const { success, output, issues } = v.safeParse(lineSchema, readJson(line));
-    if (!success) {
-      const field = v.getDotPath(issues[0])?.slice(0, 40);
-      throw new InputError(field === undefined ? form : `"${field}": ${issues[0].message}`);
-    }
-    const { table = output.table, keepsUnknown } = this.options;
-    if (table === undefined)
-      throw new InputError('it has no "table": use rxraft import TABLE FILE');
-    if (table !== (output.table ?? table)) {
-      throw new InputError(`its "table" is not ${table}: change it, or use rxraft import FILE`);
-    }
-    const record = recordText(fromTagged(output.record));
-    const edit = { type: 'set', table, key: output.key, record, keepsUnknown } as const;
-    return this.options.isMissingOnly ? { ...edit, ifRevision: 0, skipsExisting: true } : edit;
+  private editOf(table: string, key: string, value: unknown): Line['edit'] {
+    const { keepsUnknown, isMissingOnly } = this.options;
+    const record = JSON.stringify(toTagged(value));
+    requireRoom(record, 'a record');
+    const edit = { type: 'set', table, key, record, keepsUnknown } as const;
+    return isMissingOnly ? { ...edit, ifRevision: 0, skipsExisting: true } : edit;
   }
+}
+
+function rowRefusalOf(error: ErrorFields): string {
+  const text = stripControlChars(error.message);
+  if (error.code === adminCodes.unknownField) {
+    return `${text}. See --rename, --ignore and --keep-unknown`;
+  }
+  if (error.code !== codes.invalid) return refusalOf(error);
+  return `${text}. Correct the row, or see --types, --rename and --ignore`;
 }

@@ -224,6 +224,7 @@ export const doors: readonly Row[] = [
 
   ['POST /app', 'accepted', closed, app('unknown')],
   ['app tables', 'accepted', always(operators), app('tables')],
+  ['app schema', 'accepted', reads, app('schema', { table: 'TABLE' })],
   ['app get', 'sees', reads, app('get', record)],
   ['app get, timer', 'sees', readsTimers, app('get', timer)],
   ['app list', 'sees', reads, list('TABLE/')],

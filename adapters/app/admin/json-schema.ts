@@ -1,0 +1,104 @@
+/** Tells the types of a table's fields, as far as the public interface of its schema does. */
+import type { StandardJSONSchemaV1 } from '@standard-schema/spec';
+import type { Schema } from '../schema.js';
+
+/** The part of JSON Schema that an import reads, with the further types `date` and `bigint`. */
+export interface JsonSchema {
+  readonly type?: string | readonly string[];
+  readonly const?: unknown;
+  readonly enum?: readonly unknown[];
+  readonly properties?: Readonly<Record<string, JsonSchema>>;
+  readonly required?: readonly string[];
+  readonly additionalProperties?: JsonSchema | boolean;
+  readonly prefixItems?: readonly JsonSchema[];
+  readonly items?: JsonSchema | boolean;
+  readonly anyOf?: readonly JsonSchema[];
+  readonly oneOf?: readonly JsonSchema[];
+  readonly allOf?: readonly JsonSchema[];
+  readonly $ref?: string;
+}
+
+/** The documented properties of valibot's schemas. Each type has some of them. */
+interface Valibot {
+  readonly type: string;
+  readonly entries?: Readonly<Record<string, Valibot>>;
+  readonly wrapped: Valibot;
+  readonly item: Valibot;
+  readonly value: Valibot;
+  readonly options: readonly Valibot[];
+  readonly literal: unknown;
+}
+
+/** The documented options with which a library reports the types that JSON lacks. */
+const vendorOptions: Readonly<Record<string, Record<string, unknown>>> = {
+  zod: {
+    unrepresentable: 'any',
+    override: (each: Record<'zodSchema' | 'jsonSchema', { type?: string }>): void => {
+      const { type } = each.zodSchema;
+      if (type === 'date' || type === 'bigint') each.jsonSchema.type = type;
+    },
+  },
+  arktype: {
+    fallback: {
+      date: (): JsonSchema => ({ type: 'date' }),
+      domain: ({ domain }: { domain: string }): JsonSchema => ({ type: domain }),
+      default: ({ base }: { base: JsonSchema }): JsonSchema => base,
+    },
+  },
+};
+
+const maxDepth = 8;
+
+/** Describes the input of a schema. The result is empty if the schema tells nothing. */
+export function jsonSchemaOf(schema: Schema | null): JsonSchema {
+  const standard: Partial<StandardJSONSchemaV1.Props> = schema?.['~standard'] ?? {};
+  const { vendor = '', jsonSchema } = standard;
+  try {
+    if (vendor === 'valibot') return ofValibot(schema as unknown as Valibot, 0);
+    const libraryOptions = vendorOptions[vendor];
+    return jsonSchema?.input({ target: 'draft-2020-12', libraryOptions }) ?? {};
+  } catch {
+    // The standard lets a library throw for a schema that it can't describe.
+    return {};
+  }
+}
+
+/** Valibot has Standard JSON Schema only through another package. */
+function ofValibot(schema: Valibot, depth: number): JsonSchema {
+  if (depth > maxDepth) return {};
+  const below = (part: Valibot): JsonSchema => ofValibot(part, depth + 1);
+  const { type, entries } = schema;
+  if (entries !== undefined) {
+    const fields = Object.entries(entries);
+    return {
+      type: 'object',
+      properties: Object.fromEntries(fields.map(([name, part]) => [name, below(part)])),
+      required: fields.flatMap(([name, part]) =>
+        /^(exact_)?optional$/.test(part.type) ? [] : name,
+      ),
+    };
+  }
+  switch (type) {
+    case 'optional':
+    case 'exact_optional':
+      return ofValibot(schema.wrapped, depth);
+    case 'nullable':
+    case 'nullish':
+      return { anyOf: [ofValibot(schema.wrapped, depth), { type: 'null' }] };
+    case 'union':
+    case 'variant':
+    case 'intersect':
+      return { anyOf: schema.options.map(below) };
+    case 'picklist':
+    case 'enum':
+      return { type: schema.options.map((option) => typeof option) };
+    case 'literal':
+      return { type: typeof schema.literal };
+    case 'array':
+      return { type, items: below(schema.item) };
+    case 'record':
+      return { type: 'object', additionalProperties: below(schema.value) };
+    default:
+      return /^(string|number|boolean|date|bigint|null)$/.test(type) ? { type } : {};
+  }
+}

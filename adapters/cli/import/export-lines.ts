@@ -1,0 +1,59 @@
+/** Reads the lines that `export` writes for an app. */
+import * as v from 'valibot';
+import { fromTagged, requireRoom } from '../../app/admin/record-text.js';
+import { maxValueBytes } from '../../store/index.js';
+import { readJson } from '../app/text.js';
+import { InputError } from '../input.js';
+import { readLines } from '../lines.js';
+import type { KeyedRecord } from './plain-rows.js';
+import type { Position } from './position.js';
+
+type Exported = KeyedRecord & { readonly table: string };
+
+const form =
+  'write one object per line, with "table", "key" and "record". For plain rows, use ' +
+  'rxraft import TABLE FILE --key COLUMN';
+const text = v.string('give a text in quotes');
+const lineSchema = v.strictObject(
+  { table: v.optional(text), key: text, record: v.unknown() },
+  form,
+);
+
+/** Has room for the largest record with the longest key. */
+const maxLineBytes = maxValueBytes + (128 << 10);
+
+/** `table`: that of all lines. If it throws, the position is that of the invalid line. */
+export async function* exportLines(
+  input: AsyncIterable<Buffer>,
+  table: string | undefined,
+  position: Position,
+): AsyncGenerator<Exported> {
+  for await (const line of readLines(input)) {
+    if (line !== '') yield exportedOf(line, table);
+    position.lastLine = position.line += 1;
+  }
+}
+
+function exportedOf(line: string, given: string | undefined): Exported {
+  const { success, output, issues } = v.safeParse(lineSchema, jsonOf(line));
+  if (!success) {
+    const field = v.getDotPath(issues[0])?.slice(0, 40);
+    throw new InputError(field === undefined ? form : `"${field}": ${issues[0].message}`);
+  }
+  const table = given ?? output.table;
+  if (table === undefined) throw new InputError('it has no "table": use rxraft import TABLE FILE');
+  if (table !== (output.table ?? table)) {
+    throw new InputError(`its "table" is not ${table}: change it, or use rxraft import FILE`);
+  }
+  return { table, key: output.key, record: fromTagged(output.record) };
+}
+
+function jsonOf(line: string): unknown {
+  if (!line.startsWith('{')) throw new InputError(form);
+  requireRoom(line, 'a record with its key', maxLineBytes);
+  try {
+    return readJson(line);
+  } catch (cause) {
+    throw cause instanceof SyntaxError ? new InputError(`${cause.message}: ${form}`) : cause;
+  }
+}

@@ -1,0 +1,129 @@
+/** Reads the objects of JSON Lines or of a JSON array one by one, also if they are indented. */
+import { requireRoom } from '../../app/admin/record-text.js';
+import type { Fields } from '../../app/data/rows.js';
+import { maxJsonBytes } from '../../key-value/json-text.js';
+import { maxValueBytes } from '../../store/index.js';
+import { InputError } from '../input.js';
+import { utf8Text } from './encoding.js';
+import type { Position } from './position.js';
+import { refuse } from './scalars.js';
+
+const [quote, backslash, colon, open, close, cr, lf] = Buffer.from('"\\:{}\r\n');
+const form = 'write one object for each row, on lines of their own or in one array';
+const tokens = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.e+-]*|[{}:]/gi;
+const mayBeInexact = /(?:^|[:,[])\s*-?(?:\d{16}|\d+[.e][\d.e+-]*\s*(?:[,}\]]|$))/i;
+
+/** A row shrinks when it loses Mongo's tags and ignored columns. */
+const maxRowBytes = 4 * maxValueBytes;
+
+/** The input is UTF-8. */
+export async function* jsonRows(
+  input: AsyncIterable<Buffer>,
+  position: Position,
+): AsyncGenerator<Fields> {
+  const splitter = new Splitter(position);
+  for await (const chunk of input) {
+    for (const row of splitter.rowsOf(chunk)) yield row;
+  }
+  splitter.end();
+}
+
+/** A number that `JSON.parse` might change, such as a long id or 1.50, becomes a Mongo decimal. */
+export function parseExactly(text: string): unknown {
+  requireRoom(text, 'a row', maxRowBytes);
+  const json: unknown = JSON.parse(text);
+  if (!mayBeInexact.test(text)) return json;
+  const exact = text.replace(tokens, (token) => {
+    const isSafe = !/^[-\d]/.test(token) || (token.length < 16 && `${Number(token)}` === token);
+    return isSafe ? token : `{"$numberDecimal":"${token}"}`;
+  });
+  return exact === text ? json : JSON.parse(exact);
+}
+
+/** Finds the end of each object by its braces. `JSON.parse` checks what is between them. */
+class Splitter {
+  private line = 1;
+  private previous = 0;
+  private depth = 0;
+  private fieldCount = 0;
+  private isInArray = false;
+  private isInString = false;
+  private isEscaped = false;
+  /** The parts of the current row from earlier chunks. */
+  private readonly pieces: Buffer[] = [];
+  private length = 0;
+
+  constructor(private readonly position: Position) {}
+
+  *rowsOf(chunk: Buffer): Generator<Fields> {
+    let start = 0;
+    for (let at = 0; at < chunk.length; at += 1) {
+      const byte = chunk[at] as number;
+      if (byte === cr || (byte === lf && this.previous !== cr)) this.line += 1;
+      this.previous = byte;
+      if (this.depth === 0) {
+        this.between(String.fromCharCode(byte));
+        start = at;
+      } else if (this.isInString) {
+        this.isInString = this.isEscaped || byte !== quote;
+        this.isEscaped = !this.isEscaped && byte === backslash;
+      } else if (byte === quote) this.isInString = true;
+      else if (byte === colon && this.depth === 1) this.fieldCount += 1;
+      else if (byte === open) this.depth += 1;
+      else if (byte === close && --this.depth === 0) yield this.row(chunk.subarray(start, at + 1));
+    }
+    if (this.depth > 0) this.keep(chunk.subarray(start));
+  }
+
+  end(): void {
+    if (this.depth > 0) throw new InputError('the row does not end: a brace or quote is missing');
+    if (this.isInArray) throw new InputError('the array does not end: export the whole file again');
+  }
+
+  private between(character: string): void {
+    if (' \t\r\n,'.includes(character)) return;
+    this.position.line = this.line;
+    if (character === (this.isInArray ? ']' : '[')) {
+      this.isInArray = !this.isInArray;
+      return;
+    }
+    this.position.row = this.isInArray ? this.position.row + 1 : 0;
+    if (character !== '{') refuse(character, `does not begin an object: ${form}`);
+    this.depth = 1;
+    this.fieldCount = 0;
+    this.length = 0;
+  }
+
+  private keep(piece: Buffer): void {
+    this.pieces.push(piece);
+    this.length += piece.length;
+    if (this.length > maxJsonBytes)
+      throw new InputError(`it has over ${maxJsonBytes} bytes: ${form}`);
+  }
+
+  private row(last: Buffer): Fields {
+    this.keep(last);
+    this.position.lastLine = this.line;
+    const pieces = this.pieces.splice(0);
+    const text = utf8Text(pieces.length === 1 ? last : Buffer.concat(pieces));
+    const row = parseExactly(text) as Fields;
+    if (Object.keys(row).length === this.fieldCount) return row;
+    return refuse(repeatedName(text), 'is the name of two fields: rename one');
+  }
+}
+
+/** `row_to_json` repeats names after a join, and `JSON.parse` keeps only the last value. */
+function repeatedName(text: string): string {
+  const names = new Set<string>();
+  let [depth, previous] = [0, ''];
+  for (const [token] of text.matchAll(tokens)) {
+    if (token === '{' || token === '}') depth += token === '{' ? 1 : -1;
+    if (token === ':' && depth === 1) {
+      const name = JSON.parse(previous) as string;
+      if (names.has(name)) return name;
+      names.add(name);
+    }
+    previous = token;
+  }
+  return '';
+}

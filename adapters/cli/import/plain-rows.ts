@@ -1,0 +1,125 @@
+/** Makes records of the rows that another system has written. */
+import type { JsonSchema } from '../../app/admin/json-schema.js';
+import type { Fields } from '../../app/data/rows.js';
+import { errorMessage } from '../../errors.js';
+import { InputError } from '../input.js';
+import { csvRows, delimiterOf } from './csv-rows.js';
+import { openUtf8 } from './encoding.js';
+import { jsonRows } from './json-rows.js';
+import type { Position } from './position.js';
+import type { RowFlags } from './row-flags.js';
+import { quoted, refuse } from './scalars.js';
+import { Shape } from './shape.js';
+import { Values } from './values.js';
+
+export interface KeyedRecord {
+  readonly key: string;
+  readonly record: unknown;
+}
+
+type Row<Cell> = readonly (readonly [name: string, cell: Cell])[];
+type Convert<Cell> = (cell: Cell, shape: Shape) => unknown;
+
+/** The memory for finding repeated keys. It holds about 5 million UUIDs. */
+const seenKeys = { maxBytes: 512 << 20, bytesEach: 64 };
+
+const keyShape = new Shape({ type: 'string' });
+
+export class PlainRows {
+  private readonly shape: Shape;
+  private readonly values: Values;
+  private readonly typed = new Map<string, Shape>();
+  private readonly ignored: Set<string>;
+  /** The columns that an option names, and that no row has had so far. */
+  private readonly unseen: Set<string>;
+  private readonly lineOfKey = new Map<string, number>();
+  private keyBytes = 0;
+
+  constructor(
+    schema: JsonSchema,
+    private readonly flags: RowFlags,
+    private readonly position: Position,
+  ) {
+    const { key, types = [], rename, ignore, zone } = flags;
+    this.shape = new Shape(schema);
+    this.values = new Values(zone);
+    for (const [name, type] of types) this.typed.set(name, this.shapeOf(name).withType(type));
+    this.ignored = new Set(ignore);
+    this.unseen = new Set([...this.ignored, ...this.typed.keys(), ...(rename?.keys() ?? [])]);
+    if (this.shapeOf(key).isUndeclared && !rename?.has(key)) this.ignored.add(key);
+  }
+
+  /** What the operator should know after the import. */
+  get warnings(): string[] {
+    const texts = [...this.unseen].map((name) => `No row has the column ${quoted(name)}.`);
+    if (this.values.hasCutTimes) texts.push('Times were cut to whole milliseconds.');
+    return texts;
+  }
+
+  /** If it throws, the position is that of the invalid row. */
+  async *read(input: AsyncIterable<Buffer>): AsyncGenerator<KeyedRecord> {
+    const { flags, values, position } = this;
+    const { head, chunks } = await openUtf8(input, flags.encoding);
+    if (/^\s*[[{]/.test(head)) {
+      for await (const row of jsonRows(chunks, position)) {
+        yield this.recordOf(Object.entries(row), (json, shape) => values.ofJson(json, shape));
+      }
+      return;
+    }
+    const delimiter = delimiterOf(head, flags.key);
+    // Where the decimal mark is a comma, spreadsheets use another delimiter.
+    const mark = flags.decimal ?? (delimiter === ',' ? undefined : 'unknown');
+    const dialect = { delimiter, key: flags.key, nullText: flags.null };
+    for await (const row of csvRows(chunks, dialect, position)) {
+      yield this.recordOf(row, (cell, shape) => values.ofCell(cell, shape, mark));
+    }
+  }
+
+  private recordOf<Cell>(row: Row<Cell>, convert: Convert<Cell>): KeyedRecord {
+    const record: Fields = {};
+    let key: string | undefined;
+    for (const [name, cell] of row) {
+      try {
+        this.unseen.delete(name);
+        if (name === this.flags.key) key = this.newKey(convert(cell, keyShape));
+        if (this.ignored.has(name)) continue;
+        const field = this.fieldOf(name);
+        if (field === '__proto__' || Object.hasOwn(record, field)) {
+          refuse(field, 'is taken as the name of a field: use --rename or --ignore');
+        }
+        const value = convert(cell, this.shapeOf(name));
+        if (value !== undefined) record[field] = value;
+      } catch (cause) {
+        const path = quoted([name, ...this.values.path].join('.'));
+        throw new InputError(`${path}: ${errorMessage(cause)}`, { cause });
+      }
+    }
+    if (key !== undefined) return { key, record };
+    const names = row.slice(0, 20).map(([name]) => quoted(name));
+    return refuse(this.flags.key, `is not among the fields [${names.join(', ')}]: correct --key`);
+  }
+
+  private newKey(key: unknown): string {
+    if (typeof key !== 'string' || key.trim() === '') {
+      throw new InputError('each row needs a text or a number here, as its key');
+    }
+    const line = this.lineOfKey.get(key);
+    if (line !== undefined) {
+      refuse(key, `is also a key in line ${line}: delete one row, or give another --key`);
+    }
+    this.keyBytes += key.length + seenKeys.bytesEach;
+    if (this.keyBytes > seenKeys.maxBytes) {
+      throw new InputError('there are too many keys to find repeated ones: split the file');
+    }
+    this.lineOfKey.set(key, this.position.line);
+    return key;
+  }
+
+  private fieldOf(column: string): string {
+    return this.flags.rename?.get(column) ?? column;
+  }
+
+  private shapeOf(column: string): Shape {
+    return this.typed.get(column) ?? this.shape.field(this.fieldOf(column));
+  }
+}

@@ -1,0 +1,97 @@
+/** What a table's schema allows at one place of a record. */
+import type { JsonSchema } from '../../app/admin/json-schema.js';
+import { fieldOf } from '../../app/data/rows.js';
+
+const typeNames: Readonly<Record<string, string>> = {
+  string: 'text',
+  integer: 'number',
+  object: 'json',
+  array: 'json',
+};
+
+export class Shape {
+  /** As `--types` names them, without null. Empty: the schema does not tell. */
+  readonly types: readonly string[];
+  readonly allowsNull: boolean;
+  /** The schema lists the fields beside this one, but not this one. */
+  readonly isUndeclared: boolean;
+  private readonly options: readonly JsonSchema[];
+  private readonly names: ReadonlySet<string>;
+  private readonly tupleLength: number;
+  /** Null stands for all undeclared fields. */
+  private readonly parts = new Map<string | number | null, Shape>();
+
+  /** A value may fit any of the `schemas`. */
+  constructor(
+    private readonly root: JsonSchema,
+    schemas: readonly JsonSchema[] = [root],
+    readonly isRequired = false,
+  ) {
+    this.options = optionsOf(root, schemas);
+    const lists = this.options.map(typesOf);
+    const types = new Set(lists.some(({ length }) => length === 0) ? [] : lists.flat());
+    this.allowsNull = types.size === 0 || types.delete('null');
+    this.types = [...types];
+    this.isUndeclared = schemas.length === 0;
+    this.names = new Set(this.options.flatMap(({ properties = {} }) => Object.keys(properties)));
+    this.tupleLength = Math.max(0, ...this.options.map((each) => each.prefixItems?.length ?? 0));
+  }
+
+  field(name: string): Shape {
+    const key = this.names.has(name) ? name : null;
+    return this.part(key, (option) => {
+      if (key !== null) return fieldOf(option.properties, name);
+      if (option.properties === undefined) return option.additionalProperties ?? {};
+      const rest = option.additionalProperties;
+      return Object.keys(rest ?? {}).length > 0 && rest;
+    });
+  }
+
+  item(at: number): Shape {
+    return this.part(
+      Math.min(at, this.tupleLength),
+      (each) => each.prefixItems?.[at] ?? each.items,
+    );
+  }
+
+  /** The same place, with the type that the operator has given. */
+  withType(type: string): Shape {
+    if (this.types.join() === type) return this;
+    const schema = { type: this.allowsNull ? [type, 'null'] : type };
+    return new Shape(this.root, [schema], this.isRequired);
+  }
+
+  private part(key: string | number | null, select: (option: JsonSchema) => unknown): Shape {
+    let part = this.parts.get(key);
+    if (part !== undefined) return part;
+    const options = this.options.filter(({ type }) => type !== 'null');
+    const schemas = options.map(select).filter(Boolean) as JsonSchema[];
+    const isRequired = options.every(({ required }) => required?.includes(String(key)));
+    this.parts.set(key, (part = new Shape(this.root, schemas, isRequired)));
+    return part;
+  }
+}
+
+/** Resolves unions and references, which may be circular. */
+function optionsOf(root: JsonSchema, schemas: readonly JsonSchema[]): JsonSchema[] {
+  const options: JsonSchema[] = [];
+  const all = new Set(schemas);
+  for (const schema of all) {
+    const { $ref, anyOf, oneOf, allOf, type } = schema;
+    const others = $ref === undefined ? (anyOf ?? oneOf ?? allOf) : [targetOf(root, $ref)];
+    if (others === undefined || type !== undefined) options.push(schema);
+    else for (const other of others) all.add(other);
+  }
+  return options;
+}
+
+function targetOf(root: JsonSchema, pointer: string): JsonSchema {
+  const path = pointer.split('/').map((name) => name.replaceAll('~1', '/').replaceAll('~0', '~'));
+  return path.slice(1).reduce<unknown>(fieldOf, root) ?? {};
+}
+
+function typesOf(schema: JsonSchema): string[] {
+  const values = schema.const === undefined ? (schema.enum ?? []) : [schema.const];
+  const types = schema.type ?? values.map((value) => (value === null ? 'null' : typeof value));
+  return [types].flat().map((type) => typeNames[type] ?? type);
+}
