@@ -11,6 +11,7 @@ import { recordPart, selectPart } from './cluster/switched-parts.js';
 import { corePart } from './core/part.js';
 import { floodPart } from './flood/part.js';
 import { growthPart } from './growth/part.js';
+import { importPart } from './import/part.js';
 import { describeMachine, machineInfo, watchStealTime } from './machine.js';
 import { largePart } from './on-disk/large-part.js';
 import { restartPart } from './on-disk/restart-part.js';
@@ -47,6 +48,7 @@ export const parts: readonly Part[] = [
     transfersPart,
     archivePart,
     capacityPart,
+    importPart,
     restartPart,
     largePart,
     sizePart,

@@ -41,7 +41,8 @@ export interface Run {
   readonly user?: string | undefined;
 }
 
-const maxRunBytes = 2 << 20;
+/** The size of the largest command that a node takes. */
+const maxRunBytes = 4 << 20;
 
 /** Each method rejects with an AppError. Reads are linearizable by default. */
 export class Admin {

@@ -25,8 +25,8 @@ export class Values {
   ofCell(cell: string | null, shape: Shape, mark: DecimalMark | undefined): unknown {
     const { types, allowsNull, isRequired, isUndeclared } = shape;
     if (isUndeclared) return cell ?? undefined;
-    if (cell !== null && cell !== '') return this.ofText(cell, shape, mark);
     const mayBeText = types.includes('text') || types.length === 0;
+    if (cell && (mayBeText || cell.trim() !== '')) return this.ofText(cell, shape, mark);
     if (mayBeText && (cell === '' || (isRequired && !allowsNull))) return '';
     return allowsNull ? null : undefined;
   }

@@ -77,6 +77,7 @@ it.each<[string, object, string?]>([
   ['id,big,n\n7,9007199254740993,0.10000000000000001', { big: 9007199254740993n, n: 0.1 }],
   ['\ufeffsep=;\r\ntext; id ;is;\r\n;;;\r\n"a,\r\nb";7;FALSE;\r\n', { text: 'a,\r\nb', is: false }],
   ['id\tat\r7\t2026-03-04', { at: new Date('2026-03-04') }],
+  ['id,text, at, n\n7, , , 1', { text: ' ', at: null, n: 1 }],
   ['id;n\n7;-1.234,5', { n: -1234.5 }, '--decimal ,'],
   ['id,n\n7,"1,234"', { n: 1234 }, '--decimal .'],
   ['id,at\n7,2026-03-04 03:00:00.123', { at }, '--zone -05:00'],
