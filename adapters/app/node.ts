@@ -24,6 +24,7 @@ import { defaultAddress } from './default-address.js';
 import type { App } from './define.js';
 import type { LocalApp, UserOf } from './local.js';
 import { assembleApp } from './local.js';
+import { rehearsalVariable } from './migration/rehearsal-flag.js';
 import type { RuntimeOptions } from './runtime.js';
 import { runtimeOf } from './runtime.js';
 import { watchdogOf } from './watchdog.js';
@@ -58,6 +59,10 @@ export interface AppNode<A extends App> extends LocalApp<A> {
  *     await node.as({ name: 'ann' }).command.hold('A1');
  */
 export function startApp<A extends App>(app: A, options: AppOptions = {}): AppNode<A> {
+  if (process.env[rehearsalVariable] !== undefined) {
+    const advice = 'give rxraft rehearse a module that only defines and exports the app';
+    throw new ConfigError('startApp', `a rehearsal must not start a node: ${advice}`);
+  }
   refuseForeignOptions(options);
   // On the node's own port, it would give those pages the whole store.
   if ('origins' in options) throw new ConfigError('origins', 'give it to attach');

@@ -1,48 +1,90 @@
-/** The command `rehearse`: compares a new reducer with the old one, before it is deployed. */
+/** The command `rehearse`: tries the migrations of an app, or a new reducer, before a deploy. */
 import { resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { inspect } from 'node:util';
 import type { Command } from 'commander';
+import { Option } from 'commander';
 import type { PositionedEntry } from '../../lib/entries.js';
 import { errorMessage } from '../errors.js';
 import { interruptible } from '../server/interrupt.js';
 import type { Outcome, Rehearsal, RehearsalOptions } from '../reducer/checks/rehearsal.js';
 import { stripControlChars, table } from '../codec/text.js';
-import { InputError } from './input.js';
-import { exitCodes } from './output.js';
+import { InputError, UsageError } from './input.js';
+import { exitCodes, flushAndExit } from './output.js';
+import { atHelp, fromHelp, parseMoment, parseSource } from './past/flags.js';
+import type { AppFlags } from './rehearse/rehearse-app.js';
 
-interface RehearseFlags {
-  readonly data: string;
-  readonly reducer: string;
+interface RehearseFlags extends Partial<AppFlags> {
+  readonly data?: string;
+  readonly reducer?: string;
 }
 
+const appFlags = ['app', 'from', 'at', 'name', 'mayDelete', 'export', 'maxRunMs'];
+
+const help = `
+Examples:
+  rxraft rehearse --app shop.js --from shop.backup
+  rxraft rehearse --data copy --reducer shop.js
+
+The module of an app must not call startApp. If Node can't run its TypeScript,
+give the compiled file, or install tsx and set NODE_OPTIONS='--import tsx'.
+The exit code is 1 if a record would fail, or vanish without --may-delete.`;
+
 export function addRehearseCommand(program: Command): void {
+  const reducerHelp = 'module with reducer, initialState, version and previous';
   program
     .command('rehearse')
-    .description('Compare a new reducer with the old one, on a copy of the data of a node.')
-    .requiredOption('--data <folder>', 'the copy')
-    .requiredOption('--reducer <file>', 'module with reducer, initialState, version and previous')
-    .action(async ({ data, reducer }: RehearseFlags) => {
-      const { withStoppedNode } = await import('../server/new-cluster.js');
-      const { rehearse } = await import('../reducer/checks/rehearsal.js');
-      const options = await optionsIn(reducer);
-      // The reducers run without the lock, so that Ctrl-C can end them at once.
-      const state = await interruptible((signal) =>
-        withStoppedNode(resolve(data), async (node) => {
-          const pieces: Uint8Array[] = [];
-          for await (const piece of node.state.pieces) {
-            signal.throwIfAborted();
-            pieces.push(new Uint8Array(piece));
-          }
-          const entries: PositionedEntry<Uint8Array>[] = [];
-          for await (const entry of node.state.entries) entries.push(entry);
-          return { pieces, entries };
-        }),
-      );
-      const rehearsal = await rehearse(state, options);
-      process.stdout.write(formatRehearsal(rehearsal));
-      process.exitCode = rehearsal.difference === null ? exitCodes.done : exitCodes.refused;
+    .description('Try the migrations of an app, or a new reducer, on a copy of the data.')
+    .option('--app <file>', 'module that exports the app')
+    .option('--from <path>', `with --app: ${fromHelp}`, parseSource)
+    .option('--at <moment>', atHelp, parseMoment)
+    .option('--name <export>', 'which app, if the module exports several')
+    .option('--may-delete <table,…>', 'tables that are meant to lose records', (text) =>
+      text.split(','),
+    )
+    .option('--export <table>', 'print its migrated records, for rxraft import')
+    .option('--max-run-ms <ms>', 'the maxRunMs of the app (default: 10000)', Number)
+    .addOption(new Option('--reducer <file>', reducerHelp).conflicts(appFlags))
+    .addOption(
+      new Option('--data <folder>', "with --reducer: a copy of a node's folder").conflicts(
+        appFlags,
+      ),
+    )
+    .addHelpText('after', help)
+    .action(async ({ app, from, data, reducer, ...flags }: RehearseFlags) => {
+      if (data !== undefined && reducer !== undefined) return rehearseReducer(data, reducer);
+      if (app === undefined || from === undefined) {
+        throw new UsageError(
+          'give --app FILE and --from PATH, or --reducer FILE and --data FOLDER',
+        );
+      }
+      const { rehearseApp } = await import('./rehearse/rehearse-app.js');
+      await rehearseApp({ ...flags, app, from });
+      // The module may have left a timer or a connection open.
+      process.stderr.write('', flushAndExit);
     });
+}
+
+async function rehearseReducer(data: string, reducer: string): Promise<void> {
+  const { withStoppedNode } = await import('../server/new-cluster.js');
+  const { rehearse } = await import('../reducer/checks/rehearsal.js');
+  const options = await optionsIn(reducer);
+  // The reducers run without the lock, so that Ctrl-C can end them at once.
+  const state = await interruptible((signal) =>
+    withStoppedNode(resolve(data), async (node) => {
+      const pieces: Uint8Array[] = [];
+      for await (const piece of node.state.pieces) {
+        signal.throwIfAborted();
+        pieces.push(new Uint8Array(piece));
+      }
+      const entries: PositionedEntry<Uint8Array>[] = [];
+      for await (const entry of node.state.entries) entries.push(entry);
+      return { pieces, entries };
+    }),
+  );
+  const rehearsal = await rehearse(state, options);
+  process.stdout.write(formatRehearsal(rehearsal));
+  process.exitCode = rehearsal.difference === null ? exitCodes.done : exitCodes.refused;
 }
 
 /** The exports of a module, or those of its default export. Rejects with an InputError. */

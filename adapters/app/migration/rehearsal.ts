@@ -1,0 +1,174 @@
+/**
+ * Runs the open migrations of an app on a private copy of its data. There is no node, so no timer,
+ * task or cron can run. A record that fails leaves the copy, and the migration goes on.
+ */
+import { asyncScheduler } from 'rxjs';
+import { TimeSlice } from '../../clock/slices.js';
+import { errorMessage } from '../../errors.js';
+import { keyAfter, keyOf, withPrefix } from '../../store/index.js';
+import { recordText } from '../admin/record-text.js';
+import type { AppState } from '../data/app-state.js';
+import { decodeRecord } from '../data/app-state.js';
+import { Table } from '../data/database.js';
+import type { MigrationCounts } from '../data/indexes.js';
+import type { TableLayout } from '../data/layout.js';
+import { keyOfText, textOfKey } from '../data/layout.js';
+import { Branch } from '../leader/branch.js';
+import type { Draft } from '../leader/draft.js';
+import { recordsPerBatch } from '../leader/migration-batch.js';
+import type { RunLimit } from '../run-limit.js';
+import { RanTooLong } from '../run-limit.js';
+import { nodeTimes } from '../time-limits.js';
+import { openPlaceOf, storeProgress } from './progress.js';
+import { RecordMigration } from './record.js';
+
+export type RecordOutcome = keyof MigrationCounts | 'failed';
+
+/** In a secret table, it has only the key. */
+export interface Sample {
+  readonly key: string;
+  readonly before?: string;
+  readonly after?: string | undefined;
+  readonly error?: string | undefined;
+}
+
+export interface MigrationReport {
+  readonly table: string;
+  readonly name: string;
+  /** The records that had not passed it yet. */
+  readonly total: number;
+  readonly counts: Record<RecordOutcome, number>;
+  readonly samples: Record<RecordOutcome, Sample[]>;
+  /** Too many records were slow, so the others and the later migrations were not tried. */
+  isCutShort: boolean;
+}
+
+interface Tried {
+  readonly key: string;
+  readonly outcome: RecordOutcome;
+  readonly error?: string;
+}
+
+const maxSamples = { changed: 3, unchanged: 0, deleted: 5, failed: 10 };
+
+/** Each of them takes `maxRunMs`. */
+export const maxSlowRecords = 3;
+
+export class AppRehearsal {
+  /** The last one is under way. */
+  readonly reports: MigrationReport[] = [];
+  /** Of the current migration: the errors of the records that have run for too long. */
+  private readonly slow = new Map<string, RanTooLong>();
+  private readonly secretTables: readonly string[];
+  private transactions = 0;
+
+  constructor(
+    private readonly state: AppState,
+    private readonly runLimit: RunLimit,
+    private readonly signal?: AbortSignal,
+  ) {
+    this.secretTables = [...state.tables.keys()].filter((name) => state.secrets.hasTable(name));
+  }
+
+  async run(): Promise<void> {
+    const { state } = this;
+    for (const table of state.tables.values()) {
+      while (state.openMigration(table) !== undefined && !state.missingMigration(table)) {
+        if ((await this.migrate(table)).isCutShort) break;
+      }
+    }
+  }
+
+  private async migrate(table: TableLayout): Promise<MigrationReport> {
+    const { state } = this;
+    const progress = state.progressOf(table);
+    const { prefix } = table;
+    const rest = { ...withPrefix(prefix), start: prefix + keyOfText(progress.next ?? '') };
+    const report: MigrationReport = {
+      table: table.name,
+      name: state.openMigration(table) as string,
+      total: state.store.keys.count(rest),
+      counts: { changed: 0, unchanged: 0, deleted: 0, failed: 0 },
+      samples: { changed: [], unchanged: [], deleted: [], failed: [] },
+      isCutShort: false,
+    };
+    this.reports.push(report);
+    this.slow.clear();
+    for (;;) {
+      await state.store.file?.makeRoom();
+      await new Promise((resolve) => asyncScheduler.schedule(resolve));
+      this.signal?.throwIfAborted();
+      const branch = new Branch(state);
+      const draft = branch.newDraft();
+      const records = draft.listSome(rest, recordsPerBatch);
+      const keys = records.map((record) => textOfKey(keyOf(record).slice(prefix.length)));
+      const batch = state.read(() => this.tryBatch(draft, table, keys));
+      if (batch === null) continue;
+      for (const tried of batch) {
+        this.count(report, draft, tried);
+        rest.start = keyAfter(prefix + keyOfText(tried.key));
+      }
+      if (keys.length === 0) {
+        const names = [...progress.names.slice(0, openPlaceOf(progress)), report.name];
+        storeProgress(draft, table, { names, next: null });
+      }
+      this.transactions += 1;
+      state.store.apply(branch.link(draft.writes), { index: this.transactions, offset: 0 });
+      report.isCutShort = batch.some(({ key }) => this.endsAt(key));
+      if (keys.length === 0 || report.isCutShort) return report;
+    }
+  }
+
+  /** Null: a loop was stopped by force, which may have torn the draft. Try the batch again. */
+  private tryBatch(draft: Draft, table: TableLayout, keys: readonly string[]): Tried[] | null {
+    const batch: Tried[] = [];
+    const migration = new RecordMigration(draft, table, openPlaceOf(this.state.progressOf(table)));
+    const stop = this.runLimit.watch('the migration', () => {
+      const slice = new TimeSlice(asyncScheduler, nodeTimes.stepMs);
+      for (const key of keys) {
+        batch.push(this.tryRecord(draft, table, migration, key));
+        if (draft.isLarge || slice.isOver || this.slow.has(key)) return;
+      }
+    });
+    if (stop === null) return batch;
+    this.slow.set(keys[batch.length] ?? '', stop);
+    return null;
+  }
+
+  private tryRecord(
+    draft: Draft,
+    table: TableLayout,
+    migration: RecordMigration,
+    key: string,
+  ): Tried {
+    const { length } = draft.writes;
+    try {
+      const stop = this.slow.get(key);
+      if (stop !== undefined) throw stop;
+      const run = (): RecordOutcome => migration.run(key);
+      return { key, outcome: this.runLimit.run('the migration', draft, asyncScheduler, run) };
+    } catch (error) {
+      if (error instanceof RanTooLong) this.slow.set(key, error);
+      draft.undo(length);
+      new Table(draft, { ...table, beforeDelete: undefined }).delete(key);
+      return { key, outcome: 'failed', error: errorMessage(error) };
+    }
+  }
+
+  private endsAt(key: string): boolean {
+    return this.slow.size >= maxSlowRecords && this.slow.has(key);
+  }
+
+  /** Call it before the draft is applied. */
+  private count(report: MigrationReport, draft: Draft, { key, outcome, error }: Tried): void {
+    const samples = report.samples[outcome];
+    report.counts[outcome] += 1;
+    if (samples.length >= maxSamples[outcome]) return;
+    // An error can quote the record.
+    if (this.secretTables.includes(report.table)) return void samples.push({ key });
+    const path = keyOfText(`${report.table}/${key}`);
+    const before = recordText(decodeRecord(this.state.store.keys.get(path)));
+    const after = outcome === 'changed' ? recordText(decodeRecord(draft.peek(path))) : undefined;
+    samples.push({ key, before, after, error });
+  }
+}

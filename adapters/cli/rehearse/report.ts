@@ -1,0 +1,63 @@
+/** The text that `rehearse --app` prints. */
+import { maxSlowRecords } from '../../app/migration/rehearsal.js';
+import type { MigrationReport, RecordOutcome, Sample } from '../../app/migration/rehearsal.js';
+import { describeCounts } from '../../app/migration/progress.js';
+import { stripControlChars } from '../../codec/text.js';
+import { pathOf, recordCount } from '../app/text.js';
+
+const maxShownLength = 300;
+/** Of two long records, this much is shown before their first difference. */
+const contextLength = 60;
+
+export function formatMigration(report: MigrationReport): string {
+  const { table, name, counts, samples } = report;
+  const failed = `${counts.failed.toLocaleString('en-US')} ${counts.failed ? 'FAILED' : 'failed'}`;
+  const lines = [`${name} of ${table}: ${describeCounts(counts)}, ${failed}`];
+  for (const outcome of Object.keys(samples) as RecordOutcome[]) {
+    for (const sample of samples[outcome]) {
+      lines.push(`  ${outcome} ${pathOf({ table, key: sample.key })}`, ...detailsOf(sample));
+    }
+  }
+  return `${lines.join('\n')}\n`;
+}
+
+/** The reasons not to deploy this migration. */
+export function objectionsTo(report: MigrationReport, mayDelete: readonly string[]): string[] {
+  const { table, name, total, counts, isCutShort } = report;
+  const share = (count: number): string =>
+    `${count.toLocaleString('en-US')} of ${recordCount(total)} of ${table}`;
+  const objections: string[] = [];
+  if (counts.failed > 0) {
+    objections.push(`${name} would FAIL at ${share(counts.failed)}. Correct it, or those records.`);
+  }
+  if (isCutShort) {
+    objections.push(`After ${maxSlowRecords} slow records, the rest of ${table} was not tried.`);
+  }
+  if (counts.deleted > 0 && !mayDelete.includes(table)) {
+    objections.push(
+      `${name} would DELETE ${share(counts.deleted)}. ` +
+        `If you intend that, add --may-delete ${table}.`,
+    );
+  }
+  return objections;
+}
+
+function detailsOf({ before, after, error }: Sample): string[] {
+  const start = before === undefined || after === undefined ? 0 : startOfExcerpts(before, after);
+  return Object.entries({ before, after, error }).flatMap(([label, text]) =>
+    text === undefined ? [] : `    ${label.padEnd(8)}${excerptOf(text, start)}`,
+  );
+}
+
+function startOfExcerpts(before: string, after: string): number {
+  if (Math.max(before.length, after.length) <= maxShownLength) return 0;
+  let same = 0;
+  while (same < before.length && before[same] === after[same]) same += 1;
+  return Math.max(same - contextLength, 0);
+}
+
+function excerptOf(text: string, start: number): string {
+  const end = start + maxShownLength;
+  const shown = stripControlChars(text.slice(start, end));
+  return `${start > 0 ? '…' : ''}${shown}${end < text.length ? '…' : ''}`;
+}

@@ -1,0 +1,114 @@
+/** What a rehearsal of migrations reports. cluster/migration-guide.test.ts runs the command. */
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { noop } from 'rxjs';
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { z } from 'zod';
+import { AppState } from '../../adapters/app/data/app-state.js';
+import { keyOfText } from '../../adapters/app/data/layout.js';
+import { defineApp, table } from '../../adapters/app/index.js';
+import { rehearsalVariable } from '../../adapters/app/migration/rehearsal-flag.js';
+import { AppRehearsal } from '../../adapters/app/migration/rehearsal.js';
+import { RunLimit } from '../../adapters/app/run-limit.js';
+import { plainValues } from '../../adapters/app/users.js';
+import { loadApp } from '../../adapters/cli/rehearse/load-app.js';
+import { formatMigration, objectionsTo } from '../../adapters/cli/rehearse/report.js';
+import { toBytes } from '../../adapters/store/index.js';
+import { newFolder } from './served.js';
+import { upTo } from './stepped-cluster.js';
+
+const Row = z.object({ text: z.string().optional(), n: z.number() });
+type Row = z.infer<typeof Row>;
+const plusOne = (row: Row): Row => ({ ...row, n: row.n + 1 });
+const rows = (count: number) =>
+  Object.fromEntries(upTo(count).map((n) => [`rows/${1000 + n}`, { n }]));
+
+async function rehearse(data: object, options: object, limit = new RunLimit(noop, undefined)) {
+  const { app } = defineApp({ user: z.string(), tables: { rows: table(Row, options) } });
+  const state = new AppState(app({}), Infinity, Date.now);
+  for (const [path, record] of Object.entries(data)) {
+    const [key, value] = [toBytes(keyOfText(path)), plainValues.encode(record)];
+    state.store.change({ type: 'put', key, value, condition: null });
+  }
+  const rehearsal = new AppRehearsal(state, limit);
+  await rehearsal.run();
+  const { reports } = rehearsal;
+  return { reports, text: reports.map(formatMigration).join('') };
+}
+
+it('counts each migration, goes on past failures, and keeps few samples', async () => {
+  const mixed = ({ n }: Row) => [{ n }, { n: 'text' }, null, undefined][n % 4];
+  const { reports, text } = await rehearse(rows(600), { migrations: { mixed, plusOne } });
+  expect(text.match(/^\w.*/gm)).toEqual([
+    'mixed of rows: 150 changed, 150 unchanged, 150 DELETED, 150 FAILED',
+    'plusOne of rows: 150 changed, 0 unchanged, 0 deleted, 150 FAILED',
+  ]);
+  expect(text.match(/^ {2}\w/gm)).toHaveLength(3 + 5 + 10 + 3 + 10);
+  const objections = (tables: string[]) => reports.flatMap((each) => objectionsTo(each, tables));
+  expect(objections(['others']).join()).toContain('mixed would DELETE 150 of 600 records');
+  expect(objections(['rows']).join()).not.toContain('DELETE');
+});
+
+it('finds a duplicate across batches, but none with a value that is not migrated', async () => {
+  const shift = ({ n }: Row) => (n === 5 ? {} : { n: n === 299 ? 1 : n === 6 ? 5 : n + 1000 });
+  const wrap = ({ n }: Row) => ({ n: n === 299 ? 1 : n + 1 });
+  const failedKeys = async (migrations: object) => {
+    const indexes = { byN: { unique: ['n'] } };
+    const { reports } = await rehearse(rows(300), { indexes, migrations });
+    return reports[0]?.samples.failed.map(({ key }) => key);
+  };
+  expect(await failedKeys({ wrap })).toEqual(['1299']);
+  expect(await failedKeys({ shift })).toEqual(['1005']);
+});
+
+it('continues a migration that is under way in the data', async () => {
+  const data = { ...rows(5), '$migrations/rows': { names: ['done', 'plusOne'], next: '1003' } };
+  const { reports } = await rehearse(data, { migrations: { done: () => null, plusOne } });
+  expect(reports).toMatchObject([{ name: 'plusOne', total: 2, counts: { changed: 2 } }]);
+});
+
+it.each([
+  ['the app', {}, { secret: true }],
+  ['the data', { $secrets: ['rows'] }, {}],
+])('shows only keys of a table that is secret in %s', async (_, data, options) => {
+  const mixed = ({ n }: Row) => [{ n: 5 }, null, {}][n];
+  const { text } = await rehearse({ ...rows(3), ...data }, { ...options, migrations: { mixed } });
+  expect(text).toMatch(/FAILED\n {2}changed rows\/1000\n {2}deleted rows\/1001\n {2}failed rows\/1002\n$/);
+});
+
+it('shows where long records differ, without control characters', async () => {
+  const data = { 'rows/é\u001b[2J': { text: '\u009b'.repeat(5000), n: 1 } };
+  const { text } = await rehearse(data, { migrations: { plusOne } });
+  expect(text).toMatch(/before {2}….{60}1}\n +after {3}….{60}2}\n$/);
+  expect(text.replaceAll('\n', '')).not.toMatch(/\p{Cc}/u);
+});
+
+it('gives a table up after three records that the watchdog has stopped', async () => {
+  const stops = [true, false, true, false, true];
+  const watchdog = (work: () => void): boolean => {
+    if (stops.shift()) return false;
+    work();
+    return true;
+  };
+  const migrations = { plusOne, later: plusOne };
+  const { reports } = await rehearse(rows(9), { migrations }, new RunLimit(noop, watchdog));
+  expect(reports).toMatchObject([{ isCutShort: true, counts: { changed: 0, failed: 3 } }]);
+});
+
+it.each([
+  ['a.mjs', 'export default app(1); export const b = app(2)', undefined, /^1$/],
+  ['a.mjs', 'export const a = app(1), alias = a, other = null', undefined, /^1$/],
+  ['a.cjs', 'module.exports = { a: app(1) }', undefined, /^1$/],
+  ['a.mjs', 'export const a = app(1), b = app(2)', 'b', /^2$/],
+  ['a.mjs', 'export const a = app(1), b = app(2)', undefined, /--name: a, b$/],
+  ['a.mjs', 'export const a = app(1)', 'typo', /--name: a$/],
+  ['a.mjs', 'export const a = 1', undefined, /exports no app/],
+  ['a.ts', 'throw new Error()', undefined, /--import tsx/],
+])('loads %s with "%s" and the name %s', async (file, code, name, expected) => {
+  vi.stubEnv(rehearsalVariable, '');
+  onTestFinished(() => void vi.unstubAllEnvs());
+  const path = join(newFolder(), file);
+  writeFileSync(path, `const app = (id) => ({ tables: { [id]: {} }, procedures: {} }); ${code}`);
+  const found = await loadApp(path, name).then(({ tables }) => Object.keys(tables).join(), String);
+  expect(found).toMatch(expected);
+});

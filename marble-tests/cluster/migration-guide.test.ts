@@ -1,0 +1,109 @@
+/** Runs the commands of docs/MIGRATIONS.md, and compares what they print. */
+import { exec } from 'node:child_process';
+import { existsSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { afterEach, expect, it, onTestFinished } from 'vitest';
+import { z } from 'zod';
+import type { App } from '../../adapters/app/index.js';
+import { defineApp, table } from '../../adapters/app/index.js';
+import { startApp } from '../../adapters/app/node.js';
+import { freeAddresses } from '../free-addresses.js';
+import { Snippets } from '../snippets.js';
+import { program } from './cluster.js';
+
+const guide = new Snippets('docs/MIGRATIONS.md', 'migration-guide');
+const mistaken = /```js\n([^]*?)```/.exec(guide.text)?.[1] ?? '';
+const corrected = mistaken.replace('old.active', 'old.isActive');
+const blocks = Array.from(guide.text.matchAll(/```console\n([^]*?)```/g), ([, block]) => block);
+const [rehearsal = '', correction = '', wayBack = ''] = blocks;
+const folder = dirname(guide.write('', 'shop', 'js'));
+const [listen = ''] = await freeAddresses(1);
+
+afterEach(() => guide.remove());
+
+function shell(line: string): Promise<{ code: unknown; stdout: string; stderr: string }> {
+  const script = `rxraft() { "${process.execPath}" "${program}" "$@"; }; ${line}`;
+  const options = { cwd: folder, env: { ...process.env, RXRAFT_NODES: listen } };
+  return new Promise((resolve) => {
+    exec(script, options, (error, stdout, stderr) =>
+      resolve({ code: error ? error.code : 0, stdout, stderr }),
+    );
+  });
+}
+
+/** Returns the exit codes. */
+async function type(block: string): Promise<unknown[]> {
+  const codes: unknown[] = [];
+  for (const step of block.split(/^\$ /m).slice(1)) {
+    const [line = '', ...shown] = step.split('\n');
+    const { code, stdout, stderr } = await shell(line);
+    for (const part of shown.join('\n').split('…\n')) expect(stdout, stderr).toContain(part);
+    codes.push(code);
+  }
+  return codes;
+}
+
+function start<A extends App>(app: A) {
+  const logged: string[] = [];
+  const node = startApp(app, {
+    listen,
+    folder: join(folder, 'data'),
+    archive: { folder: join(folder, 'archive') },
+    onWarning: (text) => logged.push(text),
+  });
+  onTestFinished(node.stop);
+  return { node, log: () => logged.join('\n') };
+}
+
+async function fill(): Promise<void> {
+  const tables = { customers: table(z.object({ email: z.string(), isActive: z.boolean() })) };
+  const { app, command } = defineApp({ user: z.string(), tables });
+  const add = command.internal(({ db }) => {
+    db.customers.set('c1', { email: 'ann@example.com', isActive: true });
+    db.customers.set('c2', { email: 'bob', isActive: true });
+    db.customers.set('c3', { email: 'cy@example.com', isActive: false });
+  });
+  const { node } = start(app({ add }));
+  await node.command.add();
+  await node.stop();
+}
+
+async function deploy(code: string, name: string) {
+  return start((await guide.start<{ shop: App }>(code, name)).shop);
+}
+
+it('a rehearsal shows the mistake, and brings back what its deploy has deleted', async () => {
+  expect(blocks).toHaveLength(3);
+  await fill();
+  guide.write(mistaken, 'shop', 'js');
+  expect(await type(rehearsal)).toEqual([1]);
+
+  const { node, log } = await deploy(mistaken, 'mistaken');
+  await expect.poll(log).toContain('is complete');
+  const revision = /--at (\d+)/.exec(log())?.[1] ?? '';
+  const line = /```text\n(.*)/.exec(guide.text)?.[1];
+  expect(log()).toContain(line?.replaceAll('28672', revision));
+  await node.stop();
+
+  const last = await deploy(corrected, 'corrected');
+  guide.write(`console.log('hello'); setInterval(() => {}, 1000);\n${corrected}`, 'shop', 'js');
+  expect(await type(wayBack.replaceAll('28672', revision))).toEqual([1, 0, 0]);
+  await last.node.stop();
+});
+
+it('the operator corrects a record', async () => {
+  await fill();
+  const { node, log } = await deploy(corrected, 'corrected');
+  await expect.poll(log).toContain('rxraft get customers/c2');
+  expect(await type(correction)).toEqual([0, 0]);
+  await expect.poll(log).toContain('is complete: 2 changed, 0 unchanged, 1 DELETED');
+  await node.stop();
+});
+
+it('a module that calls startApp starts no node', async () => {
+  const call = `import { startApp } from 'rxraft/app/node'; startApp(shop, { listen: '${listen}' })`;
+  guide.write(mistaken + call, 'server', 'js');
+  const { stderr } = await shell('rxraft rehearse --app server.js --from archive');
+  expect(stderr).toContain('a rehearsal must not start a node');
+  expect(existsSync(join(folder, 'data'))).toBe(false);
+});
