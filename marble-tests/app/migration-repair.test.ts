@@ -6,6 +6,8 @@ import { Admin } from '../../adapters/app/admin/admin.js';
 import { answerApp } from '../../adapters/app/admin/dashboard/answers.js';
 import { defineApp, table } from '../../adapters/app/index.js';
 import type { Sessions } from '../../adapters/app/live/sessions.js';
+import { plainValues } from '../../adapters/app/users.js';
+import { toBytes } from '../../adapters/store/index.js';
 import { SteppedCluster, upTo } from './stepped-cluster.js';
 
 const Row = z.object({ n: z.number() });
@@ -31,7 +33,7 @@ const failingAt =
 
 class Shop extends SteppedCluster<ReturnType<typeof version>> {
   get admin(): Admin {
-    const who = { name: 'ann', role: 'admin', prefixes: [] } as const;
+    const who = { name: 'ann', role: 'admin', prefixes: [], address: '' } as const;
     return new Admin(this.sessions.get('b') as Sessions, noop, who);
   }
 
@@ -116,7 +118,7 @@ it('puts no key into a command that a shell would interpret', async () => {
   expect(cluster.reported[0]).toMatch(/at the key "a; b".*rxraft get rows\/KEY/);
 });
 
-it('logs exact counts and its first revision, after a failover, a failure and a restart', async () => {
+it('logs exact counts and its first revision, across failovers, failures and restarts', async () => {
   const { cluster, logged } = await filled(900);
   const lastWrite = (await cluster.settle(cluster.admin.get('rows', '1000')))?.revision ?? NaN;
   let runs = 0;
@@ -150,6 +152,19 @@ it('logs the counts although the leader is lost when the last batch is committed
   });
   await cluster.pass(6000);
   expect(logged.at(-1)).toMatch(/^[bc]: .* is complete: 2 changed, 1 unchanged, 0 deleted/);
+});
+
+it('says that its counts are partial if an older leader has stored the progress', async () => {
+  const { cluster, logged } = await filled(300);
+  await cluster.failWith({ tenfold: failingAt(260) });
+  await cluster.pass(1000);
+  const key = toBytes('$migrations/rows');
+  const value = plainValues.encode({ names: ['tenfold'], next: '1290' });
+  for (const id of cluster.ids) {
+    cluster.runtimeOf(id).state.store.change({ type: 'put', key, value, condition: null });
+  }
+  await cluster.pass(11_000);
+  expect(logged.join()).toContain('is complete: 10 changed, 0 unchanged, 0 deleted. An older');
 });
 
 it('logs nothing for an empty table', async () => {

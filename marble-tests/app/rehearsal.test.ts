@@ -73,7 +73,9 @@ it.each([
 ])('shows only keys of a table that is secret in %s', async (_, data, options) => {
   const mixed = ({ n }: Row) => [{ n: 5 }, null, {}][n];
   const { text } = await rehearse({ ...rows(3), ...data }, { ...options, migrations: { mixed } });
-  expect(text).toMatch(/FAILED\n {2}changed rows\/1000\n {2}deleted rows\/1001\n {2}failed rows\/1002\n$/);
+  expect(text).toMatch(
+    /FAILED\n {2}changed rows\/1000\n {2}deleted rows\/1001\n {2}failed rows\/1002\n$/,
+  );
 });
 
 it('shows where long records differ, without control characters', async () => {

@@ -101,7 +101,8 @@ it('the operator corrects a record', async () => {
 });
 
 it('a module that calls startApp starts no node', async () => {
-  const call = `import { startApp } from 'rxraft/app/node'; startApp(shop, { listen: '${listen}' })`;
+  const call = `import { startApp } from 'rxraft/app/node';
+    startApp(shop, { listen: '${listen}' })`;
   guide.write(mistaken + call, 'server', 'js');
   const { stderr } = await shell('rxraft rehearse --app server.js --from archive');
   expect(stderr).toContain('a rehearsal must not start a node');

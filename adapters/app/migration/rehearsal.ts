@@ -113,7 +113,8 @@ export class AppRehearsal {
         storeProgress(draft, table, { names, next: null });
       }
       this.transactions += 1;
-      state.store.apply(branch.link(draft.writes), { index: this.transactions, offset: 0 });
+      const position = { term: 0, index: this.transactions, offset: 0 };
+      state.store.apply(branch.link(draft.writes), position);
       report.isCutShort = batch.some(({ key }) => this.endsAt(key));
       if (keys.length === 0 || report.isCutShort) return report;
     }

@@ -80,6 +80,6 @@ export function faultLine(row: Row): string {
 }
 
 /** A line of an export. */
-export function lineOf({ table, key, record }: Row): string {
+export function lineOf({ table, key, record }: Place & Pick<Row, 'record'>): string {
   return `{"table":${recordText(table)},"key":${recordText(key)},"record":${record}}\n`;
 }

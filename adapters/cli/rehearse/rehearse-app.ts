@@ -9,11 +9,12 @@ import type { TableLayout } from '../../app/data/layout.js';
 import { textOfKey, timersTable } from '../../app/data/layout.js';
 import { isAtOddsWithData, noticeOf } from '../../app/data/notices.js';
 import { Reader } from '../../app/data/reader.js';
+import type { App } from '../../app/define.js';
 import { AppRehearsal } from '../../app/migration/rehearsal.js';
 import { RunLimit } from '../../app/run-limit.js';
 import { watchdogOf } from '../../app/watchdog.js';
 import type { Moment } from '../../archive/index.js';
-import { withTemporaryFile } from '../../archive/index.js';
+import { withPrivateStore } from '../../archive/index.js';
 import { stripControlCharsInLines } from '../../codec/text.js';
 import { keyAfter, keyOf, withPrefix } from '../../store/index.js';
 import { lineOf, recordCount } from '../app/text.js';
@@ -44,23 +45,28 @@ export async function rehearseApp(flags: AppFlags): Promise<void> {
   const app = await loadApp(flags.app, flags.name);
   const runLimit = new RunLimit(noop, watchdogOf(), flags.maxRunMs);
   requireTables(new AppState(app, Infinity, Date.now), flags);
-  await withPastOf(flags.from, flags.at, (past, signal) =>
-    withTemporaryFile(async (openFile) => {
-      if (!past.isApp) throw new InputError(`${flags.from} has no data of an app`);
-      const state = new AppState(app, Infinity, Date.now, openFile);
-      try {
-        const loading = state.store.restore(interruptibly(past.snapshot(), signal));
-        (await withProgress(loading, () => 'Building the indexes.', stderr.isTTY))();
-        const rehearsal = new AppRehearsal(state, runLimit, signal);
-        await withProgress(rehearsal.run(), () => progressOf(rehearsal), stderr.isTTY);
-        const { text, isSound } = summaryOf(state, rehearsal, flags.mayDelete ?? []);
-        (flags.export === undefined ? stdout : stderr).write(stripControlCharsInLines(text));
-        process.exitCode = isSound ? exitCodes.done : exitCodes.refused;
-        if (flags.export !== undefined) await exportTable(state, flags.export, signal);
-      } finally {
-        await state.store.file?.close();
-      }
-    }),
+  await withPastOf(flags.from, flags.at, (past, signal) => {
+    if (!past.isApp) throw new InputError(`${flags.from} has no data of an app`);
+    return withPrivateState(app, async (state) => {
+      const loading = state.store.restore(interruptibly(past.store.snapshot(), signal));
+      const show = await withProgress(loading, () => 'Building the indexes.', stderr.isTTY);
+      show();
+      const rehearsal = new AppRehearsal(state, runLimit, signal);
+      await withProgress(rehearsal.run(), () => progressOf(rehearsal), stderr.isTTY);
+      const { text, isSound } = summaryOf(state, rehearsal, flags.mayDelete ?? []);
+      (flags.export === undefined ? stdout : stderr).write(stripControlCharsInLines(text));
+      process.exitCode = isSound ? exitCodes.done : exitCodes.refused;
+      if (flags.export !== undefined) await exportTable(state, flags.export, signal);
+    });
+  });
+}
+
+/** Unlike the store of the past data, this one keeps the indexes of the app. */
+function withPrivateState(app: App, use: (state: AppState) => Promise<void>): Promise<void> {
+  let state: AppState;
+  return withPrivateStore(
+    () => use(state),
+    ({ openFile }) => (state = new AppState(app, Infinity, Date.now, openFile)).store,
   );
 }
 
