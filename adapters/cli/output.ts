@@ -62,11 +62,24 @@ export function reportPartialWrites(): void {
   };
 }
 
+const waitingWrites = new Set<(isWritten: boolean) => void>();
+
+/** Ends the wait for a reader such as `less`, which ignores Ctrl-C and keeps the pipe full. */
+export function abandonOutput(): void {
+  for (const resolve of waitingWrites) resolve(false);
+}
+
 /** Waits for a slow reader. False: the output is closed, or has failed. */
 export async function writeOutput(data: Uint8Array | string): Promise<boolean> {
   const { stdout } = process;
   if (!fstatSync(stdout.fd).isFile()) {
-    return new Promise((resolve) => stdout.write(data, (error) => resolve(!error)));
+    return new Promise((resolve) => {
+      waitingWrites.add(resolve);
+      stdout.write(data, (error) => {
+        waitingWrites.delete(resolve);
+        resolve(!error);
+      });
+    });
   }
   // Unlike the stream, this throws, and so ends the command.
   writeFileSync(stdout.fd, data);

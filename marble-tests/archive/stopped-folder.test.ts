@@ -22,7 +22,7 @@ const openStore = () => diskStore({ folder, cluster: 'shop', node: 'a', commands
 const fileOf = (start: string) =>
   join(folder, fs.readdirSync(folder).find((name) => name.startsWith(start)) ?? '');
 
-/** The first word has the voters of a snapshot at 10. The others are voters, or `.` for commands. */
+/** The first word has the voters of a snapshot at 10. Each other has voters, or is a command. */
 async function write(log: string, committed: number): Promise<void> {
   const [voters = '', ...words] = log.split(' ');
   const store = await openStore();

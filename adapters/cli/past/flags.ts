@@ -5,6 +5,7 @@ import type { Moment, Past, PastOptions } from '../../archive/index.js';
 import { stripControlChars, stripControlCharsInLines } from '../../codec/text.js';
 import { interruptible } from '../../server/interrupt.js';
 import { UsageError } from '../input.js';
+import { abandonOutput } from '../output.js';
 import { withProgress } from '../progress.js';
 
 export interface PastFlags {
@@ -87,6 +88,7 @@ export function whileReading<T>(
   isInPlace: boolean = process.stderr.isTTY,
 ): Promise<T> {
   return interruptible((signal) => {
+    signal.addEventListener('abort', abandonOutput);
     let progress = 'Reading.';
     let end: () => void;
     const ended = new Promise<void>((resolve) => (end = resolve));

@@ -49,11 +49,13 @@ async function printHistory(name: string, flags: HistoryFlags): Promise<void> {
   const { from, at } = flags;
   const key = keyOf(name, flags.hex === true);
   const { describePoint, readVersions } = await import('../../archive/index.js');
-  let count = 0;
+  const seen = { versions: 0, faults: 0 };
   const print = async (version: Version): Promise<void> => {
-    if (version.type === 'gap')
+    if (version.type === 'gap') {
+      if (version.isFault) seen.faults += 1;
       return printNote(`Warning: versions may be missing here: ${version.text}`);
-    count += 1;
+    }
+    seen.versions += 1;
     const isRecord = version.isApp && !flags.raw && !flags.hex && isPathOfRecord(name);
     const line = flags.json ? jsonLine(version, isRecord) : textLine(version, isRecord);
     if (!(await writeOutput(`${line}\n`))) throw new OutputClosed();
@@ -67,7 +69,12 @@ async function printHistory(name: string, flags: HistoryFlags): Promise<void> {
   } catch (error) {
     if (!(error instanceof OutputClosed)) throw error;
   }
-  if (count === 0) throw new InputError(`${printable(key)}: not found at any moment that was read`);
+  if (seen.faults > 0) {
+    throw new InputError(`${from} has missing or damaged files: see rxraft verify`);
+  }
+  if (seen.versions === 0) {
+    throw new InputError(`${printable(key)}: not found at any moment that was read`);
+  }
 }
 
 /** Not all keys of rxraft itself have a record as their value. */
