@@ -8,8 +8,8 @@ import type { Plan } from './workload.js';
 import { simulateWorkload, workloadFaults } from './workload.js';
 
 const plans = {
-  'faults of machines': { faults: workloadFaults },
-  'bad clocks and networks': { faults: networkFaults },
+  'faults of machines': { faults: workloadFaults, hasArchive: true },
+  'bad clocks and networks': { faults: networkFaults, hasArchive: true },
   deploys: {
     faults: { ...deployFaults, 'overlapping faults': workloadFaults['overlapping faults'] },
   },
@@ -37,12 +37,13 @@ export type AppScenario = keyof typeof plans;
 export const appScenarios = Object.keys(plans) as AppScenario[];
 
 /** Resolves with the digest of the run. Rejects with the violation, and the events before it. */
-export function simulateSeats(scenario: AppScenario, seed: number): Promise<string> {
+export function simulateSeats(scenario: AppScenario, seed: number, hasArchive = false): Promise<string> {
   const run = appScenarios.indexOf(scenario);
   const workloadOf = (cluster: Cluster): AppWorkload => {
     const workload = new AppWorkload(cluster);
     workload.board.isBusy = scenario === 'a busy board';
     return workload;
   };
-  return simulateWorkload(workloadOf, seed, run, plans[scenario]);
+  const plan = { hasArchive, ...plans[scenario] };
+  return simulateWorkload(workloadOf, seed, run, plan);
 }

@@ -92,7 +92,7 @@ export class AppWorkload implements Workload {
     const model = (this.model = new Model(hold));
     this.board = new Board(cluster, this.check.bind(this), this.isExcused.bind(this));
     const show = (state: AppState, revision: number): void => {
-      if (!this.processes.has(system.current) || (revision === 0 && this.early === null)) return;
+      if (revision === 0 && this.early === null) return;
       readOnce(state, (db: Tables) => {
         model.onApplied(db, revision);
         if ('byTicket' in db.journal && state.indexes.filling.size === 0)
@@ -102,9 +102,11 @@ export class AppWorkload implements Workload {
       for (const check of this.early ?? []) check();
       this.early = null;
     };
+    const { processes } = this;
     const apply = Reflect.get(Store.prototype, 'apply');
     system.replace(Store.prototype, {
       apply(this: Store, ...args: Parameters<typeof apply>) {
+        if (!processes.has(system.current)) return apply.call(this, ...args);
         const state = stateAround(this);
         inspect(() => show(state, 0));
         const applied = apply.call(this, ...args);

@@ -10,8 +10,11 @@ vi.mock('../../adapters/storage/disk/sqlite-file.js', () => import('./page-file.
 const scenarios = appScenarios.filter((name) => isCampaign || !/on (one|five) node/.test(name));
 
 describe.each(seeds)('an app with seed %i', (seed) => {
+  // Some scenarios always have one.
+  const hasArchive = isCampaign && seed % 2 === 1;
+
   it.each(scenarios)('keeps commands, timers, tasks and queries right: %s', async (scenario) => {
-    await expect(simulateSeats(scenario, seed)).resolves.toBeTypeOf('string');
+    await expect(simulateSeats(scenario, seed, hasArchive)).resolves.toBeTypeOf('string');
   });
 });
 

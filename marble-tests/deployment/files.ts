@@ -1,6 +1,7 @@
 /** Replaces `node:fs`: each process has a folder in memory, and asynchronous calls take time. */
 import fs, { constants } from 'node:fs';
 import { basename, dirname } from 'node:path';
+import { archivePath, Volume } from './archive-volume.js';
 import { asFile, asFolder, File, Folder, systemError } from './disk.js';
 import type { System } from './system.js';
 
@@ -54,6 +55,7 @@ export class Files {
   private readonly descriptors = new Map<number, Descriptor>();
   private nextDescriptor = firstDescriptor;
   readonly maxCallMs: number;
+  readonly volume: Volume;
 
   /** The synchronous functions of `node:fs`, without `Sync` in their names. */
   readonly calls = {
@@ -127,6 +129,7 @@ export class Files {
 
   constructor(private readonly system: System) {
     this.maxCallMs = system.random.oneOf(0.5, 3, 10);
+    this.volume = new Volume(system);
     const synchronous: Record<string, Call> = {};
     const promises: Record<string, Call> = {};
     for (const [name, simulated] of Object.entries(this.calls) as [keyof Files['calls'], Call][]) {
@@ -148,6 +151,7 @@ export class Files {
   find(path: string): File | Folder | undefined {
     if (path === folderPath) return this.system.current.folder;
     if (path === sharedPath) return this.shared;
+    if (path === archivePath) return this.volume.root;
     if (dirname(path) === '/proc/self/fd')
       return this.descriptors.get(Number(basename(path)))?.entry;
     const parent = path === dirname(path) ? undefined : this.find(dirname(path));
@@ -235,8 +239,12 @@ export class Files {
   ): Promise<unknown> {
     const { current, random } = this.system;
     const type = callTypes[name] ?? 'other';
+    const isArchive = path.startsWith(archivePath);
+    // The reads of a check take no time.
+    if (isArchive && current === this.system.operator) return (this.calls[name] as Call)(...values);
     await this.system.delay(random.next() * this.maxCallMs);
-    while (this.hanging.get(current.folder)?.test(type)) await this.system.delay(50);
+    if (isArchive) await this.volume.admit(name);
+    else while (this.hanging.get(current.folder)?.test(type)) await this.system.delay(50);
     this.onCall({ id: current.id, type, name: basename(path) });
     return current.isAlive ? (this.calls[name] as Call)(...values) : new Promise(() => undefined);
   }

@@ -47,6 +47,11 @@ export function inspect<T>(check: () => T): T {
   }
 }
 
+/** The reader of an archive keeps its copy in memory. */
+export function hasSqlite(): boolean {
+  return false;
+}
+
 export function sqliteFile(folder: string): OpenPageFile {
   const path = join(folder, recordsFileName);
   return async (isFresh) => {

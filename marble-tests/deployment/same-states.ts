@@ -22,10 +22,11 @@ export function compareStates(cluster: Cluster, historyOf: (process: Process) =>
     cluster.hold(digest === first, `${system.current.id} has other ${what}: ${digest}, ${first}`);
     histories.set(history, digests.set(what, first));
   };
+  const isNode = (): boolean => historyOf(system.current) !== undefined;
   const applyItem = Reflect.get(ReplicatedState.prototype, 'apply');
   system.replace(ReplicatedState.prototype, {
     apply(this: ReplicatedState, ...[item, at]: Parameters<typeof applyItem>) {
-      if (at.offset === 0 && 'command' in item)
+      if (isNode() && at.offset === 0 && 'command' in item)
         compare(`sessions before entry ${at.index}`, digestOf(this.sessions.pieces()));
       return applyItem.call(this, item, at);
     },
@@ -33,6 +34,7 @@ export function compareStates(cluster: Cluster, historyOf: (process: Process) =>
   const apply = Reflect.get(Store.prototype, 'apply');
   system.replace(Store.prototype, {
     apply(this: Store, ...args: Parameters<typeof apply>) {
+      if (!isNode()) return apply.call(this, ...args);
       const [, { index, offset }] = args;
       const { keys, timers } = this.keyspace;
       const place = `before command ${offset} of entry ${index}`;

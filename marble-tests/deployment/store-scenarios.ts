@@ -13,9 +13,9 @@ import type { Plan, User, Workload } from './workload.js';
 import { simulateWorkload, workloadFaults } from './workload.js';
 
 const plans = {
-  'faults of machines': { faults: workloadFaults },
+  'faults of machines': { faults: workloadFaults, hasArchive: true },
   'faults of the file': { faults: { ...fileFaults, ...clusterFaults }, nodes: 3 },
-  'faults of the only file': { faults: fileFaults, nodes: 1 },
+  'faults of the only file': { faults: fileFaults, nodes: 1, hasArchive: true },
   'other histories': { faults: historyFaults, nodes: 3 },
 } satisfies Record<string, Plan<Workload>>;
 
@@ -24,8 +24,9 @@ export type StoreScenario = keyof typeof plans;
 export const storeScenarios = Object.keys(plans) as StoreScenario[];
 
 /** Resolves with the digest of the run. Rejects with the violation, and the events before it. */
-export function simulateStore(scenario: StoreScenario, seed: number): Promise<string> {
-  return simulateWorkload(storeWorkload, seed, storeScenarios.indexOf(scenario), plans[scenario]);
+export function simulateStore(scenario: StoreScenario, seed: number, hasArchive = false): Promise<string> {
+  const plan = { hasArchive, ...plans[scenario] };
+  return simulateWorkload(storeWorkload, seed, storeScenarios.indexOf(scenario), plan);
 }
 
 function storeWorkload(

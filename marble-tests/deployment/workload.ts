@@ -1,6 +1,7 @@
 /** Runs any kind of node, with its own clients and checks, under the faults of a deployment. */
 import type { Observable } from 'rxjs';
 import type { NodeHandle } from '../../adapters/replica/handle.js';
+import { Archives } from './archives.js';
 import type { Member, StartOptions } from './cluster.js';
 import { Cluster } from './cluster.js';
 import { databaseIn } from './database.js';
@@ -37,6 +38,7 @@ export class WorkloadCluster<W extends Workload = Workload> extends Cluster {
   client: Process | null = null;
   /** Whether a start may move the records of a node to disk, or to memory. */
   changesKinds = true;
+  readonly archives: Archives | undefined;
   private readonly users = new Map<Process, User>();
   private readonly histories = new Map<Process, W>();
 
@@ -44,10 +46,12 @@ export class WorkloadCluster<W extends Workload = Workload> extends Cluster {
     system: System,
     readonly workloadOf: (cluster: Cluster) => W,
     size?: number,
+    hasArchive = false,
   ) {
     super(system, size ?? system.random.oneOf(3, 3, 5));
     mountPageFiles(this);
     compareStates(this, (process) => this.histories.get(process));
+    if (hasArchive) this.archives = new Archives(this, (process) => this.histories.get(process));
     this.workload = workloadOf(this);
   }
 
@@ -102,7 +106,8 @@ export class WorkloadCluster<W extends Workload = Workload> extends Cluster {
       this.hold(isExplained || !text.includes('file is damaged'), `without a fault, ${text}`);
       options.onWarning?.(text);
     };
-    const user = this.workload.startNode({ ...options, onDisk: member.onDisk, onWarning });
+    const archive = this.archives?.optionsOf(member.id);
+    const user = this.workload.startNode({ ...options, onDisk: member.onDisk, archive, onWarning });
     this.use(process, user);
     return user.node;
   }
@@ -181,6 +186,8 @@ export interface Plan<W extends Workload> {
   readonly faults: Readonly<Record<string, (cluster: WorkloadCluster<W>) => Promise<void>>>;
   /** Default: three or five. */
   readonly nodes?: number;
+  /** Default false. */
+  readonly hasArchive?: boolean;
 }
 
 /** Injects each fault once, in an order that `seed` and `run` determine. */
@@ -190,7 +197,8 @@ export function simulateWorkload<W extends Workload>(
   run = 0,
   plan: Plan<W> = { faults: workloadFaults },
 ): Promise<string> {
-  const cluster = new WorkloadCluster(new System(seed + run * 1e6), workloadOf, plan.nodes);
+  const system = new System(seed + run * 1e6);
+  const cluster = new WorkloadCluster(system, workloadOf, plan.nodes, plan.hasArchive);
   const faults = Object.entries(plan.faults)
     .map(([name, fault]) => ({ name, fault, rank: cluster.random.next() }))
     .sort((a, b) => a.rank - b.rank);
@@ -204,5 +212,8 @@ export function simulateWorkload<W extends Workload>(
       await cluster.recover();
     }
     await cluster.settle();
+    if (cluster.archives === undefined) return;
+    cluster.killClient();
+    await cluster.archives.check();
   });
 }
