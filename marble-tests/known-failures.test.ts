@@ -304,6 +304,11 @@ const failures: Record<string, readonly [failure: string, first: Test, ...others
     ['deployment/file-faults.ts', 'damaged pages of the leader'],
     ['deployment/file-faults.ts', 'a file of another cluster'],
   ],
+  G20: [
+    'An archive of the log has a hole that shows only at the restore',
+    ['deployment/archiver', 'leaves a named gap'],
+    ['deployment/archiver', 'has no hole after a %s at each step'],
+  ],
 
   // H. Network and malformed input
   H1: ['A node accepts messages of another cluster', 'network/websocket-handshake'],

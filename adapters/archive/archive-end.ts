@@ -64,7 +64,7 @@ export async function findEnd(
     if (isEmpty) return possible ?? { end, verdict: 'unknown' };
     const comparison = await compare(end, log);
     if (comparison.verdict === 'same') return comparison;
-    if (comparison.verdict === 'unknown') possible = comparison;
+    if (comparison.verdict === 'unknown' && log.mayReach(end.index)) possible = comparison;
   }
 }
 

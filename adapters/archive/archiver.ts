@@ -2,9 +2,9 @@
  * Says when a node writes its archive, and how far that is behind. The log of the node is the only
  * buffer, so no write waits for the archive, and a slow folder costs no memory.
  *
- *     applied     -12-3--45-6---7-8--        S: a snapshot shortens the log
- *     log         ------------S------
- *     archive     -----a-----b-----c-        a: 1 to 3; b: 4 to 6; c: 7 and 8
+ *     applied     -12-3--45-6--7--8--        S: a snapshot shortens the log
+ *     log         --------------S----
+ *     archive     -----a-----b--c--d-        a: 1 to 3; b: 4 to 6; c: 7; d: 8
  */
 import type { Observable } from 'rxjs';
 import { exhaustMap, firstValueFrom, ignoreElements, interval, merge, race, timer } from 'rxjs';

@@ -8,13 +8,13 @@
  * Times are milliseconds since 1970. With them in the names, a reader finds a moment without
  * opening the files of a week.
  */
-import { open, readdir, rm } from 'node:fs/promises';
+import { mkdir, open, readdir, rm } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import type { LogIndex } from '../../lib/position.js';
 import { crc32 } from '../codec/checksum.js';
 import type { Pieces } from '../replica/index.js';
-import { fileMode, makeFolder, syncFolder, writeWhole } from '../storage/disk/folder.js';
-import { hasCode, renameFile } from '../storage/disk/system.js';
+import { fileMode, syncFolder, writeWhole } from '../storage/disk/folder.js';
+import { folderMode, hasCode, renameFile } from '../storage/disk/system.js';
 import type { Base, EntryRange, Span } from './source.js';
 
 export type RangeFile = Omit<EntryRange, 'open'>;
@@ -101,6 +101,14 @@ export function gapsOf({ bases, groups }: Listing): Span[] {
   return bases.flatMap(({ gap }) => (gap !== null && gap.first > start ? gap : []));
 }
 
+/** Rejects if the folder of the node was removed: a new one has to begin with a base. */
+export async function addGroup(path: string): Promise<void> {
+  await mkdir(path, { mode: folderMode }).catch((error: unknown) => {
+    if (!hasCode(error, 'EEXIST')) throw error;
+  });
+  await syncFolder(dirname(path));
+}
+
 /** Adds a file at a path within the folder of a node. Resolves when it survives a power loss. */
 export async function addFile(
   folder: string,
@@ -110,7 +118,6 @@ export async function addFile(
 ): Promise<void> {
   const part = join(folder, `.${basename(path)}.part`);
   signal.throwIfAborted();
-  await makeFolder(dirname(path));
   const file = await open(part, 'w', fileMode);
   try {
     try {

@@ -6,14 +6,18 @@ import { listGroup } from './files.js';
 /** Keeps the newest base before the window, and everything after it. */
 export async function prune(
   { bases, groups }: Listing,
-  window: { readonly start: number; readonly end: number },
+  keepMs: number,
+  ageOf: (base: BaseFile) => number,
   signal: AbortSignal,
 ): Promise<void> {
   let kept: BaseFile | undefined;
-  // A wrong clock may have dated any base, so stop at the first one within the window.
+  let keptAge = Infinity;
   for (const base of bases) {
-    if (base.time <= window.start) kept = base;
-    else if (base.time <= window.end) break;
+    const age = ageOf(base);
+    // A wrong clock has dated this base in the future, or before an earlier base.
+    if (age < 0 || age > keptAge) continue;
+    if (age < keepMs) break;
+    [kept, keptAge] = [base, age];
   }
   if (kept === undefined) return;
   const { index } = kept;

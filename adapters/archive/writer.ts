@@ -3,9 +3,12 @@ import { basename, dirname, join } from 'node:path';
 import type { LogIndex } from '../../lib/position.js';
 import type { CommittedLog } from '../replica/index.js';
 import { backupHead, framed } from '../server/backup.js';
+import { makeFolder } from '../storage/disk/folder.js';
+import { revisionAt } from '../store/index.js';
 import type { ArchiveEnd } from './archive-end.js';
 import { endOf, findEnd } from './archive-end.js';
-import { addFile, baseName, gapsOf, groupName, listNode, removeParts } from './files.js';
+import type { BaseFile } from './files.js';
+import { addFile, addGroup, baseName, gapsOf, groupName, listNode, removeParts } from './files.js';
 import { describeSpan } from './moment.js';
 import type { ArchiveSettings } from './options.js';
 import { dayMs } from './options.js';
@@ -18,7 +21,11 @@ const baseAfter = { bytes: 256 << 20, snapshots: 4 };
 export class ArchiveWriter {
   /** The archive reaches this index. */
   index: LogIndex = 0;
-  gaps = 0;
+  private namedGaps = 0;
+  /** When the node has found its folder empty, by the monotonic clock. */
+  private lostAt = -Infinity;
+  /** When this run has written each base, by the monotonic clock. */
+  private readonly writtenAt = new Map<string, number>();
   private folder: string | null = null;
   /** The last range, if it is known to be of this log. */
   private last: { readonly path: string; readonly checksum: string } | null = null;
@@ -33,6 +40,11 @@ export class ArchiveWriter {
     private readonly signal: AbortSignal,
   ) {
     this.epoch = Date.now() - log.scheduler.now();
+  }
+
+  /** The loss of the folder counts as long as its files would have been kept. */
+  get gaps(): number {
+    return this.namedGaps + Number(this.log.scheduler.now() - this.lostAt < this.settings.keepMs);
   }
 
   /**
@@ -58,6 +70,7 @@ export class ArchiveWriter {
       const range = await packRange(log, [end.index, upTo], { history, previous });
       if (range === null) return false;
       const path = join(end.group?.path ?? join(folder, groupName(end.index + 1)), range.name);
+      if (end.group === undefined) await addGroup(dirname(path));
       await addFile(folder, path, range.chunks, signal);
       this.last = { path, checksum: range.checksum };
       this.bytesSinceBase += range.bytes;
@@ -71,10 +84,16 @@ export class ArchiveWriter {
     const { folder, log, settings } = this;
     if (folder === null) return;
     const listing = await listNode(folder);
-    const now = Date.now();
-    // A clock that jumps ahead must not empty the archive.
-    const start = Math.min(now, this.epoch + log.scheduler.now()) - settings.keepMs;
-    await prune(listing, { start, end: now }, this.signal);
+    const now = log.scheduler.now();
+    // A clock that jumps must neither empty the archive nor stop the deletions.
+    const timeOfDay = Math.min(Date.now(), this.epoch + now);
+    const ageOf = ({ path, time }: BaseFile): number => {
+      const at = this.writtenAt.get(path);
+      return at === undefined ? timeOfDay - time : now - at;
+    };
+    const oldest = listing.bases[0]?.path ?? '';
+    for (const path of this.writtenAt.keys()) if (path < oldest) this.writtenAt.delete(path);
+    await prune(listing, settings.keepMs, ageOf, this.signal);
   }
 
   /** Adds a base if one is due. It runs beside `copy`. */
@@ -98,14 +117,14 @@ export class ArchiveWriter {
     const { log, last } = this;
     const own = this.folder === null || last === null ? null : await endOf(this.folder);
     if (own !== null && own.range?.path === last?.path) {
-      this.gaps = gapsOf(own.listing).length;
+      this.namedGaps = gapsOf(own.listing).length;
       return own;
     }
     const { index } = log;
     const { end, verdict, checksum, damage } = await findEnd(this.settings.folder, history, log);
     const { path, bases } = end.listing;
     this.last = null;
-    this.gaps = gapsOf(end.listing).length;
+    this.namedGaps = gapsOf(end.listing).length;
     if (end.index > index) {
       if (verdict === 'same') this.index = index;
       return null;
@@ -113,6 +132,7 @@ export class ArchiveWriter {
     if (path !== this.folder) {
       await removeParts(path);
       if (bases.length === 0 && /\.\d+$/.test(basename(dirname(path)))) {
+        this.index = 0;
         const cause = 'one of them comes from a copy of a data folder';
         this.warn(`archives to ${path}, because its log differs from the archive: ${cause}`);
       }
@@ -128,6 +148,8 @@ export class ArchiveWriter {
 
   /** Writes the base from which the log of the node goes on. */
   private async beginAgain({ listing, index }: ArchiveEnd): Promise<void> {
+    this.signal.throwIfAborted();
+    await makeFolder(listing.path);
     const gap = { first: index + 1, last: this.log.snapshot.position.index };
     const hasGap = listing.bases.length > 0;
     await this.addBase(listing.path, hasGap ? gap.first : undefined);
@@ -137,7 +159,9 @@ export class ArchiveWriter {
         `has a gap in its archive: a snapshot has replaced ${describeSpan(gap)}. ${advice}`,
       );
     } else if (this.index > 0) {
-      this.warn(`has found no base in ${listing.path}, and has begun its archive again`);
+      this.lostAt = this.log.scheduler.now();
+      const text = `has begun its archive again at revision ${revisionAt(gap.last)}`;
+      this.warn(`has found no base in ${listing.path}, and ${text}`);
     }
   }
 
@@ -145,7 +169,9 @@ export class ArchiveWriter {
     const { position, pieces } = this.log.snapshot;
     const head = backupHead(this.log.cluster, position);
     const path = join(folder, baseName(position.index, Date.parse(head.time), gapFrom));
+    const begin = this.log.scheduler.now();
     await addFile(folder, path, framed(head, pieces()), this.signal);
+    this.writtenAt.set(path, begin);
     this.bytesSinceBase = 0;
   }
 }

@@ -33,6 +33,8 @@ export interface CommittedLog {
     readonly bytes: number;
     readonly pieces: () => Pieces;
   };
+  /** False: this node leads, so it has all committed entries (§5.4), and its log ends earlier. */
+  mayReach(index: LogIndex): boolean;
   termAt(index: LogIndex): Term | null;
   takeSnapshot(): Promise<unknown>;
   /** The first few entries between two indexes. Null: a snapshot has replaced them. */

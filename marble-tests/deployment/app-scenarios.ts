@@ -37,7 +37,11 @@ export type AppScenario = keyof typeof plans;
 export const appScenarios = Object.keys(plans) as AppScenario[];
 
 /** Resolves with the digest of the run. Rejects with the violation, and the events before it. */
-export function simulateSeats(scenario: AppScenario, seed: number, hasArchive = false): Promise<string> {
+export function simulateSeats(
+  scenario: AppScenario,
+  seed: number,
+  hasArchive = false,
+): Promise<string> {
   const run = appScenarios.indexOf(scenario);
   const workloadOf = (cluster: Cluster): AppWorkload => {
     const workload = new AppWorkload(cluster);

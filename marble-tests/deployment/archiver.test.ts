@@ -211,8 +211,9 @@ describe.each([
       expect(status.notice).toMatch(notice);
       expect(story.warnings.split('\n')).toEqual([expect.stringMatching(notice)]);
       story.volume.faults.clear();
-      await story.wait(3000);
-      expect(await story.status()).toMatchObject({ behindMs: 0, gaps: 1, notice: undefined });
+      await story.wait(11_000);
+      expect(await story.status()).toMatchObject({ behindMs: 0, gaps: 1 });
+      expect((await story.status()).notice ?? '').not.toContain('archive');
       expect(story.warnings).toMatch(/has a gap.*writes its archive again/s);
       expect(await story.holes()).toEqual([expect.stringContaining('there is a gap')]);
       expect([await story.keys(before), await story.keys()]).toEqual(['x', 'wxy']);

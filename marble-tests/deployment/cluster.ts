@@ -219,7 +219,10 @@ export class Cluster {
       member.handle = member.running = member.status = null;
       this.sockets.reset(process);
     };
-    if (how === 'power loss') {member.folder.losePower(this.random);this.files.volume.losePower(member.id);}
+    if (how === 'power loss') {
+      member.folder.losePower(this.random);
+      this.files.volume.losePower(member.id);
+    }
     if (how !== 'stop') return exit();
     // The delay lets its last packets arrive.
     const exitSoon = () => setTimeout(exit, this.sockets.maxLatencyMs);

@@ -24,7 +24,11 @@ export type StoreScenario = keyof typeof plans;
 export const storeScenarios = Object.keys(plans) as StoreScenario[];
 
 /** Resolves with the digest of the run. Rejects with the violation, and the events before it. */
-export function simulateStore(scenario: StoreScenario, seed: number, hasArchive = false): Promise<string> {
+export function simulateStore(
+  scenario: StoreScenario,
+  seed: number,
+  hasArchive = false,
+): Promise<string> {
   const plan = { hasArchive, ...plans[scenario] };
   return simulateWorkload(storeWorkload, seed, storeScenarios.indexOf(scenario), plan);
 }

@@ -1,5 +1,6 @@
 /** All planted bugs. */
 import { apps } from './list/apps.js';
+import { archives } from './list/archives.js';
 import { changes } from './list/changes.js';
 import { defects } from './list/defects.js';
 import { disks } from './list/disks.js';
@@ -16,4 +17,5 @@ export const mutants: readonly Mutant[] = [
   ...apps,
   ...rooms,
   ...files,
+  ...archives,
 ];

@@ -41,6 +41,7 @@ export function archiveDuty<S>(
       const { position, data } = stored;
       return { position, bytes: files.describe(data).bytes, pieces: () => files.read(data) };
     },
+    mayReach: (index) => core.role !== 'leader' || index <= core.log.lastPosition.index,
     termAt: (index) => core.log.positionAt(index)?.term ?? null,
     takeSnapshot: () => state.snapshots.take(),
     read: (after, upTo) => {
