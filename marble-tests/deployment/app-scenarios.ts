@@ -8,7 +8,7 @@ import type { Plan } from './workload.js';
 import { simulateWorkload, workloadFaults } from './workload.js';
 
 const plans = {
-  'faults of machines': { faults: workloadFaults, hasArchive: true },
+  'faults of machines': { faults: workloadFaults },
   'bad clocks and networks': { faults: networkFaults, hasArchive: true },
   deploys: {
     faults: { ...deployFaults, 'overlapping faults': workloadFaults['overlapping faults'] },

@@ -5,6 +5,7 @@ import { keyValueClient } from '../../adapters/key-value/client.js';
 import { keyValueNode } from '../../adapters/key-value/embedded.js';
 import type { Store } from '../key-value/bank.js';
 import { Bank } from '../key-value/bank.js';
+import { clockWorkload } from './clock-workload.js';
 import type { Cluster } from './cluster.js';
 import { useDocuments } from './documents.js';
 import { ExpiringKeys } from './expiring-keys.js';
@@ -13,10 +14,11 @@ import type { Plan, User, Workload } from './workload.js';
 import { simulateWorkload, workloadFaults } from './workload.js';
 
 const plans = {
-  'faults of machines': { faults: workloadFaults, hasArchive: true },
+  'faults of machines': { faults: workloadFaults },
   'faults of the file': { faults: { ...fileFaults, ...clusterFaults }, nodes: 3 },
   'faults of the only file': { faults: fileFaults, nodes: 1, hasArchive: true },
   'other histories': { faults: historyFaults, nodes: 3 },
+  'jumping clocks': { faults: workloadFaults, nodes: 3, hasArchive: true },
 } satisfies Record<string, Plan<Workload>>;
 
 export type StoreScenario = keyof typeof plans;
@@ -30,7 +32,8 @@ export function simulateStore(
   hasArchive = false,
 ): Promise<string> {
   const plan = { hasArchive, ...plans[scenario] };
-  return simulateWorkload(storeWorkload, seed, storeScenarios.indexOf(scenario), plan);
+  const workloadOf = scenario === 'jumping clocks' ? clockWorkload : storeWorkload;
+  return simulateWorkload(workloadOf, seed, storeScenarios.indexOf(scenario), plan);
 }
 
 function storeWorkload(

@@ -16,7 +16,7 @@ export const archives: readonly Mutant[] = [
     file: 'adapters/archive/writer.ts',
     before: 'hasGap ? gap.first : undefined',
     after: 'undefined',
-    scenario: { store: 'faults of machines' },
+    scenario: { store: 'jumping clocks' },
   },
   {
     name: 'a file of the archive gets its name before it is synced',
