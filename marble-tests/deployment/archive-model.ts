@@ -6,6 +6,7 @@
 import { createHash } from 'node:crypto';
 import { historyNote } from '../../adapters/replica/state/notes.js';
 import { ReplicatedState } from '../../adapters/replica/state/replicated-state.js';
+import { firstRevision } from '../../adapters/store/engine/keyspace.js';
 import { isTransaction, revisionAt, timeOf } from '../../adapters/store/index.js';
 import { allKeys } from '../../adapters/store/keys.js';
 import { keyOf, revisionOf, valueOf } from '../../adapters/store/record.js';
@@ -36,7 +37,7 @@ export class PastModel {
   readonly writes: { readonly revision: number; time: number | null }[] = [];
   /** The entries that a node has applied itself, for each disk that it had. */
   readonly disks = new Map<Folder, { readonly id: string; readonly indexes: Set<number> }>();
-  private present = new Map<string, number>();
+  private present = new Map<string, number | string>();
 
   at(revision: number): string | undefined {
     return this.states.findLast((state) => state.revision <= revision)?.content;
@@ -67,8 +68,10 @@ export class PastModel {
     this.present = new Map();
     for (const record of store.keys.scan(allKeys)) {
       const key = keyOf(record);
-      this.present.set(key, revisionOf(record));
-      if (before.get(key) !== revisionOf(record)) add(key, digestOf(valueOf(record)));
+      // Until a new store has transactions, all of its keys have the same revision.
+      const mark = revisionOf(record) === firstRevision ? digestOf(record) : revisionOf(record);
+      this.present.set(key, mark);
+      if (before.get(key) !== mark) add(key, digestOf(valueOf(record)));
     }
     for (const key of before.keys()) if (!this.present.has(key)) add(key, null);
   }
@@ -96,7 +99,8 @@ export function recordPast(
         disk.indexes.add(at.index);
         model.disks.set(folder, disk);
         const name = this.notes.get(historyNote);
-        if (name !== undefined) named.set(name, model);
+        // A recovery applies the end of the old history again.
+        if (name !== undefined && !named.has(name)) named.set(name, model);
         if ('command' in item) model.onWrite(item.command, at.index, at.offset);
       }
       return applyItem.call(this, item, at);

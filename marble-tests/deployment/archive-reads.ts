@@ -4,6 +4,7 @@ import type { Moment, Version } from '../../adapters/archive/index.js';
 import { readVersions, withPast } from '../../adapters/archive/index.js';
 import { isDamage, Replay } from '../../adapters/archive/replay.js';
 import type { Base, KeptLog, Source } from '../../adapters/archive/source.js';
+import { firstRevision } from '../../adapters/store/engine/keyspace.js';
 import { revisionAt } from '../../adapters/store/index.js';
 import { Store } from '../../adapters/store/store.js';
 import type { PastModel } from './archive-model.js';
@@ -30,8 +31,9 @@ export function covers(parts: readonly Part[], first: number, last = first): boo
   return parts.some(({ from, to }) => from <= first && last <= to);
 }
 
-/** Compares each base of one node, and the state after each command. */
-export async function checkEachRevision(log: KeptLog, model: PastModel): Promise<void> {
+/** Compares each base of one node, and the state after each command. Counts the latter. */
+export async function checkEachRevision(log: KeptLog, model: PastModel): Promise<number> {
+  let count = 0;
   const parts = partsOf([log]);
   for (const [at, { base, from, to }] of parts.entries()) {
     const end = Math.min(to, parts[at + 1]?.from ?? to);
@@ -49,7 +51,9 @@ export async function checkEachRevision(log: KeptLog, model: PastModel): Promise
     await replay.advance(end);
     const wanted = model.states.filter(({ revision }) => from < revision && revision <= end);
     assert.deepEqual(states, wanted, `the revisions after ${base.path} differ from the model`);
+    count += states.length;
   }
+  return count;
 }
 
 function refusalOf(error: unknown): string {
@@ -102,6 +106,11 @@ export async function checkVersions(
       continue;
     }
     const { point, value, isFromBase } = version;
+    if (point.revision === firstRevision) {
+      const isKnown = value && versions.some((each) => each.value === digestOf(value));
+      assert.ok(isKnown, `${what} begins with a wrong value`);
+      continue;
+    }
     const wanted = versions.findLast(({ revision }) => revision <= point.revision)?.value ?? null;
     assert.equal(value && digestOf(value), wanted, `${what} is wrong at ${point.revision}`);
     requireNoneBefore(point.revision);

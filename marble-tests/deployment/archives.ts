@@ -26,6 +26,7 @@ const damages = ['deleted', 'cut', 'flipped', 'swapped'] as const;
 
 export class Archives {
   private readonly models: ReadonlyMap<string, PastModel>;
+  private compared = 0;
   private hasFaults = true;
 
   constructor(
@@ -65,6 +66,8 @@ export class Archives {
     for (const source of await cluster.run(() => openSources(archivePath, noop))) {
       await cluster.run(() => this.checkHistory(source));
     }
+    const all = [...this.models.values()].flatMap(({ states }) => states).length;
+    assert.ok(this.compared > all / 4, `the archives have ${this.compared} of ${all} revisions`);
   }
 
   private disturb(): void {
@@ -90,7 +93,8 @@ export class Archives {
     // A history can end before a node has written its base.
     const logs = source.logs.filter(({ bases }) => bases.length > 0);
     for (const log of logs) {
-      await checkEachRevision(log, model);
+      const count = await checkEachRevision(log, model);
+      this.compared += count;
       await this.checkHoles(log, model);
     }
     if (logs.length === 0) return;
