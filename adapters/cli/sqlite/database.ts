@@ -69,6 +69,8 @@ async function fillFile(
   const { DatabaseSync } = process.getBuiltinModule('node:sqlite') as Sqlite;
   const database = new DatabaseSync(path);
   try {
+    // Without row ids, a row takes a page of its own once it exceeds a quarter of one.
+    database.exec('pragma page_size = 65536');
     // The journal stays empty, because a new file has no old pages.
     database.exec('pragma journal_mode = memory; pragma synchronous = off; begin');
     await new Promise((done, fail) => {

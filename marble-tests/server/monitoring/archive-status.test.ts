@@ -2,6 +2,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { NEVER } from 'rxjs';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { clusterReport, formatReport } from '../../../adapters/cli/status.js';
 import { keyValueMachine } from '../../../adapters/key-value/machine.js';
@@ -31,7 +32,13 @@ describe('the archive of a node', () => {
   it('shows in the status, the verdict and the metrics', async () => {
     const archive = { revision: 8191, behindMs: 61_500, gaps: 2 };
     const notice = "can't write its archive";
-    const { report, text, metrics } = await seenWith({ status: () => archive, notice });
+    const { report, text, metrics } = await seenWith({
+      status: () => archive,
+      notice,
+      duty: () => NEVER,
+      catchUp: () => Promise.resolve(),
+      close: () => Promise.resolve(),
+    });
     expect(report.nodes).toMatchObject([{ archive }]);
     expect(report.verdict).toContain(notice);
     expect(text).toContain('\nThe archive of a reaches revision 8191 (61.5 s behind, 2 gaps)\n');
