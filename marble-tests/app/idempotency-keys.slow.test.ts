@@ -6,6 +6,8 @@ import type { Target } from '../../adapters/app/client/api.js';
 import { targetOf } from '../../adapters/app/client/api.js';
 import type { When } from '../../adapters/app/index.js';
 import { Refused } from '../../adapters/app/index.js';
+import { idsAfter } from '../../adapters/app/leader/timer-ids.js';
+import { plainValues } from '../../adapters/app/users.js';
 import { MemoryDisk } from '../../adapters/storage/memory-store.js';
 import { app, command, task } from './journal.js';
 import { SteppedCluster } from './stepped-cluster.js';
@@ -65,6 +67,13 @@ it.each<[string, number, Step[]]>([
   const { original, copy } = await runTwice(steps);
   expect(new Set(original.keys).size).toBe(count);
   expect(copy.keys).toEqual(original.keys);
+});
+
+it('derives these ids in every release, because a newer one may restore the data', () => {
+  const newId = idsAfter('origin');
+  const call = plainValues.encode([{ to: 'bob', cents: 5 }, 'ann']);
+  const ids = ['k', undefined, undefined].map((key) => newId('mail', key, call));
+  expect(ids).toEqual(['12d3fd6-1f7ngbq-kr97n0', '1ozeb6c-zy1jd3-1vor9so', 'cmuo8i-4k8uhk-zs5f48']);
 });
 
 it('a key does not depend on the time, or on the other work of the run', async () => {

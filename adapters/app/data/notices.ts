@@ -16,7 +16,7 @@ const failureTexts: Record<MigrationFailure['kind'], string> = {
 };
 
 export const holdNotice =
-  'is on hold since a restore: no timer, task or cron runs until rxraft resume';
+  'is on hold after a restore: no timer, task or cron runs until rxraft resume';
 
 const maxNamedTables = 5;
 

@@ -48,7 +48,7 @@ Start the app, and give these commands its address as --nodes:
 
   rxraft list '$timers/' --values   lists the work
   rxraft cancel NAME/KEY            removes a timer or a task
-  rxraft skip NAME/KEY              skips the due firings of a cron
+  rxraft skip '$cron/NAME'          skips the due firings of a cron (or NAME/KEY)
   rxraft resume                     ends the hold
 `;
 
