@@ -52,7 +52,7 @@ function validRequests(random: Random): { [R in AdminRequest as R['type']]: Requ
     keepsUnknown: random.chance(0.5),
   } as const;
   const other = {
-    type: random.pick(['delete', 'retry', 'cancel'] as const) ?? 'delete',
+    type: random.pick(['delete', 'retry', 'cancel', 'skip'] as const) ?? 'delete',
     table,
     key,
   };
@@ -69,6 +69,7 @@ function validRequests(random: Random): { [R in AdminRequest as R['type']]: Requ
     },
     export: { type: 'export', prefix },
     edit: { type: 'edit', edits: [set, other, set].slice(random.below(3)), lane },
+    resume: { type: 'resume', lane },
     run: {
       type: 'run',
       name: random.oneOf('read', 'search', 'fail', 'change', 'reset', '$edit'),
