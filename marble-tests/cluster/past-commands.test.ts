@@ -111,7 +111,7 @@ it.each([
 ])('%s ends an export, and leaves no temporary data', async (_, end) => {
   const child = startProcess(['export', '--from', 'app'], { folder, env });
   await once(child.stdout, 'readable');
-  if (end.includes('SIGINT')) child.kill('SIGINT');
+  if (end[1] === 'SIGINT') child.kill('SIGINT');
   else child.stdout.destroy();
   expect(await once(child, 'exit')).toEqual(end);
   child.stdout.destroy();
