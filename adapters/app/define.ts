@@ -79,7 +79,7 @@ export interface TaskContext<User> {
   readonly user: User | null;
   /**
    * The same in each attempt, and when a restored timer or cron schedules this task again with the
-   * same key and input. Give it to the other system, so that it acts once.
+   * same key. Give it to the other system, so that it acts once.
    */
   readonly idempotencyKey: string;
   /** From 1. */

@@ -73,7 +73,7 @@ it('derives these ids in every release, because a newer one may restore the data
   const newId = idsAfter('origin');
   const call = plainValues.encode([{ to: 'bob', cents: 5 }, 'ann']);
   const ids = ['k', undefined, undefined].map((key) => newId('mail', key, call));
-  expect(ids).toEqual(['12d3fd6-1f7ngbq-kr97n0', '1ozeb6c-zy1jd3-1vor9so', 'cmuo8i-4k8uhk-zs5f48']);
+  expect(ids).toEqual(['16ffw5c-qyudg3-1oqtcw2', '1ozeb6c-zy1jd3-1vor9so', 'cmuo8i-4k8uhk-zs5f48']);
 });
 
 it('a key does not depend on the time, or on the other work of the run', async () => {
@@ -81,8 +81,17 @@ it('a key does not depend on the time, or on the other work of the run', async (
   expect(copy.keys).toEqual([original.keys[1]]);
 });
 
+it.each<[string, (input: string) => Step]>([
+  ['directly', (input) => mail(input, { key: 'k' })],
+  ['through a timer', (input) => later(mail(input, { key: 'k' }))],
+  ['through onFailed', (input) => [{ key: 'k' }, 'fail', [mail(input, { key: 'k' })]]],
+])('a name and a key stand for the same work whatever its input, %s', async (_, step) => {
+  const { original, copy } = await runTwice([step('at noon')], [step('at night')]);
+  expect(copy.keys).toEqual([original.keys[0]]);
+});
+
 it.each([
-  ['another input', mail('x', { key: 'k' }), mail('y', { key: 'k' })],
+  ['another input without a key', mail('x'), mail('y')],
   ['another key', mail('x', { key: 'k' }), mail('x', { key: 'l' })],
   ['another input of a cron', mail('x', once), mail('y', once)],
 ])('%s in the copy gets another key', async (_, first, second) => {

@@ -17,7 +17,8 @@ import type { TransactionPipeline } from '../leader/pipeline.js';
 import type { Repetition, Timer } from '../leader/context.js';
 import { setCron, setTimer, timersOf } from '../leader/context.js';
 import type { Draft } from '../leader/draft.js';
-import { idsAfter } from '../leader/timer-ids.js';
+import type { NewId } from '../leader/timer-ids.js';
+import { hashOf } from '../leader/timer-ids.js';
 import type { Entry, Failure } from '../leader/timer-queue.js';
 import { pageOf, queueOf, timerChanges } from '../leader/timer-queue.js';
 import { namesOf, procedureOf } from '../procedures.js';
@@ -135,7 +136,9 @@ function fire(app: App, draft: Draft, [key, timer]: Entry): boolean {
   else timers.set(key, { ...moved, at: next, cron: { ...cron, last: cronTime, next } });
   if (!makeRoom(draft, timer)) return false;
   const when = { key: `${id}@${new Date(cronTime).toISOString()}` };
-  setTimer(draft, when, { name, input, user, cronTime, queue }, idsAfter(when.key));
+  // A cron keeps its id when a command gives it another input or user, which is other work.
+  const newId: NewId = (_name, _key, call) => hashOf([when.key], call);
+  setTimer(draft, when, { name, input, user, cronTime, queue }, newId);
   return true;
 }
 

@@ -12,9 +12,10 @@ export type NewId = (name: string, key: string | undefined, call: Uint8Array) =>
 export function idsAfter(origin: string): NewId {
   const counts = new Map<string, number>();
   return (name, key, call) => {
-    const id = hashOf([origin, name, key ?? null], call);
-    // A timer with a key replaces its equal. Timers without one all run, so they are numbered.
-    if (key !== undefined) return id;
+    // The key names the work. Its input may differ in a repeated run, for example by `now`.
+    if (key !== undefined) return hashOf([origin, name, key]);
+    // Equal timers without a key all run, so they are numbered.
+    const id = hashOf([origin, name, null], call);
     const count = counts.get(id) ?? 0;
     counts.set(id, count + 1);
     return count === 0 ? id : hashOf([id, count]);
@@ -22,7 +23,7 @@ export function idsAfter(origin: string): NewId {
 }
 
 /** Has the form of a random id. Users choose inputs, so the hash is a cryptographic one. */
-function hashOf(names: readonly unknown[], bytes: Uint8Array = new Uint8Array()): string {
+export function hashOf(names: readonly unknown[], bytes: Uint8Array = new Uint8Array()): string {
   const head = textCodec.encode(JSON.stringify(names));
   const digest = sha256.create().update(head).update(bytes).digest();
   const view = new DataView(digest.buffer, digest.byteOffset);

@@ -16,7 +16,7 @@ import { plainValues } from '../users.js';
 import type { Timer } from './context.js';
 import { setTimer, timersOf } from './context.js';
 import type { Draft } from './draft.js';
-import { idsAfter } from './timer-ids.js';
+import { hashOf } from './timer-ids.js';
 
 export type Entry = readonly [key: string, timer: Timer];
 
@@ -127,7 +127,7 @@ export function recordFailure(app: App, draft: Draft, entry: Entry, error: unkno
   });
   if (isLast && onFailed) {
     const call = { ...firing, name: onFailed, input, user, queue: 'command' } as const;
-    setTimer(draft, {}, call, idsAfter(`${id} failure ${failures}`));
+    setTimer(draft, {}, call, () => hashOf([id, onFailed, failures]));
   }
   const total = attempts < allowed ? ` of ${allowed}` : '';
   const which = isLast ? 'last attempt' : `attempt ${attempts}${total}`;
