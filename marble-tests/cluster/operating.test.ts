@@ -41,7 +41,9 @@ it('backs up, verifies, restores and recovers with the commands as they are writ
   const env = { ...process.env, RXRAFT_NODES: cluster.nodes.join() };
   // Twice, because a file of the week before is replaced.
   for (let nights = 0; nights < 2; nights += 1) execFileSync('sh', ['-c', line], { env });
-  const commands = [...manual.matchAll(/^rxraft ((backup|verify|restore|recover) .*?)( +#.*)?$/gm)];
+  // recovery-guide.test.ts runs the commands for the archive.
+  const form = /^rxraft ((backup|verify|restore|recover) (?!\/backup\/shop).*?)( +#.*)?$/gm;
+  const commands = [...manual.matchAll(form)];
   expect(commands.map(([, , name]) => name)).toEqual(['backup', 'verify', 'restore', 'recover']);
   let stdout = '';
   for (const [, command = '', name = ''] of commands) {

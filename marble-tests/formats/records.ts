@@ -109,7 +109,12 @@ export async function checkBackup(sample: Sample, data: Data, scratch: string): 
   await check(sample, data, folder, 'new');
 }
 
-async function check(sample: Sample, data: Data, folder: string, cluster: string): Promise<void> {
+export async function check(
+  sample: Sample,
+  data: Pick<Data, 'facts'>,
+  folder: string,
+  cluster: string,
+): Promise<void> {
   const [address = ''] = await freeAddresses(1);
   const node = sample(folder, address, cluster);
   await node.check(data.facts).finally(node.stop);

@@ -14,7 +14,7 @@ export type Sample = (
   folder: string,
   address: string,
   cluster: string,
-  options?: { readonly onDisk: boolean },
+  options?: { readonly onDisk?: boolean; readonly archive?: { readonly folder: string } },
 ) => {
   /** Tea goes into the snapshot, and milk into the log after it. */
   readonly write: (word: 'tea' | 'milk') => Promise<unknown>;
