@@ -26,7 +26,7 @@ import { adminCodes, noSuchTable } from './errors.js';
 export const editCall = '$edit';
 
 /** With the earlier calls of a batch, they still fit a transaction. */
-export const maxEdits = { count: 500, bytes: 256 << 10 };
+export const maxEdits = { count: 500, bytes: 256 << 10, ms: 30 };
 
 export interface EditOptions {
   /** Only if the record still has this revision. 0: only if there is no record. */
@@ -62,7 +62,7 @@ export function runEdits(
   edits: readonly Edit<Uint8Array>[],
   clock: SchedulerLike,
 ): Edited {
-  const slice = new TimeSlice(clock);
+  const slice = new TimeSlice(clock, maxEdits.ms);
   let count = 0;
   let skipped: number[] | undefined;
   let readBytes = 0;

@@ -76,6 +76,7 @@ export async function importRecords(
 export class RecordImport {
   private count = 0;
   private left = 0;
+  private batchLines = maxBatch.lines;
   private last: Line | undefined;
   private plainRows: PlainRows | undefined;
   private readonly position = firstPosition();
@@ -126,8 +127,9 @@ export class RecordImport {
 
   private async send(batch: Line[]): Promise<void> {
     while (batch.length > 0) {
-      const edits = batch.map(({ edit }) => edit);
+      const edits = batch.slice(0, 2 * this.batchLines).map(({ edit }) => edit);
       const { count, skipped = [], error } = await this.client.ask({ type: 'edit', edits });
+      this.pace(count === edits.length);
       this.count += count - skipped.length;
       this.left += skipped.length;
       this.last = batch.splice(0, count).at(-1) ?? this.last;
@@ -138,6 +140,12 @@ export class RecordImport {
     }
   }
 
+  /** A leader ends a batch when its time is over, and the rest is sent and parsed again. */
+  private pace(isComplete: boolean): void {
+    const lines = Math.ceil(this.batchLines * (isComplete ? 1.05 : 0.75));
+    this.batchLines = Math.min(lines, maxBatch.lines);
+  }
+
   /** Before it throws for a line, it yields all earlier ones. */
   private async *batchesOf(source: Source): AsyncGenerator<Line[], void> {
     const batch: Line[] = [];
@@ -146,7 +154,7 @@ export class RecordImport {
       for await (const { table = this.options.table ?? '', key, record } of source) {
         const edit = this.editOf(table, key, record);
         const size = table.length + key.length + edit.record.length;
-        if (batch.length === maxBatch.lines || length + size > maxBatch.length) {
+        if (batch.length >= this.batchLines || length + size > maxBatch.length) {
           yield batch.splice(0);
           length = 0;
         }

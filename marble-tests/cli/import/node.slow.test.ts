@@ -1,9 +1,12 @@
 /** Plain rows and oversized texts at a real node. */
-import { expect, it } from 'vitest';
+import { Readable } from 'node:stream';
+import { expect, it, vi } from 'vitest';
 import { z } from 'zod';
 import { recordText, requireRoom } from '../../../adapters/app/admin/record-text.js';
 import { table } from '../../../adapters/app/index.js';
 import { plainValues } from '../../../adapters/app/users.js';
+import { AdminClient } from '../../../adapters/cli/app/admin-client.js';
+import { RecordImport } from '../../../adapters/cli/app/import.js';
 import { openApp } from './app.js';
 
 it("reports the node's refusal of a row before a later fault of the file", async () => {
@@ -39,4 +42,21 @@ it.each(
     expect(() => requireRoom(text, 'it', plainValues.encode(record).length)).not.toThrow();
     expect(() => requireRoom(text, 'it', 90)).toThrow('it has at most 90 bytes');
   }
+});
+
+it('sends few lines twice to a leader that has time for only 20 in a batch', async () => {
+  const client = new AdminClient({ nodes: [], timeout: 1 });
+  const applied: string[] = [];
+  let sent = 0;
+  vi.spyOn(client, 'ask').mockImplementation((request) => {
+    const edits = request.type === 'edit' ? request.edits : [];
+    sent += edits.length;
+    applied.push(...edits.slice(0, 20).map(({ key }) => key));
+    return Promise.resolve({ count: Math.min(edits.length, 20) });
+  });
+  const keys = Array.from({ length: 5000 }, (_, at) => `${at}`);
+  const text = keys.map((key) => `{"key":"${key}","record":0}\n`).join('');
+  await new RecordImport(client, { table: 'rows' }).run(Readable.from([Buffer.from(text)]));
+  expect(applied).toEqual(keys);
+  expect(sent).toBeLessThan(2 * keys.length);
 });
