@@ -18,6 +18,7 @@ import { timersOf } from '../leader/context.js';
 import type { Draft } from '../leader/draft.js';
 import { clearFailureAt, correctRecord, isMigratedHere } from '../migration/repair.js';
 import { procedureOf } from '../procedures.js';
+import { nodeTimes } from '../time-limits.js';
 import { plainValues } from '../users.js';
 import { checkedRecord } from './checks.js';
 import { adminCodes, noSuchTable } from './errors.js';
@@ -26,7 +27,7 @@ import { adminCodes, noSuchTable } from './errors.js';
 export const editCall = '$edit';
 
 /** With the earlier calls of a batch, they still fit a transaction. */
-export const maxEdits = { count: 500, bytes: 256 << 10, ms: 30 };
+export const maxEdits = { count: 500, bytes: 256 << 10 };
 
 export interface EditOptions {
   /** Only if the record still has this revision. 0: only if there is no record. */
@@ -62,7 +63,7 @@ export function runEdits(
   edits: readonly Edit<Uint8Array>[],
   clock: SchedulerLike,
 ): Edited {
-  const slice = new TimeSlice(clock, maxEdits.ms);
+  const slice = new TimeSlice(clock, nodeTimes.stepMs);
   let count = 0;
   let skipped: number[] | undefined;
   let readBytes = 0;

@@ -43,8 +43,8 @@ export function parseRecord(text: string): unknown {
 }
 
 /**
- * Throws an AppError if the value of a text can't fit this many bytes, without parsing it. It counts
- * a byte for each value and each character in quotes, so it passes every text whose value fits.
+ * Throws an AppError if the value of a text can't fit this many bytes, without parsing it.
+ * It counts a byte for each value and each character in quotes, so every value that fits passes.
  */
 export function requireRoom(text: string, name: string, maxBytes: number = maxValueBytes): void {
   if (text.length <= maxBytes) return;

@@ -1,4 +1,4 @@
-/** Reads numbers, times and the like from text. Each function throws an InputError with a remedy. */
+/** Reads numbers, times and the like from text. A refusal is an InputError with a remedy. */
 import { toJson } from '../../codec/text.js';
 import { InputError } from '../input.js';
 

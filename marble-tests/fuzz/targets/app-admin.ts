@@ -49,6 +49,7 @@ function validRequests(random: Random): { [R in AdminRequest as R['type']]: Requ
     key,
     record,
     ifRevision,
+    skipsExisting: random.chance(0.5),
     keepsUnknown: random.chance(0.5),
   } as const;
   const other = {
@@ -58,6 +59,7 @@ function validRequests(random: Random): { [R in AdminRequest as R['type']]: Requ
   };
   return {
     tables: { type: 'tables', consistency },
+    schema: { type: 'schema', table },
     get: { type: 'get', table, key, consistency },
     list: {
       type: 'list',
