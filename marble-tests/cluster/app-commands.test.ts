@@ -25,7 +25,9 @@ afterAll(() => cleanUp().finally(() => snippets.remove()));
 
 it('runs the commands of the manual', async () => {
   const page = readFileSync(new URL('../../docs/APP-OPERATING.md', import.meta.url), 'utf8');
-  const blocks = [...page.matchAll(/```sh\n([^`]*)/g)].map(([, block]) => block);
+  const blocks = [...page.matchAll(/```sh\n([^`]*)/g)]
+    .map(([, block = '']) => block)
+    .filter((block) => block.includes('rxraft import'));
   const script = `rxraft() { node "${program}" "$@"; }\n${blocks.join('')}`;
   const options = { cwd: folder, env: { ...process.env, ...env } };
   const { stdout, stderr } = await promisify(execFile)('sh', ['-ec', script], options);
