@@ -43,7 +43,8 @@ export async function verifySource(from: string, options: PastOptions): Promise<
 function findHoles(source: Source, { path, bases, ranges }: KeptLog, report: Verification): void {
   const [base, range] = [bases[0], ranges[0]];
   if (base === undefined || (range !== undefined && range.last < base.index)) {
-    report.faults.push(`${range?.path ?? path}: the file base-… before it is missing`);
+    const doubt = base ? ', or the node has not finished deleting old files' : '';
+    report.faults.push(`${range?.path ?? path}: the file base-… before it is missing${doubt}`);
   }
   const spans = [
     ...ranges.map(({ first, last }) => ({ after: first - 1, last })),

@@ -295,6 +295,21 @@ describe('retention', () => {
       { keepMs, nodes: 2 },
     ));
 
+  it('finishes a deletion that a kill has interrupted', () =>
+    tell(
+      async (story) => {
+        await story.work(3);
+        await story.until('the base is deleted', () => story.volume.files(/base-0+-/).length === 0);
+        await story.finish('kill');
+        expect(await story.holes()).toEqual([expect.stringContaining('deleting old files')]);
+        expect(await story.keys()).toBe('w');
+        await story.begin();
+        await story.wait(5000);
+        expect(await story.holes()).toEqual([]);
+      },
+      { keepMs: 5000 },
+    ));
+
   it.each([
     ['ahead', [1], false],
     ['back', [-1], false],
