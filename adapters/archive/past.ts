@@ -90,7 +90,8 @@ export async function targetOf(source: Source, { at, onWarning }: PastOptions): 
   }
   if (revision > end) throw notCovered(source, at, 'it is after the end');
   if (revision <= revisionAt(stretch.last)) return { at, revision, next };
-  throw notCovered(source, at, holeAfter(source, stretch.last).text);
+  const advice = `For the data before that, give --at ${revisionAt(stretch.last)}`;
+  throw notCovered(source, at, `${holeAfter(source, stretch.last).text}. ${advice}`);
 }
 
 /** Begins with the newest base before the target, and tries older ones if that is not enough. */
@@ -114,7 +115,8 @@ async function reach(replay: Replay, target: Target, warn: (text: string) => voi
     for (const { message } of damages.splice(0)) warn(`${message}. Read ${base.path}`);
     await replay.advance(target.revision).catch((error: unknown) => {
       if (isDamage(error)) {
-        error.message += `. Use another copy, or read up to ${describePoint(replay.point)} with --at`;
+        const reached = describePoint(replay.point);
+        error.message += `. Use another copy, or read up to ${reached} with --at`;
       }
       throw error;
     });

@@ -24,7 +24,7 @@ export type Version =
   /** Versions may be missing here. `isFault`: a file is missing or damaged. */
   | { readonly type: 'gap'; readonly text: string; readonly isFault: boolean };
 
-/** Reports the oldest version first. Resolves with the point reached, or rejects like `withPast`. */
+/** Reports the oldest first. Resolves with the point reached, or rejects like `withPast`. */
 export async function readVersions(
   from: string,
   key: Key,
