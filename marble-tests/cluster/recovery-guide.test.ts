@@ -27,7 +27,7 @@ const app = snippets.compile(
       for (const key of ['o1', 'o2']) schedule({ key }, 'abort', key);
     }),
     abort: task(z.string(), async (_, id) => console.log('refund', id)),
-    digest: cron('0 15 * * *', command.internal(() => {})),
+    digest: cron('* * * * * *', command.internal(() => {})),
   });
   const { writes, ...options } = JSON.parse(process.argv[2]);
   const node = ${here(snippets.programs[0] ?? '').trim()}
