@@ -118,7 +118,7 @@ it('puts no key into a command that a shell would interpret', async () => {
   expect(cluster.reported[0]).toMatch(/at the key "a; b".*rxraft get rows\/KEY/);
 });
 
-it('logs exact counts and its first revision, across failovers, failures and restarts', async () => {
+it('logs exact counts and its first revision, across failovers and restarts', async () => {
   const { cluster, logged } = await filled(900);
   const lastWrite = (await cluster.settle(cluster.admin.get('rows', '1000')))?.revision ?? NaN;
   let runs = 0;
