@@ -131,9 +131,9 @@ export class Replay {
     const { term, index } = next.position;
     const isInTerm = next.entry.type === 'term' || term === this.position.term;
     if (index !== this.position.index + 1 || !isInTerm) throw this.broken();
-    for (const { item, offset, revision, time } of stepsOf(next)) {
+    for (const { item, offset, revision, isWrite, time } of stepsOf(next)) {
       if (revision > upTo) break;
-      if ('command' in item) {
+      if (isWrite) {
         this.point = { revision, time };
         this.firstTime ??= time;
       }

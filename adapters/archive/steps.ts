@@ -1,16 +1,20 @@
 /** The items of a log entry, with their revisions and times. A moment lies between two of them. */
 import type { LogItem } from '../replica/requests/command-log.js';
 import { unpackBatch } from '../replica/requests/command-log.js';
-import { isTransaction, revisionAt, timeOf } from '../store/index.js';
+import { encodeTransaction, isTransaction, revisionAt, timeOf } from '../store/index.js';
 import type { Entry } from './source.js';
 
 export interface Step {
   readonly item: LogItem;
   readonly offset: number;
   readonly revision: number;
+  readonly isWrite: boolean;
   /** By the clock of the leader. Null: it is no write, or an older leader has logged no time. */
   readonly time: number | null;
 }
+
+/** An empty transaction only dates the writes before it. */
+const emptyBytes = encodeTransaction({ checks: [], operations: [] }).length;
 
 /** A plain put or delete has the time of the next transaction in its entry. */
 export function stepsOf({ position, entry }: Entry): Step[] {
@@ -19,10 +23,13 @@ export function stepsOf({ position, entry }: Entry): Step[] {
   let time: number | null = null;
   for (let offset = items.length - 1; offset >= 0; offset -= 1) {
     const item = items[offset] as LogItem;
-    const isWrite = 'command' in item;
-    if (isWrite && isTransaction(item.command)) time = validTime(timeOf(item.command));
+    let isWrite = 'command' in item;
+    if ('command' in item && isTransaction(item.command)) {
+      time = validTime(timeOf(item.command));
+      isWrite = item.command.length > emptyBytes;
+    }
     const revision = revisionAt(position.index, offset);
-    steps.push({ item, offset, revision, time: isWrite ? time : null });
+    steps.push({ item, offset, revision, isWrite, time: isWrite ? time : null });
   }
   return steps.reverse();
 }

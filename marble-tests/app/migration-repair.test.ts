@@ -42,6 +42,11 @@ class Shop extends SteppedCluster<ReturnType<typeof version>> {
     await this.until(() => this.reported.length > 0);
   }
 
+  async correct(key: string, text: string): Promise<void> {
+    const row = await this.settle(this.admin.get('rows', key));
+    await this.settle(this.admin.set('rows', key, text, { ifRevision: row?.revision }));
+  }
+
   numbers(id = 'b'): Promise<number[]> {
     return this.select((db) => db.rows.values().map(({ n }) => n), id);
   }
@@ -60,7 +65,7 @@ it('goes on at once after a correction, which passes each open migration once', 
   const { cluster } = await filled(300);
   await cluster.failWith({ tenfold: failingAt(280), plusOne: ({ n }: Row) => ({ n: n + 1 }) });
   expect(cluster.reported[0]).toMatch(/rxraft get rows\/1280.*rxraft set .*shape before/);
-  await cluster.settle(cluster.admin.set('rows', '1280', '{"n":7}'));
+  await cluster.correct('1280', '{"n":7}');
   await cluster.pass(1000);
   expect(cluster.statusOfB?.unreadiness).toBeUndefined();
   expect(await cluster.numbers()).toEqual(upTo(300).map((n) => (n === 280 ? 71 : n * 10 + 1)));
@@ -100,14 +105,14 @@ it('shows the record as the migration gets it, and takes it from the dashboard',
 it('refuses a correction that would fail or vanish, other records, and an import', async () => {
   const { cluster } = await filled(3);
   await cluster.failWith({ tenfold: failingAt(1) });
-  const set = (key: string, text: string) => cluster.settle(cluster.admin.set('rows', key, text));
+  const set = (key: string, text: string) => cluster.correct(key, text);
   await expect(set('1001', '{"n":1}')).rejects.toThrow('would fail again: odd');
   await expect(set('1001', '{"m":1}')).rejects.toThrow('would fail again: a record of rows');
   await expect(set('1001', '{"n":-1}')).rejects.toThrow('would delete');
   await expect(set('1002', '{"n":5}')).rejects.toThrow('waits for the migration tenfold');
   const edit = { type: 'set', table: 'rows', key: '1001', record: '{"n":5}' } as const;
-  const imported = await cluster.settle(cluster.admin.edit([edit, { ...edit, key: '1002' }]));
-  expect(imported.count).toBe(0);
+  const imported = await cluster.settle(cluster.admin.edit([edit]));
+  expect(imported).toMatchObject({ count: 0, error: { code: 'rxraft/needs-revision' } });
   expect((await cluster.settle(cluster.admin.get('rows', '1001')))?.record).toBe('{"n":1}');
 });
 

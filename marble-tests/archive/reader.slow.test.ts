@@ -129,6 +129,8 @@ describe('an archive', () => {
     await readVersions(archive, 'k', { at: at(21) }, (version) => {
       if (version.type === 'version') revisions.push(version.point.revision);
     });
+    const reached = await withPast(archive, { at: at(21) }, async ({ point }) => point);
+    expect(reached).toEqual({ revision: revisions[2], ...at(20) });
     const moments = revisions.flatMap((revision) => [{ revision: revision - 1 }, { revision }]);
     const values = await Promise.all(moments.map((moment) => read(archive, moment)));
     expect(values).toEqual([undefined, '10', '10', '12', '12', '20']);

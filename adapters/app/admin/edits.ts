@@ -77,9 +77,7 @@ export function runEdits(
     readBytes += draft.peek(key)?.length ?? 0;
     const { length } = draft.writes;
     try {
-      const outcome = draft.run('an edit', Infinity, () =>
-        runEdit(app, draft, edit, edits.length === 1),
-      );
+      const outcome = draft.run('an edit', Infinity, () => runEdit(app, draft, edit));
       if (outcome === 'skipped') (skipped ??= []).push(count);
     } catch (error) {
       if (!(error instanceof AppError)) throw error;
@@ -96,12 +94,7 @@ export function runEdits(
   return { count, skipped };
 }
 
-function runEdit(
-  app: App,
-  draft: Draft,
-  edit: Edit<Uint8Array>,
-  isAlone: boolean,
-): 'skipped' | void {
+function runEdit(app: App, draft: Draft, edit: Edit<Uint8Array>): 'skipped' | void {
   const table = draft.state.tables.get(edit.table);
   if (table === undefined) throw noSuchTable(draft.state, edit.table);
   if (!edit.isSecret && draft.state.secrets.hasTable(table.name)) {
@@ -114,9 +107,14 @@ function runEdit(
   if ((table.name === timersTable) !== ['retry', 'cancel', 'skip'].includes(edit.type)) {
     throw new AppError(codes.invalid, 'use retry or cancel for a timer, and only for a timer');
   }
-  // The lines of an import have the shape of the schema, so they are no corrections.
-  const isCorrection = clearFailureAt(draft, table, edit.key) && isAlone;
+  const isCorrection = clearFailureAt(draft, table, edit.key);
   if (edit.type === 'set' && isCorrection && isMigratedHere(draft, table)) {
+    // The line of an import has the new shape, and would be migrated a second time.
+    if (edit.ifRevision === undefined) {
+      const text =
+        'a migration fails at this record: correct it with rxraft set, or in the dashboard';
+      throw new AppError(adminCodes.needsRevision, text);
+    }
     return correctRecord(draft, table, edit.key, plainValues.decode(edit.record));
   }
   if (edit.type === 'set') return set(draft, table, edit, decodeRecord(stored));

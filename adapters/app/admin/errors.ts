@@ -11,6 +11,8 @@ export const adminCodes = {
   missing: 'rxraft/missing',
   /** The record has changed since it was read, or its state does not allow it now. */
   conflict: 'rxraft/conflict',
+  /** A migration fails at the record, and only a write with `ifRevision` corrects it. */
+  needsRevision: 'rxraft/needs-revision',
   /** The schema would drop a field. */
   unknownField: 'rxraft/unknown-field',
   /** The leader runs a release without these operations. */

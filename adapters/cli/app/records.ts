@@ -1,6 +1,7 @@
 /** What `get`, `put`, `delete` and `list` do with the records of an app. */
 import { isDeepStrictEqual } from 'node:util';
-import type { Edit } from '../../app/admin/edits.js';
+import type { Edit, Edited } from '../../app/admin/edits.js';
+import { adminCodes } from '../../app/admin/errors.js';
 import type { Row } from '../../app/admin/reads.js';
 import { parseRecord, recordText } from '../../app/admin/record-text.js';
 import { textOf } from '../../key-value/json-text.js';
@@ -56,7 +57,13 @@ export async function applyEdit(edit: Edit<string>, flags: EditFlags): Promise<v
     }
     ifRevision = revision;
   }
-  const { error } = await client.ask({ type: 'edit', edits: [{ ...edit, ifRevision }] });
+  const send = (): Promise<Edited> =>
+    client.ask({ type: 'edit', edits: [{ ...edit, ifRevision }] });
+  let { error } = await send();
+  if (error?.code === adminCodes.needsRevision) {
+    ifRevision = (await rowAt(liveRecords(flags, client), edit)).revision;
+    ({ error } = await send());
+  }
   if (error) throw new InputError(`${pathOf(edit)}: ${refusalOf(error)}`);
 }
 
