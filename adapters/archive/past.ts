@@ -121,7 +121,13 @@ async function reach(replay: Replay, target: Target, warn: (text: string) => voi
       throw error;
     });
     doubt = doubtOf(replay, base, target);
-    if (doubt === null) return;
+    if (doubt === null) {
+      if (target.next !== null && replay.point.time === null && base.index === start && start > 0) {
+        const taken = describePoint({ ...replay.point, time: base.time });
+        warn(`This is the snapshot of ${taken}. If its node's clock was behind, it is too new.`);
+      }
+      return;
+    }
     if (replay.firstTime !== undefined) break;
   }
   throw damages[0] ?? (doubt as Error);

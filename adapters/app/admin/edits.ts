@@ -111,9 +111,8 @@ function runEdit(app: App, draft: Draft, edit: Edit<Uint8Array>): 'skipped' | vo
   if (edit.type === 'set' && isCorrection && isMigratedHere(draft, table)) {
     // The line of an import has the new shape, and would be migrated a second time.
     if (edit.ifRevision === undefined) {
-      const text =
-        'a migration fails at this record: correct it with rxraft set, or in the dashboard';
-      throw new AppError(adminCodes.needsRevision, text);
+      const text = `the migration ${draft.state.openMigration(table)} fails at this record`;
+      throw new AppError(adminCodes.needsRevision, `${text}: correct it with rxraft set`);
     }
     return correctRecord(draft, table, edit.key, plainValues.decode(edit.record));
   }
