@@ -50,7 +50,8 @@ export class Archiver implements LogArchiver {
     if (this.behindMs < lateMs) return undefined;
     const isUnnamed = this.running?.log.history === null;
     const advice = isUnnamed ? 'upgrade all members' : `check ${folder}`;
-    return `has writes of ${Math.round(this.behindMs / 1000)} s ago that its archive lacks: ${advice}`;
+    const seconds = Math.round(this.behindMs / 1000);
+    return `has writes of ${seconds} s ago that its archive lacks: ${advice}`;
   }
 
   status(): ArchiveStatus {

@@ -25,7 +25,8 @@ export async function withPrivateStore<T>(
 ): Promise<T> {
   if (!hasSqlite()) return use(create({}));
   const failed = (cause: unknown): never => {
-    const text = `the data can't be copied here (${errorMessage((cause as Error).cause ?? cause)}): set TMPDIR`;
+    const reason = errorMessage((cause as Error).cause ?? cause);
+    const text = `the data can't be copied here (${reason}): set TMPDIR`;
     throw new ArchiveError(tmpdir(), `${text} to a folder with room for it`, { cause });
   };
   const folder = await mkdtemp(join(tmpdir(), 'rxraft-past-')).catch(failed);

@@ -34,7 +34,6 @@ export {
   numberBytes,
   numberKey,
   onlyKey,
-  readNumber,
   toBytes,
   toKey,
   withPrefix,

@@ -94,7 +94,7 @@ export function runEdits(
   return { count, skipped };
 }
 
-function runEdit(app: App, draft: Draft, edit: Edit<Uint8Array>): 'skipped' | void {
+function runEdit(app: App, draft: Draft, edit: Edit<Uint8Array>): 'skipped' | 'done' {
   const table = draft.state.tables.get(edit.table);
   if (table === undefined) throw noSuchTable(draft.state, edit.table);
   if (!edit.isSecret && draft.state.secrets.hasTable(table.name)) {
@@ -114,15 +114,15 @@ function runEdit(app: App, draft: Draft, edit: Edit<Uint8Array>): 'skipped' | vo
       const text = `the migration ${draft.state.openMigration(table)} fails at this record`;
       throw new AppError(adminCodes.needsRevision, `${text}: correct it with rxraft set`);
     }
-    return correctRecord(draft, table, edit.key, plainValues.decode(edit.record));
-  }
-  if (edit.type === 'set') return set(draft, table, edit, decodeRecord(stored));
-  if (stored === null) throw new AppError(adminCodes.missing, 'not found');
-  if (edit.type === 'retry') retry(app, draft, edit.key, decodeRecord(stored) as Timer);
+    correctRecord(draft, table, edit.key, plainValues.decode(edit.record));
+  } else if (edit.type === 'set') set(draft, table, edit, decodeRecord(stored));
+  else if (stored === null) throw new AppError(adminCodes.missing, 'not found');
+  else if (edit.type === 'retry') retry(app, draft, edit.key, decodeRecord(stored) as Timer);
   else if (edit.type === 'cancel') cancel(draft, edit.key, decodeRecord(stored) as Timer);
   else if (edit.type === 'skip') skip(draft, edit.key, decodeRecord(stored) as Timer);
   // Also during a migration, which may be failing at this record.
   else new Table(draft, table).delete(edit.key);
+  return 'done';
 }
 
 /** A record that is not applied yet has the revision 0, and so matches none. */

@@ -42,7 +42,7 @@ export function delimiterOf(head: string, key: string): string {
       return false;
     }
   };
-  return [...',;\t|'].find(hasKey) ?? /[,;\t|]/.exec(head)?.[0] ?? ',';
+  return [',', ';', '\t', '|'].find(hasKey) ?? /[,;\t|]/.exec(head)?.[0] ?? ',';
 }
 
 /** The input is UTF-8. Skips empty rows, and empty columns that have no name. */

@@ -13,7 +13,7 @@ import { openApp } from './app.js';
 
 const isMissingOnly = true;
 const lines = (field: string, value: unknown, keys: string): string =>
-  [...keys].map((key) => `${JSON.stringify({ key, [field]: value })}\n`).join('');
+  Array.from(keys, (key) => `${JSON.stringify({ key, [field]: value })}\n`).join('');
 
 it('leaves and counts the records of an app, also those of earlier lines', async () => {
   const { load, records } = await openApp({ rows: table(z.number()) });
@@ -54,6 +54,6 @@ it('leaves the keys of a store, also large ones, and one that is written meanwhi
     await job.run(Readable.from([Buffer.from(text)]));
     expect(job.summary).toBe('Imported 2 keys, and left 5 that existed');
   });
-  const values = await Promise.all([...'abcdef'].map((key) => node.get(key)));
+  const values = await Promise.all(Array.from('abcdef', (key) => node.get(key)));
   expect(values.map((value) => value?.[0]).join('')).toBe('1xxxy1');
 });

@@ -37,7 +37,8 @@ it.each([
   [2048, 1],
   [3000, 0],
 ])('adds and removes the hold between %i and %i keys', async (before, after) => {
-  const named = (prefix: string, length: number) => Array.from({ length }, (_, at) => prefix + at);
+  const named = (prefix: string, length: number) =>
+    Array.from({ length }, (_, at) => `${prefix}${at}`);
   const keys = [...named('$attempts/', before), ...named('notes/', after)].sort();
   const held = (): Pieces => withHold(snapshotOf(keys.map((key) => [key, 1])), true);
   expect(await keysOf(held())).toEqual([...keys, '$hold'].sort());
