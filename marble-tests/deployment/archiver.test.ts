@@ -49,7 +49,7 @@ class Story extends Cluster {
   }
 
   async put(key: string): Promise<{ revision: number }> {
-    const node = this.a.handle as KeyValueNode;
+    const node = this.a.handle as KeyValueNode<string, string>;
     const write = () => node.transaction({ operations: [{ put: key, value: '' }] });
     return { revision: (await this.run(write, this.a.process)).revision };
   }
@@ -68,6 +68,7 @@ class Story extends Cluster {
 
   async status() {
     const answer = await this.run(() => askNode(this.a.address, { type: 'status' }, 1000));
+    if (answer instanceof Error) throw answer;
     if (answer.type !== 'status' || !answer.status.archive) throw new Error('no status');
     return { ...answer.status.archive, notice: answer.status.notice };
   }
@@ -101,7 +102,7 @@ class Story extends Cluster {
     return left <= 0;
   }
 
-  protected override launch(member: Member, options: StartOptions): KeyValueNode {
+  protected override launch(member: Member, options: StartOptions): KeyValueNode<string, string> {
     const archive = { folder: archivePath, keepDays: member === this.a ? this.keepMs / dayMs : 7 };
     return keyValueNode({ ...options, ...(this.hasArchive && { archive }) });
   }
@@ -109,9 +110,9 @@ class Story extends Cluster {
 
 type Setup = Partial<Pick<Story, 'keepMs' | 'hasArchive'>> & { readonly nodes?: number };
 
-function tell(script: (story: Story) => Promise<void>, setup: Setup = {}): Promise<string> {
+async function tell(script: (story: Story) => Promise<void>, setup: Setup = {}): Promise<void> {
   const story = Object.assign(new Story(new System(1), setup.nodes ?? 1), setup);
-  return simulate(story, 1, () => story.begin().then(() => script(story)));
+  await simulate(story, 1, () => story.begin().then(() => script(story)));
 }
 
 describe('an archive', () => {

@@ -98,8 +98,7 @@ export class Archives {
       await this.checkHoles(log, model);
     }
     if (logs.length === 0) return;
-    const { random } = this.cluster;
-    for (const each of [source, await openSource(random.oneOf(...logs).path, noop)]) {
+    for (const each of [source, await openSource(this.anyOf(logs).path, noop)]) {
       await this.checkSamples(each, model);
     }
     const log = logs.find(({ path }) => basename(path) === soundId);
@@ -120,12 +119,12 @@ export class Archives {
     assert.deepEqual(faults, [], `${path}: ${faults?.join()}`);
     assert.equal(report?.gaps.length, gaps.length, `verify does not name each gap of ${path}`);
     const disks = [...model.disks.values()];
+    // The loss of an earlier disk is a cause for a gap.
+    const disk = disks.findLast((each) => each.id === id);
     const entries = [...new Set(disks.flatMap(({ indexes }) => [...indexes]))];
     for (const { first, last } of id === soundId ? gaps : []) {
       const lost = [...entries.filter((index) => first <= index && index < last), last];
-      const hadAll = disks.some(
-        (disk) => disk.id === id && lost.every((index) => disk.indexes.has(index)),
-      );
+      const hadAll = lost.every((index) => disk?.indexes.has(index));
       assert.ok(!hadAll, `${path} has a gap from ${first} to ${last} without a cause`);
     }
     const [start, end] = [bases[0]?.index ?? 0, ranges.at(-1)?.last ?? 0];
@@ -138,8 +137,8 @@ export class Archives {
   private async checkSamples(source: Source, model: PastModel): Promise<void> {
     const { random } = this.cluster;
     const parts = partsOf(source.logs);
-    const { from, to } = random.oneOf(...parts);
-    const writes = Array.from({ length: 3 }, () => random.oneOf(...model.writes));
+    const { from, to } = this.anyOf(parts);
+    const writes = Array.from({ length: 3 }, () => this.anyOf(model.writes));
     for (const revision of [from - 1, from, to, to + 1, ...writes.map((each) => each.revision)]) {
       const refusal = await checkMoment(source, model, { revision });
       const text = `${source.path} at ${revision}: ${refusal ?? 'no files lead there'}`;
@@ -167,7 +166,7 @@ export class Archives {
     const { root } = files.volume;
     files.volume.root = root.copy();
     // An archive without its last file is an earlier one. A base that no range needs is a spare.
-    const { path, first, last } = random.oneOf(...log.ranges.slice(0, -1));
+    const { path, first, last } = this.anyOf(log.ranges.slice(0, -1));
     const base = log.bases.findLast(({ index }) => index < first);
     const isBase = random.chance(0.3) && (damage !== 'deleted' || base === log.bases[0]);
     const all = files.volume.files();
@@ -175,7 +174,7 @@ export class Archives {
     assert.ok(victim);
     const { folder, name } = victim;
     const { bytes } = folder.get(name);
-    const other = random.oneOf(...all.filter((each) => each.name !== name));
+    const other = this.anyOf(all.filter((each) => each.name !== name));
     this.cluster.note(`${victim.path} is ${damage}`);
     if (damage === 'deleted') folder.files.delete(name);
     if (damage === 'flipped') flipBit(bytes, random.below(bytes.length), random.below(8));
@@ -198,6 +197,10 @@ export class Archives {
       await checkVersions(source, model, this.busyKey(model));
     }
     files.volume.root = root;
+  }
+
+  private anyOf<T>(values: readonly T[]): T {
+    return this.cluster.random.pick(values) as T;
   }
 
   private busyKey({ versions }: PastModel): string {
