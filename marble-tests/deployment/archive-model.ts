@@ -7,7 +7,12 @@ import { createHash } from 'node:crypto';
 import { historyNote } from '../../adapters/replica/state/notes.js';
 import { ReplicatedState } from '../../adapters/replica/state/replicated-state.js';
 import { firstRevision } from '../../adapters/store/engine/keyspace.js';
-import { isTransaction, revisionAt, timeOf } from '../../adapters/store/index.js';
+import {
+  decodeTransaction,
+  isTransaction,
+  revisionAt,
+  timeOf,
+} from '../../adapters/store/index.js';
 import { allKeys } from '../../adapters/store/keys.js';
 import { keyOf, revisionOf, valueOf } from '../../adapters/store/record.js';
 import { Store } from '../../adapters/store/store.js';
@@ -54,8 +59,11 @@ export class PastModel {
     const { writes } = this;
     const revision = revisionAt(index, offset);
     if (revision <= (writes.at(-1)?.revision ?? -1)) return;
-    writes.push({ revision, time: null });
-    if (!isTransaction(command) || timeOf(command) === 0) return;
+    const transaction = isTransaction(command) ? decodeTransaction(command) : null;
+    // An empty transaction only dates the plain writes before it.
+    const isEmpty = transaction?.checks.length === 0 && transaction.operations.length === 0;
+    if (!isEmpty) writes.push({ revision, time: null });
+    if (transaction === null || timeOf(command) === 0) return;
     for (const write of writes.slice(-offset - 1)) {
       if (write.revision >= revisionAt(index, 0)) write.time ??= Math.floor(timeOf(command));
     }

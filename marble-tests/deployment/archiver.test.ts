@@ -51,7 +51,9 @@ class Story extends Cluster {
   async put(key: string): Promise<{ revision: number }> {
     const node = this.a.handle as KeyValueNode<string, string>;
     const write = () => node.transaction({ operations: [{ put: key, value: '' }] });
-    return { revision: (await this.run(write, this.a.process)).revision };
+    const result = await this.run(write, this.a.process);
+    if (result.outcome === 'conflict') throw new Error('a conflict without a check');
+    return { revision: result.revision };
   }
 
   /** Writes once in each second. */
