@@ -5,7 +5,7 @@ import type { Store } from '../store/index.js';
 import { revisionAt } from '../store/index.js';
 import { holeAfter, lastIndexOf, stretchesOf } from './coverage.js';
 import type { Point } from './moment.js';
-import { openSources } from './open-source.js';
+import { openSource, openSources } from './open-source.js';
 import { withPrivateStore } from './private-state.js';
 import type { PastOptions } from './replay.js';
 import { isDamage, Replay } from './replay.js';
@@ -20,24 +20,41 @@ export interface Verification {
   readonly faults: string[];
 }
 
+/** A check begins again if the node has deleted its oldest files meanwhile. */
+const maxRepeats = 3;
+
 /** Resolves with a report for each history and node. */
 export async function verifySource(from: string, options: PastOptions): Promise<Verification[]> {
   const reports: Verification[] = [];
   for (const { kind, logs } of await openSources(from, options.onWarning ?? noop)) {
     for (const log of logs) {
-      const source = { kind, path: log.path, logs: [log] };
-      const report: Verification = { path: log.path, covered: [], gaps: [], faults: [] };
-      findHoles(source, log, report);
-      for (const [at, range] of log.ranges.entries()) {
-        options.signal?.throwIfAborted();
-        options.onProgress?.(`Checking file ${at + 1} of ${log.ranges.length}`);
-        await succeeds(range.open(), report);
-      }
-      await withPrivateStore((store) => replayAll(new Replay(source, store, options), log, report));
-      reports.push({ ...report, faults: [...new Set(report.faults)] });
+      reports.push(await verifyLog(kind, log, options, maxRepeats));
     }
   }
   return reports;
+}
+
+async function verifyLog(
+  kind: Source['kind'],
+  log: KeptLog,
+  options: PastOptions,
+  repeats: number,
+): Promise<Verification> {
+  const source = { kind, path: log.path, logs: [log] };
+  const report: Verification = { path: log.path, covered: [], gaps: [], faults: [] };
+  findHoles(source, log, report);
+  for (const [at, range] of log.ranges.entries()) {
+    options.signal?.throwIfAborted();
+    options.onProgress?.(`Checking file ${at + 1} of ${log.ranges.length}`);
+    await succeeds(range.open(), report);
+  }
+  await withPrivateStore((store) => replayAll(new Replay(source, store, options), log, report));
+  if (kind === 'archive' && report.faults.length > 0 && repeats > 0) {
+    const [current = log] = (await openSource(log.path, noop)).logs;
+    const isPruned = current.ranges[0]?.path !== log.ranges[0]?.path;
+    if (isPruned) return verifyLog(kind, current, options, repeats - 1);
+  }
+  return { ...report, faults: [...new Set(report.faults)] };
 }
 
 function findHoles(source: Source, { path, bases, ranges }: KeptLog, report: Verification): void {

@@ -70,11 +70,11 @@ it('continues a migration that is under way in the data', async () => {
 it.each([
   ['the app', {}, { secret: true }],
   ['the data', { $secrets: ['rows'] }, {}],
-])('shows only keys of a table that is secret in %s', async (_, data, options) => {
+])('shows no samples of a table that is secret in %s', async (_, data, options) => {
   const mixed = ({ n }: Row) => [{ n: 5 }, null, {}][n];
   const { text } = await rehearse({ ...rows(3), ...data }, { ...options, migrations: { mixed } });
   expect(text).toMatch(
-    /FAILED\n {2}changed rows\/1000\n {2}deleted rows\/1001\n {2}failed rows\/1002\n$/,
+    /1 changed, 0 unchanged, 1 DELETED, 1 FAILED\n {2}no samples: the table is secret\n$/,
   );
 });
 

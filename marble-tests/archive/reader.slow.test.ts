@@ -146,6 +146,27 @@ describe('an archive', () => {
     ]);
   });
 
+  it('verifies while its node deletes old files', async () => {
+    const { folder, base, range } = copy();
+    const onProgress = () => {
+      for (const path of [base, dirname(range)]) fs.rmSync(path, { recursive: true, force: true });
+    };
+    expect(await verifySource(folder, { onProgress })).toMatchObject([{ faults: [] }]);
+  });
+
+  it('warns if only the clock of its node has dated a moment', async () => {
+    const options = { folder: join(root, 'late'), archive: { folder: join(root, 'late-archive') } };
+    await run([1], { ...options, archive: undefined }, true);
+    vi.setSystemTime(minute(2));
+    const idle = keyValueNode({ ...place, ...options });
+    await idle.get('k');
+    await idle.stop();
+    await run([4], options);
+    const warn = vi.fn();
+    expect(await read(options.archive.folder, at(3), warn)).toBe('1');
+    expect(warn.mock.calls).toEqual([[expect.stringContaining("its node's clock")]]);
+  });
+
   it('is private', () => {
     const paths = filesIn(archive).flatMap((path) => [path, dirname(path), archive]);
     expect(new Set(paths.map((path) => fs.statSync(path).mode & 0o77))).toEqual(new Set([0]));

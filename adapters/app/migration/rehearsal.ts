@@ -24,10 +24,9 @@ import { RecordMigration } from './record.js';
 
 export type RecordOutcome = keyof MigrationCounts | 'failed';
 
-/** In a secret table, it has only the key. */
 export interface Sample {
   readonly key: string;
-  readonly before?: string;
+  readonly before: string;
   readonly after?: string | undefined;
   readonly error?: string | undefined;
 }
@@ -38,6 +37,8 @@ export interface MigrationReport {
   /** The records that had not passed it yet. */
   readonly total: number;
   readonly counts: Record<RecordOutcome, number>;
+  /** It has no samples, because keys and errors can reveal secrets, too. */
+  readonly isSecret: boolean;
   readonly samples: Record<RecordOutcome, Sample[]>;
   /** Too many records were slow, so the others and the later migrations were not tried. */
   isCutShort: boolean;
@@ -90,6 +91,7 @@ export class AppRehearsal {
       total: state.store.keys.count(rest),
       counts: { changed: 0, unchanged: 0, deleted: 0, failed: 0 },
       samples: { changed: [], unchanged: [], deleted: [], failed: [] },
+      isSecret: this.secretTables.includes(table.name),
       isCutShort: false,
     };
     this.reports.push(report);
@@ -164,9 +166,7 @@ export class AppRehearsal {
   private count(report: MigrationReport, draft: Draft, { key, outcome, error }: Tried): void {
     const samples = report.samples[outcome];
     report.counts[outcome] += 1;
-    if (samples.length >= maxSamples[outcome]) return;
-    // An error can quote the record.
-    if (this.secretTables.includes(report.table)) return void samples.push({ key });
+    if (report.isSecret || samples.length >= maxSamples[outcome]) return;
     const path = keyOfText(`${report.table}/${key}`);
     const before = recordText(decodeRecord(this.state.store.keys.get(path)));
     const after = outcome === 'changed' ? recordText(decodeRecord(draft.peek(path))) : undefined;

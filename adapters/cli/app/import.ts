@@ -44,6 +44,7 @@ export interface ImportOptions {
 
 const maxBatch = { lines: 500, length: 256 << 10 };
 const linesPerTurn = 50;
+const maxNamedDuplicates = 100;
 
 /** What a node of 0.4 answers to the newer requests, and its leader to `skipsExisting`. */
 const oldRefusal = /^the request is invalid.*"(skipsExisting|schema)"$|the record exists already$/;
@@ -69,13 +70,16 @@ export async function importRecords(
   } finally {
     // The job reads ahead, and may still wait for its pipe.
     if (file === '-') process.stdin.destroy();
+    for (const warning of job.warnings) process.stderr.write(`${warning}\n`);
   }
-  process.stderr.write(`${[`${job.summary}.`, ...job.warnings].join('\n')}\n`);
+  process.stderr.write(`${job.summary}.\n`);
 }
 
 export class RecordImport {
   private count = 0;
   private left = 0;
+  /** The missing records whose unique value another record has taken since. */
+  private readonly duplicates = { count: 0, lines: '' };
   private batchLines = maxBatch.lines;
   private last: Line | undefined;
   private plainRows: PlainRows | undefined;
@@ -111,10 +115,18 @@ export class RecordImport {
       const lines = last ? `, up to ${describeLine(last.lastLine, last.row)}` : '';
       const text = errorMessage(cause);
       const hint = oldRefusal.test(text) ? '. For --missing and --key, upgrade all nodes' : '';
-      const message = `${text}${hint}\n${this.summary}${lines}`;
+      const message = `${text}${hint}\n${this.leftOut}${this.summary}${lines}`;
       if (!(cause instanceof OutcomeUnknown)) throw new InputError(`${message}.`, { cause });
       throw new OutcomeUnknown(`${message}, and maybe more. Import the file again.`, { cause });
     }
+    if (this.leftOut !== '') throw new InputError(`${this.leftOut}${this.summary}.`);
+  }
+
+  private get leftOut(): string {
+    const { count, lines } = this.duplicates;
+    if (count === 0) return '';
+    const rest = count > maxNamedDuplicates ? '…\n' : '';
+    return `left out ${recordCount(count)}, because of a unique index:\n${lines}${rest}`;
   }
 
   private async sourceOf(input: AsyncIterable<Buffer>): Promise<Source> {
@@ -136,7 +148,11 @@ export class RecordImport {
       if (error === undefined) continue;
       const { line, row, edit } = batch[0] as Line;
       const refusal = this.plainRows ? rowRefusalOf(error) : refusalOf(error);
-      throw new InputError(`${describeLine(line, row)}: ${pathOf(edit).slice(0, 200)}: ${refusal}`);
+      const text = `${describeLine(line, row)}: ${pathOf(edit).slice(0, 200)}: ${refusal}`;
+      if (!this.options.isMissingOnly || error.code !== 'duplicate') throw new InputError(text);
+      this.duplicates.count += 1;
+      if (this.duplicates.count <= maxNamedDuplicates) this.duplicates.lines += `${text}\n`;
+      this.last = batch.shift();
     }
   }
 

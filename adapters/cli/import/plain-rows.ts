@@ -34,6 +34,7 @@ export class PlainRows {
   private readonly unseen: Set<string>;
   private readonly lineOfKey = new Map<string, number>();
   private keyBytes = 0;
+  private isRead = false;
 
   constructor(
     schema: JsonSchema,
@@ -51,7 +52,8 @@ export class PlainRows {
 
   /** What the operator should know after the import. */
   get warnings(): string[] {
-    const texts = [...this.unseen].map((name) => `No row has the column ${quoted(name)}.`);
+    const unseen = this.isRead ? [...this.unseen] : [];
+    const texts = unseen.map((name) => `No row has the column ${quoted(name)}.`);
     if (this.values.hasCutTimes) texts.push('Times were cut to whole milliseconds.');
     return texts;
   }
@@ -64,6 +66,7 @@ export class PlainRows {
       for await (const row of jsonRows(chunks, position)) {
         yield this.recordOf(Object.entries(row), (json, shape) => values.ofJson(json, shape));
       }
+      this.isRead = true;
       return;
     }
     const delimiter = delimiterOf(head, flags.key);
@@ -73,6 +76,7 @@ export class PlainRows {
     for await (const row of csvRows(chunks, dialect, position)) {
       yield this.recordOf(row, (cell, shape) => values.ofCell(cell, shape, mark));
     }
+    this.isRead = true;
   }
 
   private recordOf<Cell>(row: Row<Cell>, convert: Convert<Cell>): KeyedRecord {
@@ -102,6 +106,9 @@ export class PlainRows {
   private newKey(key: unknown): string {
     if (typeof key !== 'string' || key.trim() === '') {
       throw new InputError('each row needs a text or a number here, as its key');
+    }
+    if (/^\d[.,]\d+E\+\d+$/.test(key) && !this.typed.has(this.flags.key)) {
+      refuse(key, 'may be an id that a spreadsheet has rounded: if not, give --types COLUMN=text');
     }
     const line = this.lineOfKey.get(key);
     if (line !== undefined) {

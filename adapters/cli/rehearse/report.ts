@@ -13,6 +13,7 @@ export function formatMigration(report: MigrationReport): string {
   const { table, name, counts, samples } = report;
   const failed = `${counts.failed.toLocaleString('en-US')} ${counts.failed ? 'FAILED' : 'failed'}`;
   const lines = [`${name} of ${table}: ${describeCounts(counts)}, ${failed}`];
+  if (report.isSecret) lines.push('  no samples: the table is secret');
   for (const outcome of Object.keys(samples) as RecordOutcome[]) {
     for (const sample of samples[outcome]) {
       lines.push(`  ${outcome} ${pathOf({ table, key: sample.key })}`, ...detailsOf(sample));
@@ -43,7 +44,7 @@ export function objectionsTo(report: MigrationReport, mayDelete: readonly string
 }
 
 function detailsOf({ before, after, error }: Sample): string[] {
-  const start = before === undefined || after === undefined ? 0 : startOfExcerpts(before, after);
+  const start = after === undefined ? 0 : startOfExcerpts(before, after);
   return Object.entries({ before, after, error }).flatMap(([label, text]) =>
     text === undefined ? [] : `    ${label.padEnd(8)}${excerptOf(text, start)}`,
   );

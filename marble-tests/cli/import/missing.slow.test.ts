@@ -24,6 +24,17 @@ it('leaves and counts the records of an app, also those of earlier lines', async
   expect(await records()).toEqual({ a: 2, b: 1, c: 2, d: 1 });
 });
 
+it('goes on after a record whose unique value a later one has taken, and names both', async () => {
+  const rows = table(z.object({ n: z.number() }), { indexes: { byN: { unique: ['n'] } } });
+  const { load, records } = await openApp({ rows });
+  await load(lines('record', { n: 1 }, 'z'));
+  const lost = lines('record', { n: 1 }, 'a') + lines('record', { n: 2 }, 'b');
+  await expect(load(lost, { isMissingOnly })).rejects.toThrow(
+    /^left out 1 record.*\nline 1: rows\/a: .*rows\/z.*\nImported 1 record/,
+  );
+  expect(await records()).toEqual({ b: { n: 2 }, z: { n: 1 } });
+});
+
 it('stops at a leader that does not know the option', async () => {
   const { load, records, client } = await openApp({ rows: table(z.number()) });
   await load(lines('record', 1, 'b'));

@@ -144,6 +144,7 @@ it.each<[string, string, string?]>([
   ['Title\nid,n', 'line 1: "id" is not among "Title"'],
   ['id,text\n1,a\nid,text', 'line 3: it repeats the header'],
   ['id,n\n1,1\n1,2', 'line 3: "id": "1" is also a key in line 2'],
+  ['id,n\n1.23457E+15,1', 'line 2: "id": "1.23457E+15" may be an id that'],
   ['id,n\n,1', 'line 2: "id": each row needs'],
   ['id,n,m\n1,1,2', '"n" is taken', '--rename m=n'],
   ['id,__proto__\n1,1', '"__proto__" is taken'],
