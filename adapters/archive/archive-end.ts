@@ -9,8 +9,8 @@ import type { LogIndex } from '../../lib/position.js';
 import type { CommittedLog } from '../replica/index.js';
 import type { Group, Listing, RangeFile } from './files.js';
 import { folderName, listGroup, listNode } from './files.js';
+import { isSameEntry } from './forks.js';
 import { readRange } from './range-file.js';
-import type { Entry } from './source.js';
 import { ArchiveError } from './source.js';
 
 export interface ArchiveEnd {
@@ -92,12 +92,4 @@ async function compare(end: ArchiveEnd, log: CommittedLog): Promise<Comparison> 
     if (!(error instanceof ArchiveError)) throw error;
     return { end, verdict: 'unknown', damage: error.message };
   }
-}
-
-function isSameEntry({ position, entry }: Entry, other: Entry | undefined): boolean {
-  if (other?.position.term !== position.term) return false;
-  if (entry.type !== 'command' || other.entry.type !== 'command') {
-    return entry.type === other.entry.type;
-  }
-  return Buffer.compare(entry.command, other.entry.command) === 0;
 }

@@ -9,6 +9,7 @@ import { isIncidental } from '../storage/disk/system.js';
 import { describeCoverage } from './coverage.js';
 import type { Listing, RangeFile } from './files.js';
 import { gapsOf, listGroup, listNode, namesIn } from './files.js';
+import { requireOneLog } from './forks.js';
 import { readRange } from './range-file.js';
 import type { Base, EntryRange, KeptLog, Source } from './source.js';
 import { ArchiveError } from './source.js';
@@ -19,7 +20,11 @@ type Warn = (text: string) => void;
 /** Rejects with an ArchiveError if the path has several histories. */
 export async function openSource(path: string, warn: Warn): Promise<Source> {
   const sources = await openSources(path, warn);
-  if (sources.length === 1) return sources[0] as Source;
+  const [source] = sources;
+  if (source !== undefined && sources.length === 1) {
+    await requireOneLog(source);
+    return source;
+  }
   const lines = sources.map((each) => `\n  ${each.path} has ${describeCoverage(each)}`);
   const text = 'it has several histories, as after a restore. Give the folder of one:';
   throw new ArchiveError(path, text + lines.join(''));

@@ -172,6 +172,22 @@ describe('an archive', () => {
     expect(new Set(paths.map((path) => fs.statSync(path).mode & 0o77))).toEqual(new Set([0]));
   });
 
+  it('asks which node to read if one has run on a copy of the data', async () => {
+    const { folder, base } = copy();
+    const drill = join(root, 'drill');
+    for (const [count, target] of [
+      [60, folder],
+      [61, drill],
+    ] as const) {
+      const data = join(root, `data-${count}`);
+      fs.cpSync(place.folder, data, { recursive: true });
+      await run([count], { folder: data, archive: { folder: target } });
+    }
+    fs.renameSync(dirname(base).replace(folder, drill), `${dirname(base)}2`);
+    await expect(read(folder)).rejects.toThrow('different entries');
+    expect(await read(dirname(base))).toBe('60');
+  });
+
   it('asks which of two histories to read', async () => {
     const { folder, base } = copy();
     await run([5], { folder: join(root, 'other'), archive: { folder } });
