@@ -63,3 +63,20 @@ it('preload waits for a node, although the page has a value', async () => {
   cluster.start('b');
   expect((await cluster.settle(preloaded)).value).toEqual(['x']);
 });
+
+it('a query that is asked for again stays in step with the others meanwhile', async () => {
+  const { cluster, put } = await started();
+  const sessions = cluster.sessionsOf('b');
+  const open = vi.spyOn(sessions, 'open');
+  const keys = seen(cluster.connect({ name: 'ann' }, ['b']).query.cards.keys());
+  await cluster.until(() => keys.length === 1);
+  // Such a frame can cross the value that ends a refusal. Its confirmation takes a while.
+  const confirm = vi.spyOn(sessions.gateway, 'confirm').mockReturnValue(() => undefined);
+  const frame = { id: 1, type: 'subscribe', name: 'cards.keys', recovers: true } as const;
+  const [opened] = open.mock.results;
+  if (opened?.type === 'return') opened.value?.session.receive(frame);
+  await put({ x: 1 });
+  await cluster.pass(500);
+  expect(confirm).toHaveBeenCalledOnce();
+  expect(keys).toEqual([[], ['x']]);
+});

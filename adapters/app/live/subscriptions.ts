@@ -33,6 +33,8 @@ interface Subscribed extends LiveQuery {
   visit: Subscription;
   /** The revision at which the guards of a presence have last passed on this node. */
   passedAt: number;
+  /** Waits to answer a repeated `subscribe`. */
+  repeat?: Subscription;
 }
 
 /** With these frames, the queries show this revision. 0: they have to run first. */
@@ -71,6 +73,12 @@ export class Subscriptions implements Batch {
     isAwaited: boolean,
   ): Reply | null {
     const { caller, host, usage } = this;
+    const target = JSON.stringify([name, page, caller.isBelowAdmin]);
+    const old = this.all.get(id);
+    if (old?.sent && old.recovers === recovers && old.call === target + toKey(encodeInput(input))) {
+      this.answerAgain(old);
+      return null;
+    }
     this.remove(id);
     if (crashes >= maxCrashes) {
       reachable(host.runtime.app, 'query', name, caller);
@@ -110,7 +118,7 @@ export class Subscriptions implements Batch {
       refusal: null,
       visit: Subscription.EMPTY,
       passedAt: 0,
-      call: JSON.stringify([name, page, caller.isBelowAdmin]) + toKey(encoded),
+      call: target + toKey(encoded),
       input: () => plainValues.decode(encoded),
     };
     this.all.set(id, query);
@@ -168,6 +176,18 @@ export class Subscriptions implements Batch {
   onDone(results: QueryResults, revision: number): void {
     this.done = { results, revision };
     this.session.wake();
+  }
+
+  /** The page shows its value, so the query must go on in step with the others. */
+  private answerAgain(query: Subscribed): void {
+    query.repeat?.unsubscribe();
+    query.repeat = new Subscription(
+      this.host.gateway.confirm(() => {
+        query.sent = null;
+        query.onStale();
+      }),
+    );
+    query.open.add(query.repeat);
   }
 
   private takeResults(isAwaited: boolean): Values {
