@@ -6,7 +6,7 @@ import { backupPieces, verifyBackup, withBackup } from '../server/backup.js';
 import { needsMigration } from '../storage/disk/first-release.js';
 import { storeFile } from '../storage/disk/folder.js';
 import { isIncidental } from '../storage/disk/system.js';
-import { describeCoverage } from './coverage.js';
+import { basesOf, describeCoverage } from './coverage.js';
 import type { Listing, RangeFile } from './files.js';
 import { gapsOf, listGroup, listNode, namesIn } from './files.js';
 import { requireOneLog } from './forks.js';
@@ -18,27 +18,33 @@ import { openStoppedFolder } from './stopped-folder.js';
 type Warn = (text: string) => void;
 
 /** Rejects with an ArchiveError if the path has several histories. */
-export async function openSource(path: string, warn: Warn): Promise<Source> {
-  const sources = await openSources(path, warn);
+export async function openSource(path: string, warn: Warn, takesAll = false): Promise<Source> {
+  const sources = await openSources(path, warn, takesAll);
   const [source] = sources;
   if (source !== undefined && sources.length === 1) {
     await requireOneLog(source);
     return source;
   }
-  const lines = sources.map((each) => `\n  ${each.path} has ${describeCoverage(each)}`);
+  const lines = await Promise.all(sources.map(lineOf));
   const text = 'it has several histories, as after a restore. Give the folder of one:';
   throw new ArchiveError(path, text + lines.join(''));
 }
 
+async function lineOf(source: Source): Promise<string> {
+  const path = basesOf(source).at(-1)?.path ?? '';
+  const cluster = await withBackup(path, async ({ head }) => head.cluster).catch(() => '?');
+  return `\n  ${source.path} has ${describeCoverage(source)} of the cluster ${cluster}`;
+}
+
 /** One source for each history. */
-export async function openSources(path: string, warn: Warn): Promise<Source[]> {
+export async function openSources(path: string, warn: Warn, takesAll = false): Promise<Source[]> {
   const unreadable = (cause: unknown): never => {
     throw new ArchiveError(path, `it can't be read: ${errorMessage(cause)}`, { cause });
   };
   if (!(await stat(path).catch(unreadable)).isDirectory()) return [await openBackup(path)];
   const names = await namesIn(path).catch(unreadable);
   if (names.some((name) => storeFile.test(name)) || needsMigration(names)) {
-    return [await openStoppedFolder(path, warn)];
+    return [await openStoppedFolder(path, warn, takesAll)];
   }
   const histories = new Map<string, KeptLog[]>();
   for (const listing of await nodesIn(path, 2).catch(unreadable)) {

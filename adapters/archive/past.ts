@@ -51,7 +51,7 @@ export async function withPast<T>(
   options: PastOptions,
   use: (past: Past) => Promise<T>,
 ): Promise<T> {
-  const source = await openSource(from, options.onWarning ?? noop);
+  const source = await openSource(from, options.onWarning ?? noop, options.takesAll);
   const target = await targetOf(source, options);
   return withPrivateStore(async (store) => {
     const replay = new Replay(source, store, options);

@@ -20,6 +20,8 @@ import { stepsOf } from './steps.js';
 export interface PastOptions {
   /** Default: the end of the source. */
   readonly at?: Moment | undefined;
+  /** Of a node's folder, also takes the entries that may not be committed. Default false. */
+  readonly takesAll?: boolean | undefined;
   readonly signal?: AbortSignal | undefined;
   readonly onProgress?: ((text: string) => void) | undefined;
   readonly onWarning?: ((text: string) => void) | undefined;

@@ -26,15 +26,19 @@ type Warn = (text: string) => void;
 const useAnother = "use another node's folder, an archive or a backup";
 
 /** Rejects with an ArchiveError if the node runs, or if the folder has no log or is damaged. */
-export async function openStoppedFolder(folder: string, warn: Warn): Promise<Source> {
+export async function openStoppedFolder(
+  folder: string,
+  warn: Warn,
+  takesAll = false,
+): Promise<Source> {
   try {
-    return await readFolder(folder, warn);
+    return await readFolder(folder, warn, takesAll);
   } catch (error) {
     throw archiveErrorOf(folder, error);
   }
 }
 
-async function readFolder(folder: string, warn: Warn): Promise<Source> {
+async function readFolder(folder: string, warn: Warn, takesAll: boolean): Promise<Source> {
   const holder = await holderOf(folder);
   if (holder === 'running') {
     throw new ArchiveError(folder, 'its node is running: stop it, or use an archive or a backup');
@@ -49,7 +53,9 @@ async function readFolder(folder: string, warn: Warn): Promise<Source> {
   const { number, commitIndex } = await readAcknowledged(folder);
   const { content, reader } = await recoverLog({ ...owner, folder, commands: lengthsOnly }, number);
   const base = await baseOf(folder, owner.cluster, content.snapshot);
-  const last = lastCommitted(content, Math.max(commitIndex, base.index), owner.node);
+  const last = takesAll
+    ? content.last.index
+    : lastCommitted(content, Math.max(commitIndex, base.index), owner.node);
   if (last < content.last.index) {
     warn(
       `${folder} has the entries ${last + 1} to ${content.last.index}, which are left out, ` +

@@ -193,6 +193,7 @@ describe('an archive', () => {
     await run([5], { folder: join(root, 'other'), archive: { folder } });
     const history = dirname(dirname(base));
     await expect(read(folder)).rejects.toThrow(`${history} has revision`);
+    await expect(read(folder)).rejects.toThrow('of the cluster rxraft');
     expect(await read(history)).toBe('58');
   });
 });

@@ -45,11 +45,11 @@ async function write(log: string, committed: number): Promise<void> {
   await store.close();
 }
 
-async function read() {
+async function read(takesAll = false) {
   const warnings: string[] = [];
   const indexes: number[] = [];
   const pieces: Uint8Array[] = [];
-  const { logs } = await openStoppedFolder(folder, (text) => warnings.push(text));
+  const { logs } = await openStoppedFolder(folder, (text) => warnings.push(text), takesAll);
   const bases = logs.flatMap((log) => log.bases);
   for (const base of bases)
     for await (const piece of (await base.open()).pieces) pieces.push(piece);
@@ -74,6 +74,11 @@ it.each([
   expect(indexes).toEqual(expected);
   const leftOut: unknown = expect.stringContaining(`entries ${11 + expected.length} to 13`);
   expect(warnings).toEqual(expected.length === 3 ? [] : [leftOut]);
+});
+
+it('gives a restore the entries that the leader may have acknowledged', async () => {
+  await write('abc . . .', 11);
+  expect(await read(true)).toMatchObject({ indexes: [11, 12, 13], warnings: [] });
 });
 
 it('changes nothing, even after a crash', async () => {

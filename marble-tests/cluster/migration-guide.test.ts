@@ -88,6 +88,9 @@ it('a rehearsal shows the mistake, and brings back what its deploy has deleted',
   const last = await deploy(corrected, 'corrected');
   guide.write(`console.log('hello'); setInterval(() => {}, 1000);\n${corrected}`, 'shop', 'js');
   expect(await type(wayBack.replaceAll('28672', revision))).toEqual([1, 0, 0]);
+  const { stderr } = await shell(`rxraft export customers --from archive --at ${revision} |
+    rxraft import --missing`);
+  expect(stderr).toContain('from before the migration addDomain must come from rxraft rehearse');
   await last.node.stop();
 });
 

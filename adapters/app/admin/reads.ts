@@ -31,6 +31,7 @@ export interface TableSummary {
   readonly count: number;
   /** The table is secret, and the operator is no admin. */
   readonly isLocked?: true;
+  readonly lastMigration?: string;
   readonly indexes: readonly {
     readonly name: string;
     readonly fields: readonly string[];
@@ -95,11 +96,13 @@ export function summariesOf(state: AppState, who: Identity): TableSummary[] {
     const indexes = table.indexes.map(({ name, fields, isUnique }) => ({ name, fields, isUnique }));
     if (ranges.length === 0) return [];
     const isLocked = !maySeeSecrets(who) && state.secrets.hasTable(table.name);
+    const lastMigration = table.migrations.at(-1)?.[0];
     return {
       name: table.name,
       count: countOf(state, ranges),
       indexes,
       ...(isLocked && { isLocked }),
+      ...(lastMigration !== undefined && { lastMigration }),
     };
   });
 }

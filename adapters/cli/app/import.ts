@@ -18,6 +18,7 @@ import type { RowFlags } from '../import/row-flags.js';
 import { rowFlagsOf } from '../import/row-flags.js';
 import { InputError, UsageError } from '../input.js';
 import { openInput } from '../lines.js';
+import { printNote } from '../past/flags.js';
 import { withProgress } from '../progress.js';
 import { AdminClient } from './admin-client.js';
 import { leftCount, pathOf, recordCount, refusalOf } from './text.js';
@@ -40,6 +41,8 @@ export interface ImportOptions {
   readonly rows?: RowFlags | undefined;
   readonly isMissingOnly?: boolean | undefined;
   readonly keepsUnknown?: boolean | undefined;
+  /** Runs before the first record of each table is sent. */
+  readonly onTable?: (name: string) => void;
 }
 
 const maxBatch = { lines: 500, length: 256 << 10 };
@@ -56,14 +59,23 @@ export async function importRecords(
 ): Promise<void> {
   const rows = rowFlagsOf(flags);
   const client = new AdminClient(flags);
-  const isTable = (await client.ask({ type: 'tables' })).some(({ name }) => name === first);
+  const tables = await client.ask({ type: 'tables' });
+  const isTable = tables.some(({ name }) => name === first);
   const hasTable = second !== undefined || (isTable && (rows !== undefined || !existsSync(first)));
   if (rows && !hasTable) {
     throw new UsageError('--key needs one of rxraft tables: rxraft import TABLE FILE --key COLUMN');
   }
   const [table, file] = hasTable ? [first.replace(/\/$/, ''), second ?? '-'] : [undefined, first];
   const { keepUnknown: keepsUnknown, missing: isMissingOnly } = flags;
-  const job = new RecordImport(client, { table, rows, keepsUnknown, isMissingOnly });
+  const onTable = (name: string): void => {
+    const migration = tables.find((each) => each.name === name)?.lastMigration;
+    if (migration === undefined || rows !== undefined) return;
+    printNote(
+      `Warning: import runs no migrations. Records of ${name} from before the ` +
+        `migration ${migration} must come from rxraft rehearse --export.`,
+    );
+  };
+  const job = new RecordImport(client, { table, rows, keepsUnknown, isMissingOnly, onTable });
   const isInPlace = process.stderr.isTTY && !(file === '-' && process.stdin.isTTY);
   try {
     await withProgress(job.run(openInput(file)), () => `${job.summary} so far`, isInPlace);
@@ -165,9 +177,12 @@ export class RecordImport {
   /** Before it throws for a line, it yields all earlier ones. */
   private async *batchesOf(source: Source): AsyncGenerator<Line[], void> {
     const batch: Line[] = [];
+    const tables = new Set<string>();
     let length = 0;
     try {
       for await (const { table = this.options.table ?? '', key, record } of source) {
+        if (!tables.has(table)) this.options.onTable?.(table);
+        tables.add(table);
         const edit = this.editOf(table, key, record);
         const size = table.length + key.length + edit.record.length;
         if (batch.length >= this.batchLines || length + size > maxBatch.length) {

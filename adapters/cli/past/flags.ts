@@ -67,12 +67,12 @@ export function readsPast(command: Command): boolean {
  */
 export async function withPastOf<T>(
   from: string,
-  at: Moment | undefined,
+  { at, takesAll }: Pick<PastOptions, 'at' | 'takesAll'>,
   use: (past: Past, signal: AbortSignal) => Promise<T>,
 ): Promise<T> {
   const { describePoint, withPast } = await import('../../archive/index.js');
   return whileReading((options, endProgress) =>
-    withPast(from, { ...options, at }, async (past) => {
+    withPast(from, { ...options, at, takesAll }, async (past) => {
       await endProgress();
       printNote(`Read ${from} up to ${describePoint(past.point)}.`);
       return use(past, options.signal);

@@ -37,7 +37,7 @@ export async function withReader<T>(flags: ReaderFlags, work: Work<T>): Promise<
     return withStore(flags, (store) => work.store(store));
   }
   const { PastRecords } = await import('./records.js');
-  return withPastOf(from, at, async (past, signal) => {
+  return withPastOf(from, { at }, async (past, signal) => {
     const { store, point } = past;
     if (past.isApp && !flags.raw && !flags.hex) {
       return work.app(new PastRecords(store.keys, point.revision, signal));

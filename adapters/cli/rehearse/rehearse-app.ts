@@ -45,7 +45,7 @@ export async function rehearseApp(flags: AppFlags): Promise<void> {
   const app = await loadApp(flags.app, flags.name);
   const runLimit = new RunLimit(noop, watchdogOf(), flags.maxRunMs);
   requireTables(new AppState(app, Infinity, Date.now), flags);
-  await withPastOf(flags.from, flags.at, (past, signal) => {
+  await withPastOf(flags.from, { at: flags.at }, (past, signal) => {
     if (!past.isApp) throw new InputError(`${flags.from} has no data of an app`);
     return withPrivateState(app, async (state) => {
       const loading = state.store.restore(interruptibly(past.store.snapshot(), signal));

@@ -120,7 +120,8 @@ async function withReplayed(
   use: (data: Data) => Promise<void>,
 ): Promise<void> {
   const { describePoint } = await import('../../archive/index.js');
-  await withPastOf(path, at, (past, signal) => {
+  // The lost nodes may have committed the entries that this one has not.
+  await withPastOf(path, { at, takesAll: at === undefined }, (past, signal) => {
     const { cluster, point, position, isApp } = past;
     // The time of a write may come from a wrong clock, and would move all later revisions.
     const time = new Date().toISOString();
