@@ -85,12 +85,12 @@ async function logOf(listing: Listing): Promise<KeptLog> {
 
 function baseOf({ path, index, time }: Omit<Base, 'open'>): Base {
   const open: Base['open'] = async () => {
-    const { head } = await verifyBackup(path);
+    const { head, bytes } = await verifyBackup(path);
     if (head.index !== index || Date.parse(head.time) !== time) {
       throw new ArchiveError(path, 'the file has the content of another base');
     }
     const position = { term: head.term, index };
-    return { cluster: head.cluster, position, pieces: backupPieces(path) };
+    return { cluster: head.cluster, position, pieces: backupPieces(path), bytes };
   };
   return { path, index, time, open };
 }

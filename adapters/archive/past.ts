@@ -62,8 +62,8 @@ export async function withPast<T>(
       position: replay.position,
       lastIndex: lastIndexOf(source),
       point: replay.point,
-      isApp: areKeysOfApp(store.keys),
-      store,
+      isApp: areKeysOfApp(replay.store.keys),
+      store: replay.store,
       snapshot: () => replay.state.snapshot(),
     });
   });

@@ -1,4 +1,5 @@
 /** Loads a base, and applies the entries after it as a node does. */
+import { EMPTY, merge } from 'rxjs';
 import type { LogPosition } from '../../lib/position.js';
 import { origin } from '../../lib/position.js';
 import { DecodeError } from '../codec/values.js';
@@ -8,7 +9,7 @@ import { historyNote } from '../replica/state/notes.js';
 import { ReplicatedState } from '../replica/state/replicated-state.js';
 import { BackupError } from '../server/backup.js';
 import type { Store } from '../store/index.js';
-import { revisionAt } from '../store/index.js';
+import { createStore, revisionAt } from '../store/index.js';
 import { holeAfter, indexOf } from './coverage.js';
 import type { Moment, Point } from './moment.js';
 import { describePoint } from './moment.js';
@@ -33,7 +34,13 @@ export function isDamage(error: unknown): error is Error {
   return error instanceof ArchiveError || error instanceof BackupError;
 }
 
+/** A replay in memory is twice as fast, so only a larger state moves into the file. */
+export const replayLimits = { memoryBytes: 64 << 20 };
+
 export class Replay {
+  store: Store;
+  /** The commits of whichever store has the state. */
+  readonly commit$: Store['commit$'];
   state: ReplicatedState;
   cluster = '';
   /** Of the last entry that is applied, or partly applied. */
@@ -49,23 +56,19 @@ export class Replay {
 
   constructor(
     readonly source: Source,
-    readonly store: Store,
+    private readonly largeStore: Store,
     private readonly options: PastOptions,
   ) {
-    this.state = new ReplicatedState(readingMachine(store));
+    this.store = largeStore.file ? createStore({}) : largeStore;
+    this.commit$ = merge(this.store.commit$, largeStore.file ? largeStore.commit$ : EMPTY);
+    this.state = new ReplicatedState(readingMachine(this.store));
   }
 
   /** A damaged base leaves the state as it is. */
   async load(base: Base): Promise<void> {
     this.options.onProgress?.('Checking the snapshot');
-    const { cluster, position, pieces } = await base.open();
-    this.store.format.active = 0;
-    this.state = new ReplicatedState(this.state.machine);
-    try {
-      (await this.state.restore(this.counted(pieces)))();
-    } catch (cause) {
-      throw cause instanceof DecodeError ? new UnknownData(this.source.path, cause) : cause;
-    }
+    const { cluster, position, pieces, bytes } = await base.open();
+    await this.restore(pieces, bytes);
     this.cluster = cluster;
     this.position = position;
     this.point = { revision: revisionAt(base.index), time: null };
@@ -85,6 +88,9 @@ export class Replay {
         if (entry.position.index <= before) continue;
         if (entry.position.index > end) break;
         this.apply(entry, revision);
+        if (this.store !== this.largeStore && this.store.bytes > replayLimits.memoryBytes) {
+          await this.restore(this.state.snapshot(), this.store.bytes);
+        }
         await this.store.file?.makeRoom();
         await this.onEntry?.();
         if (!this.pace.isDue) continue;
@@ -92,6 +98,17 @@ export class Replay {
         await this.pause(`Replaying the log: ${percent}%, at ${describePoint(this.point)}`);
       }
       if (this.position.index === before) throw this.broken();
+    }
+  }
+
+  private async restore(pieces: Pieces, bytes: number): Promise<void> {
+    if (bytes > replayLimits.memoryBytes) this.store = this.largeStore;
+    this.store.format.active = 0;
+    this.state = new ReplicatedState(readingMachine(this.store));
+    try {
+      (await this.state.restore(this.counted(pieces)))();
+    } catch (cause) {
+      throw cause instanceof DecodeError ? new UnknownData(this.source.path, cause) : cause;
     }
   }
 

@@ -52,7 +52,7 @@ export interface Base {
   /** None of its writes is later than this time. Infinity: it is not known. */
   readonly time: number;
   /** Rejects if it is damaged. `pieces` may throw for that, too. */
-  open(): Promise<{ cluster: string; position: LogPosition; pieces: Pieces }>;
+  open(): Promise<{ cluster: string; position: LogPosition; pieces: Pieces; bytes: number }>;
 }
 
 export interface EntryRange extends Span {

@@ -100,7 +100,7 @@ async function baseOf(
   snapshot: Snapshot<SnapshotFile> | null,
 ): Promise<Base> {
   if (snapshot === null) {
-    const empty = { cluster, position: origin, pieces: initialSnapshot };
+    const empty = { cluster, position: origin, pieces: initialSnapshot, bytes: 0 };
     return { path: folder, index: 0, time: Infinity, open: async () => empty };
   }
   const { position, data } = snapshot;
@@ -113,7 +113,12 @@ async function baseOf(
     index: position.index,
     // tar and some file systems drop the fraction of the second.
     time: mtimeMs % 1000 === 0 ? mtimeMs + 1000 : Math.ceil(mtimeMs),
-    open: async () => ({ cluster, position, pieces: withArchiveErrors(path, files.read(data)) }),
+    open: async () => ({
+      cluster,
+      position,
+      bytes: data.bytes,
+      pieces: withArchiveErrors(path, files.read(data)),
+    }),
   };
 }
 

@@ -78,14 +78,14 @@ function findHoles(source: Source, { path, bases, ranges }: KeptLog, report: Ver
 }
 
 async function replayAll(replay: Replay, { bases }: KeptLog, report: Verification): Promise<void> {
-  const { source, store } = replay;
+  const { source } = replay;
   const stretches = stretchesOf(source);
   for (const [at, base] of bases.entries()) {
     const isReached = report.covered.length > 0 && replay.position.index === base.index;
-    const expected = isReached ? await checksumOf(store) : null;
+    const expected = isReached ? await checksumOf(replay.store) : null;
     const isLoaded = await succeeds(replay.load(base), report);
     if (!isLoaded && !isReached) continue;
-    if (isLoaded && isReached && expected !== (await checksumOf(store))) {
+    if (isLoaded && isReached && expected !== (await checksumOf(replay.store))) {
       report.faults.push(`${base.path}: it differs from the result of the entries before it`);
     }
     const { revision } = replay.point;

@@ -42,7 +42,13 @@ export async function readVersions(
     let lastRevision: number | null = null;
     const add = (point: Point, bytes: Uint8Array | null, isFromBase: boolean): void => {
       const value = bytes && new Uint8Array(bytes);
-      found.push({ type: 'version', point, value, isApp: areKeysOfApp(store.keys), isFromBase });
+      found.push({
+        type: 'version',
+        point,
+        value,
+        isApp: areKeysOfApp(replay.store.keys),
+        isFromBase,
+      });
       lastRevision = value && point.revision;
     };
     const report = async (): Promise<void> => {
@@ -50,7 +56,7 @@ export async function readVersions(
     };
     const readFrom = async (base: Base): Promise<void> => {
       await replay.load(base);
-      const record = store.keys.get(key);
+      const record = replay.store.keys.get(key);
       const revision = record && revisionOf(record);
       const point = { revision: revision ?? replay.point.revision, time: null };
       if (revision !== lastRevision) add(point, record && valueOf(record), true);
@@ -58,7 +64,7 @@ export async function readVersions(
       await replay.advance(target.revision);
     };
     replay.onEntry = report;
-    store.commit$.subscribe(({ changes }) => {
+    replay.commit$.subscribe(({ changes }) => {
       const change = changes.filter((each) => each.key === key).at(-1);
       if (change !== undefined) add(replay.point, change.value, false);
     });
