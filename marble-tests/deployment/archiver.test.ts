@@ -97,7 +97,11 @@ class Story extends Cluster {
   /** Does something before a later call of the volume. Resolves with false if none comes. */
   async atCall(count: number, act: () => void): Promise<boolean> {
     let left = count;
-    const admit = (): Promise<void> => Promise.resolve((left -= 1) === 0 ? act() : undefined);
+    const admit = (): Promise<void> => {
+      left -= 1;
+      if (left === 0) act();
+      return Promise.resolve();
+    };
     const undo = this.system.replace(this.volume, { admit });
     await this.wait(1200);
     undo();
@@ -131,7 +135,7 @@ describe('an archive', () => {
       const contents: string[] = [];
       let drawn = '';
       await story.wait(80);
-      for (const [frame, key] of [...applied].entries()) {
+      for (const [frame, key] of Array.from(applied).entries()) {
         if (key !== '-') await story.put(key);
         if (log[frame] === 'S') await story.snapshot();
         await story.wait(Math.max(0, begin + ((frame + 1) * 1000) / 6 - story.system.now));
@@ -173,7 +177,8 @@ describe('an archive', () => {
         await story.begin();
         await story.snapshot();
         await story.put('x');
-      } while (await story.atCall((count += 1), () => story.end(story.a, how)));
+        count += 1;
+      } while (await story.atCall(count, () => story.end(story.a, how)));
       expect(count).toBeGreaterThan(8);
       expect([await story.holes(), story.histories.length]).toEqual([[], 1]);
     }),
@@ -259,7 +264,8 @@ describe('a folder that is removed', () => {
         expect([count, await story.holes()]).toEqual([count, []]);
         await story.wait(1200);
         await story.put('x');
-      } while (await story.atCall((count += 1), () => story.volume.remove('a')));
+        count += 1;
+      } while (await story.atCall(count, () => story.volume.remove('a')));
       expect(count).toBeGreaterThan(8);
     }));
 

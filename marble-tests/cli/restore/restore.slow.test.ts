@@ -12,13 +12,11 @@ import { AdminClient } from '../../../adapters/cli/app/admin-client.js';
 import { addAppCommands } from '../../../adapters/cli/app/commands.js';
 import { addBackupCommands } from '../../../adapters/cli/backup-commands.js';
 import { replica } from '../../../adapters/reducer/replica.js';
-import { startPosition } from '../../../adapters/server/start-position.js';
+import * as positions from '../../../adapters/server/start-position.js';
 import { revisionAt } from '../../../adapters/store/index.js';
 import { app, procedures, task } from '../../app/journal.js';
 import { newFolder, patiently } from '../../app/served.js';
 import { freeAddresses } from '../../free-addresses.js';
-
-vi.mock('../../../adapters/server/start-position.js', { spy: true });
 
 const onHold = 'is on hold';
 
@@ -135,9 +133,11 @@ it('restores a moment on hold, and begins after the later entries of the source'
   await old.node.stop();
   expect(await restore(source, newFolder())).not.toContain(onHold);
   expect(await restore(source, newFolder(), '--at', at, '--no-hold')).not.toContain(onHold);
+  const startPosition = vi.spyOn(positions, 'startPosition');
+  onTestFinished(() => startPosition.mockRestore());
   expect(await restore(source, folder, '--at', at)).toContain(onHold);
   // No test can write the billion entries after which the new revisions would show it.
-  const end = vi.mocked(startPosition).mock.lastCall?.[0].index ?? 0;
+  const end = startPosition.mock.lastCall?.[0].index ?? 0;
   expect(revisionAt(end)).toBeGreaterThanOrEqual(lost);
   const copy = await start(folder);
   expect(await copy.status()).toContain(onHold);
