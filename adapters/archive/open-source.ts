@@ -6,7 +6,7 @@ import { backupPieces, verifyBackup, withBackup } from '../server/backup.js';
 import { needsMigration } from '../storage/disk/first-release.js';
 import { storeFile } from '../storage/disk/folder.js';
 import { isIncidental } from '../storage/disk/system.js';
-import { basesOf, describeCoverage } from './coverage.js';
+import { basesOf, describeCoverage } from './stretches.js';
 import type { Listing, RangeFile } from './files.js';
 import { gapsOf, listGroup, listNode, namesIn } from './files.js';
 import { requireOneLog } from './forks.js';

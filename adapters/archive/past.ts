@@ -10,7 +10,7 @@ import {
   indexOf,
   lastIndexOf,
   stretchesOf,
-} from './coverage.js';
+} from './stretches.js';
 import type { Moment, Point } from './moment.js';
 import { describeMoment, describePoint, firstWriteAfter } from './moment.js';
 import { openSource } from './open-source.js';

@@ -10,7 +10,7 @@ import { ReplicatedState } from '../replica/state/replicated-state.js';
 import { BackupError } from '../server/backup.js';
 import type { Store } from '../store/index.js';
 import { createStore, revisionAt } from '../store/index.js';
-import { holeAfter, indexOf } from './coverage.js';
+import { holeAfter, indexOf } from './stretches.js';
 import type { Moment, Point } from './moment.js';
 import { describePoint } from './moment.js';
 import { readingMachine } from './private-state.js';

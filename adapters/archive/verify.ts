@@ -3,7 +3,7 @@ import { noop } from 'rxjs';
 import { Pace } from '../replica/index.js';
 import type { Store } from '../store/index.js';
 import { revisionAt } from '../store/index.js';
-import { holeAfter, lastIndexOf, stretchesOf } from './coverage.js';
+import { holeAfter, lastIndexOf, stretchesOf } from './stretches.js';
 import type { Point } from './moment.js';
 import { openSource, openSources } from './open-source.js';
 import { withPrivateStore } from './private-state.js';

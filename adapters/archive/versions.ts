@@ -2,7 +2,7 @@
 import { noop } from 'rxjs';
 import type { Key } from '../store/index.js';
 import { areKeysOfApp, revisionAt, revisionOf, valueOf } from '../store/index.js';
-import { basesOf, holeAfter, stretchesOf } from './coverage.js';
+import { basesOf, holeAfter, stretchesOf } from './stretches.js';
 import type { Point } from './moment.js';
 import { openSource } from './open-source.js';
 import { doubtOf, targetOf } from './past.js';
