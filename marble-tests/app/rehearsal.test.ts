@@ -26,6 +26,8 @@ const rows = (count: number) =>
 async function rehearse(data: object, options: object, limit = new RunLimit(noop, undefined)) {
   const { app } = defineApp({ user: z.string(), tables: { rows: table(Row, options) } });
   const state = new AppState(app({}), Infinity, Date.now);
+  await state.store.file?.clear();
+  onTestFinished(() => state.store.file?.close());
   for (const [path, record] of Object.entries(data)) {
     const [key, value] = [toBytes(keyOfText(path)), plainValues.encode(record)];
     state.store.change({ type: 'put', key, value, condition: null });
