@@ -10,6 +10,7 @@ export type Ending = 'result' | 'refusal' | 'fault' | 'held';
 
 export class Tally {
   subscribers = 0;
+  lastError: unknown;
   private period = 0;
   private current: Figures = sumOfFigures();
   private previous: Figures = sumOfFigures();
@@ -21,7 +22,8 @@ export class Tally {
     private readonly now: () => number,
   ) {}
 
-  add(ending: Ending, ms: number, recordsRead = 0): void {
+  /** `error`: what a refusal or a fault has thrown. */
+  add(ending: Ending, ms: number, recordsRead = 0, error?: unknown): void {
     if (ending === 'held') return;
     this.advance();
     const { current } = this;
@@ -31,6 +33,7 @@ export class Tally {
     current.totalMs += Math.max(ms, 0);
     current.longestMs = Math.max(current.longestMs, ms);
     current.recordsRead += recordsRead;
+    if (ending !== 'result') this.lastError = error;
   }
 
   figures(): ProcedureFigures {

@@ -14,7 +14,7 @@ export interface Figures {
 
 export interface ProcedureFigures {
   /** `guard`: runs of guards alone, for a presence, or for a query whose result is shared. */
-  readonly kind: 'command' | 'query' | 'task' | 'presence' | 'guard';
+  readonly kind: 'command' | 'query' | 'task' | 'trigger' | 'presence' | 'guard';
   readonly name: string;
   /** Null: this kind has none. */
   readonly subscribers: number | null;
