@@ -40,6 +40,7 @@ import { rankByMigrations } from './leader/rank.js';
 import type { CallAs } from './leader/task-attempt.js';
 import { Tasks } from './leader/tasks.js';
 import { Timers } from './leader/timers.js';
+import { warnOfMissingFields } from './missing-fields.js';
 import type { Runtime } from './runtime.js';
 import { nodeTimes, queryTimes } from './time-limits.js';
 
@@ -114,6 +115,7 @@ function serve(
       () => recordHandOvers(node, pipeline.commit$),
       () => onEach(tracker.whileLeader(of(0)), () => commands.onElected(node.lastPosition().term)),
       () => announceSlowQueries(runtime, node, pipeline),
+      () => state.whileLoaded(warnOfMissingFields(runtime, node), scheduler),
       () => state.whileLoaded(warnOfData(runtime, node), scheduler),
       () => state.whileLoaded(tracker.whileLeader(leading$), scheduler),
     ],

@@ -49,14 +49,17 @@ const vendorOptions: Readonly<Record<string, Record<string, unknown>>> = {
 
 const maxDepth = 8;
 
-/** Describes the input of a schema. The result is empty if the schema tells nothing. */
-export function jsonSchemaOf(schema: Schema | null): JsonSchema {
+/** Describes a schema, or is empty if that tells nothing. Valibot tells only its input. */
+export function jsonSchemaOf(
+  schema: Schema | null,
+  side: 'input' | 'output' = 'input',
+): JsonSchema {
   const standard: Partial<StandardJSONSchemaV1.Props> = schema?.['~standard'] ?? {};
   const { vendor = '', jsonSchema } = standard;
   try {
     if (vendor === 'valibot') return ofValibot(schema as unknown as Valibot, 0);
     const libraryOptions = vendorOptions[vendor];
-    return jsonSchema?.input({ target: 'draft-2020-12', libraryOptions }) ?? {};
+    return jsonSchema?.[side]({ target: 'draft-2020-12', libraryOptions }) ?? {};
   } catch {
     // The standard lets a library throw for a schema that it can't describe.
     return {};
