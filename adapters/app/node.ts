@@ -91,7 +91,7 @@ export function startApp<A extends App>(app: A, options: AppOptions = {}): AppNo
       request.type === 'dispatch' && options.certs !== undefined
         ? onlyCommands
         : refuseKeys(who, request),
-    onAppRequest: (request, who) => answerApp(runtime.state, adminOf(who), request),
+    onAppRequest: (request, who) => answerApp(runtime, adminOf(who), request),
     routes: () => [adminRoute(adminOf)],
     procedures: () => runtime.statistics.figures(),
     onPageRequest: (request, _, who) =>

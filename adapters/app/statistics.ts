@@ -1,8 +1,9 @@
 /** Counts the runs of the app's code on one node. It sets no timer, and decides nothing. */
-import type { Figures, ProcedureFigures } from '../replica/index.js';
+import type { ErrorText, Figures, ProcedureFigures } from '../replica/index.js';
 import { sumOfFigures } from '../replica/index.js';
 import type { App } from './define.js';
 import { partsOf } from './guards.js';
+import { LastErrors } from './last-errors.js';
 import { nodeTimes } from './time-limits.js';
 
 /** `held`: a migration has ended the run, and it will be repeated. */
@@ -10,7 +11,7 @@ export type Ending = 'result' | 'refusal' | 'fault' | 'held';
 
 export class Tally {
   subscribers = 0;
-  lastError: unknown;
+  private readonly last = { fault: new LastErrors('fault'), refusal: new LastErrors('refusal') };
   private period = 0;
   private current: Figures = sumOfFigures();
   private previous: Figures = sumOfFigures();
@@ -33,7 +34,11 @@ export class Tally {
     current.totalMs += Math.max(ms, 0);
     current.longestMs = Math.max(current.longestMs, ms);
     current.recordsRead += recordsRead;
-    if (ending !== 'result') this.lastError = error;
+    if (ending !== 'result') this.last[ending].add(error, this.now());
+  }
+
+  errors(): ErrorText[] {
+    return [...this.last.fault.list(), ...this.last.refusal.list()];
   }
 
   figures(): ProcedureFigures {
@@ -76,6 +81,10 @@ export class Statistics {
 
   of(name: string): Tally | undefined {
     return this.procedures.get(name);
+  }
+
+  find(kind: string, name: string): Tally | undefined {
+    return [this.of(name), this.guards.get(name)].find((tally) => tally?.kind === kind);
   }
 
   /** For a run on the node of a page. The leader runs the body of a presence. */

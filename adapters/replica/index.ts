@@ -15,7 +15,7 @@ export type { ReplicaNode, StartedNode } from './replica-node.js';
 export { isCount, randomInteger, validateRequestId } from './requests/command-log.js';
 export { budgetNotice } from './state/budget.js';
 export { digestOf } from './state/sessions.js';
-export type { Figures, ProcedureFigures } from './procedure-figures.js';
+export type { ErrorText, Figures, ProcedureFigures } from './procedure-figures.js';
 export { sumOfFigures } from './procedure-figures.js';
 export { Pace } from './file/pace.js';
 export type { StateFile } from './file/state-file.js';

@@ -24,6 +24,16 @@ export interface ProcedureFigures {
   readonly recent: Figures;
 }
 
+/** It may have users' data, so it is no part of the figures, which every operator gets. */
+export interface ErrorText {
+  readonly ending: 'fault' | 'refusal';
+  readonly text: string;
+  /** The last run with this text, in milliseconds since 1970. */
+  readonly at: number;
+  /** The runs with this text since it has entered the list. */
+  readonly count: number;
+}
+
 export function sumOfFigures(...all: readonly Figures[]): Figures {
   const sum = { calls: 0, refusals: 0, faults: 0, totalMs: 0, longestMs: 0, recordsRead: 0 };
   for (const each of all) {

@@ -6,7 +6,13 @@ export type { ServerEvent } from './event-stream.js';
 export type { Route } from './http.js';
 export type { Cursor, DataTable, Sheet, SheetRow } from './dashboard/protocol.js';
 export { maxAppFrameBytes } from './dashboard/protocol.js';
-export type { AppRequest, BrowseRequest, PageAnswer, PageRequest } from './dashboard/requests.js';
+export type {
+  AppRequest,
+  BrowseRequest,
+  ErrorsRequest,
+  PageAnswer,
+  PageRequest,
+} from './dashboard/requests.js';
 export { ListenError } from './listen.js';
 export type { HostOptions } from './options.js';
 export { hostOptionsOf } from './program-options.js';

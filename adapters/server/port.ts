@@ -1,7 +1,8 @@
 /** What a node offers to clients on its port: HTTP, requests over WebSockets, and the dashboard. */
 import type { Server } from 'node:http';
 import type { Observable } from 'rxjs';
-import { merge } from 'rxjs';
+import { EMPTY, merge } from 'rxjs';
+import type { NodeId } from '../../lib/position.js';
 import { limitConnections } from '../network/websocket/fair-limit.js';
 import type { NodeAnswer, NodeRequest } from '../replica/protocol.js';
 import { nodeProtocol } from '../replica/protocol.js';
@@ -9,6 +10,8 @@ import { highestMaxCommandBytes } from '../rpc/admission.js';
 import type { RpcServerOptions } from '../rpc/server-options.js';
 import { rpcServer } from '../rpc/server.js';
 import { refusePage } from './access.js';
+import { withForwarding } from './dashboard/forwarding.js';
+import type { DashboardRequest } from './dashboard/requests.js';
 import { dashboardServer, framesOf } from './dashboard/server.js';
 import { serveHttp } from './http.js';
 import type { NodeMetrics } from './monitoring/metrics.js';
@@ -51,6 +54,10 @@ export function servePort(server: Server, host: Host, options: HostOptions): () 
         ? new Promise((resolve) => node.requests.answer(request, false, resolve, who))
         : host.answer(request, who),
   };
+  const askMember = (to: NodeId, request: DashboardRequest): Observable<string> =>
+    Object.hasOwn(node.status().members, to)
+      ? framesOf(others.addressOf(to), tls?.dial(to), request)
+      : EMPTY;
   const serving = merge(
     serveHttp(server, {
       ...access,
@@ -108,7 +115,7 @@ export function servePort(server: Server, host: Host, options: HostOptions): () 
       answer: (request, who) =>
         onPageRequest?.(request, request.type === 'list' ? unmeasured : host, who) ??
         Promise.resolve({ outcome: 'refused', text: 'this program is not a key-value store' }),
-      answerApp: onAppRequest,
+      answerApp: onAppRequest && withForwarding(id, onAppRequest, askMember),
     }),
     metrics.watch(node.scheduler),
     security.renewal$(server),

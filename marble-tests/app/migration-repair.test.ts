@@ -98,7 +98,7 @@ it('shows the record as the migration gets it, and takes it from the dashboard',
   expect(row?.fault).toContain('shape before the migration tenfold');
   const save = { type: 'save', table: 'rows', key: '1001', json: '{"n":"7"}' } as const;
   const request = { ...save, revision: row?.revision ?? 0 };
-  await cluster.settle(answerApp(cluster.runtimeOf('b').state, cluster.admin, request));
+  await cluster.settle(answerApp(cluster.runtimeOf('b'), cluster.admin, request));
   expect(await cluster.numbers()).toEqual([0, 70]);
 });
 

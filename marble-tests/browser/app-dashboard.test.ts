@@ -24,7 +24,11 @@ beforeAll(async () => void (browser = await driver.launch(chromium)));
 afterAll(() => browser.close());
 
 /** The frames of the `older` nodes lack the new fields, and they close at a new request. */
-async function open({ address }: DeskNode, view: string, older: readonly DeskNode[] = []) {
+async function open(
+  { address }: Pick<DeskNode, 'address'>,
+  view: string,
+  older: readonly DeskNode[] = [],
+) {
   const page = await browser.newPage({ viewport: { width: 1280, height: 720 } });
   const errors: Error[] = [];
   page.setDefaultTimeout(60_000);
@@ -39,7 +43,8 @@ async function open({ address }: DeskNode, view: string, older: readonly DeskNod
       const server = socket.connectToServer();
       server.onMessage((text) => {
         const frame = JSON.parse(String(text)) as object;
-        socket.send(JSON.stringify({ ...frame, canBrowse: undefined, procedures: undefined }));
+        const lacking = { canBrowse: undefined, keepsErrors: undefined, procedures: undefined };
+        socket.send(JSON.stringify({ ...frame, ...lacking }));
       });
       socket.onMessage((text) => (text.includes('"list"') ? server.send(text) : socket.close()));
     });
@@ -148,6 +153,38 @@ it('has on top a slow query that runs only on a follower, and names a missing no
   await page.getByText('c does not respond, so its figures are missing').waitFor();
   await press('Cluster');
   await page.locator('.diagram .message').first().waitFor({ state: 'attached' });
+});
+
+it('shows error texts as text, with time and node, and does not ask an older node', async () => {
+  const [a, ...older] = await startDesks(['a', 'b']);
+  await a.command.remind();
+  const { page, press } = await open(a, 'code', older);
+  await page.getByText('b has no figures').waitFor();
+  await press('Last errors of task mail');
+  const refusals = page.getByRole('group', { name: 'Refusals' });
+  await refusals.getByText(`no-mailbox: ${markup}`).waitFor();
+  await refusals.getByText(/^\d{4}-.*Z on a$/).waitFor();
+  await page.getByText('No texts from b: upgrade the node.').waitFor();
+  await expectReadable(page);
+  await press('Close');
+  await refusals.waitFor({ state: 'hidden' });
+});
+
+it('shows a chosen column as times, also after a reload, and edits the number', async () => {
+  const [node] = await startDesks(['a']);
+  await node.command.put({ k: ticket({ points: 1.8e12 }), late: ticket({ points: 9e15 }) });
+  const { page, press } = await open(node, 'tables');
+  const cells = () => page.locator('.app td:nth-child(3)').allInnerTexts();
+  const numbers = ['1800000000000', '9000000000000000'];
+  await expect.poll(cells).toEqual(numbers);
+  await press(/as time/);
+  await page.reload();
+  await expect.poll(cells).toEqual(['2027-01-15T08:00:00.000Z', numbers[1]]);
+  await press('k');
+  expect(await page.getByLabel('JSON').inputValue()).toMatch('"points": 1800000000000');
+  await press('Close');
+  await press('Show points as time');
+  await expect.poll(cells).toEqual(numbers);
 });
 
 it('avoids an older leader, and shows the plain list if all nodes are older', async () => {

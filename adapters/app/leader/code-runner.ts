@@ -47,22 +47,26 @@ export class CodeRunner {
     }
     if ((this.rounds.lostAttempts(work) ?? 0) >= maxLostAttempts) {
       const advice = 'check whether it ends its process, or whether their network has failed';
-      tally?.add('fault', 0);
-      throw new AppError(codes.aborted, `two leaders were lost during ${work.name}: ${advice}`);
+      const text = `two leaders were lost during ${work.name}: ${advice}`;
+      const error = new AppError(codes.aborted, text);
+      tally?.add('fault', 0, 0, error);
+      throw error;
     }
     const begin = this.leader.scheduler.now();
     const { cost } = reader;
     let ending: Ending = 'result';
+    let thrown: unknown;
     this.running = work;
     try {
       return runLimit.run(work.name, reader, this.leader.scheduler, code);
     } catch (error) {
       ending = endingOf(error);
+      thrown = error;
       throw error;
     } finally {
       this.running = null;
       const ms = this.leader.scheduler.now() - begin;
-      tally?.add(ending, ms, reader.cost - cost);
+      tally?.add(ending, ms, reader.cost - cost, thrown);
       this.onEnd(work, ms);
     }
   }
@@ -73,7 +77,7 @@ export class CodeRunner {
     const { statistics, runLimit } = this.runtime;
     if (running === null) return;
     this.running = null;
-    statistics.of(running.procedure ?? '')?.add('fault', runLimit.maxRunMs);
+    statistics.of(running.procedure ?? '')?.add('fault', runLimit.maxRunMs, 0, error);
     this.slowNames.set(running.name, quickRuns);
     const [oldest] = stopped.set(this.stopKeyOf(running), error).keys();
     if (stopped.size > maxStopped) stopped.delete(oldest as string);

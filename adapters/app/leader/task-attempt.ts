@@ -62,8 +62,8 @@ export class TaskStarter {
   start(task: string, attempt$: Observable<never>): Observable<never> {
     const { runtime, scheduler, slices } = this;
     let beganAt = 0;
-    const count = (ending: Ending): void =>
-      runtime.statistics.of(task)?.add(ending, scheduler.now() - beganAt);
+    const count = (ending: Ending, error?: unknown): void =>
+      runtime.statistics.of(task)?.add(ending, scheduler.now() - beganAt, 0, error);
     const started$ = new Observable<never>((subscriber) => {
       const begin = (): void => {
         beganAt = scheduler.now();
@@ -77,7 +77,7 @@ export class TaskStarter {
     return started$.pipe(
       tap({
         complete: () => count('result'),
-        error: (error: unknown) => count(error instanceof Refused ? 'refusal' : 'fault'),
+        error: (error: unknown) => count(error instanceof Refused ? 'refusal' : 'fault', error),
       }),
       // What follows must not run in the async context of the task.
       observeOn(scheduler),

@@ -1,6 +1,7 @@
 /** Runs the stale queries of several sessions at one revision, in one or more time slices. */
 import type { TimestampProvider } from 'rxjs';
 import { Reader } from '../data/reader.js';
+import { codeAndMessage } from '../last-errors.js';
 import { procedureOf } from '../procedures.js';
 import { RanTooLong } from '../run-limit.js';
 import type { Runtime } from '../runtime.js';
@@ -100,7 +101,8 @@ export class Round implements Moment {
     this.running.run.results.push([failed(error)]);
     this.running = null;
     stopped.add(query, sharedKey, error);
-    runtime.statistics.ofQuery(query.name)?.add('fault', runtime.runLimit.maxRunMs, reader.cost);
+    const tally = runtime.statistics.ofQuery(query.name);
+    tally?.add('fault', runtime.runLimit.maxRunMs, reader.cost, error);
   }
 
   /** Removes the runs that are over, and gives each complete one to its batch. */
@@ -135,7 +137,8 @@ export class Round implements Moment {
     else if (last.answer?.type === 'next') last.answer = equalValues.intern(query, last.answer, ms);
     run.cost += reader.cost;
     run.results.push(result);
-    statistics.ofQuery(query.name, evaluation.isReused)?.add(endingOf(result), ms, reader.cost);
+    const tally = statistics.ofQuery(query.name, evaluation.isReused);
+    tally?.add(endingOf(result), ms, reader.cost, errorIn(last));
     spentMs.set(query.name, (spentMs.get(query.name) ?? 0) + ms);
     return null;
   }
@@ -164,6 +167,10 @@ function endingOf(result: QueryResult): Ending {
   if (last?.answer === undefined) return 'held';
   if (last.answer.type !== 'error') return 'result';
   return 'fault' in last ? 'fault' : 'refusal';
+}
+
+function errorIn({ fault, answer }: Result): unknown {
+  return answer?.type === 'error' ? (fault ?? codeAndMessage(answer.error)) : undefined;
 }
 
 function isOver({ queries, results, leavesFor }: Run): boolean {

@@ -132,7 +132,7 @@ export class DashboardFeed {
     const { commit, applied, keys, members, paused, writeMs, notice, health, history } = rest;
     return {
       ...{ type: 'status', canList: true, at: this.now(), node, cluster, pid, role, term, leader },
-      ...(this.options.isApp === true && { isApp: true, canBrowse: true }),
+      ...(this.options.isApp === true && { isApp: true, canBrowse: true, keepsErrors: true }),
       ...(procedures && { procedures: busiest(procedures) }),
       ...(keys !== undefined && { keys }),
       ...{ commit, applied, members, config, log: log ?? emptyLog, paused, writeMs },

@@ -11,7 +11,7 @@ import type { Role } from '../../../lib/action.js';
 import type { ClusterConfig } from '../../../lib/cluster-config.js';
 import type { LogIndex, NodeId, Term } from '../../../lib/position.js';
 import type { Health } from '../../replica/health.js';
-import type { ProcedureFigures } from '../../replica/procedure-figures.js';
+import type { ErrorText, ProcedureFigures } from '../../replica/procedure-figures.js';
 import type { MessageKind } from '../../views/message-kinds.js';
 import type { Progress } from '../../../lib/node.js';
 import type { LogTail } from '../../replica/log-tail.js';
@@ -30,8 +30,10 @@ export interface StatusFrame {
   readonly canList?: boolean;
   /** Only the commands of the app change the data. */
   readonly isApp?: boolean;
-  /** It takes each `AppRequest`. An older node of an app closes the connection at one. */
+  /** It takes requests about tables and timers. An older node closes the connection at one. */
   readonly canBrowse?: boolean;
+  /** The same for the request `errors`. */
+  readonly keepsErrors?: boolean;
   readonly at: number;
   readonly node: NodeId;
   readonly cluster: string;
@@ -127,6 +129,8 @@ export interface AnswerFrame {
   readonly revision?: number;
   /** How that record breaks its schema. */
   readonly fault?: string;
+  /** The answer to `errors`. Never put them into a status: nodes pass that on to every role. */
+  readonly errors?: readonly ErrorText[];
 }
 
 /** One page of a table of an app. */

@@ -1,5 +1,6 @@
 /** The requests of the dashboard page. */
 import * as v from 'valibot';
+import { accessRoles } from '../../rpc/identity.js';
 import type { AnswerFrame } from './protocol.js';
 
 export { maxRequestBytes } from './protocol.js';
@@ -8,6 +9,13 @@ const id = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
 
 const name = v.pipe(v.string(), v.maxLength(64));
 const key = v.pipe(v.string(), v.maxLength(8192));
+
+const identity = v.object({
+  name: v.string(),
+  role: v.picklist(accessRoles),
+  prefixes: v.pipe(v.array(v.string()), v.readonly()),
+  address: v.string(),
+});
 
 const appRequest = v.variant('type', [
   v.strictObject({
@@ -29,13 +37,23 @@ const appRequest = v.variant('type', [
   v.strictObject({ type: v.literal('retry'), id, key }),
   v.strictObject({ type: v.literal('cancel'), id, key }),
   v.strictObject({ type: v.literal('skip'), id, key }),
+  v.strictObject({
+    type: v.literal('errors'),
+    id,
+    node: key,
+    kind: name,
+    name: key,
+    /** The client for which a node passes the request on. */
+    client: v.optional(identity),
+  }),
 ]);
 
 type WithoutId<Request> = Request extends unknown ? Readonly<Omit<Request, 'id'>> : never;
 
-/** A request about the tables and timers of an app. */
+/** A request about the tables, timers and errors of an app. */
 export type AppRequest = WithoutId<v.InferOutput<typeof appRequest>>;
 export type BrowseRequest = Extract<AppRequest, { type: 'browse' }>;
+export type ErrorsRequest = Extract<AppRequest, { type: 'errors' }>;
 
 export function isAppRequest(request: PageRequest | AppRequest): request is AppRequest {
   return appRequest.options.some(({ entries }) => entries.type.literal === request.type);

@@ -107,12 +107,14 @@ function refuseApp(): Promise<PageAnswer> {
 export function framesOf(
   address: string | undefined,
   tls: DialTls | undefined,
+  request?: DashboardRequest,
 ): Observable<string> {
   if (address === undefined) return EMPTY;
   return new Observable((subscriber) => {
     const socket = openSocket(`${address}${dashboardPath}`, [dashboardProtocol], tls, {
       ...{ perMessageDeflate: false, handshakeTimeout: 1500 },
     });
+    if (request) socket.on('open', () => socket.send(JSON.stringify(request)));
     socket.on('message', (data) => subscriber.next((data as Buffer).toString()));
     socket.on('error', () => undefined);
     socket.on('close', () => subscriber.complete());

@@ -2,6 +2,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { firstValueFrom } from 'rxjs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { edit, requestSchema } from '../../../adapters/app/admin/route.js';
 import { startApp } from '../../../adapters/app/node.js';
@@ -39,6 +40,11 @@ async function open(hasSecrets: boolean) {
   const operator = new PortClient(listen, join(folder, 'operator'));
   await node.command.reset('notes');
   await node.command.reset('vault');
+  // The node keeps these texts, so each row also shows that its door does not leak them.
+  for (const table of ['notes', 'vault'] as const) {
+    const failing$ = node.as({ id: 'ann' }).query.fail(table);
+    await expect(firstValueFrom(failing$)).rejects.toThrow(markers[table]);
+  }
   /** The revisions of all records and timers, by key. */
   async function data(): Promise<Record<string, number>> {
     const seen = await operator.http('GET /kv/?start=$timers/&stale&encoding=base64');

@@ -182,6 +182,7 @@ const json = '{"text":"changed"}';
 const value = plainValues.encode({ text: 'changed' });
 const duplicate = { ...record, record: '{"text":"taken"}' };
 const node = { name: 'a', role: 'node', prefixes: [], address: '' } as const;
+const failing = { node: 'a', kind: 'query', name: 'fail' };
 const start = { id: 'b', run: 1, generation: 1, term: 0, lastIndex: 0 };
 
 const reads = unlessSecret(readers);
@@ -262,6 +263,8 @@ export const doors: readonly Row[] = [
   ['dashboard browse, index', 'sees', reads, browse('TABLE', 'byText')],
   ['dashboard browse, timers', 'sees', readsTimers, browse('$timers')],
   ['dashboard open', 'sees', reads, page('open', record)],
+  ['dashboard errors', 'sees', readsAll, page('errors', failing)],
+  ['dashboard errors, as a node', 'accepted', closed, page('errors', { ...failing, client: node })],
   ['dashboard save', 'changes', writes, pageEdit('save', { json })],
   ['dashboard delete', 'changes', writes, pageEdit('delete')],
   ['dashboard retry', 'changes', writesTimers, page('retry', { key: timer.key })],

@@ -2,13 +2,14 @@
 import { errorMessage } from '../../../errors.js';
 import type { AppRequest, PageAnswer } from '../../../server/index.js';
 import { maxAppFrameBytes } from '../../../server/index.js';
-import type { AppState } from '../../data/app-state.js';
 import { AppError } from '../../errors.js';
+import type { Runtime } from '../../runtime.js';
 import type { Admin } from '../admin.js';
 import type { Row } from '../reads.js';
 import { parseRecord, recordText } from '../record-text.js';
 import { maySeeSecrets } from '../secret-rights.js';
 import { browse } from './browse.js';
+import { errorTexts } from './error-texts.js';
 import { pollAudit } from './polls.js';
 
 /** Leaves room for the key, and for the edit. */
@@ -17,10 +18,11 @@ const maxIndentedLength = 128 << 10;
 
 /** Never rejects. */
 export async function answerApp(
-  state: AppState,
+  runtime: Runtime,
   admin: Admin,
   request: AppRequest,
 ): Promise<PageAnswer> {
+  const { state } = runtime;
   try {
     switch (request.type) {
       case 'browse':
@@ -29,6 +31,8 @@ export async function answerApp(
           pollAudit(admin.audit, request)(admin.who, `browse ${request.table}/`, outcome);
         }
         return state.read(() => browse(state, request, admin.who));
+      case 'errors':
+        return errorTexts(runtime, admin, request);
       case 'open':
         return opened(await admin.get(request.table, request.key, { consistency: 'stale' }));
       case 'save':

@@ -21,6 +21,7 @@ import { maxAppFrameBytes, maxRequestBytes } from '../protocol.js';
 import type { AppRequest, PageAnswer, PageRequest } from '../requests.js';
 import type { ConnectionEvent } from './connection.js';
 import type { Member, Model } from './model.js';
+import { isResponding } from './model.js';
 
 export interface Outcome extends PageAnswer {
   /** The node that got the request, or empty. */
@@ -50,6 +51,17 @@ export class Requests {
   /** The same for the tables and timers of an app. */
   askApp(asked: AppRequest): Observable<Outcome> {
     return this.send(asked, () => this.model.appTarget, [maxAppFrameBytes, 'the command line']);
+  }
+
+  /** The same for the error texts that one node has of this code. */
+  askErrors(member: Member, kind: string, name: string): Observable<Outcome> {
+    const node = member.id;
+    const refuse = (text: string): Observable<Outcome> =>
+      of({ outcome: 'refused', text, node, elapsedMs: 0 });
+    if (!isResponding(member)) return refuse('the node does not respond');
+    if (!member.status.keepsErrors) return refuse('upgrade the node');
+    const limit = [maxAppFrameBytes, 'the log'] as const;
+    return this.send({ type: 'errors', node, kind, name }, () => member, limit);
   }
 
   private send(

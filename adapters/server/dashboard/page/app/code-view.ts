@@ -1,10 +1,12 @@
 /** The figures of an app's code, summed over the nodes that respond. */
+import { repeat } from 'lit/directives/repeat.js';
 import type { TemplateResult } from 'lit/html.js';
 import { html, nothing } from 'lit/html.js';
 import type { Figures, ProcedureFigures } from '../../../../replica/procedure-figures.js';
 import { sumOfFigures } from '../../../../replica/procedure-figures.js';
 import type { Member, Model } from '../model.js';
 import { isResponding } from '../model.js';
+import type { ErrorsDialog } from './errors-dialog.js';
 import { countText } from './parts.js';
 
 interface Row extends Figures, Pick<ProcedureFigures, 'kind' | 'name' | 'subscribers'> {
@@ -54,7 +56,10 @@ export class CodeView {
   private period: Period = 'total';
   private order: Column = meanTime;
 
-  constructor(private readonly model: Model) {}
+  constructor(
+    private readonly model: Model,
+    private readonly errors: ErrorsDialog,
+  ) {}
 
   get template(): TemplateResult {
     const { model, order } = this;
@@ -97,7 +102,11 @@ export class CodeView {
       </th>`;
     const rowView = (row: Row): TemplateResult =>
       html`<tr>
-        <th scope="row"><b>${row.name}</b> <small>${row.kind}</small></th>
+        <th scope="row">
+          <b>${row.name}</b>
+          <small>${row.kind}</small>
+          ${row.faults + row.refusals > 0 ? this.errors.button(row, row.faults > 0) : nothing}
+        </th>
         ${shown.map(({ read, text = countText }) => html`<td>${text(read(row), row)}</td>`)}
       </tr>`;
     return html`<div class="sheet" tabindex="0" role="group" aria-label="Figures">
@@ -109,7 +118,7 @@ export class CodeView {
           </tr>
         </thead>
         <tbody>
-          ${rows.map(rowView)}
+          ${repeat(rows, ({ kind, name }) => `${kind} ${name}`, rowView)}
         </tbody>
       </table>
     </div>`;

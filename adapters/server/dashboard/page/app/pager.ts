@@ -6,6 +6,7 @@ import { timersName } from '../../protocol.js';
 import type { BrowseRequest } from '../../requests.js';
 import type { Model } from '../model.js';
 import type { Outcome, Requests } from '../requests.js';
+import { TimeColumns } from './time-columns.js';
 
 type Search = Omit<BrowseRequest, 'type' | 'after'>;
 
@@ -14,6 +15,7 @@ const typingMs = 150;
 const byKey: Search = { table: '', index: '', values: [], isReversed: false };
 
 export class Pager {
+  readonly times = new TimeColumns();
   search: Search = byKey;
   /** The cursors of the pages after the first, up to the one that is shown. */
   cursors: readonly Cursor[] = [];

@@ -5,9 +5,11 @@ import type { TemplateResult } from 'lit/html.js';
 import { html, nothing } from 'lit/html.js';
 import { toJson, toText } from '../../../../codec/text.js';
 import type { SheetRow } from '../../protocol.js';
+import { timersName } from '../../protocol.js';
 import type { Outcome } from '../requests.js';
 import type { Pager } from './pager.js';
 import type { RecordDialog } from './record-dialog.js';
+import { timeOfCell } from './time-columns.js';
 
 export function countText(count: number): string {
   return count.toLocaleString('en');
@@ -59,8 +61,26 @@ export function rowsView(
   dialog: RecordDialog,
   actionsOf?: (row: SheetRow) => unknown,
 ): TemplateResult {
-  const { sheet, outcome, search, cursors } = pager;
+  const { sheet, outcome, search, cursors, times } = pager;
   const { columns = [], rows = [], total = null, next = null } = sheet ?? {};
+  const isTime = columns.map((column) => times.has(search.table, column));
+  const headView = (column: string, at: number): TemplateResult => {
+    const hasNumbers = rows.some(({ cells }) => timeOfCell(cells[at] ?? '') !== null);
+    const toggle = html`<button
+      class="as-time"
+      aria-label="Show ${column} as time"
+      title="Show milliseconds since 1970 as times in UTC"
+      aria-pressed=${isTime[at] === true}
+      @click=${() => times.toggle(search.table, column)}
+    >
+      as time
+    </button>`;
+    return html`<th scope="col">
+      ${column} ${hasNumbers && search.table !== timersName ? toggle : nothing}
+    </th>`;
+  };
+  const cellView = (cell: string, at: number): TemplateResult =>
+    html`<td title=${cell}>${isTime[at] ? (timeOfCell(cell) ?? cell) : cell}</td>`;
   const rowView = (row: SheetRow): TemplateResult =>
     html`<tr>
       <th scope="row">
@@ -68,14 +88,15 @@ export function rowsView(
           ${keyLabel(row.key)}
         </button>
       </th>
-      ${row.cells.map((cell) => html`<td title=${cell}>${cell}</td>`)}
+      ${row.cells.map(cellView)}
       ${actionsOf ? html`<td class="actions">${actionsOf(row)}</td>` : nothing}
     </tr>`;
   const table = html`<div class="sheet" tabindex="0" role="group" aria-label="Rows">
     <table>
       <thead>
         <tr>
-          ${['key', ...columns].map((column) => html`<th scope="col">${column}</th>`)}
+          <th scope="col">key</th>
+          ${columns.map(headView)}
           ${actionsOf ? html`<th scope="col" class="actions" aria-label="actions"></th>` : nothing}
         </tr>
       </thead>

@@ -6,6 +6,7 @@ import { timersName } from '../../protocol.js';
 import type { Model } from '../model.js';
 import type { Requests } from '../requests.js';
 import { CodeView } from './code-view.js';
+import { ErrorsDialog } from './errors-dialog.js';
 import { Pager } from './pager.js';
 import { countText } from './parts.js';
 import { RecordDialog } from './record-dialog.js';
@@ -21,6 +22,7 @@ export class AppViews {
   private tab: Tab = 'Cluster';
   private readonly pager: Pager;
   private readonly dialog: RecordDialog;
+  private readonly errors: ErrorsDialog;
   private readonly timers: TimersView;
   private readonly code: CodeView;
 
@@ -32,7 +34,8 @@ export class AppViews {
     this.pager = new Pager(requests, model, draw);
     this.dialog = new RecordDialog(requests, this.pager, draw);
     this.timers = new TimersView(requests, this.pager, this.dialog);
-    this.code = new CodeView(model);
+    this.errors = new ErrorsDialog(requests, model, draw);
+    this.code = new CodeView(model, this.errors);
     this.refreshing$ = this.pager.refreshing$;
     const asked = new URLSearchParams(location.search).get('view');
     this.select(tabs.find((tab) => tab.toLowerCase() === asked) ?? 'Cluster');
@@ -48,7 +51,8 @@ export class AppViews {
         ${tabs.map((tab) => this.button(tab))}
       </nav>
       ${this.isShown ? html`<main class="app">${this.view()}</main>` : nothing}`;
-    return html`${this.model.canBrowse ? views : nothing} ${this.dialog.template}`;
+    return html`${this.model.canBrowse ? views : nothing} ${this.dialog.template}
+    ${this.errors.template}`;
   }
 
   private button(tab: Tab): TemplateResult {
