@@ -33,7 +33,10 @@ export interface When {
   readonly cron?: string;
   /** Of `cron`, such as `Europe/Berlin`. Default `UTC`. */
   readonly timeZone?: string;
-  /** Replaces the timer that has this name and key. Default: a new timer. */
+  /**
+   * Replaces the timer that has this name and key. If that is a running task, the new one waits
+   * for the end of its attempt. Default: a new timer.
+   */
   readonly key?: string;
 }
 
@@ -106,16 +109,22 @@ export interface TaskContext<User> {
   };
 }
 
-export interface TaskOptions {
+export interface TaskOptions<OnFailed = string> {
   /** Default 20, which take about 8 hours. */
   readonly attempts?: number;
   /** The first pause. It doubles, up to an hour. Default 1,000. */
   readonly backoffMs?: number;
   /** For one attempt. A new leader waits as long for an attempt of the old one. Default 30,000. */
   readonly timeoutMs?: number;
-  /** The command that gets the input after the last attempt has failed. Default: none. */
-  readonly onFailed?: string;
+  /** A command, or its name. It gets the input when the last attempt has failed. Default: none. */
+  readonly onFailed?: OnFailed;
 }
+
+/** A command without a schema ignores the input. */
+type CommandFor<Input, Args extends unknown[]> = Procedure<'command', boolean, Args> &
+  NoInfer<
+    Args extends [] ? unknown : [Input] extends [Args[0]] ? unknown : { readonly 'onFailed must take the input of its task': Input }
+  >;
 
 export type Kind = 'command' | 'query' | 'task';
 
@@ -297,14 +306,14 @@ export interface AppBuilder<U extends Schema, Tables extends TableDefinitions> {
   readonly presence: DefinePresence<Tables, QueryContext<OutputOf<U>, Tables>>;
   /** Async work that a command schedules. It runs on the leader, at least once. */
   readonly task: {
-    (
+    <Args extends unknown[] = unknown[]>(
       run: (context: TaskContext<OutputOf<U>>) => ObservableInput<unknown>,
-      options?: TaskOptions,
+      options?: TaskOptions<string | CommandFor<undefined, Args>>,
     ): Procedure<'task', false, []>;
-    <S extends Schema>(
+    <S extends Schema, Args extends unknown[] = unknown[]>(
       input: S,
       run: (context: TaskContext<OutputOf<U>>, input: OutputOf<S>) => ObservableInput<unknown>,
-      options?: TaskOptions,
+      options?: TaskOptions<string | CommandFor<InputOf<S>, Args>>,
     ): Procedure<'task', false, ArgsOf<InputOf<S>>>;
   };
   readonly app: {

@@ -58,9 +58,7 @@ function validate(name: string, procedures: Procedures): void {
     throw new ConfigError(name, asyncError(`a ${kind ?? ''}`).message);
   }
   const { onFailed, ...numbers } = options ?? {};
-  if (onFailed !== undefined && procedures[onFailed]?.kind !== 'command') {
-    throw new ConfigError(`${name}.onFailed`, `there is no command ${onFailed}`);
-  }
+  if (onFailed !== undefined) requireCommand(`${name}.onFailed`, onFailed, procedures);
   for (const [field, number] of Object.entries(numbers)) {
     if (!['attempts', 'backoffMs', 'timeoutMs'].includes(field)) {
       throw new ConfigError(
@@ -71,6 +69,15 @@ function validate(name: string, procedures: Procedures): void {
     if (number >= 1 && number <= maxDelayMs) continue;
     throw new ConfigError(`${name}.${field}`, `give a number from 1 to ${maxDelayMs}`);
   }
+}
+
+function requireCommand(option: string, target: Procedure | string, procedures: Procedures): void {
+  if (typeof target === 'string') {
+    if (procedures[target]?.kind === 'command') return;
+    throw new ConfigError(option, `there is no command ${target}`);
+  }
+  if (Object.values(procedures).includes(target) && target?.kind === 'command') return;
+  throw new ConfigError(option, 'give a command, and add it to app({ … })');
 }
 
 export function requireName(name: string): void {

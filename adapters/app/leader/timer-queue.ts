@@ -6,8 +6,8 @@ import { changesUnder } from '../../store/index.js';
 import type { AppState } from '../data/app-state.js';
 import { textOfKey, timersTable } from '../data/layout.js';
 import type { Reader } from '../data/reader.js';
-import type { App, TaskOptions } from '../define.js';
-import { procedureOf } from '../procedures.js';
+import type { App, Procedure, TaskOptions } from '../define.js';
+import { namesOf, procedureOf } from '../procedures.js';
 import { AppError, codes, Refused } from '../errors.js';
 import { RanTooLong } from '../run-limit.js';
 import type { Selection } from '../table.js';
@@ -38,7 +38,7 @@ export function mayBeUnrun({ error = leaderWasLost }: Timer): boolean {
   return error === leaderWasLost;
 }
 
-export function optionsOf(app: App, { name, excused = 0 }: Timer): typeof defaults & TaskOptions {
+export function optionsOf(app: App, { name, excused = 0 }: Timer): typeof defaults & TaskOptions<string | Procedure> {
   const options = { ...defaults, ...procedureOf(app, name)?.options };
   return { ...options, attempts: options.attempts + excused };
 }
@@ -126,8 +126,9 @@ export function recordFailure(app: App, draft: Draft, entry: Entry, error: unkno
       .replace(/\p{Surrogate}/gu, ''),
   });
   if (isLast && onFailed) {
-    const call = { ...firing, name: onFailed, input, user, queue: 'command' } as const;
-    setTimer(draft, {}, call, () => hashOf([id, onFailed, failures]));
+    const [command] = namesOf(app, onFailed);
+    const call = { ...firing, name: command, input, user, queue: 'command' } as const;
+    setTimer(draft, {}, call, () => hashOf([id, command, failures]));
   }
   const total = attempts < allowed ? ` of ${allowed}` : '';
   const which = isLast ? 'last attempt' : `attempt ${attempts}${total}`;
