@@ -96,6 +96,9 @@ export class Refused extends AppError {
   }
 }
 
+/** A rule of a table refuses a write. The app has not decided that, so a timer fails with it. */
+export class WriteRefused extends Refused {}
+
 /** Whether the caller gets it as a `Refused`. */
 export function isRefusal({ code, outcome }: ErrorFields): boolean {
   return outcome !== 'unknown' && !Object.values<string>(codes).includes(code);

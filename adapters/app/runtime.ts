@@ -16,7 +16,10 @@ import { ConfigError } from '../../lib/config.js';
 import { stripControlChars } from '../codec/text.js';
 
 export interface RuntimeOptions {
-  /** Receives the exceptions of the app's code, except for `Refused`. Default: `onWarning`. */
+  /**
+   * Receives the exceptions of the app's code, but a `Refused` only if a timer or task fails with
+   * it. Default: `onWarning`.
+   */
   readonly onError?: OnError;
   /** Default: see `UserLimits`. */
   readonly userLimits?: Partial<UserLimits>;

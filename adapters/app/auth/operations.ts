@@ -1,7 +1,7 @@
 /** The operations of the adapter. The same code runs in an open transaction and in a command. */
 import { createHash } from 'node:crypto';
 import * as v from 'valibot';
-import { Refused } from '../errors.js';
+import { Refused, WriteRefused } from '../errors.js';
 import { invalidInput, parse } from '../schema.js';
 import { conditionSchema, equal } from './filter.js';
 import type { Fields, Models, Row } from './models.js';
@@ -139,7 +139,10 @@ export function* applyInBatches(writer: Writer, operation: Operation): Sliced<bo
 function* put(writer: Writer, operation: Operation, old: Row | null, row: Row): Sliced<void> {
   const { model, checksReferences } = operation;
   if (old !== null && old.id !== row.id) {
-    throw new Refused('unsupported', `the id of a ${model} can't change: create another record`);
+    throw new WriteRefused(
+      'unsupported',
+      `the id of a ${model} can't change: create another record`,
+    );
   }
   const { schema, indexes = [], parents = [] } = writer.models[model] ?? {};
   if (schema) parse(schema, row, (text) => invalidInput(`auth.${model}: ${text}`));
@@ -153,7 +156,7 @@ function* put(writer: Writer, operation: Operation, old: Row | null, row: Row): 
     const where = fields.map((field) => equal(field, after[field]));
     const [other] = yield* find(writer, { model, where, limit: 1 });
     if (other === undefined || other.id === old?.id) continue;
-    throw new Refused('duplicate', `another ${model} has this ${fields.join(' and ')}`);
+    throw new WriteRefused('duplicate', `another ${model} has this ${fields.join(' and ')}`);
   }
   // The record may refer to itself. A refusal undoes the write.
   writer.write(model, row.id, row);
@@ -162,7 +165,7 @@ function* put(writer: Writer, operation: Operation, old: Row | null, row: Row): 
     const where = [equal(parentField, parentField === 'id' ? String(after[field]) : after[field])];
     if ((yield* find(writer, { model: parent, where, limit: 1 })).length > 0) continue;
     const text = `the ${field} of this ${model} refers to no ${parent}`;
-    throw new Refused('missing', `${text}: it was deleted, or must be created first`);
+    throw new WriteRefused('missing', `${text}: it was deleted, or must be created first`);
   }
 }
 
@@ -176,7 +179,10 @@ function* remove(writer: Writer, parent: string, row: Row): Sliced<void> {
     else if (onDelete === 'set null') {
       cascades.push({ ...search, type: 'update', set: { [field]: null } });
     } else if ((yield* find(writer, { ...search, limit: 1 })).length > 0) {
-      throw new Refused('referenced', `a ${model} refers to this ${parent}: delete that first`);
+      throw new WriteRefused(
+        'referenced',
+        `a ${model} refers to this ${parent}: delete that first`,
+      );
     }
   }
   writer.write(parent, row.id, null);

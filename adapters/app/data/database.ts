@@ -1,7 +1,7 @@
 /** The `db` of commands and queries. */
 import type { Key } from '../../store/index.js';
 import { maxValueBytes, valueOf } from '../../store/index.js';
-import { AppError, codes, Refused } from '../errors.js';
+import { AppError, codes, WriteRefused } from '../errors.js';
 import type { Schema } from '../schema.js';
 import { parse } from '../schema.js';
 import type { TableWriter } from '../table.js';
@@ -129,7 +129,7 @@ export class Table extends Selected implements TableWriter<unknown> {
     const table = this.#layout;
     const id = keyOfText(key);
     const stored = this.#reader.peek(table.prefix + id);
-    if (stored === null) throw new Refused('missing', 'there is no such record');
+    if (stored === null) throw new WriteRefused('missing', 'there is no such record');
     const record = plainValues.decode(valueOf(stored));
     const isObject = Object.prototype.toString.call(changes) === '[object Object]';
     if (!hasFields(record) || !isObject || table.schema === null) {
@@ -216,7 +216,7 @@ export class Table extends Selected implements TableWriter<unknown> {
     this.#reader.requireFilled(index);
     const range = this.#layout.isMigrating ? { ...same, end: added.key } : same;
     if (this.#reader.list(range, false, 1).length === 0) return;
-    throw new Refused('duplicate', `another record has this ${index.fields.join(' and ')}`);
+    throw new WriteRefused('duplicate', `another record has this ${index.fields.join(' and ')}`);
   }
 }
 

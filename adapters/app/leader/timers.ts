@@ -6,7 +6,7 @@ import { onEach } from '../../replica/index.js';
 import { atDeadlines } from '../../store/index.js';
 import type { AppState } from '../data/app-state.js';
 import { Reader } from '../data/reader.js';
-import { isUnavailable, Refused } from '../errors.js';
+import { isUnavailable, Refused, WriteRefused } from '../errors.js';
 import type { Runtime } from '../runtime.js';
 import { reachable } from '../users.js';
 import type { TransactionPipeline } from './pipeline.js';
@@ -139,7 +139,7 @@ export class Timers {
         const run = (): unknown => runCommand(app, draft, command, call, idsAfter(call.id));
         this.pipeline.attempt(work, () => draft.run('a command', limits.recordsRead, run));
       } catch (error) {
-        if (error instanceof Refused) continue;
+        if (isOwnRefusal(error)) continue;
         draft.undo(length);
         const failed = { ...timer, attempts: timer.attempts + 1 };
         if (isUnavailable(error) && batch.blocked !== '') batch.held = work.entry;
@@ -148,6 +148,11 @@ export class Timers {
     }
     return batch;
   }
+}
+
+/** Whether the command itself has decided against its work. Any other refusal needs an operator. */
+function isOwnRefusal(error: unknown): boolean {
+  return error instanceof Refused && !(error instanceof WriteRefused);
 }
 
 function blockedTables(state: AppState): string {
