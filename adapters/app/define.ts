@@ -123,7 +123,11 @@ export interface TaskOptions<OnFailed = string> {
 /** A command without a schema ignores the input. */
 type CommandFor<Input, Args extends unknown[]> = Procedure<'command', boolean, Args> &
   NoInfer<
-    Args extends [] ? unknown : [Input] extends [Args[0]] ? unknown : { readonly 'onFailed must take the input of its task': Input }
+    Args extends []
+      ? unknown
+      : [Input] extends [Args[0]]
+        ? unknown
+        : { readonly 'onFailed must take the input of its task': Input }
   >;
 
 export type Kind = 'command' | 'query' | 'task';

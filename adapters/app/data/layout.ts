@@ -31,6 +31,8 @@ export const ownKeys = {
   attempts: '$attempts/',
   /** The commands and timers that are under way, and whose attempts are counted. */
   running: '$attempts/$running',
+  /** For each running task with a key: when its attempt is over at the latest. */
+  turns: '$turns/',
   /** The revisions by which outcomes expire. */
   ages: '$ages',
   /** For each running node with records of presence: the tables that have them. */

@@ -2,6 +2,9 @@
  * Runs the tasks that are due, for one term of a leader. Each is read once into `TaskSlots`. When
  * it has a slot, a transaction claims it: that counts the attempt, and postpones the task until
  * after its timeout. So the next leader repeats an attempt that has no outcome.
+ *
+ * A slot belongs to a name and key, and the claim takes the task that has them by then. So tasks
+ * that replace each other take turns, however often that happens.
  */
 import type { Observable } from 'rxjs';
 import {
@@ -36,6 +39,7 @@ import type { CallAs } from './task-attempt.js';
 import { attemptTask, TaskStarter } from './task-attempt.js';
 import type { Lane } from './task-slots.js';
 import { singleLane, TaskSlots } from './task-slots.js';
+import { beginTurn, endTurn, nextTurn, sweepTurns } from './task-turns.js';
 import type { Cursor, Entry, Failure } from './timer-queue.js';
 import {
   cursorBefore,
@@ -67,11 +71,13 @@ export class Tasks {
   private readonly slow: SlowTasks;
   private readonly starter: TaskStarter;
   private readonly wake$ = new Subject<void>();
-  /** The ids of the tasks that have a slot. */
+  private readonly rewound$ = new Subject<void>();
+  /** The keys of the tasks that have a slot. */
   private readonly running = new Set<string>();
   /** The tasks up to here are in `slots`, or run. */
   private cursor: Cursor = null;
   private next: number | null = null;
+  private hasSwept = false;
 
   constructor(
     private readonly runtime: Runtime,
@@ -93,7 +99,12 @@ export class Tasks {
         auditTime(0, this.node.scheduler),
         mergeMap(() => merge(...this.fillSlots())),
       ),
-      atDeadlines(this.node, { next, now: state.now, onDue: () => this.readDue() }),
+      atDeadlines(this.node, {
+        next,
+        now: state.now,
+        changed$: this.rewound$.pipe(auditTime(0, this.node.scheduler)),
+        onDue: () => this.readDue(),
+      }),
     ).pipe(ignoreElements());
   }
 
@@ -107,15 +118,19 @@ export class Tasks {
 
   private onChange(key: string, timer: Timer | null): void {
     this.next = null;
-    this.slots.delete(key);
-    if (timer?.queue !== 'task' || !isPassed(timer, this.cursor)) return;
-    if (timer.at <= this.runtime.state.now()) this.enqueue(key, timer);
+    if (timer?.queue !== 'task') return this.slots.delete(key);
+    const isDue = timer.at <= this.runtime.state.now();
+    // A due task keeps the place of the one that it replaces.
+    if (!isDue) this.slots.delete(key);
+    if (!isPassed(timer, this.cursor)) return;
+    if (isDue) return this.enqueue(key, timer);
     // The clock was set back.
-    else this.cursor = cursorBefore(timer);
+    this.cursor = cursorBefore(timer);
+    this.rewound$.next();
   }
 
   private enqueue(key: string, timer: Timer): void {
-    if (this.running.has(timer.id)) return;
+    if (this.running.has(key)) return;
     this.slots.add(key, this.laneOf(timer));
     this.wake$.next();
   }
@@ -133,26 +148,34 @@ export class Tasks {
   }
 
   private *fillSlots(): Generator<Observable<unknown>> {
-    const stored = (key: string): Timer | null =>
-      timersOf(new Reader(this.runtime.state)).get(key) ?? null;
     for (let slot = this.slots.take(); slot; slot = this.slots.take()) {
       const { key, release } = slot;
-      const timer = stored(key) as Timer;
       const complete = (): void => {
         release();
-        this.running.delete(timer.id);
-        const left = stored(key);
-        if (left?.id === timer.id) this.onChange(key, left);
+        this.running.delete(key);
+        const left = timersOf(new Reader(this.runtime.state)).get(key);
+        if (left !== undefined) this.onChange(key, left);
         this.wake$.next();
       };
-      this.running.add(timer.id);
-      yield this.change([key, timer], (draft) => this.claim(draft, key, timer)).pipe(
+      this.running.add(key);
+      yield this.commit((draft) => this.claimInTurn(draft, key)).pipe(
         switchMap(({ claimed, mayBlock }) =>
           claimed ? this.attempt([key, claimed], mayBlock) : EMPTY,
         ),
         tap({ complete }),
       );
     }
+  }
+
+  private claimInTurn(draft: Draft, key: string): Outcome {
+    if (!this.hasSwept) sweepTurns(draft);
+    this.hasSwept = true;
+    const timer = timersOf(draft).get(key);
+    if (timer?.queue !== 'task' || timer.at > draft.now) return {};
+    const at = nextTurn(draft, key);
+    if (at <= draft.now) return this.claim(draft, key, timer);
+    timersOf(draft).set(key, { ...timer, at });
+    return {};
   }
 
   private claim(draft: Draft, key: string, due: Timer): Outcome {
@@ -172,6 +195,7 @@ export class Tasks {
     const claimed = { ...timer, attempts: timer.attempts + 1, at, claim };
     this.pipeline.hasCountedWork = true;
     timersOf(draft).set(key, claimed);
+    beginTurn(draft, [key, claimed]);
     return { claimed, mayBlock };
   }
 
@@ -181,14 +205,15 @@ export class Tasks {
     const attempt$ = attemptTask(runtime, timer, callAs, node.scheduler).pipe(
       this.slow.watch(timer),
     );
-    const remove$ = this.change(entry, (draft) => {
-      timersOf(draft).delete(key);
+    const remove$ = this.commit((draft) => {
+      endTurn(draft, entry);
+      if (isCurrent(draft, entry)) timersOf(draft).delete(key);
       return {};
     });
     const started$ = this.starter.start(timer.name, attempt$);
     return (mayBlock ? this.announced(started$) : started$).pipe(
       concatWith(remove$),
-      catchError((error: unknown) => this.change(entry, (draft) => this.fail(draft, key, error))),
+      catchError((error: unknown) => this.commit((draft) => this.fail(draft, entry, error))),
     );
   }
 
@@ -201,15 +226,18 @@ export class Tasks {
     );
   }
 
-  private fail(draft: Draft, key: string, error: unknown): Outcome {
+  private fail(draft: Draft, entry: Entry, error: unknown): Outcome {
+    const [key, { name }] = entry;
+    endTurn(draft, entry);
+    if (!isCurrent(draft, entry))
+      return { failure: [error, `task ${name} (replaced or cancelled)`] };
     // Read it again: the task may have changed its input in place.
     const timer = timersOf(draft).get(key) as Timer;
     return { failure: recordFailure(this.runtime.app, draft, [key, timer], error) };
   }
 
-  private change(seen: Entry, step: (draft: Draft) => Outcome): Observable<Outcome> {
+  private commit(job: (draft: Draft) => Outcome): Observable<Outcome> {
     const { scheduler } = this.node;
-    const job = (draft: Draft): Outcome => (isCurrent(draft, seen) ? step(draft) : {});
     return this.pipeline.commit$(job).pipe(
       // An overloaded log must not cost a task an attempt.
       untilLogged(scheduler),

@@ -38,7 +38,10 @@ export function mayBeUnrun({ error = leaderWasLost }: Timer): boolean {
   return error === leaderWasLost;
 }
 
-export function optionsOf(app: App, { name, excused = 0 }: Timer): typeof defaults & TaskOptions<string | Procedure> {
+export function optionsOf(
+  app: App,
+  { name, excused = 0 }: Timer,
+): typeof defaults & TaskOptions<string | Procedure> {
   const options = { ...defaults, ...procedureOf(app, name)?.options };
   return { ...options, attempts: options.attempts + excused };
 }
