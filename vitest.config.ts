@@ -68,7 +68,7 @@ const diskProjects = [
         ...inCampaign(
           'marble-tests/store/{commit,expiry,overdue,store}.*test.ts',
           'marble-tests/key-value/{client,diagrams,embedded,http,limits,local-watch,model,watch}.*test.ts',
-          'marble-tests/app/*.test.ts',
+          'marble-tests/app/**/*.test.ts',
           'examples/*/*.test.ts',
         ),
       ],

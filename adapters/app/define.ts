@@ -1,4 +1,4 @@
-/** Defines an app: its users, tables, commands, queries and tasks. */
+/** Defines an app: its users, tables, commands, queries, tasks and triggers. */
 import type { ObservableInput } from 'rxjs';
 import { ConfigError } from '../../lib/config.js';
 import type { Code, Guarded } from './guards.js';
@@ -13,6 +13,8 @@ import type {
   ReadOnlyDatabase,
   TableDefinitions,
 } from './table.js';
+import type { DefineTrigger } from './trigger/define.js';
+import { triggerFrom } from './trigger/define.js';
 
 export interface QueryContext<User, Tables extends TableDefinitions> {
   readonly db: ReadOnlyDatabase<Tables>;
@@ -130,7 +132,7 @@ type CommandFor<Input, Args extends unknown[]> = Procedure<'command', boolean, A
         : { readonly 'onFailed must take the input of its task': Input }
   >;
 
-export type Kind = 'command' | 'query' | 'task';
+export type Kind = 'command' | 'query' | 'task' | 'trigger';
 
 export interface Procedure<
   K extends Kind = Kind,
@@ -147,6 +149,8 @@ export interface Procedure<
   readonly table?: string;
   /** Set by `cron`. */
   readonly cron?: { readonly expression: string; readonly timeZone: string };
+  /** Set by `trigger`. */
+  readonly trigger?: { readonly table: string; readonly existing: boolean };
   /** Only a type. */
   readonly args?: Args;
 }
@@ -320,6 +324,15 @@ export interface AppBuilder<U extends Schema, Tables extends TableDefinitions> {
       options?: TaskOptions<string | CommandFor<InputOf<S>, Args>>,
     ): Procedure<'task', false, ArgsOf<InputOf<S>>>;
   };
+  /**
+   * Runs in the transaction of each write to the table. If it throws, that write fails.
+   *
+   *     trigger('orders', ({ db }, { before, after }) => {
+   *       const step = (after?.cents ?? 0) - (before?.cents ?? 0);
+   *       db.totals.set('all', (db.totals.get('all') ?? 0) + step);
+   *     }, { existing: true })
+   */
+  readonly trigger: DefineTrigger<Tables>;
   readonly app: {
     <P extends Procedures>(procedures: P): App<U, Tables, P>;
     <G extends Group>(groups: G): GroupedApp<U, Tables, G>;
@@ -350,6 +363,7 @@ export function defineApp<U extends Schema, Tables extends TableDefinitions>(
         [],
         ...(typeof given[1] === 'function' || isSchema(given[0]) ? given : [null, ...given]),
       ),
+    trigger: triggerFrom,
     app: (groups: Group) => ({
       ...schema,
       groups,

@@ -47,3 +47,12 @@ export type {
   TableReader,
   TableWriter,
 } from './table.js';
+export type {
+  DefineTrigger,
+  Trigger,
+  TriggerChange,
+  TriggerContext,
+  TriggerOptions,
+} from './trigger/define.js';
+export { triggerState } from './trigger/trigger-state.js';
+export type { TriggerState } from './trigger/trigger-state.js';

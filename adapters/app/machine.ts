@@ -36,13 +36,16 @@ import { leaderOf, untilLogged } from './leader/leader.js';
 import { migrateTables } from './leader/migrations.js';
 import { recordHandOvers, recordStop } from './leader/orderly-ends.js';
 import { TransactionPipeline } from './leader/pipeline.js';
-import { rankByMigrations } from './leader/rank.js';
+import { rankByProgram } from './leader/rank.js';
 import type { CallAs } from './leader/task-attempt.js';
 import { Tasks } from './leader/tasks.js';
 import { Timers } from './leader/timers.js';
 import { warnOfMissingFields } from './missing-fields.js';
 import type { Runtime } from './runtime.js';
 import { nodeTimes, queryTimes } from './time-limits.js';
+import { runTriggers } from './trigger/duties.js';
+import { dismissCall } from './trigger/registry.js';
+import { triggerStatuses } from './trigger/status.js';
 
 export interface AppMachine extends Machine {
   /** Subscribe before an orderly stop. Completes when the node may stop. */
@@ -72,6 +75,7 @@ export function appMachine(runtime: Runtime, callAs: CallAs): AppMachine {
       return {
         ...storeStatus(store),
         isApp: true,
+        triggers: state.tryRead(() => triggerStatuses(state)) ?? [],
         notice: notices.filter(Boolean).join('; ') || undefined,
         unreadiness: state.tryRead(() => unreadinessOf(state)),
       };
@@ -86,11 +90,13 @@ function serve(
   pipeline: TransactionPipeline,
   callAs: CallAs,
 ): Service {
-  const { app, state } = runtime;
+  const { state } = runtime;
   const { tracker, scheduler } = node;
   const edit: ServerCall = (draft, edits) =>
-    runEdits(app, draft, edits as Edit<Uint8Array>[], scheduler);
-  const serverCalls = new Map([[editCall, edit]]).set(resumeCall, endHold);
+    runEdits(runtime, draft, edits as Edit<Uint8Array>[], scheduler);
+  const serverCalls = new Map([[editCall, edit]])
+    .set(resumeCall, endHold)
+    .set(dismissCall, (draft, name) => state.triggers.dismiss(draft, name));
   const commands = new Commands(runtime, pipeline, scheduler, serverCalls);
   const scheduled$ = merge(
     defer(() => new Timers(runtime, node, pipeline).run()),
@@ -98,8 +104,9 @@ function serve(
     defer(() => fireCrons(runtime, node, pipeline)),
   );
   const leading$ = merge(
+    runTriggers(runtime, node, pipeline),
     expireOutcomes(state, node, pipeline),
-    expireHolders(state, node, pipeline),
+    expireHolders(runtime, node, pipeline),
     migrateTables(runtime, node, pipeline),
     afterHold(runtime, node, scheduled$),
   );
@@ -110,7 +117,7 @@ function serve(
       else receiver.reject(new CommandFailed(onlyCommands));
     },
     patienceMs: (term) => patienceMsFor(runtime, term),
-    rank$: rankByMigrations(state, node),
+    rank$: rankByProgram(state, node),
     duties: [
       () => recordHandOvers(node, pipeline.commit$),
       () => onEach(tracker.whileLeader(of(0)), () => commands.onElected(node.lastPosition().term)),

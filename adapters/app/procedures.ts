@@ -5,6 +5,7 @@ import type { App, Group, Procedure, Procedures } from './define.js';
 import { partsOf } from './guards.js';
 import { asyncError, isSchema } from './schema.js';
 import type { TableDefinitions } from './table.js';
+import { triggersOf } from './trigger/define.js';
 
 /** By their whole names, such as `cards.list`. Throws a ConfigError. */
 export function proceduresOf(root: Group, tables: TableDefinitions): Procedures {
@@ -27,6 +28,8 @@ export function proceduresOf(root: Group, tables: TableDefinitions): Procedures 
     validate(name, procedures);
     if (procedure.table !== undefined) validatePresence(name, tables, procedure.table);
   }
+  // A login adds its tables later, so the node checks those.
+  triggersOf(procedures, (table) => Object.hasOwn(tables, table) || table.startsWith('auth.'));
   return procedures;
 }
 

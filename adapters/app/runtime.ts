@@ -10,6 +10,7 @@ import { RunLimit } from './run-limit.js';
 import type { Ending } from './statistics.js';
 import { Statistics } from './statistics.js';
 import { nodeTimes, runTimes } from './time-limits.js';
+import { sourceOf } from './trigger/blame.js';
 import type { UserLimits } from './users.js';
 import { userLimitsOf } from './users.js';
 import { ConfigError } from '../../lib/config.js';
@@ -47,9 +48,11 @@ export interface Runtime {
   readonly slowQuery$: Subject<void>;
   /** Each command gets its own transaction, so that a simulation sees the state after it. */
   readonly commitsEach?: boolean | undefined;
+  /** All members run in this process, so the leader need not ask for their releases. */
+  readonly hasOneRelease?: boolean | undefined;
 }
 
-export interface RuntimeSettings extends Pick<Runtime, 'commitsEach'> {
+export interface RuntimeSettings extends Pick<Runtime, 'commitsEach' | 'hasOneRelease'> {
   readonly maxStateBytes: number;
   /** Default: the records are in memory. */
   readonly openFile?: OpenPageFile | undefined;
@@ -69,7 +72,7 @@ export function runtimeOf(app: App, options: RuntimeOptions, settings: RuntimeSe
   const { onError = (error, source) => warn(`${source} has failed: ${describe(error)}`) } = options;
   const report: OnError = (error, source) => {
     try {
-      onError(error, source);
+      onError(error, sourceOf(error, source));
     } catch (failure) {
       console.error(failure);
     }
@@ -107,6 +110,7 @@ export function runtimeOf(app: App, options: RuntimeOptions, settings: RuntimeSe
     timed,
     slowQuery$,
     commitsEach,
+    hasOneRelease: settings.hasOneRelease,
   };
 }
 

@@ -132,6 +132,18 @@ export const migrationTimes = {
   rankDelaysMs: { leader: { rise: 0, fall: 2 * second }, other: { rise: second, fall: 0 } },
 };
 
+export const triggerTimes = {
+  /** The leader asks for the releases this often, and its first writes wait at most as long. */
+  askMs: 500,
+  /** The pause of a pass after a failure, which doubles. An aborted run has blocked the node. */
+  pauses: {
+    error: { firstMs: second, longestMs: 10 * second },
+    aborted: { firstMs: 30 * second, longestMs: hour },
+  },
+  /** The pause after a slow batch. The leader may only have been frozen, so it has a limit. */
+  longestRestMs: 10 * second,
+};
+
 export const presenceTimes = {
   /** The records of a dead node vanish after a few missed renewals. */
   renewalMs: second,

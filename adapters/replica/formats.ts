@@ -45,6 +45,8 @@ export const abilities = {
   notes: ({ keepsNotes }: Partial<NodeStatus>): boolean => keepsNotes === true,
   /** Release 0.4: accepts a `Last-Event-ID` with the mark of a history. */
   eventMarks: ({ readsMarks }: Partial<NodeStatus>): boolean => readsMarks === true,
+  /** Release 0.5: as a leader, runs the triggers of an app, or notes that they miss changes. */
+  triggers: ({ triggers }: Partial<NodeStatus>): boolean => triggers !== undefined,
 };
 
 /** What every node of this release adds to its status. */

@@ -2,7 +2,9 @@
 export { ownProgram } from '../rpc/admission.js';
 export type { Failure } from '../rpc/protocol.js';
 export { onEach } from './duties/duty.js';
-export { logFormats } from './formats.js';
+export type { Members } from './formats.js';
+export { abilities, lacking, logFormats } from './formats.js';
+export type { TriggerStatus } from './node-status.js';
 export type { NodeHandle } from './handle.js';
 export { handleOf } from './handle.js';
 export type { CommittedLog, LogArchiver } from './log-archiver.js';

@@ -89,7 +89,7 @@ export interface Queries {
 
 export interface MachineStatus extends Pick<
   NodeStatus,
-  'keys' | 'bytes' | 'reducer' | 'readsMarks' | 'isApp' | 'notice'
+  'keys' | 'bytes' | 'reducer' | 'readsMarks' | 'isApp' | 'triggers' | 'notice'
 > {
   readonly budget?: Budget | undefined;
   /** Why the node can't serve all of its data now. It follows the id of the node. */

@@ -34,6 +34,20 @@ const archiveStatus = v.object({
 /** How far the archive of a node has come. */
 export type ArchiveStatus = v.InferOutput<typeof archiveStatus>;
 
+const triggerStatus = v.object({
+  name: v.string(),
+  table: v.string(),
+  /** `waiting`: it has not begun. `absent`: the data has it, but the program of this node does not. */
+  phase: v.picklist(['waiting', 'passing', 'active', 'absent']),
+  /** A leader without the trigger has written to its table. */
+  hasMissed: v.boolean(),
+  /** Only while it is `passing`. It counts records. */
+  pass: v.optional(v.object({ done: count, total: count, hasFailed: v.boolean() })),
+});
+
+/** How far a trigger of an app has come. */
+export type TriggerStatus = v.InferOutput<typeof triggerStatus>;
+
 // Not strict: later versions of this program add fields.
 const nodeStatus = v.object({
   id: v.string(),
@@ -65,6 +79,8 @@ const nodeStatus = v.object({
   readsMarks: v.optional(v.boolean()),
   /** It runs an app, and serves its records to the command line. */
   isApp: v.optional(v.boolean()),
+  /** Only on the node of an app. */
+  triggers: v.optional(v.array(triggerStatus)),
   /** Only on a node that writes an archive. */
   archive: v.optional(archiveStatus),
 });

@@ -39,7 +39,7 @@ export function nodeStatusOf(node: NodeParts, running: RunningNode | null): Node
     const address = addresses.addressOf(each);
     if (address !== undefined) members.set(each, address);
   }
-  const { keys, bytes, reducer, readsMarks, isApp } = options.machine.status();
+  const { keys, bytes, reducer, readsMarks, isApp, triggers } = options.machine.status();
   const { active, wanted } = options.machine.format;
   return {
     ...{ ...own, id, address: members.get(id) ?? own.address, role, term, commit, applied },
@@ -53,5 +53,6 @@ export function nodeStatusOf(node: NodeParts, running: RunningNode | null): Node
     ...ownAbilities,
     ...(readsMarks && { readsMarks }),
     ...(isApp && { isApp }),
+    ...(triggers && { triggers }),
   };
 }

@@ -37,6 +37,7 @@ export {
   toBytes,
   toKey,
   withPrefix,
+  readNumber,
   writeNumber,
 } from './keys.js';
 export { stateOf } from './machine-state.js';

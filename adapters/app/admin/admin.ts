@@ -21,6 +21,8 @@ import { resumeCall } from '../leader/hold.js';
 import type { Sessions } from '../live/sessions.js';
 import { localCalls } from '../local.js';
 import { procedureOf } from '../procedures.js';
+import type { Dismissal } from '../trigger/registry.js';
+import { dismissCall } from '../trigger/registry.js';
 import type { Caller } from '../users.js';
 import { callerOf, plainValues, serverFor } from '../users.js';
 import type { Edit, Edited, EditOptions } from './edits.js';
@@ -133,16 +135,13 @@ export class Admin {
 
   /** Ends the hold of a restore. False: there was none. */
   async resume(lane?: Lane): Promise<boolean> {
-    this.require('admin', '', 'resume');
-    try {
-      const wasHeld = await this.call(serverFor(null), resumeCall, null, lane);
-      this.audit(this.who, 'resume', 'done');
-      return wasHeld === true;
-    } catch (cause) {
-      const error = withOldLeader(cause);
-      this.audit(this.who, 'resume', outcomeOf(error));
-      throw error;
-    }
+    return (await this.administer('resume', resumeCall, null, lane)) === true;
+  }
+
+  /** Accepts the changes that a trigger has missed, or its removal from the program. */
+  async dismiss(name: string, lane?: Lane): Promise<Dismissal> {
+    const what = `dismiss ${JSON.stringify(name.slice(0, 64))}`;
+    return (await this.administer(what, dismissCall, name, lane)) as Dismissal;
   }
 
   /** Applies the first edits. With `lane`, it may be repeated on any node, and applies once. */
@@ -254,6 +253,24 @@ export class Admin {
     const value$ = localCalls(this.sessions, caller).query(name, input);
     const first = this.sessions.node.timeoutMs;
     return firstValueFrom(value$.pipe(timeout({ first, with: () => throwError(() => late) })));
+  }
+
+  private async administer(
+    what: string,
+    call: string,
+    input: unknown,
+    lane?: Lane,
+  ): Promise<unknown> {
+    this.require('admin', '', what);
+    try {
+      const result = await this.call(serverFor(null), call, input, lane);
+      this.audit(this.who, what, 'done');
+      return result;
+    } catch (cause) {
+      const error = withOldLeader(cause);
+      this.audit(this.who, what, outcomeOf(error));
+      throw error;
+    }
   }
 
   private callerOf(user: string | undefined): Caller {

@@ -12,13 +12,16 @@ import { isIndexKey, keyOfText, ownKeys, textOfKey, timersTable } from '../data/
 import { stepBytes } from '../data/reader.js';
 import type { App } from '../define.js';
 import type { ErrorFields } from '../errors.js';
-import { AppError, codes, Refused } from '../errors.js';
+import { AppError, codes, isUnavailable, Refused } from '../errors.js';
 import type { Timer } from '../leader/context.js';
 import { timersOf } from '../leader/context.js';
 import type { Draft } from '../leader/draft.js';
 import { clearFailureAt, correctRecord, isMigratedHere } from '../migration/repair.js';
 import { procedureOf } from '../procedures.js';
+import type { Runtime } from '../runtime.js';
+import { isFault } from '../runtime.js';
 import { nodeTimes } from '../time-limits.js';
+import { triggerOf } from '../trigger/blame.js';
 import { plainValues } from '../users.js';
 import { checkedRecord } from './checks.js';
 import { adminCodes, noSuchTable } from './errors.js';
@@ -58,7 +61,7 @@ export interface Edited {
 }
 
 export function runEdits(
-  app: App,
+  { app, report }: Runtime,
   draft: Draft,
   edits: readonly Edit<Uint8Array>[],
   clock: SchedulerLike,
@@ -80,6 +83,12 @@ export function runEdits(
       const outcome = draft.run('an edit', Infinity, () => runEdit(app, draft, edit));
       if (outcome === 'skipped') (skipped ??= []).push(count);
     } catch (error) {
+      const trigger = triggerOf(error);
+      if (trigger !== undefined && !isUnavailable(error)) {
+        // The watchdog may stop this job, so `onError` runs after it.
+        if (isFault(error)) clock.schedule(() => report(error, 'an edit'));
+        return { count, skipped, error: triggerError(trigger, error) };
+      }
       if (!(error instanceof AppError)) throw error;
       if (error.code !== codes.unavailable) return { count, skipped, error: error.toJSON() };
       // The edit needs a new index. As the first of a call, it waits like a command.
@@ -87,11 +96,21 @@ export function runEdits(
       break;
     }
     count += 1;
-    // A delete may take other records with it.
+    // Triggers and the cascades of a login write other records, too.
     written += draft.writes.slice(length).filter((write) => !isIndexKey(write.key)).length;
     if (written >= maxEdits.count || draft.loggedBytes > maxEdits.bytes || slice.isOver) break;
   }
   return { count, skipped };
+}
+
+/** The text of an exception may have data that this operator must not read. */
+function triggerError(trigger: string, error: unknown): ErrorFields {
+  if (error instanceof AppError) {
+    const fields = error.toJSON();
+    return { ...fields, data: undefined, message: `trigger ${trigger}: ${fields.message}` };
+  }
+  const text = `the trigger ${trigger} has failed: the log of the leader has the reason`;
+  return new AppError(codes.internal, text).toJSON();
 }
 
 function runEdit(app: App, draft: Draft, edit: Edit<Uint8Array>): 'skipped' | 'done' {
@@ -148,7 +167,7 @@ function set(
   try {
     new Table(draft, { ...table, schema: null }).set(edit.key, record);
   } catch (error) {
-    if (!(error instanceof Refused)) throw error;
+    if (!(error instanceof Refused) || triggerOf(error) !== undefined) throw error;
     throw new Refused(error.code, error.message, rivalOf(draft, table, edit.key, record));
   }
 }

@@ -6,6 +6,7 @@ import type { Identity, Reply, Route, ServerEvent } from '../../server/index.js'
 import { jsonReply } from '../../server/index.js';
 import { timersTable } from '../data/layout.js';
 import { AppError, codes } from '../errors.js';
+import type { Dismissal } from '../trigger/registry.js';
 import type { Admin } from './admin.js';
 import type { Edited } from './edits.js';
 import { adminCodes } from './errors.js';
@@ -47,6 +48,7 @@ export const requestSchema = v.variant('type', [
   v.strictObject({ type: v.literal('edit'), edits: v.pipe(v.array(edit), v.nonEmpty()), lane }),
   v.strictObject({ type: v.literal('run'), name: v.string(), input: text, user: text, lane }),
   v.strictObject({ type: v.literal('resume'), lane }),
+  v.strictObject({ type: v.literal('dismiss'), name: v.pipe(v.string(), v.maxLength(64)), lane }),
 ]);
 
 export type AdminRequest = v.InferOutput<typeof requestSchema>;
@@ -61,6 +63,7 @@ export interface AdminResults {
   readonly edit: Edited;
   readonly run: unknown;
   readonly resume: boolean;
+  readonly dismiss: Dismissal;
 }
 
 const statuses = new Map<string, number>([
@@ -109,6 +112,8 @@ async function replyTo(admin: Admin, request: AdminRequest): Promise<Reply> {
       return { ...reply(await admin.edit(request.edits, request.lane)), hasChanged: true };
     case 'run':
       return { ...reply(await admin.run(request, request.lane)), hasChanged: true };
+    case 'dismiss':
+      return { ...reply(await admin.dismiss(request.name, request.lane)), hasChanged: true };
     case 'resume':
       return { ...reply(await admin.resume(request.lane)), hasChanged: true };
     case 'export': {

@@ -21,7 +21,7 @@ export function cron<P extends Procedure<'command' | 'task', false, [unknown?]>>
 ): P {
   const invalid = (cause: string): Error => new ConfigError('cron', cause);
   const { kind, isPublic, input, cron: earlier } = Object(procedure) as Partial<Procedure>;
-  if (kind === 'query' || isPublic !== false || earlier !== undefined) {
+  if (kind === 'query' || kind === 'trigger' || isPublic !== false || earlier !== undefined) {
     throw invalid('give an expression, and then a command.internal or a task');
   }
   if (input) parse(input, undefined, () => invalid('it has no input: leave out the schema'));

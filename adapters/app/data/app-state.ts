@@ -10,6 +10,7 @@ import type { Key, OpenPageFile, Records, Store, StoredRecord } from '../../stor
 import { createStore, valueOf } from '../../store/index.js';
 import type { App } from '../define.js';
 import { AppError, codes } from '../errors.js';
+import { TriggerRegistry } from '../trigger/registry.js';
 import { plainValues } from '../users.js';
 import type { MigrationProgress } from './indexes.js';
 import { Indexes } from './indexes.js';
@@ -34,6 +35,7 @@ export class AppState {
   readonly store: Store;
   readonly indexes: Indexes;
   readonly secrets: Secrets;
+  readonly triggers: TriggerRegistry;
   readonly now: () => number;
 
   /** Throws a ConfigError. */
@@ -50,6 +52,7 @@ export class AppState {
     this.secrets = new Secrets(app.tables, this.store, () =>
       this.tryRead((keys) => keys.get(ownKeys.secrets)),
     );
+    this.triggers = new TriggerRegistry(app, this);
     this.now = now;
   }
 

@@ -5,6 +5,7 @@ import { AppError, codes, WriteRefused } from '../errors.js';
 import type { Schema } from '../schema.js';
 import { parse } from '../schema.js';
 import type { TableWriter } from '../table.js';
+import { readTrigger } from '../trigger/trigger-state.js';
 import { plainValues } from '../users.js';
 import type { IndexChange } from './entries.js';
 import { collisionsOf, indexChanges, listWeightOf, requireShortLists } from './entries.js';
@@ -40,7 +41,10 @@ export function databaseOf(reader: Reader): object {
   };
   const db: Record<string, unknown> = { ...unopenedTables.get(tables) };
   const proxy: object = new Proxy(db, {
-    get: open,
+    get: (_, name) =>
+      name === readTrigger
+        ? (trigger: string) => reader.state.triggers.stateIn(reader, trigger)
+        : open(db, name as string),
     getOwnPropertyDescriptor: (_, name: string) => {
       open(db, name);
       return Reflect.getOwnPropertyDescriptor(db, name);
@@ -56,6 +60,7 @@ export class Table extends Selected implements TableWriter<unknown> {
   readonly #db: object | undefined;
   /** Copies, because the code of the app may change what it has read. */
   readonly #rows = new Map<Key, unknown>();
+  #generation = 0;
   /** The record that the current write replaces, until `#unknownFields` takes it. */
   #replaced: unknown[] = [];
   #unknownFields: UnknownFields | undefined;
@@ -97,21 +102,20 @@ export class Table extends Selected implements TableWriter<unknown> {
   }
 
   get(key: string): unknown {
-    requireUsable(this.#source);
-    const id = keyOfText(key);
+    const id = this.#open(key);
     const record = this.#reader.get(this.#layout.prefix + id);
     const row = readRow(this.#source, record);
-    const fits = this.#rows.size < remembered.records && (record?.length ?? 0) <= remembered.bytes;
+    const rows = this.#currentRows();
+    const fits = rows.size < remembered.records && (record?.length ?? 0) <= remembered.bytes;
     // A run may have several instances for the timers, which have no schema.
-    if (fits && this.#layout.schema !== null) this.#rows.set(id, copyOf(row));
+    if (fits && this.#layout.schema !== null) rows.set(id, copyOf(row));
     return row;
   }
 
   set(key: string, given: unknown): void {
-    requireUsable(this.#source);
     const table = this.#layout;
     const { schema, isMigrating } = table;
-    const id = keyOfText(key);
+    const id = this.#open(key);
     if (id !== key && loneSurrogate.test(key)) throw this.#invalid('its key has a lone surrogate');
     const before = this.#storedRow(id);
     let record = given;
@@ -125,9 +129,8 @@ export class Table extends Selected implements TableWriter<unknown> {
   }
 
   patch(key: string, changes: unknown): void {
-    requireUsable(this.#source);
     const table = this.#layout;
-    const id = keyOfText(key);
+    const id = this.#open(key);
     const stored = this.#reader.peek(table.prefix + id);
     if (stored === null) throw new WriteRefused('missing', 'there is no such record');
     const record = plainValues.decode(valueOf(stored));
@@ -155,14 +158,31 @@ export class Table extends Selected implements TableWriter<unknown> {
   }
 
   delete(key: string): boolean {
-    requireUsable(this.#source);
+    const id = this.#open(key);
+    const [reader, table] = [this.#reader, this.#layout];
+    if (reader.get(table.prefix + id) === null) return false;
+    // A trigger may throw after the hook has deleted other records.
+    reader.atomically(() => {
+      table.beforeDelete?.(reader, this.#db ?? databaseOf(reader), key);
+      this.#write(id, table.indexes.length > 0 ? this.#storedRow(id) : undefined, undefined, null);
+    });
+    return true;
+  }
+
+  /** Returns the key as it is stored. Throws if a migration blocks this record. */
+  #open(key: string): Key {
     const id = keyOfText(key);
-    const exists = this.#reader.get(this.#layout.prefix + id) !== null;
-    if (exists)
-      this.#layout.beforeDelete?.(this.#reader, this.#db ?? databaseOf(this.#reader), key);
-    const before = exists && this.#layout.indexes.length > 0 ? this.#storedRow(id) : undefined;
-    if (exists) this.#write(id, before, undefined, null);
-    return exists;
+    const { migratedKey } = this.#reader;
+    if (migratedKey === null || migratedKey !== this.#layout.prefix + id)
+      requireUsable(this.#source);
+    return id;
+  }
+
+  #currentRows(): Map<Key, unknown> {
+    const { generation } = this.#reader;
+    if (this.#generation !== generation && this.#rows.size > 0) this.#rows.clear();
+    this.#generation = generation;
+    return this.#rows;
   }
 
   #invalid(issue: string): InvalidRecord {
@@ -189,11 +209,22 @@ export class Table extends Selected implements TableWriter<unknown> {
   }
 
   #storedRow(id: Key): unknown {
-    if (this.#rows.has(id)) return this.#rows.get(id);
+    if (this.#currentRows().has(id)) return this.#rows.get(id);
     return rowOf(this.#layout, this.#reader.peek(this.#layout.prefix + id));
   }
 
   #write(id: Key, before: unknown, record: unknown, value: Uint8Array | null): void {
+    const [reader, table] = [this.#reader, this.#layout];
+    if (reader.withTriggers && reader.state.triggers.watches(table.name) && !table.skipsTriggers) {
+      reader.withTriggers(table, id, value, () =>
+        this.#writeWithEntries(id, before, record, value),
+      );
+    } else {
+      this.#writeWithEntries(id, before, record, value);
+    }
+  }
+
+  #writeWithEntries(id: Key, before: unknown, record: unknown, value: Uint8Array | null): void {
     const [reader, table] = [this.#reader, this.#layout];
     const key = table.prefix + id;
     this.#rows.delete(id);

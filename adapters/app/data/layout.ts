@@ -41,6 +41,10 @@ export const ownKeys = {
   hold: '$hold',
   /** The names of the secret tables. */
   secrets: '$secrets',
+  /** The triggers that have begun. */
+  triggers: '$triggers',
+  /** The cursor of each open pass of a trigger. */
+  passes: '$passes/',
   requests: '$requests/',
   migrations: '$migrations/',
 };
@@ -73,6 +77,8 @@ export interface TableLayout {
   readonly beforeDelete?: DeleteHook | undefined;
   /** The records after the one that is written still have their old values. */
   readonly isMigrating?: boolean;
+  /** Only in the private copy of a rehearsal. */
+  readonly skipsTriggers?: boolean;
 }
 
 /** `page` and `patch` are not reserved: an index of such a name hides the method. */

@@ -2,6 +2,7 @@
 import type { Key } from '../../store/index.js';
 import { allKeys, keyAfter, keyOf, withPrefix } from '../../store/index.js';
 import { timerTimes } from '../time-limits.js';
+import { triggerMismatches, triggerNotices } from '../trigger/status.js';
 import type { AppState } from './app-state.js';
 import { fillText } from './app-state.js';
 import type { MigrationFailure } from './indexes.js';
@@ -25,7 +26,7 @@ export function noticeOf(state: AppState): string | undefined {
   const { start, end } = withPrefix(byTime.prefix + keyOfValue('failed'));
   const anHourAgo = keyOfValue(state.now() - 3_600_000 + timerTimes.keepFailedMs);
   const failed = state.store.derived.count({ start: start + anHourAgo, end });
-  const notices = [...fillNotices(state), ...migrationNotices(state)];
+  const notices = [...fillNotices(state), ...migrationNotices(state), ...triggerNotices(state)];
   if (state.store.keys.get(ownKeys.hold) !== null) notices.unshift(holdNotice);
   const unknown = unknownTables(state).join(', ');
   if (unknown !== '') {
@@ -48,11 +49,12 @@ export function unreadinessOf(state: AppState): string | undefined {
   return [...fillNotices(state), ...migrationNotices(state)].join('; ') || undefined;
 }
 
-/** The program lacks a migration or a table of the data, or the data breaks a unique index. */
+/** The data does not fit the migrations, tables, triggers or unique indexes of the program. */
 export function isAtOddsWithData(state: AppState): boolean {
   const lacksOne = [...state.tables.values()].some((table) => state.missingMigration(table));
   return (
     lacksOne ||
+    triggerMismatches(state).length > 0 ||
     unknownTables(state).length > 0 ||
     [...state.indexes.duplicates.keys()].some((index) => duplicatesOf(state, index) > 0)
   );

@@ -31,6 +31,12 @@ export class Reader implements Reads {
   isBelowAdmin = false;
   /** Set if a migration or a new index has ended the run. It says whether that is complete. */
   awaited: (() => boolean) | null = null;
+  /** The table of that migration. */
+  awaitedTable: string | null = null;
+  /** The record that a migration has just written. Its triggers may use it, unlike its table. */
+  migratedKey: Key | null = null;
+  /** Grows when the records that a `db` remembers may have changed through another one. */
+  generation = 0;
   /** Called at each read and write. It throws when the time of the run is over. */
   onAccess: (() => void) | undefined;
   private maxCost = Infinity;
@@ -61,6 +67,7 @@ export class Reader implements Reads {
     }
     if (this.state.obstacleOf(table) === null) return;
     this.awaited = () => this.state.obstacleOf(table) === null;
+    this.awaitedTable = table.name;
     this.fail(codes.unavailable, 'the data is being migrated: try again later');
   }
 
@@ -122,6 +129,14 @@ export class Reader implements Reads {
   /** Before a write, with what it changes in indexes on lists. */
   countEntries?(weight: number): void;
 
+  /** Calls `store`, which writes the record, and runs the triggers of its table. */
+  withTriggers?(table: TableLayout, id: Key, value: Uint8Array | null, store: () => void): void;
+
+  /** Undoes the writes of the work if it throws. */
+  atomically(work: () => void): void {
+    work();
+  }
+
   /** Without `fields`, deletes the key. */
   write(key: Key, fields: Fields | null): void {
     const verb = fields === null ? 'delete' : 'set';
@@ -145,7 +160,8 @@ export class Reader implements Reads {
     this.fail(codes.limit, `${text}: use an index, or take()`);
   }
 
-  protected fail(code: string, message: string): never {
+  /** The run fails even if its code catches this. */
+  fail(code: string, message: string): never {
     throw (this.fault = new AppError(code, message));
   }
 }

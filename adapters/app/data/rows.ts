@@ -60,6 +60,23 @@ export function copyOf(value: unknown): unknown {
   return copy;
 }
 
+/** Compares decoded values. The order of fields does not count, nor does an undefined field. */
+export function isSameRow(a: unknown, b: unknown): boolean {
+  if (typeof a !== 'object' || typeof b !== 'object' || !a || !b) return Object.is(a, b);
+  if (a instanceof Date) return b instanceof Date && Object.is(a.getTime(), b.getTime());
+  if (a instanceof Uint8Array) {
+    return b instanceof Uint8Array && a.length === b.length && a.every((x, at) => x === b[at]);
+  }
+  if (Array.isArray(a)) {
+    return Array.isArray(b) && a.length === b.length && a.every((x, at) => isSameRow(x, b[at]));
+  }
+  if (!hasFields(a) || !hasFields(b)) return false;
+  return (
+    Object.keys(a).every((field) => isSameRow(a[field], fieldOf(b, field))) &&
+    Object.keys(b).every((field) => b[field] === undefined || Object.hasOwn(a, field))
+  );
+}
+
 /** Lists the fields at all depths. The items of a list share their path, such as `tags[].name`. */
 export function* nestedFields(
   value: unknown,

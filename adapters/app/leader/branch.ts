@@ -8,15 +8,11 @@
  */
 import { randomInteger } from '../../replica/index.js';
 import type { Operation } from '../../store/index.js';
-import {
-  encodeTransaction,
-  newOverlay,
-  numberBytes,
-  valueOf,
-  writeNumber,
-} from '../../store/index.js';
+import { encodeTransaction, newOverlay, valueOf } from '../../store/index.js';
 import type { AppState } from '../data/app-state.js';
 import { isIndexKey, ownKeys } from '../data/layout.js';
+import type { TriggerReporting } from '../trigger/queue.js';
+import { linkOf } from './chain.js';
 import type { PendingWrites, Write } from './draft.js';
 import { Draft } from './draft.js';
 
@@ -27,14 +23,19 @@ export class Branch {
   private links = 0;
   private last: Uint8Array | null;
   private readonly secretNames: Uint8Array | null;
+  private hasTriggers: boolean;
   private drafts = 0;
   private bytes = 0;
 
   /** Throws a NotApplied while a snapshot is being loaded. */
-  constructor(private readonly state: AppState) {
+  constructor(
+    private readonly state: AppState,
+    private readonly reporting: TriggerReporting,
+  ) {
     const record = state.store.keys.get(ownKeys.chain);
     this.last = record && valueOf(record).slice();
     this.secretNames = state.secrets.update();
+    this.hasTriggers = state.triggers.stored.length > 0;
   }
 
   get isEmpty(): boolean {
@@ -49,6 +50,7 @@ export class Branch {
       this.writes,
       state.now(),
       state.store.maxBytes - state.store.bytes - this.bytes,
+      this.reporting,
     );
   }
 
@@ -59,9 +61,9 @@ export class Branch {
 
   /** The next transaction, for the oldest writes that have none. */
   link(writes: readonly Write[]): Uint8Array {
-    const id = new Uint8Array(2 * numberBytes);
-    writeNumber(id, 0, this.id);
-    writeNumber(id, numberBytes, (this.links += 1));
+    this.hasTriggers ||= writes.some(({ key }) => key === ownKeys.triggers);
+    const hasMark = this.hasTriggers || this.state.triggers.hasNoOlderMember(this.last);
+    const id = linkOf(this.id, (this.links += 1), hasMark);
     const checks = [{ key: ownKeys.chain, expected: this.last }];
     const operations: Operation[] = [];
     // No node may have a secret before it has the name of its table.

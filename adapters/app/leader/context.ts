@@ -72,19 +72,28 @@ export function runCommand(
   { user, input, cronTime }: Pick<Timer, 'user' | 'input' | 'cronTime'>,
   newId: NewId = randomId,
 ): unknown {
-  const context = {
-    db: databaseOf(draft),
-    user,
-    now: draft.now,
-    cronTime,
+  draft.newId = newId;
+  const { schedule, cancel } = schedulingOf(app, draft, user);
+  const context = { db: databaseOf(draft), user, now: draft.now, cronTime, schedule, cancel };
+  return synchronous(command.run(context, parseInput(command.input, input)), 'a command');
+}
+
+interface Scheduling {
+  readonly schedule: (when: When, target: Procedure | string, input?: unknown) => void;
+  readonly cancel: (target: Procedure | string, key: string) => boolean;
+}
+
+/** For the context of a command or a trigger. */
+export function schedulingOf(app: App, draft: Draft, user: unknown): Scheduling {
+  return {
     schedule: (when: When, target: Procedure | string, next?: unknown): void => {
       const [name] = namesOf(app, target);
       const { kind, input: schema, isPublic } = schedulable(app, name);
       if (isPublic && user === null) throw new TypeError(`schedule: ${name} needs a user`);
       if (schema) parse(schema, next, (issue) => new TypeError(`schedule ${name}: ${issue}`));
       const call: Call = { name, input: next, user, queue: kind === 'task' ? kind : 'command' };
-      if (when.cron === undefined) setTimer(draft, when, call, newId);
-      else scheduleCron(draft, when, call, newId);
+      if (when.cron === undefined) setTimer(draft, when, call, draft.newId);
+      else scheduleCron(draft, when, call, draft.newId);
     },
     cancel: (target: Procedure | string, key: string): boolean => {
       const names = namesOf(app, target);
@@ -92,7 +101,6 @@ export function runCommand(
       return names.filter((name) => timersOf(draft).delete(timerKey(name, key))).length > 0;
     },
   };
-  return synchronous(command.run(context, parseInput(command.input, input)), 'a command');
 }
 
 export function setTimer(draft: Draft, when: When, timer: Call, newId: NewId = randomId): void {
@@ -159,6 +167,6 @@ function timerKey(name: string, key: unknown): string {
 
 function schedulable(app: App, name: string): Procedure {
   const found = procedureOf(app, name);
-  if (found !== undefined && found.kind !== 'query') return found;
+  if (found?.kind === 'command' || found?.kind === 'task') return found;
   throw new TypeError(`a timer needs the name of a command or task, not ${JSON.stringify(name)}`);
 }

@@ -2,15 +2,20 @@
 import type { Fields, Key, Overlay, Range, StoredRecord } from '../../store/index.js';
 import { addedBy, bytesPerKey, headBytes, noValue, scanWith, toRecord } from '../../store/index.js';
 import type { AppState } from '../data/app-state.js';
-import { isIndexKey } from '../data/layout.js';
+import type { TableLayout } from '../data/layout.js';
+import { isIndexKey, ownKeys } from '../data/layout.js';
 import { Reader } from '../data/reader.js';
 import { AppError, codes } from '../errors.js';
+import { randomId } from '../frames.js';
+import type { TriggerReporting } from '../trigger/queue.js';
+import { TriggerQueue } from '../trigger/queue.js';
 import type { Resize } from './login-reserve.js';
 import { loginReserveOf } from './login-reserve.js';
+import type { NewId } from './timer-ids.js';
 
 /** A write that is not applied yet. */
 export class Write {
-  /** The same run has written its key again, so it is not logged. */
+  /** The same transaction writes its key again, so it is not logged. */
   isReplaced = false;
   private encoded: StoredRecord | undefined;
 
@@ -71,6 +76,10 @@ export class Draft extends Reader {
   bytes = 0;
   /** What they add to the log at most. */
   loggedBytes = 0;
+  /** Makes the ids of the timers that the current run and its triggers set. */
+  newId: NewId = randomId;
+  private triggers: TriggerQueue | null = null;
+  private hasRunTriggers = false;
   private readonly splits = [0];
   private written: Written | null = null;
 
@@ -80,6 +89,7 @@ export class Draft extends Reader {
     private readonly pending: PendingWrites,
     readonly now: number,
     readonly freeBytes: number,
+    private readonly reporting: TriggerReporting,
   ) {
     super(state);
   }
@@ -108,7 +118,46 @@ export class Draft extends Reader {
       throw error;
     } finally {
       this.written = null;
+      this.triggers = null;
+      this.newId = randomId;
     }
+  }
+
+  /** Call it within `run`. */
+  triggerQueue(): TriggerQueue {
+    this.hasRunTriggers = true;
+    return (this.triggers ??= new TriggerQueue(this, this.reporting));
+  }
+
+  /** Outside of a run, as in a migration, each record has the limits of a command's writes. */
+  override withTriggers(
+    table: TableLayout,
+    id: Key,
+    value: Uint8Array | null,
+    store: () => void,
+  ): void {
+    const write = (): void => this.triggerQueue().write(table, id, value, store);
+    if (this.written === null) this.run('a trigger', Infinity, write);
+    else write();
+  }
+
+  override atomically(work: () => void): void {
+    const { length } = this.writes;
+    try {
+      work();
+    } catch (error) {
+      this.undo(length);
+      throw error;
+    }
+  }
+
+  /** Reads a key, without counting towards a limit. */
+  current(key: Key): StoredRecord | null {
+    return this.find(key);
+  }
+
+  isPending(key: Key): boolean {
+    return this.pending.has(key);
   }
 
   override peek(key: Key): StoredRecord | null {
@@ -129,7 +178,7 @@ export class Draft extends Reader {
     const { written, pending } = this;
     const write = new Write(key, fields, pending.get(key) as Write | undefined);
     this.charge(0);
-    if (written !== null && !isIndexKey(key)) this.countWrite(written, write);
+    if (written !== null && isCounted(key)) this.countWrite(written, write);
     this.writes.push(write);
     pending.set(key, write);
     this.loggedBytes += write.size;
@@ -152,7 +201,10 @@ export class Draft extends Reader {
 
   /** Undoes all but this many writes. */
   undo(kept = 0): void {
-    for (const { key, fields, hidden, size } of this.writes.splice(kept).reverse()) {
+    this.generation += 1;
+    for (const write of this.writes.splice(kept).reverse()) {
+      const { key, fields, hidden, size } = write;
+      if (this.written?.last.get(key) === write) this.uncountWrite(this.written, write);
       this.loggedBytes -= size;
       if (fields !== null) this.bytes -= bytesPerKey + size;
       if (hidden === undefined) this.pending.delete(key);
@@ -168,7 +220,9 @@ export class Draft extends Reader {
   /** The writes, in parts that must each be applied as a whole. They can't be undone afterwards. */
   finish(): Write[][] {
     for (const write of this.writes) write.hidden = undefined;
-    return this.splits.map((start, at, all) => this.writes.slice(start, all[at + 1]));
+    const parts = this.splits.map((start, at, all) => this.writes.slice(start, all[at + 1]));
+    if (this.hasRunTriggers) parts.forEach(keepLastWrites);
+    return parts;
   }
 
   protected override find(key: Key): StoredRecord | null {
@@ -201,6 +255,14 @@ export class Draft extends Reader {
     }));
   }
 
+  private uncountWrite(written: Written, { key, hidden, size }: Write): void {
+    written.bytes -= size;
+    if (!hidden?.isReplaced) return void written.last.delete(key);
+    hidden.isReplaced = false;
+    written.bytes += hidden.size;
+    written.last.set(key, hidden);
+  }
+
   private countWrite(written: Written, write: Write): void {
     const { records, bytes } = maxWritten;
     const replaced = written.last.get(write.key);
@@ -221,4 +283,16 @@ export class Draft extends Reader {
       );
     }
   }
+}
+
+/** Whether a write counts towards the limits of its run. */
+function isCounted(key: Key): boolean {
+  return !isIndexKey(key) && key !== ownKeys.triggers;
+}
+
+/** Triggers write the same total for many records of a batch, which has only one revision. */
+function keepLastWrites(part: readonly Write[]): void {
+  const last = new Map<Key, Write>();
+  for (const write of part) last.set(write.key, write);
+  for (const write of part) write.isReplaced = last.get(write.key) !== write;
 }

@@ -14,17 +14,19 @@ import {
   map,
   mergeMap,
   scan,
+  tap,
 } from 'rxjs';
+import { TimeSlice } from '../../clock/slices.js';
 import type { NodeView } from '../../replica/index.js';
 import type { Key } from '../../store/index.js';
-import { keyOf, revisionOf, withPrefix } from '../../store/index.js';
-import type { AppState } from '../data/app-state.js';
+import { intersect, keyAfter, keyOf, revisionOf, withPrefix } from '../../store/index.js';
 import { decodeRecord } from '../data/app-state.js';
 import { databaseOf, Table } from '../data/database.js';
-import { keyOfText, ownKeys, textOfKey } from '../data/layout.js';
+import { ownKeys, textOfKey } from '../data/layout.js';
 import type { App } from '../define.js';
-import { AppError, codes } from '../errors.js';
+import { AppError, codes, isUnavailable } from '../errors.js';
 import { procedureOf } from '../procedures.js';
+import type { Runtime } from '../runtime.js';
 import { parseInput, synchronous } from '../schema.js';
 import { presenceTimes } from '../time-limits.js';
 import { plainValues } from '../users.js';
@@ -44,6 +46,8 @@ export interface PresenceInput {
 /** Counting checks, and not time, spares the holders when the leader itself was blocked. */
 const maxMissed = 4;
 const recordsPerStep = 250;
+/** A trigger that refuses a delete does so at each check. */
+const checksPerReport = 60;
 
 /** Call it within `draft.run`. */
 export function runPresence(
@@ -74,7 +78,7 @@ export function runPresence(
 type Holders = ReadonlyMap<Key, { readonly revision: number; readonly missed: number }>;
 
 export function expireHolders(
-  state: AppState,
+  { state, report }: Runtime,
   { scheduler }: NodeView,
   pipeline: TransactionPipeline,
 ): Observable<never> {
@@ -90,11 +94,17 @@ export function expireHolders(
       }),
     );
   };
-  const delete$ = (key: Key, revision: number): Observable<boolean> => {
-    const step$ = pipeline.commit$((draft) => deleteSome(draft, key, revision));
+  const delete$ = (key: Key, revision: number, missed: number): Observable<Step> => {
+    const step$ = (start: Key): Observable<Step> =>
+      pipeline.commit$((draft) =>
+        deleteSome(pipeline, draft, { key, revision, start }, new TimeSlice(scheduler)),
+      );
     // The next check deletes the rest.
-    return step$.pipe(
-      expand((hasMore) => (hasMore ? step$ : EMPTY)),
+    return step$('').pipe(
+      expand(({ next }) => (next === null ? EMPTY : step$(next))),
+      tap(({ fault }) => {
+        if (fault && missed % checksPerReport === maxMissed) report(fault, expiryName);
+      }),
       catchError(() => EMPTY),
     );
   };
@@ -102,33 +112,66 @@ export function expireHolders(
     scan(check, new Map()),
     map((holders) => [...holders].filter(([, { missed }]) => missed >= maxMissed)),
     exhaustMap((gone) =>
-      from(gone).pipe(mergeMap(([key, { revision }]) => delete$(key, revision))),
+      from(gone).pipe(mergeMap(([key, { revision, missed }]) => delete$(key, revision, missed))),
     ),
     ignoreElements(),
   );
 }
 
-/** Returns whether more is left. */
-function deleteSome(draft: Draft, key: Key, revision: number): boolean {
+interface Step {
+  /** The key at which the next step goes on. Null: this was the last one. */
+  readonly next: Key | null;
+  readonly fault?: unknown;
+}
+
+const expiryName = 'the expiry of a presence';
+
+/** A record whose trigger throws stays, and so does its holder. */
+function deleteSome(
+  pipeline: TransactionPipeline,
+  draft: Draft,
+  { key, revision, start }: { key: Key; revision: number; start: Key },
+  slice: TimeSlice,
+): Step {
   const own = draft.get(key);
-  if (own === null || revisionOf(own) !== revision) return false;
-  for (const table of tablesOf(draft, key)) {
-    const range = withPrefix(`${table}/${key.slice(ownKeys.holders.length)}.`);
-    const keys = draft.listSome(range, recordsPerStep).map(keyOf);
-    for (const each of keys) {
-      if (!draft.isLarge) deleteRecord(draft, table, textOfKey(each.slice(table.length + 1)));
+  if (own === null || revisionOf(own) !== revision) return { next: null };
+  const holder = key.slice(ownKeys.holders.length);
+  const ranges = tablesOf(draft, key)
+    .map((table) => `${table}/${holder}.`)
+    .sort()
+    .map(withPrefix);
+  for (const range of ranges.filter(({ end }) => start < end)) {
+    const paths = draft.listSome(intersect(range, { ...range, start }), recordsPerStep).map(keyOf);
+    const table = range.start.slice(0, range.start.indexOf('/'));
+    let fault: unknown;
+    for (const path of paths) {
+      const work = { id: path, name: expiryName, isRepeated: false };
+      try {
+        pipeline.attempt(work, () =>
+          deleteRecord(draft, table, textOfKey(path.slice(table.length + 1))),
+        );
+      } catch (error) {
+        if (!isUnavailable(error)) fault = error;
+      }
+      if (draft.isLarge || slice.isOver || path === paths.at(-1))
+        return { next: keyAfter(path), fault };
     }
-    if (keys.length > 0) return true;
   }
-  draft.write(key, null);
-  return false;
+  if (ranges.every((range) => draft.count(range) === 0)) draft.write(key, null);
+  return { next: null };
 }
 
 /** It needs no schema, so it works during a migration, and for a table that the leader lacks. */
 function deleteRecord(draft: Draft, table: string, key: string): void {
-  const layout = draft.state.tables.get(table);
-  if (layout === undefined) draft.write(`${table}/${keyOfText(key)}`, null);
-  else new Table(draft, layout).delete(key);
+  const layout = draft.state.tables.get(table) ?? {
+    name: table,
+    prefix: `${table}/`,
+    schema: null,
+    indexes: [],
+    defaults: [],
+    migrations: [],
+  };
+  new Table(draft, layout).delete(key);
 }
 
 function tablesOf(draft: Draft, key: Key): string[] {

@@ -1,6 +1,6 @@
 /** Lets logins exceed the budget of a full store, so that users can still come and delete. */
 import type { Key } from '../../store/index.js';
-import { isIndexKey, timersTable } from '../data/layout.js';
+import { isIndexKey, ownKeys, timersTable } from '../data/layout.js';
 
 /** A write, with the bytes of its record before and after it. 0: there is no record. */
 export interface Resize {
@@ -26,6 +26,7 @@ export function loginReserveOf(writes: readonly Resize[]): number {
 
 function reserveOf({ key, before, after }: Resize): number {
   if (isIndexKey(key) || key.startsWith(`${timersTable}/auth.`)) return Infinity;
+  if (key === ownKeys.triggers) return Infinity;
   if (!key.startsWith('auth.')) return 0;
   if (after <= before) return Infinity;
   if (after > maxRecordBytes) return 0;

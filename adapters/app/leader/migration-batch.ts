@@ -3,19 +3,19 @@
  * each record is migrated once. A batch that fails stores only its failure.
  */
 import type { TimeSlice } from '../../clock/slices.js';
-import { errorMessage } from '../../errors.js';
 import { digestOf } from '../../replica/index.js';
 import { keyOf, revisionOf, toBytes, withPrefix } from '../../store/index.js';
 import type { MigrationFailure, MigrationProgress, MigrationTally } from '../data/indexes.js';
 import type { TableLayout } from '../data/layout.js';
 import { keyOfText, ownKeys, textOfKey } from '../data/layout.js';
 import type { Reader } from '../data/reader.js';
-import { AppError, codes } from '../errors.js';
+import { AppError, codes, isUnavailable } from '../errors.js';
 import { openPlaceOf, progressIn, storeProgress } from '../migration/progress.js';
 import { RecordMigration } from '../migration/record.js';
 import { repairAdvice } from '../migration/repair.js';
 import { RanTooLong } from '../run-limit.js';
 import type { Migration } from '../table.js';
+import { messageWithTrigger, triggerOf } from '../trigger/blame.js';
 import type { Draft } from './draft.js';
 import { hasEndedInOrder } from './orderly-ends.js';
 import type { TransactionPipeline } from './pipeline.js';
@@ -32,9 +32,14 @@ const minSample = 50;
  */
 export const lostLeaders = { patient: 2, pausing: 3, yielding: 5 };
 
-/** It counts only when its transaction is applied. */
+/** For each table whose migration has to wait: the table that one of its triggers needs. */
+export type Waits = Map<string, string>;
+
+/** It counts only when its transaction is applied. `awaited` says when the batch can run. */
 export type StepResult =
-  { readonly records: number } | { readonly failure: MigrationFailure; readonly error: Error };
+  | { readonly records: number }
+  | { readonly awaited: () => boolean }
+  | { readonly failure: MigrationFailure; readonly error: Error };
 
 /** One transaction of the first open migration of a table. */
 export class MigrationStep {
@@ -51,6 +56,7 @@ export class MigrationStep {
     private readonly draft: Draft,
     private readonly layout: TableLayout,
     private readonly term: number,
+    private readonly waits: Waits,
   ) {
     const stored = draft.get(ownKeys.migrations + layout.name);
     this.revision = stored === null ? 0 : revisionOf(stored);
@@ -100,7 +106,7 @@ export class MigrationStep {
       try {
         tally[this.pipeline.attempt(work, () => migration.run(key))] += 1;
       } catch (cause) {
-        return this.fail(cause instanceof RanTooLong ? 'loop' : 'error', key, cause);
+        return this.onError(key, cause);
       }
       records += 1;
       if (draft.isLarge || slice.isOver) break;
@@ -149,6 +155,27 @@ export class MigrationStep {
     return records.map((record) => textOfKey(keyOf(record).slice(prefix.length)));
   }
 
+  /** A trigger may need another table or a new index. The batch waits, unless that can't end. */
+  private onError(key: string, cause: unknown): StepResult {
+    const { draft, layout, waits } = this;
+    const { awaited, awaitedTable } = draft;
+    if (cause instanceof RanTooLong) return this.fail('loop', key, cause);
+    if (!isUnavailable(cause) || awaited === null) {
+      const isFull = cause instanceof AppError && cause.code === codes.full;
+      return this.fail(isFull ? 'full' : 'error', key, cause);
+    }
+    for (let table = awaitedTable ?? undefined; table !== undefined; table = waits.get(table)) {
+      if (table !== layout.name) continue;
+      const text =
+        `trigger ${triggerOf(cause) ?? 'code'} uses records of ${awaitedTable} that are not ` +
+        'migrated yet: let it avoid them while its change has a "migration"';
+      return this.fail('error', key, new Error(text));
+    }
+    if (awaitedTable !== null) waits.set(layout.name, awaitedTable);
+    draft.undo();
+    return { awaited };
+  }
+
   private fail(kind: MigrationFailure['kind'], key: string, cause: unknown): StepResult {
     const { names, next, tally } = this.progress;
     const failure = { kind, key, code: this.code, count: this.failures + 1 };
@@ -164,7 +191,8 @@ export class MigrationStep {
   private errorAt({ kind, key }: MigrationFailure, cause: unknown): Error {
     const isOfBatch = kind === 'full' || kind === 'crash';
     const advice = isOfBatch ? '' : `. ${repairAdvice(this.layout.name, key)}`;
-    const text = `${this.name}, at the key ${JSON.stringify(key)}: ${errorMessage(cause)}${advice}`;
+    const reason = messageWithTrigger(cause) + advice;
+    const text = `${this.name}, at the key ${JSON.stringify(key)}: ${reason}`;
     if (!(cause instanceof AppError)) return new Error(text, { cause });
     return Object.assign(new AppError(cause.code, text), { cause });
   }

@@ -25,7 +25,7 @@ import type { Runtime } from '../runtime.js';
 import { migrationTimes, nodeTimes, patienceTimes } from '../time-limits.js';
 import type { Patience } from './announcements.js';
 import type { Draft } from './draft.js';
-import type { StepResult } from './migration-batch.js';
+import type { StepResult, Waits } from './migration-batch.js';
 import { lostLeaders, MigrationStep, recordsPerBatch } from './migration-batch.js';
 import type { TransactionPipeline } from './pipeline.js';
 
@@ -38,9 +38,10 @@ export function migrateTables(
   node: NodeView,
   pipeline: TransactionPipeline,
 ): Observable<never> {
+  const waits: Waits = new Map();
   const runs = [...runtime.state.tables.values()]
     .filter(({ migrations }) => migrations.length > 0)
-    .map((table) => new Migrator(runtime, node, pipeline, table).run());
+    .map((table) => new Migrator(runtime, node, pipeline, table, waits).run());
   return merge(...runs);
 }
 
@@ -58,6 +59,7 @@ class Migrator {
     private readonly node: NodeView,
     private readonly pipeline: TransactionPipeline,
     private readonly table: TableLayout,
+    private readonly waits: Waits,
   ) {}
 
   run(): Observable<never> {
@@ -66,7 +68,11 @@ class Migrator {
       let hasPaused = false;
       this.isSlow = false;
       const pause$ = (result: StepResult): Observable<unknown> => {
-        if (!('failure' in result)) return EMPTY;
+        if ('records' in result) return EMPTY;
+        if ('awaited' in result) {
+          const changed$ = merge(this.node.tracker.applied$, state.indexes.fillingChanged$);
+          return changed$.pipe(startWith(0), filter(result.awaited), take(1));
+        }
         this.logTally();
         this.runtime.report(result.error, 'a migration');
         return this.pause$(result.failure).pipe(finalize(() => (hasPaused = true)));
@@ -88,7 +94,7 @@ class Migrator {
     return pipeline.announcements.announce$(patience).pipe(
       switchMap(() => pipeline.commit$((draft) => this.step(draft, hasPaused)).pipe(repeat())),
       tap((result) => 'records' in result && this.onProgress(result.records)),
-      first((result) => 'failure' in result || !this.hasWork() || this.patience() !== patience),
+      first((result) => !('records' in result) || !this.hasWork() || this.patience() !== patience),
     );
   }
 
@@ -122,7 +128,13 @@ class Migrator {
     if (!this.isOpen()) return { records: 0 };
     const { scheduler, tracker } = this.node;
     const slice = new TimeSlice(scheduler, nodeTimes.stepMs);
-    const step = new MigrationStep(this.pipeline, draft, this.table, tracker.current.term);
+    const step = new MigrationStep(
+      this.pipeline,
+      draft,
+      this.table,
+      tracker.current.term,
+      this.waits,
+    );
     const result = step.begin(hasPaused) ?? step.migrate(this.maxRecords, slice);
     this.isSlow ||= slice.spentMs >= patienceTimes.shortMs / 2;
     return result;

@@ -5,7 +5,8 @@
  * A job without writes, such as a refusal, is logged too. So no answer comes from writes that were
  * not committed, or from a deposed leader.
  */
-import { defer } from 'rxjs';
+import type { Observable } from 'rxjs';
+import { defer, finalize, ignoreElements, noop, take } from 'rxjs';
 import { Slices, TimeSlice } from '../../clock/slices.js';
 import type { Receiver } from '../../clock/virtual-time.js';
 import { promiseOf } from '../../clock/virtual-time.js';
@@ -54,6 +55,9 @@ export class TransactionPipeline {
     defer(() => promiseOf<T>((receiver) => this.run(work, receiver), this.leader.scheduler));
   /** Whether this node has begun work whose attempts are counted. */
   hasCountedWork = false;
+  /** All jobs so far. */
+  jobCount = 0;
+  private isPaused = false;
   private jobs: Job[] = [];
   private branch: Branch | null = null;
   private draft: Draft | null = null;
@@ -78,6 +82,7 @@ export class TransactionPipeline {
    * or with the exception of the work.
    */
   run<T>(work: (draft: Draft) => T, receiver: Receiver<T>): void {
+    this.jobCount += 1;
     this.enqueue({ work, receiver, wasSlow: false, wasSplit: false });
   }
 
@@ -112,13 +117,25 @@ export class TransactionPipeline {
     }
   }
 
+  /** No job runs from the subscription until the first value of `end$`. */
+  pauseUntil(end$: Observable<unknown>): Observable<never> {
+    const onEnd = (): void => {
+      this.isPaused = false;
+      if (!this.isBusy) this.resume();
+    };
+    return defer(() => {
+      this.isPaused = true;
+      return end$.pipe(take(1), ignoreElements(), finalize(onEnd));
+    });
+  }
+
   private enqueue(job: Job): void {
     this.jobs.push(job);
     if (!this.isBusy) this.resume();
   }
 
   private resume(): void {
-    this.isBusy = this.jobs.length > 0;
+    this.isBusy = this.jobs.length > 0 && !this.isPaused;
     if (this.isBusy) this.slices.runLater(this.runSlice);
   }
 
@@ -128,6 +145,8 @@ export class TransactionPipeline {
       for (const job of this.jobs.splice(0)) this.lose(job, new NotLeader(null));
       return this.resume();
     }
+    if (this.isPaused) return this.resume();
+    this.updateTriggersFirst();
     if (this.branch?.isEmpty) this.branch = null;
     const done: Done[] = [];
     const failed: Failed[] = [];
@@ -145,12 +164,21 @@ export class TransactionPipeline {
     if (awaited === undefined) this.resume();
   };
 
+  private updateTriggersFirst(): void {
+    const { state } = this.runtime;
+    if (!state.tryRead(() => state.triggers.isOutdated)) return;
+    const work = (draft: Draft): void => state.triggers.update(draft);
+    const receiver = { resolve: noop, reject: noop };
+    this.jobs.unshift({ work, receiver, wasSlow: false, wasSplit: false });
+  }
+
   /** The watchdog may stop this anywhere, so it calls neither the log nor a receiver. */
   private runJobs(slice: TimeSlice, done: Done[], failed: Failed[]): void {
-    const { state } = this.runtime;
+    const { state, statistics, warnOnce } = this.runtime;
+    const reporting = { statistics, warnOnce, clock: this.leader.scheduler };
     for (const job of this.jobs) {
       try {
-        const branch = (this.branch ??= state.read(() => new Branch(state)));
+        const branch = (this.branch ??= state.read(() => new Branch(state, reporting)));
         const draft = (this.draft = branch.newDraft());
         done.push({ job, draft, result: state.read(() => job.work(draft)) });
         branch.keep(draft);

@@ -2,6 +2,7 @@
  * Lets a node lead whose program fits the data. Only a leader migrates, and a node is not ready
  * before that. Under an old leader, a rolling deploy would never get past its first node.
  * A node that fills an index leads only if no other can. It needs no leader to complete that.
+ * The same holds for a node that lacks a trigger, because its writes would pass the trigger by.
  */
 import type { Observable } from 'rxjs';
 import { distinctUntilChanged, map, merge, startWith, switchMap, timer } from 'rxjs';
@@ -14,7 +15,7 @@ import { ownKeys } from '../data/layout.js';
 import { migrationTimes } from '../time-limits.js';
 import { codeOf, lostLeaders } from './migration-batch.js';
 
-export function rankByMigrations(state: AppState, node: NodeView): Observable<Rank> {
+export function rankByProgram(state: AppState, node: NodeView): Observable<Rank> {
   const { tracker, scheduler } = node;
   const tables = [...state.tables.values()];
   const startRevision = revisionAt(node.stored.lastData);
@@ -22,10 +23,13 @@ export function rankByMigrations(state: AppState, node: NodeView): Observable<Ra
   let current: Rank = 'usual';
   const rankNow = (): Rank => {
     // The last rank would only delay the election of a single node.
-    if (filling.size > 0) return uniqueNodes(tracker.current.config).length > 1 ? 'last' : 'usual';
+    const yielding = (): Rank =>
+      uniqueNodes(tracker.current.config).length > 1 ? 'last' : 'usual';
+    if (filling.size > 0) return yielding();
     if (tables.some((table) => state.missingMigration(table))) return 'last';
     const open = tables.filter((table) => state.openMigration(table));
-    if (open.length === 0) return 'usual';
+    const lacksTrigger = state.tryRead(() => state.triggers.absent.length > 0);
+    if (open.length === 0) return lacksTrigger ? yielding() : 'usual';
     return open.every((table) => couldNotBegin(state, table, startRevision)) ? 'last' : 'first';
   };
   return merge(tracker.applied$, fillingChanged$).pipe(

@@ -35,7 +35,10 @@ export class RecordMigration {
       return 'deleted';
     }
     table.set(key, record);
-    return old && haveSameValue(old, draft.peek(path) as StoredRecord) ? 'unchanged' : 'changed';
+    // A trigger may have deleted it.
+    const stored = draft.peek(path);
+    if (stored === null) return 'deleted';
+    return old && haveSameValue(old, stored) ? 'unchanged' : 'changed';
   }
 }
 

@@ -4,7 +4,6 @@
  */
 import { asyncScheduler } from 'rxjs';
 import { TimeSlice } from '../../clock/slices.js';
-import { errorMessage } from '../../errors.js';
 import { keyAfter, keyOf, withPrefix } from '../../store/index.js';
 import { recordText } from '../admin/record-text.js';
 import type { AppState } from '../data/app-state.js';
@@ -18,7 +17,10 @@ import type { Draft } from '../leader/draft.js';
 import { recordsPerBatch } from '../leader/migration-batch.js';
 import type { RunLimit } from '../run-limit.js';
 import { RanTooLong } from '../run-limit.js';
+import { Statistics } from '../statistics.js';
 import { nodeTimes } from '../time-limits.js';
+import { messageWithTrigger } from '../trigger/blame.js';
+import type { TriggerReporting } from '../trigger/queue.js';
 import { openPlaceOf, storeProgress } from './progress.js';
 import { RecordMigration } from './record.js';
 
@@ -58,9 +60,13 @@ export const maxSlowRecords = 3;
 export class AppRehearsal {
   /** The last one is under way. */
   readonly reports: MigrationReport[] = [];
+  /** By their subjects. */
+  readonly warnings = new Map<string, string>();
   /** Of the current migration: the errors of the records that have run for too long. */
   private readonly slow = new Map<string, RanTooLong>();
   private readonly secretTables: readonly string[];
+  private readonly reporting: TriggerReporting;
+  private readonly begun = new Set<string>();
   private transactions = 0;
 
   constructor(
@@ -68,15 +74,24 @@ export class AppRehearsal {
     private readonly runLimit: RunLimit,
     private readonly signal?: AbortSignal,
   ) {
+    this.reporting = {
+      statistics: new Statistics(state.triggers.app, state.now),
+      warnOnce: (subject, text) => void this.warnings.set(subject, text),
+      clock: asyncScheduler,
+    };
     this.secretTables = [...state.tables.keys()].filter((name) => state.secrets.hasTable(name));
   }
 
   async run(): Promise<void> {
-    const { state } = this;
-    for (const table of state.tables.values()) {
-      while (state.openMigration(table) !== undefined && !state.missingMigration(table)) {
-        if ((await this.migrate(table)).isCutShort) break;
-      }
+    for (const table of this.state.tables.values()) await this.migrateAll(table);
+  }
+
+  private async migrateAll(table: TableLayout): Promise<void> {
+    const { state, begun } = this;
+    if (begun.has(table.name)) return;
+    begun.add(table.name);
+    while (state.openMigration(table) !== undefined && !state.missingMigration(table)) {
+      if ((await this.migrate(table)).isCutShort) break;
     }
   }
 
@@ -100,12 +115,20 @@ export class AppRehearsal {
       await state.store.file?.makeRoom();
       await new Promise((resolve) => asyncScheduler.schedule(resolve));
       this.signal?.throwIfAborted();
-      const branch = new Branch(state);
+      const branch = new Branch(state, this.reporting);
       const draft = branch.newDraft();
+      if (state.triggers.waiting.length > 0) state.triggers.update(draft, true);
       const records = draft.listSome(rest, recordsPerBatch);
       const keys = records.map((record) => textOfKey(keyOf(record).slice(prefix.length)));
       const batch = state.read(() => this.tryBatch(draft, table, keys));
       if (batch === null) continue;
+      // As on a leader, the batch waits for the migrations of a table that a trigger needs.
+      if (draft.awaitedTable !== null && !this.begun.has(draft.awaitedTable)) {
+        this.reports.pop();
+        await this.migrateAll(state.tables.get(draft.awaitedTable) as TableLayout);
+        this.reports.push(report);
+        continue;
+      }
       for (const tried of batch) {
         this.count(report, draft, tried);
         rest.start = keyAfter(prefix + keyOfText(tried.key));
@@ -130,7 +153,8 @@ export class AppRehearsal {
       const slice = new TimeSlice(asyncScheduler, nodeTimes.stepMs);
       for (const key of keys) {
         batch.push(this.tryRecord(draft, table, migration, key));
-        if (draft.isLarge || slice.isOver || this.slow.has(key)) return;
+        if (draft.isLarge || slice.isOver || draft.awaitedTable !== null || this.slow.has(key))
+          return;
       }
     });
     if (stop === null) return batch;
@@ -153,8 +177,8 @@ export class AppRehearsal {
     } catch (error) {
       if (error instanceof RanTooLong) this.slow.set(key, error);
       draft.undo(length);
-      new Table(draft, { ...table, beforeDelete: undefined }).delete(key);
-      return { key, outcome: 'failed', error: errorMessage(error) };
+      new Table(draft, { ...table, beforeDelete: undefined, skipsTriggers: true }).delete(key);
+      return { key, outcome: 'failed', error: messageWithTrigger(error) };
     }
   }
 

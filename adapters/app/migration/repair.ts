@@ -2,11 +2,11 @@
  * Lets an operator correct the record at which a migration fails. The correction replaces the input
  * of that migration, so it passes this one and all later ones once, like any other record.
  */
-import { errorMessage } from '../../errors.js';
 import { Table } from '../data/database.js';
 import type { TableLayout } from '../data/layout.js';
 import { AppError, codes } from '../errors.js';
 import type { Draft } from '../leader/draft.js';
+import { messageWithTrigger } from '../trigger/blame.js';
 import { openPlaceOf, progressIn, storeProgress } from './progress.js';
 import { RecordMigration, uncheckedLayout } from './record.js';
 
@@ -52,7 +52,7 @@ function trial(draft: Draft, table: TableLayout, place: number, key: string): st
   try {
     return migration.run(key) === 'deleted' ? 'would delete this record' : null;
   } catch (error) {
-    return `would fail again: ${errorMessage(error)}`;
+    return `would fail again: ${messageWithTrigger(error)}`;
   }
 }
 

@@ -57,7 +57,11 @@ export class AdminClient {
 
   /** A write applies once. Rejects with an AppError, a NotApplied or an OutcomeUnknown. */
   ask<R extends AdminRequest>(request: R): Promise<AdminResults[R['type']]> {
-    const isWrite = request.type === 'edit' || request.type === 'run' || request.type === 'resume';
+    const isWrite =
+      request.type === 'edit' ||
+      request.type === 'run' ||
+      request.type === 'resume' ||
+      request.type === 'dismiss';
     this.lane.sequence += 1;
     return this.onAnyNode(isWrite, async (leftMs) => {
       // Leave time for another node, but do not carry a slow query to it.

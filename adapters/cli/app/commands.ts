@@ -51,6 +51,20 @@ export function addAppCommands(program: Command): void {
       );
   }
   client(program, 'resume', 'End the hold of a restored app: run its timers.').action(resume);
+  client(program, 'dismiss', 'Accept the missed changes or the removal of a trigger.')
+    .argument('<trigger>', 'its name in the app: see rxraft status')
+    .action(dismiss);
+}
+
+const dismissals = {
+  accepted: 'counts as exact again. This has repaired nothing that it has missed',
+  removed: 'is removed. If it returns under this name, it gets no new pass',
+  unchanged: 'has nothing to dismiss: the leader runs it, or it is removed already',
+};
+
+async function dismiss(name: string, flags: ClientFlags): Promise<void> {
+  const result = await new AdminClient(flags).ask({ type: 'dismiss', name });
+  await writeOutput(`The trigger ${name} ${dismissals[result]}.\n`);
 }
 
 async function resume(flags: ClientFlags): Promise<void> {

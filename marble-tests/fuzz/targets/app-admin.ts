@@ -71,6 +71,7 @@ function validRequests(random: Random): { [R in AdminRequest as R['type']]: Requ
     },
     export: { type: 'export', prefix },
     edit: { type: 'edit', edits: [set, other, set].slice(random.below(3)), lane },
+    dismiss: { type: 'dismiss', name: 'revenue', lane },
     resume: { type: 'resume', lane },
     run: {
       type: 'run',

@@ -1,0 +1,167 @@
+/**
+ * Runs the triggers of a write before that write returns. Start reading here. The writes of
+ * triggers join a queue, so each trigger sees the changes of a record in their order:
+ *
+ *     the command sets orders/7 from A to B      queue: shape(A→B), feed(A→B)
+ *     shape(A→B) patches orders/7 to C           queue: feed(A→B), shape(B→C), feed(B→C)
+ *     the queue is empty, and `set` returns
+ *
+ * registry.ts says which triggers have begun, and pass.ts shows them the stored records.
+ */
+import type { TimestampProvider } from 'rxjs';
+import type { Key } from '../../store/index.js';
+import { keyAfter, valueOf } from '../../store/index.js';
+import { databaseOf } from '../data/database.js';
+import type { TableLayout } from '../data/layout.js';
+import { textOfKey } from '../data/layout.js';
+import { copyOf, decodeRow, isSameRow } from '../data/rows.js';
+import { codes } from '../errors.js';
+import { schedulingOf } from '../leader/context.js';
+import type { Draft } from '../leader/draft.js';
+import type { Runtime } from '../runtime.js';
+import { endingOf } from '../runtime.js';
+import { parse, synchronous } from '../schema.js';
+import { blame } from './blame.js';
+import type { DeclaredTrigger, TriggerChange } from './define.js';
+import type { StoredTrigger } from './registry.js';
+import { cursorKey, decodeCursor, findTrigger } from './registry.js';
+
+/** The triggers of a command's own write have the depth 1. */
+const maxDepth = 32;
+
+export interface TriggerReporting extends Pick<Runtime, 'statistics' | 'warnOnce'> {
+  readonly clock: TimestampProvider;
+}
+
+interface Firing {
+  readonly trigger: DeclaredTrigger;
+  readonly change: TriggerChange<unknown>;
+  readonly depth: number;
+}
+
+/** For one run of the app's code. */
+export class TriggerQueue {
+  private queue: Firing[] = [];
+  /** Of the trigger that runs. 0: none does. */
+  private depth = 0;
+  /** A batch stores its cursor only at its end. */
+  private pass: { readonly key: Key; readonly next: Key } | null = null;
+  private context: object | undefined;
+
+  constructor(
+    private readonly draft: Draft,
+    private readonly reporting: TriggerReporting,
+  ) {}
+
+  /** `store` writes the value, or deletes the record. If a trigger throws, nothing is written. */
+  write(table: TableLayout, id: Key, value: Uint8Array | null, store: () => void): void {
+    const { draft } = this;
+    const change = this.changeOf(table, id, value);
+    if (change === null) return store();
+    draft.atomically(() => {
+      store();
+      this.add(table.name, id, change);
+      if (this.depth > 0 || this.queue.length === 0) return;
+      if (change.migration !== undefined) this.warnOfOldShape(table.name, change);
+      this.drain(table.isMigrating ? table.prefix + id : null);
+    });
+  }
+
+  /** For a pass: shows a stored record to one trigger, as an insert. */
+  show(trigger: DeclaredTrigger, id: Key, row: unknown): void {
+    this.pass = { key: cursorKey(trigger), next: keyAfter(id) };
+    const change = { key: textOfKey(id), before: undefined, after: row };
+    this.queue.push({ trigger, change, depth: 1 });
+    this.drain(null);
+  }
+
+  /** Null: the write changes nothing. */
+  private changeOf(table: TableLayout, id: Key, value: Uint8Array | null): Firing['change'] | null {
+    const { state } = this.draft;
+    const old = this.draft.current(table.prefix + id);
+    const before = decodeRow(table, old && valueOf(old));
+    const after = decodeRow(table, value);
+    if (isSameRow(before, after)) return null;
+    const change = { key: textOfKey(id), before, after };
+    const migration = this.depth === 0 ? state.openMigration(table) : undefined;
+    return migration === undefined ? change : { ...change, migration };
+  }
+
+  private add(table: string, id: Key, change: Firing['change']): void {
+    const { draft, queue } = this;
+    const { triggers } = draft.state;
+    const due = triggers
+      .storedIn(draft)
+      .filter((each) => each.table === table && !this.isLeftToPass(each, id));
+    const { length } = queue;
+    for (const trigger of triggers.declared) {
+      if (!findTrigger(due, trigger)) continue;
+      // A trigger may change its records in place.
+      const own = queue.length === length ? change : (copyOf(change) as Firing['change']);
+      queue.push({ trigger, change: own, depth: this.depth + 1 });
+    }
+    for (const each of due) {
+      const isMissed = !each.hasMissed && !findTrigger(triggers.declared, each);
+      if (isMissed) triggers.change(draft, each, { hasMissed: true });
+    }
+  }
+
+  private isLeftToPass(trigger: StoredTrigger, id: Key): boolean {
+    if (trigger.pass !== 'open') return false;
+    const key = cursorKey(trigger);
+    const { next } = this.pass?.key === key ? this.pass : decodeCursor(this.draft.current(key));
+    return id >= next;
+  }
+
+  private drain(migratedKey: Key | null): void {
+    const { draft } = this;
+    draft.migratedKey = migratedKey;
+    draft.generation += 1;
+    try {
+      for (const firing of this.queue) this.fire(firing);
+    } finally {
+      this.queue = [];
+      this.depth = 0;
+      draft.migratedKey = null;
+      draft.generation += 1;
+    }
+  }
+
+  private fire({ trigger: { name, run }, change, depth }: Firing): void {
+    const { draft } = this;
+    const { statistics, clock } = this.reporting;
+    const { cost } = draft;
+    const begin = clock.now();
+    this.depth = depth;
+    try {
+      if (depth > maxDepth) {
+        const rule = `triggers fire each other to a depth of ${maxDepth}, and ${name} exceeds it`;
+        draft.fail(codes.limit, `${rule}: let it return when there is nothing left to change`);
+      }
+      synchronous(run((this.context ??= contextOf(draft)), change), 'a trigger');
+      statistics.of(name)?.add('result', clock.now() - begin, draft.cost - cost);
+    } catch (error) {
+      statistics.of(name)?.add(endingOf(error), clock.now() - begin, draft.cost - cost, error);
+      throw blame(name, error);
+    }
+  }
+
+  private warnOfOldShape(table: string, { before, migration }: Firing['change']): void {
+    const schema = this.draft.state.tables.get(table)?.schema;
+    try {
+      if (schema) parse(schema, copyOf(before), (issue) => new TypeError(issue));
+    } catch {
+      const names = this.queue.map(({ trigger }) => trigger.name).join(', ');
+      this.reporting.warnOnce(
+        `triggers in ${migration} of ${table}`,
+        `during the migration ${migration} of ${table}, its triggers (${names}) get records of ` +
+          'the old shape as "before": check that they read those correctly',
+      );
+    }
+  }
+}
+
+function contextOf(draft: Draft): object {
+  const { schedule, cancel } = schedulingOf(draft.state.triggers.app, draft, null);
+  return { db: databaseOf(draft), now: draft.now, schedule, cancel };
+}

@@ -1,0 +1,190 @@
+/**
+ * The data names its triggers, at `$triggers`. A trigger begins with the transaction that adds its
+ * name, and a leader whose program lacks it notes there that it has missed a change.
+ */
+import type { NodeId } from '../../../lib/position.js';
+import type { Key, StoredRecord } from '../../store/index.js';
+import { valueOf, withPrefix } from '../../store/index.js';
+import type { AppState } from '../data/app-state.js';
+import { ownKeys } from '../data/layout.js';
+import type { Reader } from '../data/reader.js';
+import type { App } from '../define.js';
+import { AppError, codes } from '../errors.js';
+import { isMarked } from '../leader/chain.js';
+import type { Draft } from '../leader/draft.js';
+import { namesOf } from '../procedures.js';
+import { plainValues } from '../users.js';
+import type { DeclaredTrigger, Trigger } from './define.js';
+import { triggersOf } from './define.js';
+import type { TriggerState } from './trigger-state.js';
+
+/** With another name or table, it is another trigger. */
+export type TriggerId = Pick<DeclaredTrigger, 'name' | 'table'>;
+
+export interface StoredTrigger extends TriggerId {
+  readonly pass: 'none' | 'open' | 'complete';
+  readonly hasMissed: boolean;
+  /** An operator has confirmed its removal. The entry stays, so that no pass runs twice. */
+  readonly isRemoved: boolean;
+}
+
+/** Stored apart from the names, so that queries of `triggerState` do not run after each batch. */
+export interface Cursor {
+  /** The pass has shown exactly the records before this key of the table. */
+  readonly next: Key;
+  /** In a row, at the first record from there. */
+  readonly failures: number;
+}
+
+/** What the other members have answered to the leader. */
+export interface Releases {
+  readonly older: readonly NodeId[];
+  readonly silent: readonly NodeId[];
+}
+
+export class TriggerRegistry {
+  readonly declared: readonly DeclaredTrigger[];
+  /** Null: this node does not lead, or has no answers yet. */
+  releases: Releases | null = null;
+  private cached: readonly StoredTrigger[] | null = null;
+
+  /** Throws a ConfigError. */
+  constructor(
+    readonly app: App,
+    private readonly state: AppState,
+  ) {
+    this.declared = triggersOf(app.procedures, (name) => Object.hasOwn(app.tables, name));
+    state.store.isLoaded$.subscribe(() => (this.cached = null));
+    state.store.commit$.subscribe(({ changes }) => {
+      if (changes.some(({ key }) => key === ownKeys.triggers)) this.cached = null;
+    });
+  }
+
+  /** In the applied state. */
+  get stored(): readonly StoredTrigger[] {
+    return (this.cached ??= decodeTriggers(this.state.store.keys.get(ownKeys.triggers)));
+  }
+
+  /** Those of the program that have not begun. */
+  get waiting(): DeclaredTrigger[] {
+    return this.declared.filter((own) => !findTrigger(this.stored, own));
+  }
+
+  /** Those of the data that the program lacks. */
+  get absent(): StoredTrigger[] {
+    return this.stored.filter((each) => !each.isRemoved && !findTrigger(this.declared, each));
+  }
+
+  /** Such a leader notes nothing, so each trigger may have missed changes. */
+  get hasOlderWrites(): boolean {
+    return this.stored.length > 0 && !isMarked(this.lastLink);
+  }
+
+  /** Whether `update` has something to store. */
+  get isOutdated(): boolean {
+    const { stored, declared } = this;
+    if (stored.length + declared.length === 0) return false;
+    return (
+      (this.waiting.length > 0 && this.hasNoOlderMember()) ||
+      stored.some((each) => each.isRemoved && findTrigger(declared, each)) ||
+      (this.hasOlderWrites && stored.some(({ hasMissed }) => !hasMissed))
+    );
+  }
+
+  /** A silent member counts as older, unless the last link of the chain has the mark. */
+  hasNoOlderMember(link: Uint8Array | null = this.lastLink): boolean {
+    const { older = [], silent } = this.releases ?? {};
+    return older.length === 0 && (silent?.length === 0 || isMarked(link));
+  }
+
+  watches(table: string): boolean {
+    for (const each of this.declared) if (each.table === table) return true;
+    for (const each of this.stored) if (each.table === table) return true;
+    return false;
+  }
+
+  /** Includes the writes that are not applied yet. */
+  storedIn(draft: Draft): readonly StoredTrigger[] {
+    if (!draft.isPending(ownKeys.triggers)) return this.stored;
+    return decodeTriggers(draft.current(ownKeys.triggers));
+  }
+
+  /** Brings the names in line with this leader. It must come before the leader's other writes. */
+  update(draft: Draft, mayBegin: boolean = this.hasNoOlderMember()): void {
+    const bypassed = this.hasOlderWrites ? this.stored : [];
+    const all = this.storedIn(draft).map((each) => ({
+      ...each,
+      hasMissed: each.hasMissed || findTrigger(bypassed, each) !== undefined,
+      isRemoved: each.isRemoved && !findTrigger(this.declared, each),
+    }));
+    for (const { name, table, existing } of mayBegin ? this.declared : []) {
+      if (findTrigger(all, { name, table })) continue;
+      const isEmpty = draft.list(withPrefix(`${table}/`), false, 1).length === 0;
+      const pass = isEmpty ? 'complete' : existing ? 'open' : 'none';
+      all.push({ name, table, pass, hasMissed: false, isRemoved: false });
+    }
+    draft.put(ownKeys.triggers, plainValues.encode(all));
+  }
+
+  change(draft: Draft, id: TriggerId, fields: Partial<StoredTrigger>): void {
+    const all = this.storedIn(draft);
+    const found = findTrigger(all, id);
+    const changed = all.map((each) => (each === found ? { ...each, ...fields } : each));
+    draft.put(ownKeys.triggers, plainValues.encode(changed));
+  }
+
+  /** For `triggerState`. Throws a TypeError. */
+  stateIn(reader: Reader, target: Trigger | string): TriggerState {
+    const [name] = namesOf(this.app, target);
+    const own = this.declared.find((each) => each.name === name);
+    if (own === undefined) throw new TypeError(`the app has no trigger ${JSON.stringify(name)}`);
+    const { pass, hasMissed = false } =
+      findTrigger(decodeTriggers(reader.get(ownKeys.triggers)), own) ?? {};
+    return { isComplete: pass === 'complete' || (pass === 'none' && !own.existing), hasMissed };
+  }
+
+  /** For `rxraft dismiss`. Throws an AppError. */
+  dismiss(draft: Draft, name: unknown): Dismissal {
+    const all = this.storedIn(draft);
+    const named = all.filter((each) => each.name === name);
+    if (named.length === 0) {
+      const names = all.map((each) => each.name).join(', ') || 'none';
+      throw new AppError(codes.invalid, `there is no such trigger: the data has ${names}`);
+    }
+    let result: Dismissal = 'unchanged';
+    for (const each of named) {
+      const isOwn = findTrigger(this.declared, each) !== undefined;
+      if (isOwn ? !each.hasMissed : each.isRemoved) continue;
+      this.change(draft, each, isOwn ? { hasMissed: false } : { isRemoved: true });
+      result = isOwn ? 'accepted' : 'removed';
+    }
+    return result;
+  }
+
+  private get lastLink(): Uint8Array | null {
+    const record = this.state.store.keys.get(ownKeys.chain);
+    return record && valueOf(record);
+  }
+}
+
+export const dismissCall = '$dismiss';
+
+/** `accepted`: the leader has the trigger, and its missed changes no longer count. */
+export type Dismissal = 'accepted' | 'removed' | 'unchanged';
+
+export function findTrigger<T extends TriggerId>(all: readonly T[], id: TriggerId): T | undefined {
+  return all.find(({ name, table }) => name === id.name && table === id.table);
+}
+
+function decodeTriggers(record: StoredRecord | null): StoredTrigger[] {
+  return record === null ? [] : (plainValues.decode(valueOf(record)) as StoredTrigger[]);
+}
+
+export function cursorKey({ table, name }: TriggerId): Key {
+  return `${ownKeys.passes}${table}/${name}`;
+}
+
+export function decodeCursor(record: StoredRecord | null): Cursor {
+  if (record === null) return { next: '', failures: 0 };
+  return plainValues.decode(valueOf(record)) as Cursor;
+}

@@ -1,0 +1,64 @@
+/** Describes the triggers for the status of a node. */
+import type { TriggerStatus } from '../../replica/index.js';
+import { withPrefix } from '../../store/index.js';
+import type { AppState } from '../data/app-state.js';
+import type { TriggerId, TriggerRegistry } from './registry.js';
+import { cursorKey, decodeCursor, findTrigger } from './registry.js';
+
+export function triggerStatuses(state: AppState): TriggerStatus[] {
+  const { declared, stored, absent, hasOlderWrites } = state.triggers;
+  return [...declared, ...absent].map(({ name, table }): TriggerStatus => {
+    const entry = findTrigger(stored, { name, table });
+    if (entry === undefined) return { name, table, phase: 'waiting', hasMissed: false };
+    const known = { name, table, hasMissed: entry.hasMissed || hasOlderWrites };
+    if (absent.includes(entry)) return { ...known, phase: 'absent' };
+    if (entry.pass !== 'open') return { ...known, phase: 'active' };
+    return { ...known, phase: 'passing', pass: progressOf(state, entry) };
+  });
+}
+
+/** Each text follows the id of the node. */
+export function triggerNotices(state: AppState): string[] {
+  const passes = triggerStatuses(state).flatMap(({ name, pass }) => {
+    if (pass === undefined) return [];
+    const text = `has an open pass of the trigger ${name}: ${pass.done} of ${pass.total} records`;
+    const failure = ', and it has failed at the next one: see onError of the leader';
+    return `${text} are done${pass.hasFailed ? failure : ''}`;
+  });
+  return [...triggerMismatches(state), ...passes, waitingNotice(state.triggers) ?? []].flat();
+}
+
+/** Where the data and the triggers of the program disagree. */
+export function triggerMismatches({ triggers }: AppState): string[] {
+  const { declared, stored, hasOlderWrites } = triggers;
+  return stored.flatMap((entry) => {
+    const { name, table, pass, isRemoved } = entry;
+    const own = findTrigger(declared, entry);
+    const hasMissed = entry.hasMissed || hasOlderWrites;
+    const subject = `the trigger ${name} of ${table}${hasMissed ? ', which has missed changes' : ''}`;
+    if (own === undefined) {
+      const advice = `run the program that has it, or confirm its removal with rxraft dismiss`;
+      return isRemoved ? [] : `lacks ${subject}: ${advice} ${name}`;
+    }
+    if (hasMissed) return `has ${subject}: repair what it keeps, and run rxraft dismiss ${name}`;
+    if (!own.existing || pass !== 'none') return [];
+    return `has ${subject}, which began without "existing": give it a new name to get a pass`;
+  });
+}
+
+export function waitingNotice({ waiting, releases }: TriggerRegistry): string | null {
+  if (waiting.length === 0) return null;
+  const members = [...(releases?.older ?? []), ...(releases?.silent ?? [])].join(', ');
+  const cause = members
+    ? `these members have an older rxraft or do not answer (${members}), so upgrade or remove them`
+    : 'they begin when a node with this program leads, and no member has an older rxraft';
+  return `has triggers that wait (${waiting.map(({ name }) => name).join(', ')}): ${cause}`;
+}
+
+function progressOf(state: AppState, trigger: TriggerId): NonNullable<TriggerStatus['pass']> {
+  const { keys } = state.store;
+  const all = withPrefix(`${trigger.table}/`);
+  const { next, failures } = decodeCursor(keys.get(cursorKey(trigger)));
+  const done = keys.count({ ...all, end: all.start + next });
+  return { done, total: keys.count(all), hasFailed: failures > 0 };
+}
