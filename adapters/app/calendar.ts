@@ -9,6 +9,8 @@ export interface Calendar {
 
 const maxLength = 256;
 const dayMs = 86_400_000;
+/** They are slow to create. There is at most one for each valid zone. */
+const formats = new Map<string, Intl.DateTimeFormat>();
 
 /** The first one after this time. Null: there is none. Throws for an invalid calendar. */
 export function nextFiring(calendar: Calendar, after: number): number | null {
@@ -19,6 +21,8 @@ export function nextFiring(calendar: Calendar, after: number): number | null {
   if (timeZone === 'UTC' || !hasFixedTime(expression)) return next;
   // Croner drops a time in a gap that ends at midnight. So check if the clocks pass a match sooner.
   const shownAt = clockOf(timeZone);
+  const isSoon = next !== null && next - after <= dayMs;
+  if (isSoon && shownAt(next) - shownAt(after) === next - after) return next;
   const matches = new Cron(expression, { utcOffset: 0 });
   const match = matches.nextRun(new Date(shownAt(after)))?.getTime();
   if (match === undefined || (next !== null && shownAt(next - 1000) < match)) return next;
@@ -39,7 +43,10 @@ function hasFixedTime(expression: string): boolean {
 
 /** Gives what the clocks of the zone show at a time, as the time at which UTC shows the same. */
 function clockOf(timeZone: string): (time: number) => number {
-  const format = new Intl.DateTimeFormat('en', { timeZone, timeZoneName: 'longOffset' });
+  const zone = timeZone.toLowerCase();
+  const format =
+    formats.get(zone) ?? new Intl.DateTimeFormat('en', { timeZone, timeZoneName: 'longOffset' });
+  formats.set(zone, format);
   return (time) => {
     const [, sign, hours = 0, minutes = 0, seconds = 0] =
       /GMT(.)(\d+):(\d+)(?::(\d+))?/.exec(format.format(time)) ?? [];
