@@ -107,6 +107,19 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: '{{ $labels.instance }} has failed tasks or a problem with its data: see rxraft status'
+      # Several nodes report the same trigger, and the leader may change.
+      - alert: RxraftTriggerMissedChanges
+        expr: max without (instance) (rxraft_app_trigger_missed_changes) == 1
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: 'The trigger {{ $labels.name }} has missed changes: see rxraft status'
+      - alert: RxraftTriggerPassFails
+        expr: max without (instance) (rxraft_app_trigger_pass_failing) == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: 'The pass of the trigger {{ $labels.name }} fails: the dashboard has the error'
       - alert: RxraftArchiveBehind
         expr: rxraft_archive_behind_seconds > 60
         for: 1m

@@ -187,6 +187,53 @@ it('shows a chosen column as times, also after a reload, and edits the number', 
   await expect.poll(cells).toEqual(numbers);
 });
 
+it('follows a trigger through a failed pass, its repair, and missed changes', async () => {
+  const tables = { orders: table(z.number()) };
+  const { app, command, trigger } = defineApp({ user: z.string(), tables });
+  const put = command.internal(z.number(), ({ db }, cents) => db.orders.set('k', cents));
+  const revenue = trigger(
+    'orders',
+    (_, { after }) => {
+      if (after === -1) throw new RangeError('a negative price');
+    },
+    { existing: true },
+  );
+  const [listen = ''] = await freeAddresses(1);
+  const options = {
+    listen,
+    folder: newFolder(),
+    onError: vi.fn(),
+    onWarning: vi.fn(),
+    timeoutMs: 20_000,
+  };
+  const deploy = (triggers: object) => {
+    const node = startApp(app({ put, ...triggers }), options);
+    onTestFinished(node.stop);
+    return node;
+  };
+  const first = deploy({});
+  await first.command.put(-1);
+  await first.stop();
+  const second = deploy({ revenue });
+  await second.started;
+  const { page, press } = await open(second, 'tables');
+  const shown = page.getByRole('group', { name: 'Trigger revenue' });
+  await press('Code 1 failed');
+  await shown.getByText('0 of 1 records').waitFor();
+  await expectReadable(page);
+  await shown.getByText('last errors').click();
+  await page.getByRole('group', { name: 'Faults' }).getByText('a negative price').waitFor();
+  await press('Close');
+  await second.command.put(1);
+  await shown.getByText('Active.').waitFor();
+  await second.stop();
+  await deploy({}).command.put(2);
+  await shown.getByText('rxraft dismiss revenue').waitFor();
+  await shown.getByText(/Absent.*missing on a/).waitFor();
+  const metrics = await (await fetch(`http://${listen}/metrics`)).text();
+  expect(metrics).toMatch('rxraft_app_trigger_missed_changes{name="revenue"} 1');
+});
+
 it('avoids an older leader, and shows the plain list if all nodes are older', async () => {
   const nodes = await startDesks(['a', 'b']);
   const [a] = nodes;

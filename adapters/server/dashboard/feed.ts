@@ -134,6 +134,7 @@ export class DashboardFeed {
       ...{ type: 'status', canList: true, at: this.now(), node, cluster, pid, role, term, leader },
       ...(this.options.isApp === true && { isApp: true, canBrowse: true, keepsErrors: true }),
       ...(procedures && { procedures: busiest(procedures) }),
+      ...(status.triggers && { triggers: status.triggers }),
       ...(keys !== undefined && { keys }),
       ...{ commit, applied, members, config, log: log ?? emptyLog, paused, writeMs },
       ...{ peers, load, notice, health, history },

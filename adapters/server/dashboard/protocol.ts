@@ -11,6 +11,7 @@ import type { Role } from '../../../lib/action.js';
 import type { ClusterConfig } from '../../../lib/cluster-config.js';
 import type { LogIndex, NodeId, Term } from '../../../lib/position.js';
 import type { Health } from '../../replica/health.js';
+import type { TriggerStatus } from '../../replica/node-status.js';
 import type { ErrorText, ProcedureFigures } from '../../replica/procedure-figures.js';
 import type { MessageKind } from '../../views/message-kinds.js';
 import type { Progress } from '../../../lib/node.js';
@@ -60,6 +61,7 @@ export interface StatusFrame {
   readonly load: Load;
   /** The code of an app that has run on this node. In the first and every third status. */
   readonly procedures?: readonly ProcedureFigures[];
+  readonly triggers?: readonly TriggerStatus[];
 }
 
 /** Client requests that this node has answered since the previous status. */

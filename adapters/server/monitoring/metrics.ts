@@ -23,6 +23,7 @@ import { ReportedHistogram, reportTo } from './open-telemetry.js';
 import type { ProcedureFigures } from '../../replica/procedure-figures.js';
 import { addProcedureMetrics } from './procedure-metrics.js';
 import { RecentTimes, RoundTrips } from './recent-times.js';
+import { addTriggerMetrics } from './trigger-metrics.js';
 import type { StatusReport } from '../../replica/status-report.js';
 
 /** What the node knows without measuring. */
@@ -118,7 +119,10 @@ export class NodeMetrics {
     });
     this.addGauges();
     this.addWarnings();
-    if (options.procedures) addProcedureMetrics(this.registry, options.procedures);
+    if (options.procedures) {
+      addProcedureMetrics(this.registry, options.procedures);
+      addTriggerMetrics(this.registry, () => options.known().status.triggers ?? []);
+    }
     this.addIndex('server_proposals_committed_total', 'Committed log entries.', 'commit');
     this.addIndex('server_proposals_applied_total', 'Applied log entries.', 'applied');
   }

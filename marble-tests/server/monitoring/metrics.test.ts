@@ -21,6 +21,16 @@ const status: NodeStatus = {
   ...{ id: 'n1', cluster: 'x', address: 'h:1', pid: 1, role: 'leader', term: 2, leader: 'n1' },
   ...{ commit: 70, applied: 69, keys: 5, bytes: 1234, members: {}, voters: ['n1'], nonVoters: [] },
   archive: { revision: 4095, behindMs: 0, gaps: 0 },
+  triggers: [
+    { name: 'feed', table: 'orders', phase: 'active', hasMissed: true },
+    {
+      name: 'sum',
+      table: 'orders',
+      phase: 'passing',
+      hasMissed: false,
+      pass: { done: 3, total: 8, hasFailed: true },
+    },
+  ],
 };
 
 type NodeAction = Parameters<NodeMetrics['onAction']>[0];
@@ -38,6 +48,7 @@ function node(meter?: Meter) {
       disk: { freeBytes: 7, totalBytes: 10 },
       tls: { validUntil: new Date(5000), authorityValidUntil: new Date(9000) },
     }),
+    procedures: () => [],
     now: () => clock.ms,
     meter,
     onAnswered: (...load) => loads.push(load),
@@ -195,6 +206,19 @@ function metricsOfBusyNode(): Promise<string> {
   metrics.onInput({ type: 'received', message: reply('n2', 1) });
   return text();
 }
+
+it('reports the missed changes and the pass of each trigger', async () => {
+  expect((await node().text()).match(/(?<=^rxraft_app_trigger_).*/gm)).toEqual([
+    'active{name="feed"} 1',
+    'active{name="sum"} 0',
+    'missed_changes{name="feed"} 1',
+    'missed_changes{name="sum"} 0',
+    'pass_failing{name="feed"} 0',
+    'pass_failing{name="sum"} 1',
+    'pass_done_records{name="sum"} 3',
+    'pass_records{name="sum"} 8',
+  ]);
+});
 
 describe('examples/monitoring', () => {
   const folder = fileURLToPath(new URL('../../../examples/monitoring/', import.meta.url));

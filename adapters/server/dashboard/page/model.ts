@@ -33,6 +33,7 @@ export interface Member {
   foreignStatus: StatusFrame | null;
   /** The last figures of its app. The timeline does not keep them. */
   procedures?: StatusFrame['procedures'];
+  triggers?: StatusFrame['triggers'];
 }
 
 /** Is the last status of this node current? */
@@ -185,7 +186,8 @@ export class Model {
     if (frame.type === 'events') return timeline.onEvents(node.id, frame.events);
     // Only a status ends this: until then the last one is outdated.
     node.isUnresponsive = false;
-    const { procedures = node.procedures, ...status } = frame;
+    const { procedures = node.procedures, triggers, ...status } = frame;
+    node.triggers = triggers;
     node.procedures = status.canBrowse ? procedures : undefined;
     node.status = status;
     this.samples.onLoad(node.id, frame.load);

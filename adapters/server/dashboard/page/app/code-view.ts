@@ -8,6 +8,7 @@ import type { Member, Model } from '../model.js';
 import { isResponding } from '../model.js';
 import type { ErrorsDialog } from './errors-dialog.js';
 import { countText } from './parts.js';
+import { triggersOf, triggerView } from './triggers-view.js';
 
 interface Row extends Figures, Pick<ProcedureFigures, 'kind' | 'name' | 'subscribers'> {
   /** The node of the longest run. */
@@ -67,7 +68,7 @@ export class CodeView {
       (a, b) => order.read(b) - order.read(a),
     );
     const tasks = rows.filter(({ kind }) => kind === 'task');
-    const others = rows.filter(({ kind }) => kind !== 'task');
+    const others = rows.filter(({ kind }) => kind !== 'task' && kind !== 'trigger');
     const gaps = model.ordered.flatMap((node) => {
       if (!isResponding(node)) return `${node.id} does not respond, so its figures are missing.`;
       return node.status.canBrowse ? [] : `${node.id} has no figures: upgrade it.`;
@@ -76,7 +77,8 @@ export class CodeView {
       html`<button aria-pressed=${period === this.period} @click=${() => (this.period = period)}>
         ${periods[period]}
       </button>`;
-    return html`<section class="code" aria-label="Commands and queries">
+    return html`${this.triggers(rows.filter(({ kind }) => kind === 'trigger'))}
+      <section class="code" aria-label="Commands and queries">
         <div class="bar">
           <h2>Commands and queries of all nodes</h2>
           <span>${button('total')} ${button('recent')}</span>
@@ -92,6 +94,17 @@ export class CodeView {
         <h2>Tasks, with the time that they wait</h2>
         ${this.table(tasks, columns.slice(0, -2))}
       </section>`;
+  }
+
+  private triggers(rows: readonly Row[]): TemplateResult | null {
+    const { model, errors } = this;
+    const triggers = triggersOf(model);
+    if (triggers.length + rows.length === 0) return null;
+    return html`<section class="code" aria-label="Triggers">
+      <h2>Triggers</h2>
+      ${triggers.map((trigger) => triggerView(trigger, model, errors))}
+      ${rows.length > 0 ? this.table(rows, columns.slice(0, -1)) : nothing}
+    </section>`;
   }
 
   private table(rows: readonly Row[], shown: readonly Column[]): TemplateResult {

@@ -12,6 +12,7 @@ import { countText } from './parts.js';
 import { RecordDialog } from './record-dialog.js';
 import { tablesView } from './tables-view.js';
 import { TimersView } from './timers-view.js';
+import { needsAttention, triggersOf } from './triggers-view.js';
 
 const tabs = ['Cluster', 'Tables', 'Timers', 'Code'] as const;
 type Tab = (typeof tabs)[number];
@@ -56,7 +57,7 @@ export class AppViews {
   }
 
   private button(tab: Tab): TemplateResult {
-    const failed = tab === 'Timers' ? this.pager.sheet?.queues?.['failed'] : 0;
+    const failed = this.failuresIn(tab);
     const onClick = (): void => {
       history.replaceState(null, '', `?view=${tab.toLowerCase()}${location.hash}`);
       this.select(tab);
@@ -65,6 +66,11 @@ export class AppViews {
     return html`<button aria-current=${tab === this.tab} @click=${onClick}>
       ${tab} ${failed ? html`<small class="alarm">${countText(failed)} failed</small>` : nothing}
     </button>`;
+  }
+
+  private failuresIn(tab: Tab): number {
+    if (tab === 'Code') return triggersOf(this.model).filter(needsAttention).length;
+    return tab === 'Timers' ? (this.pager.sheet?.queues?.['failed'] ?? 0) : 0;
   }
 
   private select(tab: Tab): void {
