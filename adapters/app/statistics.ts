@@ -37,6 +37,11 @@ export class Tally {
     if (ending !== 'result') this.last[ending].add(error, this.now());
   }
 
+  /** Keeps the text of a fault, without counting a run. */
+  explain(text: string): void {
+    this.last.fault.add(text, this.now());
+  }
+
   errors(): ErrorText[] {
     return [...this.last.fault.list(), ...this.last.refusal.list()];
   }

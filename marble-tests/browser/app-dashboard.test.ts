@@ -222,7 +222,10 @@ it('follows a trigger through a failed pass, its repair, and missed changes', as
   await shown.getByText('0 of 1 records').waitFor();
   await expectReadable(page);
   await shown.getByText('last errors').click();
-  await page.getByRole('group', { name: 'Faults' }).getByText('a negative price').waitFor();
+  await page
+    .getByRole('group', { name: 'Faults' })
+    .getByText('"k" of orders: a negative')
+    .waitFor();
   await press('Close');
   await second.command.put(1);
   await shown.getByText('Active.').waitFor();
@@ -231,7 +234,7 @@ it('follows a trigger through a failed pass, its repair, and missed changes', as
   await shown.getByText('rxraft dismiss revenue').waitFor();
   await shown.getByText(/Absent.*missing on a/).waitFor();
   const metrics = await (await fetch(`http://${listen}/metrics`)).text();
-  expect(metrics).toMatch('rxraft_app_trigger_missed_changes{name="revenue"} 1');
+  expect(metrics).toMatch('rxraft_app_trigger_missed_changes{name="revenue",table="orders"} 1');
 });
 
 it('avoids an older leader, and shows the plain list if all nodes are older', async () => {

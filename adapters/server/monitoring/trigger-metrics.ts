@@ -25,13 +25,14 @@ export function addTriggerMetrics(
     new Gauge({
       name: `rxraft_app_trigger_${name}`,
       help,
-      labelNames: ['name'],
+      labelNames: ['name', 'table'],
       registers: [registry],
       collect(): void {
         this.reset();
         for (const trigger of triggers()) {
           const value = read(trigger);
-          if (value !== undefined) this.set({ name: trigger.name }, Number(value));
+          if (value === undefined) continue;
+          this.set({ name: trigger.name, table: trigger.table }, Number(value));
         }
       },
     });

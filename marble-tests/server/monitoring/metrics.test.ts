@@ -209,14 +209,14 @@ function metricsOfBusyNode(): Promise<string> {
 
 it('reports the missed changes and the pass of each trigger', async () => {
   expect((await node().text()).match(/(?<=^rxraft_app_trigger_).*/gm)).toEqual([
-    'active{name="feed"} 1',
-    'active{name="sum"} 0',
-    'missed_changes{name="feed"} 1',
-    'missed_changes{name="sum"} 0',
-    'pass_failing{name="feed"} 0',
-    'pass_failing{name="sum"} 1',
-    'pass_done_records{name="sum"} 3',
-    'pass_records{name="sum"} 8',
+    'active{name="feed",table="orders"} 1',
+    'active{name="sum",table="orders"} 0',
+    'missed_changes{name="feed",table="orders"} 1',
+    'missed_changes{name="sum",table="orders"} 0',
+    'pass_failing{name="feed",table="orders"} 0',
+    'pass_failing{name="sum",table="orders"} 1',
+    'pass_done_records{name="sum",table="orders"} 3',
+    'pass_records{name="sum",table="orders"} 8',
   ]);
 });
 

@@ -7,16 +7,16 @@ import type { ErrorsDialog } from './errors-dialog.js';
 import { countText } from './parts.js';
 
 const phases: Record<TriggerStatus['phase'], string> = {
-  waiting: 'Waiting: it begins when the leader has it, and no node of rxraft 0.4 can lead.',
+  waiting: 'Waiting: it begins when the leader has it, and knows that no older rxraft can lead.',
   passing: 'Passing over the stored records.',
   active: 'Active.',
-  absent: 'Absent: the data names it, but the program does not.',
+  absent: 'Absent: deploy it again, or confirm its removal with rxraft dismiss.',
 };
 
 /** The leader runs the triggers, so its report counts. Other nodes add those that it lacks. */
 export function triggersOf({ responding, leader }: Model): TriggerStatus[] {
   const all = [...responding, leader].flatMap((node) => node?.triggers ?? []);
-  const byName = new Map(all.map((trigger) => [trigger.name, trigger]));
+  const byName = new Map(all.map((trigger) => [`${trigger.table}/${trigger.name}`, trigger]));
   return [...byName.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
 }
 
@@ -30,7 +30,12 @@ export function triggerView(
   errors: ErrorsDialog,
 ): TemplateResult {
   const lacking = responding
-    .filter(({ triggers }) => !triggers?.some((own) => own.name === name && own.phase !== 'absent'))
+    .filter(
+      ({ triggers }) =>
+        !triggers?.some(
+          (own) => own.name === name && own.table === table && own.phase !== 'absent',
+        ),
+    )
     .map(({ id }) => id);
   const progress =
     pass &&
