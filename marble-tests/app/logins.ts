@@ -15,7 +15,7 @@ import type { AppClusterOptions } from '../../adapters/testing/app-cluster.js';
 import { AppCluster } from '../../adapters/testing/app-cluster.js';
 import { listen } from './served.js';
 
-const { app, command, query } = defineApp({
+export const { app, command, query, trigger } = defineApp({
   user: z.object({ id: z.string(), name: z.string() }),
   tables: { titles: table(z.string()) },
 });
@@ -52,9 +52,13 @@ class Cluster extends AppCluster<typeof team> {
   }
 }
 
-export async function startLogins(options: BetterAuthOptions = {}, how: AppClusterOptions = {}) {
+export async function startLogins(
+  options: BetterAuthOptions = {},
+  how: AppClusterOptions = {},
+  program = team,
+) {
   const login = defineLogin({ ...defaults, ...options });
-  const cluster = new Cluster(login.addTo(team), { timeoutMs: 20_000, ...how });
+  const cluster = new Cluster(login.addTo(program), { timeoutMs: 20_000, ...how });
   onTestFinished(() => cluster.stop());
   const serve = async (id: string) => {
     const auth = betterAuth({ ...login.options, database: login.database(cluster.node(id)) });

@@ -6,6 +6,7 @@ import { expect, it, onTestFinished, vi } from 'vitest';
 import { z } from 'zod';
 import { AppState } from '../../adapters/app/data/app-state.js';
 import { keyOfText } from '../../adapters/app/data/layout.js';
+import type { App } from '../../adapters/app/index.js';
 import { defineApp, table } from '../../adapters/app/index.js';
 import { rehearsalVariable } from '../../adapters/app/migration/rehearsal-flag.js';
 import { AppRehearsal } from '../../adapters/app/migration/rehearsal.js';
@@ -23,9 +24,13 @@ const plusOne = (row: Row): Row => ({ ...row, n: row.n + 1 });
 const rows = (count: number) =>
   Object.fromEntries(upTo(count).map((n) => [`rows/${1000 + n}`, { n }]));
 
-async function rehearse(data: object, options: object, limit = new RunLimit(noop, undefined)) {
+function rehearse(data: object, options: object, limit?: RunLimit) {
   const { app } = defineApp({ user: z.string(), tables: { rows: table(Row, options) } });
-  const state = new AppState(app({}), Infinity, Date.now);
+  return rehearseApp(data, app({}), limit);
+}
+
+async function rehearseApp(data: object, app: App, limit = new RunLimit(noop, undefined)) {
+  const state = new AppState(app, Infinity, Date.now);
   await state.store.file?.clear();
   onTestFinished(() => state.store.file?.close());
   for (const [path, record] of Object.entries(data)) {
@@ -37,6 +42,23 @@ async function rehearse(data: object, options: object, limit = new RunLimit(noop
   const { reports } = rehearsal;
   return { reports, text: reports.map(formatMigration).join('') };
 }
+
+it('runs triggers, after the migrations of the tables that they use', async () => {
+  const migrated = table(Row, { migrations: { plusOne } });
+  const { app, trigger } = defineApp({
+    user: z.string(),
+    tables: { rows: migrated, limits: migrated },
+  });
+  const check = trigger('rows', ({ db }, { after }) => {
+    if (after?.n !== db.limits.get('only')?.n) throw new Error('no');
+  });
+  const { text } = await rehearseApp({ ...rows(3), 'limits/only': { n: 1 } }, app({ check }));
+  expect(text.match(/^\w.*/gm)).toEqual([
+    'plusOne of limits: 1 changed, 0 unchanged, 0 deleted, 0 failed',
+    'plusOne of rows: 1 changed, 0 unchanged, 0 deleted, 2 FAILED',
+  ]);
+  expect(text).toContain('trigger check: no');
+});
 
 it('counts each migration, goes on past failures, and keeps few samples', async () => {
   const mixed = ({ n }: Row) => [{ n }, { n: 'text' }, null, undefined][n % 4];

@@ -1,5 +1,4 @@
 /** Runs the commands of docs/MIGRATIONS.md, and compares what they print. */
-import { exec } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { afterEach, expect, it, onTestFinished } from 'vitest';
@@ -9,39 +8,18 @@ import { defineApp, table } from '../../adapters/app/index.js';
 import { startApp } from '../../adapters/app/node.js';
 import { freeAddresses } from '../free-addresses.js';
 import { Snippets } from '../snippets.js';
-import { program } from './cluster.js';
+import { consoleBlocks, terminal } from './terminal.js';
 
 const guide = new Snippets('docs/MIGRATIONS.md', 'migration-guide');
 const mistaken = /```js\n([^]*?)```/.exec(guide.text)?.[1] ?? '';
 const corrected = mistaken.replace('old.active', 'old.isActive');
-const blocks = Array.from(guide.text.matchAll(/```console\n([^]*?)```/g), ([, block]) => block);
+const blocks = consoleBlocks(guide.text);
 const [rehearsal = '', correction = '', wayBack = ''] = blocks;
 const folder = dirname(guide.write('', 'shop', 'js'));
 const [listen = ''] = await freeAddresses(1);
+const { shell, type } = terminal(folder, listen);
 
 afterEach(() => guide.remove());
-
-function shell(line: string): Promise<{ code: unknown; stdout: string; stderr: string }> {
-  const script = `rxraft() { "${process.execPath}" "${program}" "$@"; }; ${line}`;
-  const options = { cwd: folder, env: { ...process.env, RXRAFT_NODES: listen } };
-  return new Promise((resolve) => {
-    exec(script, options, (error, stdout, stderr) =>
-      resolve({ code: error ? error.code : 0, stdout, stderr }),
-    );
-  });
-}
-
-/** Returns the exit codes. */
-async function type(block: string): Promise<unknown[]> {
-  const codes: unknown[] = [];
-  for (const step of block.split(/^\$ /m).slice(1)) {
-    const [line = '', ...shown] = step.split('\n');
-    const { code, stdout, stderr } = await shell(line);
-    for (const part of shown.join('\n').split('…\n')) expect(stdout, stderr).toContain(part);
-    codes.push(code);
-  }
-  return codes;
-}
 
 function start<A extends App>(app: A) {
   const logged: string[] = [];

@@ -1,6 +1,6 @@
 /**
  * An app, written against release 0.3. It takes flags of `rxraft node`, and serves pages on the same
- * port of 127.0.0.2.
+ * port of 127.0.0.2. Only `--trigger` needs release 0.5.
  */
 import { createServer } from 'node:http';
 import { defineApp, Refused, table } from 'rxraft/app';
@@ -10,7 +10,7 @@ import { z } from 'zod';
 const flag = (name) => process.argv.find((_, at) => process.argv[at - 1] === `--${name}`);
 const peers = [`${flag('id')}=${flag('listen')}`, ...(flag('peers')?.split(',') ?? [])].sort();
 
-const { app, command, query } = defineApp({
+const { app, command, query, trigger } = defineApp({
   user: z.object({ id: z.string() }),
   tables: {
     counts: table(z.number()),
@@ -19,6 +19,11 @@ const { app, command, query } = defineApp({
 });
 
 const counter = app({
+  ...(process.argv.includes('--trigger') && {
+    seen: trigger('counts', ({ db }, { key }) => {
+      if (key === 'all') db.counts.set('seen', (db.counts.get('seen') ?? 0) + 1);
+    }),
+  }),
   add: command(z.number(), ({ db, schedule }, by) => {
     if (by < 0) throw new Refused('negative');
     const count = (db.counts.get('all') ?? 0) + by;

@@ -32,6 +32,8 @@ export interface TableSummary {
   /** The table is secret, and the operator is no admin. */
   readonly isLocked?: true;
   readonly lastMigration?: string;
+  /** Their names, if it has any. */
+  readonly triggers?: readonly string[];
   readonly indexes: readonly {
     readonly name: string;
     readonly fields: readonly string[];
@@ -96,6 +98,7 @@ export function summariesOf(state: AppState, who: Identity): TableSummary[] {
     const indexes = table.indexes.map(({ name, fields, isUnique }) => ({ name, fields, isUnique }));
     if (ranges.length === 0) return [];
     const isLocked = !maySeeSecrets(who) && state.secrets.hasTable(table.name);
+    const triggers = state.triggers.declared.filter((each) => each.table === table.name);
     const lastMigration = table.migrations.at(-1)?.[0];
     return {
       name: table.name,
@@ -103,6 +106,7 @@ export function summariesOf(state: AppState, who: Identity): TableSummary[] {
       indexes,
       ...(isLocked && { isLocked }),
       ...(lastMigration !== undefined && { lastMigration }),
+      ...(triggers.length > 0 && { triggers: triggers.map(({ name }) => name) }),
     };
   });
 }

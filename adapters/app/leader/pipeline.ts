@@ -57,7 +57,7 @@ export class TransactionPipeline {
   hasCountedWork = false;
   /** All jobs so far. */
   jobCount = 0;
-  private isPaused = false;
+  private pauses = 0;
   private jobs: Job[] = [];
   private branch: Branch | null = null;
   private draft: Draft | null = null;
@@ -120,11 +120,11 @@ export class TransactionPipeline {
   /** No job runs from the subscription until the first value of `end$`. */
   pauseUntil(end$: Observable<unknown>): Observable<never> {
     const onEnd = (): void => {
-      this.isPaused = false;
+      this.pauses -= 1;
       if (!this.isBusy) this.resume();
     };
     return defer(() => {
-      this.isPaused = true;
+      this.pauses += 1;
       return end$.pipe(take(1), ignoreElements(), finalize(onEnd));
     });
   }
@@ -135,7 +135,7 @@ export class TransactionPipeline {
   }
 
   private resume(): void {
-    this.isBusy = this.jobs.length > 0 && !this.isPaused;
+    this.isBusy = this.jobs.length > 0 && this.pauses === 0;
     if (this.isBusy) this.slices.runLater(this.runSlice);
   }
 
@@ -145,7 +145,7 @@ export class TransactionPipeline {
       for (const job of this.jobs.splice(0)) this.lose(job, new NotLeader(null));
       return this.resume();
     }
-    if (this.isPaused) return this.resume();
+    if (this.pauses > 0) return this.resume();
     this.updateTriggersFirst();
     if (this.branch?.isEmpty) this.branch = null;
     const done: Done[] = [];

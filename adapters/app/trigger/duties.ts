@@ -3,6 +3,7 @@ import type { Observable } from 'rxjs';
 import {
   defer,
   EMPTY,
+  filter,
   finalize,
   first,
   ignoreElements,
@@ -11,10 +12,13 @@ import {
   of,
   repeat,
   share,
+  startWith,
   switchMap,
+  take,
   tap,
   timer,
 } from 'rxjs';
+import { uniqueNodes } from '../../../lib/cluster-config.js';
 import type { Members, NodeView } from '../../replica/index.js';
 import { abilities, lacking } from '../../replica/index.js';
 import { atDeadlines } from '../../store/index.js';
@@ -39,6 +43,7 @@ export function runTriggers(
   );
   return merge(
     pause$,
+    pauseForHandOver(runtime, node, pipeline),
     answered$.pipe(ignoreElements()),
     atDeadlines(node, {
       now,
@@ -48,6 +53,21 @@ export function runTriggers(
       onDue: () => pipeline.commit$(() => undefined),
     }),
     ...triggers.declared.map((each) => defer(() => new Pass(runtime, node, pipeline, each).run())),
+  );
+}
+
+/** A node that lacks a trigger can win by its longer log. It hands over before it writes. */
+function pauseForHandOver(
+  { state }: Runtime,
+  { tracker, scheduler }: NodeView,
+  pipeline: TransactionPipeline,
+): Observable<never> {
+  return tracker.applied$.pipe(
+    startWith(0),
+    filter(() => state.triggers.absent.some(({ hasMissed }) => !hasMissed)),
+    take(1),
+    filter(() => uniqueNodes(tracker.current.config).length > 1),
+    switchMap(() => pipeline.pauseUntil(timer(triggerTimes.handOverMs, scheduler))),
   );
 }
 

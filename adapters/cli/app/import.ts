@@ -68,7 +68,13 @@ export async function importRecords(
   const [table, file] = hasTable ? [first.replace(/\/$/, ''), second ?? '-'] : [undefined, first];
   const { keepUnknown: keepsUnknown, missing: isMissingOnly } = flags;
   const onTable = (name: string): void => {
-    const migration = tables.find((each) => each.name === name)?.lastMigration;
+    const { lastMigration: migration, triggers } = tables.find((each) => each.name === name) ?? {};
+    if (triggers !== undefined) {
+      printNote(
+        `Warning: records of ${name} fire its triggers (${triggers.join(', ')}). Do not also ` +
+          'import the tables that those keep, or a total counts each record twice.',
+      );
+    }
     if (migration === undefined || rows !== undefined) return;
     printNote(
       `Warning: import runs no migrations. Records of ${name} from before the ` +

@@ -108,6 +108,17 @@ it('lets the one node lead that has the trigger', async () => {
   expect(shop.firstTrigger).toMatchObject({ phase: 'absent', hasMissed: false });
 });
 
+it('misses nothing while the only node that has it restarts', async () => {
+  const shop = await new Shop(version({ revenue })).fill(3);
+  await shop.deploy(version(), ['a', 'b']);
+  await shop.pass(5000);
+  await shop.settle(shop.node('c').stop());
+  await shop.until(() => ['a', 'b'].includes(shop.leading));
+  shop.start('c', version({ revenue }));
+  await shop.fill(5);
+  await shop.expectTotal(10);
+});
+
 it('reports what it has missed in a rollback, until an operator dismisses that', async () => {
   const shop = await new Shop(version({ revenue })).fill(3);
   await shop.deploy(version());

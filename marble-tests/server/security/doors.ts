@@ -238,6 +238,7 @@ export const doors: readonly Row[] = [
   ['app run, index', 'sees', unlessSecret(readersOfAll), run('search')],
   ['app run, refusal', 'sees', unlessSecret(readersOfAll), run('fail')],
   ['app run, command', 'changes', administers, run('change')],
+  ['app dismiss', 'accepted', administers, app('dismiss', { name: 'watch' })],
   ['app resume', 'accepted', administers, app('resume')],
   ['app edit, key of a duplicate', 'sees', writes, edit('set', duplicate)],
   ['edit set', 'changes', writes, edit('set', { ...record, record: json })],

@@ -11,7 +11,7 @@ export const markers = { notes: 'ORDINARY-MARKER', vault: 'SECRET-MARKER' };
 export function vaultApp(secret: boolean) {
   const Entry = z.object({ text: z.string() });
   const indexes = { byText: { unique: ['text'] } } as const;
-  const { app, command, query } = defineApp({
+  const { app, command, query, trigger } = defineApp({
     user: z.object({ id: z.string() }),
     tables: { notes: table(Entry, { indexes }), vault: table(Entry, { indexes, secret }) },
   });
@@ -24,6 +24,7 @@ export function vaultApp(secret: boolean) {
       schedule({ afterMs: 1e9, key: name }, 'remind', text);
       return text;
     }),
+    watch: trigger('notes', () => null),
     remind: command.internal(z.string(), () => null),
     change: command(Name, ({ db }, name) => db[name].set('k', { text: 'changed' })),
     read: query(Name, ({ db }, name) => db[name].get('k')),

@@ -1,0 +1,48 @@
+/** Runs the program and the commands of docs/TRIGGERS.md. */
+import { afterEach, expect, it, onTestFinished } from 'vitest';
+import { noop } from 'rxjs';
+import type { App } from '../../adapters/app/index.js';
+import { triggerState } from '../../adapters/app/index.js';
+import { startApp } from '../../adapters/app/node.js';
+import { freeAddresses } from '../free-addresses.js';
+import { Snippets } from '../snippets.js';
+import { cleanUp, temporaryFolder, until } from './cluster.js';
+import { consoleBlocks, terminal } from './terminal.js';
+
+const guide = new Snippets('docs/TRIGGERS.md', 'trigger-guide');
+
+afterEach(cleanUp);
+afterEach(() => guide.remove());
+
+it('a total includes stored orders, and is repaired after a rollback', async () => {
+  const [listen = ''] = await freeAddresses(1);
+  const folder = temporaryFolder();
+  const { shell, type } = terminal(folder, listen);
+  const [first = '', status = '', repair = '', ...rest] = consoleBlocks(guide.text);
+  expect([...rest, ...guide.compileErrors()]).toEqual([]);
+  const { shop } = await guide.start<{ shop: App }>(guide.programs[0] ?? '', 'shop');
+  const earlier = { ...shop, procedures: {} };
+  const start = (app: App) => startApp(app, { listen, folder, onWarning: noop });
+  let node = start(earlier);
+  onTestFinished(() => node.stop());
+  const deploy = async (app: App) => {
+    await node.stop();
+    node = start(app);
+    await node.read(noop);
+  };
+
+  await shell(`rxraft set orders/o1 '{"cents":700}'`);
+  await deploy(shop);
+  await until('the pass has ended', () =>
+    node.read((db) => triggerState(db, 'revenue').isComplete),
+  );
+  expect(await type(first)).toEqual([0, 0]);
+  await deploy(earlier);
+  await shell(`rxraft set orders/o3 '{"cents":300}'`);
+  await deploy(shop);
+  await type(status);
+  expect(await type(repair)).toEqual([0, 0]);
+  const { stderr } = await shell('rxraft export orders | rxraft import');
+  expect(stderr).toContain('fire its triggers (revenue)');
+  expect((await shell('rxraft run total')).stdout).toBe('1500\n');
+});

@@ -1,0 +1,49 @@
+/** A trigger beside a node of the last release without triggers. */
+import { afterEach, expect, it } from 'vitest';
+import type { Run } from '../cluster/cluster.js';
+import { cleanUp, stopAll, temporaryFolder, until, untilReady } from '../cluster/cluster.js';
+import { freeAddresses } from '../free-addresses.js';
+import type { Version } from './versions.js';
+import { current, releasesWithFiles } from './versions.js';
+
+afterEach(cleanUp);
+
+it('waits for an older member, even a stopped one, and reports when one has led', async () => {
+  const [older] = releasesWithFiles as [Version];
+  const [a = '', b = '', c = ''] = await freeAddresses(3);
+  const folder = temporaryFolder();
+  const start = (version: Version, id: string, address: string): Run => {
+    const flags = `--id ${id} --data ${folder}/${id} --listen ${address} --peers a=${a},b=${b},c=${c}`;
+    const more = version === current ? ['--trigger'] : [];
+    return version.start([...flags.split(' '), ...more], 'marble-tests/releases/counter-app.mjs');
+  };
+  const rxraft = (line: string) => current.rxraft(...line.split(' '), '--nodes', `${a},${b}`);
+  const add = () => rxraft('run add 1 --as {"id":"ann"}');
+  const status = async () => (await fetch(`http://${a}/status`)).text();
+
+  start(current, 'a', a);
+  start(current, 'b', b);
+  let third = start(older, 'c', c);
+  await untilReady([a, b, c]);
+  await rxraft('transfer a');
+  await add();
+  await stopAll([third]);
+  for (const id of ['b', 'a']) await rxraft(`transfer ${id}`);
+  await add();
+  expect(await status()).toContain('an older rxraft or do not answer (c)');
+
+  third = start(current, 'c', c);
+  await until('the trigger has begun', async () => (await status()).includes('"active"'));
+  await add();
+  expect(await rxraft('get counts/seen')).toBe('1\n');
+  expect(await status()).not.toContain('has missed');
+
+  await stopAll([third]);
+  start(older, 'c', c);
+  await untilReady([c]);
+  for (const id of ['c', 'a']) {
+    await rxraft(`transfer ${id}`);
+    await add();
+    expect(await status()).toContain('seen of counts, which has missed changes');
+  }
+});
