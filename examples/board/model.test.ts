@@ -167,6 +167,24 @@ it(
   }),
 );
 
+it('a search finds the cards from before its trigger, and those that other code writes', async () => {
+  const cluster = new AppCluster(app({ seed }));
+  onTestFinished(() => cluster.stop());
+  await cluster.node('a').command.seed();
+  await Promise.all(cluster.ids.map((id) => cluster.node(id).stop()));
+  const rename = command.internal(({ db }) => db.cards.patch('y', { title: 'Xylophone' }));
+  const next = app({ ...model.groups, rename });
+  const node = cluster.start('a', next);
+  cluster.start('b', next);
+  const found = () =>
+    firstValueFrom(node.as(userOf('ann')).query.cards.search({ board, text: 'x' }));
+  await expect.poll(found).toEqual(['x']);
+  await node.command.rename();
+  expect(await found()).toEqual(['x', 'y']);
+  // The digest must not take the pass for news.
+  expect(await node.read((db) => db.cards.get('x')?.changedAt)).toBe(0);
+});
+
 it('refuses what a user may not do', async () => {
   const { ann, bob, cy, dan } = await startInRealTime();
   const own = await dan.command.boards.create('Mine');

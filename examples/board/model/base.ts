@@ -21,7 +21,8 @@ const Card = OnBoard.extend({
   column: z.enum(columns),
   rank: z.number(),
   tags: z.array(z.string()),
-  words: z.array(z.string()),
+  // The trigger `cards.indexWords` fills them in.
+  words: z.array(z.string()).default([]),
   changedAt: z.number(),
 });
 const Comment = OnBoard.extend({ card: Id, at: z.number(), by: z.string(), text: z.string() });
@@ -30,7 +31,7 @@ export type User = z.infer<typeof User>;
 export type Role = z.infer<typeof Role>;
 export type Card = z.infer<typeof Card>;
 
-export const { command, query, presence, task, app } = defineApp({
+export const { command, query, presence, task, trigger, app } = defineApp({
   user: User,
   tables: {
     boards: table(z.object({ title: z.string() })),

@@ -4,7 +4,7 @@ import { z } from 'zod';
 import type { CardView } from '../shared.js';
 import { columns } from '../shared.js';
 import type { command } from './base.js';
-import { Id, limits, OnBoard, OnCard, Title } from './base.js';
+import { Id, limits, OnBoard, OnCard, Title, trigger } from './base.js';
 import { purge } from './comments.js';
 import { editorCommand, memberQuery, withCard } from './guards.js';
 
@@ -26,6 +26,17 @@ function wordsOf(text: string): string[] {
   const plain = text.normalize('NFD').replace(/\p{M}/gu, '').normalize().toLowerCase();
   return plain.match(/[\p{L}\p{N}]+/gu) ?? [];
 }
+
+/** Keeps the search right after each write, also that of an import or the dashboard's editor. */
+export const indexWords = trigger(
+  'cards',
+  ({ db }, { key, after }) => {
+    if (!after) return;
+    const words = [after.title, ...after.tags].flatMap(wordsOf);
+    if (words.join() !== after.words.join()) db.cards.patch(key, { words });
+  },
+  { existing: true },
+);
 
 /** A rank just before a card, or else at the end. A move then writes only the moved card. */
 function rankBefore(db: ContextOf<typeof command>['db'], board: string, id: string | null): number {
@@ -61,7 +72,7 @@ export const add = editorCommand(NewCard, ({ db, now }, card): string => {
     throw new Refused('full', `A board has at most ${limits.cards} cards. Delete one first.`);
   const id = crypto.randomUUID();
   const rank = rankBefore(db, card.board, null);
-  db.cards.set(id, { ...card, rank, tags: [], words: wordsOf(card.title), changedAt: now });
+  db.cards.set(id, { ...card, rank, tags: [], changedAt: now });
   return id;
 });
 
@@ -71,8 +82,7 @@ export const edit = cardCommand(Edit, ({ db, now, card }, input) => {
   if (addTag && !tags.includes(addTag)) tags.push(addTag);
   if (tags.length > limits.tags)
     throw new Refused('full', `A card has at most ${limits.tags} tags.`);
-  const words = [title, ...tags].flatMap(wordsOf);
-  db.cards.patch(id, { title, tags, words, changedAt: now });
+  db.cards.patch(id, { title, tags, changedAt: now });
 });
 
 export const move = cardCommand(Move, ({ db, now }, { board, id, column, before }) =>
