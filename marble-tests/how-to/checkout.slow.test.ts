@@ -65,6 +65,7 @@ it('refunds a late payment under one key, although the leader is lost meanwhile'
   await shop.until(() => refunds().length === 1);
   await shop.failOver();
   await pay();
+  await shop.until(() => refunds().length === 2);
   expect(await stateAfter(1)).toBe('1 expired refunded');
   expect(refunds()).toEqual(['refund-p1', 'refund-p1']);
 });

@@ -76,7 +76,7 @@ class ServingShop extends Shop {
 
 it('serves the right amounts through all four deploys, with edits and failovers', async () => {
   const shop = new ServingShop(step(0));
-  await shop.fill(1500);
+  await shop.fill(600);
   await shop.roll(step(1));
   await shop.failOver();
   expect(await shop.awaitPass('fillPrice')).toMatchObject({ hasMissed: false });

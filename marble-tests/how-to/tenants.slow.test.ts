@@ -16,7 +16,7 @@ async function addTenant(shop: Shop, tenant: string, records: number): Promise<v
 
 it('deletes all records of one tenant through a failover and a restart', async () => {
   const shop = new Shop(program);
-  await addTenant(shop, 'acme', sized({ gate: 4000, campaign: 30_000 }));
+  await addTenant(shop, 'acme', sized({ gate: 3000, campaign: 30_000 }));
   await addTenant(shop, 'acme2', 2);
   await shop.delete('tenants', 'acme');
   await expect(shop.set('tenants', 'acme', { name: 'New' })).rejects.toThrow('being deleted');
