@@ -111,16 +111,21 @@ export interface TaskContext<User> {
   };
 }
 
-export interface TaskOptions<OnFailed = string> {
+export interface TaskOptions {
   /** Default 20, which take about 8 hours. */
   readonly attempts?: number;
   /** The first pause. It doubles, up to an hour. Default 1,000. */
   readonly backoffMs?: number;
   /** For one attempt. A new leader waits as long for an attempt of the old one. Default 30,000. */
   readonly timeoutMs?: number;
-  /** A command, or its name. It gets the input when the last attempt has failed. Default: none. */
-  readonly onFailed?: OnFailed;
+  /** The command that gets the input after the last attempt has failed. Default: none. */
+  readonly onFailed?: string;
 }
+
+export type TaskOptionsWith<Command> = Omit<TaskOptions, 'onFailed'> & {
+  /** A command, or its name. It gets the input when the last attempt has failed. Default: none. */
+  readonly onFailed?: string | Command;
+};
 
 /** A command without a schema ignores the input. */
 type CommandFor<Input, Args extends unknown[]> = Procedure<'command', boolean, Args> &
@@ -316,12 +321,12 @@ export interface AppBuilder<U extends Schema, Tables extends TableDefinitions> {
   readonly task: {
     <Args extends unknown[] = unknown[]>(
       run: (context: TaskContext<OutputOf<U>>) => ObservableInput<unknown>,
-      options?: TaskOptions<string | CommandFor<undefined, Args>>,
+      options?: TaskOptionsWith<CommandFor<undefined, Args>>,
     ): Procedure<'task', false, []>;
     <S extends Schema, Args extends unknown[] = unknown[]>(
       input: S,
       run: (context: TaskContext<OutputOf<U>>, input: OutputOf<S>) => ObservableInput<unknown>,
-      options?: TaskOptions<string | CommandFor<InputOf<S>, Args>>,
+      options?: TaskOptionsWith<CommandFor<InputOf<S>, Args>>,
     ): Procedure<'task', false, ArgsOf<InputOf<S>>>;
   };
   /**

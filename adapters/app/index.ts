@@ -27,6 +27,7 @@ export type {
   QueryContext,
   TaskContext,
   TaskOptions,
+  TaskOptionsWith,
   When,
 } from './define.js';
 export { AppError, Refused } from './errors.js';

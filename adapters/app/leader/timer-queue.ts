@@ -1,17 +1,17 @@
 /** Reads the timers of a queue in their order, and records their failures. */
 import type { Observable } from 'rxjs';
 import { map } from 'rxjs';
-import { errorMessage } from '../../errors.js';
 import { changesUnder } from '../../store/index.js';
 import type { AppState } from '../data/app-state.js';
 import { textOfKey, timersTable } from '../data/layout.js';
 import type { Reader } from '../data/reader.js';
-import type { App, Procedure, TaskOptions } from '../define.js';
+import type { App, Procedure, TaskOptionsWith } from '../define.js';
 import { namesOf, procedureOf } from '../procedures.js';
 import { AppError, codes, Refused } from '../errors.js';
 import { RanTooLong } from '../run-limit.js';
 import type { Selection } from '../table.js';
 import { taskTimes, timerTimes } from '../time-limits.js';
+import { messageWithTrigger } from '../trigger/blame.js';
 import { plainValues } from '../users.js';
 import type { Timer } from './context.js';
 import { setTimer, timersOf } from './context.js';
@@ -41,7 +41,7 @@ export function mayBeUnrun({ error = leaderWasLost }: Timer): boolean {
 export function optionsOf(
   app: App,
   { name, excused = 0 }: Timer,
-): typeof defaults & TaskOptions<string | Procedure> {
+): typeof defaults & TaskOptionsWith<Procedure> {
   const options = { ...defaults, ...procedureOf(app, name)?.options };
   return { ...options, attempts: options.attempts + excused };
 }
@@ -124,7 +124,7 @@ export function recordFailure(app: App, draft: Draft, entry: Entry, error: unkno
     ...firing,
     queue: isLast ? 'failed' : queue,
     at: draft.now + (isLast ? timerTimes.keepFailedMs : pauseMs),
-    error: errorMessage(error)
+    error: messageWithTrigger(error)
       .slice(0, 200)
       .replace(/\p{Surrogate}/gu, ''),
   });
