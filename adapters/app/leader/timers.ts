@@ -8,6 +8,7 @@ import type { AppState } from '../data/app-state.js';
 import { Reader } from '../data/reader.js';
 import { isUnavailable, Refused, WriteRefused } from '../errors.js';
 import type { Runtime } from '../runtime.js';
+import { triggerOf } from '../trigger/blame.js';
 import { reachable } from '../users.js';
 import type { TransactionPipeline } from './pipeline.js';
 import type { Timer } from './context.js';
@@ -152,7 +153,9 @@ export class Timers {
 
 /** Whether the command itself has decided against its work. Any other refusal needs an operator. */
 function isOwnRefusal(error: unknown): boolean {
-  return error instanceof Refused && !(error instanceof WriteRefused);
+  return (
+    error instanceof Refused && !(error instanceof WriteRefused) && triggerOf(error) === undefined
+  );
 }
 
 function blockedTables(state: AppState): string {
