@@ -1,4 +1,5 @@
 /** What a page and a node send each other, as JSON. */
+import type { Observable } from 'rxjs';
 import type { ErrorFields } from './errors.js';
 import type { Patch } from './patch.js';
 import type { PageRequest } from './table.js';
@@ -29,6 +30,15 @@ export interface CommandFrame extends Named {
   readonly withinMs?: number | undefined;
   /** An earlier sending has got no answer. */
   readonly again?: boolean | undefined;
+  /** Only in calls of the node's own program. A socket strips it. */
+  readonly local?: LocalCall;
+}
+
+export interface LocalCall {
+  /** The scope of the `requestId`. */
+  readonly owner: string;
+  /** Emits when the caller no longer waits. */
+  readonly aborted$: Observable<unknown> | undefined;
 }
 
 /**

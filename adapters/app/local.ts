@@ -2,17 +2,22 @@
 import { first, Observable, throwError } from 'rxjs';
 import { observablePromise } from '../clock/virtual-time.js';
 import type { Machine, NodeHandle, StartedNode } from '../replica/index.js';
-import { handleOf } from '../replica/index.js';
+import { handleOf, validateRequestId } from '../replica/index.js';
+import type { CallOptions } from './call-options.js';
+import { abortOf, callOptionsOf } from './call-options.js';
 import type { Api, Calls } from './client/api.js';
 import { apiOf } from './client/api.js';
 import { readTables } from './data/read.js';
 import type { App } from './define.js';
+import type { ErrorFields } from './errors.js';
 import { AppError, codes, errorOf, isRefusal } from './errors.js';
 import type { ServerFrame } from './frames.js';
 import { disconnectCall } from './leader/calls.js';
+import { outcomeRevision } from './leader/outcomes.js';
 import type { CallAs } from './leader/task-attempt.js';
 import type { Change } from './live/changes.js';
 import { changesOf } from './live/changes.js';
+import { aborted } from './live/command-stream.js';
 import { encodeInput } from './live/input.js';
 import type { AppReadOptions } from './live/logins.js';
 import { Sessions } from './live/sessions.js';
@@ -33,8 +38,14 @@ export type UserOf<A extends App> = InputOf<A['user']>;
 
 /** Its own `command` and `query` have the internal ones, which get null as their user. */
 export interface LocalApp<A extends App> extends NodeHandle, Api<A, false> {
-  /** All commands and queries, for a user. It needs no closing. Throws a TypeError. */
-  readonly as: (user: UserOf<A>) => Api<A, boolean>;
+  /**
+   * All commands and queries, for a user. It needs no closing. Throws a TypeError.
+   *
+   *     await node.as(user, { signal, requestId: request.get('Idempotency-Key') }).command.pay(7);
+   */
+  readonly as: ((user: UserOf<A>, options?: CallOptions) => Api<A, boolean>) &
+    // This signature fits `users.map(node.as)`.
+    ((user: UserOf<A>) => Api<A, boolean>);
   /** Reads once. Waits up to `timeoutMs` for a migration. Rejects with a RequestError. */
   readonly read: <Part>(
     selector: (db: ReadOnlyDatabase<A['tables']>) => Part,
@@ -87,7 +98,8 @@ function localApp<A extends App>(
       return ended;
     },
     ...apiOf<A, false>(own),
-    as: (user) => apiOf(localCalls(sessions, callerOf(app, user, true))),
+    as: (user: UserOf<A>, options?: CallOptions) =>
+      apiOf(localCalls(sessions, callerOf(app, user, true), callOptionsOf(options))),
     read: (selector, how) =>
       readTables(node, state, selector, how, sessions.logins.followerOf(how)),
     changes$: (table) => changesOf(sessions, table),
@@ -99,11 +111,17 @@ function localApp<A extends App>(
 }
 
 /** Uses the frames of a page, so that the server gets the same values in the same order. */
-export function localCalls(sessions: Sessions, caller: Caller): Calls {
+export function localCalls(
+  sessions: Sessions,
+  caller: Caller,
+  { signal, requestId }: CallOptions = {},
+): Calls {
   const {
     node: { scheduler, tracker },
     ended$,
   } = sessions;
+  // A page must not get the stored result of an internal command by naming its id.
+  const local = { owner: `server ${caller.id}`, aborted$: signal && abortOf(signal) };
   const receivers = new Map<unknown, (frame: Frame) => void>();
   let lastId = 0;
   const onFrame = (frame: Frame): void => receivers.get(frame.id)?.(frame);
@@ -116,6 +134,17 @@ export function localCalls(sessions: Sessions, caller: Caller): Calls {
     const cause = tracker.fault === null ? '' : `: ${errorMessage(tracker.fault)}`;
     return new AppError(codes.unavailable, `the node has stopped${cause}`);
   };
+  /** For an answer that is not stored: an earlier call with the id may have been applied. */
+  const unstoredError = (error: ErrorFields): AppError => {
+    const { gateway, runtime } = sessions;
+    const isUnknown =
+      requestId !== undefined &&
+      (error.code === codes.unavailable || error.code === codes.limit) &&
+      (gateway.hasEnded ||
+        !gateway.hasLeader ||
+        outcomeRevision(runtime.state, { owner: local.owner, requestId, sequence: 0 }) < Infinity);
+    return errorOf(isUnknown ? { ...error, outcome: 'unknown' } : error);
+  };
   const ask = (
     type: 'command' | 'subscribe',
     name: string,
@@ -124,21 +153,28 @@ export function localCalls(sessions: Sessions, caller: Caller): Calls {
     recovers?: boolean,
   ): Observable<unknown> =>
     new Observable((subscriber) => {
-      if (tracker.phase === 'ended') return subscriber.error(endedError());
+      const isCommand = type === 'command';
+      const fail = (error: ErrorFields, revision = 0): void =>
+        subscriber.error(isCommand && revision === 0 ? unstoredError(error) : errorOf(error));
+      const issue = isCommand && requestId !== undefined && validateRequestId(requestId);
+      if (issue) return subscriber.error(new AppError(codes.invalid, issue));
+      if (tracker.phase === 'ended') return fail(endedError().toJSON());
+      if (signal?.aborted) return fail(aborted.toJSON());
       sessions.logins.onCall(type);
       const id = (lastId += 1);
       receivers.set(id, (frame) => {
         if (frame.type !== 'error') subscriber.next(frame.value);
         else if (recovers && isRefusal(frame.error)) subscriber.next(errorOf(frame.error));
-        else subscriber.error(errorOf(frame.error));
+        else fail(frame.error, frame.revision);
         if (frame.type === 'result') subscriber.complete();
       });
       subscriber.add(() => {
         receivers.delete(id);
         session.receive({ id, type: 'unsubscribe' });
       });
+      if (isCommand) return session.receive({ id, type, name, input, requestId, local });
+      subscriber.add(local.aborted$?.subscribe(() => fail(aborted.toJSON())));
       session.receive({ id, type, name, input, page, recovers });
-      if (type === 'command') return;
       subscriber.add(
         ended$.subscribe(() =>
           tracker.fault ? subscriber.error(endedError()) : subscriber.complete(),

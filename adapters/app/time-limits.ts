@@ -47,6 +47,12 @@ export const nodeTimes = {
 };
 
 export const commandTimes = {
+  /** The wait in queues without `timeoutMs`. It outlasts a large burst, but not a proxy's 60 s. */
+  queueMs: 30 * second,
+  /** The leader returns a batch that has waited this long, because only its node has deadlines. */
+  leaderQueueMs: 500,
+  /** One timer checks the deadlines of all waiting commands this often. */
+  sweepMs: 100,
   /** A held or lost batch is sent again after this time, about one heartbeat. */
   retryMs: 50,
   /** A deposed leader may still answer within this time, which saves a repetition. */

@@ -2,6 +2,7 @@
 import type { Observable, SchedulerLike } from 'rxjs';
 import { asyncScheduler, filter, observeOn } from 'rxjs';
 import type { NodeId } from '../../lib/position.js';
+import type { CallOptions } from '../app/call-options.js';
 import type { Api, PageCalls, Target } from '../app/client/api.js';
 import { apiOf, targetOf } from '../app/client/api.js';
 import type { AppClient } from '../app/client/client.js';
@@ -175,7 +176,7 @@ function awaitingTimers(local: LocalApp<App>, state: AppState): LocalApp<App> {
   };
   return {
     ...withQueries(local),
-    as: (user) => withQueries(local.as(user)),
+    as: (user: unknown, options?: CallOptions) => withQueries(local.as(user, options)),
     changes$: (table) => extended(local.changes$(table)),
   };
 }

@@ -25,6 +25,8 @@ interface Command {
   /** The sendings that may have been applied. */
   unanswered: number;
   isCancelSent?: boolean;
+  /** From this time on, the node returns the last sending instead of beginning it. */
+  returnsAt?: number;
   /** See `Calls`. */
   readonly onShown: (() => void) | undefined;
 }
@@ -32,6 +34,8 @@ interface Command {
 const maxPending = 10_000;
 /** For nodes that do not name their limit. */
 const defaultWindow = 256;
+/** Covers the queue of the leader, and the way of an answer. */
+const maxReserveMs = 1500;
 const pauseMs = { minimum: 25, maximum: 500 };
 
 export class Commands {
@@ -52,6 +56,8 @@ export class Commands {
   private isPaused = false;
   private pause = Subscription.EMPTY;
   private refusals = 0;
+  /** A command has used up its time in the queues of the server. */
+  private isOverloaded = false;
   /** Why the commands wait. */
   private cause = '';
 
@@ -125,6 +131,7 @@ export class Commands {
     if (error?.outcome !== 'unknown') command.unanswered -= 1;
     // An answer with a revision is stored, and so covers all sendings.
     if (frame.revision === 0 && error?.code === codes.unavailable) {
+      this.isOverloaded ||= this.settings.now() >= (command.returnsAt ?? Infinity);
       if (!this.isPaused) this.onHeldUp(command, error);
       this.isPaused = true;
       // A node that names no limit has no stream, and would run the later commands.
@@ -172,7 +179,25 @@ export class Commands {
     return Math.min(pauseMs.maximum, this.settings.timeoutMs / 16);
   }
 
+  /** The node returns a command this long before its timeout, so that its outcome is known. */
+  private get reserveMs(): number {
+    return Math.min(maxReserveMs, this.settings.timeoutMs / 4);
+  }
+
+  /** Ends the commands whose timeout would pass while they are under way. */
+  private giveUpLate(): void {
+    const limit = this.settings.now() + 2 * this.reserveMs;
+    this.isOverloaded = false;
+    this.screen.step(() => {
+      for (const command of this.pending.values()) {
+        if (command.deadline > limit) return;
+        if (command.unanswered === 0) this.giveUp(command, this.timeoutError());
+      }
+    });
+  }
+
   private sendAgainLater(): void {
+    if (this.isOverloaded) this.giveUpLate();
     const delayMs = Math.min(pauseMs.minimum * (2 ** this.refusals++ - 1), this.longestPauseMs);
     // The pong renews `seen`.
     if (delayMs > 0) this.connection.send('{"id":0,"type":"ping"}');
@@ -203,7 +228,9 @@ export class Commands {
     const [oldest = command] = this.sent;
     const again = command.unanswered > 0 ? ',"again":true' : '';
     const leftMs = Math.max(Math.ceil(command.deadline - this.settings.now()), 0);
-    const within = command.receiver ? `,"withinMs":${leftMs}` : '';
+    const withinMs = Math.ceil(Math.max(leftMs - this.reserveMs, leftMs / 2));
+    const within = command.receiver ? `,"withinMs":${withinMs}` : '';
+    command.returnsAt = command.receiver ? this.settings.now() + withinMs : Infinity;
     const text =
       `${command.text.slice(0, -1)},"requestId":"${requestId}","sequence":${sequence},` +
       `"oldest":${oldest.id},"seen":${this.seen}${within}${again}}`;

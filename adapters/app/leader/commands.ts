@@ -2,6 +2,7 @@
 import type { SchedulerLike } from 'rxjs';
 import type { Receiver } from '../../clock/virtual-time.js';
 import { textCodec } from '../../codec/values.js';
+import { Overloaded } from '../../errors.js';
 import type { Answer } from '../answer.js';
 import { failure } from '../answer.js';
 import { ownKeys } from '../data/layout.js';
@@ -30,6 +31,8 @@ const maxAnswersLength = 256 << 10;
 
 const maxProven = 10_000;
 
+const overloaded = new Overloaded('the time in the queue of the leader');
+
 const done: Answer = { type: 'result', json: undefined };
 
 /** A call that only the node itself sends, beside the commands of the app. Returns its result. */
@@ -45,7 +48,16 @@ interface Ran {
   readonly faults: [error: unknown, source: string][];
 }
 
+/** A batch in the queue of the leader. */
+interface Queued {
+  readonly since: number;
+  readonly callsBefore: number;
+  turns: number;
+  hasBegun: boolean;
+}
+
 export class Commands {
+  private callsBegun = 0;
   private failoverAt: number | null = null;
   /** The users and names of the unmarked calls that have run since then. */
   private readonly proven = new Set<string>();
@@ -79,7 +91,18 @@ export class Commands {
       if (!isUnavailable(error) || batch.seen === null) return receiver.reject(error);
       receiver.resolve(encodeOutcomes([{ answer: this.heldAnswer(batch, error), revision: 0 }]));
     };
-    this.pipeline.run((draft) => this.runBatch(draft, batch), { resolve, reject });
+    const since = this.scheduler.now();
+    const queued = { since, callsBefore: this.callsBegun, turns: 0, hasBegun: false };
+    this.pipeline.run((draft) => this.runBatch(draft, batch, queued), { resolve, reject });
+  }
+
+  /**
+   * A batch that has waited long behind other commands goes back to its node, which sends the calls
+   * again that are still wanted. Its second turn is exempt, so that no announcement is in vain.
+   */
+  private mustReturn({ since, callsBefore, turns, hasBegun }: Queued): boolean {
+    if (hasBegun || turns === 2 || callsBefore === this.callsBegun) return false;
+    return this.scheduler.now() - since > commandTimes.leaderQueueMs;
   }
 
   private heldAnswer({ isTrusted }: Batch, error: AppError): Answer {
@@ -88,7 +111,10 @@ export class Commands {
   }
 
   /** Throws if the first call has to be sent again. */
-  private runBatch(draft: Draft, batch: Batch): Ran {
+  private runBatch(draft: Draft, batch: Batch, queued: Queued): Ran {
+    queued.turns += 1;
+    // A node without batches would not send it again.
+    if (batch.seen !== null && this.mustReturn(queued)) throw overloaded;
     if (batch.seen && isOutdated(draft, batch.seen)) {
       throw new AppError(codes.unavailable, 'the command was under way for too long');
     }
@@ -111,6 +137,8 @@ export class Commands {
     let length = 0;
     let held: Outcome | undefined;
     for (const command of this.pipeline.admit(draft, commands)) {
+      queued.hasBegun = true;
+      this.callsBegun += 1;
       try {
         const run = (): Answer => this.runOne(draft, batch, command, ran);
         const outcome = runOnce(draft, this.runtime.limits, command.call, run);

@@ -4,6 +4,9 @@
  * One batch is under way at a time, and it begins with the oldest command that has no outcome. So a
  * batch that arrives late, or through another node, has only stored outcomes before its next run. A
  * command that is given up with an unknown outcome leaves a cancellation in its place.
+ *
+ * A command that is past its deadline is not sent again. If it is under way, its answer is awaited,
+ * so that its outcome is known: a busy leader soon returns the batch.
  */
 import type { SchedulerLike } from 'rxjs';
 import { Subscription } from 'rxjs';
@@ -16,11 +19,15 @@ import type { Batch, Call, CallOutcome } from '../leader/calls.js';
 import { encodedNull, maxCalls } from '../leader/calls.js';
 import { commandTimes } from '../time-limits.js';
 import type { Caller } from '../users.js';
+import type { BatchSlots } from './batch-slots.js';
 
 export interface StreamHost {
   readonly scheduler: SchedulerLike;
   readonly timeoutMs: number;
+  /** How long a command may wait in all queues, unless its frame says so. */
+  readonly queueMs: number;
   readonly lanes: Lanes;
+  readonly slots: BatchSlots;
   readonly hasLeader: boolean;
   readonly hasEnded: boolean;
   /** One attempt. */
@@ -40,6 +47,10 @@ interface Entry {
   /** Counts the commands of the stream. */
   readonly position: number;
   readonly since: number;
+  deadline: number;
+  aborting: Subscription | undefined;
+  /** Its caller has an outcome. */
+  isAnswered: boolean;
   /** Of this node, for a frame without a request id. */
   lane: Lane | null;
   /** The attempts that may have been applied. */
@@ -52,7 +63,15 @@ const maxBatchBytes = 256 << 10;
 /** A lost attempt may have been slow code, so the timeout begins anew, this often. */
 const maxRenewals = 3;
 
-const tooLate = new AppError(codes.unavailable, 'the command has waited beyond its timeout');
+export const overloaded = new AppError(
+  codes.unavailable,
+  'the server is overloaded: the command has waited behind others until its timeoutMs. ' +
+    'Try again later, or send fewer commands at once',
+);
+
+const overloadAnswer = failure(overloaded);
+
+export const aborted = new AppError(codes.unavailable, 'the signal was aborted');
 
 export const afterRefusal = new AppError(codes.unavailable, 'an earlier command must come first');
 
@@ -61,7 +80,10 @@ export class CommandStream {
   private sent: { readonly entries: readonly Entry[]; readonly at: number } | null = null;
   private timer = Subscription.EMPTY;
   private batchSize = maxCalls;
-  /** The time behind other commands does not count towards the timeout. */
+  /** Why the commands wait. */
+  private cause: Answer = overloadAnswer;
+  private hasAborted = false;
+  /** The wait for a leader counts from here. */
   private failingSince = -Infinity;
   private isFailing = false;
   private pushed = 0;
@@ -78,8 +100,38 @@ export class CommandStream {
   push(command: StreamedCommand): void {
     const since = this.host.scheduler.now();
     const position = (this.pushed += 1);
-    const entry = { command, position, since, lane: null, lost: 0, isCancelled: false };
-    if (this.entries.push(entry) === 1) this.after(0, () => this.send());
+    const { withinMs = this.host.queueMs, local } = command.frame;
+    const entry: Entry = {
+      command,
+      position,
+      since,
+      deadline: since + withinMs,
+      aborting: local?.aborted$?.subscribe(() => this.onAborted(entry)),
+      isAnswered: false,
+      lane: null,
+      lost: 0,
+      isCancelled: false,
+    };
+    if (this.entries.push(entry) === 1) this.sendAfter(0);
+  }
+
+  /** Ends the commands that are late or aborted, and not under way. */
+  sweep(): void {
+    const now = this.host.scheduler.now();
+    const isOver = (entry: Entry): boolean =>
+      !entry.isCancelled && !this.isUnderWay(entry) && (entry.isAnswered || now > entry.deadline);
+    // Deadlines grow along the stream, except for those that a lost attempt has renewed.
+    const first = this.entries.find(
+      (entry) => isOver(entry) || (entry.lost === 0 && !this.isUnderWay(entry)),
+    );
+    if (!this.hasAborted && !(first && isOver(first))) return;
+    this.hasAborted &&= this.sent !== null;
+    this.giveUp(this.cause, isOver);
+    this.notifyWaiting();
+    if (this.entries.length > 0) return;
+    this.timer.unsubscribe();
+    this.host.slots.release(this.send);
+    this.onIdle();
   }
 
   /** Calls back when the commands up to now have outcomes. Returns a function that cancels. */
@@ -90,9 +142,26 @@ export class CommandStream {
   }
 
   onLeaderChanged(): void {
-    if (this.sent === null) return this.after(0, () => this.send());
+    if (this.sent === null) return this.sendAfter(0);
     const lost = new AppError(codes.unavailable, 'the leader was lost', 'unknown');
     this.after(this.host.hasEnded ? 0 : commandTimes.lastAnswersMs, () => this.onEnd(lost));
+  }
+
+  private isUnderWay({ position }: Entry): boolean {
+    return position <= (this.sent?.entries.at(-1)?.position ?? 0);
+  }
+
+  private onAborted(entry: Entry): void {
+    const mayBeApplied = entry.lost > 0 || this.isUnderWay(entry);
+    this.hasAborted = true;
+    this.answer(entry, unstored(entry.command.frame, failure(aborted), mayBeApplied));
+  }
+
+  private answer(entry: Entry, outcome: CallOutcome): void {
+    if (entry.isAnswered) return;
+    entry.isAnswered = true;
+    entry.aborting?.unsubscribe();
+    entry.command.onOutcome(outcome);
   }
 
   private notifyWaiting(): void {
@@ -109,12 +178,14 @@ export class CommandStream {
     this.timer = this.host.scheduler.schedule(work, delayMs);
   }
 
-  private send(): void {
-    const [{ command, since }] = this.entries as [Entry];
-    if (this.host.scheduler.now() - since > (command.frame.withinMs ?? Infinity)) {
-      this.endFirst(failure(tooLate));
-      if (this.entries.length === 0) return this.onIdle();
-    }
+  private sendAfter(delayMs: number): void {
+    this.after(delayMs, () => this.host.slots.request(this.send));
+  }
+
+  private readonly send = (): void => {
+    this.timer.unsubscribe();
+    this.sweep();
+    if (this.entries.length === 0) return;
     const { encodedUser: user, isTrusted } = this.caller;
     const entries: Entry[] = [];
     let bytes = 0;
@@ -129,14 +200,21 @@ export class CommandStream {
     this.host.send({ user, isTrusted, seen, calls }, (result) => {
       if (this.sent === sent) this.onEnd(result);
     });
-  }
+  };
 
   private callOf(entry: Entry): Call {
     const { frame, input } = entry.command;
     if (frame.requestId !== undefined) {
-      const { name, requestId, sequence = 0, oldest, again = false } = frame;
-      const isRepeated = entry.lost > 0 || (oldest === undefined ? null : again);
-      return { name, input, owner: this.caller.id, requestId, sequence, isRepeated };
+      const { name, requestId, sequence = 0, oldest, again = false, local } = frame;
+      const isRepeated = entry.lost > 0 || (oldest === undefined && !local ? null : again);
+      return {
+        name,
+        input,
+        owner: local?.owner ?? this.caller.id,
+        requestId,
+        sequence,
+        isRepeated,
+      };
     }
     const { requestId, sequence } = (entry.lane ??= this.host.lanes.take());
     const call = {
@@ -153,17 +231,19 @@ export class CommandStream {
   private onEnd(result: readonly CallOutcome[] | AppError): void {
     const { entries = [], at = 0 } = this.sent ?? {};
     this.sent = null;
+    this.cause = overloadAnswer;
+    this.host.slots.release(this.send);
     this.timer.unsubscribe();
     const delayMs =
       result instanceof AppError ? this.onFailure(entries, at, result) : this.onOutcomes(result);
     this.notifyWaiting();
     if (this.entries.length === 0) this.onIdle();
-    else this.after(delayMs, () => this.send());
+    else this.sendAfter(delayMs);
   }
 
   /** Returns the time until the next batch. */
   private onOutcomes(outcomes: readonly CallOutcome[]): number {
-    const { scheduler, timeoutMs } = this.host;
+    const { scheduler, timeoutMs, queueMs } = this.host;
     const now = scheduler.now();
     const open = new Map<Entry, Answer>();
     // What the leader does not run is sent in vain.
@@ -173,14 +253,19 @@ export class CommandStream {
       const outcome = outcomes[at] as CallOutcome;
       if (outcome.revision === 0) return void open.set(entry, outcome.answer);
       this.release(entry);
-      if (!entry.isCancelled) entry.command.onOutcome(outcome);
+      this.answer(entry, outcome);
     });
+    // A held command ends a little early, so that those behind it still have time.
+    const reserveMs =
+      this.entries.length > 0 ? Math.max(queueMs / 10, 2 * commandTimes.retryMs) : 0;
+    const holdMs = Math.min(timeoutMs, queueMs - reserveMs);
     this.entries.unshift(...open.keys());
     let delayMs = open.size > 0 ? commandTimes.retryMs : 0;
     for (const [entry, answer] of open) {
       const isHeldUp = answer.type === 'error' && answer.error.code === codes.unavailable;
       const isRepeatedByPage = entry.command.frame.oldest !== undefined;
-      if (isHeldUp && !isRepeatedByPage && now < entry.since + timeoutMs) continue;
+      if (isHeldUp) this.cause = answer;
+      if (isHeldUp && !isRepeatedByPage && now < entry.since + holdMs) continue;
       this.giveUp(answer, (each) => each === entry);
       delayMs = 0;
     }
@@ -188,8 +273,12 @@ export class CommandStream {
   }
 
   private onFailure(sent: readonly Entry[], sentAt: number, error: AppError): number {
-    const { scheduler, hasLeader, hasEnded, timeoutMs } = this.host;
+    const { scheduler, hasLeader, hasEnded, timeoutMs, queueMs } = this.host;
     const now = scheduler.now();
+    if (error === overloaded && !hasEnded) {
+      this.isFailing = false;
+      return Math.max(sentAt + commandTimes.retryMs - now, 0);
+    }
     if (error.code !== codes.unavailable) {
       // Find the command that is too large for the log.
       this.batchSize = 1;
@@ -198,9 +287,14 @@ export class CommandStream {
     const isLost = error.outcome === 'unknown';
     if (isLost) for (const entry of sent) entry.lost += 1;
     const isRenewed = !this.isFailing || (isLost && (sent[0]?.lost ?? 0) <= maxRenewals);
-    if (isRenewed && now - sentAt < commandTimes.renewableMs) this.failingSince = now;
+    if (isRenewed && now - sentAt < commandTimes.renewableMs) {
+      this.failingSince = now;
+      for (const entry of isLost ? sent : []) {
+        if (entry.command.frame.withinMs === undefined) entry.deadline = now + queueMs;
+      }
+    }
     this.isFailing = true;
-    const answer = failure(new AppError(error.code, error.message));
+    const answer = (this.cause = failure(new AppError(error.code, error.message)));
     this.giveUp(answer, (entry) => hasEnded || (!entry.isCancelled && this.timeLeft(entry) <= 0));
     const next = this.entries.find((entry) => !entry.isCancelled);
     if (hasLeader) return commandTimes.retryMs;
@@ -224,7 +318,7 @@ export class CommandStream {
       if (!isInterrupted && !isOver(entry)) return true;
       const { command, lane, lost, isCancelled } = entry;
       const own = isInterrupted ? failure(afterRefusal) : answer;
-      if (!isCancelled) command.onOutcome(unstored(command.frame, own, lost > 0));
+      this.answer(entry, unstored(command.frame, own, lost > 0));
       // `connect` may send this command again, so the later ones must not run.
       isInterrupted ||= command.frame.sequence !== undefined;
       entry.isCancelled = lane !== null && lost > 0 && !isCancelled && !this.host.hasEnded;
@@ -242,14 +336,16 @@ export class CommandStream {
 
 /**
  * Such an answer covers only one sending. `connect` counts its sendings, but other clients that
- * choose a request id may have sent the command before. `wasLost`: this node has.
+ * choose a request id may have sent the command before. `wasLost`: this node has. For the
+ * request ids of the program, `localCalls` decides.
  */
 export function unstored(frame: CommandFrame, answer: Answer, wasLost = false): CallOutcome {
   if (answer.type !== 'error') {
     const error = wasLost && new AppError(codes.full, 'the store is full', 'unknown');
     return { answer: error ? failure(error) : answer, revision: 0 };
   }
-  const isUnknown = wasLost || (frame.requestId !== undefined && frame.sequence === undefined);
+  const { requestId, sequence, local } = frame;
+  const isUnknown = wasLost || (requestId !== undefined && sequence === undefined && !local);
   const outcome = isUnknown ? 'unknown' : answer.error.outcome;
   return { answer: { type: 'error', error: { ...answer.error, outcome } }, revision: 0 };
 }

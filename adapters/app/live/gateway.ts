@@ -1,5 +1,5 @@
 /** The way of all sessions of a node to the leader. */
-import type { SchedulerLike, TeardownLogic } from 'rxjs';
+import type { SchedulerLike, Subscription, TeardownLogic } from 'rxjs';
 import {
   BehaviorSubject,
   defer,
@@ -24,10 +24,11 @@ import { patienceMsFor } from '../leader/announcements.js';
 import type { Batch, CallOutcome } from '../leader/calls.js';
 import { decodeOutcomes, encodeBatch } from '../leader/calls.js';
 import type { Runtime } from '../runtime.js';
-import { nodeTimes, pageTimes } from '../time-limits.js';
+import { commandTimes, nodeTimes, pageTimes } from '../time-limits.js';
 import type { Caller } from '../users.js';
+import { BatchSlots } from './batch-slots.js';
 import type { StreamHost } from './command-stream.js';
-import { CommandStream } from './command-stream.js';
+import { aborted, CommandStream, overloaded } from './command-stream.js';
 import { encodeInput } from './input.js';
 
 export class Gateway implements StreamHost {
@@ -35,12 +36,15 @@ export class Gateway implements StreamHost {
   /** Emits when this node could not confirm that it is up to date. */
   readonly stalled$ = new Subject<void>();
   readonly lanes = new Lanes();
+  readonly slots: BatchSlots;
   readonly timeoutMs: number;
+  readonly queueMs: number;
   /** Those that have commands. */
   private readonly streams = new Map<unknown, CommandStream>();
   private readonly waiting = new Set<() => void>();
   /** The commands of the server that have no outcome yet. */
   private readonly ownPending$ = new BehaviorSubject(0);
+  private sweeping: Subscription | null = null;
   private isClosing = false;
   private isConfirming = false;
 
@@ -50,9 +54,13 @@ export class Gateway implements StreamHost {
   ) {
     this.scheduler = node.upkeep;
     this.timeoutMs = node.timeoutMs;
+    // With 0, a program only declines to wait for a leader.
+    this.queueMs = node.options.timeoutMs ? node.timeoutMs : commandTimes.queueMs;
+    this.slots = new BatchSlots(this.scheduler);
     const { leader$, phase$ } = node.tracker;
     merge(leader$.pipe(distinctUntilChanged()), phase$).subscribe(() => {
       for (const stream of this.streams.values()) stream.onLeaderChanged();
+      if (this.hasEnded) this.sweeping?.unsubscribe();
     });
   }
 
@@ -142,11 +150,22 @@ export class Gateway implements StreamHost {
     const { streams } = this;
     const stream = streams.get(key) ?? new CommandStream(this, caller, () => streams.delete(key));
     streams.set(key, stream);
+    this.sweepLater();
     return stream;
+  }
+
+  private sweepLater(): void {
+    if (this.sweeping !== null || this.streams.size === 0 || this.hasEnded) return;
+    this.sweeping = this.scheduler.schedule(() => {
+      this.sweeping = null;
+      for (const stream of this.streams.values()) stream.sweep();
+      this.sweepLater();
+    }, commandTimes.sweepMs);
   }
 
   private failed(answer: NodeAnswer | Failure, { isTrusted }: Batch): AppError {
     const isRefused = answer.type === 'refused';
+    if (isRefused && answer.reason === 'overloaded') return overloaded;
     const code = isRefused && answer.reason === 'tooLarge' ? codes.limit : codes.unavailable;
     const { id } = this.node.options;
     // A migrating leader without batches makes the forwarding wait, as if there were none.
@@ -200,7 +219,7 @@ function measured({ answer, revision }: CallOutcome): NodeAnswer | Failure {
   if (revision > 0 || answer.type !== 'error') return answered;
   const { code, outcome, message: text } = answer.error;
   if (code !== codes.unavailable) return answered;
-  return outcome === 'unknown'
-    ? { type: outcome, text }
-    : { type: 'refused', reason: 'noLeader', text };
+  const reason =
+    text === overloaded.message || text === aborted.message ? 'overloaded' : 'noLeader';
+  return outcome === 'unknown' ? { type: outcome, text } : { type: 'refused', reason, text };
 }
