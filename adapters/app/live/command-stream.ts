@@ -83,6 +83,8 @@ export class CommandStream {
   /** Why the commands wait. */
   private cause: Answer = overloadAnswer;
   private hasAborted = false;
+  /** Of all commands so far. Most streams end before it, and so cost a sweep nothing. */
+  private firstDeadline = Infinity;
   /** The wait for a leader counts from here. */
   private failingSince = -Infinity;
   private isFailing = false;
@@ -112,12 +114,29 @@ export class CommandStream {
       lost: 0,
       isCancelled: false,
     };
+    this.firstDeadline = Math.min(this.firstDeadline, entry.deadline);
     if (this.entries.push(entry) === 1) this.sendAfter(0);
   }
 
   /** Ends the commands that are late or aborted, and not under way. */
-  sweep(): void {
-    const now = this.host.scheduler.now();
+  sweep(now: number): void {
+    if (now > this.firstDeadline || this.hasAborted) this.endOverdue(now);
+  }
+
+  /** Calls back when the commands up to now have outcomes. Returns a function that cancels. */
+  afterCommands(onEnded: () => void): () => void {
+    this.waiting.set(onEnded, this.pushed);
+    this.notifyWaiting();
+    return () => void this.waiting.delete(onEnded);
+  }
+
+  onLeaderChanged(): void {
+    if (this.sent === null) return this.sendAfter(0);
+    const lost = new AppError(codes.unavailable, 'the leader was lost', 'unknown');
+    this.after(this.host.hasEnded ? 0 : commandTimes.lastAnswersMs, () => this.onEnd(lost));
+  }
+
+  private endOverdue(now: number): void {
     const isOver = (entry: Entry): boolean =>
       !entry.isCancelled && !this.isUnderWay(entry) && (entry.isAnswered || now > entry.deadline);
     // Deadlines grow along the stream, except for those that a lost attempt has renewed.
@@ -132,19 +151,6 @@ export class CommandStream {
     this.timer.unsubscribe();
     this.host.slots.release(this.send);
     this.onIdle();
-  }
-
-  /** Calls back when the commands up to now have outcomes. Returns a function that cancels. */
-  afterCommands(onEnded: () => void): () => void {
-    this.waiting.set(onEnded, this.pushed);
-    this.notifyWaiting();
-    return () => void this.waiting.delete(onEnded);
-  }
-
-  onLeaderChanged(): void {
-    if (this.sent === null) return this.sendAfter(0);
-    const lost = new AppError(codes.unavailable, 'the leader was lost', 'unknown');
-    this.after(this.host.hasEnded ? 0 : commandTimes.lastAnswersMs, () => this.onEnd(lost));
   }
 
   private isUnderWay({ position }: Entry): boolean {
@@ -184,7 +190,8 @@ export class CommandStream {
 
   private readonly send = (): void => {
     this.timer.unsubscribe();
-    this.sweep();
+    const now = this.host.scheduler.now();
+    this.sweep(now);
     if (this.entries.length === 0) return;
     const { encodedUser: user, isTrusted } = this.caller;
     const entries: Entry[] = [];
@@ -194,7 +201,7 @@ export class CommandStream {
       if (entries.length === this.batchSize || (entries.length > 0 && bytes > maxBatchBytes)) break;
       entries.push(entry);
     }
-    const sent = (this.sent = { entries, at: this.host.scheduler.now() });
+    const sent = (this.sent = { entries, at: now });
     const calls = entries.map((entry) => this.callOf(entry));
     const seen = entries[0]?.command.frame.seen ?? 0;
     this.host.send({ user, isTrusted, seen, calls }, (result) => {
@@ -232,6 +239,7 @@ export class CommandStream {
     const { entries = [], at = 0 } = this.sent ?? {};
     this.sent = null;
     this.cause = overloadAnswer;
+    this.host.slots.onAnswer(result === overloaded);
     this.host.slots.release(this.send);
     this.timer.unsubscribe();
     const delayMs =

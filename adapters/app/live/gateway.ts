@@ -158,7 +158,8 @@ export class Gateway implements StreamHost {
     if (this.sweeping !== null || this.streams.size === 0 || this.hasEnded) return;
     this.sweeping = this.scheduler.schedule(() => {
       this.sweeping = null;
-      for (const stream of this.streams.values()) stream.sweep();
+      const now = this.scheduler.now();
+      for (const stream of this.streams.values()) stream.sweep(now);
       this.sweepLater();
     }, commandTimes.sweepMs);
   }
