@@ -81,7 +81,7 @@ it('pages and searches a table, and shows markup as text', async () => {
   await expect.poll(keys).toHaveLength(10);
   await page.getByLabel('Search by').selectOption('byState');
   await page.getByLabel('isOpen').fill('true');
-  await page.getByLabel('points').pressSequentially('> 57');
+  await page.getByRole('searchbox', { name: 'points' }).pressSequentially('> 57');
   await press('Last first');
   await expect.poll(keys).toEqual([markup, 't1059', 't1058']);
   await expectReadable(page);
