@@ -37,7 +37,7 @@ export type ArchiveStatus = v.InferOutput<typeof archiveStatus>;
 const triggerStatus = v.object({
   name: v.string(),
   table: v.string(),
-  /** `waiting`: it has not begun. `absent`: the data has it, but the program of this node does not. */
+  /** `waiting`: it has not begun. `absent`: the program of this node lacks it. */
   phase: v.picklist(['waiting', 'passing', 'active', 'absent']),
   /** A leader without the trigger has written to its table. */
   hasMissed: v.boolean(),

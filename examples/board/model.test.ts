@@ -167,7 +167,7 @@ it(
   }),
 );
 
-it('a search finds the cards from before its trigger, and those that other code writes', async () => {
+it('a search finds cards from before its trigger, and those that other code writes', async () => {
   const cluster = new AppCluster(app({ seed }));
   onTestFinished(() => cluster.stop());
   await cluster.node('a').command.seed();

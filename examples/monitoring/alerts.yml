@@ -106,7 +106,7 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: '{{ $labels.instance }} has failed tasks or a problem with its data: see rxraft status'
+          summary: '{{ $labels.instance }} has failed tasks, a long pass or a problem with its data: see rxraft status'
       # Several nodes report the same trigger, and the leader may change.
       - alert: RxraftTriggerMissedChanges
         expr: max without (instance) (rxraft_app_trigger_missed_changes) == 1

@@ -11,9 +11,10 @@ afterEach(cleanUp);
 it('waits for an older member, even a stopped one, and reports when one has led', async () => {
   const [older] = releasesWithFiles as [Version];
   const [a = '', b = '', c = ''] = await freeAddresses(3);
+  const peers = `a=${a},b=${b},c=${c}`;
   const folder = temporaryFolder();
   const start = (version: Version, id: string, address: string): Run => {
-    const flags = `--id ${id} --data ${folder}/${id} --listen ${address} --peers a=${a},b=${b},c=${c}`;
+    const flags = `--id ${id} --data ${folder}/${id} --listen ${address} --peers ${peers}`;
     const more = version === current ? ['--trigger'] : [];
     return version.start([...flags.split(' '), ...more], 'marble-tests/releases/counter-app.mjs');
   };

@@ -15,7 +15,7 @@ export interface TriggerChange<Row> {
   readonly before: Row | undefined;
   /** Undefined: the record is deleted. */
   readonly after: Row | undefined;
-  /** Set while this migration of the table is open. The records may then have older shapes. */
+  /** Set if this migration writes, or an operator during it. The records may have older shapes. */
   readonly migration?: string;
 }
 

@@ -22,7 +22,7 @@ export function triggerNotices(state: AppState): string[] {
   const passes = triggerStatuses(state).flatMap(({ name, pass }) => {
     if (pass === undefined) return [];
     const text = `has an open pass of the trigger ${name}: ${pass.done} of ${pass.total} records`;
-    const failure = ', and it has failed at the next one: see onError of the leader';
+    const failure = ', and it has failed at the next one: see the dashboard, or onError';
     return `${text} are done${pass.hasFailed ? failure : ''}`;
   });
   return [...triggerMismatches(state), ...passes, waitingNotice(state.triggers) ?? []].flat();
@@ -35,7 +35,8 @@ export function triggerMismatches({ triggers }: AppState): string[] {
     const { name, table, pass, isRemoved } = entry;
     const own = findTrigger(declared, entry);
     const hasMissed = entry.hasMissed || hasOlderWrites;
-    const subject = `the trigger ${name} of ${table}${hasMissed ? ', which has missed changes' : ''}`;
+    const missed = hasMissed ? ', which has missed changes' : '';
+    const subject = `the trigger ${name} of ${table}${missed}`;
     if (own === undefined) {
       const advice = `run the program that has it, or confirm its removal with rxraft dismiss`;
       return isRemoved ? [] : `lacks ${subject}: ${advice} ${name}`;

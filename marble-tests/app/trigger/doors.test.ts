@@ -39,7 +39,7 @@ it('shrinks the batches of imports and migrations', async () => {
   expect(shop.reported).toEqual([]);
 });
 
-it('ends an import at the record whose trigger throws, and keeps the text on the leader', async () => {
+it('ends an import where a trigger throws, and keeps the text on the leader', async () => {
   const picky = trigger('orders', (_, { key }) => {
     if (key === '3') throw new Error('a secret');
   });

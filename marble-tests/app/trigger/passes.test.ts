@@ -35,7 +35,7 @@ it('tells a live query when the pass is complete', async () => {
   expect(seen).toEqual([false, 499_500]);
 });
 
-it('shows each record once to triggers that write their own table during their passes', async () => {
+it('shows each record once to triggers that write their own table', async () => {
   const restless = trigger(
     'orders',
     (context, change) => {
