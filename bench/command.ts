@@ -28,6 +28,7 @@ import { startPart } from './start/part.js';
 import { storePart } from './store/part.js';
 import { table } from './table.js';
 import { transfersPart } from './transfers/part.js';
+import { triggersPart } from './triggers/part.js';
 
 interface Options {
   readonly quick: boolean;
@@ -49,6 +50,7 @@ export const parts: readonly Part[] = [
     archivePart,
     capacityPart,
     importPart,
+    triggersPart,
     restartPart,
     largePart,
     sizePart,
