@@ -105,7 +105,12 @@ async function writeRows(folder: string, { effort, progress }: Context): Promise
 async function passRows(filled: string, { effort, progress }: Context): Promise<Row[]> {
   const addresses = await freeAddresses(3);
   const first = new Shop(filled, addresses);
-  await first.ask('fill', storedRecords).finally(() => first.stop());
+  try {
+    await first.ask('fill', storedRecords);
+    await first.ask('leads');
+  } finally {
+    await first.stop();
+  }
   const all = [256, 16, 1, 0].map((callers): PassRates => ({
     callers,
     during: [],
