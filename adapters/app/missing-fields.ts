@@ -9,7 +9,9 @@ import {
   ignoreElements,
   interval,
   map,
+  merge,
   mergeMap,
+  of,
   startWith,
   switchMap,
   take,
@@ -49,18 +51,25 @@ export function warnOfMissingFields(runtime: Runtime, node: NodeView): Observabl
 }
 
 /** While a node replays its log, it has records that later entries repair or delete. */
-function caughtUp({ tracker, lastPosition }: NodeView): Observable<unknown> {
-  const lastIndex = (): number => Math.max(tracker.knownCommitIndex, lastPosition().index);
-  return tracker.leader$.pipe(
-    filter((leader) => leader !== null),
-    map(lastIndex),
-    switchMap((target) =>
-      tracker.applied$.pipe(
+function caughtUp({ tracker, input$, lastPosition }: NodeView): Observable<unknown> {
+  const leaderCommit$ = input$.pipe(
+    mergeMap((input) =>
+      input.type === 'received' && input.message.type === 'appendEntriesCall'
+        ? [input.message.commitIndex]
+        : [],
+    ),
+  );
+  const ownEnd$ = tracker.whileLeader(of(0)).pipe(map(() => lastPosition().index));
+  return merge(leaderCommit$, ownEnd$).pipe(
+    take(1),
+    switchMap((known) => {
+      const end = lastPosition().index;
+      return tracker.applied$.pipe(
         startWith(tracker.current.appliedIndex),
         // The leader may truncate the log.
-        filter((appliedIndex) => appliedIndex >= Math.min(target, lastIndex())),
-      ),
-    ),
+        filter((index) => index >= known && index >= Math.min(end, lastPosition().index)),
+      );
+    }),
     take(1),
   );
 }

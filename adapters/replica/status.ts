@@ -63,7 +63,7 @@ type Current<T> = Observable<T> & { readonly value: T };
 
 /** The status for its readers: see `StatusTracker`. */
 export interface TrackedStatus extends Readonly<
-  Pick<StatusTracker, 'current' | 'phase' | 'knownCommitIndex' | 'whileLeader'>
+  Pick<StatusTracker, 'current' | 'phase' | 'whileLeader'>
 > {
   readonly status$: Observable<ReplicaStatus>;
   readonly leader$: Current<NodeId | null>;

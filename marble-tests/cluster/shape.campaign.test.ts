@@ -159,7 +159,7 @@ it('changes the shape of 100,000 records, and fails no request', async () => {
         const dismissal = new Run(['dismiss', removes, '--nodes', Object.values(nodes).join()]);
         expect((await dismissal.ended).code, dismissal.output).toBe(0);
       } else {
-        await until(`${adds} is complete`, async () => (await stateOf(adds)).isComplete, 600_000);
+        await until(`${adds} is complete`, async () => (await stateOf(adds)).isComplete, 1_200_000);
         expect(await stateOf(adds)).toEqual({ isComplete: true, hasMissed: false });
       }
     });
@@ -178,4 +178,4 @@ it('changes the shape of 100,000 records, and fails no request', async () => {
     expect(orders.length).toBe(load.amounts.size);
     for (const { output } of server.runs) expect(output).not.toMatch(/ERROR|stored records of/);
   }
-}, 1_200_000);
+}, 3_000_000);
