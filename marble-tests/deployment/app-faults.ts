@@ -92,7 +92,7 @@ async function slowPages(cluster: AppCluster, direction: 'up' | 'down'): Promise
 }
 
 /** A follower falls behind, and its commands arrive late. */
-async function slowNode(cluster: AppCluster): Promise<void> {
+async function slowNode(cluster: WorkloadCluster): Promise<void> {
   const { sockets, random } = cluster;
   const member = cluster.any(await cluster.elected());
   const isUp = random.chance(0.5);
@@ -143,7 +143,7 @@ async function delayCommands(cluster: AppCluster): Promise<void> {
 }
 
 /** Each leader is cut off while it announces or runs the work that the last one has left. */
-async function flap(cluster: AppCluster): Promise<void> {
+async function flap(cluster: WorkloadCluster): Promise<void> {
   const { random, sockets, files } = cluster;
   for (let count = 0; count < 5; count += 1) {
     const leader = await cluster.elected();
@@ -168,7 +168,7 @@ async function mixPrograms(cluster: AppCluster): Promise<void> {
   cluster.hold(cluster.workload.model.handOvers > 0, 'the programs have not written in turn');
 }
 
-async function cutSnapshots(cluster: AppCluster): Promise<void> {
+async function cutSnapshots(cluster: WorkloadCluster): Promise<void> {
   const { random } = cluster;
   await cluster.ask({ type: 'snapshot' }, ...cluster.members);
   for (const name of [

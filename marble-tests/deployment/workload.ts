@@ -184,6 +184,8 @@ export const workloadFaults = {
 
 export interface Plan<W extends Workload> {
   readonly faults: Readonly<Record<string, (cluster: WorkloadCluster<W>) => Promise<void>>>;
+  /** Runs after the last fault. */
+  readonly finish?: (cluster: WorkloadCluster<W>) => Promise<void>;
   /** Default: three or five. */
   readonly nodes?: number;
   /** Default false. */
@@ -211,6 +213,7 @@ export function simulateWorkload<W extends Workload>(
       await fault(cluster);
       await cluster.recover();
     }
+    await plan.finish?.(cluster);
     await cluster.settle();
     if (cluster.archives === undefined) return;
     cluster.killClient();

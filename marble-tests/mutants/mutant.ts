@@ -1,6 +1,7 @@
 /** A planted bug: a small change of the source, and how it must be found. */
 import type { AppScenario } from '../deployment/app-scenarios.js';
 import type { Scenario } from '../deployment/scenarios.js';
+import type { ShopScenario } from '../deployment/shop-scenarios.js';
 import type { StoreScenario } from '../deployment/store-scenarios.js';
 
 /** A test, by its file under `marble-tests` and its title. */
@@ -20,7 +21,11 @@ export interface Mutant {
   readonly before: string;
   readonly after: string;
   /** The simulated deployment that finds it. Default: `simulate` runs. */
-  readonly scenario?: Scenario | { readonly app: AppScenario } | { readonly store: StoreScenario };
+  readonly scenario?:
+    | Scenario
+    | { readonly app: AppScenario }
+    | { readonly shop: ShopScenario }
+    | { readonly store: StoreScenario };
   /** The test that finds it. Default: the simulator must find it. */
   readonly test?: NamedTest;
   /** Why the simulator does not find it. */

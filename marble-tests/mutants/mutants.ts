@@ -7,6 +7,7 @@ import { disks } from './list/disks.js';
 import { files } from './list/files.js';
 import { pieces } from './list/pieces.js';
 import { rooms } from './list/rooms.js';
+import { triggers } from './list/triggers.js';
 import type { Mutant } from './mutant.js';
 
 export const mutants: readonly Mutant[] = [
@@ -18,4 +19,5 @@ export const mutants: readonly Mutant[] = [
   ...rooms,
   ...files,
   ...archives,
+  ...triggers,
 ];
