@@ -91,9 +91,9 @@ class TableCheck {
   run(scheduler: SchedulerLike): Observable<never> {
     const { state, runLimit } = this.runtime;
     return interval(step.everyMs, scheduler).pipe(
-      // The results of a migration pass the schema.
-      takeWhile(() => state.obstacleOf(this.table) === null),
-      takeWhile(() => {
+      map(() => {
+        // The results of a migration pass the schema.
+        if (state.obstacleOf(this.table) !== null) return false;
         let hasMore = false;
         runLimit.watch(`the schema of ${this.table.name}`, () => {
           const slice = new TimeSlice(scheduler, step.ms);
@@ -101,6 +101,7 @@ class TableCheck {
         });
         return hasMore;
       }),
+      takeWhile((hasMore) => hasMore),
       ignoreElements(),
     );
   }

@@ -26,6 +26,8 @@ export class RunLimit {
   readonly patienceMs: number;
   /** For the status, from the first forced stop on. It follows the id of the node. */
   notice: string | undefined;
+  /** The trigger that runs within the current run. */
+  trigger: string | undefined;
   private running: string | undefined;
 
   /** Throws a ConfigError. Without a watchdog, code is never stopped by force. */
@@ -43,8 +45,10 @@ export class RunLimit {
   /** Throws a RanTooLong past the limit, whatever the code has returned, thrown or caught. */
   run<T>(name: string, reader: Reader, clock: TimestampProvider, code: () => T): T {
     const deadline = clock.now() + this.maxRunMs;
+    let late: RanTooLong | undefined;
     const requireTime = (): void => {
-      if (clock.now() > deadline && !isDebugged()) throw new RanTooLong(name, this.maxRunMs);
+      if (clock.now() <= deadline || isDebugged()) return;
+      throw (late ??= new RanTooLong(this.withTrigger(name), this.maxRunMs));
     };
     reader.onAccess = requireTime;
     this.running = name;
@@ -66,13 +70,20 @@ export class RunLimit {
     const watchdog = limitMs > maxDelayMs || isDebugged() ? undefined : this.watchdog;
     // An `enterWith` ends with the slice. A stop within an async scope would end the process.
     if (captureContext()(() => (watchdog ?? runToEnd)(slice, limitMs))) return null;
-    const stopped = this.running ?? name;
+    const stopped = this.withTrigger(this.running ?? name);
+    this.trigger = undefined;
     this.running = undefined;
     this.notice =
       `has stopped ${stopped} by force, which may have left objects of its program half ` +
       'changed';
     this.warn(`this node ${this.notice}: restart it`);
     return new RanTooLong(stopped, this.maxRunMs);
+  }
+
+  private withTrigger(name: string): string {
+    const { trigger } = this;
+    const isNamed = trigger === undefined || name === `trigger ${trigger}`;
+    return isNamed ? name : `${name} with its trigger ${trigger}`;
   }
 }
 

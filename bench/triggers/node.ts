@@ -92,8 +92,10 @@ const actions = {
   /** Commands per second, records of the pass per second, and its records so far. */
   async load({ name, callers, writes, ms, maxPassed = Infinity }: Load): Promise<number[]> {
     const [begin, writtenBefore, passedBefore] = [performance.now(), written, passed];
+    const goesOn = (): boolean =>
+      performance.now() - begin < ms && passed - passedBefore < maxPassed;
     const repeat = async (work: () => Promise<unknown>): Promise<void> => {
-      while (performance.now() - begin < ms && passed - passedBefore < maxPassed) await work();
+      while (goesOn()) await work();
     };
     const call = (): Promise<unknown> =>
       node.command[name]({ first: (written += writes), count: writes });

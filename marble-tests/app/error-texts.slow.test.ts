@@ -24,7 +24,7 @@ function failingApp(hasSecrets: boolean) {
     write: command(z.boolean(), fail),
     read: query(z.boolean(), fail),
     work: task(z.boolean(), async (_, isFault) => fail(_, isFault), { attempts: 1 }),
-    later: command(z.boolean(), ({ schedule }, isFault) => void schedule({}, 'work', isFault)),
+    later: command(z.boolean(), ({ schedule }, isFault) => schedule({}, 'work', isFault)),
   });
 }
 

@@ -8,7 +8,9 @@ import { programOf } from './page.js';
 import { load, Shop } from './shop.js';
 
 const payment = { id: 'p1', cents: 500, currency: 'EUR' };
-const refundPayment = vi.fn((_id: string, _how: { idempotencyKey: string }) => Promise.resolve());
+const refundPayment = vi.fn<(id: string, how: { idempotencyKey: string }) => Promise<void>>(() =>
+  Promise.resolve(),
+);
 const refunds = (): string[] => refundPayment.mock.calls.map(([, how]) => how.idempotencyKey);
 const { shop: program } = await load(programOf('checkout'), { refundPayment });
 

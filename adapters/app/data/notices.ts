@@ -77,11 +77,11 @@ function migrationNotices(state: AppState): string[] {
   return [...state.tables.values()].flatMap((table) => {
     const obstacle = state.obstacleOf(table);
     if (obstacle === null || state.missingMigration(table)) return obstacle ?? [];
-    const { next, failure } = state.progressOf(table);
+    const { next, failure, running } = state.progressOf(table);
     const text = `${obstacle}: ${doneBefore(state, table, table.prefix + keyOfText(next ?? ''))}`;
     if (failure?.kind === 'full') return `${text}, and ${failureTexts.full}, ${state.store.remedy}`;
     if (failure !== undefined) return `${text}, and ${failureTexts[failure.kind]}`;
-    if (next !== null || state.indexes.filling.size > 0) return text;
+    if (next !== null || running !== undefined || state.indexes.filling.size > 0) return text;
     return `${text}, and it begins when a node with this program leads`;
   });
 }

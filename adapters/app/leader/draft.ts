@@ -47,6 +47,8 @@ interface Written {
   overwritten: number;
   /** The changes in indexes on lists. */
   entries: number;
+  /** It deletes a record of a table with triggers. */
+  hasReserve?: true;
 }
 
 /** A job begins no further run beyond this. With the largest run, it still fits a transaction. */
@@ -64,6 +66,9 @@ const rewriteBytes = 1 << 10;
 
 /** Each node on disk loads them in one step. */
 const maxOverwrittenBytes = 64 << 20;
+
+/** Of the budget. The triggers of a delete may add more than it frees, even in a full store. */
+const deleteReserve = 1 / 16;
 
 export function storeIsFull({ store }: AppState): string {
   return `the store is full: delete records, ${store.remedy}`;
@@ -111,6 +116,8 @@ export class Draft extends Reader {
     try {
       const result = super.run(name, maxCost, work);
       if (this.bytes - bytes <= room || this.growth(length) <= Math.max(room, 0)) return result;
+      const reserve = deleteReserve * this.state.store.maxBytes;
+      if (this.written.hasReserve && this.growth(length) <= room + reserve) return result;
       if (this.fitsLoginReserve(length, room)) return result;
       throw new AppError(codes.full, storeIsFull(this.state));
     } catch (error) {
@@ -136,9 +143,11 @@ export class Draft extends Reader {
     value: Uint8Array | null,
     store: () => void,
   ): void {
-    const write = (): void => this.triggerQueue().write(table, id, value, store);
-    if (this.written === null) this.run('a trigger', Infinity, write);
-    else write();
+    if (this.written === null) {
+      return this.run('a trigger', Infinity, () => this.withTriggers(table, id, value, store));
+    }
+    if (value === null) this.written.hasReserve = true;
+    this.triggerQueue().write(table, id, value, store);
   }
 
   override atomically(work: () => void): void {

@@ -77,6 +77,7 @@ export class AppRehearsal {
     this.reporting = {
       statistics: new Statistics(state.triggers.app, state.now),
       warnOnce: (subject, text) => void this.warnings.set(subject, text),
+      runLimit,
       clock: asyncScheduler,
     };
     this.secretTables = [...state.tables.keys()].filter((name) => state.secrets.hasTable(name));

@@ -143,7 +143,7 @@ export class Pass {
     const { name, table } = this.trigger;
     const text =
       `at the key ${JSON.stringify(textOfKey(key))} of ${table}: ${errorMessage(cause)}. ` +
-      'The pass stays at this record, and tries again: correct the record or the trigger';
+      'The pass stays at this record, and tries again until it succeeds';
     const error = blame(triggerOf(cause) ?? name, new Error(text, { cause }));
     this.runtime.statistics.of(name)?.explain(`The pass has failed ${text}`);
     this.runtime.report(error, `the pass of ${name}`);

@@ -20,7 +20,7 @@ import { schedulingOf } from '../leader/context.js';
 import type { Draft } from '../leader/draft.js';
 import type { Runtime } from '../runtime.js';
 import { endingOf } from '../runtime.js';
-import { parse, synchronous } from '../schema.js';
+import { synchronous } from '../schema.js';
 import { blame } from './blame.js';
 import type { DeclaredTrigger, TriggerChange } from './define.js';
 import type { StoredTrigger } from './registry.js';
@@ -29,7 +29,7 @@ import { cursorKey, decodeCursor, findTrigger } from './registry.js';
 /** The triggers of a command's own write have the depth 1. */
 const maxDepth = 32;
 
-export interface TriggerReporting extends Pick<Runtime, 'statistics' | 'warnOnce'> {
+export interface TriggerReporting extends Pick<Runtime, 'statistics' | 'warnOnce' | 'runLimit'> {
   readonly clock: TimestampProvider;
 }
 
@@ -62,7 +62,8 @@ export class TriggerQueue {
       store();
       this.add(table.name, id, change);
       if (this.depth > 0 || this.queue.length === 0) return;
-      if (change.migration !== undefined) this.warnOfOldShape(table.name, change);
+      if (change.migration !== undefined)
+        this.warnOfMigration(`${change.migration} of ${table.name}`);
       this.drain(table.isMigrating ? table.prefix + id : null);
     });
   }
@@ -122,6 +123,7 @@ export class TriggerQueue {
     } finally {
       this.queue = [];
       this.depth = 0;
+      this.reporting.runLimit.trigger = undefined;
       draft.migratedKey = null;
       draft.generation += 1;
     }
@@ -129,35 +131,34 @@ export class TriggerQueue {
 
   private fire({ trigger: { name, run }, change, depth }: Firing): void {
     const { draft } = this;
-    const { statistics, clock } = this.reporting;
+    const { statistics, clock, runLimit } = this.reporting;
     const { cost } = draft;
     const begin = clock.now();
     this.depth = depth;
+    runLimit.trigger = name;
     try {
       if (depth > maxDepth) {
         const rule = `triggers fire each other to a depth of ${maxDepth}, and ${name} exceeds it`;
         draft.fail(codes.limit, `${rule}: let it return when there is nothing left to change`);
       }
       synchronous(run((this.context ??= contextOf(draft)), change), 'a trigger');
-      statistics.of(name)?.add('result', clock.now() - begin, draft.cost - cost);
+      const ms = clock.now() - begin;
+      // If this trigger has used up the time, the error names it.
+      if (ms > 0) draft.onAccess?.();
+      statistics.of(name)?.add('result', ms, draft.cost - cost);
     } catch (error) {
       statistics.of(name)?.add(endingOf(error), clock.now() - begin, draft.cost - cost, error);
       throw blame(name, error);
     }
   }
 
-  private warnOfOldShape(table: string, { before, migration }: Firing['change']): void {
-    const schema = this.draft.state.tables.get(table)?.schema;
-    try {
-      if (schema) parse(schema, copyOf(before), (issue) => new TypeError(issue));
-    } catch {
-      const names = this.queue.map(({ trigger }) => trigger.name).join(', ');
-      this.reporting.warnOnce(
-        `triggers in ${migration} of ${table}`,
-        `during the migration ${migration} of ${table}, its triggers (${names}) get records of ` +
-          'the old shape as "before": check that they read those correctly',
-      );
-    }
+  private warnOfMigration(migration: string): void {
+    const names = this.queue.map(({ trigger }) => trigger.name).join(', ');
+    this.reporting.warnOnce(
+      `triggers in ${migration}`,
+      `the migration ${migration} fires its triggers (${names}). Check that they can read the ` +
+        'old shape in "before", and that no other migration converts their results a second time',
+    );
   }
 }
 

@@ -3,6 +3,7 @@
  * name, and a leader whose program lacks it notes there that it has missed a change.
  */
 import type { NodeId } from '../../../lib/position.js';
+import { digestOf } from '../../replica/index.js';
 import type { Key, StoredRecord } from '../../store/index.js';
 import { valueOf, withPrefix } from '../../store/index.js';
 import type { AppState } from '../data/app-state.js';
@@ -21,11 +22,15 @@ import type { TriggerState } from './trigger-state.js';
 /** With another name or table, it is another trigger. */
 export type TriggerId = Pick<DeclaredTrigger, 'name' | 'table'>;
 
+type Digests = readonly (readonly [field: string, digest: number])[];
+
 export interface StoredTrigger extends TriggerId {
   readonly pass: 'none' | 'open' | 'complete';
   readonly hasMissed: boolean;
   /** An operator has confirmed its removal. The entry stays, so that no pass runs twice. */
   readonly isRemoved: boolean;
+  /** The digest of each default of its table. Another value changes records without a write. */
+  readonly defaults: Digests;
 }
 
 /** Stored apart from the names, so that queries of `triggerState` do not run after each batch. */
@@ -46,6 +51,8 @@ export class TriggerRegistry {
   readonly declared: readonly DeclaredTrigger[];
   /** Null: this node does not lead, or has no answers yet. */
   releases: Releases | null = null;
+  /** By the name of the table. */
+  private readonly defaults = new Map<string, Digests>();
   private cached: readonly StoredTrigger[] | null = null;
 
   /** Throws a ConfigError. */
@@ -54,6 +61,12 @@ export class TriggerRegistry {
     private readonly state: AppState,
   ) {
     this.declared = triggersOf(app.procedures, (name) => Object.hasOwn(app.tables, name));
+    for (const { name, defaults } of state.tables.values()) {
+      this.defaults.set(
+        name,
+        defaults.map(([field, value]) => [field, digestOf(plainValues.encode(value))]),
+      );
+    }
     state.store.isLoaded$.subscribe(() => (this.cached = null));
     state.store.commit$.subscribe(({ changes }) => {
       if (changes.some(({ key }) => key === ownKeys.triggers)) this.cached = null;
@@ -87,6 +100,7 @@ export class TriggerRegistry {
     return (
       (this.waiting.length > 0 && this.hasNoOlderMember()) ||
       stored.some((each) => each.isRemoved && findTrigger(declared, each)) ||
+      stored.some((each) => this.withDefaults(each) !== each) ||
       (this.hasOlderWrites && stored.some(({ hasMissed }) => !hasMissed))
     );
   }
@@ -112,7 +126,8 @@ export class TriggerRegistry {
   /** Brings the names in line with this leader. It must come before the leader's other writes. */
   update(draft: Draft, mayBegin: boolean = this.hasNoOlderMember()): void {
     const bypassed = this.hasOlderWrites ? this.stored : [];
-    const all = this.storedIn(draft).map((each) => ({
+    const known = this.storedIn(draft).map((each) => this.withDefaults(each));
+    const all = known.map((each) => ({
       ...each,
       hasMissed: each.hasMissed || findTrigger(bypassed, each) !== undefined,
       isRemoved: each.isRemoved && !findTrigger(this.declared, each),
@@ -121,7 +136,8 @@ export class TriggerRegistry {
       if (findTrigger(all, { name, table })) continue;
       const isEmpty = draft.list(withPrefix(`${table}/`), false, 1).length === 0;
       const pass = isEmpty ? 'complete' : existing ? 'open' : 'none';
-      all.push({ name, table, pass, hasMissed: false, isRemoved: false });
+      const defaults = this.defaults.get(table) ?? [];
+      all.push({ name, table, pass, defaults, hasMissed: false, isRemoved: false });
     }
     draft.put(ownKeys.triggers, plainValues.encode(all));
   }
@@ -159,6 +175,16 @@ export class TriggerRegistry {
       result = isOwn ? 'accepted' : 'removed';
     }
     return result;
+  }
+
+  /** Returns the entry itself if it has all defaults of this program. */
+  private withDefaults(entry: StoredTrigger): StoredTrigger {
+    const own = this.defaults.get(entry.table) ?? [];
+    const known = new Map(entry.defaults);
+    const others = own.filter(([field, digest]) => known.get(field) !== digest);
+    if (others.length === 0 || !findTrigger(this.declared, entry)) return entry;
+    const hasMissed = entry.hasMissed || others.some(([field]) => known.has(field));
+    return { ...entry, hasMissed, defaults: [...new Map([...known, ...others])] };
   }
 
   private get lastLink(): Uint8Array | null {

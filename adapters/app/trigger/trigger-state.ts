@@ -4,7 +4,7 @@ import type { Trigger } from './define.js';
 export interface TriggerState {
   /** The trigger has begun. With `existing`, its pass has also ended. */
   readonly isComplete: boolean;
-  /** A leader without the trigger has written to its table. `rxraft dismiss` resets this. */
+  /** Its table has changed without it, as in a rollback. `rxraft dismiss` resets this. */
   readonly hasMissed: boolean;
 }
 

@@ -78,12 +78,28 @@ it('fails a migration whose trigger reads other records of its table', async () 
   );
 });
 
-it('warns when a migration shows a trigger records that its type does not describe', async () => {
+it('warns once that a migration fires triggers', async () => {
   const shop = await new Shop(version({ revenue })).fill(3);
-  const there = ({ cents }: Order) => ({ amount: cents });
-  const back = ({ amount }: { amount: number }) => ({ cents: amount });
-  await shop.complete(version({ revenue }, { orders: { there, back } }));
-  expect(shop.logged.filter((text) => text.includes('(revenue) get records'))).toHaveLength(1);
+  await shop.complete(version({ revenue }, { orders }));
+  expect(shop.logged.filter((text) => text.includes('its triggers (revenue)'))).toHaveLength(1);
+});
+
+it('names the trigger in which an import runs out of time', async () => {
+  const slow = trigger('orders', () => shop.block(60));
+  const shop: Shop = new Shop(version({ slow, revenue }), { maxRunMs: 50 });
+  const set = shop.settle(shop.admin.set('orders', 'a', '{"cents":1}'));
+  await expect(set).rejects.toThrow('with its trigger slow ran for more than 50 ms');
+});
+
+it('has a limited reserve for deletes in a full store', async () => {
+  const feed = trigger('orders', ({ db }, { key, after }) => {
+    if (!after) db.loose.set(key, 'x'.repeat(4000));
+  });
+  const shop = await new Shop(version({ feed }), { maxStateBytes: 100_000 }).fill(2);
+  const free = 100_000 - (shop.storeOfB?.store.bytes ?? 0);
+  await shop.run(({ db }) => db.loose.set('', 'x'.repeat(free - 500)));
+  expect(await shop.codeOf(shop.admin.delete('orders', '1000'))).toBe('done');
+  expect(await shop.codeOf(shop.admin.delete('orders', '1001'))).toBe('rxraft/full');
 });
 
 it('sees the presence of a dead node expire, and can hold back a single record', async () => {

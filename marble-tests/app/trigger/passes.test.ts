@@ -145,3 +145,13 @@ it('gives a removed trigger no second pass when it returns', async () => {
   expect(await shop.select((db) => db.totals.get('all'))).toBe(3);
   expect(shop.firstTrigger?.hasMissed).toBe(true);
 });
+
+it('has missed changes when a default gets another value, but not when one is added', async () => {
+  const shop = await new Shop(version({ revenue })).fill(3);
+  const seen: unknown[] = [];
+  for (const defaults of [{ tag: 'a' }, {}, { tag: 'a' }, { tag: 'b' }]) {
+    await shop.deploy(version({ revenue }, { defaults }));
+    seen.push(await shop.run(({ db }) => triggerState(db, revenue).hasMissed));
+  }
+  expect(seen).toEqual([false, false, false, true]);
+});

@@ -12,11 +12,11 @@ import { SteppedCluster, upTo } from '../stepped-cluster.js';
 export const Order = z.object({ cents: z.number(), tag: z.string().optional() });
 export type Order = z.infer<typeof Order>;
 
-const builderOf = ({ orders = {}, totals = {} } = {}) =>
+const builderOf = ({ orders = {}, totals = {}, defaults = {} } = {}) =>
   defineApp({
     user: z.string(),
     tables: {
-      orders: table(Order, { indexes: { byTag: ['tag'] }, migrations: orders }),
+      orders: table(Order, { indexes: { byTag: ['tag'] }, migrations: orders, defaults }),
       totals: table(z.number(), { migrations: totals }),
       loose: table(z.unknown()),
     },
@@ -27,8 +27,9 @@ export const { app, command, presence, query, task, trigger } = builderOf();
 type Body = (context: ContextOf<typeof command.internal>) => unknown;
 let body: Body = noop;
 
-export function version(more: Record<string, Procedure> = {}, migrations = {}) {
-  return builderOf(migrations).app({ ...more, run: command.internal((context) => body(context)) });
+/** `changes`: the migrations of `orders` and `totals`, and the `defaults` of orders. */
+export function version(more: Record<string, Procedure> = {}, changes = {}) {
+  return builderOf(changes).app({ ...more, run: command.internal((context) => body(context)) });
 }
 
 export const revenue = trigger(

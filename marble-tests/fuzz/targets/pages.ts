@@ -116,6 +116,8 @@ function validFrame(random: Random, id: number): Required<ClientFrame> {
         ...lane,
         ...order,
         withinMs: random.below(3) * 50,
+        // Only the server may set this field, so a node must ignore it.
+        local: { owner: '', aborted$: text as never },
       };
     }
   }
