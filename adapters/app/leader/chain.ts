@@ -1,18 +1,25 @@
 /**
  * The value of `$chain`: the id of a branch, and the number of a transaction in it. A negative
- * number is the mark of a leader that knows triggers. It sets the mark once no member has an older
+ * id is the mark of a leader that knows triggers. It sets the mark once no member has an older
  * release, and always if the data has triggers. Each write of an older leader removes it.
+ * store/app-data.ts recognizes an app by this value.
  */
-import { numberBytes, readNumber, writeNumber } from '../../store/index.js';
+import type { Change } from '../../store/index.js';
+import { numberBytes, readNumber, valueOf, writeNumber } from '../../store/index.js';
+import { ownKeys } from '../data/layout.js';
 
 export function linkOf(branch: number, transaction: number, hasMark: boolean): Uint8Array {
   const link = new Uint8Array(2 * numberBytes);
-  writeNumber(link, 0, branch);
-  writeNumber(link, numberBytes, hasMark ? -transaction : transaction);
+  writeNumber(link, 0, hasMark ? -1 - branch : branch);
+  writeNumber(link, numberBytes, transaction);
   return link;
 }
 
 /** New data, which has no link, counts as marked. */
 export function isMarked(link: Uint8Array | null): boolean {
-  return link === null || readNumber(link, numberBytes) < 0;
+  return link === null || readNumber(link, 0) < 0;
+}
+
+export function removesMark({ key, old, value }: Change): boolean {
+  return key === ownKeys.chain && !isMarked(value) && isMarked(old && valueOf(old));
 }

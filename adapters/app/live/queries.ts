@@ -7,6 +7,7 @@ import { Observable, Subject, Subscription } from 'rxjs';
 import type { TimeSlice } from '../../clock/slices.js';
 import { sliceMs, Slices } from '../../clock/slices.js';
 import { isBookkeeping, ownKeys } from '../data/layout.js';
+import { removesMark } from '../leader/chain.js';
 import { AppError, codes } from '../errors.js';
 import { partsOf } from '../guards.js';
 import { procedureOf } from '../procedures.js';
@@ -93,7 +94,9 @@ export class Queries implements RoundHost {
     state.indexes.fillingChanged$.subscribe(() => onTables(usable));
     state.store.commit$.subscribe(({ changes }) => {
       let isMigrating = false;
-      for (const { key } of changes) {
+      for (const change of changes) {
+        const { key } = change;
+        if (removesMark(change)) this.results.onChange(ownKeys.triggers);
         if (isBookkeeping(key)) continue;
         this.results.onChange(key);
         isMigrating ||= key.startsWith(ownKeys.migrations);

@@ -156,7 +156,11 @@ export class TriggerRegistry {
     if (own === undefined) throw new TypeError(`the app has no trigger ${JSON.stringify(name)}`);
     const { pass, hasMissed = false } =
       findTrigger(decodeTriggers(reader.get(ownKeys.triggers)), own) ?? {};
-    return { isComplete: pass === 'complete' || (pass === 'none' && !own.existing), hasMissed };
+    const isBypassed = this.hasOlderWrites && findTrigger(this.stored, own) !== undefined;
+    return {
+      isComplete: pass === 'complete' || (pass === 'none' && !own.existing),
+      hasMissed: hasMissed || isBypassed,
+    };
   }
 
   /** For `rxraft dismiss`. Throws an AppError. */

@@ -1,6 +1,8 @@
 /** A trigger comes to a full table, and leaves it again. */
-import { expect, it } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { triggerState } from '../../../adapters/app/index.js';
+import * as chain from '../../../adapters/app/leader/chain.js';
+import { TriggerRegistry } from '../../../adapters/app/trigger/registry.js';
 import { app, query, revenue, Shop, trigger, version } from './shop.js';
 
 const existing = { existing: true };
@@ -154,4 +156,21 @@ it('has missed changes when a default gets another value, but not when one is ad
     seen.push(await shop.run(({ db }) => triggerState(db, revenue).hasMissed));
   }
   expect(seen).toEqual([false, false, false, true]);
+});
+
+it('tells a live query at once when a leader of an older release writes', async () => {
+  const missed = query.internal(({ db }) => triggerState(db, revenue).hasMissed);
+  const shop = new Shop();
+  const node = await shop.deploy(app({ ...version().procedures, revenue, missed }));
+  await shop.fill(1);
+  const seen: unknown[] = [];
+  node.query.missed().subscribe((each) => seen.push(each));
+  await shop.pass(100);
+  const { linkOf } = chain;
+  onTestFinished(() => void vi.restoreAllMocks());
+  vi.spyOn(chain, 'linkOf').mockImplementation((id, count) => linkOf(id, count, false));
+  vi.spyOn(TriggerRegistry.prototype, 'isOutdated', 'get').mockReturnValue(false);
+  await shop.fill(2);
+  await shop.pass(100);
+  expect(seen).toEqual([false, true]);
 });
