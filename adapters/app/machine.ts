@@ -44,7 +44,7 @@ import { warnOfMissingFields } from './missing-fields.js';
 import type { Runtime } from './runtime.js';
 import { nodeTimes, queryTimes } from './time-limits.js';
 import { runTriggers } from './trigger/duties.js';
-import { dismissCall } from './trigger/registry.js';
+import { dismissCall, dismissTrigger } from './trigger/entries.js';
 import { triggerStatuses } from './trigger/status.js';
 
 export interface AppMachine extends Machine {
@@ -96,7 +96,7 @@ function serve(
     runEdits(runtime, draft, edits as Edit<Uint8Array>[], scheduler);
   const serverCalls = new Map([[editCall, edit]])
     .set(resumeCall, endHold)
-    .set(dismissCall, (draft, name) => state.triggers.dismiss(draft, name));
+    .set(dismissCall, dismissTrigger);
   const commands = new Commands(runtime, pipeline, scheduler, serverCalls);
   const scheduled$ = merge(
     defer(() => new Timers(runtime, node, pipeline).run()),

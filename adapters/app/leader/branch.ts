@@ -12,7 +12,7 @@ import { encodeTransaction, newOverlay, valueOf } from '../../store/index.js';
 import type { AppState } from '../data/app-state.js';
 import { isIndexKey, ownKeys } from '../data/layout.js';
 import type { TriggerReporting } from '../trigger/queue.js';
-import { linkOf } from './chain.js';
+import { linkOf } from '../data/chain.js';
 import type { PendingWrites, Write } from './draft.js';
 import { Draft } from './draft.js';
 

@@ -15,6 +15,7 @@ import { answerOf } from '../../store/index.js';
 import type { RanTooLong } from '../run-limit.js';
 import type { Runtime } from '../runtime.js';
 import { runTimes } from '../time-limits.js';
+import { updateTriggers } from '../trigger/entries.js';
 import { Announcements } from './announcements.js';
 import type { Work } from './attempts.js';
 import { AttemptRounds } from './attempts.js';
@@ -167,7 +168,7 @@ export class TransactionPipeline {
   private updateTriggersFirst(): void {
     const { state } = this.runtime;
     if (!state.tryRead(() => state.triggers.isOutdated)) return;
-    const work = (draft: Draft): void => state.triggers.update(draft);
+    const work = (draft: Draft): void => updateTriggers(draft, state.triggers.hasNoOlderMember());
     const receiver = { resolve: noop, reject: noop };
     this.jobs.unshift({ work, receiver, wasSlow: false, wasSplit: false });
   }

@@ -7,7 +7,7 @@ import { Observable, Subject, Subscription } from 'rxjs';
 import type { TimeSlice } from '../../clock/slices.js';
 import { sliceMs, Slices } from '../../clock/slices.js';
 import { isBookkeeping, ownKeys } from '../data/layout.js';
-import { removesMark } from '../leader/chain.js';
+import { removesMark } from '../data/chain.js';
 import { AppError, codes } from '../errors.js';
 import { partsOf } from '../guards.js';
 import { procedureOf } from '../procedures.js';

@@ -20,6 +20,7 @@ import { RanTooLong } from '../run-limit.js';
 import { Statistics } from '../statistics.js';
 import { nodeTimes } from '../time-limits.js';
 import { messageWithTrigger } from '../trigger/blame.js';
+import { updateTriggers } from '../trigger/entries.js';
 import type { TriggerReporting } from '../trigger/queue.js';
 import { openPlaceOf, storeProgress } from './progress.js';
 import { RecordMigration } from './record.js';
@@ -118,7 +119,7 @@ export class AppRehearsal {
       this.signal?.throwIfAborted();
       const branch = new Branch(state, this.reporting);
       const draft = branch.newDraft();
-      if (state.triggers.waiting.length > 0) state.triggers.update(draft, true);
+      if (state.triggers.waiting.length > 0) updateTriggers(draft, true);
       const records = draft.listSome(rest, recordsPerBatch);
       const keys = records.map((record) => textOfKey(keyOf(record).slice(prefix.length)));
       const batch = state.read(() => this.tryBatch(draft, table, keys));

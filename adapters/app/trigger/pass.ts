@@ -21,6 +21,7 @@ import { triggerTimes } from '../time-limits.js';
 import { plainValues } from '../users.js';
 import { blame, triggerOf } from './blame.js';
 import type { DeclaredTrigger } from './define.js';
+import { changeTrigger, triggersIn } from './entries.js';
 import type { Cursor } from './registry.js';
 import { cursorKey, decodeCursor, findTrigger } from './registry.js';
 
@@ -72,8 +73,7 @@ export class Pass {
 
   private runBatch(draft: Draft): Batch {
     const { trigger, table } = this;
-    const { triggers } = draft.state;
-    const isOpen = findTrigger(triggers.storedIn(draft), trigger)?.pass === 'open';
+    const isOpen = findTrigger(triggersIn(draft), trigger)?.pass === 'open';
     if (!isOpen || !this.hasWork()) return { spentMs: 0 };
     const slice = new TimeSlice(this.node.scheduler);
     let cursor = decodeCursor(draft.current(cursorKey(trigger)));
@@ -86,7 +86,7 @@ export class Pass {
       const [record] = draft.list(rest, false, 1);
       if (record === undefined) {
         draft.write(cursorKey(trigger), null);
-        triggers.change(draft, trigger, { pass: 'complete' });
+        changeTrigger(draft, trigger, { pass: 'complete' });
         return { spentMs: 0 };
       }
       const key = keyOf(record).slice(table.prefix.length);

@@ -23,6 +23,7 @@ import { endingOf } from '../runtime.js';
 import { synchronous } from '../schema.js';
 import { blame } from './blame.js';
 import type { DeclaredTrigger, TriggerChange } from './define.js';
+import { changeTrigger, triggersIn } from './entries.js';
 import type { StoredTrigger } from './registry.js';
 import { cursorKey, decodeCursor, findTrigger } from './registry.js';
 
@@ -91,9 +92,9 @@ export class TriggerQueue {
   private add(table: string, id: Key, change: Firing['change']): void {
     const { draft, queue } = this;
     const { triggers } = draft.state;
-    const due = triggers
-      .storedIn(draft)
-      .filter((each) => each.table === table && !this.isLeftToPass(each, id));
+    const due = triggersIn(draft).filter(
+      (each) => each.table === table && !this.isLeftToPass(each, id),
+    );
     const { length } = queue;
     for (const trigger of triggers.declared) {
       if (!findTrigger(due, trigger)) continue;
@@ -103,7 +104,7 @@ export class TriggerQueue {
     }
     for (const each of due) {
       const isMissed = !each.hasMissed && !findTrigger(triggers.declared, each);
-      if (isMissed) triggers.change(draft, each, { hasMissed: true });
+      if (isMissed) changeTrigger(draft, each, { hasMissed: true });
     }
   }
 

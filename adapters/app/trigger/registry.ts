@@ -1,18 +1,17 @@
 /**
  * The data names its triggers, at `$triggers`. A trigger begins with the transaction that adds its
  * name, and a leader whose program lacks it notes there that it has missed a change.
+ * This file reads those entries, and entries.ts writes them.
  */
 import type { NodeId } from '../../../lib/position.js';
 import { digestOf } from '../../replica/index.js';
 import type { Key, StoredRecord } from '../../store/index.js';
-import { valueOf, withPrefix } from '../../store/index.js';
+import { valueOf } from '../../store/index.js';
 import type { AppState } from '../data/app-state.js';
 import { ownKeys } from '../data/layout.js';
 import type { Reader } from '../data/reader.js';
 import type { App } from '../define.js';
-import { AppError, codes } from '../errors.js';
-import { isMarked } from '../leader/chain.js';
-import type { Draft } from '../leader/draft.js';
+import { isMarked } from '../data/chain.js';
 import { namesOf } from '../procedures.js';
 import { plainValues } from '../users.js';
 import type { DeclaredTrigger, Trigger } from './define.js';
@@ -93,7 +92,7 @@ export class TriggerRegistry {
     return this.stored.length > 0 && !isMarked(this.lastLink);
   }
 
-  /** Whether `update` has something to store. */
+  /** Whether `updateTriggers` has something to store. */
   get isOutdated(): boolean {
     const { stored, declared } = this;
     if (stored.length + declared.length === 0) return false;
@@ -117,38 +116,6 @@ export class TriggerRegistry {
     return false;
   }
 
-  /** Includes the writes that are not applied yet. */
-  storedIn(draft: Draft): readonly StoredTrigger[] {
-    if (!draft.isPending(ownKeys.triggers)) return this.stored;
-    return decodeTriggers(draft.current(ownKeys.triggers));
-  }
-
-  /** Brings the names in line with this leader. It must come before the leader's other writes. */
-  update(draft: Draft, mayBegin: boolean = this.hasNoOlderMember()): void {
-    const bypassed = this.hasOlderWrites ? this.stored : [];
-    const known = this.storedIn(draft).map((each) => this.withDefaults(each));
-    const all = known.map((each) => ({
-      ...each,
-      hasMissed: each.hasMissed || findTrigger(bypassed, each) !== undefined,
-      isRemoved: each.isRemoved && !findTrigger(this.declared, each),
-    }));
-    for (const { name, table, existing } of mayBegin ? this.declared : []) {
-      if (findTrigger(all, { name, table })) continue;
-      const isEmpty = draft.list(withPrefix(`${table}/`), false, 1).length === 0;
-      const pass = isEmpty ? 'complete' : existing ? 'open' : 'none';
-      const defaults = this.defaults.get(table) ?? [];
-      all.push({ name, table, pass, defaults, hasMissed: false, isRemoved: false });
-    }
-    draft.put(ownKeys.triggers, plainValues.encode(all));
-  }
-
-  change(draft: Draft, id: TriggerId, fields: Partial<StoredTrigger>): void {
-    const all = this.storedIn(draft);
-    const found = findTrigger(all, id);
-    const changed = all.map((each) => (each === found ? { ...each, ...fields } : each));
-    draft.put(ownKeys.triggers, plainValues.encode(changed));
-  }
-
   /** For `triggerState`. Throws a TypeError. */
   stateIn(reader: Reader, target: Trigger | string): TriggerState {
     const [name] = namesOf(this.app, target);
@@ -163,26 +130,8 @@ export class TriggerRegistry {
     };
   }
 
-  /** For `rxraft dismiss`. Throws an AppError. */
-  dismiss(draft: Draft, name: unknown): Dismissal {
-    const all = this.storedIn(draft);
-    const named = all.filter((each) => each.name === name);
-    if (named.length === 0) {
-      const names = all.map((each) => each.name).join(', ') || 'none';
-      throw new AppError(codes.invalid, `there is no such trigger: the data has ${names}`);
-    }
-    let result: Dismissal = 'unchanged';
-    for (const each of named) {
-      const isOwn = findTrigger(this.declared, each) !== undefined;
-      if (isOwn ? !each.hasMissed : each.isRemoved) continue;
-      this.change(draft, each, isOwn ? { hasMissed: false } : { isRemoved: true });
-      result = isOwn ? 'accepted' : 'removed';
-    }
-    return result;
-  }
-
   /** Returns the entry itself if it has all defaults of this program. */
-  private withDefaults(entry: StoredTrigger): StoredTrigger {
+  withDefaults(entry: StoredTrigger): StoredTrigger {
     const own = this.defaults.get(entry.table) ?? [];
     const known = new Map(entry.defaults);
     const others = own.filter(([field, digest]) => known.get(field) !== digest);
@@ -197,16 +146,11 @@ export class TriggerRegistry {
   }
 }
 
-export const dismissCall = '$dismiss';
-
-/** `accepted`: the leader has the trigger, and its missed changes no longer count. */
-export type Dismissal = 'accepted' | 'removed' | 'unchanged';
-
 export function findTrigger<T extends TriggerId>(all: readonly T[], id: TriggerId): T | undefined {
   return all.find(({ name, table }) => name === id.name && table === id.table);
 }
 
-function decodeTriggers(record: StoredRecord | null): StoredTrigger[] {
+export function decodeTriggers(record: StoredRecord | null): StoredTrigger[] {
   return record === null ? [] : (plainValues.decode(valueOf(record)) as StoredTrigger[]);
 }
 

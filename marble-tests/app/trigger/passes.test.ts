@@ -1,7 +1,7 @@
 /** A trigger comes to a full table, and leaves it again. */
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { triggerState } from '../../../adapters/app/index.js';
-import * as chain from '../../../adapters/app/leader/chain.js';
+import * as chain from '../../../adapters/app/data/chain.js';
 import { TriggerRegistry } from '../../../adapters/app/trigger/registry.js';
 import { app, query, revenue, Shop, trigger, version } from './shop.js';
 

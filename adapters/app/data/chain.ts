@@ -6,7 +6,7 @@
  */
 import type { Change } from '../../store/index.js';
 import { numberBytes, readNumber, valueOf, writeNumber } from '../../store/index.js';
-import { ownKeys } from '../data/layout.js';
+import { ownKeys } from './layout.js';
 
 export function linkOf(branch: number, transaction: number, hasMark: boolean): Uint8Array {
   const link = new Uint8Array(2 * numberBytes);

@@ -1,0 +1,65 @@
+/** The leader's writes to the entries at `$triggers`. See registry.ts. */
+import { withPrefix } from '../../store/index.js';
+import { ownKeys } from '../data/layout.js';
+import { AppError, codes } from '../errors.js';
+import type { Draft } from '../leader/draft.js';
+import { plainValues } from '../users.js';
+import type { StoredTrigger, TriggerId } from './registry.js';
+import { decodeTriggers, findTrigger } from './registry.js';
+
+export const dismissCall = '$dismiss';
+
+/** `accepted`: the leader has the trigger, and its missed changes no longer count. */
+export type Dismissal = 'accepted' | 'removed' | 'unchanged';
+
+/** Includes the writes that are not applied yet. */
+export function triggersIn(draft: Draft): readonly StoredTrigger[] {
+  if (!draft.isPending(ownKeys.triggers)) return draft.state.triggers.stored;
+  return decodeTriggers(draft.current(ownKeys.triggers));
+}
+
+/** Brings the names in line with this leader. It must come before the leader's other writes. */
+export function updateTriggers(draft: Draft, mayBegin: boolean): void {
+  const { triggers } = draft.state;
+  const bypassed = triggers.hasOlderWrites ? triggers.stored : [];
+  const known = triggersIn(draft).map((each) => triggers.withDefaults(each));
+  const all = known.map((each) => ({
+    ...each,
+    hasMissed: each.hasMissed || findTrigger(bypassed, each) !== undefined,
+    isRemoved: each.isRemoved && !findTrigger(triggers.declared, each),
+  }));
+  for (const { name, table, existing } of mayBegin ? triggers.declared : []) {
+    if (findTrigger(all, { name, table })) continue;
+    const isEmpty = draft.list(withPrefix(`${table}/`), false, 1).length === 0;
+    const pass = isEmpty ? 'complete' : existing ? 'open' : 'none';
+    const entry = { name, table, pass, defaults: [], hasMissed: false, isRemoved: false } as const;
+    all.push(triggers.withDefaults(entry));
+  }
+  draft.put(ownKeys.triggers, plainValues.encode(all));
+}
+
+export function changeTrigger(draft: Draft, id: TriggerId, fields: Partial<StoredTrigger>): void {
+  const all = triggersIn(draft);
+  const found = findTrigger(all, id);
+  const changed = all.map((each) => (each === found ? { ...each, ...fields } : each));
+  draft.put(ownKeys.triggers, plainValues.encode(changed));
+}
+
+/** For `rxraft dismiss`. Throws an AppError. */
+export function dismissTrigger(draft: Draft, name: unknown): Dismissal {
+  const { triggers } = draft.state;
+  const all = triggersIn(draft);
+  const named = all.filter((each) => each.name === name);
+  if (named.length === 0) {
+    const names = all.map((each) => each.name).join(', ') || 'none';
+    throw new AppError(codes.invalid, `there is no such trigger: the data has ${names}`);
+  }
+  let result: Dismissal = 'unchanged';
+  for (const each of named) {
+    const isOwn = findTrigger(triggers.declared, each) !== undefined;
+    if (isOwn ? !each.hasMissed : each.isRemoved) continue;
+    changeTrigger(draft, each, isOwn ? { hasMissed: false } : { isRemoved: true });
+    result = isOwn ? 'accepted' : 'removed';
+  }
+  return result;
+}
