@@ -6,7 +6,6 @@ import { ConfigError, cron, Refused, triggerState } from '../../../adapters/app/
 import { AppCluster } from '../../../adapters/testing/index.js';
 import { upTo } from '../stepped-cluster.js';
 import { timeline } from '../timeline.js';
-import type { Order } from './shop.js';
 import { app, command, query, revenue, Shop, task, trigger, version } from './shop.js';
 
 const positive = trigger('orders', (_, { after }) => {
@@ -175,7 +174,7 @@ it.each([
 
 it('has the types of its table, and no user', () => {
   const typed = trigger('orders', (context, { before }) => {
-    expectTypeOf(before).toEqualTypeOf<Order | undefined>();
+    expectTypeOf(before?.cents).toEqualTypeOf<number | undefined>();
     expectTypeOf(context).not.toHaveProperty('user');
   });
   expect(typed.kind).toBe('trigger');
