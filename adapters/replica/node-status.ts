@@ -39,7 +39,7 @@ const triggerStatus = v.object({
   table: v.string(),
   /** `waiting`: it has not begun. `absent`: the program of this node lacks it. */
   phase: v.picklist(['waiting', 'passing', 'active', 'absent']),
-  /** A leader without the trigger has written to its table. */
+  /** Its table has changed without it, as in a rollback. */
   hasMissed: v.boolean(),
   /** Only while it is `passing`. It counts records. */
   pass: v.optional(v.object({ done: count, total: count, hasFailed: v.boolean() })),

@@ -11,7 +11,7 @@ const metrics: readonly (readonly [name: string, help: string, read: Read])[] = 
     '1 if the trigger has begun, and has no pass left.',
     ({ phase }) => phase === 'active',
   ],
-  ['missed_changes', '1 if a leader has written without the trigger.', (each) => each.hasMissed],
+  ['missed_changes', '1 if its table has changed without it.', (each) => each.hasMissed],
   ['pass_failing', '1 while its pass fails at a record.', ({ pass }) => pass?.hasFailed === true],
   ['pass_done_records', 'Records that its pass has done.', ({ pass }) => pass?.done],
   ['pass_records', 'All records of its pass.', ({ pass }) => pass?.total],

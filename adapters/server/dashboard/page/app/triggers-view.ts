@@ -48,8 +48,8 @@ export function triggerView(
     ${errors.button({ kind: 'trigger', name }, true)}
   </p>`;
   const missed = html`<p class="alarm">
-    It has missed changes, because a leader without it has written to its table. Repair the data
-    that it maintains, then run <code>rxraft dismiss ${name}</code>.
+    It has missed changes, by a leader without it or by a changed default. Repair the data that it
+    maintains, then run <code>rxraft dismiss ${name}</code>.
   </p>`;
   return html`<div class="trigger" role="group" aria-label="Trigger ${name}">
     <p><b>${name}</b> <small>on ${table}</small></p>
