@@ -33,8 +33,10 @@ const app = snippets.compile(
   const node = ${here(snippets.programs[0] ?? '').trim()}
   await node.started;
   console.log('started');
+  const add = (id: string) => node.command.add(id).then(() => console.log('added', id), () => {});
   for (let count = 0; writes; count += 1) {
-    await node.command.add('c' + count).then(() => console.log('added c' + count), () => {});
+    // The leader runs both in one slice, and so mostly within one millisecond.
+    await Promise.all([add('c' + count), count === 20 && node.command.wipe()]);
     await new Promise((resolve) => setTimeout(resolve, 50));
   }`,
   'shop',
@@ -69,17 +71,15 @@ it('brings a table back into the running cluster, and then survives its loss', a
     start({ id: 'b', nodes }),
     start({ id: 'c', nodes }),
   ]);
-  await runs[0].waitForOutput(/added c20/);
-  await sh(`rxraft run wipe
-    rxraft set customers/c8 '{"email":"later"}'
+  await runs[0].waitForOutput(/added c21/);
+  await sh(`rxraft set customers/c8 '{"email":"later"}'
     rxraft set customers/c9 '{"email":"wrong"}'`);
 
   const [history, bringBack = ''] = blocksOf('I deleted a table');
   let versions = '';
   await until('the deletion', async () => (versions = await sh(history)).includes('deleted'));
-  const [, time = ''] = /^\S+Z\t\d+\t\{.*\}\n(\S+Z)\t\d+\tdeleted\n$/.exec(versions) ?? [];
-  const before = (block = 'false') =>
-    block.replaceAll(/2027\S+/g, new Date(Date.parse(time) - 1).toISOString());
+  const [, revision] = /^\S+Z\t\d+\t\{.*\}\n\S+Z\t(\d+)\tdeleted\n$/.exec(versions) ?? [];
+  const before = (block = 'false') => block.replaceAll('5734399', String(Number(revision) - 1));
   expect(await sh(before(bringBack))).toMatch(/^customers +\d\d/m);
   await sh(before(blocksOf('I overwrote a record')[0]));
   const added = Array.from(runs[0].output.matchAll(/added (\w+)\n/g), ([, key]) => key);
