@@ -15,6 +15,7 @@ type Fault = (cluster: ShopCluster) => Promise<void>;
 const faultGroups = {
   leaders: { 'lost leaders': loseLeaders },
   machines: workloadFaults,
+  clocks: { 'jumping clocks': jumpClocks },
   'networks and snapshots': {
     'short terms': networkFaults['short terms'],
     'a slow link of a node': networkFaults['a slow link of a node'],
@@ -111,6 +112,25 @@ async function loseLeaders(cluster: ShopCluster): Promise<void> {
   await cluster.recover();
   await cluster.down(await cluster.elected());
   await cluster.wait(500);
+}
+
+/** The clock of a leader jumps, and that of its successor does not. */
+async function jumpClocks(cluster: ShopCluster): Promise<void> {
+  const { system, random } = cluster;
+  const before = system.clockOffsetMs;
+  const aheadMs = random.oneOf(3, 50, 10_000) * 3_600_000;
+  for (const offsetMs of [-aheadMs, aheadMs]) {
+    const leader = await cluster.elected();
+    cluster.note(`the clock of ${leader.id} jumps by ${offsetMs} ms`);
+    system.clockOffsetMs = (process) =>
+      before(process) + (process.machine === leader.machine ? offsetMs : 0);
+    await cluster.wait(random.between(50, 1500));
+    await cluster.down(leader);
+    await cluster.wait(1500);
+    await cluster.recover();
+  }
+  // Tasks that were scheduled by the wrong clock become due.
+  system.clockOffsetMs = (process) => before(process) + aheadMs;
 }
 
 function migrate(cluster: ShopCluster): Promise<void> {

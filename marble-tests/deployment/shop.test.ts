@@ -7,7 +7,7 @@ vi.mock('../../adapters/storage/disk/sqlite-file.js', () => import('./page-file.
 
 const groups = [
   'leaders',
-  ...inCampaign(...(['machines', 'networks and snapshots', 'files'] as const)),
+  ...inCampaign(...(['machines', 'clocks', 'networks and snapshots', 'files'] as const)),
 ] as const;
 
 describe.each(seeds)('a shop with seed %i', (seed) => {
