@@ -1,5 +1,6 @@
 /** How a node finds the other nodes, and asks them outside of the Raft protocol. */
 import { firstValueFrom, map, race, timer } from 'rxjs';
+import { isMember } from '../../lib/cluster-config.js';
 import type { NodeId } from '../../lib/position.js';
 import type { ReplicaNode } from '../replica/replica-node.js';
 import type { NodeAnswer, NodeRequest, NodeStatus } from '../replica/protocol.js';
@@ -52,6 +53,16 @@ export class OtherNodes {
     }
     for (const own of [listen, nodes[id] ?? '']) others.delete(own);
     return others;
+  }
+
+  /** Check a client's id with this: the option `addressOf` may turn any text into a host. */
+  isKnown(id: NodeId): boolean {
+    const { addresses, tracker } = this.node;
+    return (
+      addresses.dialAddressOf(id) !== undefined ||
+      isMember(tracker.current.config, id) ||
+      this.options.initialVoters.includes(id)
+    );
   }
 
   addressOf(id: NodeId): string | undefined {

@@ -107,7 +107,7 @@ export function servePort(server: Server, host: Host, options: HostOptions): () 
     dashboardServer(server, {
       frame$: (to) => {
         if (to === null || to === id) return host.frame$;
-        return framesOf(others.addressOf(to), tls?.dial(to));
+        return others.isKnown(to) ? framesOf(others.addressOf(to), tls?.dial(to)) : EMPTY;
       },
       refusePage: (headers) => refusePage(headers, access),
       identify,
