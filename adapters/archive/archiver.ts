@@ -7,7 +7,7 @@
  *     archive     -----a-----b--c--d-        a: 1 to 3; b: 4 to 6; c: 7; d: 8
  */
 import type { Observable } from 'rxjs';
-import { exhaustMap, firstValueFrom, ignoreElements, interval, merge, race, timer } from 'rxjs';
+import { exhaustMap, firstValueFrom, ignoreElements, interval, merge, race, skip } from 'rxjs';
 import { errorMessage } from '../errors.js';
 import type { CommittedLog, LogArchiver } from '../replica/index.js';
 import { onEach } from '../replica/index.js';
@@ -20,9 +20,14 @@ const copyEveryMs = 1000;
 const maintainEveryMs = 10_000;
 /** After a failure. A base that does not fit would otherwise fill the disk again and again. */
 const maintainAgainMs = 600_000;
-/** How long a snapshot or a stop waits for the archive. */
-const maxWaitMs = 3000;
-/** From this lag on, the node warns, and nothing waits for the archive. */
+/**
+ * How long a snapshot or a stop waits for the archive. A pause of the process counts as one tick,
+ * because no copy can go on meanwhile.
+ */
+const maxWait = { ticks: 30, tickMs: 100 };
+/** Nothing waits for a copy that has run for this many ticks of `copyEveryMs`. */
+const hangingTicks = 10;
+/** From this lag on, the node warns. */
 const lateMs = 10_000;
 
 export class Archiver implements LogArchiver {
@@ -30,6 +35,8 @@ export class Archiver implements LogArchiver {
   private readonly ended = new AbortController();
   private lastCopy: Promise<void> = Promise.resolve();
   private nextCopy: Promise<void> | null = null;
+  /** The age of the running copy. Null: none runs. */
+  private copyTicks: number | null = null;
   /** When the oldest entry was applied that is not archived, and that no running copy includes. */
   private behindSince: number | null = null;
   private waitingSince: number | null = null;
@@ -70,6 +77,7 @@ export class Archiver implements LogArchiver {
         this.behindSince ??= this.waitingSince;
       }),
       onEach(interval(copyEveryMs, scheduler), () => {
+        if (this.copyTicks !== null) this.copyTicks += 1;
         this.report();
         if (this.behindSince !== null) void this.copy();
       }),
@@ -83,8 +91,9 @@ export class Archiver implements LogArchiver {
   async catchUp(): Promise<void> {
     if (this.running === null || this.behindSince === null) return;
     // A copy that has failed is worth another try, but one that hangs is not.
-    if (this.behindMs >= lateMs && this.faults.copy === undefined) return;
-    await firstValueFrom(race(this.copy(), timer(maxWaitMs, this.running.log.scheduler)));
+    if ((this.copyTicks ?? 0) >= hangingTicks) return;
+    const tick$ = interval(maxWait.tickMs, this.running.log.scheduler);
+    await firstValueFrom(race(this.copy(), tick$.pipe(skip(maxWait.ticks - 1))));
   }
 
   async close(): Promise<void> {
@@ -116,6 +125,7 @@ export class Archiver implements LogArchiver {
     if (this.running === null || this.ended.signal.aborted || begin < this.retryAt.copy) return;
     const { log, writer } = this.running;
     this.waitingSince = null;
+    this.copyTicks = 0;
     try {
       if (await writer.copy(log.index)) this.behindSince = this.waitingSince;
       this.faults.copy = undefined;
@@ -124,6 +134,7 @@ export class Archiver implements LogArchiver {
       // Attempts to write a base into a full folder take at most a fifth of the time.
       this.retryAt.copy = this.now + Math.min(4 * (this.now - begin), 60_000);
     }
+    this.copyTicks = null;
   }
 
   private async maintain(writer: ArchiveWriter): Promise<void> {

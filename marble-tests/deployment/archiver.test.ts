@@ -184,6 +184,31 @@ describe('an archive', () => {
     }),
   );
 
+  it.each(['before', 'during'])('has no gap if slow code blocks its node %s a snapshot', (when) =>
+    tell(async (story) => {
+      const { system } = story;
+      const at = await story.put('x');
+      await story.put('y');
+      let calls = 0;
+      // The first call of the next copy meets the slow code. Each call takes 50 ms.
+      const admit = (): Promise<void> => {
+        calls += 1;
+        if (calls === 1) system.compute(when === 'before' ? 11_000 : 4000);
+        return system.delay(50);
+      };
+      const undo = system.replace(story.volume, { admit });
+      if (when === 'before') {
+        await story.until('the copy begins', () => calls > 0);
+        await story.wait(10_900);
+      }
+      await story.snapshot();
+      await story.wait(5000);
+      undo();
+      expect(await story.holes()).toEqual([]);
+      expect(await story.keys(at)).toBe('x');
+    }),
+  );
+
   it('gets a new base if its last file is damaged', () =>
     tell(async (story) => {
       await story.put('x');
