@@ -8,8 +8,8 @@ export interface PageFile {
   /** The caller owns the bytes, and verifies them. Null: there is no such page. */
   read(id: number): Uint8Array | null;
   /**
-   * Stores all of the batch or nothing, and takes its buffers. One write runs at a time. A power
-   * loss may undo the last ones.
+   * Stores all of the batch or nothing, and takes its buffers. One write runs at a time. It
+   * resolves when it is durable, because a snapshot may then replace the log that could repeat it.
    */
   write(batch: PageBatch): Promise<void>;
   close(): Promise<void>;

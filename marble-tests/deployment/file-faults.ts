@@ -61,7 +61,7 @@ async function rejects(
   cluster.hold(databaseIn(member.folder) !== file, `${member.id} keeps a wrong file`);
 }
 
-/** Only a power loss can take the file back to before the snapshot. */
+/** Only the snapshot of a leader can be newer than the file, until the node has loaded it. */
 const resume: Fault = async (cluster, member) => {
   for (const how of ['kill', 'stop', 'power loss'] as const) {
     for (let round = 0, hasResumed = false; !hasResumed; round += 1) {
@@ -69,10 +69,10 @@ const resume: Fault = async (cluster, member) => {
       const file = await fileOf(cluster, member);
       const installs = installsOf(member);
       await cluster.wait(cluster.random.next() * 1000);
-      if (how === 'power loss' && round > 1) file.sync();
+      if (how === 'power loss') await cluster.ask({ type: 'snapshot' }, member);
       cluster.end(member, how);
       await cluster.ended(member);
-      const mayRebuild = how === 'power loss' || installsOf(member) > installs;
+      const mayRebuild = installsOf(member) > installs;
       await cluster.recover();
       cluster.hold(mayRebuild || rebuildsOf(member).length === 0, `a ${how} needs a rebuild`);
       hasResumed = databaseIn(member.folder) === file;

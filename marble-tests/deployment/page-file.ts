@@ -86,8 +86,8 @@ function pageFileOf(database: Database, handle: FileHandle, path: string): PageF
       try {
         await handle.write('');
         database.commit(taken);
-        // Readers see the batch before the writer reports it. SQLite syncs only now and then.
-        await (random.chance(0.2) ? handle.sync() : system.delay(random.next() * 5));
+        // Readers see the batch before the writer reports it.
+        await handle.sync();
       } catch (error) {
         throw storeErrorOf(path, error);
       } finally {

@@ -3,6 +3,14 @@ import type { Mutant } from '../mutant.js';
 
 export const files: readonly Mutant[] = [
   {
+    name: 'a snapshot replaces the log before the file has its entries',
+    failure: 'G18',
+    file: 'adapters/replica/file/filed-state.ts',
+    before: 'await commits.flush();',
+    after: '',
+    scenario: { store: 'faults of the only file' },
+  },
+  {
     name: 'the applied position is saved apart from the records',
     failure: 'G18',
     file: 'adapters/replica/file/commits.ts',
