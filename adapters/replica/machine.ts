@@ -31,9 +31,10 @@ export interface Machine {
   /**
    * Reads the pieces of a snapshot, and resolves with a function that replaces the state. Version 0
    * is the initial state, maybe without any pieces. A rejection ends the node. It may drop the old
-   * state first: queries, snapshots and checksums must then throw until it is replaced.
+   * state first: queries, snapshots and checksums must then throw until it is replaced. Long work
+   * after the last piece awaits `pause` between its slices, which rejects when the node has ended.
    */
-  restore(pieces: Pieces, version: number): Promise<() => void>;
+  restore(pieces: Pieces, version: number, pause?: () => Promise<void>): Promise<() => void>;
   /**
    * Yields a running checksum after each piece of the state as it is at the call. The last value is
    * the checksum of the state. Null: the state can't be compared.

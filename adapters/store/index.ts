@@ -46,6 +46,7 @@ export { addedBy, newOverlay, scanWith } from './overlay.js';
 export type { Fields, StoredRecord } from './record.js';
 export {
   expiryOf,
+  fieldsOf,
   headBytes,
   keyBytesOf,
   keyOf,
@@ -57,6 +58,7 @@ export {
 export type { Records } from './records.js';
 export { bytesPerKey } from './records.js';
 export { scanSnapshot, snapshotWith } from './snapshot-records.js';
+export { Sorter } from './sorter.js';
 export type { Derivation } from './store.js';
 export { Store } from './store.js';
 export {

@@ -20,7 +20,7 @@ export function stateOf(store: Store): State {
   return {
     apply: (command, at) => store.apply(command, at),
     snapshot: (reuseBuffer) => store.snapshot(reuseBuffer),
-    restore: (pieces) => store.restore(pieces),
+    restore: (pieces, _, pause) => store.restore(pieces, undefined, pause),
     checksums: () => store.checksums(),
     fingerprint: () => null,
     format: store.format,

@@ -61,6 +61,18 @@ export function compareAt(bytes: Uint8Array, at: number, key: Key): number {
   return length - key.length;
 }
 
+/** Below 0 if the record at the first offset has the lower key. */
+export function compareRecords(a: Uint8Array, aAt: number, b: Uint8Array, bAt: number): number {
+  const aLength = readLength(a, aAt);
+  const bLength = readLength(b, bAt);
+  const end = headBytes + Math.min(aLength, bLength);
+  for (let each = headBytes; each < end; each += 1) {
+    const difference = (a[aAt + each] as number) - (b[bAt + each] as number);
+    if (difference !== 0) return difference;
+  }
+  return aLength - bLength;
+}
+
 export function keyBytesOf(record: StoredRecord): Uint8Array {
   return record.subarray(headBytes, headBytes + readLength(record, 0));
 }

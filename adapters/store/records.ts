@@ -14,6 +14,11 @@ export interface Records {
   get(key: Key): StoredRecord | null;
   /** Copies the value. Returns the expiry of the record that it replaces, or 0. */
   set(fields: Fields): number;
+  /**
+   * For loading: copies the records into full pages, and calls no listener. Their keys must ascend,
+   * and be above all keys that it has ever had.
+   */
+  append(records: readonly StoredRecord[]): void;
   /** False: there is no such key. */
   delete(key: Key): boolean;
   /** Nothing may change while this is read. */

@@ -22,7 +22,7 @@ import { OrderedMap } from './engine/ordered-map.js';
 import { valueOf } from './record.js';
 import { readPiece, snapshotPieces, sumOfChecksums } from './engine/snapshot-pieces.js';
 import { firstRevision, Keyspace } from './engine/keyspace.js';
-import type { Listener, Records } from './records.js';
+import type { Records } from './records.js';
 import { listening } from './records.js';
 import { decodeTransaction, encodeAnswer, isTransaction, timeOf } from './transactions/encoding.js';
 import { Execution, holds } from './transactions/execution.js';
@@ -41,10 +41,12 @@ export interface StoreOptions {
 
 /** Keeps records that follow from the keys, such as indexes. Log and snapshots lack them. */
 export interface Derivation {
-  /** Gets each change of a commit before its subscribers do, and each record of a snapshot. */
+  /** Gets each change of a commit before its subscribers do. */
   follow(change: Change, derived: Records): void;
   /** A snapshot begins to replace the state. */
   clear(): void;
+  /** Derives all records from loaded keys, in steps of about 0.2 ms. `derived` is empty. */
+  load(keys: Records, derived: Records): Iterator<unknown>;
   /** On disk: what the file keeps beside the derived records, as a value for JSON. */
   save?(): unknown;
   /** On disk: continues with what an earlier run has saved. It must not read records. */
@@ -54,6 +56,9 @@ export interface Derivation {
   /** On disk: the derived keys that `follow` would change. */
   keysOf?(change: Change): Key[];
 }
+
+/** A count instead of a time, so that a node in virtual time always pauses at the same step. */
+const stepsPerSlice = 32;
 
 const applied = Object.fromEntries(
   results.map((result, code) => [
@@ -206,21 +211,26 @@ export class Store {
 
   /**
    * Drops the old keys first, to save memory. A running watch or backup may still hold them.
-   * `check` may throw to refuse the new ones.
+   * `check` may throw to refuse the new ones. `pause`: see `Machine`.
    */
-  async restore(pieces: Pieces, check?: (keys: Records) => void): Promise<() => void> {
+  async restore(
+    pieces: Pieces,
+    check?: (keys: Records) => void,
+    pause?: () => Promise<void>,
+  ): Promise<() => void> {
     const { derivation, format } = this;
     this.hide();
     const { derived } = this;
     derivation?.clear();
     this.restoring$.next();
     const keyspace = emptyKeyspace();
-    const derive: Listener = (key, old, value) => derivation?.follow({ key, old, value }, derived);
     let { hasTransactions } = this;
-    for await (const piece of pieces) {
-      hasTransactions = listening(keyspace.keys, derive, () => readPiece(keyspace, piece));
-    }
+    for await (const piece of pieces) hasTransactions = readPiece(keyspace, piece);
     check?.(keyspace.keys);
+    const steps = derivation?.load(keyspace.keys, derived);
+    for (let count = 1; steps?.next().done === false; count += 1) {
+      if (count % stepsPerSlice === 0) await pause?.();
+    }
     return () => {
       this.current = keyspace;
       format.active = hasTransactions ? logFormats.transactions : 0;

@@ -1,7 +1,9 @@
 /** Indexes that outlast their program, compared with those that are built from all records. */
 import fc from 'fast-check';
-import { expect, it } from 'vitest';
+import { beforeEach, expect, it } from 'vitest';
 import { z } from 'zod';
+import type { Catalogue } from '../../adapters/app/data/catalogue.js';
+import { perStep } from '../../adapters/app/data/index-fill.js';
 import { Indexes } from '../../adapters/app/data/indexes.js';
 import type { IndexLayout, TableLayout } from '../../adapters/app/data/layout.js';
 import { keyOfText, layoutOf, ownKeys } from '../../adapters/app/data/layout.js';
@@ -9,14 +11,26 @@ import { plainValues } from '../../adapters/app/users.js';
 import { OrderedMap } from '../../adapters/store/engine/ordered-map.js';
 import { allKeys, keyOf, revisionOf, valueOf, withPrefix } from '../../adapters/store/index.js';
 import { listening } from '../../adapters/store/records.js';
+import { sortLimits } from '../../adapters/store/sorter.js';
 import { upTo } from './stepped-cluster.js';
 
 type Program = Record<string, { indexes: Record<string, object>; defaults?: object }>;
 
+// A few records then take several steps, runs and merges.
+beforeEach(() => {
+  const usual = [{ ...perStep }, { ...sortLimits }];
+  Object.assign(perStep, { records: 16, entries: 16 });
+  Object.assign(sortLimits, { runBytes: 500, chunkBytes: 200, mergedRuns: 3 });
+  return () => {
+    Object.assign(perStep, usual[0]);
+    Object.assign(sortLimits, usual[1]);
+  };
+});
+
 /** What a node keeps in its file, and the program that runs on it. */
 class Node {
   readonly keys = new OrderedMap();
-  readonly derived = new OrderedMap();
+  derived = new OrderedMap();
   tables: ReadonlyMap<string, TableLayout>;
   indexes: Indexes;
 
@@ -64,9 +78,13 @@ class Node {
     return steps;
   }
 
-  loadSnapshot(keys = this.keys): this {
-    for (const key of Array.from(this.derived.scan(allKeys), keyOf)) this.derived.delete(key);
+  loadSnapshot(): void {
+    this.derived = new OrderedMap();
     this.indexes.clear();
+    Array.from(this.indexes.load(this.keys, this.derived));
+  }
+
+  followAll(keys: OrderedMap): this {
     for (const record of keys.scan(allKeys)) {
       this.indexes.follow({ key: keyOf(record), old: null, value: valueOf(record) }, this.derived);
     }
@@ -75,7 +93,7 @@ class Node {
 
   /** Compares each complete index with that of a node in memory, and returns that node. */
   check(): Node {
-    const model = new Node(this.program).loadSnapshot(this.keys);
+    const model = new Node(this.program).followAll(this.keys);
     for (const [at, index] of this.all.entries()) {
       if (this.indexes.filling.has(index)) continue;
       expect(this.contentOf(index)).toBe(model.contentOf(model.all[at] as IndexLayout));
@@ -105,7 +123,7 @@ function filled(program: Program, count = 100, more: object = {}): Node {
 }
 
 const some = { requiredKeys: [], noNullPrototype: true };
-const values = fc.constantFrom(1, 2, 'x', 'ü', null);
+const values = fc.constantFrom(1, 2, 'x', 'ü', '\0\x01', -1, true, null);
 const records = fc.record({ a: values, b: values, c: fc.array(values, { maxLength: 4 }) }, some);
 const definitions = fc.constantFrom<object>(
   ['a'],
@@ -128,8 +146,8 @@ const writes = fc.record({
 });
 const steps = fc.oneof(
   { weight: 10, arbitrary: writes },
-  { weight: 6, arbitrary: fc.record({ work: fc.integer({ min: 1, max: 3 }) }) },
-  { weight: 4, arbitrary: fc.record({ deploy: fc.nat(2) }) },
+  { weight: 6, arbitrary: fc.record({ work: fc.integer({ min: 1, max: 20 }) }) },
+  { weight: 2, arbitrary: fc.record({ deploy: fc.nat(2) }) },
   { weight: 1, arbitrary: fc.constant({ isSnapshot: true }) },
 );
 
@@ -174,18 +192,56 @@ it.each<[string, Program, string[]]>([
   node.check();
 });
 
-it('continues a fill after each restart, and keeps duplicates and migrations', () => {
+it('begins a fill anew after a restart, and keeps duplicates and migrations', () => {
   const node = filled({});
   const progress = { names: ['first'], next: 'ü' };
   node.write(`${ownKeys.migrations}t`, progress);
   node.restart({ t: { indexes: { byA: { unique: ['a'] } } } });
-  for (let step = 0; step < 8; step += 1) {
-    expect(node.work(1)).toBe(1);
+  for (let steps = 1; node.filling.length > 0; steps += 7) {
+    node.work(steps);
     node.restart();
   }
-  expect(node.work()).toBe(0);
-  expect(node.indexes.duplicates.get(node.all[0] as IndexLayout)).toBe(90);
-  expect(node.indexes.progress.get('t')).toEqual(progress);
+  node.work();
+  for (const next of [() => node.restart(), () => node.loadSnapshot()]) {
+    next();
+    expect(node.derived.size).toBe(100);
+    expect(node.indexes.duplicates.get(node.all[0] as IndexLayout)).toBe(90);
+    expect(node.indexes.progress.get('t')).toEqual(progress);
+  }
+});
+
+it('follows records that change, go and return at each step of a fill', () => {
+  const node = filled({});
+  node.restart({ t: { indexes: { byA: { unique: ['a'] }, byB: ['b'] } } });
+  for (let n = 0; node.work(1) === 1; n += 1) {
+    const at = (n * 35) % 100;
+    node.write(`t/${at}`, [null, { a: at % 10, b: at }, { a: n % 7 }][n % 3] ?? null);
+  }
+  expect(node.derived.size).toBe(node.check().derived.size);
+});
+
+it('fills an index anew that release 0.4 has stored halfway', () => {
+  const node = filled({ t: { indexes } });
+  const saved = node.indexes.save() as Catalogue;
+  const [first, ...others] = saved.indexes;
+  node.indexes.resume({ ...saved, indexes: [{ ...first, next: 't/5' }, ...others] });
+  expect(node.filling).toEqual(['byA']);
+  node.work();
+  expect(node.derived.size).toBe(node.check().derived.size);
+});
+
+it.each<[unknown, unknown, number]>([
+  ['\x01', '\0\x01', 1],
+  [1 + 2 ** -52, -1 - 254 * 2 ** -52, 1],
+  [false, '', 1],
+  [null, 1, 0],
+  ['\0', null, 0],
+  [1, undefined, 0],
+])('counts two records with the values %j and %j as %i duplicates', (a, b, count) => {
+  const node = filled({ t: { indexes: { byBoth: { unique: ['a', 'b'] } } } }, 2, { a, b });
+  node.loadSnapshot();
+  expect(node.indexes.duplicates.get(node.all[0] as IndexLayout) ?? 0).toBe(count);
+  node.check();
 });
 
 it('fills an index that is named again while it is dropped, and reuses the numbers', () => {
@@ -207,12 +263,12 @@ it('completes the index of a small table before that of a large one', () => {
   expect(node.filling).toEqual(['byA', 'byB']);
 });
 
-it.each<[string, object, object, number]>([
-  ['large records', { c: 'x'.repeat(100_000) }, ['a'], 1],
-  ['long lists', { c: upTo(50) }, [{ each: 'c' }], 50],
-])('takes %s one at a time', (_, more, index, entries) => {
+it.each<[string, object, object]>([
+  ['large records', { c: 'x'.repeat(100_000) }, ['a']],
+  ['long lists', { c: upTo(50) }, [{ each: 'c' }]],
+])('takes %s one at a time', (_, more, index) => {
   const node = filled({}, 5, more);
   node.restart({ t: { indexes: { index } } });
   node.work(1);
-  expect(node.derived.size).toBe(entries);
+  expect([...node.indexes.filling.values()].map(({ next }) => next)).toEqual(['t/0\0']);
 });

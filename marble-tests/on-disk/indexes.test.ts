@@ -92,11 +92,13 @@ const sizeOf = (node: Node): Promise<number> => firstValueFrom(node.query.size()
 it('fills an index across a restart and writes, and then answers what has waited', async () => {
   const { deploy } = await filled(version({}));
   let node = await deploy(version({ byTeam }), 10);
-  await expect.poll(() => get(node, '/readyz')).toMatch(/^503.*rows.byTeam: 160 of 800 records/);
+  await expect.poll(() => get(node, '/readyz')).toMatch(/^503.*rows.byTeam: 640 of 800 records/);
   expect(await get(node, '/readyz?exclude=migrations')).toMatch(/^200/);
   for (const key of ['100', '898']) await node.command.set([key, { team: 1, mail: key }]);
   node = await deploy(version({ byTeam }), 5);
-  await expect.poll(() => get(node, '/status')).toContain('rows.byTeam: 240 of 800 records');
+  await expect.poll(() => get(node, '/status')).toContain('rows.byTeam: 320 of 800 records');
+  allowedSteps = 10;
+  await expect.poll(() => get(node, '/status')).toMatch(/byTeam: \d{3} of 800 entries are written/);
   const waiting = Promise.all([sizeOf(node), node.read((db) => db.rows.byTeam(0).count())]);
   expect(await node.read((db) => db.rows.count())).toBe(800);
   allowedSteps = Infinity;
@@ -129,7 +131,7 @@ it('stores the progress of an index that has no entries, on an idle node', async
 
 it('drops an index, also if a roll-back names it again halfway', async () => {
   const { deploy } = await filled(version({ byTeam }));
-  const without = await deploy(version({}), 10);
+  const without = await deploy(version({}), 3);
   await expect.poll(() => allowedSteps).toBe(0);
   await without.command.set(['899', { team: 0, mail: '' }]);
   expect(await sizeOf(await deploy(version({ byTeam }), Infinity))).toBe(399);
@@ -149,7 +151,7 @@ it('migrates a single node after its new unique index, and only once', async () 
   const next = version({ byMail }, { migrations });
   const found = (node: Node) => node.read((db) => db.rows.byMail('m799@x').keys());
   const node = await deploy(next, 3);
-  await expect.poll(() => get(node, '/readyz')).toMatch(/48 of 800.*addHost of rows: 0 of 800/);
+  await expect.poll(() => get(node, '/readyz')).toMatch(/192 of 800.*addHost of rows: 0 of 800/);
   allowedSteps = Infinity;
   expect(await found(node)).toEqual(['899']);
   expect(await found(await deploy(next, 0))).toEqual(['899']);
@@ -161,7 +163,7 @@ it('serves commands throughout a rolling deploy with new indexes and a migration
   const { deploy, warnings } = await filled(version({}), ids);
   for (const [at, id] of ids.entries()) {
     const node = await deploy(version({ byTeam, byMail }, { migrations }), 3, id);
-    await expect.poll(() => get(node, '/readyz')).toContain('rows.byMail: 24 of');
+    await expect.poll(() => get(node, '/readyz')).toContain('rows.byMail: 192 of');
     await node.command.set([id, { team: 1, mail: id }]);
     allowedSteps = Infinity;
     await expect.poll(() => get(node, '/readyz')).toMatch(/^200/);

@@ -29,6 +29,11 @@ const derivation: Derivation = {
     if (value) derived.set({ key: `#${toKey(value)}`, value: noValue, revision: 0, expiry: 0 });
   },
   clear: () => undefined,
+  *load(keys, derived) {
+    for (const record of keys.scan(allKeys)) {
+      yield this.follow({ key: keyOf(record), old: null, value: valueOf(record) }, derived);
+    }
+  },
 };
 
 /** A store in which `a` is 1. */

@@ -1,5 +1,6 @@
 /** The contract `Records` as tests, for each implementation. */
 import { expect, it } from 'vitest';
+import { OrderedMap } from '../../adapters/store/engine/ordered-map.js';
 import { FrozenRange } from '../../adapters/store/frozen-range.js';
 import type { Range } from '../../adapters/store/keys.js';
 import { allKeys, withPrefix } from '../../adapters/store/keys.js';
@@ -99,6 +100,32 @@ export function recordsAcceptance(create: () => Records, commit?: () => Promise<
       let bytes = 0;
       for (const { key, value } of model.values()) bytes += bytesPerKey + key.length + value.length;
       expect([map.size, map.bytes, map.listeners.size]).toEqual([model.size, bytes, 0]);
+    },
+  );
+
+  it.each([20, 3000, 50_000])(
+    'appends values of up to %i bytes as if it set them',
+    async (most) => {
+      const random = randomOf(most);
+      const below = (end: number): number => Math.floor(random() * end);
+      const [map, model] = [create(), new OrderedMap()];
+      const keyAt = (at: number): string => name(at).padEnd(at % 97 === 0 ? 5000 : 0);
+      for (let count = 0; count < 1000;) {
+        const batch = Array.from({ length: below(below(300)) }, () =>
+          fields(keyAt(count++), below(most)),
+        );
+        map.append(batch.map(toRecord));
+        for (const each of batch) model.set(each);
+        const key = keyAt(below(2) ? count - 1 : below(count));
+        expect(map.delete(key)).toBe(model.delete(key));
+        await commit?.();
+        const range = { start: name(below(count)), end: name(below(count)) };
+        expect(map.count(range)).toBe(model.count(range));
+      }
+      const found = Array.from(model.scan(allKeys), (record) => map.get(keyOf(record)) ?? []);
+      expect(shown(found.flat())).toEqual(shown(model.scan(allKeys)));
+      expect(shown(map.scan(allKeys))).toEqual(shown(model.scan(allKeys)));
+      expect([map.size, map.bytes]).toEqual([model.size, model.bytes]);
     },
   );
 

@@ -181,7 +181,7 @@ function rivalOf(
 ): string | undefined {
   for (const { index, added } of indexChanges(table, keyOfText(key), undefined, record)) {
     if (draft.state.indexes.filling.has(index)) continue;
-    const same = added && collisionsOf(index, added, record);
+    const same = added && collisionsOf(index, added);
     const rival = same && draft.list(same, false, 2).find((entry) => keyOf(entry) !== added.key);
     if (rival) return textOfKey(table.prefix + keyOf(rival).slice(revisionOf(rival)));
   }

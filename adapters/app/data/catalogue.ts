@@ -44,11 +44,11 @@ function identityOf(table: TableLayout, { fields, list, isUnique }: IndexLayout)
   return JSON.stringify([table.name, fields, list ?? null, isUnique, defaults]);
 }
 
-/** The catalogue for a program, in the order of `named`. Its new indexes are empty. */
+/** The catalogue for a program, in the order of `named`. New and incomplete indexes are empty. */
 export function catalogueFor(named: readonly NamedIndex[], stored: Catalogue): Catalogue {
   const left = [...stored.indexes];
   const take = (isWanted: (each: StoredIndex) => boolean): StoredIndex | undefined => {
-    const at = left.findIndex(isWanted);
+    const at = left.findIndex((each) => each.next === null && isWanted(each));
     return at < 0 ? undefined : left.splice(at, 1)[0];
   };
   const free = freePrefixes(stored);

@@ -232,7 +232,7 @@ export class Table extends Selected implements TableWriter<unknown> {
     const changes = indexChanges(table, id, before, record);
     // Check first: the command may catch the refusal.
     const checked = table.isMigrating ? indexChanges(table, id, undefined, record) : changes;
-    for (const change of checked) this.#requireUnique(change, record);
+    for (const change of checked) this.#requireUnique(change);
     reader.countEntries?.(listWeightOf(changes));
     reader.write(key, value && { key, value, revision: 0, expiry: 0 });
     for (const { removed, added } of changes) {
@@ -241,8 +241,8 @@ export class Table extends Selected implements TableWriter<unknown> {
     }
   }
 
-  #requireUnique({ index, added }: IndexChange, record: unknown): void {
-    const same = added && collisionsOf(index, added, record);
+  #requireUnique({ index, added }: IndexChange): void {
+    const same = added && collisionsOf(index, added);
     if (added === null || same === null) return;
     this.#reader.requireFilled(index);
     const range = this.#layout.isMigrating ? { ...same, end: added.key } : same;

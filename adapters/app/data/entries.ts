@@ -3,7 +3,7 @@ import type { Fields, Key, Range } from '../../store/index.js';
 import { noValue, withPrefix } from '../../store/index.js';
 import { AppError, codes } from '../errors.js';
 import type { IndexLayout, TableLayout } from './layout.js';
-import { keyOfValue, missingValue } from './layout.js';
+import { hasMissingValue, keyOfValue, missingValue } from './layout.js';
 
 export interface IndexChange {
   readonly index: IndexLayout;
@@ -23,6 +23,11 @@ function valueAt(record: unknown, field: string): unknown {
 /** In no order. The revision of an entry is where the key of the record begins. */
 export function entriesOf(index: IndexLayout, id: Key, record: unknown): Fields[] {
   if (record === undefined) return [];
+  if (index.list === undefined) {
+    let start = index.prefix;
+    for (const field of index.fields) start += keyOfValue(valueAt(record, field));
+    return [entryOf(start, id)];
+  }
   let starts = [index.prefix];
   for (const field of index.fields) {
     const value = valueAt(record, field);
@@ -33,12 +38,11 @@ export function entriesOf(index: IndexLayout, id: Key, record: unknown): Fields[
         ? elementsOf(value).map((element) => first + element)
         : starts.map((start) => start + key);
   }
-  return starts.map((start) => ({
-    key: start + id,
-    value: noValue,
-    revision: start.length,
-    expiry: 0,
-  }));
+  return starts.map((start) => entryOf(start, id));
+}
+
+function entryOf(start: Key, id: Key): Fields {
+  return { key: start + id, value: noValue, revision: start.length, expiry: 0 };
 }
 
 export function elementsOf(list: unknown): Key[] {
@@ -47,12 +51,10 @@ export function elementsOf(list: unknown): Key[] {
   return [...keys];
 }
 
-/** The entries that collide with this entry of a record. Null: none can. */
-export function collisionsOf(index: IndexLayout, entry: Fields, record: unknown): Range | null {
-  const isMissing = (field: string): boolean =>
-    field !== index.list && keyOfValue(valueAt(record, field)) === missingValue;
-  if (!index.isUnique || index.fields.some(isMissing)) return null;
-  return withPrefix(entry.key.slice(0, entry.revision));
+/** The entries that collide with this one. Null: none can. */
+export function collisionsOf(index: IndexLayout, { key, revision }: Fields): Range | null {
+  if (!index.isUnique || hasMissingValue(key.slice(index.prefix.length, revision))) return null;
+  return withPrefix(key.slice(0, revision));
 }
 
 /** Undefined: there is no record. */

@@ -4,13 +4,22 @@
  */
 import type { Observable } from 'rxjs';
 import { Subject } from 'rxjs';
-import type { Change, Derivation, Key, Range, Records } from '../../store/index.js';
-import { keyAfter, keyOf, valueOf, withPrefix } from '../../store/index.js';
+import type {
+  Change,
+  Derivation,
+  Fields,
+  Key,
+  Range,
+  Records,
+  StoredRecord,
+} from '../../store/index.js';
+import { fieldsOf, keyOf, Sorter, valueOf, withPrefix } from '../../store/index.js';
 import { plainValues } from '../users.js';
 import type { Catalogue, NamedIndex, StoredIndex } from './catalogue.js';
 import { catalogueFor, namedIndexes } from './catalogue.js';
 import type { IndexChange } from './entries.js';
 import { collisionsOf, indexChanges } from './entries.js';
+import { collectSome, IndexFill, perStep, scratchPrefix } from './index-fill.js';
 import type { IndexLayout, TableLayout } from './layout.js';
 import { isBookkeeping, ownKeys } from './layout.js';
 import { decodeRow, firstRecords } from './rows.js';
@@ -50,27 +59,9 @@ export interface MigrationFailure {
   readonly count: number;
 }
 
-export interface Fill {
-  readonly table: TableLayout;
-  /** Exactly the records before this key have their entries. */
-  readonly next: Key;
-}
-
 interface Saved extends Catalogue {
   readonly progress: readonly (readonly [table: string, progress: MigrationProgress])[];
 }
-
-/** What a change of one record does to indexes. */
-interface Effect {
-  readonly before: unknown;
-  readonly after: unknown;
-  readonly changes: readonly IndexChange[];
-}
-
-const noEffect: Effect = { before: undefined, after: undefined, changes: [] };
-
-/** A step of `work` ends at the first of them. It never splits the entries of a record. */
-const perStep = { records: 16, entries: 16, bytes: 64 << 10 };
 
 export class Indexes implements Derivation {
   /** Of unique indexes: records that a program without the index has written. */
@@ -78,7 +69,7 @@ export class Indexes implements Derivation {
   /** By the name of the table. */
   readonly progress = new Map<string, MigrationProgress>();
   /** The indexes that are not complete, and must not be read. */
-  readonly filling = new Map<IndexLayout, Fill>();
+  readonly filling = new Map<IndexLayout, IndexFill>();
   private readonly changed$ = new Subject<void>();
   /** Emits when indexes begin to fill, and when one is complete. No commit describes that. */
   readonly fillingChanged$: Observable<void> = this.changed$.asObservable();
@@ -89,19 +80,36 @@ export class Indexes implements Derivation {
     this.named = namedIndexes(tables.values());
   }
 
-  follow(change: Change, entries: Records): void {
+  follow(change: Change, derived: Records): void {
     const { key, value } = change;
     if (isBookkeeping(key)) return;
-    if (key.startsWith(ownKeys.migrations) && value !== null) {
-      const progress = plainValues.decode(value) as MigrationProgress;
-      this.progress.set(key.slice(ownKeys.migrations.length), progress);
+    if (key.startsWith(ownKeys.migrations) && value !== null) this.noteProgress(key, value);
+    for (const { index, removed, added } of changesOf(this.tableAt(key), change)) {
+      if (removed !== null) this.write(index, removed, false, derived);
+      if (added !== null) this.write(index, added, true, derived);
     }
-    this.write(effectOf(this.tableAt(key), change), entries);
   }
 
   keysOf(change: Change): Key[] {
-    const { changes } = effectOf(this.tableAt(change.key), change);
+    const changes = changesOf(this.tableAt(change.key), change);
     return changes.flatMap(({ removed, added }) => [removed?.key ?? [], added?.key ?? []].flat());
+  }
+
+  *load(keys: Records, derived: Records): Generator<void, void> {
+    for (const record of keys.scan(withPrefix(ownKeys.migrations))) {
+      this.noteProgress(keyOf(record), valueOf(record));
+    }
+    const sorter = new Sorter(derived, scratchPrefix);
+    for (const table of this.tables.values()) {
+      let next = table.indexes.length === 0 ? null : table.prefix;
+      for (; next !== null; next = collectSome(table, next, keys, sorter)) yield;
+    }
+    const countDuplicates = this.duplicateCounter();
+    for (const entries of sorter.sorted()) {
+      derived.append(entries);
+      countDuplicates(entries);
+      yield;
+    }
   }
 
   clear(): void {
@@ -111,15 +119,19 @@ export class Indexes implements Derivation {
     this.dropped = [];
   }
 
+  /** An incomplete index counts as dropped, because some of its entries are only in memory. */
   save(): unknown {
-    const indexes = this.named.map(({ index, identity }) => ({
+    const complete = this.named.filter(({ index }) => !this.filling.has(index));
+    const indexes = complete.map(({ index, identity }) => ({
       identity,
       name: index.name,
       prefix: index.prefix,
-      next: this.filling.get(index)?.next ?? null,
+      next: null,
       duplicates: this.duplicates.get(index) ?? 0,
     }));
-    return { indexes, dropped: this.dropped, progress: [...this.progress] } satisfies Saved;
+    const incomplete = [...new Set(this.filling.values())].flatMap(({ prefixes }) => prefixes);
+    const dropped = [...this.dropped, ...incomplete];
+    return { indexes, dropped, progress: [...this.progress] } satisfies Saved;
   }
 
   resume(saved: unknown): void {
@@ -127,11 +139,19 @@ export class Indexes implements Derivation {
     this.clear();
     this.dropped = dropped;
     for (const [name, progress] of (saved as Saved).progress) this.progress.set(name, progress);
-    for (const [at, { table, index }] of this.named.entries()) {
+    const empty = new Set<IndexLayout>();
+    for (const [at, { index }] of this.named.entries()) {
       const { prefix, next, duplicates } = indexes[at] as StoredIndex;
       index.prefix = prefix;
       this.duplicates.set(index, duplicates);
-      if (next !== null) this.filling.set(index, { table, next });
+      if (next !== null) empty.add(index);
+    }
+    for (const table of this.tables.values()) {
+      const fill = new IndexFill({
+        ...table,
+        indexes: table.indexes.filter((each) => empty.has(each)),
+      });
+      for (const index of fill.table.indexes) this.filling.set(index, fill);
     }
     if (this.filling.size > 0) this.changed$.next();
   }
@@ -146,24 +166,16 @@ export class Indexes implements Derivation {
     return true;
   }
 
-  /** The new indexes of a table share one pass over its records. */
-  private fillSome({ table, next: start }: Fill, keys: Records, entries: Records): void {
-    const { filling } = this;
-    const indexes = table.indexes.filter((index) => filling.get(index)?.next === start);
-    const rest = keys.scan({ ...withPrefix(table.prefix), start });
-    let [next, count] = [start, 0];
-    for (const record of firstRecords(rest, perStep.records, perStep.bytes, keys.beginStep?.())) {
-      const key = keyOf(record);
-      const effect = effectOf({ ...table, indexes }, { key, old: null, value: valueOf(record) });
-      this.write(effect, entries);
-      next = keyAfter(key);
-      count += effect.changes.length;
-      if (count >= perStep.entries) break;
+  private fillSome(fill: IndexFill, keys: Records, derived: Records): void {
+    const { indexes } = fill.table;
+    const entries = fill.step(keys, derived);
+    for (const entry of entries ?? []) {
+      this.write(indexWith(indexes, entry) as IndexLayout, entry, true, derived);
     }
     // They move to the end of the map, so that a small table does not wait for a large one.
-    for (const index of indexes) filling.delete(index);
-    if (next === start) this.changed$.next();
-    else for (const index of indexes) filling.set(index, { table, next });
+    for (const index of indexes) this.filling.delete(index);
+    if (entries === null) this.changed$.next();
+    else for (const index of indexes) this.filling.set(index, fill);
   }
 
   private dropSome(prefix: Key, entries: Records): void {
@@ -184,13 +196,34 @@ export class Indexes implements Derivation {
     return { ...table, indexes };
   }
 
-  private write({ before, after, changes }: Effect, entries: Records): void {
-    for (const { index, removed, added } of changes) {
-      if (removed !== null) entries.delete(removed.key);
-      if (hasAny(entries, removed && collisionsOf(index, removed, before))) this.count(index, -1);
-      if (hasAny(entries, added && collisionsOf(index, added, after))) this.count(index, 1);
-      if (added !== null) entries.set(added);
-    }
+  /**
+   * While an index fills, a command may remove an entry that still waits in the sorter. So each
+   * write then toggles its entry, which gives the same result in any order.
+   */
+  private write(index: IndexLayout, entry: Fields, isAdded: boolean, derived: Records): void {
+    const adds = this.filling.has(index) ? derived.get(entry.key) === null : isAdded;
+    if (!adds) derived.delete(entry.key);
+    if (hasAny(derived, collisionsOf(index, entry))) this.count(index, adds ? 1 : -1);
+    if (adds) derived.set(entry);
+  }
+
+  /** The function takes all entries in their order, in which duplicates are neighbours. */
+  private duplicateCounter(): (entries: readonly StoredRecord[]) => void {
+    const unique = this.named.map(({ index }) => index).filter(({ isUnique }) => isUnique);
+    let previous: Key = '';
+    return (entries) => {
+      for (const entry of unique.length > 0 ? entries.map(fieldsOf) : []) {
+        const isRepeated = previous.startsWith(entry.key.slice(0, entry.revision));
+        const index = isRepeated ? indexWith(unique, entry) : undefined;
+        if (index && collisionsOf(index, entry)) this.count(index, 1);
+        previous = entry.key;
+      }
+    };
+  }
+
+  private noteProgress(key: Key, value: Uint8Array): void {
+    const progress = plainValues.decode(value) as MigrationProgress;
+    this.progress.set(key.slice(ownKeys.migrations.length), progress);
   }
 
   private count(index: IndexLayout, step: number): void {
@@ -198,12 +231,16 @@ export class Indexes implements Derivation {
   }
 }
 
-function effectOf(table: TableLayout | undefined, { key, old, value }: Change): Effect {
-  if (table === undefined || table.indexes.length === 0) return noEffect;
+function changesOf(table: TableLayout | undefined, { key, old, value }: Change): IndexChange[] {
+  if (table === undefined || table.indexes.length === 0) return [];
   const id = key.slice(table.prefix.length);
   const after = decodeRow(table, value);
   const before = decodeRow(table, old && valueOf(old));
-  return { before, after, changes: indexChanges(table, id, before, after) };
+  return indexChanges(table, id, before, after);
+}
+
+function indexWith(indexes: readonly IndexLayout[], { key }: Fields): IndexLayout | undefined {
+  return indexes.find(({ prefix }) => key.startsWith(prefix));
 }
 
 function hasAny(entries: Records, range: Range | null): boolean {

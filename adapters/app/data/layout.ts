@@ -7,7 +7,7 @@ import { ConfigError } from '../../../lib/config.js';
 import { textCodec } from '../../codec/values.js';
 import { errorMessage } from '../../errors.js';
 import type { Key } from '../../store/index.js';
-import { numberKey, toBytes, toKey } from '../../store/index.js';
+import { numberBytes, numberKey, toBytes, toKey } from '../../store/index.js';
 import { requireName, requireSchema } from '../procedures.js';
 import type { Schema } from '../schema.js';
 import type { IndexDefinition, Migration, TableDefinitions } from '../table.js';
@@ -183,6 +183,17 @@ export function keyOfValue(value: unknown): Key {
   if (typeof number !== 'number' || Number.isNaN(number)) return missingValue;
   const size = numberKey(Math.abs(number));
   return number >= 0 ? `\x05${size}` : `\x04${toKey(toBytes(size).map((byte) => ~byte))}`;
+}
+
+/** `values`: results of `keyOfValue`, one after the other. */
+export function hasMissingValue(values: Key): boolean {
+  for (let at = 0; at < values.length; at += 1) {
+    const kind = values[at];
+    if (kind === missingValue) return true;
+    if (kind === '\x06') at = values.indexOf('\0\x01', at) + 1;
+    else if (kind === '\x04' || kind === '\x05') at += numberBytes;
+  }
+  return false;
 }
 
 export function startOfText(text: string): Key {

@@ -66,9 +66,10 @@ function duplicatesOf({ indexes }: AppState, index: IndexLayout): number {
 }
 
 function fillNotices(state: AppState): string[] {
-  const notices = [...state.indexes.filling].map(
-    ([index, { table, next }]) => `${fillText(table, index)}: ${doneBefore(state, table, next)}`,
-  );
+  const notices = [...state.indexes.filling].map(([index, { table, next, entries }]) => {
+    const written = entries && `${entries.written} of ${entries.total} entries are written`;
+    return `${fillText(table, index)}: ${written ?? doneBefore(state, table, next)}`;
+  });
   return notices.sort();
 }
 

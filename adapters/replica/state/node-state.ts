@@ -1,8 +1,9 @@
 /** Connects the replicated state with an open store. */
 import type { Observable } from 'rxjs';
-import { identity, pipe } from 'rxjs';
+import { firstValueFrom, identity, pipe, timer } from 'rxjs';
 import type { Adapters } from '../../../lib/loop.js';
 import type { LogIndex, LogPosition } from '../../../lib/position.js';
+import { NotApplied } from '../../errors.js';
 import { stateMachineSettings } from '../../state-machine/options.js';
 import type { StateMachine } from '../../state-machine/state-machine.js';
 import { stateMachine } from '../../state-machine/state-machine.js';
@@ -58,6 +59,10 @@ export function nodeState<S>(
     if (fault !== null) snapshots.onFailed(fault);
   };
   const saved = new SavedState(replicated, store.snapshots, onSaved, options.archiver);
+  const pause = async (): Promise<void> => {
+    await firstValueFrom(timer(0, parts.upkeep));
+    if (tracker.phase === 'ended') throw new NotApplied('the node has stopped');
+  };
   const { file } = machine;
   const applied = (): LogPosition => log.appliedPosition;
   const filed = file && filedState(parts, file, store, saved, checkpoint, applied);
@@ -73,7 +78,7 @@ export function nodeState<S>(
     unpack: (batch) => unpackBatch(batch as Bytes),
     loadEntries: (entries) => loadEntriesToApply(entries, store.reader),
     save: () => saved.save(),
-    load: (snapshot) => saved.load(snapshot as S).then(() => replicated),
+    load: (snapshot) => saved.load(snapshot as S, pause).then(() => replicated),
     check: machine.replay,
     sizeOf: sizeOfItem,
     sizeOfSnapshot: (snapshot) => saved.sizeOf(snapshot as S),

@@ -59,8 +59,8 @@ export class SavedState<S> {
   }
 
   /** Reads a snapshot. Call `replace` next. */
-  load(snapshot: S): Promise<void> {
-    return this.loadWith(() => this.state.restore(this.read(snapshot)));
+  load(snapshot: S, pause?: () => Promise<void>): Promise<void> {
+    return this.loadWith(() => this.state.restore(this.read(snapshot), undefined, pause));
   }
 
   async loadWith(restore: () => Promise<() => void>): Promise<void> {

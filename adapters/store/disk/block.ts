@@ -8,7 +8,7 @@
  */
 import type { Key } from '../keys.js';
 import type { Fields, StoredRecord } from '../record.js';
-import { compareAt, keyOf, sizeAt, sizeOf, writeRecord } from '../record.js';
+import { compareAt, fieldsOf, keyOf, sizeAt, sizeOf, writeRecord } from '../record.js';
 
 /** Fills a page of SQLite. A row that keeps its length is overwritten in place. */
 export const blockBytes = 4056;
@@ -138,6 +138,17 @@ export class Block {
   get middle(): number {
     const half = this.usedBytes / 2;
     return this.offsets.findIndex((offset) => offset >= half);
+  }
+
+  /** Copies a record to the end of a leaf. */
+  push(record: StoredRecord): void {
+    const at = this.usedBytes;
+    const end = at + 1 + record.length;
+    if (end > this.bytes.length) return this.splice(this.count, 0, itemOf(fieldsOf(record)));
+    this.bytes[at] = 0;
+    this.bytes.set(record, at + 1);
+    this.offsets.push(end);
+    writeInteger(this.bytes, 1, 2, this.count);
   }
 
   /** Removes items, and copies one into their place. */

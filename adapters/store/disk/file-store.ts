@@ -6,7 +6,7 @@ import { FileFault, logFormats, Pace } from '../../replica/index.js';
 import type { OpenPageFile } from '../../storage/page-file.js';
 import { Keyspace } from '../engine/keyspace.js';
 import { isUpgradedPiece, readRecords } from '../engine/snapshot-pieces.js';
-import type { Listener, Records } from '../records.js';
+import type { Records } from '../records.js';
 import type { StoreOptions } from '../store.js';
 import { Store } from '../store.js';
 import type { FileHead } from './file-head.js';
@@ -100,20 +100,14 @@ export class FileStore extends Store implements StateFile {
     this.hide();
     this.restoring$.next();
     const { keyspace, derived } = await this.beginFile();
-    const derive: Listener = (key, old, value) =>
-      this.derivation?.follow({ key, old, value }, derived);
     const pace = new Pace();
     let format = this.firstFormat;
-    keyspace.keys.listeners.add(derive);
     for await (const piece of pieces) {
       format = isUpgradedPiece(piece) ? logFormats.transactions : 0;
-      for (const records = readRecords(keyspace, piece); records.next().done !== true;) {
-        if (this.isFull) await this.makeRoom();
-        if (pace.isDue) await pace.pause();
-      }
+      await this.runSteps(readRecords(keyspace, piece), pace);
     }
-    keyspace.keys.listeners.delete(derive);
     check?.(keyspace.keys);
+    if (this.derivation) await this.runSteps(this.derivation.load(keyspace.keys, derived), pace);
     return () => {
       this.format.active = format;
       this.show();
@@ -203,6 +197,14 @@ export class FileStore extends Store implements StateFile {
     this.current = this.opened.keyspace;
     this.derived = this.opened.derived;
     if (!this.isSilent) this.isShown$.next(true);
+  }
+
+  /** Fills a new file. */
+  private async runSteps(steps: Iterator<unknown>, pace: Pace): Promise<void> {
+    while (steps.next().done !== true) {
+      if (this.isFull) await this.makeRoom();
+      if (pace.isDue) await pace.pause();
+    }
   }
 
   private beginFile(): Promise<Content> {

@@ -9,7 +9,7 @@ import { stepBytes } from '../frozen-range.js';
 import type { Key, Range } from '../keys.js';
 import { allKeys } from '../keys.js';
 import type { Fields, StoredRecord } from '../record.js';
-import { expiryOf, fieldsOf, headBytes, sizeOf } from '../record.js';
+import { expiryOf, fieldsOf, headBytes, sizeOf, valueOf } from '../record.js';
 import type { Frozen, Heads, Listener, Records } from '../records.js';
 import { bytesPerKey } from '../records.js';
 import { isOverfull, isSparse, linkTo, shrink, split } from './balance.js';
@@ -29,6 +29,12 @@ export interface SavedTree {
 interface Step {
   block: Block;
   readonly place: number;
+}
+
+interface LeafChange {
+  readonly added: number;
+  readonly bytesBefore: number;
+  readonly isAppended: boolean;
 }
 
 /** `once`: whole records, which the cache does not keep. */
@@ -71,6 +77,24 @@ export class PagedRecords implements Records {
   set(fields: Fields): number {
     const item = fields.value.length > maxInlineBytes ? this.apart(fields) : itemOf(fields);
     return this.put(fields, item, sizeOf(fields));
+  }
+
+  append(records: readonly StoredRecord[]): void {
+    for (let at = 0; at < records.length;) {
+      const path = this.pathTo(allKeys.end);
+      for (const step of path) step.block = this.pages.change(step.block);
+      const { block: leaf } = path.pop() as Step;
+      const [first, bytesBefore] = [at, leaf.usedBytes];
+      // The record that overfills the leaf begins the next one.
+      do {
+        const record = records[at++] as StoredRecord;
+        if (record.length > maxInlineBytes && valueOf(record).length > maxInlineBytes) {
+          leaf.splice(leaf.count, 0, this.apart(fieldsOf(record)));
+        } else leaf.push(record);
+        this.bytes += record.length - headBytes + bytesPerKey;
+      } while (at < records.length && !isOverfull(leaf));
+      this.relink(path, leaf, { added: at - first, bytesBefore, isAppended: true });
+    }
   }
 
   putBack(old: StoredRecord): void {
@@ -221,10 +245,15 @@ export class PagedRecords implements Records {
     for (const step of path) step.block = pages.change(step.block);
     const { block: leaf, place: at } = path.pop() as Step;
     const added = Number(item !== undefined) - Number(exists);
-    let isAppended = at === leaf.count;
-    let child = leaf;
-    let bytesBefore = leaf.usedBytes;
+    const change = { added, bytesBefore: leaf.usedBytes, isAppended: at === leaf.count };
     leaf.splice(at, Number(exists), item);
+    this.relink(path, leaf, change);
+  }
+
+  /** Updates the links to a changed leaf, and splits or joins the blocks on its path. */
+  private relink(path: Step[], leaf: Block, { added, bytesBefore, isAppended }: LeafChange): void {
+    const { pages } = this;
+    let child = leaf;
     for (const { block, place } of path.reverse()) {
       const hasShrunk = child.usedBytes < bytesBefore;
       const { id, amount } = block.link(place);

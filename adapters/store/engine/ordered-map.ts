@@ -3,7 +3,7 @@
  * small one would take twice the memory, all of it within the limit of the heap.
  */
 import type { Key, Range } from '../keys.js';
-import { keyAfter } from '../keys.js';
+import { allKeys, keyAfter } from '../keys.js';
 import type { Heads, Listener, Records } from '../records.js';
 import { bytesPerKey } from '../records.js';
 import { fitsInPage, Page, slotBytes, totalBytes } from './page.js';
@@ -57,6 +57,24 @@ export class OrderedMap implements Records {
     if (!page.insert(place, fields)) this.grow(page, place, toRecord(fields));
     else if (growth < 0 && page.isSparse) this.shrink(page);
     return expiry;
+  }
+
+  append(records: readonly StoredRecord[]): void {
+    if (records.length === 0) return;
+    const last = this.pageOf(allKeys.end);
+    let { start, usedBytes } = last;
+    let held = last.records();
+    for (const record of records) {
+      if (!fitsInPage(held.length + 1, usedBytes + record.length)) {
+        this.pack(start, held);
+        [start, held, usedBytes] = [keyOf(record), [], 0];
+      }
+      held.push(record);
+      usedBytes += record.length;
+    }
+    this.pack(start, held);
+    this.size += records.length;
+    this.recordBytes += totalBytes(records);
   }
 
   delete(key: Key): boolean {

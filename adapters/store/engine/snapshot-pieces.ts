@@ -6,7 +6,15 @@ import { FrozenRange } from '../frozen-range.js';
 import { allKeys, toKey } from '../keys.js';
 import { totalBytes } from './page.js';
 import type { Fields, StoredRecord } from '../record.js';
-import { fieldsOf, headBytes, keyBytesOf, sizeAt, valueOf } from '../record.js';
+import {
+  compareRecords,
+  fieldsOf,
+  headBytes,
+  keyBytesOf,
+  sizeAt,
+  toRecord,
+  valueOf,
+} from '../record.js';
 import type { Frozen, Records } from '../records.js';
 import type { Keyspace } from './keyspace.js';
 import { firstRevision } from './keyspace.js';
@@ -108,25 +116,47 @@ export function isUpgradedPiece([format]: Uint8Array): boolean {
   return format !== formats.plain;
 }
 
-/** Adds the records of a piece, and yields after each. Throws a DecodeError. */
+/** Adds the records of a piece, and yields after each short step. Throws a DecodeError. */
 export function* readRecords(store: Keyspace, piece: Uint8Array): Generator<void, void> {
+  const [format = 0] = piece;
+  const map = format === formats.timers ? store.timers : store.keys;
+  const records = recordsOf(piece);
+  if (continuesInOrder(map, records)) {
+    yield map.append(records);
+    return;
+  }
+  for (const record of records) {
+    const { size } = map;
+    map.set(fieldsOf(record));
+    if (map.size === size) throw unreadable(format);
+    yield;
+  }
+}
+
+function continuesInOrder(map: Records, records: readonly StoredRecord[]): boolean {
+  const [last] = map.heads.scan(allKeys, true);
+  return records.every((record, at) => {
+    const before = at === 0 ? last : records[at - 1];
+    return before === undefined || compareRecords(before, 0, record, 0) < 0;
+  });
+}
+
+function recordsOf(piece: Uint8Array): StoredRecord[] {
   // `subarray` is slower on a Buffer.
   const bytes = new Uint8Array(piece.buffer, piece.byteOffset, piece.length);
   const [format = 0] = bytes;
   if (!Object.values(formats).includes(format)) throw unreadable(format);
   const isPlain = format === formats.plain;
-  const map = format === formats.timers ? store.timers : store.keys;
+  const records: StoredRecord[] = [];
   for (let at = 1; at < bytes.length;) {
     const length = isPlain
       ? plainHeadBytes + readLength(bytes, at) + readLength(bytes, at + 4)
       : sizeAt(bytes, at);
     if (at + length > bytes.length) throw unreadable(format);
     const record = bytes.subarray(at, (at += length));
-    const { size } = map;
-    map.set(isPlain ? plainFields(record) : fieldsOf(record));
-    if (map.size === size) throw unreadable(format);
-    yield;
+    records.push(isPlain ? toRecord(plainFields(record)) : record);
   }
+  return records;
 }
 
 /** Null: the piece has deadlines. Throws a DecodeError, also if its store was not upgraded. */
@@ -134,12 +164,7 @@ export function keysOfPiece(piece: Uint8Array): StoredRecord[] | null {
   const [format = 0] = piece;
   if (format === formats.timers) return null;
   if (format !== formats.keys) throw unreadable(format);
-  const records: StoredRecord[] = [];
-  for (let at = 1; at < piece.length;) {
-    records.push(piece.subarray(at, (at += sizeAt(piece, at))));
-    if (at > piece.length) throw unreadable(format);
-  }
-  return records;
+  return recordsOf(piece);
 }
 
 export function pieceOfKeys(records: readonly StoredRecord[]): Uint8Array {
