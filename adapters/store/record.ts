@@ -40,6 +40,25 @@ export function toRecord(fields: Fields): StoredRecord {
   return record;
 }
 
+/** V8 allocates a typed array of more than 64 bytes outside of its heap, which is slow. */
+const pooledBytes = { least: 65, most: 1024, buffer: 8192 };
+let pool = new ArrayBuffer(0);
+let poolEnd = 0;
+
+/** A copy that may share its buffer with others. Copy it again to keep it for long. */
+export function briefCopyOf(record: StoredRecord): StoredRecord {
+  const { length } = record;
+  if (length < pooledBytes.least || length > pooledBytes.most) return record.slice();
+  if (poolEnd + length > pool.byteLength) {
+    pool = new ArrayBuffer(pooledBytes.buffer);
+    poolEnd = 0;
+  }
+  const copy = new Uint8Array(pool, poolEnd, length);
+  poolEnd += length;
+  copy.set(record);
+  return copy;
+}
+
 export function fieldsOf(record: StoredRecord): Fields {
   const [key, value] = [keyOf(record), valueOf(record)];
   return { key, value, revision: revisionOf(record), expiry: expiryOf(record) };
@@ -73,6 +92,49 @@ export function compareRecords(a: Uint8Array, aAt: number, b: Uint8Array, bAt: n
   return aLength - bLength;
 }
 
+/** Records in one buffer, in the order of their keys. */
+export interface SortedRecords {
+  readonly count: number;
+  startOf(place: number): number;
+}
+
+/**
+ * Returns the place of the key, from `first` on. For a missing key, it returns `~place`, which is
+ * negative. Neighbouring keys begin alike, so it skips the bytes that both bounds share with the key.
+ */
+export function search(records: SortedRecords, bytes: Uint8Array, key: Key, first = 0): number {
+  let low = first;
+  let high = records.count;
+  let sharedWithLow = 0;
+  let sharedWithHigh = 0;
+  while (low < high) {
+    const middle = (low + high) >> 1;
+    const at = records.startOf(middle);
+    const length = readLength(bytes, at);
+    let order = 0;
+    let shared = Math.min(sharedWithLow, sharedWithHigh);
+    for (const end = Math.min(length, key.length); shared < end; shared += 1) {
+      order = (bytes[at + headBytes + shared] as number) - key.charCodeAt(shared);
+      if (order !== 0) break;
+    }
+    order ||= length - key.length;
+    if (order === 0) return middle;
+    if (order < 0) {
+      low = middle + 1;
+      sharedWithLow = shared;
+    } else {
+      high = middle;
+      sharedWithHigh = shared;
+    }
+  }
+  return ~low;
+}
+
+/** The place in a result of `search`, whether or not the key is there. */
+export function placeIn(found: number): number {
+  return found < 0 ? ~found : found;
+}
+
 export function keyBytesOf(record: StoredRecord): Uint8Array {
   return record.subarray(headBytes, headBytes + readLength(record, 0));
 }
@@ -90,7 +152,11 @@ export function revisionOf(record: StoredRecord): number {
 }
 
 export function expiryOf(record: StoredRecord): number {
-  return readNumber(record, 14);
+  return expiryAt(record, 0);
+}
+
+export function expiryAt(bytes: Uint8Array, at: number): number {
+  return readNumber(bytes, at + 14);
 }
 
 function writeLength(bytes: Uint8Array, at: number, length: number): void {

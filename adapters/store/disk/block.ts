@@ -8,7 +8,17 @@
  */
 import type { Key } from '../keys.js';
 import type { Fields, StoredRecord } from '../record.js';
-import { compareAt, fieldsOf, keyOf, sizeAt, sizeOf, writeRecord } from '../record.js';
+import {
+  compareAt,
+  expiryAt,
+  fieldsOf,
+  keyOf,
+  placeIn,
+  search,
+  sizeAt,
+  sizeOf,
+  writeRecord,
+} from '../record.js';
 
 /** Fills a page of SQLite. A row that keeps its length is overwritten in place. */
 export const blockBytes = 4056;
@@ -71,24 +81,29 @@ export class Block {
 
   /** What the file stores. */
   get page(): Uint8Array {
-    return this.bytes.subarray(0, Math.max(this.usedBytes, blockBytes));
+    const length = Math.max(this.usedBytes, blockBytes);
+    return length === this.bytes.length ? this.bytes : this.bytes.subarray(0, length);
   }
 
   /** The number of items before this key. The first `low` ones count in any case. */
   placeOf(key: Key, low = 0): number {
-    let place = low;
-    for (let high = this.count; place < high;) {
-      const middle = (place + high) >> 1;
-      if (compareAt(this.bytes, this.offsetOf(middle) + 1, key) < 0) place = middle + 1;
-      else high = middle;
-    }
-    return place;
+    return placeIn(search(this, this.bytes, key, low));
   }
 
   /** In an inner block: the place of the link that leads to this key. */
   wayTo(key: Key): number {
-    const place = this.placeOf(key, 1);
-    return this.has(place, key) ? place : place - 1;
+    const found = search(this, this.bytes, key, 1);
+    return found < 0 ? ~found - 1 : found;
+  }
+
+  /** See `search`. */
+  find(key: Key): number {
+    return search(this, this.bytes, key);
+  }
+
+  /** Where the record of an item begins. */
+  startOf(place: number): number {
+    return this.offsetOf(place) + 1;
   }
 
   has(place: number, key: Key): boolean {
@@ -99,8 +114,12 @@ export class Block {
     return keyOf(this.record(place));
   }
 
+  expiry(place: number): number {
+    return expiryAt(this.bytes, this.startOf(place));
+  }
+
   record(place: number): StoredRecord {
-    return this.bytes.subarray(this.offsetOf(place) + 1, this.offsetOf(place + 1));
+    return this.bytes.subarray(this.startOf(place), this.offsetOf(place + 1));
   }
 
   items(from = 0): Uint8Array[] {
@@ -151,6 +170,15 @@ export class Block {
     writeInteger(this.bytes, 1, 2, this.count);
   }
 
+  /** Whether the item is a record of the same size. */
+  canOverwrite(place: number, fields: Fields): boolean {
+    return !this.isLink(place) && sizeAt(this.bytes, this.startOf(place)) === sizeOf(fields);
+  }
+
+  overwrite(place: number, fields: Fields): void {
+    writeRecord(this.bytes, this.startOf(place), fields);
+  }
+
   /** Removes items, and copies one into their place. */
   splice(place: number, removed: number, item?: Uint8Array): void {
     const { offsets, usedBytes } = this;
@@ -188,9 +216,12 @@ function writeLink(bytes: Uint8Array, end: number, { id, checksum, amount }: Lin
   writeInteger(bytes, at + 10, 6, amount);
 }
 
+/** For an even length. */
 function readInteger(bytes: Uint8Array, at: number, length: number): number {
   let value = 0;
-  for (let each = at; each < at + length; each += 1) value = value * 256 + (bytes[each] as number);
+  for (let each = at; each < at + length; each += 2) {
+    value = value * 0x10000 + (((bytes[each] as number) << 8) | (bytes[each + 1] as number));
+  }
   return value;
 }
 

@@ -9,7 +9,7 @@ import { stepBytes } from '../frozen-range.js';
 import type { Key, Range } from '../keys.js';
 import { allKeys } from '../keys.js';
 import type { Fields, StoredRecord } from '../record.js';
-import { expiryOf, fieldsOf, headBytes, sizeOf, valueOf } from '../record.js';
+import { briefCopyOf, fieldsOf, headBytes, placeIn, sizeOf, valueOf } from '../record.js';
 import type { Frozen, Heads, Listener, Records } from '../records.js';
 import { bytesPerKey } from '../records.js';
 import { isOverfull, isSparse, linkTo, shrink, split } from './balance.js';
@@ -29,6 +29,8 @@ export interface SavedTree {
 interface Step {
   block: Block;
   readonly place: number;
+  /** False: the key is missing, and belongs at this place. */
+  readonly exists: boolean;
 }
 
 interface LeafChange {
@@ -75,8 +77,7 @@ export class PagedRecords implements Records {
   }
 
   set(fields: Fields): number {
-    const item = fields.value.length > maxInlineBytes ? this.apart(fields) : itemOf(fields);
-    return this.put(fields, item, sizeOf(fields));
+    return this.put(fields, fields.value.length > maxInlineBytes ? this.apart(fields) : null);
   }
 
   append(records: readonly StoredRecord[]): void {
@@ -106,8 +107,8 @@ export class PagedRecords implements Records {
 
   delete(key: Key): boolean {
     const path = this.pathTo(key);
-    const { block, place } = path.at(-1) as Step;
-    if (!block.has(place, key)) return false;
+    const { block, place, exists } = path.at(-1) as Step;
+    if (!exists) return false;
     this.announce(key, block, place, null);
     this.release(block, place);
     this.splice(path, true);
@@ -153,23 +154,28 @@ export class PagedRecords implements Records {
     return () => this.pages.isSlow && pace.isDue;
   }
 
-  private put({ key, value }: Fields, item: Uint8Array, recordBytes: number): number {
+  /** `link`: the item for a long record. */
+  private put(fields: Fields, link: Uint8Array | null, recordBytes = sizeOf(fields)): number {
+    const { key, value } = fields;
     const path = this.pathTo(key);
-    const { block, place } = path.at(-1) as Step;
-    const exists = block.has(place, key);
-    const expiry = exists ? expiryOf(block.record(place)) : 0;
+    const { block, place, exists } = path.at(-1) as Step;
+    const expiry = exists ? block.expiry(place) : 0;
     this.announce(key, exists ? block : null, place, value);
+    if (exists && link === null && block.canOverwrite(place, fields)) {
+      this.overwrite(path, fields);
+      return expiry;
+    }
     if (exists) this.release(block, place);
     this.bytes += recordBytes - headBytes + bytesPerKey;
-    this.splice(path, exists, item);
+    this.splice(path, exists, link ?? itemOf(fields));
     return expiry;
   }
 
   private find(key: Key, reading: Reading): StoredRecord | null {
     let block = this.pages.read(this.root);
     while (block.isInner) block = this.pages.read(block.link(block.wayTo(key)));
-    const place = block.placeOf(key);
-    return block.has(place, key) ? this.recordAt(block, place, reading) : null;
+    const place = block.find(key);
+    return place < 0 ? null : this.recordAt(block, place, reading);
   }
 
   /** From the root to a leaf. */
@@ -178,10 +184,11 @@ export class PagedRecords implements Records {
     let block = this.pages.read(this.root);
     while (block.isInner) {
       const place = block.wayTo(key);
-      path.push({ block, place });
+      path.push({ block, place, exists: true });
       block = this.pages.read(block.link(place));
     }
-    path.push({ block, place: block.placeOf(key) });
+    const found = block.find(key);
+    path.push({ block, place: placeIn(found), exists: found >= 0 });
     return path;
   }
 
@@ -218,7 +225,7 @@ export class PagedRecords implements Records {
     if (this.listeners.size === 0) return;
     let reading: Reading = 'heads';
     for (const { needsValue } of this.listeners) if (needsValue?.(key) ?? true) reading = 'once';
-    const old = leaf && this.recordAt(leaf, place, reading).slice();
+    const old = leaf && briefCopyOf(this.recordAt(leaf, place, reading));
     if (old && reading === 'heads' && leaf.isLink(place)) {
       this.linksOfHeads.set(old, leaf.link(place));
     }
@@ -237,6 +244,14 @@ export class PagedRecords implements Records {
     const link = leaf.isLink(place) ? leaf.link(place) : null;
     this.bytes -= (link?.amount ?? leaf.record(place).length) - headBytes + bytesPerKey;
     if (link !== null) this.pages.free(link.id);
+  }
+
+  /** Like `splice`, for a record that keeps its size. */
+  private overwrite(path: Step[], fields: Fields): void {
+    for (const step of path) step.block = this.pages.change(step.block);
+    const { block: leaf, place } = path.pop() as Step;
+    leaf.overwrite(place, fields);
+    this.relink(path, leaf, { added: 0, bytesBefore: leaf.usedBytes, isAppended: false });
   }
 
   /** Changes the item at the end of the path, and then each link to it. */

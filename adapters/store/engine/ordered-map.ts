@@ -8,7 +8,7 @@ import type { Heads, Listener, Records } from '../records.js';
 import { bytesPerKey } from '../records.js';
 import { fitsInPage, Page, slotBytes, totalBytes } from './page.js';
 import type { Fields, StoredRecord } from '../record.js';
-import { expiryOf, headBytes, keyOf, sizeOf, toRecord } from '../record.js';
+import { briefCopyOf, expiryOf, headBytes, keyOf, placeIn, sizeOf, toRecord } from '../record.js';
 import { newTree } from './tree.js';
 
 export class OrderedMap implements Records {
@@ -31,19 +31,20 @@ export class OrderedMap implements Records {
 
   get(key: Key): StoredRecord | null {
     const page = this.pageOf(key);
-    const place = page.placeOf(key);
-    return page.has(place, key) ? page.record(place) : null;
+    const place = page.find(key);
+    return place < 0 ? null : page.record(place);
   }
 
   set(fields: Fields): number {
     const { key } = fields;
     const page = this.pageOf(key);
-    const place = page.placeOf(key);
-    const old = page.has(place, key) ? page.record(place) : null;
+    const found = page.find(key);
+    const place = placeIn(found);
+    const old = found < 0 ? null : page.record(place);
     const growth = sizeOf(fields) - (old?.length ?? 0);
     if (this.listeners.size > 0) {
       // Only a value of the same length overwrites the bytes of a record.
-      const kept = old !== null && growth === 0 ? old.slice() : old;
+      const kept = old !== null && growth === 0 ? briefCopyOf(old) : old;
       for (const listener of this.listeners) listener(key, kept, fields.value);
     }
     const expiry = old === null ? 0 : expiryOf(old);
@@ -79,8 +80,8 @@ export class OrderedMap implements Records {
 
   delete(key: Key): boolean {
     const page = this.pageOf(key);
-    const place = page.placeOf(key);
-    if (!page.has(place, key)) return false;
+    const place = page.find(key);
+    if (place < 0) return false;
     const old = page.record(place);
     for (const listener of this.listeners) listener(key, old, null);
     this.size -= 1;

@@ -4,7 +4,7 @@
  */
 import type { Key } from '../keys.js';
 import type { Fields, StoredRecord } from '../record.js';
-import { compareAt, sizeAt, sizeOf, writeRecord } from '../record.js';
+import { placeIn, search, sizeAt, sizeOf, writeRecord } from '../record.js';
 
 export const slotBytes = 2;
 
@@ -45,22 +45,17 @@ export class Page {
 
   /** The number of records before this key. */
   placeOf(key: Key): number {
-    let low = 0;
-    for (let high = this.count; low < high;) {
-      const middle = (low + high) >> 1;
-      if (compareAt(this.bytes, this.offsetOf(middle), key) < 0) low = middle + 1;
-      else high = middle;
-    }
-    return low;
+    return placeIn(this.find(key));
   }
 
-  has(place: number, key: Key): boolean {
-    return place < this.count && compareAt(this.bytes, this.offsetOf(place), key) === 0;
+  /** See `search`. */
+  find(key: Key): number {
+    return search(this, this.bytes, key);
   }
 
   /** Valid until the next change. */
   record(place: number): StoredRecord {
-    const at = this.offsetOf(place);
+    const at = this.startOf(place);
     return this.bytes.subarray(at, at + sizeAt(this.bytes, at));
   }
 
@@ -72,7 +67,7 @@ export class Page {
 
   /** The new record must have the size of the old one. */
   overwrite(place: number, fields: Fields): void {
-    writeRecord(this.bytes, this.offsetOf(place), fields);
+    writeRecord(this.bytes, this.startOf(place), fields);
   }
 
   /** False: there is no room. */
@@ -89,7 +84,7 @@ export class Page {
   }
 
   remove(place: number): void {
-    this.usedBytes -= sizeAt(this.bytes, this.offsetOf(place));
+    this.usedBytes -= sizeAt(this.bytes, this.startOf(place));
     const lastSlot = this.slotOf((this.count -= 1));
     this.bytes.copyWithin(lastSlot + slotBytes, lastSlot, this.slotOf(place));
   }
@@ -106,7 +101,7 @@ export class Page {
     return this.bytes.length - slotBytes * (place + 1);
   }
 
-  private offsetOf(place: number): number {
+  startOf(place: number): number {
     const slot = this.slotOf(place);
     return ((this.bytes[slot] as number) << 8) | (this.bytes[slot + 1] as number);
   }
