@@ -8,17 +8,18 @@
  */
 import { randomInteger } from '../../replica/index.js';
 import type { Operation } from '../../store/index.js';
-import { encodeTransaction, newOverlay, valueOf } from '../../store/index.js';
+import { encodeTransaction, valueOf } from '../../store/index.js';
 import type { AppState } from '../data/app-state.js';
 import { isIndexKey, ownKeys } from '../data/layout.js';
 import type { TriggerReporting } from '../trigger/queue.js';
 import { linkOf } from '../data/chain.js';
-import type { PendingWrites, Write } from './draft.js';
+import type { Write } from './draft.js';
 import { Draft } from './draft.js';
+import { PendingWrites } from './pending-writes.js';
 
 /** Drafts that follow each other, and are not applied yet. */
 export class Branch {
-  private readonly writes: PendingWrites = newOverlay();
+  private readonly writes = new PendingWrites();
   private readonly id = randomInteger();
   private links = 0;
   private last: Uint8Array | null;

@@ -1,5 +1,5 @@
 /** One job of the leader, on the applied state plus the writes that the leader has proposed. */
-import type { Fields, Key, Overlay, Range, StoredRecord } from '../../store/index.js';
+import type { Fields, Key, Range, StoredRecord } from '../../store/index.js';
 import { addedBy, bytesPerKey, headBytes, noValue, scanWith, toRecord } from '../../store/index.js';
 import type { AppState } from '../data/app-state.js';
 import type { TableLayout } from '../data/layout.js';
@@ -11,6 +11,7 @@ import type { TriggerReporting } from '../trigger/queue.js';
 import { TriggerQueue } from '../trigger/queue.js';
 import type { Resize } from './login-reserve.js';
 import { loginReserveOf } from './login-reserve.js';
+import type { PendingWrites } from './pending-writes.js';
 import type { NewId } from './timer-ids.js';
 
 /** A write that is not applied yet. */
@@ -34,8 +35,6 @@ export class Write {
     return this.fields && (this.encoded ??= toRecord(this.fields));
   }
 }
-
-export type PendingWrites = Overlay<{ readonly record: StoredRecord | null }>;
 
 /** The records of one run of the app's code. */
 interface Written {
@@ -166,7 +165,7 @@ export class Draft extends Reader {
   }
 
   isPending(key: Key): boolean {
-    return this.pending.has(key);
+    return this.pending.get(key) !== undefined;
   }
 
   override peek(key: Key): StoredRecord | null {
@@ -180,7 +179,9 @@ export class Draft extends Reader {
   }
 
   override count(range: Range): number {
-    return super.count(range) + addedBy(this.pending, this.state.mapOf(range.start), range);
+    return (
+      super.count(range) + addedBy(this.pending.sorted(), this.state.mapOf(range.start), range)
+    );
   }
 
   override write(key: Key, fields: Fields | null): void {
@@ -240,7 +241,7 @@ export class Draft extends Reader {
   }
 
   protected override scan(range: Range, isReversed: boolean): Iterable<StoredRecord> {
-    return scanWith(this.pending, this.state.mapOf(range.start), range, isReversed);
+    return scanWith(this.pending.sorted(), this.state.mapOf(range.start), range, isReversed);
   }
 
   /** What the writes after this many add to the state, less what they replace. */
