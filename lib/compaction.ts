@@ -21,7 +21,12 @@ const indexesEnd = 2 ** 52;
 export const maxRetainingCompactions = 4;
 
 /** "Each server takes snapshots independently, covering just the committed entries in its log." */
-export function onSnapshotTaken<C, S>(state: State<C, S>, index: LogIndex, data: S): void {
+export function onSnapshotTaken<C, S>(
+  state: State<C, S>,
+  index: LogIndex,
+  data: S,
+  trailing: DueSnapshot<S>['trailing'],
+): void {
   const { log } = state;
   const underway = state.snapshotDue !== null || state.writes.some((each) => each.snapshot);
   if (underway || index <= (state.snapshot?.position.index ?? 0)) {
@@ -33,7 +38,7 @@ export function onSnapshotTaken<C, S>(state: State<C, S>, index: LogIndex, data:
     return;
   }
   const snapshot = { position: log.positionAt(index), config: log.configAt(index), data };
-  state.snapshotDue = { snapshot, installed: false };
+  state.snapshotDue = { snapshot, installed: false, trailing };
 }
 
 /**
@@ -108,7 +113,7 @@ export function onSnapshotDurable<C, S>(state: State<C, S>, due: DueSnapshot<S>)
   const { snapshot, installed } = due;
   const { index } = snapshot.position;
   if (index < state.log.base.index) return;
-  if (!installed) compactKeepingTail(state, index);
+  if (!installed) compactKeepingTail(state, due);
   if (installed) state.restoreDue = snapshot;
   state.snapshot = snapshot;
   probeLaggingPeers(state);
@@ -119,9 +124,19 @@ export function onSnapshotDurable<C, S>(state: State<C, S>, due: DueSnapshot<S>)
  * leader also keeps the entries after a snapshot that it has sent. Without them, a follower whose
  * transfer is slow would need one snapshot after the other.
  */
-function compactKeepingTail<C, S>(state: State<C, S>, index: LogIndex): void {
+function compactKeepingTail<C, S>(
+  state: State<C, S>,
+  { snapshot, trailing }: DueSnapshot<S>,
+): void {
   const { log, limits } = state;
-  let from = log.trailFrom(index, limits.trailingEntries, limits.trailingBytes);
+  const { index } = snapshot.position;
+  const raised = (limit: number, wanted = 0): number =>
+    wanted > limit ? Math.floor(wanted) : limit;
+  let from = log.trailFrom(
+    index,
+    raised(limits.trailingEntries, trailing?.entries),
+    raised(limits.trailingBytes, trailing?.bytes),
+  );
   for (const peer of state.role === 'leader' ? state.peers : []) {
     const peerIndex = Math.min(index, Math.max(peer.sentSnapshotIndex, peer.match));
     const lag = index - peerIndex + log.bytesBetween(peerIndex, index);

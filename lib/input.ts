@@ -78,4 +78,10 @@ export type StateMachineInput<C = unknown, S = unknown> =
   /** Request a linearizable read (§8). Answered by `readReady` or `readRefused`. */
   | { readonly type: 'readRequested'; readonly reads: number }
   /** The state of the state machine as of `index`, for log compaction (§7). */
-  | { readonly type: 'snapshotTaken'; readonly index: LogIndex; readonly data: S };
+  | {
+      readonly type: 'snapshotTaken';
+      readonly index: LogIndex;
+      readonly data: S;
+      /** Raises the limits `trailingEntries` and `trailingBytes` for this snapshot. */
+      readonly trailing?: { readonly entries: number; readonly bytes: number };
+    };

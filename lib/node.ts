@@ -238,7 +238,7 @@ export class Node<C = unknown, S = unknown> {
         onReadRequested(state, input.reads);
         return;
       case 'snapshotTaken':
-        onSnapshotTaken(state, input.index, input.data);
+        onSnapshotTaken(state, input.index, input.data, input.trailing);
         return;
     }
   }

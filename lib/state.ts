@@ -28,6 +28,8 @@ export interface Write<S> {
 export interface DueSnapshot<S> {
   readonly snapshot: Snapshot<S>;
   readonly installed: boolean;
+  /** See the input `snapshotTaken`. */
+  readonly trailing?: { readonly entries: number; readonly bytes: number } | undefined;
 }
 
 /** An answer to one request, in the order of the requests. */

@@ -86,6 +86,8 @@ export function buildNode<S>(
   const snapshotCheck$ = checkpoint === null ? EMPTY : checkSnapshot(parts, store, state);
   const { steering, archiver } = options;
   const crash$ = steering?.crash$.pipe(tap(() => tracker.phase$.next('ended'))) ?? EMPTY;
+  const loading = pipe(loadOutgoingEntries<S>(reader), network);
+  const sending = filed?.around(loading, snapshots, () => core.node.log) ?? loading;
 
   const consensus: Consensus<S> = pipe(
     mergeWith(priority$, steering?.input$ ?? EMPTY),
@@ -104,7 +106,7 @@ export function buildNode<S>(
       delayWhen(() => race(saved.ready$, stop$)),
     ),
     storage: options.scheduler === null ? storage : holdCommandsDuring(storage, node),
-    network: pipe(loadOutgoingEntries<S>(reader), network, rescueState(snapshots, saved, upkeep)),
+    network: pipe(sending, rescueState(snapshots, saved, upkeep)),
     stateMachine: adapter,
   }).pipe(
     // The log of a node without a port has only what its program proposes.

@@ -70,7 +70,7 @@ export interface ApplyCheck {
   onRestored(index: LogIndex): void;
 }
 
-interface LogSize {
+export interface LogSize {
   readonly entries: number;
   readonly bytes: number;
 }

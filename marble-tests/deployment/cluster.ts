@@ -7,6 +7,7 @@ import { askNode } from '../../adapters/server/ask-node.js';
 import type { HostEvent, ReplicaStatus } from '../../adapters/reducer/replica.js';
 import { replica } from '../../adapters/reducer/replica.js';
 import type { Priority } from '../../lib/config.js';
+import { maxReplay } from '../../adapters/replica/file/fresh-snapshot.js';
 import { Log } from '../../lib/log.js';
 import { Folder } from './disk.js';
 import { Files, folderPath } from './files.js';
@@ -104,6 +105,8 @@ export class Cluster {
     // As `trailingEntries: 0`, for which a replica has no option. Otherwise only a node that lacks
     // thousands of entries would get a snapshot.
     system.replace(Log.prototype, { trailFrom: (index: number) => index });
+    // Likewise, only megabytes of log would let a leader on disk renew its snapshot for a member.
+    system.replace(maxReplay, { bytes: 1000, wholeLogBytes: 1000 });
   }
 
   /** Of the latest term. */

@@ -24,12 +24,12 @@ import { ManualCluster } from './manual-cluster.js';
 
 describe('entries that a snapshot covers', () => {
   /** a leads term 2 with five entries, the fifth of them its own, and takes a snapshot of all. */
-  function leader(limits: Partial<Limits>): TestNode {
+  function leader(limits: Partial<Limits>, taken = snapshotTaken(5)): TestNode {
     const sizeOf = (text: string): number => text.length;
     const config = restarted([1, 1, 1, 1], { limits, announceCommits: false, sizeOf });
     const node = leading(config, 'b');
     settle(node, received(reply('b', 2, { last: at(2, 5) })));
-    settle(node, snapshotTaken(5));
+    settle(node, taken);
     expect(node.log.snapshotPosition).toEqual(at(2, 5));
     return node;
   }
@@ -45,6 +45,15 @@ describe('entries that a snapshot covers', () => {
     expect(sentTo(near, 'c')).toMatchObject([{ entries: entriesAfter(at(1, 3), [1, 2]) }]);
     const far = settle(leader(limits), refusal(2));
     expect(only(far, 'installSnapshot')).toMatchObject([{ to: 'c' }]);
+  });
+
+  it.each([
+    [{ trailingEntries: 0 }, { entries: 2.5, bytes: 0 }],
+    [{ trailingBytes: 0 }, { entries: 0, bytes: 5 }],
+    [{ trailingEntries: 2 }, { entries: 1, bytes: NaN }],
+  ])('stay up to the higher of %j and the %j of their snapshot', (limits, trailing) => {
+    const node = leader(limits, { type: 'snapshotTaken', index: 5, data: 'state', trailing });
+    expect(node.compactedIndex).toBe(3);
   });
 
   it.each([

@@ -1,6 +1,9 @@
 /** What a node does differently when its machine keeps the state in a file. */
+import type { MonoTypeOperatorFunction } from 'rxjs';
 import { combineLatest, defer, map, observeOn, startWith } from 'rxjs';
 import type { LogEntries } from '../../../lib/entries.js';
+import type { StateMachineInput } from '../../../lib/input.js';
+import type { Adapters } from '../../../lib/loop.js';
 import type { LogView } from '../../../lib/node.js';
 import type { LogPosition } from '../../../lib/position.js';
 import { isPromise } from '../../codec/realms.js';
@@ -14,10 +17,13 @@ import { loadEntriesToApply } from '../operators/unloading.js';
 import type { ReplicaStore } from '../options.js';
 import type { LogItem } from '../requests/command-log.js';
 import type { ReplicatedState } from '../state/replicated-state.js';
-import type { SavedState } from '../state/snapshots.js';
+import type { SavedState, Snapshots } from '../state/snapshots.js';
 import type { Checkpoint } from './checkpoint.js';
 import { Commits } from './commits.js';
+import { bytesUpTo } from './entry-steps.js';
 import { FileKeeper, Resumption } from './file-keeper.js';
+import { withFreshSnapshots } from './fresh-snapshot.js';
+import { maxLog, trailingLog } from './log-limits.js';
 import type { StateFile } from './state-file.js';
 
 type Options<S> = StateMachineOptions<
@@ -28,8 +34,7 @@ type Options<S> = StateMachineOptions<
   S | Resumption<S>
 >;
 
-/** A start verifies the whole log, and each entry takes memory. Neither may grow with the data. */
-const maxLog = { entries: 200_000, bytes: 512 << 20 };
+type Network<S> = Adapters<Batch, S>['network'];
 
 export interface FiledState<S> {
   readonly keeper: FileKeeper<S>;
@@ -37,6 +42,14 @@ export interface FiledState<S> {
   readonly options: Partial<Options<S>>;
   /** Adds the duties of the file, and lets the machine's own survive a rebuild. */
   serve(service: Service, log: () => LogView<Batch>): Service;
+  /** Tells the core how much log to keep with each snapshot. */
+  readonly keepLog: MonoTypeOperatorFunction<StateMachineInput<Batch, S | Resumption<S>>>;
+  /** See `withFreshSnapshots`. */
+  around(
+    network: Network<S>,
+    snapshots: Snapshots<Uint8Array, S>,
+    log: () => LogView<Batch>,
+  ): Network<S>;
   /** The last commit, when the node has ended. */
   finish(): Promise<void>;
 }
@@ -58,6 +71,20 @@ export function filedState<S>(
     commits.admit(entries);
   return {
     keeper,
+    keepLog: map((input) =>
+      input.type === 'snapshotTaken'
+        ? { ...input, trailing: trailingLog(saved.sizeOf(input.data as S)) }
+        : input,
+    ),
+    around: (network, snapshots, log) =>
+      withFreshSnapshots(network, {
+        tailBytes: () => {
+          const [from, to] = [log().snapshotPosition.index, applied().index];
+          return from < to ? bytesUpTo(log().slice(from, to), to) : 0;
+        },
+        sizeOf: (snapshot) => saved.sizeOf(snapshot),
+        take: () => snapshots.take(),
+      }),
     finish: () => {
       const flushed = commits.flushLast();
       keeper.phase = 'ended';

@@ -114,6 +114,7 @@ export function nodeState<S>(
       filed?.keeper.rewrite ?? identity,
       // The cast is safe: `save` never returns a Resumption.
       log.adapter,
+      filed?.keepLog ?? identity,
     ) as NodeState<S>['adapter'],
   };
 }

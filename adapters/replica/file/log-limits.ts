@@ -1,0 +1,16 @@
+/** How much log a node keeps beside a state in a file. It follows the size of the snapshot. */
+import type { LogSize } from '../../state-machine/options.js';
+
+/**
+ * A snapshot is due when the log has a quarter of the size of the last one, and at this size at
+ * the latest: a start verifies the whole log, and each entry takes about 60 bytes of memory.
+ */
+export const maxLog: LogSize = { entries: 1_000_000, bytes: 4 * 2 ** 30 };
+
+/** What stays of the log that a snapshot covers, so that an absent member keeps its file. */
+export function trailingLog(snapshotBytes: number): LogSize {
+  return {
+    entries: Math.floor(Math.min(snapshotBytes / 1024, maxLog.entries / 4)),
+    bytes: Math.floor(Math.min(snapshotBytes, maxLog.bytes) / 4),
+  };
+}
