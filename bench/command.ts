@@ -9,6 +9,7 @@ import { chart } from './chart.js';
 import { clusterPart, dispatchPart, nodesPart, readsPart, valuesPart } from './cluster/part.js';
 import { recordPart, selectPart } from './cluster/switched-parts.js';
 import { corePart } from './core/part.js';
+import { crowdPart } from './crowd/part.js';
 import { floodPart } from './flood/part.js';
 import { growthPart } from './growth/part.js';
 import { importPart } from './import/part.js';
@@ -46,6 +47,7 @@ export const parts: readonly Part[] = [
     storePart,
     appPart,
     boardPart,
+    crowdPart,
     transfersPart,
     archivePart,
     capacityPart,

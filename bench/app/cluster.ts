@@ -10,6 +10,7 @@ import type { ClusterContender } from '../cluster/contender.js';
 import { maxConnections, runClients } from '../cluster/load.js';
 import { freeAddresses } from '../cluster/node-process.js';
 import { keyName } from '../cluster/requests.js';
+import type { RxraftNode } from '../cluster/rxraft.js';
 import { leaderOf, startNodes } from '../cluster/rxraft.js';
 import type { counters } from './counters.js';
 
@@ -23,15 +24,24 @@ export interface AppCluster extends ClusterContender {
 
 export const timeoutMs = 120_000;
 
-export async function appCluster(folder: string): Promise<AppCluster> {
+/** `addresses`: where the nodes serve pages, in the order of `nodes`. */
+export async function startAppNodes(
+  folder: string,
+  app: 'counters' | 'chat',
+): Promise<{ nodes: RxraftNode[]; addresses: string[] }> {
   const addresses = await freeAddresses(3);
   const addressOf = (id: string): string => addresses[Number(id.slice(1)) - 1] ?? '';
   const nodes = await startNodes(join(folder, 'app'), {
     program: [fileURLToPath(new URL('app-node.js', import.meta.url))],
-    flagsOf: (id) => ['--pages', addressOf(id)],
+    flagsOf: (id) => ['--pages', addressOf(id), '--app', app],
   });
+  return { nodes, addresses };
+}
+
+export async function appCluster(folder: string): Promise<AppCluster> {
+  const { nodes, addresses } = await startAppNodes(folder, 'counters');
   const withPages: AppCluster['withPages'] = async (length, use) => {
-    const url = `ws://${addressOf((await leaderOf(nodes)).id)}/live`;
+    const url = `ws://${addresses[nodes.indexOf(await leaderOf(nodes))]}/live`;
     const pages = Array.from({ length }, (_, user) =>
       connect<typeof counters>(`${url}?${user}`, { webSocket: WebSocket, timeoutMs }),
     );
