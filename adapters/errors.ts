@@ -179,7 +179,7 @@ export type ChangeRefusalReason =
   | 'addressTaken'
   /** No node answers at this address. */
   | 'unreachable'
-  /** The node at this address has another id, or belongs to a cluster of its own. */
+  /** The node at this address has another id or cluster, or is too old or small for the data. */
   | 'wrongNode'
   /** The node is a non-voter, and too far behind to become a voter. */
   | 'notCaughtUp'

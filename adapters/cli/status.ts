@@ -5,7 +5,9 @@ import type { DialTls } from '../network/websocket/options.js';
 import { isAccessFault } from '../rpc/node-connection.js';
 import { askStatus } from '../server/ask-node.js';
 import type { NodeStatus } from '../replica/protocol.js';
+import type { MemberLimit } from '../replica/state/budget.js';
 import { paintFor, stripControlChars, table, wrapped } from '../codec/text.js';
+import { limitText, unevenLimit } from '../server/monitoring/lowest-limit.js';
 import { isSameProcess } from '../server/monitoring/safety.js';
 import { isUnsafe, newestOf, verdictOf } from '../server/monitoring/verdict.js';
 import type { ClientFlags } from './client-commands.js';
@@ -37,6 +39,8 @@ export interface ClusterReport {
   /** If several nodes claim to lead, the one with the latest term (§5.1). */
   readonly leader: NodeId | null;
   readonly nodes: readonly NodeReport[];
+  /** The lowest limit of the voters. Only if another member has a higher one. */
+  readonly lowestLimit?: MemberLimit;
 }
 
 /** Asks at most this many of the members that one node reports: the node may be hostile. */
@@ -127,7 +131,8 @@ export async function clusterReport(
   // A node with a refused certificate runs, so the advice to start it would be wrong.
   const isDenied = statuses.length === 0 || (tls !== undefined && !isUnsafe(health));
   const verdict = isDenied && denial !== undefined ? `No access to ${denial}.` : health;
-  return { verdict, leader: leaderOf(nodes), nodes };
+  const lowestLimit = unevenLimit(newestOf(statuses));
+  return { verdict, leader: leaderOf(nodes), nodes, ...(lowestLimit && { lowestLimit }) };
 }
 
 /** Keeps one address for each process that answers, if possible the one that the members use. */
@@ -147,7 +152,7 @@ function deleteAliases(
 
 /** The columns that do not fit into `width` are left out, from the right. */
 export function formatReport(
-  { verdict, nodes }: ClusterReport,
+  { verdict, nodes, lowestLimit }: ClusterReport,
   width = 80,
   paint = paintFor({}),
 ): string {
@@ -168,9 +173,11 @@ export function formatReport(
   const isNarrow = (text: string): boolean =>
     text.split('\n').every((line) => line.length <= width);
   const fitting = tables.find(isNarrow) ?? tables.at(-1) ?? '';
-  const lines = [...versionLines(nodes), ...nodes.flatMap(archiveLines)].map((line) =>
-    wrapped(stripControlChars(line), width),
-  );
+  const lines = [
+    ...(lowestLimit ? [limitText(lowestLimit)] : []),
+    ...versionLines(nodes),
+    ...nodes.flatMap(archiveLines),
+  ].map((line) => wrapped(stripControlChars(line), width));
   const below = lines.length === 0 ? '' : `\n${lines.join('\n')}\n`;
   const color = verdict.startsWith('Healthy')
     ? paint.green

@@ -1,7 +1,7 @@
 /** Refuses the writes that would not fit into the store, before the leader logs them. */
 import type { Receiver } from '../clock/virtual-time.js';
 import { CommandFailed } from '../errors.js';
-import { fits, fullError } from '../replica/state/budget.js';
+import { fits, fullError, smallestNode } from '../replica/state/budget.js';
 import { PendingRequest } from '../state-machine/pending.js';
 import type { Command, Store, Transaction } from '../store/index.js';
 import {
@@ -42,7 +42,9 @@ export class StoreAdmission {
       this.pendingBytes += size;
       return new PendingRequest(this, size, receiver);
     }
-    const advice = `Delete keys. Or, on all nodes, ${this.store.remedy}`;
+    const { ownLimit, otherLimit, remedy } = this.store;
+    const where = smallestNode(ownLimit, otherLimit) === undefined ? ', on all nodes,' : '';
+    const advice = `Delete keys. Or${where} ${remedy}`;
     receiver.reject(fullError(this.store, 'the store', advice));
     return null;
   }

@@ -91,7 +91,7 @@ function archiverOf(
 /** Sets the default limit before the first write, and after each measurement. */
 function diskHooks({ folder, maxStateBytes }: StoreHostOptions, store: Store): Hooks {
   if (maxStateBytes !== undefined) return {};
-  const onDiskSpace = followDisk(store, folder);
+  const onDiskSpace = followDisk(store.own, folder);
   return {
     onDiskSpace,
     onOpened: async () => {

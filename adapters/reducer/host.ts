@@ -13,7 +13,7 @@ import { reducerMachine } from './machine.js';
 import { sharedStateSize } from './memory/heap.js';
 import type { Authorize } from '../server/security/rights.js';
 import { kindOf } from '../replica/protocol.js';
-import { StateLimit } from './memory/state-limit.js';
+import { VoterHeap } from './memory/voter-heap.js';
 import type { ReducerOptions, Replica } from './options.js';
 
 /** What a client may ask of a replica. */
@@ -62,11 +62,12 @@ export function hostReplica<State, Command, Result>(
   if (options.authorize !== undefined && options.certs === undefined) {
     throw new ConfigError('authorize', 'it needs certs: without them, clients have no names');
   }
-  const heap =
-    maxStateBytes === undefined
-      ? sharedStateSize()
-      : new StateLimit(sharedStateSize(), maxStateBytes, (): unknown => machine.versions.state);
-  const memory = { heap, shrinksState: options.shrinksState };
+  const heap = new VoterHeap(
+    sharedStateSize(),
+    maxStateBytes,
+    (): unknown => machine.versions.state,
+  );
+  const memory = { heap, capacity: heap, shrinksState: options.shrinksState };
   const machine = reducerMachine(options, memory, Kind);
   const { codecs } = machine;
   if (machine.isMeasurable) sharedStateSize().track(machine);

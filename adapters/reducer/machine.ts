@@ -24,7 +24,8 @@ import type { ReducerOptions } from './options.js';
 import { ReducerFormat, withFormat } from './state/active-format.js';
 import type { VersionedReducer } from './state/versions.js';
 import { VersionedState } from './state/versions.js';
-import { budgetNotice } from '../replica/state/budget.js';
+import type { Capacity } from '../replica/state/budget.js';
+import { budgetNotice, onNode } from '../replica/state/budget.js';
 import { decodeState } from './state/decode-state.js';
 import type { HeapBudget, StateMemory } from './memory/heap-admission.js';
 import { HeapAdmission } from './memory/heap-admission.js';
@@ -87,13 +88,19 @@ export class ReducerMachine<State, Command, Result> implements Machine {
     return true;
   }
 
+  get capacity(): Capacity | undefined {
+    return this.isMeasurable ? this.memory?.capacity : undefined;
+  }
+
   get budget(): HeapBudget | undefined {
     return this.memory?.heap.budget();
   }
 
   get notice(): string | undefined {
     const { budget } = this;
-    return budget && budgetNotice(budget, `shrink the state, or raise ${budget.setting}`);
+    if (budget === undefined) return undefined;
+    const remedy = `shrink the state, or raise ${budget.setting}`;
+    return budgetNotice(budget, onNode(remedy, budget.node));
   }
 
   apply(bytes: Uint8Array, at: CommandPosition): Applied {

@@ -16,7 +16,7 @@ import type { NodeView } from './node-view.js';
 import type { QueryRequest } from './protocol.js';
 import type { ChangeSource } from './requests/changes.js';
 import type { LoggedCommand, LogItem } from './requests/command-log.js';
-import type { Budget } from './state/budget.js';
+import type { Budget, Capacity } from './state/budget.js';
 import type { MachineHead } from './state/snapshot-head.js';
 
 export interface Machine {
@@ -58,6 +58,8 @@ export interface Machine {
   readonly queries: Queries | { readonly refusal: string };
   /** Called once, when the node has its store, and before the first entry is applied. */
   start(node: NodeView): Service;
+  /** Undefined: the state has no limit. */
+  readonly capacity?: Capacity | undefined;
 
   status(): MachineStatus;
   /** A command as text, for recordings, which leave out an empty one. Throws a DecodeError. */

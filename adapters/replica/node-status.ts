@@ -48,6 +48,12 @@ const triggerStatus = v.object({
 /** How far a trigger of an app has come. */
 export type TriggerStatus = v.InferOutput<typeof triggerStatus>;
 
+const memberLimit = v.object({
+  node: v.string(),
+  maxBytes: v.pipe(v.number(), v.gtValue(0)),
+  kind: v.string(),
+});
+
 // Not strict: later versions of this program add fields.
 const nodeStatus = v.object({
   id: v.string(),
@@ -61,6 +67,10 @@ const nodeStatus = v.object({
   applied: count,
   keys: v.optional(count),
   bytes: v.optional(count),
+  /** How much data the members can hold, as far as this node knows. */
+  limits: v.optional(v.array(memberLimit)),
+  /** The lowest limit of the voters. The leader refuses to let the data grow beyond it. */
+  lowestLimit: v.optional(memberLimit),
   notice: v.optional(v.string()),
   reducer: v.optional(v.object({ version: count, newest: count, fault: v.optional(v.string()) })),
   state: v.optional(v.object({ index: count, checksum: count, fingerprint: v.optional(count) })),

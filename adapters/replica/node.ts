@@ -9,9 +9,11 @@ import { alongside, onEach } from './duties/duty.js';
 import { nameHistory } from './duties/history-naming.js';
 import { startPriority } from './duties/loading-priority.js';
 import { priorities } from './duties/loading.js';
+import { MemberLimits } from './duties/member-limits.js';
 import { MembershipChanger } from './duties/membership.js';
 import { membershipDuties, ownDuties } from './duties/own-duties.js';
 import type { OwnView } from './duties/own-view.js';
+import { readinessOf } from './duties/promotion.js';
 import type { Checkpoint } from './file/checkpoint.js';
 import type { FiledState } from './file/filed-state.js';
 import { checkSnapshot } from './file/snapshot-check.js';
@@ -42,6 +44,7 @@ export interface RunningNode {
   readonly patience: Patience;
   readonly core: Core<unknown>['node'];
   readonly log: NodeView['log'];
+  readonly limits?: MemberLimits | undefined;
   readonly stored: StoredIndexes;
   readonly saved: Pick<SavedState<unknown>, 'isLoading' | 'loaded'>;
   readonly snapshots: Pick<Snapshots<unknown, unknown>, 'take'>;
@@ -76,7 +79,9 @@ export function buildNode<S>(
     input$: input$.asObservable(),
     action$: action$.asObservable(),
   };
-  const started = options.machine.start(node);
+  const { limits } = node;
+  const own = options.machine.start(node);
+  const started = limits?.serve(own, node) ?? own;
   const service = filed?.serve(started, () => core.node.log) ?? started;
   const patience = new Patience({ ...options, patienceMs: service.patienceMs }, tracker, scheduler);
   const priority$ = new Subject<Input<Batch, S>>();
@@ -128,7 +133,7 @@ export function buildNode<S>(
     takeUntil(crash$),
   );
   const leader = new LeaderRequests(node, service, log.transferLeadership);
-  return { run$, leader, patience, core: core.node, log, stored, saved, snapshots, filed };
+  return { run$, leader, patience, core: core.node, log, limits, stored, saved, snapshots, filed };
 }
 
 function viewOf<S>(
@@ -139,6 +144,9 @@ function viewOf<S>(
   const { options, tracker, addresses, replicated, connect, upkeep: scheduler } = parts;
   const { id, machine, initialVoters } = options;
   const { config$, leader$, sender$ } = tracker;
+  const hasPort = options.identity !== undefined;
+  const { capacity } = machine;
+  const limits = hasPort && capacity ? new MemberLimits(capacity, tracker, connect) : undefined;
   const membership = new MembershipChanger({
     id,
     config$,
@@ -147,6 +155,9 @@ function viewOf<S>(
     stateMachine: log,
     scheduler,
     askStatus: options.addresses?.askStatus ?? noAnswer,
+    limits,
+    readinessOf: (each) => readinessOf(each, { tracker, connect, limits, scheduler }),
+    needsAnswer: hasPort,
     logFormat: () => machine.format.active,
     addresses: () => replicated.addresses,
     addressOf: (each) => addresses.addressOf(each),
@@ -163,6 +174,7 @@ function viewOf<S>(
     replicated,
     addresses,
     membership,
+    limits,
     lastPosition: () => core.log.lastPosition,
     inherited: () => inheritedAfter(log.appliedIndex, core),
     isRepeated: ({ requestId }) =>

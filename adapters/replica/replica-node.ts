@@ -173,6 +173,11 @@ export class ReplicaNode {
     return this.running?.saved.loaded ?? null;
   }
 
+  /** On the leader: names a non-voter that is too small for the data. */
+  get limitNotice(): string | undefined {
+    return this.running?.limits?.notice;
+  }
+
   /** Resolves when a majority has confirmed that this node leads. */
   confirm(): Promise<unknown> {
     return this.running?.log.read() ?? Promise.reject(new NotLeader(null));

@@ -17,6 +17,9 @@ export const tickMs = 1000;
 /** A member that is silent for more ticks is offline, and a learner takes its vote. */
 export const offlineTicks = 3;
 
+/** A learner gets a vote only if it has applied what the leader had this many ticks ago. */
+export const lagTicks = 3;
+
 /** A learner that is silent for more ticks is removed. */
 export const awayTicks = 15;
 

@@ -89,9 +89,10 @@ function nextStep(
     return log.changeConfig({ ...config, nonVoters: learners });
   }
 
+  const needed = Math.max(index, presence.recentIndex);
   const newVoters = [
     ...config.voters.filter((id) => online.has(id) && stays(id)),
-    ...learners.filter((id) => (online.get(id)?.appliedIndex ?? 0) >= index),
+    ...learners.filter((id) => (online.get(id)?.appliedIndex ?? 0) >= needed),
   ].slice(0, maxVoters);
   // Any two of three voters can go on, while two voters need both. But a new version of the reducer
   // waits for all members, so an absent one must not stay then.

@@ -13,7 +13,7 @@ import type { Channel, Listener, PeerChannel } from '../network/channel/options.
 import { isAbout } from './about.js';
 import type { Identity } from './identity.js';
 import { idPattern } from './identity.js';
-import { awayTicks, maxAboutBytes, maxMembers, offlineTicks } from './limits.js';
+import { awayTicks, lagTicks, maxAboutBytes, maxMembers, offlineTicks } from './limits.js';
 
 const id = v.pipe(
   v.string(),
@@ -57,6 +57,8 @@ export class Presence {
   readonly changed$ = new Subject<void>();
   private readonly peers = new Map<NodeId, Peer>();
   private ticks = 0;
+  /** The applied index of this member at the last ticks, the oldest first. */
+  private applied: readonly number[] = [];
   private channel: Channel | undefined;
   private toNode: Listener | undefined;
 
@@ -92,6 +94,11 @@ export class Presence {
     return peer === undefined ? this.ticks > awayTicks : this.isRival(peer.history);
   }
 
+  /** A member that keeps up with this one has announced at least this applied index. */
+  get recentIndex(): number {
+    return this.applied[0] ?? 0;
+  }
+
   announce(): void {
     const envelope = { cluster: this.name, from: this.identity.id, type: 'announcement' };
     try {
@@ -103,6 +110,7 @@ export class Presence {
 
   onTick(): void {
     this.ticks += 1;
+    this.applied = [...this.applied, this.own().appliedIndex].slice(-lagTicks);
     for (const [from, { seenAt }] of this.peers) {
       if (this.ticks - seenAt <= awayTicks) continue;
       this.peers.delete(from);

@@ -287,8 +287,9 @@ export class HostedNode implements StartedNode {
   }
 
   private get warnings(): Warnings {
+    const notices = [this.machine.status().notice, this.node.limitNotice];
     return {
-      application: this.machine.status().notice,
+      application: notices.filter(Boolean).join('; ') || undefined,
       ...this.security.warnings,
       disk: this.disk && diskWarning(this.disk, this.metrics.snapshotBytes),
       trace: this.options.traceWarning?.(),

@@ -6,6 +6,7 @@ import type { EventStream } from './event-stream.js';
 import { streamHeaders } from './event-stream.js';
 import type { Target } from './request.js';
 import { stripControlChars, table } from '../codec/text.js';
+import { limitText, unevenLimit } from './monitoring/lowest-limit.js';
 
 export interface Reply {
   readonly status: number;
@@ -88,7 +89,9 @@ function textReply(verdict: string, status: NodeStatus): Reply {
   const row = [id, role, ...[term, commit, applied].map(String), address, leader ?? '-'];
   const headers = { 'content-type': 'text/plain; charset=utf-8' };
   const body = `${stripControlChars(verdict)}\n\n${table([head, row.map(stripControlChars)])}\n`;
-  return { status: 200, headers, body };
+  const limit = unevenLimit(status);
+  const below = limit ? `\n${stripControlChars(limitText(limit))}\n` : '';
+  return { status: 200, headers, body: body + below };
 }
 
 /** Whether `Accept` names plain text and prefers it to JSON (RFC 9110, §12.5.1). */

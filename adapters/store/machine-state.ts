@@ -14,6 +14,7 @@ type State = Pick<
   | 'replay'
   | 'file'
   | 'trailer'
+  | 'capacity'
 >;
 
 export function stateOf(store: Store): State {
@@ -27,5 +28,10 @@ export function stateOf(store: Store): State {
     replay: trustedReplay,
     file: store.file,
     trailer: undefined,
+    capacity: {
+      ownLimit: () => store.ownLimit,
+      keepTo: (other) => void (store.otherLimit = other),
+      bytesAgainst: () => store.bytes,
+    },
   };
 }

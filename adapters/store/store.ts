@@ -9,8 +9,22 @@ import { BehaviorSubject, distinctUntilChanged, Subject } from 'rxjs';
 import type { LogIndex } from '../../lib/position.js';
 import { DecodeError } from '../codec/values.js';
 import { NotApplied } from '../errors.js';
-import type { Applied, MachineFormat, Pieces, StateFile } from '../replica/index.js';
-import { budgetNotice, logFormats, plainFormat } from '../replica/index.js';
+import type {
+  Applied,
+  Limit,
+  MachineFormat,
+  OtherLimit,
+  Pieces,
+  StateFile,
+} from '../replica/index.js';
+import {
+  budgetNotice,
+  logFormats,
+  onNode,
+  plainFormat,
+  remedyFor,
+  smallestNode,
+} from '../replica/index.js';
 import type { CommandPosition } from '../state-machine/options.js';
 import type { Command, Result } from './commands.js';
 import { decodeCommand, results } from './commands.js';
@@ -70,7 +84,9 @@ const applied = Object.fromEntries(
 export class Store {
   /** Undefined: the records are in memory. */
   readonly file: StateFile | undefined;
-  maxBytes: number;
+  /** The limit of this node alone. */
+  readonly own: { maxBytes: number };
+  otherLimit: OtherLimit | undefined;
   readonly now: () => number;
   readonly format: MachineFormat;
   /** Of the write that was applied last. */
@@ -96,7 +112,7 @@ export class Store {
 
   constructor(options: StoreOptions = {}) {
     const { transactions } = logFormats;
-    this.maxBytes = options.maxStateBytes ?? Infinity;
+    this.own = { maxBytes: options.maxStateBytes ?? Infinity };
     this.now = options.now ?? (() => Date.now());
     this.format = plainFormat(options.hasTransactions ? transactions : 0, transactions);
     this.derivation = options.derivation;
@@ -131,15 +147,24 @@ export class Store {
     return this.current === null ? this.dropped.bytes : this.current.bytes + this.derived.bytes;
   }
 
+  /** The lowest limit of this node and the other voters. */
+  get maxBytes(): number {
+    return Math.min(this.own.maxBytes, this.otherLimit?.maxBytes ?? Infinity);
+  }
+
+  get ownLimit(): Limit {
+    return { maxBytes: this.own.maxBytes, kind: this.file === undefined ? 'memory' : 'disk' };
+  }
+
   get notice(): string | undefined {
     return budgetNotice(this, `delete keys, ${this.remedy}`);
   }
 
   /** How an operator makes room for more data. */
   get remedy(): string {
-    return this.file === undefined
-      ? 'raise --max-state (maxStateBytes), or use --on-disk (onDisk)'
-      : 'add disk space, or raise --max-state (maxStateBytes) if it is set';
+    const { ownLimit: own, otherLimit: other } = this;
+    const { kind } = other && other.maxBytes < own.maxBytes ? other : own;
+    return onNode(remedyFor(kind), smallestNode(own, other));
   }
 
   /** Infinity: nothing expires. */

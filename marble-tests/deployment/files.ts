@@ -51,6 +51,8 @@ export class Files {
   onCall: (call: FileCall) => void = () => undefined;
   /** Calls of these types wait in these folders. */
   readonly hanging = new Map<Folder, RegExp>();
+  /** What the disks of these folders report. Default: 4 TB. */
+  readonly freeBytes = new Map<Folder, number>();
   private readonly shared = new Folder();
   private readonly descriptors = new Map<number, Descriptor>();
   private nextDescriptor = firstDescriptor;
@@ -66,7 +68,10 @@ export class Files {
     stat: (path: string | number): object => this.stat(this.entry(path)),
     lstat: (path: string): object => this.calls.stat(path),
     fstat: (fd: number): object => this.calls.stat(fd),
-    statfs: (): object => ({ type: 0xef53, bsize: 4096, bavail: 1e9 }),
+    statfs: (): object => {
+      const free = this.freeBytes.get(this.system.current.folder);
+      return { type: 0xef53, bsize: 4096, bavail: free === undefined ? 1e9 : free / 4096 };
+    },
     readdir: (path: string): string[] => asFolder(this.find(path)).names(),
     mkdir: (path: string, options?: Options): string | undefined => {
       if (options?.recursive && this.calls.exists(path)) return undefined;

@@ -106,6 +106,20 @@ describe('a member that asks for a barrier', () => {
     expect(leader.configs.at(-1)).toEqual(abc);
   });
 
+  it.each([
+    [500, true],
+    [3000, false],
+  ])('applies steady writes %i ms after the leader, and gets a vote: %s', async (lagMs, votes) => {
+    const leader = new Leader();
+    await leader.barrier('c');
+    for (let ms = 5000; ms < 15_000; ms += 200) {
+      leader.tracker.onApplied(ms);
+      leader.appliedByC = ms - lagMs;
+      await leader.receiveFromC();
+    }
+    expect(leader.configs.length > 1).toBe(votes);
+  });
+
   it('does not make the change of an operator fail, and stays removed', async () => {
     const leader = new Leader();
     const barrier = leader.barriers.commit({ type: 'barrier', id: 'c' });

@@ -178,12 +178,16 @@ class Migrator {
       filter(() => state.progressOf(this.table).failure === undefined),
     );
     if (kind !== 'full') return merge(end$, corrected$).pipe(take(1));
-    const { bytes } = store;
+    const { bytes, maxBytes } = store;
     const freed$ = timer(shortestPauseMs, scheduler).pipe(
       switchMap(() => tracker.applied$.pipe(startWith(0))),
       filter(() => store.bytes < bytes - freedShare * store.maxBytes),
     );
-    return merge(end$, freed$).pipe(take(1));
+    // The limit of another voter rises without a restart of this node.
+    const raised$ = timer(shortestPauseMs, shortestPauseMs, scheduler).pipe(
+      filter(() => store.maxBytes > maxBytes),
+    );
+    return merge(end$, freed$, raised$).pipe(take(1));
   }
 }
 

@@ -6,12 +6,14 @@ import type { Receiver } from '../../clock/virtual-time.js';
 import type { Codec } from '../../codec/values.js';
 import { CommandTooLarge, errorMessage, Overloaded } from '../../errors.js';
 import { PendingRequest } from '../../state-machine/pending.js';
-import type { Budget } from '../../replica/state/budget.js';
-import { fits, fullError } from '../../replica/state/budget.js';
+import type { Budget, Capacity } from '../../replica/state/budget.js';
+import { fits, fullError, onNode } from '../../replica/state/budget.js';
 
 export interface HeapBudget extends Budget {
   /** What raises the limit. */
   readonly setting: 'maxStateBytes' | '--max-old-space-size';
+  /** The voter that has this limit, if the limits of the voters differ. */
+  readonly node?: string | undefined;
 }
 
 export interface Heap {
@@ -31,6 +33,7 @@ export interface Heap {
 
 export interface StateMemory<Command> {
   readonly heap: Heap;
+  readonly capacity?: Capacity;
   /** Returns whether a command makes the state smaller. Undefined: no command does. */
   readonly shrinksState: ((command: Command) => boolean) | undefined;
 }
@@ -107,7 +110,9 @@ export class HeapAdmission<Command> {
     if (hasRoom || this.isAllowedWhenFull(command)) return null;
     if (fits(budget))
       return new Overloaded('the growth of the state until it is measured; try later');
-    const remedy = `Send commands for which shrinksState returns true, or ${raise(budget.setting)}`;
+    const { setting, node } = budget;
+    const more = node === undefined ? raise(setting) : onNode(`raise ${setting}`, node);
+    const remedy = `Send commands for which shrinksState returns true, or ${more}`;
     return fullError(budget, 'the state', remedy);
   }
 

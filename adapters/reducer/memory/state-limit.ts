@@ -1,10 +1,19 @@
 /** Adds the `maxStateBytes` of one replica to the limits of its process. */
 import { ConfigError } from '../../../lib/config.js';
 import type { Heap, HeapBudget } from './heap-admission.js';
+import type { Size } from './state-bytes.js';
 import { StateMeter, tolerance } from './state-meter.js';
 
 /** If shrinking commands keep coming, a state counts as full again after this time. */
 const maxRecountMs = 3000;
+
+/** A process allows about 1 MB of buffers for each 0.6 MB that it allows on its heap. */
+const heapPerBufferByte = 0.6;
+
+/** The bytes that count against a limit from this setting. */
+export function countedBytes({ heap, buffers }: Size, setting: HeapBudget['setting']): number {
+  return setting === 'maxStateBytes' ? heap + buffers : Math.max(heap, heapPerBufferByte * buffers);
+}
 
 export class StateLimit implements Heap {
   private meter = new StateMeter();
@@ -18,6 +27,7 @@ export class StateLimit implements Heap {
     private readonly process: Heap,
     private readonly maxBytes: number,
     private readonly readState: () => unknown,
+    private readonly setting: HeapBudget['setting'] = 'maxStateBytes',
   ) {
     if (!(maxBytes > 0)) throw new ConfigError('maxStateBytes', 'give a number above 0');
   }
@@ -37,7 +47,7 @@ export class StateLimit implements Heap {
     const shared = this.process.budget();
     const bytes = this.mayHaveShrunk() ? maxBytes : this.bytes;
     if (shared.bytes / shared.maxBytes >= bytes / maxBytes) return shared;
-    return { bytes, maxBytes, setting: 'maxStateBytes' };
+    return { bytes, maxBytes, setting: this.setting };
   }
 
   mayBeFull(pendingBytes: number): boolean {
@@ -74,7 +84,7 @@ export class StateLimit implements Heap {
   }
 
   private get bytes(): number {
-    return this.meter.size.heap + this.meter.size.buffers;
+    return countedBytes(this.meter.size, this.setting);
   }
 
   private get highestBytes(): number {

@@ -36,7 +36,7 @@ const minNormalDelayMs = 1000;
 
 export class StateSize implements Heap {
   readonly maxCommandBytes: number;
-  private readonly max: Size;
+  readonly max: Size;
   /** Weak, so that the state of a stopped node is freed. */
   private states: WeakRef<State>[] = [];
   private readonly meter = new StateMeter();

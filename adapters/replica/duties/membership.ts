@@ -11,6 +11,7 @@ import {
   endWith,
   filter,
   firstValueFrom,
+  forkJoin,
   map,
   merge,
   NEVER,
@@ -35,8 +36,9 @@ import { abilities } from '../formats.js';
 import type { MemberAddress } from '../requests/command-log.js';
 import type { CurrentConfig } from '../status.js';
 import type { MembershipChange, NodeStatus } from '../protocol.js';
+import type { PromotionOptions, Readiness } from './promotion.js';
 
-export interface MembershipOptions {
+export interface MembershipOptions extends Pick<PromotionOptions, 'limits'> {
   readonly id: NodeId;
   readonly stateMachine: Pick<
     StateMachine<unknown, MemberAddress, unknown>,
@@ -49,6 +51,10 @@ export interface MembershipOptions {
   readonly askStatus: (address: string) => Promise<NodeStatus | null>;
   /** The format of the log that a new member must be able to read. Default: any. */
   readonly logFormat?: () => number;
+  /** Checks a non-voter before it gets a vote. Default: only the core checks its log. */
+  readonly readinessOf?: (id: NodeId) => Observable<Readiness>;
+  /** Whether a silent node fails that check. Default false: a network may carry no requests. */
+  readonly needsAnswer?: boolean;
   /** Emits the newest configuration at once, and each later one. */
   readonly config$: Observable<CurrentConfig>;
   /** Emits the current leader at once, and each later one. */
@@ -90,10 +96,12 @@ export class MembershipChanger {
     return this.runExclusively(nameOf(change), async (config) => {
       if (change.type === 'add') return this.add(change.id, change.address, config);
       if (change.type === 'remove') return this.remove(change.id, config);
-      const { logFormat, addressOf, askStatus } = this.options;
-      for (const id of logFormat?.() ? change.voters : []) {
+      const { logFormat, limits, addressOf, askStatus } = this.options;
+      for (const id of logFormat?.() || limits ? change.voters : []) {
         const address = isVoter(config, id) ? undefined : addressOf(id);
-        if (address !== undefined) this.checkFormat(await askStatus(address));
+        const status = address === undefined ? null : await askStatus(address);
+        this.checkFormat(status);
+        await this.checkSize(status);
       }
       const check = (): Promise<void> => this.checkMajority(change.voters, config);
       return this.makeVoters(change.voters, [], config, check);
@@ -161,6 +169,7 @@ export class MembershipChanger {
     const other = uniqueNodes(config).find((each) => each !== id && addressOf(each) === address);
     if (other !== undefined) throw new ChangeRefused('addressTaken', `${address} is ${other}`);
     const status = await this.checkIdentity(id, address, config);
+    await this.checkSize(status);
     const voters = [...config.voters, id];
     await this.checkMajority(voters, config, id);
     await this.recordAddresses(config, [id, address]);
@@ -208,8 +217,32 @@ export class MembershipChanger {
     }
     if (joining.length + leaving.length === 0) return;
     await check();
+    if (joining.length > 0) {
+      await this.awaitReadiness(joining);
+      // The wait can take seconds.
+      await check();
+    }
     await this.propose(who, (from) => toJointConsensus(from, joining, leaving));
     await this.completed();
+  }
+
+  /** Waits until all of these non-voters have applied the log. */
+  private async awaitReadiness(ids: readonly NodeId[]): Promise<void> {
+    const { readinessOf, needsAnswer = false, retryDelayMs = 50, scheduler } = this.options;
+    if (readinessOf === undefined) return;
+    for (;;) {
+      const all = await this.whileLeading(forkJoin(ids.map((id) => readinessOf(id))));
+      for (const each of all) if (each.type === 'tooSmall') throw tooSmall(each.text);
+      if (performance.now() >= this.deadline) throw notCaughtUp(ids.join(', '));
+      if (all.every(({ type }) => type === 'ready' || (type === 'silent' && !needsAnswer))) return;
+      await this.whileLeading(timer(retryDelayMs, scheduler));
+    }
+  }
+
+  /** Refuses a node before it gets data that would fill its disk or its memory. */
+  private async checkSize(status: NodeStatus | null): Promise<void> {
+    const text = status && (await this.options.limits?.refusalOf(status));
+    if (text) throw tooSmall(text);
   }
 
   /** The node at the address must have this id, and must not belong to another cluster. */
@@ -367,6 +400,11 @@ function notTaken(reason: Refused['reason']): ChangeRefused {
   if (reason === 'changeInProgress') return inProgress('an earlier change');
   const text = `the change was not logged in time (${reason}): try again later`;
   return new ChangeRefused('changeInProgress', text);
+}
+
+/** Clients of earlier releases could not decode a new reason. */
+function tooSmall(text: string): ChangeRefused {
+  return new ChangeRefused('wrongNode', text);
 }
 
 function notCaughtUp(who: string): ChangeRefused {

@@ -7,6 +7,7 @@ import type { Connect } from '../peers.js';
 import type { ReplicatedState } from '../state/replicated-state.js';
 import type { StatusTracker } from '../status.js';
 import type { AddressBook } from './address-book.js';
+import type { MemberLimits } from './member-limits.js';
 import type { MembershipChanger } from './membership.js';
 
 export interface OwnView<S = unknown> extends NodeView<S> {
@@ -20,6 +21,8 @@ export interface OwnView<S = unknown> extends NodeView<S> {
   >;
   readonly addresses: Pick<AddressBook, 'known' | 'logMoves'>;
   readonly membership: Pick<MembershipChanger, 'change' | 'changeAutomatically'>;
+  /** Undefined: the node has no port, or its machine has no limit. */
+  readonly limits?: MemberLimits | undefined;
   /** Takes what a duty finds out for the status. */
   readonly report: Pick<StatusTracker, 'onLoaded' | 'onOutside' | 'onChecksum' | 'onUpgradeAwaits'>;
 }

@@ -2,8 +2,17 @@
  * The leader's part when a member returns without its data: the member becomes a non-voter, catches
  * up, and becomes a voter again. The member's part is in `start/rules.ts`.
  */
-import type { Observable, SchedulerLike } from 'rxjs';
-import { auditTime, exhaustMap, filter, ignoreElements, merge, switchMap } from 'rxjs';
+import type { Observable, ObservableInput, SchedulerLike } from 'rxjs';
+import {
+  auditTime,
+  EMPTY,
+  exhaustMap,
+  filter,
+  ignoreElements,
+  merge,
+  switchMap,
+  timer,
+} from 'rxjs';
 import {
   isMember,
   isVoter,
@@ -26,7 +35,8 @@ import {
 } from '../start/incarnations.js';
 import type { Note } from '../state/notes.js';
 import type { Connect } from '../peers.js';
-import { statusOf } from '../peers.js';
+import type { PromotionOptions, Readiness } from './promotion.js';
+import { readinessOf } from './promotion.js';
 
 export interface RejoinOptions {
   readonly connect: Connect;
@@ -44,6 +54,9 @@ export interface RejoinOptions {
 
 /** The leader asks a non-voter for its progress at most once in this time. */
 const progressIntervalMs = 100;
+
+/** The next check may have to measure the state again. */
+const tooSmallPauseMs = 5000;
 
 export class Barriers {
   private lastIndex: LogIndex = 0;
@@ -108,31 +121,30 @@ export class Barriers {
 }
 
 /**
- * While this node leads, makes each non-voter a voter once it has applied the newest configuration.
- * Only a message from the non-voter starts a check. Emits nothing.
+ * While this node leads, makes each non-voter a voter once it is ready. Only a message from the
+ * non-voter starts a check. Emits nothing.
  */
 export function promoteNonVoters(
-  node: Pick<RejoinOptions, 'tracker' | 'membership' | 'connect' | 'scheduler'>,
+  node: PromotionOptions & Pick<RejoinOptions, 'membership'>,
 ): Observable<never> {
-  const { tracker, membership, connect, scheduler } = node;
-  const promote = async (id: NodeId, index: LogIndex): Promise<void> => {
-    const status = await statusOf(id, connect);
-    if (status === null || status.applied < index) return;
-    await membership
-      .changeAutomatically((config) =>
-        config.nonVoters.includes(id) ? toJointConsensus(config, [id], []) : null,
-      )
-      // The next message of the non-voter starts another try.
-      .catch(() => undefined);
+  const { tracker, membership, scheduler } = node;
+  const promote = (id: NodeId, { type }: Readiness): ObservableInput<unknown> => {
+    if (type === 'tooSmall') return timer(tooSmallPauseMs, scheduler);
+    if (type !== 'ready') return EMPTY;
+    const promoted = membership.changeAutomatically((config) =>
+      config.nonVoters.includes(id) ? toJointConsensus(config, [id], []) : null,
+    );
+    // The next message of the non-voter starts another try.
+    return promoted.catch(() => undefined);
   };
-  const attempts$ = (id: NodeId, index: LogIndex): Observable<void> =>
+  const attempts$ = (id: NodeId): Observable<unknown> =>
     tracker.sender$.pipe(
       filter((from) => from === id),
       auditTime(progressIntervalMs, scheduler),
-      exhaustMap(() => promote(id, index)),
+      exhaustMap(() => readinessOf(id, node).pipe(switchMap((each) => promote(id, each)))),
     );
   return tracker.whileLeader(tracker.config$).pipe(
-    switchMap(({ config, index }) => merge(...config.nonVoters.map((id) => attempts$(id, index)))),
+    switchMap(({ config }) => merge(...config.nonVoters.map(attempts$))),
     ignoreElements(),
   );
 }

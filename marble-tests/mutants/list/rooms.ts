@@ -32,6 +32,18 @@ export const rooms: readonly Mutant[] = [
     because: 'room',
   },
   {
+    name: 'a room gives a vote to a learner that is far behind',
+    failure: 'D14',
+    file: 'adapters/room/membership.ts',
+    before: 'Math.max(index, presence.recentIndex)',
+    after: 'index',
+    test: {
+      file: 'room/slow-learner.test.ts',
+      title: 'gives a learner no vote while it is seconds behind steady writes',
+    },
+    because: 'room',
+  },
+  {
     name: 'a room gives its votes to a member that does not answer',
     failure: 'D14',
     file: 'adapters/room/membership.ts',

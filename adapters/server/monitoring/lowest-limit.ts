@@ -1,0 +1,16 @@
+/** Names the smallest voter in `rxraft status`, and in the text of `/status`. */
+import type { NodeStatus } from '../../replica/node-status.js';
+import type { MemberLimit } from '../../replica/state/budget.js';
+import { sizeText } from '../../replica/state/budget.js';
+
+/** The lowest limit of the voters, if another member has a higher one. */
+export function unevenLimit(status: NodeStatus | null): MemberLimit | undefined {
+  const { limits = [], lowestLimit } = status ?? {};
+  const isUneven = lowestLimit && limits.some(({ maxBytes }) => maxBytes > lowestLimit.maxBytes);
+  return isUneven ? lowestLimit : undefined;
+}
+
+export function limitText({ node, maxBytes, kind }: MemberLimit): string {
+  const where = kind === 'disk' ? 'on disk' : 'in memory';
+  return `${node} has the lowest limit: the data may grow to ${sizeText(maxBytes)} ${where}`;
+}

@@ -1,0 +1,285 @@
+/** Nodes of different sizes, and nodes that have stored more than they have applied. */
+import { describe, expect, it, vi } from 'vitest';
+import { z } from 'zod';
+import { defineApp, table } from '../../adapters/app/index.js';
+import { startApp } from '../../adapters/app/node.js';
+import { clusterReport, formatReport } from '../../adapters/cli/status.js';
+import { keyValueNode } from '../../adapters/key-value/embedded.js';
+import { replica } from '../../adapters/reducer/replica.js';
+import type { NodeHandle } from '../../adapters/replica/handle.js';
+import type { MembershipChange } from '../../adapters/replica/protocol.js';
+import { askNode } from '../../adapters/server/ask-node.js';
+import { Store } from '../../adapters/store/store.js';
+import { inCampaign, seeds } from '../search.js';
+import type { Member, StartOptions } from './cluster.js';
+import { Cluster } from './cluster.js';
+import { Folder } from './disk.js';
+import { remove, verdict } from './operator.js';
+import { mountPageFiles } from './page-file.js';
+import { simulate } from './scenarios.js';
+import { System } from './system.js';
+
+vi.mock('../../adapters/storage/disk/sqlite-file.js', () => import('./page-file.js'));
+
+const value = 'x'.repeat(10_000);
+const [small, large] = [100_000, 1_000_000];
+
+interface Program {
+  readonly node: NodeHandle;
+  put(key: string): Promise<unknown>;
+  delete(key: string): Promise<unknown>;
+}
+
+type Options = StartOptions & { readonly maxStateBytes?: number };
+type Change = readonly [key: string, value?: string];
+
+const programs = {
+  'a store': (options: Options): Program => {
+    const node = keyValueNode(options);
+    return { node, put: (key) => node.put(key, value), delete: (key) => node.delete(key) };
+  },
+  'an app': (options: Options): Program => {
+    const { app, command } = defineApp({ user: z.string(), tables: { texts: table(z.string()) } });
+    const texts = app({
+      put: command(z.string(), ({ db }, key) => void db.texts.set(key, value)),
+      remove: command(z.string(), ({ db }, key) => void db.texts.delete(key)),
+    });
+    const node = startApp(texts, options);
+    const { put, remove } = node.as('ann').command;
+    return { node, put: (key) => put(key), delete: (key) => remove(key) };
+  },
+  'a reducer': (options: Options): Program => {
+    const node = replica({
+      ...options,
+      initialState: {} as Record<string, string>,
+      reducer: (state: Record<string, string>, [key, text = '']: Change) => ({
+        state: { ...state, [key]: text },
+        result: null,
+      }),
+      shrinksState: (change: Change) => change.length === 1,
+    });
+    const put = (key: string) => node.dispatch([key, value]);
+    return { node, put, delete: (key) => node.dispatch([key]) };
+  },
+};
+
+type Kind = keyof typeof programs;
+
+class SizedCluster extends Cluster {
+  /** For the next start, by id. Default: large. `disk`: the limit follows the disk. */
+  readonly limits = new Map<string, number | 'disk'>();
+  readonly programs = new Map<Member, Program>();
+  /** Of the acknowledged puts. */
+  readonly keys: string[] = [];
+  private lastKey = 0;
+
+  constructor(
+    system: System,
+    private readonly kind: Kind,
+  ) {
+    super(system, 3);
+    mountPageFiles(this);
+  }
+
+  /** Sends a burst of puts, and resolves with the text of a refusal, if there is one. */
+  async put(member: Member, length: number): Promise<string | undefined> {
+    const putOne = async (): Promise<void> => {
+      const key = `k${(this.lastKey += 1)}`;
+      await this.programs.get(member)?.put(key);
+      this.keys.push(key);
+    };
+    const burst = () => Promise.allSettled(Array.from({ length }, putOne));
+    const outcomes = await this.run(burst, member.process);
+    return outcomes.flatMap((each) => (each.status === 'rejected' ? String(each.reason) : []))[0];
+  }
+
+  async deleteAll(member: Member): Promise<void> {
+    const program = this.programs.get(member) as Program;
+    for (const key of this.keys.splice(0))
+      await this.run(() => program.delete(key), member.process);
+  }
+
+  async restart(member: Member, folder = member.folder): Promise<void> {
+    this.end(member, 'kill');
+    member.folder = folder;
+    this.start(member);
+    await this.wait(3000);
+  }
+
+  async startNew(): Promise<Member> {
+    const member = this.newMember('d');
+    this.members.push(member);
+    this.updateOptions(member);
+    this.start(member);
+    await this.wait(1000);
+    return member;
+  }
+
+  async change(change: MembershipChange): Promise<unknown> {
+    const { address } = await this.elected();
+    return this.run(() => askNode(address, change, 20_000));
+  }
+
+  get voters(): string {
+    return [...(this.leader?.status?.config.voters ?? [])].sort().join('');
+  }
+
+  protected override launch(member: Member, options: StartOptions): NodeHandle {
+    const limit = this.limits.get(member.id) ?? large;
+    const size = limit === 'disk' ? { onDisk: true } : { maxStateBytes: limit };
+    const program = programs[this.kind]({ ...options, ...size });
+    this.programs.set(member, program);
+    return program.node;
+  }
+}
+
+type Story = (cluster: SizedCluster, a: Member, b: Member, c: Member) => Promise<void>;
+
+describe.each(seeds)('with seed %i', (seed) => {
+  /** The story begins before the nodes have started. Node c leads only if it must. */
+  const story = (kind: Kind, tell: Story) => async (): Promise<void> => {
+    const cluster = new SizedCluster(new System(seed), kind);
+    const [a, b, c] = cluster.members as [Member, Member, Member];
+    [a.priority, c.priority] = [2, 0];
+    await simulate(cluster, seed, () => {
+      for (const each of cluster.members) cluster.start(each);
+      return tell(cluster, a, b, c);
+    });
+  };
+  const namesC = /is full.*on c, which has the lowest limit/;
+
+  describe.each(Object.keys(programs) as Kind[])('%s', (kind) => {
+    it(
+      'keeps to its smallest voter from the first burst on, and until that has more room',
+      story(kind, async (cluster, a, _, c) => {
+        cluster.limits.set('c', small);
+        await cluster.until('a starts', () => a.handle !== null);
+        expect(await cluster.put(a, 30)).toMatch(namesC);
+        expect(cluster.keys.length).toBeLessThanOrEqual(11);
+        await cluster.wait(2000);
+        expect(await verdict(cluster)).toContain('on c, which has the lowest limit');
+        await cluster.deleteAll(a);
+        expect(await cluster.put(a, 3)).toBeUndefined();
+        cluster.limits.delete('c');
+        await cluster.restart(c);
+        expect(await cluster.put(a, 20)).toBeUndefined();
+      }),
+    );
+
+    it(
+      'refuses a node that is too small before it gets data',
+      story(kind, async (cluster) => {
+        await cluster.put(await cluster.elected(), 15);
+        cluster.limits.set('d', small);
+        const d = await cluster.startNew();
+        const add = { type: 'add', id: 'd', address: d.address } as const;
+        const text: unknown = expect.stringMatching(/^d is too small.* 100000 bytes.*on d, raise/);
+        expect(await cluster.change(add)).toMatchObject({ reason: 'wrongNode', text });
+        expect(d.status?.appliedIndex).toBe(0);
+      }),
+    );
+  });
+
+  it(
+    'keeps the limit of a voter that is down through restarts, until it is removed',
+    story('a store', async (cluster, a, b, c) => {
+      cluster.limits.set('c', small);
+      await cluster.wait(8000);
+      cluster.end(c, 'kill');
+      await cluster.restart(a);
+      await cluster.restart(b);
+      expect(await cluster.put(a, 15)).toMatch(namesC);
+      await remove(cluster, c);
+      expect(await cluster.put(a, 15)).toBeUndefined();
+    }),
+  );
+
+  it(
+    'follows the disk of a follower, although the leader has its data in memory',
+    story('a store', async (cluster, a, _, c) => {
+      cluster.limits.set('c', 'disk');
+      await cluster.wait(3000);
+      cluster.files.freeBytes.set(c.folder, 12 * small);
+      await cluster.wait(25_000);
+      expect(await cluster.put(a, 30)).toMatch(/add disk space.*on c,/);
+      const report = await cluster.run(() => clusterReport([a.address]));
+      expect(formatReport(report)).toMatch(/^c has the lowest limit: .* on disk$/m);
+    }),
+  );
+
+  it(
+    'takes writes if a voter reports no limit any more, or never answers',
+    story('a store', async (cluster, a, b, c) => {
+      cluster.limits.set('c', small);
+      await cluster.wait(3000);
+      cluster.limits.set('c', Infinity);
+      await cluster.restart(c);
+      await cluster.wait(6000);
+      expect(await cluster.put(a, 15)).toBeUndefined();
+      await cluster.wait(500);
+      expect(await verdict(cluster)).not.toContain('lowest limit');
+      cluster.freeze(c);
+      for (const each of [a, b]) cluster.end(each, 'kill');
+      for (const each of [a, b]) cluster.start(each);
+      expect(await cluster.put(await cluster.elected(), 1)).toBeUndefined();
+    }),
+  );
+
+  it(
+    'leaves a node that returns too small without a vote, until the data fits',
+    story('a store', async (cluster, a, _, c) => {
+      await cluster.put(await cluster.elected(), 15);
+      cluster.limits.set('c', small);
+      await cluster.restart(c, new Folder());
+      await cluster.wait(3000);
+      expect(await verdict(cluster)).toContain('c is too small to become a voter');
+      const change = { type: 'changeVoters', voters: ['a', 'b', 'c'] } as const;
+      expect(await cluster.change(change)).toMatchObject({ reason: 'wrongNode' });
+      expect([cluster.voters, await cluster.put(a, 1)]).toEqual(['ab', undefined]);
+      await cluster.deleteAll(a);
+      await cluster.until('c votes', () => cluster.voters === 'abc');
+    }),
+  );
+
+  it(
+    'replaces a node by one of the same size, although the data exceeds all limits',
+    story('a store', async (cluster, _a, _b, c) => {
+      await cluster.put(await cluster.elected(), 15);
+      for (const each of cluster.members) {
+        cluster.limits.set(each.id, small);
+        await cluster.restart(each, each === c ? new Folder() : each.folder);
+      }
+      await cluster.until('c votes', () => c.status?.config.voters.length === 3);
+    }),
+  );
+
+  it(
+    'gives no vote to a node that still loads its snapshot, and then one under steady writes',
+    story('a store', async (cluster, a) => {
+      const { system } = cluster;
+      await cluster.put(await cluster.elected(), 3);
+      await cluster.wait(2000);
+      await cluster.ask({ type: 'snapshot' }, ...cluster.members);
+      const d = await cluster.startNew();
+      let isSlow = true;
+      const restore = Reflect.get(Store.prototype, 'restore');
+      system.replace(Store.prototype, {
+        async restore(this: Store, ...values: Parameters<Store['restore']>) {
+          while (isSlow) await system.delay(100);
+          return restore.apply(this, values);
+        },
+      });
+      for (const change of [
+        { type: 'add', id: 'd', address: d.address },
+        ...inCampaign({ type: 'changeVoters', voters: ['a', 'b', 'd'] } as const),
+      ] as const) {
+        expect(await cluster.change(change)).toMatchObject({ reason: 'notCaughtUp' });
+      }
+      expect([cluster.voters, d.status?.commitIndex]).toEqual(['abc', a.status?.commitIndex]);
+      const write = (): void => void cluster.programs.get(a)?.delete('k').catch(String);
+      system.after(a.process, 0, () => void setInterval(write, 20));
+      isSlow = false;
+      await cluster.until('d votes', () => cluster.voters === 'abcd');
+    }),
+  );
+});
