@@ -19,6 +19,9 @@ const commitMs = 1000;
 /** Each commit has all sessions. Beyond this size, commits are up to ten times rarer. */
 const usualSessionBytes = 128 << 10;
 
+/** The same for its pages. Scattered writes change the same pages again in each second. */
+const usualPageBytes = 1 << 20;
+
 /** The changes for watches that a commit keeps. The last one before a stop keeps all. */
 const usualRecentBytes = 64 << 10;
 
@@ -27,6 +30,7 @@ const workSliceMs = 1;
 
 export class Commits {
   private committed: LogPosition | null = null;
+  private committedBytes = 0;
   private readonly pace = new Pace();
 
   /** `applied`: null unless the state is exactly that of a position. */
@@ -47,6 +51,7 @@ export class Commits {
   /** Resolves when the file has all that is applied. Call it between entries. */
   async flush(): Promise<void> {
     const position = this.applied();
+    this.committedBytes = this.file.changedBytes ?? 0;
     if (position === null) return;
     if (position === this.committed && !this.file.isChanged) return this.file.settled();
     await this.file.commit(this.checkpointAt(position));
@@ -67,7 +72,8 @@ export class Commits {
   }
 
   private get pauseMs(): number {
-    return commitMs * Math.min(Math.max(this.state.sessions.bytes / usualSessionBytes, 1), 10);
+    const sessions = this.state.sessions.bytes / usualSessionBytes;
+    return commitMs * Math.min(Math.max(sessions, this.committedBytes / usualPageBytes, 1), 10);
   }
 
   private async work(): Promise<void> {

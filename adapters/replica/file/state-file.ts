@@ -28,6 +28,8 @@ export interface StateFile {
   settled(): Promise<void>;
   /** A commit would write more than its checkpoint. */
   readonly isChanged: boolean;
+  /** What a commit would write beside its checkpoint. Default 0. */
+  readonly changedBytes?: number;
   /** The changes in memory have reached their limit. */
   readonly isFull: boolean;
   /** Recent reads have waited for the disk. */

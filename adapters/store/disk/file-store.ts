@@ -52,6 +52,10 @@ export class FileStore extends Store implements StateFile {
     return this.content?.pages.isChanged ?? false;
   }
 
+  get changedBytes(): number {
+    return this.content?.pages.changedBytes ?? 0;
+  }
+
   get isFull(): boolean {
     return this.content?.pages.isFull ?? false;
   }

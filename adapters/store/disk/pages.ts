@@ -8,7 +8,7 @@ import { Block } from './block.js';
 import { Views } from './views.js';
 
 /** `commitBytes`: this many changed bytes start a commit. Two commits may be under way. */
-export const pageLimits = { cacheBytes: 32 << 20, commitBytes: 8 << 20 };
+export const pageLimits = { cacheBytes: 32 << 20, commitBytes: 16 << 20 };
 
 /** The page that links to all others. */
 export const headId = 0;
@@ -24,7 +24,7 @@ const maxReadMs = 1;
 export class Pages {
   /** The blocks that the next commit writes. */
   private readonly changed = new Map<number, Block>();
-  private changedBytes = 0;
+  changedBytes = 0;
   /** The blocks of the commits that are under way, with the newest commit of each. */
   private readonly writing = new Map<number, { block: Block; batch: PageBatch }>();
   private written: Promise<void> = Promise.resolve();
