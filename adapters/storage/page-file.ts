@@ -7,6 +7,8 @@ export interface PageFile {
   readonly retired: readonly number[];
   /** The caller owns the bytes, and verifies them. Null: there is no such page. */
   read(id: number): Uint8Array | null;
+  /** Reads pages at the same time. It may leave out any, which `read` then gets. */
+  readTogether?(ids: readonly number[]): ReadonlyMap<number, Uint8Array>;
   /**
    * Stores all of the batch or nothing, and takes its buffers. One write runs at a time. It
    * resolves when it is durable, because a snapshot may then replace the log that could repeat it.

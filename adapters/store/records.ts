@@ -34,10 +34,15 @@ export interface Records {
    * for a disk. Default: it never does.
    */
   beginStep?(maxMs?: number): () => boolean;
+  /**
+   * Yields the items to a loop that gets their keys. When the loop has waited for a disk, this
+   * loads the records of the next items together. Null: the item has no key.
+   */
+  fetchAhead?<T>(items: Iterable<T>, keyOfItem: (item: T) => Key | null): Iterable<T>;
 }
 
 /** Reads records without loading long values. Only their key, revision and expiry are valid. */
-export type Heads = Pick<Records, 'get' | 'scan'>;
+export type Heads = Pick<Records, 'get' | 'scan' | 'fetchAhead'>;
 
 /** Records as they were at one moment. */
 export interface Frozen {

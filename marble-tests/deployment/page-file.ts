@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { storeErrorOf } from '../../adapters/storage/disk/folder.js';
 import { recordsFileName, removeRecordsFile } from '../../adapters/storage/disk/records-file.js';
 import type { OpenPageFile, PageFile } from '../../adapters/storage/page-file.js';
-import { pageLimits, Pages } from '../../adapters/store/disk/pages.js';
+import { longRead, pageLimits, Pages } from '../../adapters/store/disk/pages.js';
 import type { Cluster } from './cluster.js';
 import { Database, databaseIn } from './database.js';
 
@@ -19,6 +19,8 @@ export function mountPageFiles(next: Cluster): void {
     cacheBytes: random.oneOf(0, 16 << 10, 128 << 10),
     commitBytes: random.oneOf(16 << 10, 64 << 10, pageLimits.commitBytes),
   });
+  // Each slow read makes a node fetch pages together.
+  system.replace(longRead, { share: 0 });
   const keep = Reflect.get(Pages.prototype, 'keep') as (block: unknown) => void;
   system.replace(Pages.prototype, {
     keep(this: Pages, block: unknown): void {
@@ -78,6 +80,16 @@ function pageFileOf(database: Database, handle: FileHandle, path: string): PageF
       cluster.hold(phase !== 'closed', 'a closed file is read');
       if (!isInspecting && random.chance(slowShare)) system.compute(random.between(1, 9));
       return database.read(id, isInspecting);
+    },
+    readTogether: (ids) => {
+      cluster.hold(phase !== 'closed', 'a closed file is read');
+      const pages = new Map<number, Uint8Array>();
+      // A thread may fail to answer.
+      for (const id of ids.filter((each) => each % 7 !== 0)) {
+        const page = database.read(id, isInspecting);
+        if (page !== null) pages.set(id, page);
+      }
+      return pages;
     },
     write: async (batch) => {
       enter('writing');

@@ -28,7 +28,7 @@ recordsAcceptance(
 );
 
 it('hides its files from other users', () => {
-  expect(files().map(({ mode }) => mode & 0o777)).toEqual([0o600, 0o600, 0o600]);
+  expect(files().map(({ mode }) => mode & 0o777)).toEqual([0o600, 0o600]);
 });
 
 it('returns the room of deleted records to the system', async () => {

@@ -14,6 +14,15 @@ import { forbiddenCode } from './secrets.js';
 /** A step of rxraft's own work reads no further record beyond this. */
 export const stepBytes: number = 2 << 20;
 
+/** A record from a file keeps its whole page in memory. Past this many, a command gets copies. */
+const maxHeldPages = 4096;
+
+/** Selects entries of an index by their records. */
+export interface EntryFilter {
+  readonly recordKeyOf: (entry: StoredRecord) => Key;
+  readonly isWanted: (entry: StoredRecord) => boolean;
+}
+
 export interface Reads {
   readonly keys: readonly Key[];
   readonly ranges: readonly Range[];
@@ -26,6 +35,7 @@ export class Reader implements Reads {
   countedEntries: Range[] | undefined;
   /** What counts towards `recordsRead`. */
   cost = 0;
+  readonly canWrite: boolean = false;
   isClosed = false;
   /** See `Caller`. */
   isBelowAdmin = false;
@@ -82,7 +92,16 @@ export class Reader implements Reads {
     const record = this.find(key);
     this.charge(1 + ((record?.length ?? 0) >> 10));
     this.keys.push(key);
-    return record;
+    const holdsMany = this.keys.length > maxHeldPages && this.canWrite;
+    return holdsMany && record !== null && this.state.store.file ? record.slice() : record;
+  }
+
+  /** Yields entries of an index to a loop that gets their records. See `Records.fetchAhead`. */
+  fetchAhead(
+    entries: Iterable<StoredRecord>,
+    recordKeyOf: EntryFilter['recordKeyOf'],
+  ): Iterable<StoredRecord> {
+    return this.state.store.keys.fetchAhead?.(entries, recordKeyOf) ?? entries;
   }
 
   /** For a write, which has limits of its own. */
@@ -90,18 +109,14 @@ export class Reader implements Reads {
     return this.find(key);
   }
 
-  list(
-    range: Range,
-    isReversed: boolean,
-    limit: number,
-    isWanted?: (record: StoredRecord) => boolean,
-  ): StoredRecord[] {
+  list(range: Range, isReversed: boolean, limit: number, filter?: EntryFilter): StoredRecord[] {
     const records: StoredRecord[] = [];
     let read = range;
     this.charge(1);
-    for (const record of limit === 0 ? [] : this.scan(range, isReversed)) {
+    const found = limit === 0 ? [] : this.scan(range, isReversed);
+    for (const record of filter ? this.fetchAhead(found, filter.recordKeyOf) : found) {
       this.charge(1 + (record.length >> 10));
-      if (isWanted?.(record) === false || records.push(record) < limit) continue;
+      if (filter?.isWanted(record) === false || records.push(record) < limit) continue;
       // Changes beyond the last record do not affect the result.
       const last = keyOf(record);
       read = isReversed ? { ...range, start: last } : { ...range, end: keyAfter(last) };

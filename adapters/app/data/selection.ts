@@ -17,7 +17,7 @@ import { entriesOf } from './entries.js';
 import type { IndexLayout, TableLayout } from './layout.js';
 import { keyOfText, keyOfValue, missingValue, startOfText, textOfKey } from './layout.js';
 import { pageOf } from './pages.js';
-import type { Reader } from './reader.js';
+import type { EntryFilter, Reader } from './reader.js';
 import { decodeRow, fieldOf, withDefaults } from './rows.js';
 
 export interface Source {
@@ -28,7 +28,7 @@ export interface Source {
   readonly prefix: Key;
   /** Those that follow the prefix, before the key of the record. */
   readonly fields: readonly string[];
-  /** The records that this run has read from the table. */
+  /** The records that this run has read from the table, if it can write them back. */
   readonly read: StoredRecord[];
   /** The next use must first check that the table is not being migrated. */
   checksMigration: boolean;
@@ -124,11 +124,11 @@ export class Selected implements Selection<unknown, unknown> {
   }
 
   values(): unknown[] {
-    return this.#found().map((found) => this.#recordOf(found));
+    return this.#readEach(this.#found(), (found) => this.#recordOf(found));
   }
 
   entries(): [string, unknown][] {
-    return this.#found().map((found) => this.#entryOf(found));
+    return this.#readEach(this.#found(), (found) => this.#entryOf(found));
   }
 
   page(request: PageRequest): Page<[string, unknown]> {
@@ -141,7 +141,7 @@ export class Selected implements Selection<unknown, unknown> {
     const identity = keyOfText(JSON.stringify([index?.fields, textPrefix])) + values;
     const range = this.#range();
     const page = pageOf({ reader, prefix, order, identity, isReversed, range }, request);
-    return { ...page, items: page.items.map((found) => this.#entryOf(found)) };
+    return { ...page, items: this.#readEach(page.items, (found) => this.#entryOf(found)) };
   }
 
   first(): unknown {
@@ -189,11 +189,29 @@ export class Selected implements Selection<unknown, unknown> {
       }
       return lowest.get(id) === keyOf(found);
     };
-    return { list: (range, isReversed, limit) => reader.list(range, isReversed, limit, isLowest) };
+    const filter: EntryFilter = {
+      recordKeyOf: (found) => this.#recordKeyOf(found),
+      isWanted: isLowest,
+    };
+    return { list: (range, isReversed, limit) => reader.list(range, isReversed, limit, filter) };
   }
 
   #found(): StoredRecord[] {
     return this.#distinct().list(this.#range(), this.#window.isReversed, this.#window.limit);
+  }
+
+  #readEach<T>(all: readonly StoredRecord[], read: (found: StoredRecord) => T): T[] {
+    const { index, reader } = this.#source;
+    if (index === null || all.length < 3) return all.map(read);
+    const results: T[] = [];
+    for (const found of reader.fetchAhead(all, (each) => this.#recordKeyOf(each))) {
+      results.push(read(found));
+    }
+    return results;
+  }
+
+  #recordKeyOf(found: StoredRecord): Key {
+    return this.#source.table.prefix + this.#idOf(found);
   }
 
   #entryOf(found: StoredRecord): [string, unknown] {
@@ -206,16 +224,16 @@ export class Selected implements Selection<unknown, unknown> {
   }
 
   #recordOf(found: StoredRecord): unknown {
-    const { index, table, reader } = this.#source;
+    const { index, reader } = this.#source;
     if (index === null) return readRow(this.#source, found);
     // The entry and its record count as one.
     reader.cost -= 1;
-    return readRow(this.#source, reader.get(table.prefix + this.#idOf(found)));
+    return readRow(this.#source, reader.get(this.#recordKeyOf(found)));
   }
 }
 
-export function readRow({ table, read }: Source, record: StoredRecord | null): unknown {
-  if (record !== null) read.push(record);
+export function readRow({ reader, table, read }: Source, record: StoredRecord | null): unknown {
+  if (record !== null && reader.canWrite) read.push(record);
   return rowOf(table, record);
 }
 

@@ -74,6 +74,7 @@ export function storeIsFull({ store }: AppState): string {
 }
 
 export class Draft extends Reader {
+  override readonly canWrite = true;
   /** With the entries of indexes. */
   readonly writes: Write[] = [];
   /** What the writes add to the state at most. */

@@ -2,8 +2,18 @@
 import { Worker } from 'node:worker_threads';
 import type { PageBatch } from '../page-file.js';
 
+export interface Opening {
+  readonly path: string;
+  /** What SQLite opens: the path, or a URI for it. */
+  readonly location: string;
+  /** A call fails as busy if another connection hinders it for this long. */
+  readonly lockWaitMs: number;
+  /** Above this size, a write first empties SQLite's own log, and so waits for its readers. */
+  readonly walBytes: number;
+}
+
 interface Arguments {
-  readonly open: string;
+  readonly open: Opening;
   readonly write: PageBatch;
   readonly close: null;
 }
@@ -17,7 +27,8 @@ interface Reply {
 const threadSource = `
   const { parentPort } = require('node:worker_threads');
   const { DatabaseSync } = require('node:sqlite');
-  let db, sql, shrinking;
+  const { statSync } = require('node:fs');
+  let db, sql, shrinking, opening;
   const pragma = (name) => db.prepare('pragma ' + name).get()[name];
   const isSparse = () => pragma('freelist_count') > 64 + pragma('page_count') / 16;
   const shrink = () => {
@@ -31,11 +42,20 @@ const threadSource = `
       // The file stays as it was. A write reports a fault that lasts.
     }
   };
+  const limitWal = () => {
+    const size = statSync(opening.path + '-wal', { throwIfNoEntry: false })?.size ?? 0;
+    if (size <= opening.walBytes) return;
+    if (!db.prepare('pragma wal_checkpoint(truncate)').get().busy) return;
+    throw Object.assign(new Error('a read does not end'), { errcode: 5 });
+  };
   const methods = {
-    open(path) {
-      db = new DatabaseSync(path);
+    open(given) {
+      opening = given;
+      db = new DatabaseSync(opening.location);
+      // The first read takes the lock of the file. It does not wait for an exclusive one.
+      if (opening.location !== opening.path) pragma('schema_version');
       db.exec(\`
-        pragma busy_timeout = 5000;
+        pragma busy_timeout = \${opening.lockWaitMs};
         pragma page_size = 4096;
         pragma auto_vacuum = incremental;
         pragma journal_mode = wal;
@@ -57,6 +77,7 @@ const threadSource = `
       return JSON.parse(db.prepare('select json_group_array(id) as ids from retired').get().ids);
     },
     write({ pages, retired, freed }) {
+      limitWal();
       db.exec('begin immediate');
       for (const [id, bytes] of pages) sql.put.run(id, bytes);
       for (const id of retired) sql.retire.run(id);
@@ -72,6 +93,7 @@ const threadSource = `
     close() {
       clearTimeout(shrinking);
       db?.close();
+      db = undefined;
     },
   };
   parentPort.on('message', ([name, argument]) => {

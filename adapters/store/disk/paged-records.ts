@@ -7,7 +7,7 @@
 import { Pace } from '../../replica/index.js';
 import { stepBytes } from '../frozen-range.js';
 import type { Key, Range } from '../keys.js';
-import { allKeys } from '../keys.js';
+import { allKeys, keyAfter } from '../keys.js';
 import type { Fields, StoredRecord } from '../record.js';
 import { briefCopyOf, fieldsOf, headBytes, placeIn, sizeOf, valueOf } from '../record.js';
 import type { Frozen, Heads, Listener, Records } from '../records.js';
@@ -15,6 +15,7 @@ import { bytesPerKey } from '../records.js';
 import { isOverfull, isSparse, linkTo, shrink, split } from './balance.js';
 import type { Block, Link } from './block.js';
 import { blockBytes, itemOf, linkItem } from './block.js';
+import { fetchingKeys, fetchRange } from './fetch-ahead.js';
 import type { Pages } from './pages.js';
 
 /** A longer value has its own page, so that neither deleting it nor its neighbours read it. */
@@ -48,6 +49,8 @@ export class PagedRecords implements Records {
   readonly heads: Heads = {
     get: (key) => this.find(key, 'heads'),
     scan: (range, isReversed = false) => this.walk(this.root, range, isReversed, 'heads'),
+    fetchAhead: (items, keyOfItem) =>
+      fetchingKeys(this.pages, () => this.root, items, keyOfItem, false),
   };
   bytes: number;
   private root: Link;
@@ -117,6 +120,10 @@ export class PagedRecords implements Records {
 
   scan(range: Range, isReversed = false): Generator<StoredRecord, void> {
     return this.walk(this.root, range, isReversed, 'whole');
+  }
+
+  fetchAhead<T>(items: Iterable<T>, keyOfItem: (item: T) => Key | null): Iterable<T> {
+    return fetchingKeys(this.pages, () => this.root, items, keyOfItem, true);
   }
 
   /** Reads two leaves at most. */
@@ -204,14 +211,29 @@ export class PagedRecords implements Records {
       return { block, low, high: block.placeOf(end, Number(block.isInner)) };
     };
     const stack = [enter(root)];
+    let { waits } = this.pages;
+    let passed = 0;
     for (let top = stack[0]; top !== undefined; top = stack.at(-1)) {
       if (top.low >= top.high) {
         stack.pop();
         continue;
       }
       const place = isReversed ? --top.high : top.low++;
-      if (top.block.isInner) stack.push(enter(top.block.link(place)));
-      else yield this.recordAt(top.block, place, reading);
+      if (top.block.isInner) {
+        stack.push(enter(top.block.link(place)));
+        continue;
+      }
+      const record = this.recordAt(top.block, place, reading);
+      const hasWaited = this.pages.waits !== waits;
+      yield record;
+      passed += 1;
+      if (hasWaited && reading !== 'once') {
+        const key = top.block.key(place);
+        const range = isReversed ? { start, end: key } : { start: keyAfter(key), end };
+        const needsValues = reading === 'whole';
+        fetchRange(this.pages, this.root, { range, isReversed, needsValues, passed });
+      }
+      ({ waits } = this.pages);
     }
   }
 

@@ -20,8 +20,15 @@ const maxFreed = 4096;
 const slowReadMs = 0.04;
 /** A read counts at most this long, because a busy processor also delays a few. */
 const maxReadMs = 1;
+/**
+ * Other threads are worth their cost if this `share` of the recent reads has taken longer than
+ * `ms`, plus the time to copy the bytes. A local SSD is faster.
+ */
+export const longRead = { ms: 0.2, bytesPerMs: 200_000, share: 0.1 };
 
 export class Pages {
+  /** Counts the reads that have waited for a disk on which `fetch` saves time. */
+  waits = 0;
   /** The blocks that the next commit writes. */
   private readonly changed = new Map<number, Block>();
   changedBytes = 0;
@@ -38,6 +45,7 @@ export class Pages {
   private readonly views: Views;
   /** The moving average of the time of a read. */
   private readMs: number;
+  private longShare = 0;
   private isEnded = false;
 
   /** `onFault` is called once. From then on, each use throws a FileFault. */
@@ -76,6 +84,24 @@ export class Pages {
     const block = this.old.get(id) ?? this.load(link);
     if (isKept) this.keep(block);
     return block;
+  }
+
+  /** Brings pages into the cache, and reads the missing ones at the same time. */
+  fetch(links: readonly Link[]): void {
+    this.requireIntact();
+    const missing = new Map<number, Link>();
+    for (const link of links) {
+      // The read keeps a cached page from being displaced by the missing ones.
+      if (this.has(link.id)) this.read(link);
+      else missing.set(link.id, link);
+    }
+    if (missing.size < 2) return;
+    try {
+      const fetched = this.file.readTogether?.([...missing.keys()]);
+      for (const link of missing.values()) this.keep(this.load(link, fetched?.get(link.id)));
+    } catch (error) {
+      this.failToRead(error);
+    }
   }
 
   create(isInner: boolean, items: readonly Uint8Array[]): Block {
@@ -162,6 +188,10 @@ export class Pages {
     await this.file.close();
   }
 
+  private has(id: number): boolean {
+    return this.young.has(id) || this.old.has(id) || this.changed.has(id) || this.writing.has(id);
+  }
+
   private dropUnused(): void {
     for (const id of this.unused) {
       if (this.views.needs(id)) {
@@ -175,19 +205,32 @@ export class Pages {
     this.unused.clear();
   }
 
-  private load({ id, checksum }: Link): Block {
+  private load({ id, checksum }: Link, fetched?: Uint8Array): Block {
     try {
-      const begin = performance.now();
-      const page = this.file.read(id);
-      this.readMs += (Math.min(performance.now() - begin, maxReadMs) - this.readMs) / 128;
+      const page = fetched ?? this.timedRead(id);
       if (page !== null && crc32(page) === checksum) return new Block(id, page);
       throw new StoreError('damaged', `page ${id}`, page ? 'wrong checksum' : 'it is missing');
     } catch (error) {
-      // The code of an app may have used up the stack.
-      if (error instanceof RangeError) throw error;
-      this.fail(error);
-      throw new FileFault();
+      return this.failToRead(error);
     }
+  }
+
+  private timedRead(id: number): Uint8Array | null {
+    const begin = performance.now();
+    const page = this.file.read(id);
+    const ms = performance.now() - begin;
+    const isLong = ms > longRead.ms + (page?.length ?? 0) / longRead.bytesPerMs;
+    this.readMs += (Math.min(ms, maxReadMs) - this.readMs) / 128;
+    this.longShare += (Number(isLong) - this.longShare) / 128;
+    if (isLong && this.longShare > longRead.share && this.file.readTogether) this.waits += 1;
+    return page;
+  }
+
+  private failToRead(error: unknown): never {
+    // The code of an app may have used up the stack.
+    if (error instanceof RangeError) throw error;
+    this.fail(error);
+    throw new FileFault();
   }
 
   private keep(block: Block): void {

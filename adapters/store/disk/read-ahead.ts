@@ -7,7 +7,7 @@ import { keyOf } from '../record.js';
 import type { Records } from '../records.js';
 import type { Derivation } from '../store.js';
 import { decodeTransaction, isTransaction, timeOf } from '../transactions/encoding.js';
-import { keysPerStep } from '../transactions/execution.js';
+import { fetchingSteps, keysPerStep } from '../transactions/execution.js';
 import type { Operation } from '../transactions/transaction.js';
 import { limits } from '../transactions/transaction.js';
 
@@ -23,9 +23,9 @@ export function* readAhead(
     return;
   }
   const { checks, operations } = decodeTransaction(write);
-  for (const { key } of checks) yield keys.heads.get(key);
+  for (const { key } of fetchingSteps(keys.heads, checks)) yield keys.heads.get(key);
   let left = limits.keys;
-  for (const step of operations) {
+  for (const step of fetchingSteps(derivation ? keys : keys.heads, operations)) {
     if (step.type === 'deleteSome' || step.type === 'expire') left = Math.min(left, keysPerStep);
     const value = step.type === 'put' ? step.value : null;
     for (const key of keysOf(step, keyspace, timeOf(write))) {

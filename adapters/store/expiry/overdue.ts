@@ -15,7 +15,7 @@ import { toKey } from '../keys.js';
 import type { StoredRecord } from '../record.js';
 import { expiryOf, keyOf, revisionOf } from '../record.js';
 import { decodeTransaction, encodeTransaction, isTransaction } from '../transactions/encoding.js';
-import { keysPerStep } from '../transactions/execution.js';
+import { fetchingSteps, keysPerStep } from '../transactions/execution.js';
 import type { Operation, Transaction } from '../transactions/transaction.js';
 import { isReadOnly, limits } from '../transactions/transaction.js';
 
@@ -167,7 +167,7 @@ export class OverdueGate {
       return true;
     };
     let scanned = 0;
-    for (const step of [...transaction.checks, ...transaction.operations]) {
+    for (const step of fetchingSteps(keys, [...transaction.checks, ...transaction.operations])) {
       if ('lease' in step && step.lease > 0) removesLease(step.lease);
       const record = 'key' in step && !('value' in step) ? keys.get(step.key) : null;
       if (record !== null) removes(record);

@@ -5,7 +5,7 @@ import type { StoredRecord } from '../record.js';
 import { fieldsOf, keyBytesOf, keyOf, revisionOf, valueOf } from '../record.js';
 import type { Keyspace } from '../engine/keyspace.js';
 import { timerBytes } from '../engine/keyspace.js';
-import type { Listener, Records } from '../records.js';
+import type { Heads, Listener, Records } from '../records.js';
 import { bytesPerKey, listening } from '../records.js';
 import type {
   Check,
@@ -45,8 +45,10 @@ export class Execution {
   /** The entries of the answer are valid until the next change. */
   run(): TransactionAnswer {
     const { store, transaction } = this;
-    const check = transaction.checks.findIndex((each) => !holds(each, store));
-    if (check >= 0) return { type: 'checkFailed', check };
+    const { checks } = transaction;
+    for (const each of this.isReadOnly ? fetchingSteps(store.keys.heads, checks) : checks) {
+      if (!holds(each, store)) return { type: 'checkFailed', check: checks.indexOf(each) };
+    }
     if (this.isReadOnly) return this.runOperations();
     const answer = listening(store.keys, this.noting(this.changes), () =>
       listening(store.timers, this.noting(this.timerChanges), () => this.runOperations()),
@@ -68,7 +70,10 @@ export class Execution {
 
   private runOperations(): TransactionAnswer {
     const results: OperationResult[] = [];
-    for (const operation of this.transaction.operations) {
+    const { operations } = this.transaction;
+    // `readAhead` has loaded the pages of a write.
+    const steps = this.isReadOnly ? fetchingSteps(this.store.keys, operations) : operations;
+    for (const operation of steps) {
       const result = this.runOne(operation);
       if ('type' in result) return result;
       results.push(result);
@@ -170,6 +175,15 @@ export class Execution {
     for (const key of keys) store.delete(key);
     return { count: keys.length, hasMore, entries: [] };
   }
+}
+
+/** Yields the steps to a loop that gets their keys. See `Records.fetchAhead`. */
+export function fetchingSteps<Step extends Check | Operation>(
+  records: Heads,
+  steps: readonly Step[],
+): Iterable<Step> {
+  if (steps.length < 3 || records.fetchAhead === undefined) return steps;
+  return records.fetchAhead(steps, (step: Check | Operation) => ('key' in step ? step.key : null));
 }
 
 export function holds({ key, expected }: Check, store: Keyspace): boolean {
