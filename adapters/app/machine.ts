@@ -59,6 +59,7 @@ export function appMachine(runtime: Runtime, callAs: CallAs): AppMachine {
   let beforeStop = (): Observable<never> => EMPTY;
   return {
     ...stateOf(store),
+    loader: store,
     queries: keyQueries(store),
     describe: describeWrite,
     validate: (command) => (isCall(command) ? null : onlyCommands),

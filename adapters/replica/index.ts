@@ -8,7 +8,16 @@ export type { TriggerStatus } from './node-status.js';
 export type { NodeHandle } from './handle.js';
 export { handleOf } from './handle.js';
 export type { CommittedLog, LogArchiver } from './log-archiver.js';
-export type { Applied, Machine, MachineFormat, Pieces, Rank, Service } from './machine.js';
+export type {
+  Applied,
+  Loader,
+  Machine,
+  MachineFormat,
+  Pause,
+  Pieces,
+  Rank,
+  Service,
+} from './machine.js';
 export { plainFormat, plainService, trustedReplay } from './machine.js';
 export type { NodeView } from './node-view.js';
 export type { ReadOptions } from './options.js';

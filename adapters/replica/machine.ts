@@ -31,10 +31,9 @@ export interface Machine {
   /**
    * Reads the pieces of a snapshot, and resolves with a function that replaces the state. Version 0
    * is the initial state, maybe without any pieces. A rejection ends the node. It may drop the old
-   * state first: queries, snapshots and checksums must then throw until it is replaced. Long work
-   * after the last piece awaits `pause` between its slices, which rejects when the node has ended.
+   * state first: queries, snapshots and checksums must then throw until it is replaced.
    */
-  restore(pieces: Pieces, version: number, pause?: () => Promise<void>): Promise<() => void>;
+  restore(pieces: Pieces, version: number): Promise<() => void>;
   /**
    * Yields a running checksum after each piece of the state as it is at the call. The last value is
    * the checksum of the state. Null: the state can't be compared.
@@ -46,6 +45,8 @@ export interface Machine {
   readonly replay: Replay;
   /** Undefined: the state is in memory, and each start loads snapshot and log. */
   readonly file: StateFile | undefined;
+  /** For a machine that derives indexes from its state, which is faster once, after a load. */
+  readonly loader?: Loader;
 
   /** Says what is wrong with a command that comes from a client, or null. */
   validate(command: Uint8Array): string | null;
@@ -73,6 +74,19 @@ export const maxTrailerBytes = 32;
 
 /** The pieces of a snapshot, in their order. */
 export type Pieces = AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
+
+/** Loads a snapshot and the entries after it as a whole, while the state stays hidden. */
+export interface Loader {
+  /** Runs `work`, which calls `Machine.restore`, and then derives what follows from the state. */
+  load<T>(work: () => Promise<T>, pause: Pause): Promise<T>;
+  /** Within `load`: lets `work` replace the state and apply commands. Throws a FileFault. */
+  unseen(work: () => void): void;
+  /** Shows what was loaded, or what a file has. */
+  resume(): void;
+}
+
+/** Resolves in a later turn. Rejects when the node has ended. */
+export type Pause = () => Promise<void>;
 
 export interface Applied {
   readonly result: Uint8Array;

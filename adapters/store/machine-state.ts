@@ -21,7 +21,7 @@ export function stateOf(store: Store): State {
   return {
     apply: (command, at) => store.apply(command, at),
     snapshot: (reuseBuffer) => store.snapshot(reuseBuffer),
-    restore: (pieces, _, pause) => store.restore(pieces, undefined, pause),
+    restore: (pieces) => store.restore(pieces),
     checksums: () => store.checksums(),
     fingerprint: () => null,
     format: store.format,

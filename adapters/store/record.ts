@@ -135,6 +135,11 @@ export function placeIn(found: number): number {
   return found < 0 ? ~found : found;
 }
 
+/** One byte of the key of the record at this offset, or -1 beyond its end. */
+export function keyByteAt(bytes: Uint8Array, at: number, place: number): number {
+  return place < readLength(bytes, at) ? (bytes[at + headBytes + place] as number) : -1;
+}
+
 export function keyBytesOf(record: StoredRecord): Uint8Array {
   return record.subarray(headBytes, headBytes + readLength(record, 0));
 }

@@ -8,6 +8,7 @@ import { numberKey } from './keys.js';
 import type { Fields, StoredRecord } from './record.js';
 import { compareRecords, sizeAt, sizeOf, valueOf, writeRecord } from './record.js';
 import type { Records } from './records.js';
+import { sortRun } from './sort-run.js';
 
 /** A run is sorted in one step. A merge holds one chunk of each of its runs, so 32 MiB. */
 export const sortLimits = { runBytes: 512 << 10, chunkBytes: 16 << 10, mergedRuns: 2048 };
@@ -28,8 +29,10 @@ interface Cursor {
 export class Sorter {
   /** The number of added records. */
   count = 0;
-  private unsorted: Fields[] = [];
-  private unsortedBytes = 0;
+  /** The records of the next run, where each begins, and where the last ends. */
+  private unsorted = new Uint8Array();
+  private offsets: number[] = [];
+  private end = 0;
   private readonly runs: Run[] = [];
   private chunkCount = 0;
 
@@ -42,9 +45,14 @@ export class Sorter {
   /** No two records may have one key. */
   add(fields: Fields): void {
     this.count += 1;
-    this.unsorted.push(fields);
-    this.unsortedBytes += sizeOf(fields);
-    if (this.unsortedBytes >= sortLimits.runBytes) this.endRun();
+    const size = sizeOf(fields);
+    if (this.end + size > this.unsorted.length) {
+      this.endRun();
+      this.unsorted = new Uint8Array(Math.max(size, sortLimits.runBytes));
+    }
+    writeRecord(this.unsorted, this.end, fields);
+    this.offsets.push(this.end);
+    this.end += size;
   }
 
   /** Yields the records in short steps, some of which are empty. Call it once, after all `add`. */
@@ -63,20 +71,22 @@ export class Sorter {
   }
 
   private endRun(): void {
-    if (this.unsorted.length === 0) return;
-    const bytes = new Uint8Array(this.unsortedBytes);
-    const next = this.chunkCount;
+    const { unsorted, offsets, chunkCount: next } = this;
+    if (offsets.length === 0) return;
+    sortRun(unsorted, offsets);
+    const bytes = new Uint8Array(this.end);
     let [start, end] = [0, 0];
-    for (const fields of this.unsorted.sort((a, b) => (a.key < b.key ? -1 : 1))) {
-      writeRecord(bytes, end, fields);
-      end += sizeOf(fields);
+    for (const at of offsets) {
+      const size = sizeAt(unsorted, at);
+      bytes.set(unsorted.subarray(at, at + size), end);
+      end += size;
       if (end - start < sortLimits.chunkBytes && end < bytes.length) continue;
       this.store(bytes.subarray(start, end));
       start = end;
     }
     this.runs.push({ next, end: this.chunkCount });
-    this.unsorted = [];
-    this.unsortedBytes = 0;
+    this.offsets = [];
+    this.end = 0;
   }
 
   private *merge(runs: readonly Run[]): Generator<StoredRecord[], void> {

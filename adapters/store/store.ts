@@ -12,13 +12,16 @@ import { NotApplied } from '../errors.js';
 import type {
   Applied,
   Limit,
+  Loader,
   MachineFormat,
   OtherLimit,
+  Pause,
   Pieces,
   StateFile,
 } from '../replica/index.js';
 import {
   budgetNotice,
+  FileFault,
   logFormats,
   onNode,
   plainFormat,
@@ -81,7 +84,12 @@ const applied = Object.fromEntries(
   ]),
 ) as Record<Result, Applied>;
 
-export class Store {
+export interface Trees {
+  readonly keyspace: Keyspace;
+  readonly derived: Records;
+}
+
+export class Store implements Loader {
   /** Undefined: the records are in memory. */
   readonly file: StateFile | undefined;
   /** The limit of this node alone. */
@@ -91,8 +99,9 @@ export class Store {
   readonly format: MachineFormat;
   /** Of the write that was applied last. */
   revision = 0;
+  private inMemory = emptyTrees();
   /** What the `derivation` has written. */
-  derived: Records = new OrderedMap();
+  derived: Records = this.inMemory.derived;
   private readonly committed$ = new Subject<Commit>();
   protected readonly restoring$ = new Subject<void>();
   /** Emits right after each write that has changed keys. */
@@ -103,12 +112,12 @@ export class Store {
   /** Emits at once whether the keys can be read, and at each change, even within a failing read. */
   readonly isLoaded$: Observable<boolean> = this.isShown$.pipe(distinctUntilChanged());
   /** Null while a snapshot is being loaded. */
-  protected current: Keyspace | null = emptyKeyspace();
+  protected current: Keyspace | null = this.inMemory.keyspace;
   /** The budget and the status use these numbers while a snapshot is being loaded. */
   protected dropped = { size: 0, bytes: 0 };
   protected readonly derivation: Derivation | undefined;
-  /** True while old commands are applied again, whose commits must not be repeated. */
-  protected isSilent = false;
+  /** True during `load`, whose commands derive nothing, and whose commits must not be repeated. */
+  protected isLoading = false;
 
   constructor(options: StoreOptions = {}) {
     const { transactions } = logFormats;
@@ -236,31 +245,72 @@ export class Store {
 
   /**
    * Drops the old keys first, to save memory. A running watch or backup may still hold them.
-   * `check` may throw to refuse the new ones. `pause`: see `Machine`.
+   * `check` may throw to refuse the new ones.
    */
-  async restore(
-    pieces: Pieces,
-    check?: (keys: Records) => void,
-    pause?: () => Promise<void>,
-  ): Promise<() => void> {
-    const { derivation, format } = this;
+  async restore(pieces: Pieces, check?: (keys: Records) => void): Promise<() => void> {
     this.hide();
-    const { derived } = this;
-    derivation?.clear();
+    this.derivation?.clear();
     this.restoring$.next();
-    const keyspace = emptyKeyspace();
+    const format = await this.readSnapshot(pieces);
+    check?.(this.opened.keyspace.keys);
+    if (!this.isLoading) await this.derive();
+    return () => {
+      this.format.active = format;
+      this.show();
+    };
+  }
+
+  async load<T>(work: () => Promise<T>, pause: Pause): Promise<T> {
+    this.isLoading = true;
+    try {
+      const result = await work();
+      await this.derive(pause);
+      return result;
+    } finally {
+      this.isLoading = false;
+    }
+  }
+
+  unseen(work: () => void): void {
+    const { revision, dropped } = this;
+    try {
+      this.show();
+      work();
+      if (this.loaded === null) throw new FileFault();
+    } finally {
+      this.hide();
+      this.revision = revision;
+      this.dropped = dropped;
+    }
+  }
+
+  resume(): void {
+    this.show();
+  }
+
+  /** The records, also while they are hidden. */
+  protected get opened(): Trees {
+    return this.inMemory;
+  }
+
+  /** Replaces `opened`. Resolves with the active format. */
+  protected async readSnapshot(pieces: Pieces): Promise<number> {
+    const { keyspace } = (this.inMemory = emptyTrees());
     let { hasTransactions } = this;
     for await (const piece of pieces) hasTransactions = readPiece(keyspace, piece);
-    check?.(keyspace.keys);
-    const steps = derivation?.load(keyspace.keys, derived);
-    for (let count = 1; steps?.next().done === false; count += 1) {
+    return hasTransactions ? logFormats.transactions : 0;
+  }
+
+  protected async runSteps(steps: Iterator<unknown>, pause?: Pause): Promise<void> {
+    for (let count = 1; steps.next().done !== true; count += 1) {
       if (count % stepsPerSlice === 0) await pause?.();
     }
-    return () => {
-      this.current = keyspace;
-      format.active = hasTransactions ? logFormats.transactions : 0;
-      this.isShown$.next(true);
-    };
+  }
+
+  protected show(): void {
+    this.current = this.opened.keyspace;
+    this.derived = this.opened.derived;
+    if (!this.isLoading) this.isShown$.next(true);
   }
 
   protected hide(): void {
@@ -270,8 +320,13 @@ export class Store {
     this.isShown$.next(false);
   }
 
+  private async derive(pause?: Pause): Promise<void> {
+    const { keyspace, derived } = this.opened;
+    if (this.derivation) await this.runSteps(this.derivation.load(keyspace.keys, derived), pause);
+  }
+
   private get isFollowed(): boolean {
-    return this.derivation !== undefined || this.committed$.observed;
+    return !this.isLoading && (this.derivation !== undefined || this.committed$.observed);
   }
 
   private publish(revision: number, written: readonly Change[]): void {
@@ -285,10 +340,10 @@ export class Store {
         for (const change of written) derivation?.follow(change, derived);
       },
     );
-    if (!this.isSilent) this.committed$.next({ revision, changes });
+    this.committed$.next({ revision, changes });
   }
 }
 
-function emptyKeyspace(): Keyspace {
-  return new Keyspace(new OrderedMap(), new OrderedMap());
+function emptyTrees(): Trees {
+  return { keyspace: new Keyspace(new OrderedMap(), new OrderedMap()), derived: new OrderedMap() };
 }

@@ -197,7 +197,8 @@ export function hasMissingValue(values: Key): boolean {
 }
 
 export function startOfText(text: string): Key {
-  return `\x06${keyOfText(text).replaceAll('\0', '\0\xff')}`;
+  const key = keyOfText(text);
+  return `\x06${key.includes('\0') ? key.replaceAll('\0', '\0\xff') : key}`;
 }
 
 /** Each command writes such keys, and no query reads them. */

@@ -1,12 +1,12 @@
 /**
- * Keeps the file of a machine in step with the log. The core does not know the file: this skips the
- * entries that the file has, and turns a start or a rebuild into a `restore` action.
+ * Keeps the file of a machine in step with the log. The core does not know the file: this turns a
+ * rebuild into a `restore` action.
  *
- *     action$      -R-1-2-3-4-----5-      R: restore the snapshot; 1 to 5: apply
- *     fault$       ------------x----
- *     rewritten    -------F-4---B-5-      F: restore the file, at 3; B: rebuild it, up to 4
+ *     action$      -3-4-----5-      3 to 5: apply
+ *     fault$       ------x----
+ *     rewritten    -3-4---B-5-      B: rebuild the file, up to 4
  */
-import type { MonoTypeOperatorFunction, Observable, OperatorFunction } from 'rxjs';
+import type { MonoTypeOperatorFunction, Observable } from 'rxjs';
 import {
   filter,
   first,
@@ -21,8 +21,6 @@ import {
   throwError,
   timer,
 } from 'rxjs';
-import type { StateMachineAction } from '../../../lib/action.js';
-import { noCluster } from '../../../lib/cluster-config.js';
 import type { LogEntries } from '../../../lib/entries.js';
 import { lastPosition } from '../../../lib/entries.js';
 import type { LogView } from '../../../lib/node.js';
@@ -38,25 +36,13 @@ import type { NodeView } from '../node-view.js';
 import type { Batch } from '../operators/unloading.js';
 import type { ReplicaStore } from '../options.js';
 import type { LogItem } from '../requests/command-log.js';
-import { initialSnapshot } from '../state/snapshot-head.js';
+import type { Rewritten } from '../state/resumption.js';
+import { restoreAt, Resumption } from '../state/resumption.js';
 import type { SavedState } from '../state/snapshots.js';
 import type { Checkpoint } from './checkpoint.js';
 import { bytesUpTo, stepsOf } from './entry-steps.js';
-import { rebuild } from './rebuild.js';
 import type { StateFile } from './state-file.js';
 import { damageOf, rebuildWarning } from './state-file.js';
-
-/** The data of a `restore` action whose state comes from the file. */
-export class Resumption<S> {
-  constructor(
-    readonly snapshot: S | null,
-    /** What the log has between the snapshot and this state. */
-    readonly backlog: { readonly entries: number; readonly bytes: number },
-    readonly prepare: () => Promise<Checkpoint>,
-  ) {}
-}
-
-type Rewritten<S> = StateMachineAction<Batch, S | Resumption<S>>;
 
 const retryMs = 10;
 
@@ -68,8 +54,6 @@ export class FileKeeper<S> {
   /** Of the last entry that the state machine has got. */
   private passed: LogPosition = origin;
   private snapshot: Snapshot<S> | null;
-  private skippedBytes = 0;
-  private recent: Uint8Array | null = null;
   private readonly rebuild$ = new Subject<Rewritten<S>>();
 
   constructor(
@@ -77,15 +61,13 @@ export class FileKeeper<S> {
     private readonly file: StateFile,
     private readonly store: ReplicaStore<S>,
     private readonly saved: SavedState<S>,
-    private checkpoint: Checkpoint | null,
   ) {
     this.snapshot = store.recovered.snapshot;
-    this.phase = checkpoint === null ? 'ready' : 'loading';
-    if (checkpoint !== null) saved.onLost();
+    this.phase = saved.isLoading ? 'loading' : 'ready';
   }
 
-  readonly rewrite: OperatorFunction<StateMachineAction<Batch, S>, Rewritten<S>> = pipe(
-    mergeMap((action: StateMachineAction<Batch, S>) => this.actionsFor(action)),
+  readonly rewrite: MonoTypeOperatorFunction<Rewritten<S>> = pipe(
+    mergeMap((action: Rewritten<S>) => this.actionsFor(action)),
     tap({ complete: () => this.rebuild$.complete() }),
     mergeWith(this.rebuild$),
   );
@@ -136,75 +118,37 @@ export class FileKeeper<S> {
     throw new Interrupted('the node rebuilds its records, and applies the command later');
   }
 
-  load(data: S | Resumption<S>): Promise<void> {
-    const { replicated } = this.parts;
+  async load(data: S | Resumption<S>): Promise<void> {
     this.phase = 'loading';
-    if (!(data instanceof Resumption)) {
-      // From now on a fault ends the node, so it must not come from the old file.
-      return Promise.all([this.saved.load(data), this.file.abandon()]).then(() => undefined);
-    }
-    return this.saved.loadWith(async () => {
-      const { pieces, hasData, recent } = await data.prepare();
-      const replace = await replicated.restore(pieces, () => this.file.resume());
-      return () => {
-        replace();
-        replicated.hasData = hasData;
-        this.recent = recent;
-      };
-    });
+    // From now on a fault ends the node, so it must not come from the old file.
+    await Promise.all([this.saved.load(data), data instanceof Resumption || this.file.abandon()]);
   }
 
   /** The loaded state has replaced the old one. */
   onReplaced(): void {
     if (this.phase === 'loading') this.phase = 'ready';
     this.neededIndex = Infinity;
-    if (this.recent !== null) this.parts.recent.restore(this.recent);
-    this.recent = null;
   }
 
   private get snapshotIndex(): LogIndex {
     return this.snapshot?.position.index ?? 0;
   }
 
-  private *actionsFor(action: StateMachineAction<Batch, S>): Generator<Rewritten<S>, void> {
-    if (action.type !== 'apply' && action.type !== 'restore') {
+  private *actionsFor(action: Rewritten<S>): Generator<Rewritten<S>, void> {
+    if (action.type === 'restore') this.passed = action.snapshot.position;
+    if (action.type !== 'apply') {
       yield action;
       return;
     }
-    const { checkpoint } = this;
-    const skipped = checkpoint?.position.index ?? 0;
-    const end = action.type === 'apply' ? lastPosition(action.entries) : action.snapshot.position;
-    if (action.type === 'apply') this.skippedBytes += bytesUpTo(action.entries, skipped);
-    if (end.index < skipped) return;
-    this.checkpoint = null;
-    this.passed = end;
-    if (action.type === 'restore' && end.index > skipped) {
-      yield action;
-      return;
-    }
-    if (checkpoint !== null) {
-      yield this.restoreAt(checkpoint.position, this.skippedBytes, async () => checkpoint);
-    }
-    if (action.type === 'restore') return;
-    for (const entries of stepsOf(action.entries, skipped)) yield { type: 'apply', entries };
+    this.passed = lastPosition(action.entries);
+    for (const entries of stepsOf(action.entries, 0)) yield { type: 'apply', entries };
   }
 
   private beginRebuild(entries: LogEntries<Batch>): void {
-    const { passed, file, saved } = this;
-    const snapshot = this.snapshot === null ? initialSnapshot : saved.read(this.snapshot.data);
-    const source = { snapshot, entries, reader: this.store.reader };
-    const prepare = (): Promise<Checkpoint> => rebuild(this.parts.options.machine, file, source);
+    const { passed, snapshot, saved, store } = this;
+    const backlog = { entries: entries.length, bytes: bytesUpTo(entries, passed.index) };
+    const prepare = (): Promise<Checkpoint> => saved.rebuild(snapshot, entries, store.reader);
     this.neededIndex = this.snapshotIndex;
-    this.rebuild$.next(this.restoreAt(passed, bytesUpTo(entries, passed.index), prepare));
-  }
-
-  private restoreAt(
-    position: LogPosition,
-    bytes: number,
-    prepare: () => Promise<Checkpoint>,
-  ): Rewritten<S> {
-    const backlog = { entries: position.index - this.snapshotIndex, bytes };
-    const data = new Resumption(this.snapshot?.data ?? null, backlog, prepare);
-    return { type: 'restore', snapshot: { position, config: noCluster, data } };
+    this.rebuild$.next(restoreAt(passed, new Resumption(snapshot?.data ?? null, backlog, prepare)));
   }
 }

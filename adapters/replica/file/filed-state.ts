@@ -17,11 +17,11 @@ import { loadEntriesToApply } from '../operators/unloading.js';
 import type { ReplicaStore } from '../options.js';
 import type { LogItem } from '../requests/command-log.js';
 import type { ReplicatedState } from '../state/replicated-state.js';
+import type { Resumption } from '../state/resumption.js';
 import type { SavedState, Snapshots } from '../state/snapshots.js';
-import type { Checkpoint } from './checkpoint.js';
 import { Commits } from './commits.js';
 import { bytesUpTo } from './entry-steps.js';
-import { FileKeeper, Resumption } from './file-keeper.js';
+import { FileKeeper } from './file-keeper.js';
 import { withFreshSnapshots } from './fresh-snapshot.js';
 import { maxLog, trailingLog } from './log-limits.js';
 import type { StateFile } from './state-file.js';
@@ -59,11 +59,10 @@ export function filedState<S>(
   file: StateFile,
   store: ReplicaStore<S>,
   saved: SavedState<S>,
-  checkpoint: Checkpoint | null,
   applied: () => LogPosition,
 ): FiledState<S> {
   const { replicated, upkeep } = parts;
-  const keeper = new FileKeeper(parts, file, store, saved, checkpoint);
+  const keeper = new FileKeeper(parts, file, store, saved);
   const commits = new Commits(file, replicated, () =>
     keeper.phase === 'ready' ? applied() : null,
   );
@@ -104,11 +103,6 @@ export function filedState<S>(
         return snapshot;
       },
       load: (data) => keeper.load(data).then(() => replicated),
-      sizeOfSnapshot: (data) => {
-        const snapshot = data instanceof Resumption ? data.snapshot : data;
-        return snapshot === null ? 0 : saved.sizeOf(snapshot);
-      },
-      backlogOf: (data) => (data instanceof Resumption ? data.backlog : { entries: 0, bytes: 0 }),
     },
     serve: (service, log) => {
       const rank$ = service.rank$.pipe(keeper.surviving());

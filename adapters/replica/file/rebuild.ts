@@ -1,8 +1,9 @@
-/** Writes a new file for a running node, from its snapshot and its log. */
+/** Builds the state from snapshot and log: at a start, or in place of a damaged file. */
 import type { LogEntries } from '../../../lib/entries.js';
 import { lastPosition, positionedEntries } from '../../../lib/entries.js';
+import type { LogIndex } from '../../../lib/position.js';
 import type { CommandReader } from '../../storage/store.js';
-import type { Machine, Pieces } from '../machine.js';
+import type { Loader, Machine, Pieces } from '../machine.js';
 import type { Batch } from '../operators/unloading.js';
 import { loadEntriesToApply } from '../operators/unloading.js';
 import { ReplicatedState } from '../state/replicated-state.js';
@@ -10,31 +11,33 @@ import type { Checkpoint } from './checkpoint.js';
 import { checkpointOf } from './checkpoint.js';
 import { readAhead, stepsOf } from './entry-steps.js';
 import { Pace } from './pace.js';
-import type { StateFile } from './state-file.js';
 
 export interface Source {
   readonly snapshot: Pieces;
-  /** Those after the snapshot. */
+  /** Of the snapshot. 0: it is the initial state. */
+  readonly index: LogIndex;
   readonly entries: LogEntries<Batch>;
   readonly reader: CommandReader | undefined;
 }
 
-/** The state stays hidden, because clients have seen a later one. */
+/** The state stays hidden, because clients may have seen a later one. */
 export async function rebuild(
   machine: Machine,
-  file: StateFile,
-  { snapshot, entries, reader }: Source,
+  loader: Loader,
+  { snapshot, index, entries, reader }: Source,
 ): Promise<Checkpoint> {
   const state = new ReplicatedState(machine);
   const pace = new Pace();
-  file.unseen(await state.restore(snapshot));
-  state.recent.reset(entries.prevPosition.index);
-  for (const step of stepsOf(entries, 0)) {
+  const { file } = machine;
+  loader.unseen(await state.restore(snapshot));
+  state.hasData = index > 0;
+  state.recent.reset(index);
+  for (const step of stepsOf(entries, index)) {
     const loaded = (await loadEntriesToApply(step, reader)) as LogEntries<Uint8Array>;
-    await readAhead(file, loaded, pace);
+    if (file) await readAhead(file, loaded, pace);
     for (const each of positionedEntries(loaded)) {
-      file.unseen(() => state.replay(each));
-      await file.makeRoom();
+      loader.unseen(() => state.replay(each));
+      await file?.makeRoom();
       if (pace.isDue) await pace.pause();
     }
   }

@@ -5,18 +5,15 @@
 import type { Observable } from 'rxjs';
 import { NotApplied } from '../../errors.js';
 import { StoreError } from '../../storage/store.js';
+import type { Loader } from '../machine.js';
 
-export interface StateFile {
+export interface StateFile extends Loader {
   /** Resolves with the checkpoint, or with why there is none. Rejects with a StoreError. */
   open(): Promise<readonly Uint8Array[] | string>;
   /** Begins a new file with the initial state. `Machine.restore` begins one, too. */
   clear(): Promise<void>;
   /** Hides the state and closes the file, which a snapshot is about to replace. */
   abandon(): Promise<void>;
-  /** Makes the content of the file the state of the machine. */
-  resume(): void;
-  /** Lets `work` restore and apply, while the state stays hidden. Throws a FileFault. */
-  unseen(work: () => void): void;
   /** Stores the state as it is now and its checkpoint, both or none. A failure goes to `fault$`. */
   commit(checkpoint: Iterable<Uint8Array>): Promise<void>;
   /**

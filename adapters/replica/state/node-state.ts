@@ -9,7 +9,6 @@ import type { StateMachine } from '../../state-machine/state-machine.js';
 import { stateMachine } from '../../state-machine/state-machine.js';
 import { onEach } from '../duties/duty.js';
 import type { Checkpoint } from '../file/checkpoint.js';
-import type { Resumption } from '../file/file-keeper.js';
 import type { FiledState } from '../file/filed-state.js';
 import { filedState } from '../file/filed-state.js';
 import { maxTrailerBytes } from '../machine.js';
@@ -21,7 +20,9 @@ import type { LogItem } from '../requests/command-log.js';
 import { packBatch, sizeOfItem, unpackBatch } from '../requests/command-log.js';
 import { historyNote } from './notes.js';
 import type { ReplicatedState } from './replicated-state.js';
+import { Resumption } from './resumption.js';
 import { SavedState, Snapshots } from './snapshots.js';
+import { loadStoredState } from './stored-state.js';
 
 type Bytes = Uint8Array;
 
@@ -58,14 +59,15 @@ export function nodeState<S>(
     if (isPassing !== true) tracker.onSnapshot(fault);
     if (fault !== null) snapshots.onFailed(fault);
   };
-  const saved = new SavedState(replicated, store.snapshots, onSaved, options.archiver);
   const pause = async (): Promise<void> => {
-    await firstValueFrom(timer(0, parts.upkeep));
+    await firstValueFrom(timer(0, scheduler));
     if (tracker.phase === 'ended') throw new NotApplied('the node has stopped');
   };
+  const saved = new SavedState(replicated, store.snapshots, onSaved, options.archiver, pause);
+  const fromStoredState = loadStoredState(machine, store, saved, checkpoint);
   const { file } = machine;
   const applied = (): LogPosition => log.appliedPosition;
-  const filed = file && filedState(parts, file, store, saved, checkpoint, applied);
+  const filed = file && filedState(parts, file, store, saved, applied);
   const log = stateMachine<ReplicatedState, LogItem, Bytes, Batch, S | Resumption<S>>({
     reducer: (state, item, at) => ({ state, result: state.apply(item, at) }),
     initialState: replicated,
@@ -78,10 +80,11 @@ export function nodeState<S>(
     unpack: (batch) => unpackBatch(batch as Bytes),
     loadEntries: (entries) => loadEntriesToApply(entries, store.reader),
     save: () => saved.save(),
-    load: (snapshot) => saved.load(snapshot as S, pause).then(() => replicated),
+    load: (snapshot) => saved.load(snapshot).then(() => replicated),
     check: machine.replay,
     sizeOf: sizeOfItem,
-    sizeOfSnapshot: (snapshot) => saved.sizeOf(snapshot as S),
+    sizeOfSnapshot: (snapshot) => saved.sizeOf(snapshot),
+    backlogOf: (data) => (data instanceof Resumption ? data.backlog : { entries: 0, bytes: 0 }),
     ...filed?.options,
     ...(limits && { limits }),
     ...(snapshotEvery !== undefined && { snapshotEvery }),
@@ -89,9 +92,7 @@ export function nodeState<S>(
   });
   // A loaded snapshot replaces the state here, so that state, index and recent commands match.
   log.state$.subscribe(() => {
-    if (!saved.replace()) return;
-    recent.reset(log.appliedIndex);
-    filed?.keeper.onReplaced();
+    if (saved.replace(log.appliedIndex)) filed?.keeper.onReplaced();
   });
   const snapshots: Snapshots<Bytes, S> = new Snapshots({ stateMachine: log, store });
   const onApplied = (index: LogIndex): void => {
@@ -111,6 +112,7 @@ export function nodeState<S>(
     storage: snapshots.storage as NodeState<S>['storage'],
     adapter: pipe(
       store.reader ? unloadWaitingEntries(() => log.appliedIndex) : identity,
+      fromStoredState,
       filed?.keeper.rewrite ?? identity,
       // The cast is safe: `save` never returns a Resumption.
       log.adapter,

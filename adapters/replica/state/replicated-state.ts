@@ -107,11 +107,7 @@ export class ReplicatedState {
    * DecodeError or a ReducerVersionError, which ends the node: it must not go on with a part of
    * the state. `resume`: shows the state of a machine that needs no pieces.
    */
-  async restore(
-    pieces: Pieces,
-    resume?: () => void,
-    pause?: () => Promise<void>,
-  ): Promise<() => void> {
+  async restore(pieces: Pieces, resume?: () => void): Promise<() => void> {
     const rest = inOrder(pieces);
     const next = async (): Promise<Uint8Array> => {
       const { done, value } = await rest.next();
@@ -122,7 +118,7 @@ export class ReplicatedState {
       const { addresses, notes, sessionPieces, ...head } = headOf(await next());
       const sessions = new SessionTable();
       for (let left = sessionPieces; left > 0; left -= 1) sessions.restore(await next());
-      const replace = resume ?? (await this.machine.restore(rest, head.version, pause));
+      const replace = resume ?? (await this.machine.restore(rest, head.version));
       return () => {
         replace();
         this.machine.format.onRestored(head);

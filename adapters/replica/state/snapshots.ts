@@ -1,16 +1,23 @@
 /** Snapshots of the replicated state: saved and loaded piece by piece, and taken on request. */
 import { BehaviorSubject, first, firstValueFrom, map, pipe, race, skip, Subject, tap } from 'rxjs';
+import type { LogEntries } from '../../../lib/entries.js';
 import type { LogIndex } from '../../../lib/position.js';
+import type { Snapshot } from '../../../lib/snapshot.js';
 import type { SnapshotStore } from '../../codec/snapshot-store.js';
 import { writeSnapshot } from '../../codec/snapshot-store.js';
 import { errorMessage, NotApplied, OutcomeUnknown } from '../../errors.js';
 import type { StateMachine } from '../../state-machine/state-machine.js';
-import type { Store } from '../../storage/store.js';
+import type { CommandReader, Store } from '../../storage/store.js';
+import type { Checkpoint } from '../file/checkpoint.js';
+import { rebuild } from '../file/rebuild.js';
 import { FileFault } from '../file/state-file.js';
 import type { LogArchiver } from '../log-archiver.js';
+import type { Loader, Pause } from '../machine.js';
+import type { Batch } from '../operators/unloading.js';
 import type { ReplicaStore } from '../options.js';
 import type { ReplicatedState } from './replicated-state.js';
-import { headOf } from './snapshot-head.js';
+import { Resumption } from './resumption.js';
+import { headOf, initialSnapshot } from './snapshot-head.js';
 
 type Head = Pick<ReturnType<typeof headOf>, 'addresses' | 'notes'>;
 
@@ -20,7 +27,7 @@ export class SavedState<S> {
   /** Emits once, when no snapshot is being loaded. */
   readonly ready$ = this.loaded$.pipe(first((loaded) => loaded === null));
   readonly isLoading$ = this.loaded$.pipe(map((loaded) => loaded !== null));
-  private replaceState: (() => void) | null = null;
+  private replaceState: ((index: LogIndex) => void) | null = null;
 
   constructor(
     private readonly state: ReplicatedState,
@@ -28,6 +35,7 @@ export class SavedState<S> {
     /** Called after each attempt to save, with the reason if it failed, or else null. */
     private readonly onSaved: (fault: string | null, isPassing?: boolean) => void,
     private readonly archiver?: LogArchiver,
+    private readonly pause: Pause = () => Promise.resolve(),
   ) {}
 
   get isLoading(): boolean {
@@ -58,14 +66,30 @@ export class SavedState<S> {
     }
   }
 
-  /** Reads a snapshot. Call `replace` next. */
-  load(snapshot: S, pause?: () => Promise<void>): Promise<void> {
-    return this.loadWith(() => this.state.restore(this.read(snapshot), undefined, pause));
+  /** Call `replace` next. */
+  async load(data: S | Resumption<S>): Promise<void> {
+    this.onLost();
+    if (data instanceof Resumption) this.replaceState = await this.resume(await data.prepare());
+    else {
+      const restore = (): Promise<() => void> => this.state.restore(this.read(data));
+      const replace = await (this.loader?.load(restore, this.pause) ?? restore());
+      this.replaceState = (index) => {
+        replace();
+        this.state.recent.reset(index);
+      };
+    }
   }
 
-  async loadWith(restore: () => Promise<() => void>): Promise<void> {
-    this.onLost();
-    this.replaceState = await restore();
+  /** Prepares a Resumption at the last of the entries, for a machine with a file or a loader. */
+  rebuild(
+    base: Snapshot<S> | null,
+    entries: LogEntries<Batch>,
+    reader: CommandReader | undefined,
+  ): Promise<Checkpoint> {
+    const loader = this.loader as Loader;
+    const snapshot = base === null ? initialSnapshot : this.read(base.data);
+    const source = { snapshot, index: base?.position.index ?? 0, entries, reader };
+    return loader.load(() => rebuild(this.state.machine, loader, source), this.pause);
   }
 
   /** The state counts as loading until the next `replace`. */
@@ -74,16 +98,17 @@ export class SavedState<S> {
   }
 
   /** Replaces the state with the loaded snapshot. Returns false if there is none. */
-  replace(): boolean {
+  replace(index: LogIndex): boolean {
     const { replaceState } = this;
     if (replaceState !== null) this.loaded$.next(null);
     this.replaceState = null;
-    replaceState?.();
+    replaceState?.(index);
     return replaceState !== null;
   }
 
-  sizeOf(snapshot: S): number {
-    return this.store.describe(snapshot).bytes;
+  sizeOf(data: S | Resumption<S>): number {
+    const snapshot = data instanceof Resumption ? data.snapshot : data;
+    return snapshot === null ? 0 : this.store.describe(snapshot).bytes;
   }
 
   async *read(snapshot: S): AsyncGenerator<Uint8Array, void> {
@@ -94,6 +119,21 @@ export class SavedState<S> {
       read += piece.length;
       this.loaded$.next(read / bytes);
     }
+  }
+
+  private get loader(): Loader | undefined {
+    return this.state.machine.file ?? this.state.machine.loader;
+  }
+
+  private async resume(checkpoint: Checkpoint): Promise<(index: LogIndex) => void> {
+    const { state } = this;
+    const replace = await state.restore(checkpoint.pieces, () => this.loader?.resume());
+    return (index) => {
+      replace();
+      state.hasData = checkpoint.hasData;
+      state.recent.reset(index);
+      state.recent.restore(checkpoint.recent);
+    };
   }
 }
 

@@ -6,8 +6,7 @@ import { FileFault, logFormats, Pace } from '../../replica/index.js';
 import type { OpenPageFile } from '../../storage/page-file.js';
 import { Keyspace } from '../engine/keyspace.js';
 import { isUpgradedPiece, readRecords } from '../engine/snapshot-pieces.js';
-import type { Records } from '../records.js';
-import type { StoreOptions } from '../store.js';
+import type { StoreOptions, Trees } from '../store.js';
 import { Store } from '../store.js';
 import type { FileHead } from './file-head.js';
 import { headPage, headPiece, readHead } from './file-head.js';
@@ -15,11 +14,9 @@ import { PagedRecords } from './paged-records.js';
 import { headId, Pages } from './pages.js';
 import { readAhead } from './read-ahead.js';
 
-interface Content {
+interface Content extends Trees {
   readonly pages: Pages;
   readonly trees: readonly PagedRecords[];
-  readonly keyspace: Keyspace;
-  readonly derived: Records;
   /** Of a file that an earlier run has written. */
   readonly head: FileHead | undefined;
 }
@@ -89,7 +86,7 @@ export class FileStore extends Store implements StateFile {
     this.show();
   }
 
-  resume(): void {
+  override resume(): void {
     const { head } = this.opened;
     this.hide();
     this.restoring$.next();
@@ -100,41 +97,8 @@ export class FileStore extends Store implements StateFile {
     this.show();
   }
 
-  override async restore(pieces: Pieces, check?: (keys: Records) => void): Promise<() => void> {
-    this.hide();
-    this.restoring$.next();
-    const { keyspace, derived } = await this.beginFile();
-    const pace = new Pace();
-    let format = this.firstFormat;
-    for await (const piece of pieces) {
-      format = isUpgradedPiece(piece) ? logFormats.transactions : 0;
-      await this.runSteps(readRecords(keyspace, piece), pace);
-    }
-    check?.(keyspace.keys);
-    if (this.derivation) await this.runSteps(this.derivation.load(keyspace.keys, derived), pace);
-    return () => {
-      this.format.active = format;
-      this.show();
-    };
-  }
-
   override checksums(): Iterable<number | null> {
     return this.loaded === null ? [null] : nullAtFault(super.checksums());
-  }
-
-  unseen(work: () => void): void {
-    const { revision, dropped } = this;
-    this.isSilent = true;
-    try {
-      this.show();
-      work();
-      if (this.loaded === null) throw new FileFault();
-    } finally {
-      this.isSilent = false;
-      this.hide();
-      this.revision = revision;
-      this.dropped = dropped;
-    }
   }
 
   commit(checkpoint?: Iterable<Uint8Array>): Promise<void> {
@@ -170,7 +134,7 @@ export class FileStore extends Store implements StateFile {
   }
 
   readAhead(command: Uint8Array): Iterable<unknown> {
-    return readAhead(command, this.opened, this.derivation);
+    return readAhead(command, this.opened, this.isLoading ? undefined : this.derivation);
   }
 
   work(): boolean {
@@ -187,7 +151,26 @@ export class FileStore extends Store implements StateFile {
     return this.afterClosing(() => Promise.resolve());
   }
 
-  private get opened(): Content {
+  protected override async readSnapshot(pieces: Pieces): Promise<number> {
+    const { keyspace } = await this.beginFile();
+    let format = this.firstFormat;
+    for await (const piece of pieces) {
+      format = isUpgradedPiece(piece) ? logFormats.transactions : 0;
+      await this.runSteps(readRecords(keyspace, piece));
+    }
+    return format;
+  }
+
+  /** A step may wait for the disk, so the time ends a slice. */
+  protected override async runSteps(steps: Iterator<unknown>): Promise<void> {
+    const pace = new Pace();
+    while (steps.next().done !== true) {
+      if (this.isFull) await this.makeRoom();
+      if (pace.isDue) await pace.pause();
+    }
+  }
+
+  protected override get opened(): Content {
     if (this.content === null) throw new FileFault();
     return this.content;
   }
@@ -196,20 +179,6 @@ export class FileStore extends Store implements StateFile {
     this.hide();
     this.failed$.next(error);
   };
-
-  private show(): void {
-    this.current = this.opened.keyspace;
-    this.derived = this.opened.derived;
-    if (!this.isSilent) this.isShown$.next(true);
-  }
-
-  /** Fills a new file. */
-  private async runSteps(steps: Iterator<unknown>, pace: Pace): Promise<void> {
-    while (steps.next().done !== true) {
-      if (this.isFull) await this.makeRoom();
-      if (pace.isDue) await pace.pause();
-    }
-  }
 
   private beginFile(): Promise<Content> {
     this.derivation?.clear();
