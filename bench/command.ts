@@ -15,6 +15,7 @@ import { growthPart } from './growth/part.js';
 import { importPart } from './import/part.js';
 import { describeMachine, machineInfo, watchStealTime } from './machine.js';
 import { largePart } from './on-disk/large-part.js';
+import { loadPart } from './on-disk/load-part.js';
 import { restartPart } from './on-disk/restart-part.js';
 import { operatorPart } from './operator/part.js';
 import type { Part } from './part.js';
@@ -54,6 +55,7 @@ export const parts: readonly Part[] = [
     importPart,
     triggersPart,
     restartPart,
+    loadPart,
     largePart,
     sizePart,
     snapshotsPart,
@@ -81,7 +83,7 @@ export function command(): Command {
     .addOption(new Option('--rounds <number>', 'the number of measured rounds').argParser(roundsOf))
     .option(
       '--states <states...>',
-      'for size, snapshots, restart and large: KEYSxVALUE_BYTES, as in 5000x1000',
+      'for size, snapshots, restart, load and large: KEYSxVALUE_BYTES, as in 5000x1000',
     )
     .option('--svg <file>', 'write a chart to this file')
     .addHelpText('after', `\nParts:\n${listed}`)

@@ -6,7 +6,7 @@ export interface Context {
   readonly effort: Effort;
   /** Whether to measure noraft and etcd, too. */
   readonly peers: boolean;
-  /** The states of the parts `size`, `snapshots`, `restart` and `large`, as `KEYSxBYTES`. */
+  /** The states of the parts `size`, `snapshots`, `restart`, `load` and `large`: `KEYSxBYTES`. */
   readonly states?: readonly string[] | undefined;
   /** Reports the progress. */
   readonly progress: (text: string) => void;

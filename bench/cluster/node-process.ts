@@ -50,7 +50,7 @@ export function nodeProcess(command: string, args: readonly string[]): NodeProce
 /** Linux reports CPU times in hundredths of a second. */
 const tickMs = 10;
 
-function cpuMsOf(pid: number): number {
+export function cpuMsOf(pid: number): number {
   try {
     const stat = readFileSync(`/proc/${pid}/stat`, 'utf8');
     // After the name, which may have spaces and parentheses.
@@ -67,6 +67,15 @@ export function memoryMBOf(pid: number, field: 'VmHWM' | 'RssAnon'): number {
     const status = readFileSync(`/proc/${pid}/status`, 'utf8');
     const [, kB] = new RegExp(`${field}:\\s*(\\d+)`).exec(status) ?? [];
     return (Number(kB) * 1024) / 1e6;
+  } catch {
+    return NaN;
+  }
+}
+
+/** What all threads have written so far. NaN if the system does not report it. */
+export function writtenMBOf(pid: number): number {
+  try {
+    return Number(/wchar: (\d+)/.exec(readFileSync(`/proc/${pid}/io`, 'utf8'))?.[1]) / 1e6;
   } catch {
     return NaN;
   }

@@ -1,18 +1,20 @@
 /** Runs `node.ts` as a process, checks its answers, and samples its memory. */
 import { fileURLToPath } from 'node:url';
 import type { AppOptions } from '../../adapters/app/node.js';
-import { memoryMBOf } from '../cluster/node-process.js';
+import { cpuMsOf, memoryMBOf, writtenMBOf } from '../cluster/node-process.js';
 import type { RunningProcess } from '../line-process.js';
 import { lineProcess } from '../line-process.js';
 
 const program = fileURLToPath(new URL('node.js', import.meta.url));
+
+export type CommentsOptions = AppOptions & { readonly hasIndexes?: boolean };
 
 export class CommentsNode {
   private highestMB = 0;
   private readonly process: RunningProcess;
   private readonly sampling = setInterval(() => this.peakMB(), 100);
 
-  constructor(options: AppOptions, flags: readonly string[] = []) {
+  constructor(options: CommentsOptions, flags: readonly string[] = []) {
     this.process = lineProcess(process.execPath, [...flags, program, JSON.stringify(options)]);
   }
 
@@ -32,6 +34,12 @@ export class CommentsNode {
   /** Reads an index of this node linearizably. */
   check(records: number): Promise<void> {
     return this.write(records, records, 0);
+  }
+
+  /** The cost of the whole run, with the last commit of the file. */
+  async stopAndMeasure(): Promise<{ cpuMs: number; writtenMB: number }> {
+    await this.process.ask('stop');
+    return { cpuMs: cpuMsOf(this.process.pid), writtenMB: writtenMBOf(this.process.pid) };
   }
 
   async kill(signal: NodeJS.Signals = 'SIGKILL'): Promise<void> {

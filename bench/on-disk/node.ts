@@ -1,12 +1,16 @@
 /**
- * A node of an app with one table and two indexes. Its argument is `AppOptions` as JSON. For each
- * line `FIRST END BYTES`, it writes those records, and prints how many the first author has.
+ * A node of an app with one table and two indexes. Its argument is `CommentsOptions` as JSON. For
+ * each line `FIRST END BYTES`, it writes those records, and prints how many the first author has.
+ * The line `stop` stops the node, and leaves the process.
  */
 import { createInterface } from 'node:readline';
 import { z } from 'zod';
 import { defineApp, table } from '../../adapters/app/index.js';
-import type { AppOptions } from '../../adapters/app/node.js';
 import { startApp } from '../../adapters/app/node.js';
+import type { CommentsOptions } from './comments-node.js';
+
+const { hasIndexes = true, ...options } = JSON.parse(process.argv[2] ?? '') as CommentsOptions;
+const indexes = { byIssue: ['issue', 'at'], byAuthor: ['author', 'at'] } as const;
 
 const Comment = z.object({
   issue: z.string(),
@@ -17,7 +21,7 @@ const Comment = z.object({
 const { app, command } = defineApp({
   user: z.string(),
   tables: {
-    comments: table(Comment, { indexes: { byIssue: ['issue', 'at'], byAuthor: ['author', 'at'] } }),
+    comments: table(Comment, { indexes: (hasIndexes ? indexes : {}) as typeof indexes }),
   },
 });
 
@@ -29,19 +33,26 @@ const write = command.internal(Batch, ({ db }, { first, end, bytes }) => {
   }
 });
 
-const options = JSON.parse(process.argv[2] ?? '') as AppOptions;
 const node = startApp(app({ write }), { ...options, maxStateBytes: 1e12, timeoutMs: 600_000 });
 await node.started;
 
 const lines = createInterface({ input: process.stdin });
 process.once('SIGTERM', () => lines.close());
 for await (const line of lines) {
+  if (line === 'stop') {
+    await node.stop();
+    console.log('0');
+    continue;
+  }
   const [start = 0, end = 0, bytes = 0] = line.split(' ').map(Number);
   const step = Math.min(500, Math.ceil(250_000 / bytes));
   for (let first = start; first < end; first += step) {
     await node.command.write({ first, end: Math.min(first + step, end), bytes });
   }
-  console.log(`${await node.read((db) => db.comments.byAuthor('u0').count())}`);
+  const count = await node.read(({ comments }) =>
+    hasIndexes ? comments.byAuthor('u0').count() : Math.ceil(comments.count() / 1000),
+  );
+  console.log(`${count}`);
 }
 await node.stop();
 process.exit();

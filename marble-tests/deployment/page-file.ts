@@ -6,6 +6,7 @@ import { storeErrorOf } from '../../adapters/storage/disk/folder.js';
 import { recordsFileName, removeRecordsFile } from '../../adapters/storage/disk/records-file.js';
 import type { OpenPageFile, PageFile } from '../../adapters/storage/page-file.js';
 import { longRead, pageLimits, Pages } from '../../adapters/store/disk/pages.js';
+import { sortLimits } from '../../adapters/store/sorter.js';
 import type { Cluster } from './cluster.js';
 import { Database, databaseIn } from './database.js';
 
@@ -21,6 +22,8 @@ export function mountPageFiles(next: Cluster): void {
   });
   // Each slow read makes a node fetch pages together.
   system.replace(longRead, { share: 0 });
+  // A few records then take several runs and merges.
+  system.replace(sortLimits, { runBytes: 2000, chunkBytes: 500, mergedRuns: 4 });
   const keep = Reflect.get(Pages.prototype, 'keep') as (block: unknown) => void;
   system.replace(Pages.prototype, {
     keep(this: Pages, block: unknown): void {

@@ -6,6 +6,7 @@ export class MemoryFile {
   retired = new Set<number>();
   reads = 0;
   readBytes = 0;
+  writtenBytes = 0;
 
   readonly open: OpenPageFile = async (isFresh) => {
     if (isFresh) [this.pages, this.retired] = [new Map<number, Uint8Array>(), new Set()];
@@ -23,6 +24,7 @@ export class MemoryFile {
       },
       write: async ({ pages, retired, freed }) => {
         for (const [id, page] of pages) this.pages.set(id, page.slice());
+        for (const page of pages.values()) this.writtenBytes += page.length;
         for (const id of retired) this.retired.add(id);
         for (const id of freed) for (const each of [this.pages, this.retired]) each.delete(id);
       },
