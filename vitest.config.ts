@@ -132,6 +132,7 @@ const folders: Record<string, TestUserConfig> = {
   mutants: {},
   'on-disk': { projects: diskProjects },
   package: {},
+  'real-disks': { testTimeout: 1_800_000 },
   releases: {
     globalSetup: 'marble-tests/releases/build-release.ts',
     // Node itself loads both builds, as it does for users.

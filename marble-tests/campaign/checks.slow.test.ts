@@ -44,6 +44,11 @@ describe('the campaign', () => {
     expect(output).toMatch(/a +1 of 2 jobs\n.*b +0 of 1 jobs/);
   });
 
+  it('says why it leaves a part out', async () => {
+    const { jobs, output } = await run({ a: { jobs: ['false'], lacks: () => 'root' } });
+    expect([jobs, output]).toEqual([[], expect.stringMatching(/a +left out: it needs root/)]);
+  });
+
   it.each([
     ['caos', 'Allowed choices are simulator'],
     ['--minutes 0', 'whole number'],

@@ -1,7 +1,8 @@
 /**
  * The parts of the campaign. Each has jobs of a few minutes at most. A job is a line for the shell,
- * in which `{seed}` stands for a fresh seed.
+ * in which `{seed}` stands for a fresh seed. `lacks` returns what this machine lacks for a part.
  */
+import { spawnSync } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
 
 const fresh = 'RXRAFT_SEED={seed}';
@@ -24,6 +25,13 @@ const restOf = (node, suite) =>
 
 const unitTests = (node) =>
   shares(8).map((share) => `${fresh} ${vitest(node, `--shard ${share}`)}`);
+
+function lacksForImages() {
+  if (process.platform !== 'linux' || process.getuid() !== 0) return 'root on Linux';
+  const probe = 'unshare --mount --pid --fork --mount-proc losetup --find && command -v mkfs.ext4';
+  if (spawnSync(probe, { shell: true }).status === 0) return undefined;
+  return 'mount namespaces, loop devices and mkfs.ext4';
+}
 
 export const parts = {
   simulator: {
@@ -70,6 +78,13 @@ export const parts = {
   'on-disk': {
     about: 'all tests of stores and apps, with the records on disk',
     jobs: shares(6).map((share) => `${fresh} ${vitest(24, `--mode on-disk --shard ${share}`)}`),
+  },
+  'real-disks': {
+    about: 'power losses and full disks on ext4 in image files, as root',
+    lacks: lacksForImages,
+    jobs: shares(4).map(
+      (share) => `${fresh} RXRAFT_SHARE=${share} .ci/with-node 24 marble-tests/real-disks/run`,
+    ),
   },
   cluster: {
     about: 'all tests with real processes, on Node 20',

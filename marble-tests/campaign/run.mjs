@@ -31,10 +31,11 @@ export async function runCampaign(parts, { minutes, seed, logs, signal, print = 
   const elapsedMs = () => performance.now() - begin;
   const say = (text) => print(`${clockOf(elapsedMs()).padStart(6)}  ${text}`);
   const hasTime = () => !signal?.aborted && elapsedMs() < (minutes ?? Infinity) * 60_000;
-  const states = Object.entries(parts).map(([name, { jobs }]) => {
+  const states = Object.entries(parts).map(([name, { jobs, lacks }]) => {
+    const lacking = lacks?.();
     // Short campaigns reach different jobs.
-    const queue = jobs.map((_, at) => jobs[(at + seed) % jobs.length]);
-    return { name, queue, total: jobs.length, runs: 0, ms: 0 };
+    const queue = lacking ? [] : jobs.map((_, at) => jobs[(at + seed) % jobs.length]);
+    return { name, lacking, queue, total: jobs.length, runs: 0, ms: 0 };
   });
   const finds = [];
 
@@ -61,8 +62,10 @@ export async function runCampaign(parts, { minutes, seed, logs, signal, print = 
   }
 
   print('');
-  for (const { name, total, runs, ms } of states) {
-    const reached = `${Math.min(runs, total)} of ${total} jobs`;
+  for (const { name, lacking, total, runs, ms } of states) {
+    const reached = lacking
+      ? `left out: it needs ${lacking}`
+      : `${Math.min(runs, total)} of ${total} jobs`;
     const again = runs > total ? `, and ${runs - total} with further seeds` : '';
     print(`${clockOf(ms).padStart(6)}  ${name.padEnd(14)}${reached}${again}`);
   }
