@@ -100,7 +100,7 @@ export interface SortedRecords {
 
 /**
  * Returns the place of the key, from `first` on. For a missing key, it returns `~place`, which is
- * negative. Neighbouring keys begin alike, so it skips the bytes that both bounds share with the key.
+ * negative. Neighbouring keys begin alike, so it skips what both bounds share with the key.
  */
 export function search(records: SortedRecords, bytes: Uint8Array, key: Key, first = 0): number {
   let low = first;
