@@ -198,6 +198,25 @@ const damageDuringLoad: Fault = async (cluster, member) => {
   files.onCall = () => undefined;
 };
 
+/** The file is durable as soon as the node has loaded the snapshot of a leader. */
+const losePowerAfterLoad: Fault = async (cluster, member) => {
+  const others = cluster.others(member);
+  await cluster.down(member);
+  await cluster.applied(10, others);
+  await cluster.ask({ type: 'snapshot' }, ...others);
+  cluster.start(member);
+  await cluster.applied(1, [member]);
+  const applied = member.status?.appliedIndex ?? 0;
+  await cluster.wait(200);
+  cluster.end(member, 'power loss');
+  await cluster.ended(member);
+  const hasNewer = member.events.some(
+    (event) => event.type === 'snapshotInstalled' && event.index > applied,
+  );
+  await cluster.recover();
+  cluster.hold(hasNewer || rebuildsOf(member).length === 0, `${member.id} loads a snapshot twice`);
+};
+
 /** The node ends with the reason, also during a rebuild. */
 const fillDisk: Fault = async (cluster, member) => {
   if (cluster.random.chance(0.3)) await damagePages(cluster, member, false);
@@ -299,6 +318,7 @@ export const fileFaults = {
 
 export const clusterFaults = {
   'damage while a snapshot is loaded': onDisk(damageDuringLoad),
+  'a power loss after a snapshot is loaded': onDisk(losePowerAfterLoad),
   'a recovery': onDisk(recoverNode),
 };
 

@@ -64,6 +64,8 @@ export function sqliteFile(folder: string): OpenPageFile {
     const { folder: disk } = cluster.system.current;
     const database = databaseIn(disk) ?? new Database();
     disk.files.set(recordsFileName, database);
+    // SQLite syncs the folder of a new file.
+    if (isFresh) disk.sync();
     return pageFileOf(database, await open(path, 'r+'), path);
   };
 }

@@ -69,7 +69,7 @@ it.each([
 
 it.each([
   [120e6, 117_187, 30e6],
-  [50e9, 250_000, 2 ** 30],
+  [50e9, 250_000, 512 << 20],
 ])('a snapshot of %i bytes leaves %i entries or %i bytes', (size, entries, bytes) => {
   expect(trailingLog(size)).toEqual({ entries, bytes });
 });

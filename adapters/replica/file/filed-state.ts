@@ -1,6 +1,16 @@
 /** What a node does differently when its machine keeps the state in a file. */
 import type { MonoTypeOperatorFunction } from 'rxjs';
-import { combineLatest, defer, map, observeOn, startWith } from 'rxjs';
+import {
+  combineLatest,
+  defer,
+  filter,
+  ignoreElements,
+  map,
+  mergeMap,
+  observeOn,
+  pairwise,
+  startWith,
+} from 'rxjs';
 import type { LogEntries } from '../../../lib/entries.js';
 import type { StateMachineInput } from '../../../lib/input.js';
 import type { Adapters } from '../../../lib/loop.js';
@@ -108,6 +118,10 @@ export function filedState<S>(
       const rank$ = service.rank$.pipe(keeper.surviving());
       // A fault can come in the middle of any work, so the core learns of it later.
       const isLoading$ = saved.isLoading$.pipe(observeOn(upkeep), startWith(false));
+      const loaded$ = isLoading$.pipe(
+        pairwise(),
+        filter(([was, is]) => was && !is),
+      );
       const surviving =
         (duty: Duty): Duty =>
         (node) =>
@@ -120,6 +134,12 @@ export function filedState<S>(
         duties: [
           (node) => keeper.duty(node as NodeView<S>, log),
           () => commits.duty(saved.ready$, upkeep),
+          // Until its first commit, a crash would repeat the whole load of a new file.
+          () =>
+            loaded$.pipe(
+              mergeMap(() => commits.flush()),
+              ignoreElements(),
+            ),
           ...service.duties.map(surviving),
         ],
       };
