@@ -76,10 +76,12 @@ const faults = {
 
 async function untilAllReady(members: readonly Member[]): Promise<void> {
   for (const { id, address } of members) {
-    await until(`${id} is ready`, () => {
+    const holds = (): Promise<boolean> => {
       expect(members.flatMap(({ run }) => (run.hasEnded ? run.output : []))).toEqual([]);
       return isReady(address);
-    });
+    };
+    // On a busy machine, the fill of an index takes more than a minute.
+    await until(`${id} is ready`, holds, 300_000);
   }
 }
 
