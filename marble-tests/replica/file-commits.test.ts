@@ -1,6 +1,7 @@
-import { NEVER, VirtualTimeScheduler } from 'rxjs';
-import { expect, it, onTestFinished } from 'vitest';
+import { NEVER, of, VirtualTimeScheduler } from 'rxjs';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { Commits } from '../../adapters/replica/file/commits.js';
+import { Pace } from '../../adapters/replica/file/pace.js';
 import type { Machine, StateFile } from '../../adapters/replica/index.js';
 import { ReplicatedState } from '../../adapters/replica/state/replicated-state.js';
 import { stateOf, Store } from '../../adapters/store/index.js';
@@ -22,4 +23,33 @@ it('pauses for a second for each MiB of the last commit, from 1 to 10 seconds', 
   onTestFinished(() => duty.unsubscribe());
   await schedulerTime(scheduler, 20).pass(15_500);
   expect(seconds).toEqual([0, 1, 4, 14, 15]);
+});
+
+it.each([
+  [0, 1],
+  [20, 5],
+  [1000, 8],
+])('after %i ms of other work, fills an index for %i ms', async (otherMs, expected) => {
+  let now = 0;
+  const slices = [0];
+  const clock = vi.spyOn(performance, 'now').mockImplementation(() => now);
+  const pause = vi.spyOn(Pace.prototype, 'pause').mockImplementation(async () => {
+    now += otherMs;
+    slices.unshift(0);
+  });
+  const file: Partial<StateFile> = {
+    commit: () => Promise.resolve(),
+    work: () => {
+      now += 1;
+      slices[0] = (slices[0] ?? 0) + 1;
+      return slices.length < 4;
+    },
+  };
+  const state = new ReplicatedState(stateOf(new Store()) as Machine);
+  const commits = new Commits(file as StateFile, state, () => ({ term: 1, index: 1 }));
+  const duty = commits.duty(of(0), new VirtualTimeScheduler()).subscribe();
+  await new Promise(setImmediate);
+  duty.unsubscribe();
+  for (const spy of [clock, pause]) spy.mockRestore();
+  expect(slices.slice(1)).toEqual([expected, expected, 1]);
 });

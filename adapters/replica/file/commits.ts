@@ -25,8 +25,11 @@ const usualPageBytes = 1 << 20;
 /** The changes for watches that a commit keeps. The last one before a stop keeps all. */
 const usualRecentBytes = 64 << 10;
 
-/** A command needs about ten turns of the event loop, and background work delays each. */
-const workSliceMs = 1;
+/**
+ * A command needs about ten turns of the event loop, and background work delays each. A busy node
+ * has few turns, so a slice grows to a `share` of the time since the last one.
+ */
+const workSlice = { leastMs: 1, mostMs: 8, share: 1 / 4 };
 
 export class Commits {
   private committed: LogPosition | null = null;
@@ -77,13 +80,17 @@ export class Commits {
   }
 
   private async work(): Promise<void> {
-    const pace = new Pace(workSliceMs);
+    const { leastMs, mostMs, share } = workSlice;
+    let pace = new Pace(leastMs);
     // The state is shown after the event that starts this.
     await Promise.resolve();
     while (this.applied() !== null && this.file.work()) {
       // A step may advance without changing a page.
       this.committed = null;
-      if (pace.isDue || this.file.isFull) await this.rest(pace);
+      if (!pace.isDue && !this.file.isFull) continue;
+      const pausedAt = performance.now();
+      await this.rest(pace);
+      pace = new Pace(Math.min(Math.max(share * (performance.now() - pausedAt), leastMs), mostMs));
     }
   }
 
