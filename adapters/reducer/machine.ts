@@ -40,6 +40,7 @@ export class ReducerMachine<State, Command, Result> implements Machine {
   readonly versions: VersionedState<State, Command, Result>;
   readonly replay: ReplayCheck;
   readonly file = undefined;
+  readonly loader = undefined;
   readonly trailer = undefined;
   readonly format: ReducerFormat;
   readonly queries = {

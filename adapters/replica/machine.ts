@@ -46,7 +46,7 @@ export interface Machine {
   /** Undefined: the state is in memory, and each start loads snapshot and log. */
   readonly file: StateFile | undefined;
   /** For a machine that derives indexes from its state, which is faster once, after a load. */
-  readonly loader?: Loader;
+  readonly loader: Loader | undefined;
 
   /** Says what is wrong with a command that comes from a client, or null. */
   validate(command: Uint8Array): string | null;
@@ -60,7 +60,7 @@ export interface Machine {
   /** Called once, when the node has its store, and before the first entry is applied. */
   start(node: NodeView): Service;
   /** Undefined: the state has no limit. */
-  readonly capacity?: Capacity | undefined;
+  readonly capacity: Capacity | undefined;
 
   status(): MachineStatus;
   /** A command as text, for recordings, which leave out an empty one. Throws a DecodeError. */

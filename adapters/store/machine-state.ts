@@ -13,6 +13,7 @@ type State = Pick<
   | 'format'
   | 'replay'
   | 'file'
+  | 'loader'
   | 'trailer'
   | 'capacity'
 >;
@@ -27,6 +28,7 @@ export function stateOf(store: Store): State {
     format: store.format,
     replay: trustedReplay,
     file: store.file,
+    loader: undefined,
     trailer: undefined,
     capacity: {
       ownLimit: () => store.ownLimit,

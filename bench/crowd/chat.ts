@@ -10,7 +10,7 @@ const { app, command, presence, query } = defineApp({
 });
 
 export const chat = app({
-  publish: command(z.string(), ({ db }, text) => void db.headlines.set('top', text)),
+  publish: command(z.string(), ({ db }, text) => db.headlines.set('top', text)),
   headline: query(({ db }) => db.headlines.get('top') ?? ''),
   enter: presence('guests', z.number(), ({ user }, room) => ({ room, name: user })),
   names: query(z.number(), ({ db }, room) =>

@@ -41,7 +41,7 @@ const programs = {
   'an app': (options: Options): Program => {
     const { app, command } = defineApp({ user: z.string(), tables: { texts: table(z.string()) } });
     const texts = app({
-      put: command(z.string(), ({ db }, key) => void db.texts.set(key, value)),
+      put: command(z.string(), ({ db }, key) => db.texts.set(key, value)),
       remove: command(z.string(), ({ db }, key) => void db.texts.delete(key)),
     });
     const node = startApp(texts, options);
@@ -51,7 +51,7 @@ const programs = {
   'a reducer': (options: Options): Program => {
     const node = replica({
       ...options,
-      initialState: {} as Record<string, string>,
+      initialState: {},
       reducer: (state: Record<string, string>, [key, text = '']: Change) => ({
         state: { ...state, [key]: text },
         result: null,
@@ -261,11 +261,11 @@ describe.each(seeds)('with seed %i', (seed) => {
       await cluster.wait(2000);
       await cluster.ask({ type: 'snapshot' }, ...cluster.members);
       const d = await cluster.startNew();
-      let isSlow = true;
+      const load = { isSlow: true };
       const restore = Reflect.get(Store.prototype, 'restore');
       system.replace(Store.prototype, {
         async restore(this: Store, ...values: Parameters<Store['restore']>) {
-          while (isSlow) await system.delay(100);
+          while (load.isSlow) await system.delay(100);
           return restore.apply(this, values);
         },
       });
@@ -278,7 +278,7 @@ describe.each(seeds)('with seed %i', (seed) => {
       expect([cluster.voters, d.status?.commitIndex]).toEqual(['abc', a.status?.commitIndex]);
       const write = (): void => void cluster.programs.get(a)?.delete('k').catch(String);
       system.after(a.process, 0, () => void setInterval(write, 20));
-      isSlow = false;
+      load.isSlow = false;
       await cluster.until('d votes', () => cluster.voters === 'abcd');
     }),
   );

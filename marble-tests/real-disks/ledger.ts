@@ -33,11 +33,11 @@ export class Ledger {
 
   /** Keeps a write under way through each node, until `work` has ended. */
   async during(work: () => Promise<void>): Promise<void> {
-    let isOpen = true;
+    const end = new AbortController();
     const writers = this.members.map(async (member) => {
-      while (isOpen) await sleep((await this.write(member)) ? 50 : 200);
+      while (!end.signal.aborted) await sleep((await this.write(member)) ? 50 : 200);
     });
-    await work().finally(() => (isOpen = false));
+    await work().finally(() => end.abort());
     await Promise.all(writers);
   }
 

@@ -23,6 +23,8 @@ export function toyMachine(): Machine {
     format: plainFormat(),
     replay: trustedReplay,
     file: undefined,
+    loader: undefined,
+    capacity: undefined,
     trailer: undefined,
     validate: ({ length }) => (length > 10 ? 'at most 10 bytes' : null),
     queries: {

@@ -22,7 +22,7 @@ export interface OwnView<S = unknown> extends NodeView<S> {
   readonly addresses: Pick<AddressBook, 'known' | 'logMoves'>;
   readonly membership: Pick<MembershipChanger, 'change' | 'changeAutomatically'>;
   /** Undefined: the node has no port, or its machine has no limit. */
-  readonly limits?: MemberLimits | undefined;
+  readonly limits: MemberLimits | undefined;
   /** Takes what a duty finds out for the status. */
   readonly report: Pick<StatusTracker, 'onLoaded' | 'onOutside' | 'onChecksum' | 'onUpgradeAwaits'>;
 }

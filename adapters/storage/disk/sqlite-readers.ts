@@ -79,12 +79,14 @@ export class SqliteReaders {
       port.postMessage({ round, ids, counters });
     }
     const pages = new Map<number, Uint8Array>();
-    for (let id; (id = ids[Atomics.add(counters, taken, 1)]) !== undefined;) {
+    const takeId = (): number | undefined => ids[Atomics.add(counters, taken, 1)];
+    for (let id = takeId(); id !== undefined; id = takeId()) {
       const page = this.readHere(id);
       if (page !== null) pages.set(id, page);
       Atomics.add(counters, answered, 1);
     }
-    for (let count; (count = Atomics.load(counters, answered)) < ids.length;) {
+    const countAnswers = (): number => Atomics.load(counters, answered);
+    for (let count = countAnswers(); count < ids.length; count = countAnswers()) {
       if (Atomics.wait(counters, answered, count, maxWaitMs) === 'timed-out') break;
     }
     for (const reply of this.replies()) {
@@ -110,7 +112,7 @@ export class SqliteReaders {
 
   private *replies(): Generator<Reply, void> {
     for (const { port } of this.threads) {
-      for (let next; (next = receiveMessageOnPort(port)) !== undefined;) {
+      for (let next = receiveMessageOnPort(port); next; next = receiveMessageOnPort(port)) {
         yield next.message as Reply;
       }
     }
