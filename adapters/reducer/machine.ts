@@ -100,8 +100,8 @@ export class ReducerMachine<State, Command, Result> implements Machine {
   get notice(): string | undefined {
     const { budget } = this;
     if (budget === undefined) return undefined;
-    const remedy = `shrink the state, or raise ${budget.setting}`;
-    return budgetNotice(budget, onNode(remedy, budget.node));
+    const remedy = `shrink the state, or ${onNode(`raise ${budget.setting}`, budget.node)}`;
+    return budgetNotice(budget, remedy, budget.node);
   }
 
   apply(bytes: Uint8Array, at: CommandPosition): Applied {

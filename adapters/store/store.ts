@@ -166,7 +166,8 @@ export class Store implements Loader {
   }
 
   get notice(): string | undefined {
-    return budgetNotice(this, `delete keys, ${this.remedy}`);
+    const node = smallestNode(this.ownLimit, this.otherLimit);
+    return budgetNotice(this, `delete keys, ${node ? 'or ' : ''}${this.remedy}`, node);
   }
 
   /** How an operator makes room for more data. */

@@ -210,6 +210,17 @@ it('begins a fill anew after a restart, and keeps duplicates and migrations', ()
   }
 });
 
+it('does not grow while restarts keep a fill from ending', () => {
+  const node = filled({});
+  const sizes = upTo(20).map(() => {
+    node.restart({ t: { indexes } });
+    node.work(12);
+    return node.derived.bytes;
+  });
+  expect(node.filling).toEqual(['byA', 'byB']);
+  expect(Math.max(...sizes)).toBeLessThan(2 * (sizes[0] ?? 0));
+});
+
 it('follows records that change, go and return at each step of a fill', () => {
   const node = filled({});
   node.restart({ t: { indexes: { byA: { unique: ['a'] }, byB: ['b'] } } });

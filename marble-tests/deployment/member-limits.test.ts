@@ -9,6 +9,7 @@ import { replica } from '../../adapters/reducer/replica.js';
 import type { NodeHandle } from '../../adapters/replica/handle.js';
 import type { MembershipChange } from '../../adapters/replica/protocol.js';
 import { askNode } from '../../adapters/server/ask-node.js';
+import { FileStore } from '../../adapters/store/disk/file-store.js';
 import { Store } from '../../adapters/store/store.js';
 import { inCampaign, seeds } from '../search.js';
 import type { Member, StartOptions } from './cluster.js';
@@ -106,10 +107,11 @@ class SizedCluster extends Cluster {
     await this.wait(3000);
   }
 
-  async startNew(): Promise<Member> {
+  async startNew(prepare?: (folder: Folder) => void): Promise<Member> {
     const member = this.newMember('d');
     this.members.push(member);
     this.updateOptions(member);
+    prepare?.(member.folder);
     this.start(member);
     await this.wait(1000);
     return member;
@@ -146,7 +148,7 @@ describe.each(seeds)('with seed %i', (seed) => {
       return tell(cluster, a, b, c);
     });
   };
-  const namesC = /is full.*on c, which has the lowest limit/;
+  const namesC = /is full.*make room on c, which has the lowest limit/;
 
   describe.each(Object.keys(programs) as Kind[])('%s', (kind) => {
     it(
@@ -181,6 +183,26 @@ describe.each(seeds)('with seed %i', (seed) => {
   });
 
   it(
+    'waits for the limit of a node that is added while it opens its folder',
+    story('a store', async (cluster) => {
+      const { system } = cluster;
+      await cluster.put(await cluster.elected(), 15);
+      const open = Reflect.get(FileStore.prototype, 'open');
+      system.replace(FileStore.prototype, {
+        async open(this: FileStore) {
+          await system.delay(2000);
+          return open.call(this);
+        },
+      });
+      cluster.limits.set('d', 'disk');
+      const d = await cluster.startNew((folder) => cluster.files.freeBytes.set(folder, 12 * small));
+      const add = { type: 'add', id: 'd', address: d.address } as const;
+      expect(await cluster.change(add)).toMatchObject({ reason: 'wrongNode' });
+      expect(cluster.leader?.status?.config.nonVoters).toEqual([]);
+    }),
+  );
+
+  it(
     'keeps the limit of a voter that is down through restarts, until it is removed',
     story('a store', async (cluster, a, b, c) => {
       cluster.limits.set('c', small);
@@ -201,7 +223,7 @@ describe.each(seeds)('with seed %i', (seed) => {
       await cluster.wait(3000);
       cluster.files.freeBytes.set(c.folder, 12 * small);
       await cluster.wait(25_000);
-      expect(await cluster.put(a, 30)).toMatch(/add disk space.*on c,/);
+      expect(await cluster.put(a, 30)).toMatch(/on c,.*add disk space/);
       const report = await cluster.run(() => clusterReport([a.address]));
       expect(formatReport(report)).toMatch(/^c has the lowest limit: .* on disk$/m);
     }),

@@ -156,14 +156,13 @@ export class Indexes implements Derivation {
     if (this.filling.size > 0) this.changed$.next();
   }
 
-  /** Fills before it drops, because requests may wait for that. */
+  /** Drops while it fills. Otherwise each restart during a fill would take more space. */
   work(keys: Records, entries: Records): boolean {
     const [fill] = this.filling.values();
     const [prefix] = this.dropped;
     if (fill !== undefined) this.fillSome(fill, keys, entries);
-    else if (prefix !== undefined) this.dropSome(prefix, entries);
-    else return false;
-    return true;
+    if (prefix !== undefined) this.dropSome(prefix, entries);
+    return fill !== undefined || prefix !== undefined;
   }
 
   private fillSome(fill: IndexFill, keys: Records, derived: Records): void {

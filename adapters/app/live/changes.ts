@@ -74,7 +74,8 @@ function failAtGap({ runtime, node, gateway, ended$ }: Sessions): Observable<nev
   const watching = gateway.stalled$.subscribe(() => (isStarting &&= node.hasLeader));
   watching.add(gateway.confirm(() => (isStarting = false)));
   return runtime.state.store.dropped$.pipe(
-    filter(() => node.appliedIndex >= node.replayedIndex + (isStarting ? 1 : 0)),
+    // The tracker learns the position of a loaded state only after it is shown.
+    filter(() => node.tracker.current.appliedIndex >= node.replayedIndex + (isStarting ? 1 : 0)),
     map((): never => {
       const text =
         'this node fell behind or rebuilds its file, and skips changes: read the table, and ' +

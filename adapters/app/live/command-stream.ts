@@ -29,6 +29,8 @@ export interface StreamHost {
   readonly lanes: Lanes;
   readonly slots: BatchSlots;
   readonly hasLeader: boolean;
+  /** Null while the node loads its data. It begins no election meanwhile. */
+  readonly loadedAt: number | null;
   readonly hasEnded: boolean;
   /** One attempt. */
   send(batch: Batch, onEnd: (result: readonly CallOutcome[] | AppError) => void): void;
@@ -316,7 +318,9 @@ export class CommandStream {
   }
 
   private timeLeft({ since }: Entry): number {
-    return Math.max(since, this.failingSince) + this.host.timeoutMs - this.host.scheduler.now();
+    const { scheduler, loadedAt, timeoutMs } = this.host;
+    const now = scheduler.now();
+    return Math.max(since, this.failingSince, loadedAt ?? now) + timeoutMs - now;
   }
 
   /** Ends commands with an answer that is not stored. */

@@ -39,6 +39,7 @@ export class Gateway implements StreamHost {
   readonly slots: BatchSlots;
   readonly timeoutMs: number;
   readonly queueMs: number;
+  loadedAt: number | null = null;
   /** Those that have commands. */
   private readonly streams = new Map<unknown, CommandStream>();
   private readonly waiting = new Set<() => void>();
@@ -61,6 +62,9 @@ export class Gateway implements StreamHost {
     merge(leader$.pipe(distinctUntilChanged()), phase$).subscribe(() => {
       for (const stream of this.streams.values()) stream.onLeaderChanged();
       if (this.hasEnded) this.sweeping?.unsubscribe();
+    });
+    this.runtime.state.store.isLoaded$.subscribe((isLoaded) => {
+      this.loadedAt = isLoaded ? this.scheduler.now() : null;
     });
   }
 
@@ -170,7 +174,8 @@ export class Gateway implements StreamHost {
     const code = isRefused && answer.reason === 'tooLarge' ? codes.limit : codes.unavailable;
     const { id } = this.node.options;
     // A migrating leader without batches makes the forwarding wait, as if there were none.
-    const isHeldUp = isRefused && answer.reason === 'noLeader' && this.node.hasLeader;
+    const isHeldUp =
+      isRefused && answer.reason === 'noLeader' && (this.node.hasLeader || this.loadedAt === null);
     const obstacles = isHeldUp ? this.runtime.state.obstacles() : [];
     const cause =
       obstacles.length > 0 ? `${id} ${obstacles.join('; ')}` : 'text' in answer && answer.text;

@@ -178,7 +178,7 @@ export class MemberLimits {
 }
 
 /** A node that has not opened its store does not know its limit yet. */
-function hasStarted({ limits, term }: NodeStatus): boolean {
+export function hasStarted({ limits, term }: NodeStatus): boolean {
   return limits !== undefined || term > 0;
 }
 

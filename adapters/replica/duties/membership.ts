@@ -36,6 +36,7 @@ import { abilities } from '../formats.js';
 import type { MemberAddress } from '../requests/command-log.js';
 import type { CurrentConfig } from '../status.js';
 import type { MembershipChange, NodeStatus } from '../protocol.js';
+import { hasStarted } from './member-limits.js';
 import type { PromotionOptions, Readiness } from './promotion.js';
 
 export interface MembershipOptions extends Pick<PromotionOptions, 'limits'> {
@@ -96,10 +97,10 @@ export class MembershipChanger {
     return this.runExclusively(nameOf(change), async (config) => {
       if (change.type === 'add') return this.add(change.id, change.address, config);
       if (change.type === 'remove') return this.remove(change.id, config);
-      const { logFormat, limits, addressOf, askStatus } = this.options;
+      const { logFormat, limits, addressOf } = this.options;
       for (const id of logFormat?.() || limits ? change.voters : []) {
         const address = isVoter(config, id) ? undefined : addressOf(id);
-        const status = address === undefined ? null : await askStatus(address);
+        const status = address === undefined ? null : await this.statusAfterStart(address);
         this.checkFormat(status);
         await this.checkSize(status);
       }
@@ -239,6 +240,17 @@ export class MembershipChanger {
     }
   }
 
+  /** Waits while the node opens its store, because it knows its limit only afterwards. */
+  private async statusAfterStart(address: string): Promise<NodeStatus | null> {
+    const { askStatus, limits, retryDelayMs = 50, scheduler } = this.options;
+    for (;;) {
+      const status = await askStatus(address);
+      if (!limits || !status?.health?.isLoading || hasStarted(status)) return status;
+      if (performance.now() >= this.deadline) throw notCaughtUp(status.id);
+      await this.whileLeading(timer(retryDelayMs, scheduler));
+    }
+  }
+
   /** Refuses a node before it gets data that would fill its disk or its memory. */
   private async checkSize(status: NodeStatus | null): Promise<void> {
     const text = status && (await this.options.limits?.refusalOf(status));
@@ -251,7 +263,7 @@ export class MembershipChanger {
     address: string,
     config: ClusterConfig,
   ): Promise<NodeStatus> {
-    const status = await this.options.askStatus(address);
+    const status = await this.statusAfterStart(address);
     if (status === null) {
       const command = `rxraft node --id ${id} --listen ${address} --join …`;
       const hint = `start it with: ${command}, or in your own program with initialVoters: []`;

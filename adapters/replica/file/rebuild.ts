@@ -3,7 +3,7 @@ import type { LogEntries } from '../../../lib/entries.js';
 import { lastPosition, positionedEntries } from '../../../lib/entries.js';
 import type { LogIndex } from '../../../lib/position.js';
 import type { CommandReader } from '../../storage/store.js';
-import type { Loader, Machine, Pieces } from '../machine.js';
+import type { Loader, Machine, Pause, Pieces } from '../machine.js';
 import type { Batch } from '../operators/unloading.js';
 import { loadEntriesToApply } from '../operators/unloading.js';
 import { ReplicatedState } from '../state/replicated-state.js';
@@ -25,9 +25,10 @@ export async function rebuild(
   machine: Machine,
   loader: Loader,
   { snapshot, index, entries, reader }: Source,
+  pause: Pause,
 ): Promise<Checkpoint> {
   const state = new ReplicatedState(machine);
-  const pace = new Pace();
+  let pace = new Pace();
   const { file } = machine;
   loader.unseen(await state.restore(snapshot));
   state.hasData = index > 0;
@@ -38,7 +39,9 @@ export async function rebuild(
     for (const each of positionedEntries(loaded)) {
       loader.unseen(() => state.replay(each));
       await file?.makeRoom();
-      if (pace.isDue) await pace.pause();
+      if (!pace.isDue) continue;
+      await pause();
+      pace = new Pace();
     }
   }
   return checkpointOf(state, lastPosition(entries), Infinity);

@@ -56,14 +56,20 @@ export function smallestNode(own: Limit, other: OtherLimit | undefined): NodeId 
 
 /** Adds to a remedy where it is needed. */
 export function onNode(remedy: string, node: NodeId | undefined): string {
-  return node === undefined ? remedy : `${remedy}, on ${node}, which has the lowest limit`;
+  return node === undefined
+    ? remedy
+    : `make room on ${node}, which has the lowest limit: ${remedy}`;
 }
 
 /** Warns in the status of a node from 80 % on. */
-export function budgetNotice({ bytes, maxBytes }: Budget, remedy: string): string | undefined {
+export function budgetNotice(
+  { bytes, maxBytes }: Budget,
+  remedy: string,
+  node?: NodeId,
+): string | undefined {
   const percent = Math.floor((100 * bytes) / maxBytes);
   if (percent < 80) return undefined;
-  return `uses ${percent} % of its ${sizeText(maxBytes)}: ${remedy}`;
+  return `uses ${percent} % of ${node === undefined ? 'its' : `${node}'s`} ${sizeText(maxBytes)}: ${remedy}`;
 }
 
 export function fits({ bytes, maxBytes }: Budget, addedBytes = 0): boolean {

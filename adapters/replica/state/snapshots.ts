@@ -89,7 +89,7 @@ export class SavedState<S> {
     const loader = this.loader as Loader;
     const snapshot = base === null ? initialSnapshot : this.read(base.data);
     const source = { snapshot, index: base?.position.index ?? 0, entries, reader };
-    return loader.load(() => rebuild(this.state.machine, loader, source), this.pause);
+    return loader.load(() => rebuild(this.state.machine, loader, source, this.pause), this.pause);
   }
 
   /** The state counts as loading until the next `replace`. */
