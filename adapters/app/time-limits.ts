@@ -19,18 +19,6 @@ export const runTimes = {
   pauseShare: 1 / 4,
 };
 
-/**
- * A busy leader gathers commands until its last ones are committed. Each log entry costs all nodes
- * a sync and messages, so fewer and larger entries leave more time for commands.
- */
-export const gatherTimes = {
-  /** The leader is busy if the commands of one turn have run this long. */
-  busyMs: 1,
-  /** It waits at most this many times as long as they ran, since a commit may take a slow link. */
-  factor: 4,
-  longestMs: 20,
-};
-
 /** How much longer than usual followers wait for a leader that has announced slow work. */
 export const patienceTimes = {
   /** For announcements that last for minutes. A frozen leader is still replaced in seconds. */

@@ -6,7 +6,7 @@
  * not committed, or from a deposed leader.
  */
 import type { Observable } from 'rxjs';
-import { defer, filter, finalize, ignoreElements, noop, race, Subject, take, timer } from 'rxjs';
+import { defer, finalize, ignoreElements, noop, take } from 'rxjs';
 import { Slices, TimeSlice } from '../../clock/slices.js';
 import type { Receiver } from '../../clock/virtual-time.js';
 import { promiseOf } from '../../clock/virtual-time.js';
@@ -14,7 +14,7 @@ import { CommandTooLarge, NotLeader, OutcomeUnknown } from '../../errors.js';
 import { answerOf } from '../../store/index.js';
 import type { RanTooLong } from '../run-limit.js';
 import type { Runtime } from '../runtime.js';
-import { gatherTimes, runTimes } from '../time-limits.js';
+import { runTimes } from '../time-limits.js';
 import { updateTriggers } from '../trigger/entries.js';
 import { Announcements } from './announcements.js';
 import type { Work } from './attempts.js';
@@ -64,8 +64,6 @@ export class TransactionPipeline {
   private draft: Draft | null = null;
   /** A slice is scheduled or running, or a slow one waits for its commit. */
   private isBusy = false;
-  /** Emits each transaction when it is applied or lost. */
-  private readonly ended$ = new Subject<Packed<Done>>();
   private readonly slices: Slices;
   private readonly rounds: AttemptRounds;
   private readonly runner: CodeRunner;
@@ -154,29 +152,18 @@ export class TransactionPipeline {
     const done: Done[] = [];
     const failed: Failed[] = [];
     const stop = runLimit.watch('a transaction', () => this.runJobs(slice, done, failed));
-    const { spentMs } = slice;
-    const isSlow = spentMs >= runTimes.slowMs;
+    const isSlow = slice.spentMs >= runTimes.slowMs;
     const { branch } = this;
     this.jobs = this.jobs.slice(done.length + failed.length);
     if (stop !== null) this.onStopped(stop);
     const transactions = packTransactions(done, commitsEach);
     // Slow slices in a row would leave no time for heartbeats.
     const awaited = isSlow ? transactions.at(-1) : undefined;
-    if (!isSlow) this.gatherDuring(transactions.at(-1), spentMs);
     for (const { job } of done) job.wasSlow ||= isSlow;
     for (const each of transactions) this.propose(branch as Branch, each, each === awaited);
     for (const [job, error] of failed) this.fail(job, error);
     if (awaited === undefined) this.resume();
   };
-
-  /** See `gatherTimes`. Jobs that did not fit into the slice go on at once. */
-  private gatherDuring(last: Packed<Done> | undefined, spentMs: number): void {
-    const { busyMs, factor, longestMs } = gatherTimes;
-    if (last === undefined || spentMs < busyMs || this.jobs.length > 0) return;
-    const lastEnded$ = this.ended$.pipe(filter((transaction) => transaction === last));
-    const late$ = timer(Math.min(factor * spentMs, longestMs), this.leader.scheduler);
-    this.pauseUntil(race(lastEnded$, late$)).subscribe();
-  }
 
   private updateTriggersFirst(): void {
     const { state } = this.runtime;
@@ -225,7 +212,6 @@ export class TransactionPipeline {
       if (this.branch === branch && isApplied)
         branch.onApplied(completed.map(({ draft }) => draft));
       else if (this.branch === branch) this.branch = null;
-      this.ended$.next(transaction);
       if (isAwaited) this.resume();
     };
     this.leader.log(branch.link(writes), {
