@@ -11,7 +11,7 @@ import { Store } from '../store.js';
 import type { FileHead } from './file-head.js';
 import { headPage, headPiece, readHead } from './file-head.js';
 import { PagedRecords } from './paged-records.js';
-import { headId, Pages } from './pages.js';
+import { headId, pageLimits, Pages } from './pages.js';
 import { readAhead } from './read-ahead.js';
 
 interface Content extends Trees {
@@ -20,6 +20,9 @@ interface Content extends Trees {
   /** Of a file that an earlier run has written. */
   readonly head: FileHead | undefined;
 }
+
+/** Sorted writes change no page twice, so larger commits would only take memory. */
+const sortedCommitShare = 1 / 4;
 
 /** Without `openFile`, the records are in memory. */
 export function createStore(
@@ -37,6 +40,7 @@ export class FileStore extends Store implements StateFile {
   /** Opening and closing run one after the other. */
   private replaced: Promise<unknown> = Promise.resolve();
   private isClosed = false;
+  private writesInOrder = false;
 
   constructor(
     options: StoreOptions,
@@ -54,7 +58,8 @@ export class FileStore extends Store implements StateFile {
   }
 
   get isFull(): boolean {
-    return this.content?.pages.isFull ?? false;
+    const share = this.writesInOrder ? sortedCommitShare : 1;
+    return this.changedBytes >= share * pageLimits.commitBytes;
   }
 
   get isSlow(): boolean {
@@ -138,7 +143,8 @@ export class FileStore extends Store implements StateFile {
   }
 
   work(): boolean {
-    return this.derivation?.work?.(this.keys, this.derived) ?? false;
+    this.writesInOrder = this.derivation?.work?.(this.keys, this.derived) ?? false;
+    return this.writesInOrder;
   }
 
   close(): Promise<void> {
@@ -164,10 +170,12 @@ export class FileStore extends Store implements StateFile {
   /** A step may wait for the disk, so the time ends a slice. */
   protected override async runSteps(steps: Iterator<unknown>): Promise<void> {
     const pace = new Pace();
+    this.writesInOrder = true;
     while (steps.next().done !== true) {
       if (this.isFull) await this.makeRoom();
       if (pace.isDue) await pace.pause();
     }
+    this.writesInOrder = false;
   }
 
   protected override get opened(): Content {

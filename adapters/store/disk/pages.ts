@@ -63,10 +63,6 @@ export class Pages {
     return this.changed.size + this.views.unused.length > 0;
   }
 
-  get isFull(): boolean {
-    return this.changedBytes >= pageLimits.commitBytes;
-  }
-
   get isSlow(): boolean {
     return this.readMs > slowReadMs;
   }
