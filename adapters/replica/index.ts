@@ -8,16 +8,7 @@ export type { TriggerStatus } from './node-status.js';
 export type { NodeHandle } from './handle.js';
 export { handleOf } from './handle.js';
 export type { CommittedLog, LogArchiver } from './log-archiver.js';
-export type {
-  Applied,
-  Loader,
-  Machine,
-  MachineFormat,
-  Pause,
-  Pieces,
-  Rank,
-  Service,
-} from './machine.js';
+export type { Applied, Machine, MachineFormat, Pieces, Rank, Service } from './machine.js';
 export { plainFormat, plainService, trustedReplay } from './machine.js';
 export type { NodeView } from './node-view.js';
 export type { ReadOptions } from './options.js';
@@ -26,6 +17,7 @@ export type { ReplicaNode, StartedNode } from './replica-node.js';
 export { isCount, randomInteger, validateRequestId } from './requests/command-log.js';
 export type { Limit, OtherLimit } from './state/budget.js';
 export { budgetNotice, onNode, remedyFor, smallestNode } from './state/budget.js';
+export type { Loader, Pause } from './state/loader.js';
 export { digestOf } from './state/sessions.js';
 export type { ErrorText, Figures, ProcedureFigures } from './procedure-figures.js';
 export { sumOfFigures } from './procedure-figures.js';

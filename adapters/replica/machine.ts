@@ -17,6 +17,7 @@ import type { QueryRequest } from './protocol.js';
 import type { ChangeSource } from './requests/changes.js';
 import type { LoggedCommand, LogItem } from './requests/command-log.js';
 import type { Budget, Capacity } from './state/budget.js';
+import type { Loader } from './state/loader.js';
 import type { MachineHead } from './state/snapshot-head.js';
 
 export interface Machine {
@@ -74,19 +75,6 @@ export const maxTrailerBytes = 32;
 
 /** The pieces of a snapshot, in their order. */
 export type Pieces = AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
-
-/** Loads a snapshot and the entries after it as a whole, while the state stays hidden. */
-export interface Loader {
-  /** Runs `work`, which calls `Machine.restore`, and then derives what follows from the state. */
-  load<T>(work: () => Promise<T>, pause: Pause): Promise<T>;
-  /** Within `load`: lets `work` replace the state and apply commands. Throws a FileFault. */
-  unseen(work: () => void): void;
-  /** Shows what was loaded, or what a file has. */
-  resume(): void;
-}
-
-/** Resolves in a later turn. Rejects when the node has ended. */
-export type Pause = () => Promise<void>;
 
 export interface Applied {
   readonly result: Uint8Array;

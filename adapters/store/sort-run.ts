@@ -1,4 +1,4 @@
-/** Sorts records that lie in one buffer. `Array.sort` would compare their common start each time. */
+/** Sorts records in one buffer. `Array.sort` would compare their common start each time. */
 import { keyByteAt } from './record.js';
 
 /**

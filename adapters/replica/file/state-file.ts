@@ -5,7 +5,7 @@
 import type { Observable } from 'rxjs';
 import { NotApplied } from '../../errors.js';
 import { StoreError } from '../../storage/store.js';
-import type { Loader } from '../machine.js';
+import type { Loader } from '../state/loader.js';
 
 export interface StateFile extends Loader {
   /** Resolves with the checkpoint, or with why there is none. Rejects with a StoreError. */

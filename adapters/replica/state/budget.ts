@@ -69,7 +69,8 @@ export function budgetNotice(
 ): string | undefined {
   const percent = Math.floor((100 * bytes) / maxBytes);
   if (percent < 80) return undefined;
-  return `uses ${percent} % of ${node === undefined ? 'its' : `${node}'s`} ${sizeText(maxBytes)}: ${remedy}`;
+  const owner = node === undefined ? 'its' : `${node}'s`;
+  return `uses ${percent} % of ${owner} ${sizeText(maxBytes)}: ${remedy}`;
 }
 
 export function fits({ bytes, maxBytes }: Budget, addedBytes = 0): boolean {
