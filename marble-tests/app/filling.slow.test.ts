@@ -89,7 +89,7 @@ it('serves the table and its other indexes, and reports the progress', async () 
   const { cluster, node, complete } = await filling();
   await cluster.settle(node.command.set(['0', { team: 1, mail: 'm0', pin: 500 }]));
   expect(await cluster.select((db) => db.rows.byPin(500).keys())).toEqual(['0']);
-  const text = 'fills the index rows.byTeam: 8 of 100 records are done';
+  const text = 'fills the index rows.byTeam: 64 of 100 records are done';
   await expect(cluster.select((db) => db.rows.byTeam(1).count())).rejects.toThrow(text);
   await expect(cluster.settle(node.command.count('late'))).rejects.toThrow('the leader fills');
   expect(cluster.statusOfB?.notice).toContain(text);
@@ -167,7 +167,7 @@ it('shows the progress in the dashboard instead of a part of the index', async (
   const search = { table: 'rows', index: 'byTeam', values: [], isReversed: false, after: null };
   const ask = () => browse(sessions.runtime.state, { ...search, type: 'browse' }, who);
   expect(ask()).toMatchObject({ outcome: 'refused', sheet: { rows: [] } });
-  expect(ask().text).toContain('8 of 100 records');
+  expect(ask().text).toContain('64 of 100 records');
   await complete();
   expect(ask().sheet?.total).toBe(100);
 });

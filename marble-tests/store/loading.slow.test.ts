@@ -1,16 +1,19 @@
 /** What a load writes to the file, with a cache and commits that are far smaller than the data. */
 import { createHash } from 'node:crypto';
-import { assert, expect, it, vi } from 'vitest';
+import { assert, beforeEach, expect, it, vi } from 'vitest';
 import { z } from 'zod';
 import { AppState } from '../../adapters/app/data/app-state.js';
 import { defineApp, table } from '../../adapters/app/index.js';
 import { plainValues } from '../../adapters/app/users.js';
 import { FileStore } from '../../adapters/store/disk/file-store.js';
+import { pageLimits } from '../../adapters/store/disk/pages.js';
 import { encodeCommand, Store, toBytes } from '../../adapters/store/index.js';
 import { MemoryFile } from './memory-file.js';
 import { withSmallCache } from './records-in-file.js';
 
 withSmallCache();
+// A load then commits 16 pages at a time. Each commit also writes the path to the root.
+beforeEach(() => void (pageLimits.commitBytes = 256 << 10));
 
 const count = 5000;
 const Row = z.object({ from: z.string(), to: z.string() });
