@@ -213,8 +213,10 @@ describe('help and status', () => {
       nodes: cluster.nodes.map((address) => ({ address, reachable: true, membership: 'voter' })),
     });
     const [follower] = followers;
+    // Otherwise `rxraft start` may restart the node before the status has asked it.
+    cluster.run.process.kill('SIGSTOP');
     process.kill(follower?.pid ?? 0, 'SIGKILL');
-    const without = await client(['status']);
+    const without = await client(['status']).finally(() => cluster.run.process.kill('SIGCONT'));
     expect(without.code).toBe(0);
     expect(without.stdout.toString()).toMatch(
       new RegExp(`^${follower?.id} +${follower?.address} +- +unreachable$`, 'm'),
