@@ -95,7 +95,9 @@ export class AppWorkload implements Workload {
       if (revision === 0 && this.early === null) return;
       readOnce(state, (db: Tables) => {
         model.onApplied(db, revision);
-        if ('byTicket' in db.journal && state.indexes.filling.size === 0)
+        // A load hides the state from the app, and derives the indexes after its last entry.
+        const isShown = Reflect.get(state.store, 'isLoading') === false;
+        if ('byTicket' in db.journal && isShown && state.indexes.filling.size === 0)
           model.checkIndex(db, revision);
         this.board.model.onApplied(db, revision);
       });

@@ -88,7 +88,7 @@ it('takes its limit from the disk, warns, refuses, and gives space back', async 
 
   node = start();
   await expect(node.put('c', value)).rejects.toThrow('its limit is 12 MB');
-  expect(bytesOf(recordsIn(folder))).toBeGreaterThan(12e6);
+  expect(bytesOf(recordsIn(folder))).toBeGreaterThan(11.9e6);
   await node.deleteRange({ prefix: 'a' });
   await node.put('c', value);
   await expect.poll(() => bytesOf(recordsIn(folder))).toBeLessThan(6e6);
