@@ -62,7 +62,7 @@ export interface Derivation {
   follow(change: Change, derived: Records): void;
   /** A snapshot begins to replace the state. */
   clear(): void;
-  /** Derives all records from loaded keys, in steps of about 0.2 ms. `derived` is empty. */
+  /** Derives all records from loaded keys, in short steps. `derived` is empty. */
   load(keys: Records, derived: Records): Iterator<unknown>;
   /** On disk: what the file keeps beside the derived records, as a value for JSON. */
   save?(): unknown;

@@ -96,7 +96,7 @@ export class AppWorkload implements Workload {
       readOnce(state, (db: Tables) => {
         model.onApplied(db, revision);
         // A load hides the state from the app, and derives the indexes after its last entry.
-        const isShown = Reflect.get(state.store, 'isLoading') === false;
+        const isShown = Reflect.get(state.store, 'isLoading') !== true;
         if ('byTicket' in db.journal && isShown && state.indexes.filling.size === 0)
           model.checkIndex(db, revision);
         this.board.model.onApplied(db, revision);
