@@ -1,6 +1,7 @@
 /** Tells the operator what needs attention: as events, and as the notice in the status. */
 import type { Observable } from 'rxjs';
 import { filter, merge } from 'rxjs';
+import type { LogIndex } from '../../lib/position.js';
 import { onEach } from '../replica/duties/duty.js';
 import { notMemberNotice } from '../replica/duties/membership-check.js';
 import type { NodeView } from '../replica/node-view.js';
@@ -13,6 +14,7 @@ import { describeEvent } from './events.js';
 import { conflictNotice } from './monitoring/verdict.js';
 
 const priorityNotice = 'leads with priority 0, so no jobs run: if this lasts, use rxraft transfer';
+const noVoteNotice = 'has its data, and waits to become a voter';
 const neverNotice = 'has priority never: if this lasts, restart all such nodes with priority 0';
 
 /** What expires, fills up or has stopped, by kind. Each text follows the id of the node. */
@@ -21,7 +23,8 @@ export type Warnings = Readonly<Record<string, string | undefined>>;
 export class Notices {
   /** The notice while the node starts or catches up; otherwise null. */
   private startup: string | null = 'is starting';
-  private isCatchingUp = false;
+  /** The last entry that a node with a replaced disk must get. Null once it is a voter. */
+  private catchUpIndex: LogIndex | null = null;
   private hasLogConflict = false;
 
   constructor(private readonly onEvent: (event: HostEvent) => void) {}
@@ -34,9 +37,10 @@ export class Notices {
   }
 
   private mostUrgent({ current, isOutside$ }: StatusTracker): string | null {
-    const { snapshotFault, role, priority, leaderId } = current;
+    const { snapshotFault, role, priority, leaderId, appliedIndex } = current;
     if (this.hasLogConflict) return conflictNotice;
     if (isOutside$.value) return notMemberNotice;
+    if (appliedIndex >= (this.catchUpIndex ?? Infinity)) return noVoteNotice;
     if (this.startup !== null) return this.startup;
     if (role === 'leader' && priority === 0) return priorityNotice;
     if (leaderId === null && priority === 'never') return neverNotice;
@@ -44,14 +48,14 @@ export class Notices {
   }
 
   onDiskEvent(event: DiskEvent): void {
-    this.isCatchingUp = event.type === 'diskReplaced';
+    this.catchUpIndex = event.type === 'diskReplaced' ? event.index : null;
     this.startup = event.type === 'diskCaughtUp' ? null : describeEvent(event, 'its folder');
     this.onEvent(event);
   }
 
   reportEvents({ action$, stored, tracker }: NodeView): Observable<never> {
     const { onEvent } = this;
-    if (!this.isCatchingUp) this.startup = null;
+    if (this.catchUpIndex === null) this.startup = null;
     return merge(
       onEach(tracker.isOutside$.pipe(filter(Boolean)), () => onEvent({ type: 'notMember' })),
       onEach(action$, (action) => {

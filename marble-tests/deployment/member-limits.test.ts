@@ -255,6 +255,7 @@ describe.each(seeds)('with seed %i', (seed) => {
       await cluster.restart(c, new Folder());
       await cluster.wait(3000);
       expect(await verdict(cluster)).toContain('c is too small to become a voter');
+      expect(await verdict(cluster)).toContain('c has its data, and waits to become a voter');
       const change = { type: 'changeVoters', voters: ['a', 'b', 'c'] } as const;
       expect(await cluster.change(change)).toMatchObject({ reason: 'wrongNode' });
       expect([cluster.voters, await cluster.put(a, 1)]).toEqual(['ab', undefined]);
