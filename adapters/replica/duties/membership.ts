@@ -32,11 +32,11 @@ import {
 import type { NodeId } from '../../../lib/position.js';
 import { ChangeRefused, noMajority, NotLeader, OutcomeUnknown, Refused } from '../../errors.js';
 import type { StateMachine } from '../../state-machine/state-machine.js';
-import { abilities } from '../formats.js';
 import type { MemberAddress } from '../requests/command-log.js';
 import type { CurrentConfig } from '../status.js';
 import type { MembershipChange, NodeStatus } from '../protocol.js';
 import { hasStarted } from './member-limits.js';
+import { checkCluster, checkFormat, checkIdentity } from './newcomer.js';
 import type { PromotionOptions, Readiness } from './promotion.js';
 
 export interface MembershipOptions extends Pick<PromotionOptions, 'limits'> {
@@ -101,7 +101,7 @@ export class MembershipChanger {
       for (const id of logFormat?.() || limits ? change.voters : []) {
         const address = isVoter(config, id) ? undefined : addressOf(id);
         const status = address === undefined ? null : await this.statusAfterStart(address);
-        this.checkFormat(status);
+        checkFormat(status, logFormat?.());
         await this.checkSize(status);
       }
       const check = (): Promise<void> => this.checkMajority(change.voters, config);
@@ -159,7 +159,7 @@ export class MembershipChanger {
   }
 
   private async add(id: NodeId, address: string, config: ClusterConfig): Promise<void> {
-    const { addressOf, askStatus } = this.options;
+    const { addressOf, askStatus, logFormat } = this.options;
     const isOther = isMember(config, id) && addressOf(id) !== address;
     // A node can have several addresses.
     if (isOther && (await askStatus(address))?.id !== id) {
@@ -169,14 +169,17 @@ export class MembershipChanger {
     if (isVoter(config, id)) return;
     const other = uniqueNodes(config).find((each) => each !== id && addressOf(each) === address);
     if (other !== undefined) throw new ChangeRefused('addressTaken', `${address} is ${other}`);
-    const status = await this.checkIdentity(id, address, config);
+    const status = await this.statusAfterStart(address);
+    checkIdentity(status, id, address);
+    checkFormat(status, logFormat?.());
+    checkCluster(status, config);
     await this.checkSize(status);
     const voters = [...config.voters, id];
     await this.checkMajority(voters, config, id);
     await this.recordAddresses(config, [id, address]);
     const waiting = config.nonVoters.filter((each) => each !== id);
     // An upgrade of the log may have been applied meanwhile.
-    await this.makeVoters(voters, waiting, config, () => this.checkFormat(status));
+    await this.makeVoters(voters, waiting, config, () => checkFormat(status, logFormat?.()));
   }
 
   private async remove(id: NodeId, config: ClusterConfig): Promise<void> {
@@ -255,41 +258,6 @@ export class MembershipChanger {
   private async checkSize(status: NodeStatus | null): Promise<void> {
     const text = status && (await this.options.limits?.refusalOf(status));
     if (text) throw tooSmall(text);
-  }
-
-  /** The node at the address must have this id, and must not belong to another cluster. */
-  private async checkIdentity(
-    id: NodeId,
-    address: string,
-    config: ClusterConfig,
-  ): Promise<NodeStatus> {
-    const status = await this.statusAfterStart(address);
-    if (status === null) {
-      const command = `rxraft node --id ${id} --listen ${address} --join …`;
-      const hint = `start it with: ${command}, or in your own program with initialVoters: []`;
-      throw new ChangeRefused(
-        'unreachable',
-        `no node of this cluster answers at ${address}: ${hint}`,
-      );
-    }
-    if (status.id !== id) {
-      throw new ChangeRefused('wrongNode', `the node at ${address} is ${status.id}, not ${id}`);
-    }
-    this.checkFormat(status);
-    const { voters } = status;
-    if (voters.length > 0 && !voters.some((each) => isMember(config, each) && each !== id)) {
-      const hint = 'start it again with --join, on an empty folder';
-      throw new ChangeRefused('wrongNode', `${id} has created a cluster of its own: ${hint}`);
-    }
-    return status;
-  }
-
-  private checkFormat(status: NodeStatus | null): void {
-    if (status === null) return;
-    if (!abilities.logFormat(this.options.logFormat?.() ?? 0)(status)) {
-      const text = `${status.id} runs an older rxraft, which can't read the data: upgrade it first`;
-      throw new ChangeRefused('wrongNode', text);
-    }
   }
 
   /**
