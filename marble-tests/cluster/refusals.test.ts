@@ -187,6 +187,7 @@ describe('a disk that is full', () => {
   });
 });
 
+// deployment/bad-frames.test.ts checks in virtual time that they cause no election.
 describe('hostile frames of clients and peers', () => {
   it('are refused while other clients are served', async () => {
     const cluster = await Cluster.start();
@@ -234,7 +235,6 @@ describe('hostile frames of clients and peers', () => {
       [leader, ...followers].map(({ pid }) => pid).sort();
     expect(pids(after)).toEqual(pids(before));
     expect(pids(after).every(isAlive)).toBe(true);
-    expect(after.leader.term).toBe(before.leader.term);
   });
 });
 
