@@ -135,6 +135,19 @@ class SizedCluster extends Cluster {
   }
 }
 
+/** No node completes the load of a snapshot while `isSlow` is true. */
+function slowLoad(system: System) {
+  const load = { isSlow: true };
+  const restore = Reflect.get(Store.prototype, 'restore');
+  system.replace(Store.prototype, {
+    async restore(this: Store, ...values: Parameters<Store['restore']>) {
+      while (load.isSlow) await system.delay(100);
+      return restore.apply(this, values);
+    },
+  });
+  return load;
+}
+
 type Story = (cluster: SizedCluster, a: Member, b: Member, c: Member) => Promise<void>;
 
 describe.each(seeds)('with seed %i', (seed) => {
@@ -252,7 +265,12 @@ describe.each(seeds)('with seed %i', (seed) => {
     story('a store', async (cluster, a, _, c) => {
       await cluster.put(await cluster.elected(), 15);
       cluster.limits.set('c', small);
+      await cluster.wait(2000);
+      await cluster.ask({ type: 'snapshot' }, ...cluster.members);
+      const load = slowLoad(cluster.system);
       await cluster.restart(c, new Folder());
+      expect(await verdict(cluster)).toContain('gets its data');
+      load.isSlow = false;
       await cluster.wait(3000);
       expect(await verdict(cluster)).toContain('c is too small to become a voter');
       expect(await verdict(cluster)).toContain('c has its data, and waits to become a voter');
@@ -284,14 +302,7 @@ describe.each(seeds)('with seed %i', (seed) => {
       await cluster.wait(2000);
       await cluster.ask({ type: 'snapshot' }, ...cluster.members);
       const d = await cluster.startNew();
-      const load = { isSlow: true };
-      const restore = Reflect.get(Store.prototype, 'restore');
-      system.replace(Store.prototype, {
-        async restore(this: Store, ...values: Parameters<Store['restore']>) {
-          while (load.isSlow) await system.delay(100);
-          return restore.apply(this, values);
-        },
-      });
+      const load = slowLoad(system);
       for (const change of [
         { type: 'add', id: 'd', address: d.address },
         ...inCampaign({ type: 'changeVoters', voters: ['a', 'b', 'd'] } as const),
