@@ -4,6 +4,7 @@ import type { Receipt } from './app-program.js';
 import type { AppWorkload, Caller } from './app-workload.js';
 import { changes } from './changes.js';
 import type { Member } from './cluster.js';
+import { verdict } from './operator.js';
 import { cuts } from './snapshot-cuts.js';
 import type { WorkloadCluster } from './workload.js';
 
@@ -41,11 +42,20 @@ export async function succeeds(
   await cluster.until('the commands end', () => pending === 0);
 }
 
+/** A node that fills an index would hand the leadership back. */
+async function awaitIndexes(cluster: AppCluster, { id }: Member): Promise<void> {
+  for (let seconds = 0; (await verdict(cluster)).includes(`${id} fills the index`); seconds += 1) {
+    cluster.hold(seconds < 60, `(L) ${id} does not complete its index`);
+    await cluster.wait(1000);
+  }
+}
+
 async function lead(cluster: AppCluster, member: Member): Promise<void> {
   for (let attempts = 0; (await cluster.elected()) !== member; attempts += 1) {
     cluster.hold(attempts < 10, `(L) ${member.id} does not take over`);
     await cluster.ask({ type: 'transfer', to: member.id }, member);
     await cluster.wait(200);
+    if (cluster.leader !== member) await awaitIndexes(cluster, member);
   }
 }
 
