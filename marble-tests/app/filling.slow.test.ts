@@ -178,6 +178,19 @@ it('hands the leadership to the node that fills nothing', async () => {
   expect(await cluster.codeOf(node.command.count('now'))).toBe('done');
 });
 
+it('hands a transferred leadership back, until its index is complete', async () => {
+  const { cluster, sessions, complete } = await filling(['b']);
+  const leaderAfterTransfer = async (): Promise<string> => {
+    const answer = sessions.node.answer({ type: 'transfer', to: 'b' }, false);
+    expect(await cluster.settle(answer)).toEqual({ type: 'membersChanged' });
+    await cluster.pass(3000);
+    return cluster.leading;
+  };
+  expect(await leaderAfterTransfer()).toMatch(/^[ac]$/);
+  await complete();
+  expect(await leaderAfterTransfer()).toBe('b');
+});
+
 it('continues at the cursor of a node whose index has another number', async () => {
   const { cluster, complete } = await filling(['b']);
   await complete();
