@@ -7,10 +7,12 @@ import { Reader } from '../../adapters/app/data/reader.js';
 import type { Selected } from '../../adapters/app/data/selection.js';
 import { defineApp, table } from '../../adapters/app/index.js';
 import { plainValues } from '../../adapters/app/users.js';
+import { checksumOf } from '../../adapters/codec/checksum.js';
 import { FileFault } from '../../adapters/replica/index.js';
 import type { OpenPageFile } from '../../adapters/storage/page-file.js';
 import { FileStore } from '../../adapters/store/disk/file-store.js';
 import { pageLimits } from '../../adapters/store/disk/pages.js';
+import { keysOfPiece } from '../../adapters/store/engine/snapshot-pieces.js';
 import { allKeys, Store } from '../../adapters/store/index.js';
 import { encodeTransaction } from '../../adapters/store/transactions/encoding.js';
 import { Execution } from '../../adapters/store/transactions/execution.js';
@@ -90,6 +92,11 @@ const reads: Record<string, Read> = {
     run({ operations: [{ type: 'list', range: allKeys, limit: 1000, isReversed: false }] }).type,
   'the gets of a transaction': ({ run }) =>
     run({ operations: keys.map((key) => ({ type: 'get', key })) }).type,
+  'a snapshot': ({ store }) => {
+    const pieces = [...store.snapshot()];
+    return checksumOf(pieces.flatMap((piece) => keysOfPiece(piece) ?? []));
+  },
+  'a checksum': ({ store }) => [...store.checksums()].at(-1),
   'a write': ({ store }) => {
     const operations = keys.map((key) => ({ type: 'delete' as const, key }));
     return [...store.readAhead(encodeTransaction({ checks: [], operations }))].length;
@@ -124,14 +131,26 @@ it('fetches no more than the cache keeps', async () => {
   expect(disk.pages).toBeLessThan(1.1 * keys.length);
 });
 
+it('reads few pages of a snapshot at a time, and keeps none in the cache', async () => {
+  const { store, rows, disk } = await cold(files['in own pages']);
+  Array.from(store.snapshot());
+  expect(disk.mostTogether).toBe(16);
+  disk.pages = 0;
+  rows.values();
+  expect(disk.pages).toBeGreaterThanOrEqual(keys.length);
+});
+
 it('reads the pages that the threads leave out', async () => {
   const { rows } = await cold(files['in leaves'], 1, (pages) => pages.clear());
   expect(rows.byTime().values()).toHaveLength(keys.length);
 });
 
-it('verifies the pages that it has fetched', async () => {
-  const { rows } = await cold(files['in leaves'], 1, (pages) => {
-    for (const page of pages.values()) page.fill(7, 500, 501);
-  });
-  expect(() => rows.values()).toThrow(FileFault);
-});
+it.each(['a table', 'a snapshot'])(
+  'verifies the pages that it has fetched for %s',
+  async (kind) => {
+    const started = await cold(files['in leaves'], 1, (pages) => {
+      for (const page of pages.values()) page.fill(7, 500, 501);
+    });
+    expect(() => reads[kind]?.(started)).toThrow(FileFault);
+  },
+);

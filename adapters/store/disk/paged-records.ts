@@ -16,6 +16,7 @@ import { isOverfull, isSparse, linkTo, shrink, split } from './balance.js';
 import type { Block, Link } from './block.js';
 import { blockBytes, itemOf, linkItem } from './block.js';
 import { fetchingKeys, fetchRange } from './fetch-ahead.js';
+import { scanFrozen } from './frozen-scan.js';
 import type { Pages } from './pages.js';
 
 /** A longer value has its own page, so that neither deleting it nor its neighbours read it. */
@@ -135,7 +136,7 @@ export class PagedRecords implements Records {
 
   freeze(): Frozen {
     const { root } = this.seal();
-    const records = this.walk(root, allKeys, false, 'once');
+    const records = scanFrozen(this.pages, root);
     let left = root.amount;
     const frozen = {
       isRead: false,
@@ -203,10 +204,10 @@ export class PagedRecords implements Records {
     root: Link,
     { start, end }: Range,
     isReversed: boolean,
-    reading: Reading,
+    reading: 'whole' | 'heads',
   ): Generator<StoredRecord, void> {
     const enter = (link: Link): { block: Block; low: number; high: number } => {
-      const block = this.pages.read(link, reading !== 'once');
+      const block = this.pages.read(link);
       const low = block.isInner ? block.wayTo(start) : block.placeOf(start);
       return { block, low, high: block.placeOf(end, Number(block.isInner)) };
     };
@@ -227,7 +228,7 @@ export class PagedRecords implements Records {
       const hasWaited = this.pages.waits !== waits;
       yield record;
       passed += 1;
-      if (hasWaited && reading !== 'once') {
+      if (hasWaited) {
         const key = top.block.key(place);
         const range = isReversed ? { start, end: key } : { start: keyAfter(key), end };
         const needsValues = reading === 'whole';

@@ -85,18 +85,21 @@ export class Pages {
   /** Brings pages into the cache, and reads the missing ones at the same time. */
   fetch(links: readonly Link[]): void {
     this.requireIntact();
+    // The read keeps a cached page from being displaced by the missing ones.
+    for (const link of links) if (this.has(link.id)) this.read(link);
+    for (const block of this.loadTogether(links).values()) this.keep(block);
+  }
+
+  /** Reads the pages that the cache lacks, if there are several. The cache does not keep them. */
+  loadTogether(links: readonly Link[]): Map<number, Block> {
     const missing = new Map<number, Link>();
-    for (const link of links) {
-      // The read keeps a cached page from being displaced by the missing ones.
-      if (this.has(link.id)) this.read(link);
-      else missing.set(link.id, link);
-    }
-    if (missing.size < 2) return;
+    for (const link of links) if (!this.has(link.id)) missing.set(link.id, link);
+    if (missing.size < 2) return new Map();
     try {
       const fetched = this.file.readTogether?.([...missing.keys()]);
-      for (const link of missing.values()) this.keep(this.load(link, fetched?.get(link.id)));
+      return new Map(Array.from(missing, ([id, link]) => [id, this.load(link, fetched?.get(id))]));
     } catch (error) {
-      this.failToRead(error);
+      return this.failToRead(error);
     }
   }
 
