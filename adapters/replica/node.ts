@@ -74,7 +74,7 @@ export function buildNode<S>(
   const input$ = new Subject<Input<Batch, S>>();
   const action$ = new Subject<Action<Batch, S>>();
   const node: OwnView<S> = {
-    ...viewOf(parts, log, core.node),
+    ...viewOf(parts, state, core.node),
     stored,
     input$: input$.asObservable(),
     action$: action$.asObservable(),
@@ -138,7 +138,7 @@ export function buildNode<S>(
 
 function viewOf<S>(
   parts: NodeParts,
-  log: NodeState<S>['log'],
+  { log, snapshots }: NodeState<S>,
   core: Core<S>['node'],
 ): Omit<OwnView, 'stored' | 'input$' | 'action$'> {
   const { options, tracker, addresses, replicated, connect, upkeep: scheduler } = parts;
@@ -175,6 +175,7 @@ function viewOf<S>(
     addresses,
     membership,
     limits,
+    isSnapshotAwaited$: snapshots.isAwaited$,
     lastPosition: () => core.log.lastPosition,
     inherited: () => inheritedAfter(log.appliedIndex, core),
     isRepeated: ({ requestId }) =>

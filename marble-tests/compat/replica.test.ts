@@ -151,7 +151,7 @@ it('the fingerprint that nodes compare lacks later changes in place', () => {
   const tracker = { current, whileLeader: () => NEVER };
   const report = { onChecksum: vi.fn() };
   const node = { machine: application, scheduler, tracker, report, replicated: { check$: of(1) } };
-  const comparing = compareStates(node as never).subscribe();
+  const comparing = compareStates({ ...node, isSnapshotAwaited$: of(false) } as never).subscribe();
   application.state.items.push(1);
   scheduler.flush();
   comparing.unsubscribe();

@@ -101,6 +101,22 @@ it('waits for a second snapshot if one is being written', async () => {
   expect(taken).toBe(wanted);
 });
 
+it('is awaited until the last request has ended, however the others end', async () => {
+  let isAwaited: boolean | undefined;
+  snapshots.isAwaited$.subscribe((value) => (isAwaited = value));
+  await sum.dispatch(1);
+  expect(isAwaited).toBe(false);
+  disk.isHeld = true;
+  const [failed, taken] = [snapshots.take(), snapshots.take()];
+  await turn();
+  snapshots.onFailed('the disk is full');
+  await expect(failed).rejects.toThrow('the disk is full');
+  expect(isAwaited).toBe(true);
+  disk.answer$.next(disk.sequence);
+  await taken;
+  expect(isAwaited).toBe(false);
+});
+
 it('has an unknown outcome if the node ends before', async () => {
   await sum.dispatch(1);
   disk.isHeld = true;

@@ -1,6 +1,7 @@
 /** Nodes whose states differ, although they have applied the same log. */
-import { lastValueFrom } from 'rxjs';
+import { asyncScheduler, BehaviorSubject, lastValueFrom, NEVER, of } from 'rxjs';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
+import { compareStates } from '../../adapters/replica/duties/state-checks.js';
 import { outcomeOf, pass } from '../stepped-time.js';
 import { ReplicaCluster } from './replica-cluster.js';
 
@@ -53,6 +54,45 @@ it('a node that applies an old log with another reducer ends soon after its star
   cluster.start('c', { reducer: addMore, allowReplayDifferences: true });
   const ended = outcomeOf(lastValueFrom(cluster.node('c').status$));
   expect(await ended).toMatchObject({ name: 'StateDiffers' });
+});
+
+it('a node with another state also ends if the deciding checksum comes six minutes late', async () => {
+  await outcomeOf(cluster.node('c').stop());
+  await restart('b', addMore);
+  await outcomeOf(cluster.node('a').dispatch(5));
+  const error = vi.fn();
+  cluster.node('b').status$.subscribe({ error });
+  await pass(360_000);
+  expect(error).not.toHaveBeenCalled();
+  cluster.start('c');
+  await pass(20_000);
+  expect(error.mock.lastCall?.[0]).toMatchObject({ name: 'StateDiffers' });
+});
+
+it('a checksum pauses while someone waits for a snapshot', async () => {
+  const isSnapshotAwaited$ = new BehaviorSubject(false);
+  let steps = 0;
+  function* checksums() {
+    while (steps < 5) {
+      if (++steps === 2) isSnapshotAwaited$.next(true);
+      yield steps;
+    }
+  }
+  const onChecksum = vi.fn();
+  const config = { voters: ['a'], newVoters: [], nonVoters: [] };
+  compareStates({
+    isSnapshotAwaited$,
+    machine: { checksums, fingerprint: () => null, replay: { passed$: of(true) } },
+    scheduler: asyncScheduler,
+    tracker: { current: { id: 'a', config }, whileLeader: () => NEVER },
+    report: { onChecksum },
+    replicated: { check$: of(7) },
+  } as never).subscribe();
+  await pass(100);
+  expect([steps, onChecksum.mock.calls]).toEqual([2, [[null]]]);
+  isSnapshotAwaited$.next(false);
+  await pass(100);
+  expect(onChecksum).toHaveBeenLastCalledWith({ index: 7, checksum: 5 });
 });
 
 it('nodes that all differ go on, and warn', async () => {

@@ -1,4 +1,5 @@
 /** What the node's own duties and requests see beyond `NodeView`. */
+import type { Observable } from 'rxjs';
 import type { NodeId } from '../../../lib/position.js';
 import type { StateMachine } from '../../state-machine/state-machine.js';
 import type { Machine } from '../machine.js';
@@ -23,6 +24,8 @@ export interface OwnView<S = unknown> extends NodeView<S> {
   readonly membership: Pick<MembershipChanger, 'change' | 'changeAutomatically'>;
   /** Undefined: the node has no port, or its machine has no limit. */
   readonly limits: MemberLimits | undefined;
+  /** See `Snapshots.isAwaited$`. */
+  readonly isSnapshotAwaited$: Observable<boolean>;
   /** Takes what a duty finds out for the status. */
   readonly report: Pick<StatusTracker, 'onLoaded' | 'onOutside' | 'onChecksum' | 'onUpgradeAwaits'>;
 }

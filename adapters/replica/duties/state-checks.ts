@@ -15,7 +15,6 @@ import {
   last,
   map,
   merge,
-  scheduled,
   switchMap,
   take,
   takeWhile,
@@ -27,6 +26,7 @@ import type { LogIndex } from '../../../lib/position.js';
 import { hasQuorum } from '../../../lib/quorum.js';
 import type { Fingerprint } from '../../codec/fingerprint.js';
 import { StateDiffers } from '../../errors.js';
+import { pausableSteps } from '../operators/pausable-steps.js';
 import { statusOf } from '../peers.js';
 import type { StateChecksum } from '../status.js';
 import type { OwnView } from './own-view.js';
@@ -34,9 +34,9 @@ import type { OwnView } from './own-view.js';
 /** `first`: the delay after an election. `next`: the interval after that. */
 const checkMs = { first: 10_000, next: 3_600_000 };
 
-/** The others may need more time for their checksums. */
+/** The others may need more time for their checksums, so a node asks until the next is due. */
 const compareMs = 5000;
-const maxComparisons = 60;
+const maxComparisons = checkMs.next / compareMs;
 
 /** Errors with a StateDiffers if this node must end. */
 export function compareStates(node: OwnView): Observable<never> {
@@ -59,14 +59,14 @@ export function compareStates(node: OwnView): Observable<never> {
   return merge(compared$, proposed$).pipe(ignoreElements());
 }
 
-/** Begins with the state as it is now. */
+/** Begins with the state as it is now. It yields to a snapshot that someone waits for. */
 function checksumAt(
   index: LogIndex,
-  { machine, scheduler }: OwnView,
+  { machine, scheduler, isSnapshotAwaited$ }: OwnView,
 ): Observable<StateChecksum | null> {
   const checksums = machine.checksums();
   const fingerprint = machine.fingerprint() ?? undefined;
-  return scheduled(after(fingerprint, checksums), scheduler).pipe(
+  return pausableSteps(after(fingerprint, checksums), isSnapshotAwaited$, scheduler).pipe(
     last(null, null),
     map((checksum) =>
       checksum === null

@@ -1,4 +1,5 @@
 /** Snapshots of the replicated state: saved and loaded piece by piece, and taken on request. */
+import type { Observable } from 'rxjs';
 import { BehaviorSubject, first, firstValueFrom, map, pipe, race, skip, Subject, tap } from 'rxjs';
 import type { LogEntries } from '../../../lib/entries.js';
 import type { LogIndex } from '../../../lib/position.js';
@@ -199,6 +200,9 @@ export class Snapshots<C, S> {
     }),
   );
   private last: Promise<unknown> = Promise.resolve();
+  private readonly openRequests$ = new BehaviorSubject(0);
+  /** Whether a call of `take` is under way. Emits the current value first. */
+  readonly isAwaited$: Observable<boolean> = this.openRequests$.pipe(map((count) => count > 0));
 
   constructor(private readonly options: SnapshotsOptions<C, S>) {
     const { recovered, storage } = options.store;
@@ -228,7 +232,10 @@ export class Snapshots<C, S> {
     const wanted = this.options.stateMachine.appliedIndex;
     // One after the other: a snapshot that one request brought to the disk also serves the next.
     const taken = this.last.then(() => this.reach(wanted));
-    this.last = taken.catch(() => undefined);
+    const { openRequests$ } = this;
+    const onSettled = (): void => openRequests$.next(openRequests$.value - 1);
+    openRequests$.next(openRequests$.value + 1);
+    this.last = taken.then(onSettled, onSettled);
     return taken;
   }
 
