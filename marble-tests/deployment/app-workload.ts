@@ -30,6 +30,7 @@ import { seatsApp } from './app-program.js';
 import { accounts, Board } from './board-workload.js';
 import type { Cluster, StartOptions } from './cluster.js';
 import { inspect } from './page-file.js';
+import { isPauseOfTask } from './paused-tasks.js';
 import type { Process } from './system.js';
 import { tappedSocket } from './tapped-socket.js';
 import type { User, Workload } from './workload.js';
@@ -221,7 +222,8 @@ export class AppWorkload implements Workload {
 
   /** Whether sound code may fail with this message. */
   isExcused(message: string): boolean {
-    return !this.hasOnlyBadCode && message.includes('leaders were lost');
+    if (this.hasOnlyBadCode) return false;
+    return message.includes('leaders were lost') || isPauseOfTask(message, this.cluster);
   }
 
   private callerOf(api: Api<Seats>, user: string, isPatient: boolean): Caller {

@@ -23,6 +23,7 @@ import { startApp } from '../../adapters/app/node.js';
 import { Store } from '../../adapters/store/store.js';
 import type { Cluster, Member, StartOptions } from './cluster.js';
 import { inspect } from './page-file.js';
+import { isPauseOfTask } from './paused-tasks.js';
 import { Run, ShopModel } from './shop-model.js';
 import type { Job, Order, Shop } from './shop-program.js';
 import { anyKey, login, orderBy, shopApp, taskTimeoutMs } from './shop-program.js';
@@ -231,7 +232,7 @@ export class ShopWorkload implements Workload {
     if (/system is down|timeoutMs/.test(text)) return;
     if (source.includes('the pass of')) this.run.count('a throw within a pass');
     this.cluster.note(`onError: ${text}`);
-    this.hold(isExcused(error), text);
+    this.hold(isExcused(error) || isPauseOfTask(text, this.cluster), text);
   }
 }
 
