@@ -7,7 +7,7 @@ import { withPast } from '../../adapters/archive/index.js';
 import { writeNewCluster } from '../../adapters/server/new-cluster.js';
 import { freeAddresses } from '../free-addresses.js';
 import type { Data } from './records.js';
-import { base64, check, fromBase64, Records } from './records.js';
+import { base64, check, fromBase64, Records, releasesWithout } from './records.js';
 import type { Sample } from './samples.js';
 import { app, store } from './samples.js';
 
@@ -33,6 +33,10 @@ async function record(sample: Sample) {
 it('this version has a record: commit the new file', async () => {
   const both = async () => ({ store: await record(store), app: await record(app) });
   expect(await records.addIfMissing(both)).toBe(false);
+});
+
+it('each release since 0.5 has a record', () => {
+  expect(releasesWithout(records.versions)).toEqual(['0.1.0', '0.2.0', '0.3.0', '0.4.0']);
 });
 
 describe.each(records.versions)('version %s', (of) => {

@@ -68,8 +68,14 @@ export function releasesWithout(versions: readonly string[]): string[] {
   return released.filter((each) => !versions.includes(each));
 }
 
-export async function recordData(sample: Sample, scratch: string): Promise<Data> {
+/** `prepare` fills the folder before the sample starts on it. */
+export async function recordData(
+  sample: Sample,
+  scratch: string,
+  prepare?: (folder: string) => Promise<unknown>,
+): Promise<Data> {
   const folder = mkdtempSync(join(scratch, 'recorded-'));
+  await prepare?.(folder);
   const backup = `${folder}.backup`;
   const [address = ''] = await freeAddresses(1);
   const node = sample(folder, address, 'formats');
