@@ -67,6 +67,10 @@ export const adapterOf = {
  * complete, and the loop completes after the last adapter. Unsubscribing stops the node at once, as
  * a crash does.
  *
+ * A restarted node applies its stored log at once. Downstream, those `apply` actions wait for the
+ * first input of the clock, or the first write or message. So they also reach the second subscriber
+ * of a shared loop.
+ *
  *     defer(() => {
  *       const { recovered, storage } = memoryStore(disk);
  *       const { adapter } = stateMachine({ reducer, initialState });
@@ -99,6 +103,14 @@ export function loop<C, S>(
     /** The number of streams that have not completed: the core and its adapters. */
     let underway = 1;
     let isStarting = true;
+    /** The `apply` actions of the stored log. Null: they are emitted. */
+    let stored: Action<C, S>[] | null = [];
+
+    const emitStored = (): void => {
+      const actions = stored ?? [];
+      stored = null;
+      for (const action of actions) subscriber.next(action);
+    };
 
     const onError = (error: unknown): void => {
       if (subscriber.closed) return;
@@ -122,6 +134,7 @@ export function loop<C, S>(
       subscriber.add(
         input$.subscribe({
           next: (input) => {
+            if (stored !== null && name === 'clock') emitStored();
             if (inlet === null) early.push(input);
             else inlet.next(input);
           },
@@ -150,13 +163,16 @@ export function loop<C, S>(
       )(input$).subscribe({
         next: (action) => {
           const name = adapterOf[action.type];
+          if (stored !== null && (name === 'storage' || name === 'network')) emitStored();
           if (name !== null) (outlets[name] as Outlet<Action<C, S>>).next(action);
           // Applied entries are committed, and durable in this store.
           if (action.type === 'apply') storage.noteCommitted?.(lastPosition(action.entries).index);
-          subscriber.next(action);
+          if (stored !== null && action.type === 'apply') stored.push(action);
+          else subscriber.next(action);
         },
         error: onError,
         complete: () => {
+          emitStored();
           for (const outlet of Object.values(outlets)) outlet.complete();
           onDone();
         },

@@ -16,6 +16,7 @@ import {
   mergeMap,
   of,
   pipe,
+  share,
   take,
   takeUntil,
   tap,
@@ -31,7 +32,7 @@ import type {
   StorageAction,
   StorageInput,
 } from '../../lib/index.js';
-import { clusterOf, loop, raft } from '../../lib/index.js';
+import { clusterOf, loop, raft, selectCommitted } from '../../lib/index.js';
 import { marbles } from '../marbles.js';
 import type { TestInput, TestAction } from './alphabet.js';
 import {
@@ -96,6 +97,56 @@ const everyAction: Record<string, TestAction> = {
   k: configChanged(abc, 1),
   d: dropped('b', 'invalid'),
 };
+
+describe('the stored log of a restarted node', () => {
+  const stored = restarted([1, 1], { commitIndex: 2 });
+  const indexes = pipe(
+    selectCommitted(),
+    map(({ position }) => String(position.index)),
+  );
+  const heartbeat: Incoming = {
+    type: 'received',
+    message: {
+      type: 'appendEntriesCall',
+      from: 'b',
+      term: 1,
+      round: 1,
+      commitIndex: 2,
+      entries: entriesAfter(at(1, 2), []),
+    },
+  };
+
+  it.each([
+    ['the clock first fires', '---m', '-----', '---(12)'],
+    ['the node first answers', '----', '--h--', '--(12)'],
+  ])('reaches the state machine at once, and all selectors when %s', (_, clock, network, seen) =>
+    marbles((m) => {
+      const applied$ = new Subject<TestAction>();
+      m.expect(applied$.pipe(indexes)).toBeObservable('(12)');
+      const action$ = loop(
+        raft(stored),
+        adapters({
+          clock: () => m.cold<ClockInput>(clock, { m: { type: 'minimumElapsed' } }),
+          network: () => m.cold(network, { h: heartbeat }),
+          stateMachine: pipe(
+            tap((action) => applied$.next(action)),
+            ignoreElements(),
+          ),
+        }),
+      ).pipe(share());
+      m.expect(action$.pipe(indexes)).toBeObservable(seen);
+      m.expect(action$.pipe(indexes)).toBeObservable(seen);
+    })(),
+  );
+
+  it(
+    'is emitted before the loop completes',
+    marbles((m) => {
+      const core = pipe(takeUntil<TestInput>(m.cold('--x')), raft(stored));
+      m.expect(loop(core, adapters()).pipe(indexes)).toBeObservable('--(12|)');
+    }),
+  );
+});
 
 describe('each action', () => {
   it(
