@@ -15,7 +15,7 @@ import { declareMisreads } from '../reducer/state/misread.js';
 import { views, viewWithout } from '../reducer/state/views.js';
 import { firstFormats } from './first-formats.js';
 import { lockHolders } from './lock-holders.js';
-import { limitNestedWait } from './lock-nesting.js';
+import { warnOfNestedWait } from './lock-nesting.js';
 import { isTicket, turns } from './lock-queue.js';
 import { sweepIfDue, sweepOwner } from './lock-sweep.js';
 import type { ReplicaPart, Slice } from './slices.js';
@@ -150,8 +150,8 @@ export interface LockLease {
  * as soon as this node has the lock again.
  *
  * If the work takes the same lock again, give both calls the same `owner`. Without owners, a call
- * that begins on this node during the work waits for it. If that work still runs, the call warns
- * after 10 seconds, and errors with a NotApplied after 10 minutes.
+ * that begins on this node during the work waits for it, and warns if that work still runs after
+ * 10 seconds.
  *
  * A process can be suspended, and act for a moment after another one has got the lock. Pass the
  * token to what the lock protects, and refuse a token there that is lower than one seen before.
@@ -170,7 +170,7 @@ export function whileLocked<T>(
   options: LockOptions = {},
 ): Observable<T> {
   const attempts$ = acquireInTurn(r, name, options).pipe(
-    limitNestedWait(r, { name, hasOwner: options.owner !== undefined, hasWork: true }),
+    warnOfNestedWait(r, { name, hasOwner: options.owner !== undefined }),
     switchMap((token) =>
       cancellable('the work of whileLocked', (signal) => work({ token, signal })).pipe(
         materialize(),
@@ -200,7 +200,7 @@ export function lock(
   options: LockOptions = {},
 ): Observable<number> {
   return acquireInTurn(r, name, options).pipe(
-    limitNestedWait(r, { name, hasOwner: options.owner !== undefined, hasWork: false }),
+    warnOfNestedWait(r, { name, hasOwner: options.owner !== undefined }),
     takeUntil(endOf(r)),
   );
 }

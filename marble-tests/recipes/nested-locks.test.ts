@@ -11,7 +11,6 @@ import {
   timer,
 } from 'rxjs';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { NotApplied } from '../../adapters/errors.js';
 import type { LockLease, LockOptions } from '../../adapters/recipes/index.js';
 import { lock, locks, whileLocked } from '../../adapters/recipes/index.js';
 import { ReplicaCluster } from '../../adapters/testing/replica-cluster.js';
@@ -60,18 +59,12 @@ it('a nested call with the same owner shares the token', async () => {
   expect(await settle(isSame)).toBe(true);
 });
 
-it('nested calls without an owner warn once and then fail, which frees the lock', async () => {
+it('nested calls without an owner warn once', async () => {
   const { node, locked, onWarning } = start();
-  const onError = vi.fn();
-  locked(() => Promise.all([locked(tokenOf), firstValueFrom(lock(node, 'l'))])).catch(onError);
+  const work = () => Promise.all([locked(tokenOf), firstValueFrom(lock(node, 'l'))]);
+  locked(work).catch(() => 'the node stops');
   await pass(12_000);
   expect(onWarning.mock.calls).toEqual([[expect.stringMatching(/lock l .* 10 s .*`owner`/)]]);
-  await pass(9 * minute);
-  expect(onError).not.toHaveBeenCalled();
-  await pass(minute);
-  expect(onError).toHaveBeenCalledWith(expect.any(NotApplied));
-  expect(String(onError.mock.calls)).toMatch(/lock l .* 600 s .*`owner`/);
-  expect(await settle(locked(() => of('free')))).toBe('free');
 });
 
 it('a queue that moves has no limit', async () => {
@@ -92,10 +85,11 @@ it('a standby that began before the work, has an owner, or is remote waits in si
   expect(onWarning).not.toHaveBeenCalled();
 });
 
-it.each(['lock', 'owner'])('a standby behind a holder with `%s` only warns', async (kind) => {
+it.each(['lock', 'owner', 'work'])('a standby behind a slow `%s` only warns', async (kind) => {
   const { node, locked, onWarning } = start();
   const work = () => timer(10.5 * minute);
   if (kind === 'owner') void locked(work, { owner: 'active' });
+  else if (kind === 'work') void locked(work);
   else lock(node, 'l', { leaseMs }).pipe(switchMap(work), first()).subscribe();
   await pass(5000);
   expect(await settle(locked(() => of('done')))).toBe('done');
