@@ -1,7 +1,6 @@
 /** Makes the folder of a new cluster from an archive, a backup or the folder of a stopped node. */
 import { existsSync, realpathSync, statSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
-import { createInterface } from 'node:readline';
 import { validateNodeId } from '../../../lib/cluster-config.js';
 import type { NodeId } from '../../../lib/position.js';
 import type { Moment } from '../../archive/index.js';
@@ -18,7 +17,6 @@ import { InputError, UsageError } from '../input.js';
 import { withPastOf } from '../past/flags.js';
 import type { NewClusterFlags } from './new-cluster.js';
 import { describe, nameOf, stepsOfApp, stepsOfStore } from './new-cluster.js';
-import type { PendingWork } from './pending-work.js';
 import { describeWork, pendingWorkIn, withHold } from './pending-work.js';
 
 export interface RestoreFlags extends NewClusterFlags {
@@ -34,7 +32,6 @@ interface Data {
   readonly isApp: boolean;
   /** The end of all that the source has, also after `--at`. */
   readonly end: SourcePosition;
-  readonly signal: AbortSignal;
   read<T>(use: (pieces: Pieces) => Promise<T>): Promise<T>;
 }
 
@@ -104,7 +101,6 @@ async function withWholeBackup(path: string, use: (data: Data) => Promise<void>)
       description: describe(head),
       isApp,
       end: head,
-      signal,
       read: (reader) =>
         withBackup(path, (backup) => {
           if (backup.head.time === head.time) return reader(until(signal, backup.pieces));
@@ -130,7 +126,6 @@ async function withReplayed(
       description: stripControlChars(`${describePoint(point)} of the cluster ${cluster}`),
       isApp,
       end: { index: past.lastIndex, term: position.term, time },
-      signal,
       read: (reader) => reader(until(signal, past.snapshot())),
     });
   });
@@ -156,33 +151,10 @@ async function planHold(
     );
   }
   const work = await data.read((pieces) => pendingWorkIn(pieces, Date.now()));
-  const hasWork = work.groups.length > 0;
-  const byDefault = at !== undefined || work.isHeld;
-  const isTerminal = process.stdin.isTTY && process.stdout.isTTY;
-  const asks = hold === undefined && !byDefault && hasWork && isTerminal;
-  const isHeld = asks ? await askHold(work, data.signal) : (hold ?? byDefault);
-  const list = asks ? '' : `\n${describeWork(work)}`;
-  const warning = hasWork ? notHeldText : '';
+  const isHeld = hold ?? (at !== undefined || work.isHeld);
+  const warning = work.groups.length > 0 ? notHeldText : '';
   return {
     change: (pieces) => (isHeld === work.isHeld ? pieces : withHold(pieces, isHeld)),
-    text: list + (isHeld ? heldText : warning),
+    text: `\n${describeWork(work)}${isHeld ? heldText : warning}`,
   };
-}
-
-/** Throws an InputError if the input ends without an answer. */
-async function askHold(work: PendingWork, signal: AbortSignal): Promise<boolean> {
-  const question = 'Hold this work until you run rxraft resume? [Y/n] ';
-  process.stdout.write(`${describeWork(work)}\n${question}`);
-  const lines = createInterface({ input: process.stdin, signal });
-  try {
-    for await (const line of lines) {
-      if (/^(y|yes)?$/i.test(line.trim())) return true;
-      if (/^no?$/i.test(line.trim())) return false;
-      process.stdout.write(question);
-    }
-  } finally {
-    lines.close();
-  }
-  process.stdout.write('\n');
-  throw new InputError('nothing was restored: answer the question, or add --hold or --no-hold');
 }

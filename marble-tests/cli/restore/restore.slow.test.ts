@@ -147,9 +147,8 @@ it('restores a moment on hold, and begins after the later entries of the source'
   expect(row?.revision).toBeGreaterThan(lost);
 });
 
-it('asks at a terminal, and only warns in a script', async () => {
+it('warns of pending work, and asks nothing, even at a terminal', async () => {
   const file = await backupWithWork();
-  expect(await restore(file, newFolder())).toMatch(/mail +0 +2[^]*runs as soon as you start/);
   const { isTTY } = process.stdout;
   const stdin = vi.spyOn(process, 'stdin', 'get');
   onTestFinished(() => {
@@ -157,16 +156,8 @@ it('asks at a terminal, and only warns in a script', async () => {
     process.stdout.isTTY = isTTY;
   });
   process.stdout.isTTY = true;
-  const typing = (text: string, folder = newFolder(), ...flags: string[]): Promise<string> => {
-    stdin.mockReturnValue(Object.assign(Readable.from([text]), { isTTY: true }) as never);
-    return restore(file, folder, ...flags);
-  };
-  expect(await typing('\n')).toContain(onHold);
-  expect(await typing('what\nNo\n')).not.toContain(onHold);
-  expect(await typing('', newFolder(), '--no-hold')).not.toContain('[Y/n]');
-  const folder = join(newFolder(), 'data');
-  await expect(typing('', folder)).rejects.toThrow('nothing was restored');
-  expect(existsSync(folder)).toBe(false);
+  stdin.mockReturnValue(Object.assign(Readable.from([]), { isTTY: true }) as never);
+  expect(await restore(file, newFolder())).toMatch(/mail +0 +2[^]*runs as soon as you start/);
 });
 
 it('refuses --hold for the backup of a reducer', async () => {
